@@ -161,6 +161,8 @@ impl Cluster {
     /// Makes a namespace which accepts only pods that the profile `restricted` allows.
     fn new(name: &'static str) -> Self {
         let cluster = Cluster { name };
+        // That of an earlier run may still be on its way out.
+        cluster.kubectl(&["delete", "namespace", name, "--ignore-not-found"]);
         let label = json!({ "pod-security.kubernetes.io/enforce": "restricted" });
         let space = json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": { "name": name, "labels": label } });
         let file = scratch(&format!("{name}.namespace.json"), space.to_string());
@@ -212,11 +214,13 @@ impl Cluster {
     /// Starts the program's own client in a pod, with what a client needs.
     fn client(&self, image: &Value, args: &[&str], input: Stdio) -> Child {
         let pod = format!("{}-drives-{}", self.name, args.join("").len());
-        self.client_with(&format!("{}-client", self.name), &pod, image, &[&["--tls", "/t"], args].concat(), input)
+        let mut kubectl =
+            self.client_with(&format!("{}-client", self.name), &pod, image, &[&["--tls", "/t"], args].concat());
+        kubectl.args(["--rm", "-i"]).stdin(input).stdout(Stdio::piped()).spawn().expect("there is kubectl")
     }
 
-    /// Starts the program's own client in a pod of this name, where `/t` has the certificate in `secret`.
-    fn client_with(&self, secret: &str, pod: &str, image: &Value, args: &[&str], input: Stdio) -> Child {
+    /// What starts the program's own client in a pod of this name, where `/t` has the certificate in `secret`.
+    fn client_with(&self, secret: &str, pod: &str, image: &Value, args: &[&str]) -> Command {
         let command = [&["client", "--membership", "/m/membership.toml"], args].concat();
         let container = json!({
             "name": "main", "image": image, "command": command, "stdin": true, "stdinOnce": true,
@@ -229,18 +233,9 @@ impl Cluster {
         let overrides = json!({ "spec": spec }).to_string();
         let image = image.as_str().expect("it is text");
         let mut kubectl = Command::new("kubectl");
-        kubectl.args(within(self.name)).args([
-            "run",
-            pod,
-            "--rm",
-            "-i",
-            "--quiet",
-            "--restart=Never",
-            "--image",
-            image,
-        ]);
+        kubectl.args(within(self.name)).args(["run", pod, "--quiet", "--restart=Never", "--image", image]);
         kubectl.args(["--image-pull-policy=IfNotPresent", "--pod-running-timeout=2m", "--overrides", &overrides]);
-        kubectl.stdin(input).stdout(Stdio::piped()).spawn().expect("there is kubectl")
+        kubectl
     }
 
     /// Whoever has no certificate, that of an instance, or one of another authority learns why nobody serves it. The process in
@@ -259,12 +254,15 @@ impl Cluster {
         ];
         let started = cases.map(|(name, secret, tls, why)| {
             let pod = format!("{}-{name}", self.name);
-            (self.client_with(secret, &pod, image, &[tls, &["--seconds", "1"]].concat(), Stdio::null()), why)
+            let started = run(&mut self.client_with(secret, &pod, image, &[tls, &["--seconds", "1"]].concat()));
+            assert_eq!(started.code, 0, "{started:?}");
+            (format!("pod/{pod}"), why)
         });
+        // They may end before kubectl has attached: only their logs have all that they say.
         for (client, why) in started {
-            let ended = client.wait_with_output().expect("it ends");
-            let said = String::from_utf8_lossy(&ended.stdout);
-            assert!(!ended.status.success() && said.contains(why), "{why:?} is missing in {said}");
+            self.kubectl(&["wait", &client, "--for=jsonpath={.status.phase}=Failed", "--timeout=3m"]);
+            let said = self.kubectl(&["logs", &client]);
+            assert!(said.contains(why), "{why:?} is missing in {said}");
         }
         self.kubectl(&["delete", "secret", &foreign]);
         let log = self.kubectl(&["logs", pod, "-c", "main"]);
