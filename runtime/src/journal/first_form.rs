@@ -1,6 +1,7 @@
 //! The first form of logs, which files that have it keep: a record for each element, `u32` length, `u64` checksum of
 //! the payload, payload.
 
+use crate::block_file::BLOCK_HEADER_BYTES;
 use crate::limits::FRAME_BYTES_MAX;
 use twox_hash::XxHash3_64;
 
@@ -9,15 +10,27 @@ pub const MAGIC: [u8; 8] = *b"sukilog1";
 pub const HEADER_BYTES: usize = 16;
 const RECORD_HEADER_BYTES: usize = 12;
 
-/// The payloads, and the end of the last whole record. None: a damaged record is followed by whole ones.
+/// The payloads, and the end of the last whole record. None: a damaged record is followed by whole ones, or the
+/// version in the header is damaged.
 pub fn records(body: &[u8]) -> Option<(Vec<Vec<u8>>, usize)> {
     let (mut records, mut at) = (Vec::new(), 0);
     while let Some(payload) = record(&body[at..]) {
         records.push(payload.to_vec());
         at += RECORD_HEADER_BYTES + payload.len();
     }
-    let is_damaged = (at + 1..body.len()).any(|at| record(&body[at..]).is_some());
+    let is_damaged = (at == 0 && has_blocks(body)) || (at + 1..body.len()).any(|at| record(&body[at..]).is_some());
     (!is_damaged).then_some((records, at))
+}
+
+/// Whether lengths of blocks lead exactly to the end, as in a file of the present form.
+fn has_blocks(mut body: &[u8]) -> bool {
+    while let Some(length) = body.first_chunk().map(|length| u32::from_le_bytes(*length)).filter(|length| *length > 0) {
+        match body.get(BLOCK_HEADER_BYTES + length as usize..) {
+            Some([]) => return true,
+            rest => body = rest.unwrap_or_default(),
+        }
+    }
+    false
 }
 
 /// The payload of a whole record at the start of `bytes`.
