@@ -119,9 +119,11 @@ impl Memo {
 
     /// `key` of what leaves the stages as a key of what comes in; none where it cannot be read.
     pub fn pull_back(&self, key: &Key, stages: &[Op]) -> Option<Key> {
-        stages
-            .iter()
-            .rev()
-            .try_fold(key.clone(), |key, stage| self.reader().pull_back(&key, stage, || self.result(stage)))
+        stages.iter().rev().try_fold(key.clone(), |key, stage| {
+            self.reader().pull_back(&key, stage, || self.result(stage)).or_else(|| match (&key, stage) {
+                (Key::Closure(key), Op::Map(f)) => super::composed::before(&self.functions, key, f).map(Key::Closure),
+                _ => None,
+            })
+        })
     }
 }

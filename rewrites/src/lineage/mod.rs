@@ -2,6 +2,7 @@
 //!
 //! Closures are read symbolically ([`Value`]); what cannot be read is unknown, never a guess.
 
+mod composed;
 mod computed;
 mod evaluate;
 mod functions;
@@ -9,6 +10,7 @@ mod library;
 mod memo;
 pub(crate) mod parts;
 mod pattern;
+mod reduced;
 pub(crate) mod remaining;
 pub(crate) mod state;
 mod statement;

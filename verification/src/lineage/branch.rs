@@ -19,23 +19,24 @@ impl Lineage<'_> {
         vec![some, Value::Made { name: "Option::None".into(), fields: Vec::new() }]
     }
 
-    /// How a condition may hold, with what it binds.
-    pub(super) fn condition(&self, condition: &syn::Expr, names: &Names, depth: u32) -> Match {
+    /// How a condition may hold, with what it binds, and what it tests.
+    pub(super) fn condition(&self, condition: &syn::Expr, names: &Names, depth: u32) -> (Match, Value) {
         match condition {
             syn::Expr::Let(binding) => {
                 let value = self.value(&binding.expr, names, depth);
                 self.notice(&value);
-                self.bind(&binding.pat, &value, depth)
+                (self.bind(&binding.pat, &value, depth), matched(value, [&*binding.pat]))
             }
             // A chain of `let`s would need the names of one side in the other.
             syn::Expr::Binary(binary) if contains_let(&binary.left) || contains_let(&binary.right) => {
                 self.blind.set(true);
                 self.fuel.set(0);
-                Match::perhaps()
+                (Match::perhaps(), Value::Unknown)
             }
             other => {
-                self.notice(&self.value(other, names, depth));
-                Match::perhaps()
+                let value = self.value(other, names, depth);
+                self.notice(&value);
+                (Match::perhaps(), value)
             }
         }
     }
@@ -50,13 +51,17 @@ impl Lineage<'_> {
     pub(super) fn choice(&self, choice: &syn::ExprMatch, names: &Names, depth: u32) -> Vec<Value> {
         let value = self.value(&choice.expr, names, depth);
         self.notice(&value);
-        let mut results = Vec::new();
+        let (mut results, mut counts) = (Vec::new(), Vec::new());
         for arm in &choice.arms {
             let bound = self.bind(&arm.pat, &value, depth);
             if arm.guard.is_some() {
                 self.blind.set(true);
             }
-            results.extend(self.in_each_way(&bound, names, &arm.body, depth));
+            for way in bound.ways {
+                let found = self.in_each_way(&Match::sure(way), names, &arm.body, depth);
+                counts.push(found.len());
+                results.extend(found);
+            }
             if results.len() > limits::LINEAGE_WAYS_MAX {
                 return vec![Value::Unknown];
             }
@@ -64,7 +69,16 @@ impl Lineage<'_> {
                 break;
             }
         }
+        self.fork(matched(value, choice.arms.iter().map(|arm| &arm.pat)), &counts);
         results
+    }
+
+    /// Remembers a test whose branches have so many results each, unless only one is taken.
+    pub(super) fn fork(&self, tested: Value, counts: &[usize]) {
+        let branches = counts.iter().filter(|count| **count > 0).count();
+        if branches > 1 {
+            self.forks.borrow_mut().push((Value::Operation(format!("{counts:?}"), vec![tested]), branches));
+        }
     }
 
     /// A block with a tail. Statements before it are passed over where no name means anything else behind them.
@@ -89,6 +103,12 @@ impl Lineage<'_> {
         }
         self.tail(tail, &inner, depth)
     }
+}
+
+/// Which of the patterns a value matches.
+fn matched<'a>(value: Value, patterns: impl IntoIterator<Item = &'a syn::Pat>) -> Value {
+    let patterns = patterns.into_iter();
+    Value::Operation(quote::quote!(match #(#patterns),*).to_string(), vec![value])
 }
 
 fn contains_let(expression: &syn::Expr) -> bool {

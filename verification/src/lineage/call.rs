@@ -52,7 +52,7 @@ impl Lineage<'_> {
 
     /// What a function yields, as far as its body is read; of some it is enough that equal arguments have equal results.
     fn yielded(&self, function: &Function, path: &syn::Path, arguments: Vec<Value>, depth: u32) -> Vec<Value> {
-        let before = (self.fuel.get(), self.blind.get());
+        let before = (self.fuel.get(), self.blind.get(), self.forks.borrow().len());
         let results = self.inside(function, arguments.clone(), depth);
         let is_read = results.iter().all(Value::is_known) && self.blind.get() == before.1;
         if is_read || !arguments.iter().all(Value::is_known) || !self.items.yields_always(function) {
@@ -61,6 +61,7 @@ impl Lineage<'_> {
         // What the body has cost is not paid, but cannot be had again and again.
         self.fuel.set(before.0 / 2);
         self.blind.set(before.1);
+        self.forks.borrow_mut().truncate(before.2);
         let names: Vec<String> = path.segments.iter().map(|segment| segment.ident.to_string()).collect();
         vec![Value::Operation(format!("{}()", names.join("::")), arguments)]
     }

@@ -28,6 +28,8 @@ pub struct Lineage<'a> {
     fuel: Cell<u32>,
     /// Whether some condition of the closure that is being read was unknown.
     blind: Cell<bool>,
+    /// The `if`s and `match`es that lead to its results, inner ones first, each with the number of its branches.
+    forks: RefCell<Vec<(Value, usize)>>,
     /// Calls of functions around what is being read.
     calls: Cell<u32>,
     /// The type of [`Value::Element`]: methods are those of a type.
@@ -38,7 +40,7 @@ impl<'a> Lineage<'a> {
     /// A reader that knows `items`.
     pub fn new(items: &'a Items) -> Self {
         let (fuel, blind, calls) = (Cell::new(0), Cell::new(false), Cell::new(0));
-        Self { items, fuel, blind, calls, element: RefCell::new(Ty::Unknown) }
+        Self { items, fuel, blind, forks: RefCell::default(), calls, element: RefCell::new(Ty::Unknown) }
     }
 
     /// From now on elements are of type `element`.
@@ -55,6 +57,7 @@ impl<'a> Lineage<'a> {
     fn leaving(&self, closure: &str, argument: &Value, allowed: Leaves) -> Vec<Value> {
         self.fuel.set(limits::LINEAGE_FUEL);
         self.blind.set(false);
+        self.forks.take();
         self.calls.set(0);
         let closure = match syn::parse_str::<syn::Expr>(closure) {
             Ok(syn::Expr::Closure(closure)) if !self.items.is_opaque() => closure,
@@ -73,7 +76,11 @@ impl<'a> Lineage<'a> {
         match results.split_first() {
             Some((first, rest)) if rest.iter().all(|other| other == first) => first.clone(),
             Some(_) if !self.blind.get() && results.iter().all(Value::is_known) => {
-                Value::Choice { text: closure.to_string(), argument: Box::new(argument.clone()), results }
+                // Forks that account for all results are the whole choice, whichever closure makes it.
+                let (forks, branches): (Vec<Value>, Vec<usize>) = self.forks.take().into_iter().unzip();
+                let is_whole = branches.iter().sum::<usize>() + 1 == results.len() + forks.len();
+                let (text, argument) = if is_whole { ("", Value::Tuple(forks)) } else { (closure, argument.clone()) };
+                Value::Choice { text: text.to_string(), argument: Box::new(argument), results }
             }
             _ => Value::Unknown,
         }
@@ -244,6 +251,28 @@ mod tests {
         let first = lineage.key(&key, &Value::Element.field("0"));
         assert!(first.is_determined_by_first());
         assert_eq!(whole.ty(&items, &suki_ir::Ty::path("Event")), suki_ir::Ty::path("u64"));
+    }
+
+    #[test]
+    fn choices_are_equal_if_they_fork_alike() {
+        let items = Items::of(&suki_ir::check::items(&program(ITEMS)));
+        let check = |one: &str, other: &str, expect: bool| {
+            let [one, other] = [one, other].map(|text| Lineage::new(&items).result(text, &Value::Element));
+            assert!(one.is_known() && other.is_known() && (one == other) == expect, "{one:?}\n{other:?}");
+        };
+        let (matches, tests) = ("|x| match x.0 { 0 => x.1, _ => x.2 }", "|x| if x.0 { x.1 } else { x.2 }");
+        check(matches, "|(a, b, c)| match a { 0 => b, _ => c }", true);
+        check(matches, "|x| match x.3 { 0 => x.1, _ => x.2 }", false);
+        check(matches, "|x| match x.0 { 1 => x.1, _ => x.2 }", false);
+        check(tests, "|x| { let (a, b, c) = x; if a { b } else { c } }", true);
+        check(tests, "|x| if x.3 { x.1 } else { x.2 }", false);
+        check(tests, "|x| { let _ = if x.0 { 1 } else { 2 }; if x.3 { x.1 } else { x.2 } }", false);
+        check(
+            "|x| if x.0 { if x.1 { 1 } else { 2 } } else { 3 }",
+            "|x| if x.0 { 1 } else if x.1 { 2 } else { 3 }",
+            false,
+        );
+        check("|x| x.0.then_some(x.2)", "|x| x.1.then_some(x.2)", false);
     }
 
     /// Whatever the book says that the optimizer reads, this reader reads as well.

@@ -48,18 +48,20 @@ impl Lineage<'_> {
             syn::Expr::Group(inner) => self.tail(&inner.expr, names, depth),
             syn::Expr::Block(block) if block.label.is_none() => self.block(&block.block, names, depth),
             syn::Expr::If(branch) => {
-                let taken = self.condition(&branch.cond, names, depth);
+                let (taken, tested) = self.condition(&branch.cond, names, depth);
                 let body = syn::Expr::Block(syn::ExprBlock {
                     attrs: Vec::new(),
                     label: None,
                     block: branch.then_branch.clone(),
                 });
                 let mut results = self.in_each_way(&taken, names, &body, depth);
+                let first = results.len();
                 match &branch.else_branch {
                     Some((_, other)) if !taken.sure => results.extend(self.tail(other, names, depth)),
                     None if !taken.sure => results.push(Value::Unknown),
                     _ => {}
                 }
+                self.fork(tested, &[first, results.len() - first]);
                 results
             }
             syn::Expr::Match(choice) => self.choice(choice, names, depth),
@@ -74,7 +76,10 @@ impl Lineage<'_> {
 
     /// The one value of an expression.
     pub(super) fn value(&self, expression: &syn::Expr, names: &Names, depth: u32) -> Value {
+        // Its forks make no difference, or it is unknown.
+        let forks = self.forks.take();
         let results = self.tail(expression, names, depth);
+        self.forks.replace(forks);
         match results.split_first() {
             Some((first, rest)) if rest.iter().all(|other| other == first) => first.clone(),
             _ => Value::Unknown,

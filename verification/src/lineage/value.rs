@@ -36,9 +36,9 @@ pub enum Value {
     Operation(String, Vec<Value>),
     /// A closure whose branches differ, with what they yield.
     Choice {
-        /// The closure's text.
+        /// The closure's text; empty where `argument` says all.
         text: String,
-        /// What it is applied to.
+        /// What it is applied to, or all forks on the way to the results.
         argument: Box<Value>,
         /// What it may yield.
         results: Vec<Value>,
