@@ -39,7 +39,8 @@ pub(crate) fn spreads(encoded: &Encoded, element: &Ty, key: &Key) -> bool {
         Key::Path(path) => type_at(encoded, element, path).is_some_and(|ty| is_key(encoded, &ty)),
         Key::Tuple(items) => items.iter().all(|item| spreads(encoded, element, item)),
         Key::Closure(closure) => {
-            encoded.graph.analysis.lineage.is_followed(closure)
+            !encoded.keeps_closures
+                && encoded.graph.analysis.lineage.is_followed(closure)
                 && is_key(encoded, &suki_ir::check::result_type(&encoded.vocabulary, closure, element))
         }
     }

@@ -74,7 +74,7 @@ fn by_entry(encoded: &Encoded, demand: &Demand, id: LogicalId, input: Id) -> Vec
                 let path: Vec<&str> = path.iter().map(String::as_str).collect();
                 keys::candidates(encoded, element, &path)
             }
-            key if !encoded.keeps_closures && keys::spreads(encoded, element, key) => vec![key.clone()],
+            key if keys::spreads(encoded, element, key) => vec![key.clone()],
             _ => Vec::new(),
         };
         found.extend(more.into_iter().filter(|key| !found.contains(key)).collect::<Vec<_>>());
