@@ -142,7 +142,9 @@ fn functions_of<'a>(plan: &Plan<'a>, id: OperatorId) -> Vec<Function<'a>> {
         Op::Send { key: Some(key), .. } | Op::Broadcast { key: Some(key), .. } | Op::Demux { key: Some(key), .. } => {
             vec![function("route", key, vec![reference(&own())], Returned::Key)]
         }
-        Op::Exchange { key, .. } => vec![function("route", key, vec![reference(&own())], Returned::Key)],
+        Op::Exchange { key, .. } | Op::RecoverPart { key, .. } => {
+            vec![function("route", key, vec![reference(&own())], Returned::Key)]
+        }
         _ => Vec::new(),
     }
 }

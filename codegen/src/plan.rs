@@ -23,7 +23,7 @@ pub(crate) struct Plan<'a> {
     pub functions: BTreeSet<String>,
     /// Forms for the serialization of elements.
     pub forms: Forms,
-    streams: Vec<Stream>,
+    pub streams: Vec<Stream>,
     edges: Vec<Vec<Edge>>,
     order: Vec<OperatorId>,
     /// By operator: how many unions and the like follow it in a row.

@@ -7,7 +7,7 @@ use crate::names::crate_name;
 use crate::network::{self, Process, channel, role, target};
 use crate::plan::Plan;
 use crate::print;
-use crate::transducer::{Ports, ports};
+use crate::transducer::{Ports, log_part, ports};
 use crate::types::pair;
 use crate::{connectors, state};
 use proc_macro2::{Ident, Literal, TokenStream, TokenTree};
@@ -71,7 +71,8 @@ impl Glue<'_> {
             ),
         });
         let persisted = (!written.is_empty()).then(|| quote!(fn persisted(&mut self) { #(#back)* }));
-        let node = quote!(#receive #fire #start #turn #persisted);
+        let log_keys = self.log_keys();
+        let node = quote!(#receive #fire #start #log_keys #turn #persisted);
         let asks = names_in(node.clone());
         let keep = matches!(used, Use::Process(_)).then(|| self.keep(&roles));
         let node = quote!(impl Node for Glue { #node #keep });
@@ -199,12 +200,8 @@ impl Glue<'_> {
                     let members = Literal::u32_unsuffixed(self.plan.program.members(*at));
                     Some(quote!(self.#inputs.#name = self.me.member < #members;))
                 }
-                Op::Recover { log, at, .. } => {
-                    let written = network::logs(self.plan).into_iter().find(|id| {
-                        matches!(self.plan.op(*id), Op::PersistTo { log: name } if name == log)
-                            && self.plan.from(*id) == *at
-                    });
-                    let number = Literal::u16_unsuffixed(network::log(self.plan, written?));
+                Op::Recover { .. } | Op::RecoverPart { .. } => {
+                    let number = self.recovered_log(id)?;
                     let found = match self.plan.forms.reader(self.plan.types.element(id)) {
                         (_, None) => quote!(disk.read(#number)?),
                         (read, value) => {
@@ -219,6 +216,30 @@ impl Glue<'_> {
         let read = quote!(#(#read)*);
         let disk = if names_in(read.clone()).contains("disk") { quote!(disk) } else { quote!(_) };
         quote!(fn start(&mut self, #disk: &Recovered) -> Result<(), WireError> { #read Ok(()) })
+    }
+
+    /// The number of the log that an operator recovers.
+    fn recovered_log(&self, id: OperatorId) -> Option<Literal> {
+        let writer = suki_ir::dataflow::writer(self.plan.program, &self.plan.streams, id)?;
+        Some(Literal::u16_unsuffixed(network::log(self.plan, writer)))
+    }
+
+    /// The keys by which logs are split; nothing if none is.
+    fn log_keys(&self) -> Option<TokenStream> {
+        let keys = self.entries().filter_map(|(id, _)| {
+            let Op::RecoverPart { key, at, .. } = self.plan.op(id) else { return None };
+            let (log, text, state) = (self.recovered_log(id)?, key.text(), self.role(*at).state);
+            let (part, value) = (log_part(self.plan, id), self.plan.forms.read(self.plan.types.element(id)));
+            Some(quote!(suki_runtime::LogKey::new(#log, #text, |payload| Ok(self.#state.#part(&#value)))))
+        });
+        let keys: Vec<TokenStream> = keys.collect();
+        (!keys.is_empty()).then(|| {
+            quote!(
+                fn log_keys(&self) -> Vec<suki_runtime::LogKey<'_>> {
+                    vec![#(#keys),*]
+                }
+            )
+        })
     }
 
     /// Elements that are being written to disk: the field of `Outputs`, that of `Glue`, the type, and the field of

@@ -67,11 +67,16 @@ fn sorted(program: &Program, order: impl Iterator<Item = OperatorId>, wanted: im
 
 /// Whether a location can restart after a crash, since it recovers its state from disk.
 pub fn is_restartable(program: &Program, mut order: impl Iterator<Item = OperatorId>, at: LocationId) -> bool {
-    let recovers = |id| match &program.operator(id).op {
-        Op::Recover { at: home, .. } => program.family(*home) == program.family(at),
-        _ => false,
-    };
-    order.any(recovers)
+    order.any(|id| {
+        program.operator(id).op.recovers().is_some_and(|(_, here)| program.family(here) == program.family(at))
+    })
+}
+
+/// The `persist_to` whose log an operator recovers.
+pub fn writer(program: &Program, streams: &[Stream], recover: OperatorId) -> Option<OperatorId> {
+    let (name, at) = program.operator(recover).op.recovers()?;
+    let writes = |op: &Op| matches!(op, Op::PersistTo { log } if log == name);
+    program.operator_ids().find(|id| writes(&program.operator(*id).op) && streams[id.index()].at == at)
 }
 
 /// The locations of each kind of process: one, or several that are fused.

@@ -37,6 +37,7 @@ mod placed;
 mod positions;
 mod program;
 mod reading;
+pub mod slots;
 mod source;
 mod span;
 mod stream;

@@ -213,6 +213,17 @@ pub enum Op {
         /// A helper of the family that `x` lives in.
         to: LocationId,
     },
+    /// In a plan, `helper.recover_part::<T>("log", key)`: at start, the elements of the log whose key names this part. No inputs.
+    RecoverPart {
+        /// The log's element type.
+        element: ElementType,
+        /// The name that a `persist_to` at the same helper gives.
+        log: String,
+        /// The helper whose parts have the log.
+        at: LocationId,
+        /// The key of an element, by which the `persist_to` is spread, too.
+        key: Closure,
+    },
 }
 
 /// What an operator names besides its inputs.
@@ -231,7 +242,7 @@ macro_rules! closures {
             Op::Map(f) | Op::Filter(f) | Op::FilterMap(f) | Op::FlatMap(f) | Op::KeyBy(f) => vec![f],
             Op::Inspect(f) | Op::Reduce(f) | Op::SourceIter { items: f, .. } => vec![f],
             Op::Send { key, .. } | Op::Broadcast { key, .. } | Op::Demux { key, .. } => key.$iter().collect(),
-            Op::Exchange { key, .. } => vec![key],
+            Op::Exchange { key, .. } | Op::RecoverPart { key, .. } => vec![key],
             Op::Scan { init, step } | Op::Fold { init, step } => vec![init, step],
             Op::Join { until } => until.$iter().collect(),
             Op::Quorum { key, until, .. } => std::iter::once(key).chain(until).collect(),
@@ -260,6 +271,7 @@ impl Op {
             | Op::SourceIter { at, .. }
             | Op::Random { at, .. }
             | Op::Recover { at, .. }
+            | Op::RecoverPart { at, .. }
             | Op::Output { to: at, .. } => Named::At(*at),
             Op::Send { to, .. }
             | Op::Broadcast { to, .. }
@@ -300,6 +312,11 @@ impl Op {
     /// The tick domain that it names.
     pub fn tick(&self) -> Option<TickId> {
         if let Named::Tick(tick) = self.named() { Some(tick) } else { None }
+    }
+
+    /// The log that it reads at a start, and where that is.
+    pub fn recovers(&self) -> Option<(&str, LocationId)> {
+        if let Op::Recover { log, at, .. } | Op::RecoverPart { log, at, .. } = self { Some((log, *at)) } else { None }
     }
 
     /// All closures, in textual order.

@@ -109,7 +109,9 @@ impl Renumbered {
             Op::Interval { period_ms, at } => Op::Interval { period_ms, at: self.location(at) },
             Op::SourceIter { items, at } => Op::SourceIter { items, at: self.location(at) },
             Op::Random { period_ms, at } => Op::Random { period_ms, at: self.location(at) },
-            Op::Recover { element, log, at } => Op::Recover { element, log, at: self.location(at) },
+            Op::Recover { element, log, at } | Op::RecoverPart { element, log, at, .. } => {
+                Op::Recover { element, log, at: self.location(at) }
+            }
             Op::Deal { among } => Op::Deal { among: self.location(among) },
             Op::Send { to, .. } => Op::Send { to: self.location(to), key: None },
             Op::Broadcast { to, .. } => Op::Broadcast { to: self.location(to), key: None },

@@ -155,7 +155,7 @@ fn orders_in_vain(program: &Program) -> Vec<OperatorId> {
 /// Whether a log that some location recovers from is written behind an operator.
 fn orders_a_recovery(program: &Program, consumers: &[Vec<OperatorId>], operator: OperatorId) -> bool {
     let is_recovered = |log: &str| {
-        program.operators.iter().any(|operator| matches!(&operator.op, Op::Recover { log: known, .. } if known == log))
+        program.operators.iter().any(|operator| operator.op.recovers().is_some_and(|(known, _)| known == log))
     };
     let (mut open, mut seen) = (vec![operator], vec![false; program.operators.len()]);
     while let Some(id) = open.pop() {

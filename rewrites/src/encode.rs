@@ -5,6 +5,7 @@
 //! disappear and helpers stand for their family, so a plan encodes to the logic of its source.
 
 pub(crate) mod live_fields;
+mod logs;
 mod placement_index;
 mod structure;
 mod union;

@@ -197,6 +197,7 @@ pub fn rules() -> &'static [Rule] {
         placement::running::RULE,
         placement::cross_replicated::RULE,
         placement::persist::RULE,
+        placement::recover::RULE,
         placement::inspect::RULE,
         ticks::split_by_key::RULE,
         placement::sink::RULE,

@@ -3,6 +3,12 @@
 //! All elements of a turn are one block of the file, each after its `u32` length.
 
 mod first_form;
+mod layout;
+mod repartition;
+
+pub use layout::LogKey;
+use layout::{Layout, Names};
+pub(crate) use repartition::repartition;
 
 use crate::block_file::{self, BLOCK_HEADER_BYTES, BlockError, BlockFile, Cut};
 use crate::limits::FRAME_BYTES_MAX;
@@ -132,7 +138,8 @@ impl Recovered {
 impl Journal {
     /// Opens the logs of the roles at `place`, and reads what is in them. They are locked until the process ends.
     ///
-    /// `is_durable`: nothing will be appended. Earlier versions did so, and may have left gaps.
+    /// `is_durable`: nothing will be appended. Earlier versions did so, and may have left gaps. `keys` are those of
+    /// the logs that are split.
     ///
     /// # Errors
     /// Where a file cannot be used; a missing one is made.
@@ -141,15 +148,28 @@ impl Journal {
         place: Place,
         folder: Option<&Path>,
         is_durable: bool,
+        keys: &[LogKey<'_>],
     ) -> Result<(Journal, Recovered), JournalError> {
         let mut journal = Journal { is_noted: is_durable, ..Journal::default() };
         let mut recovered = Recovered::default();
         let roles: Vec<u16> = plan.roles_at(place).map(|(role, _)| role).collect();
-        for log in plan.logs {
+        for (number, log) in (0..).zip(plan.logs) {
             let (mut open, mut elements) = (None, Vec::new());
             if roles.contains(&log.role) {
-                let path = path(plan, place, log, folder.ok_or(JournalError::NoFolder)?);
+                let key = keys.iter().find(|key| key.log == number);
+                let path = folder.ok_or(JournalError::NoFolder)?.join(match key {
+                    Some(key) => Names::new(plan, place.member, log).of(key.layout(plan), place.part),
+                    None => file_name(plan, place, log),
+                });
                 let (file, cut) = stored(&path, is_durable, &mut elements)?;
+                let is_stray = |element: &Vec<u8>| {
+                    key.is_some_and(|key| (key.part_of)(element).is_ok_and(|part| part != place.part))
+                };
+                if elements.iter().any(is_stray) {
+                    let why = "it has elements of other parts, since the function of its key has changed: start a plan \
+                               with another number of parts first";
+                    return Err(JournalError::Damaged { path, why });
+                }
                 journal.cuts.extend(cut);
                 open = Some(Open { path, file, pending: Vec::new() });
             }
@@ -299,9 +319,9 @@ pub(crate) fn read_all(plan: &Plan, place: Place, folder: &Path) -> Result<Recov
     Ok(Recovered { logs: plan.logs.iter().map(elements).collect::<Result<_, _>>()? })
 }
 
-/// The path of a log.
-fn path(plan: &Plan, place: Place, log: &Log, folder: &Path) -> PathBuf {
-    folder.join(format!("{}-{}.log", plan.name(place).replace('/', "-"), log.name))
+/// The file of a log that is not split by a key.
+fn file_name(plan: &Plan, place: Place, log: &Log) -> String {
+    format!("{}-{}.log", plan.name(place).replace('/', "-"), log.name)
 }
 
 /// Reads a log while its process may still run. A missing log is empty.
@@ -309,9 +329,18 @@ fn path(plan: &Plan, place: Place, log: &Log, folder: &Path) -> PathBuf {
 /// # Errors
 /// The file cannot be read, or is no log.
 pub(crate) fn read(plan: &Plan, place: Place, log: &Log, folder: &Path) -> Result<Vec<Vec<u8>>, JournalError> {
-    let path = path(plan, place, log, folder);
+    let role = &plan.roles[log.role as usize];
+    let files = Names::new(plan, place.member, log)
+        .found(folder)
+        .map_err(|error| JournalError::Io { path: folder.into(), error })?;
+    let mut split = files.into_iter().filter(|file| file.layout != Layout::Whole && role.family != log.role);
+    let own = split.find(|file| (file.part, file.layout.parts()) == (place.part, role.parts));
+    read_file(&own.map_or_else(|| folder.join(file_name(plan, place, log)), |file| file.path))
+}
+
+fn read_file(path: &Path) -> Result<Vec<Vec<u8>>, JournalError> {
     let found = || {
-        let file = File::open(&path)?;
+        let file = File::open(path)?;
         if is_first_form(&file)? {
             return Ok(read_first_form(&file)?.0);
         }
@@ -324,7 +353,7 @@ pub(crate) fn read(plan: &Plan, place: Place, log: &Log, folder: &Path) -> Resul
     };
     match found() {
         Err(BlockError::Io(error)) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
-        found => found.map_err(|error| JournalError::new(&path, error)),
+        found => found.map_err(|error| JournalError::new(path, error)),
     }
 }
 

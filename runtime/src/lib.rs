@@ -60,7 +60,7 @@ pub use exit::{ExitReason, ServeError};
 #[deprecated(note = "renamed to `ExitReason`")]
 pub type Ended = ExitReason;
 pub use ids::{ClientId, Instance, MemberId, Sender};
-pub use journal::{JournalError, Recovered};
+pub use journal::{JournalError, LogKey, Recovered};
 pub use membership::{Membership, MembershipError};
 pub use net::Net;
 pub use node::Node;

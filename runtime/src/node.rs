@@ -2,7 +2,7 @@
 
 use crate::keep::{KeepError, Parts};
 use crate::wire::WireError;
-use crate::{Net, Recovered, Sender};
+use crate::{LogKey, Net, Recovered, Sender};
 
 /// One process of a program, as the runtime sees it. Generated code implements it with the `State`, `Inputs` and
 /// `Outputs` of its locations.
@@ -22,6 +22,11 @@ pub trait Node {
     /// # Errors
     /// [`WireError::Message`] if a record has another type. The process does not start then.
     fn start(&mut self, disk: &Recovered) -> Result<(), WireError>;
+
+    /// The keys of those of its logs of which each part recovers its own.
+    fn log_keys(&self) -> Vec<LogKey<'_>> {
+        Vec::new()
+    }
 
     /// Handles everything that has arrived, and sends the results through `net`.
     fn turn(&mut self, net: &mut Net);
@@ -55,6 +60,9 @@ impl<N: Node + ?Sized> Node for Box<N> {
     }
     fn start(&mut self, disk: &Recovered) -> Result<(), WireError> {
         (**self).start(disk)
+    }
+    fn log_keys(&self) -> Vec<LogKey<'_>> {
+        (**self).log_keys()
     }
     fn turn(&mut self, net: &mut Net) {
         (**self).turn(net);

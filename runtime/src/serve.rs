@@ -19,9 +19,9 @@ mod turn;
 use crate::block_file::Cut;
 use crate::durable::TurnLog;
 use crate::ids::random_id;
-use crate::journal::Journal;
+use crate::journal::{Journal, repartition};
 use crate::limits::READ_BYTES_MAX;
-use crate::log::Level;
+use crate::log::{Level, Logger};
 use crate::net::Net;
 use crate::tls::{Tls, instance_name};
 use crate::transport::Listener;
@@ -186,7 +186,13 @@ async fn start(
         None => None,
     };
     alone::check(plan, me, &options.membership, tls.as_ref(), &address).await?;
-    let (journal, recovered) = Journal::open(plan, me, options.data.as_deref(), options.durable)?;
+    // A durable process that has a state reads no log of another plan.
+    if let Some(data) =
+        options.data.as_deref().filter(|data| durable::Folder::new(data, &plan.name(me)).check_unused().is_ok())
+    {
+        repartition(plan, me, data, &node.log_keys(), &Logger::new(plan.name(me), 0))?;
+    }
+    let (journal, recovered) = Journal::open(plan, me, options.data.as_deref(), options.durable, &node.log_keys())?;
     let mut net = Net::new(plan, me, random_id(), options.flush, journal);
     net.agree(node.forms());
     if options.durable {

@@ -23,6 +23,7 @@ pub fn of(name: &str) -> Option<&'static str> {
         "forget-early" => "order given up before work that does not need it",
         "map-across-batch" => "maps applied before a tick instead of in it",
         "filter-across-batch" => "elements dropped before a tick instead of in it",
+        "split-log" => "a log split by key: each instance writes and recovers its own",
         "split-by-key" => "ticks split over instances by the key that they keep their state for",
         "stateless-across-all-ticks" => "stateless work done after a tick instead of in it",
         "decouple" => "streams handed to a helper",

@@ -12,7 +12,7 @@
 //! slow disks need root and `strace`; where these are missing, so are the faults.
 
 mod faults;
-mod processes;
+pub mod processes;
 mod proxies;
 
 use faults::{Dice, Fault};

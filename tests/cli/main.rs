@@ -26,6 +26,7 @@ mod instructions;
 mod interrupt;
 mod json;
 mod laws;
+mod logs;
 mod lsp;
 mod new;
 mod pareto;

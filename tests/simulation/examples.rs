@@ -53,6 +53,7 @@ fn examples_do_nothing_wrong() {
         "sets",
         "settings",
         "shop",
+        "slots",
         "small",
         "who_leads",
     ];
@@ -73,11 +74,12 @@ fn plans_do_nothing_wrong() {
 /// Its helpers come back with it, and what it has on disk is answered again.
 #[test]
 fn a_plan_recovers_as_its_source_does() {
-    let file = root().join("tests/simulation/programs/store.ir");
-    let store = built_as("optimised", &["--max-machines", "8"], &[file], "store-plan");
-    let shown = shown(&store[0], &["--seeds", "1000", "--jobs", "2"]);
-    assert_eq!(violation(&shown), None);
-    assert!(shown["faults"]["restart"].as_u64() > Some(100), "{shown}");
+    let files = ["store", "links"].map(|name| root().join(format!("tests/simulation/programs/{name}.ir")));
+    for plan in built_as("optimised", &["--max-machines", "8"], &files, "store-plan") {
+        let shown = shown(&plan, &["--seeds", "1000", "--jobs", "2"]);
+        assert_eq!(violation(&shown), None);
+        assert!(shown["faults"]["restart"].as_u64() > Some(100), "{shown}");
+    }
 }
 
 #[test]

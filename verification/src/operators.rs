@@ -160,6 +160,7 @@ table! {
     Op::SourceIter { .. } =>             0      Source       Outside     Always   First  End   Agree;
     Op::Random { .. } =>                 0      Source       Outside     Always   First  Begin Agree;
     Op::Recover { .. } =>                0      Source       Outside     Always   First  End   Agree;
+    Op::RecoverPart { .. } =>            0      Source       Outside     Always   First  End   Agree;
     Op::Send { .. } =>                   1      Hop          Outside     Always   First  End   Agree;
     Op::Broadcast { .. } =>              1      Hop          Outside     Always   First  End   Agree;
     Op::Demux { .. } =>                  1      Hop          Outside     Always   First  End   Agree;

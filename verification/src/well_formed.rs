@@ -90,7 +90,7 @@ fn shape(program: &Program, id: OperatorId) -> Result<(), &'static str> {
         Op::Broadcast { to, key } | Op::Demux { to, key } => {
             matches!(home(*to), Some(LocationKind::Cluster { .. })) && key.is_some() == is_helper(*to)
         }
-        Op::Exchange { to, .. } | Op::Replicate { to } => is_helper(*to),
+        Op::Exchange { to, .. } | Op::Replicate { to } | Op::RecoverPart { at: to, .. } => is_helper(*to),
         Op::Gather { .. } | Op::Deal { .. } => true,
         // Others name no location.
         other => other.stands_at().or(other.target()).or(other.among()).is_none(),

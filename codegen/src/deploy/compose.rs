@@ -9,12 +9,22 @@ pub(super) fn host(it: &Instance) -> String {
     names::host_name(&format!("{}_{}_{}", it.kind.name, it.member, it.part), names::LABEL_MAX)
 }
 
+/// The name of an instance's volume. Parts that recover logs have that of their home, where every plan looks for these.
+fn volume(manifest: &Manifest, it: &Instance) -> String {
+    let role = manifest.roles.iter().find(|role| role.restartable && it.kind.roles.contains(&role.name));
+    let home = role.and_then(|role| manifest.processes.iter().find(|kind| kind.roles.contains(&role.family)));
+    match home.filter(|_| it.kind.has_logs(manifest)) {
+        Some(kind) => host(&Instance { kind, member: it.member, part: 0 }),
+        None => host(it),
+    }
+}
+
 pub(super) fn file(name: &str, image: &str, manifest: &Manifest, has_client: bool) -> Value {
     let members = json!(format!("./membership.toml:{MEMBERSHIP}:ro"));
     let has_data = |it: &Instance| it.kind.wishes.durable || it.kind.has_logs(manifest);
     let mut services: Map<String, Value> = Map::new();
     for it in manifest.instances() {
-        let data = has_data(&it).then(|| json!(format!("{}:{DATA}", host(&it))));
+        let data = has_data(&it).then(|| json!(format!("{}:{DATA}", volume(manifest, &it))));
         let is_durable = it.kind.wishes.durable;
         let restarts = is_durable || it.kind.is_restartable(manifest);
         let wishes = &it.kind.wishes;
@@ -39,6 +49,7 @@ pub(super) fn file(name: &str, image: &str, manifest: &Manifest, has_client: boo
         });
         services.insert("client".into(), client);
     }
-    let volumes: Map<String, Value> = manifest.instances().filter(has_data).map(|it| (host(&it), json!({}))).collect();
+    let volumes: Map<String, Value> =
+        manifest.instances().filter(has_data).map(|it| (volume(manifest, &it), json!({}))).collect();
     json!({ "name": name, "services": services, "volumes": volumes })
 }

@@ -52,7 +52,12 @@ fn unmoved(plan: &Plan, mut id: OperatorId) -> OperatorId {
 
 /// The hash of an operator with its closures, and all that these call.
 fn own(plan: &Plan, items: &Items, id: OperatorId) -> u64 {
-    let op = plan.op(id);
+    let op = match plan.op(id) {
+        Op::RecoverPart { element, log, at, .. } => {
+            &Op::Recover { element: element.clone(), log: log.clone(), at: *at }
+        }
+        op => op,
+    };
     let family = plan.location_name(plan.program.family(plan.at(id)));
     let start = hash_text(hash_text(HASH_START, op.name()), family);
     let port = match op {

@@ -95,6 +95,7 @@ impl<'a> Routes<'a> {
             Op::Send { key: Some(route), .. }
             | Op::Broadcast { key: Some(route), .. }
             | Op::Demux { key: Some(route), .. }
+            | Op::RecoverPart { key: route, .. }
             | Op::Exchange { key: route, .. } => self.within(key, &key_of(route)).map(Found::Route),
             Op::Replicate { .. } => Some(Found::Copies),
             Op::Union => {

@@ -67,20 +67,34 @@ impl Transducer<'_> {
         }
     }
 
+    /// The methods that [`log_part`](super::log_part) names.
+    pub(super) fn log_parts(&self) -> TokenStream {
+        let methods = self.entries().into_iter().filter_map(|id| {
+            let Op::RecoverPart { log, key, .. } = self.plan.op(id) else { return None };
+            let (name, ty) = (super::log_part(self.plan, id), self.element_type(id));
+            let (key, parts) = (self.call(id, "route", key, &[quote!(element)]), self.plan.program.parts(self.at));
+            let docs = format!(" The part that has an element in its log `{log}`.");
+            Some(quote! {
+                #[doc = #docs]
+                pub fn #name(&self, element: &#ty) -> u32 { suki_runtime::route::part_of(&#key, #parts) }
+            })
+        });
+        methods.collect()
+    }
+
     /// Operators whose elements do not come from other operators here, in textual order; recovered elements come first.
     pub(super) fn entries(&self) -> Vec<OperatorId> {
         let mut entries: Vec<OperatorId> = self.plan.order().filter(|id| self.is_arrival(*id)).collect();
-        entries.sort_by_key(|id| (!matches!(self.plan.op(*id), Op::Recover { .. }), *id));
+        entries.sort_by_key(|id| (self.plan.op(*id).recovers().is_none(), *id));
         entries
     }
 
     /// Whether elements of the operator come from `Inputs`.
     fn is_arrival(&self, id: OperatorId) -> bool {
         let op = self.plan.op(id);
-        let source = matches!(
-            op,
-            Op::Interval { .. } | Op::SourceIter { .. } | Op::Random { .. } | Op::Recover { .. } | Op::PersistTo { .. }
-        );
+        let source =
+            matches!(op, Op::Interval { .. } | Op::SourceIter { .. } | Op::Random { .. } | Op::PersistTo { .. })
+                || op.recovers().is_some();
         let arrives = self.plan.is_channel(id) || source;
         arrives && self.is_here(id) && !self.plan.edges(id).is_empty()
     }
@@ -116,7 +130,7 @@ impl Transducer<'_> {
                     let docs = format!(" Stored in log `{log}`, {place}.");
                     quote!(#[doc = #docs] pub #name: Vec<#ty>)
                 }
-                Op::Recover { log, .. } => {
+                Op::Recover { log, .. } | Op::RecoverPart { log, .. } => {
                     let docs = format!(" Found in log `{log}` at the start, {place}.");
                     quote!(#[doc = #docs] pub #name: Vec<#ty>)
                 }

@@ -68,6 +68,11 @@ pub(crate) fn ports(plan: &Plan, at: LocationId) -> Ports {
     Ports { entries: transducer.entries(), exits: transducer.exits(), inspects: transducer.inspects() }
 }
 
+/// The method of `State` that says which part recovers an element of a split log.
+pub(crate) fn log_part(plan: &Plan, id: OperatorId) -> Ident {
+    crate::closures::name(plan, id, "route")
+}
+
 /// `src/lib.rs` of the location's crate.
 pub(crate) fn file(plan: &Plan, at: LocationId) -> String {
     let transducer = Transducer::new(plan, at);
@@ -94,7 +99,7 @@ impl<'a> Transducer<'a> {
     fn tokens(&self) -> TokenStream {
         let ticks = self.ticks();
         let step = self.step(&ticks);
-        let methods = self.methods();
+        let (methods, log_parts) = (self.methods(), self.log_parts());
         let tick_methods = ticks.iter().map(|tick| &tick.method);
         let (inputs, outputs, keep) = (self.inputs(), self.outputs(), self.keep());
         let home = self.plan.program.family(self.at);
@@ -130,6 +135,7 @@ impl<'a> Transducer<'a> {
                 #step
                 #(#tick_methods)*
                 #methods
+                #log_parts
             }
 
             #keep

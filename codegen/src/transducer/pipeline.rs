@@ -154,6 +154,7 @@ impl Transducer<'_> {
             | Op::SourceIter { .. }
             | Op::Random { .. }
             | Op::Recover { .. }
+            | Op::RecoverPart { .. }
             | Op::FirstTick(_) => TokenStream::new(),
         }
     }

@@ -81,6 +81,10 @@ impl<'a> Statements<'a> {
             }
             Op::SourceIter { items, .. } => self.call(id, "crate::rt::source_iter", &[items], text),
             Op::Recover { element, .. } => text.push(span, &format!("crate::rt::source::<{}>()", element.text())),
+            Op::RecoverPart { element, key, .. } => {
+                text.push(span, &format!("crate::rt::source::<{}>()", element.text()));
+                self.route(id, Some(key), text);
+            }
             Op::Interval { .. } | Op::FirstTick(_) => text.push(span, "crate::rt::source::<()>()"),
             Op::Random { .. } => text.push(span, "crate::rt::source::<u64>()"),
             Op::Send { key, .. } | Op::Broadcast { key, .. } => {

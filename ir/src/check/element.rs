@@ -11,6 +11,7 @@ use super::place::Place;
 use super::resolve;
 use super::transfer::{component, reference};
 use super::type_error as error;
+use crate::slots::is_in_order;
 use crate::{Closure, Diagnostic, ElementType, LocationKind, Op, OperatorId, Shape, Ty};
 use std::collections::{HashMap, VecDeque};
 
@@ -121,6 +122,11 @@ impl<'a> Pass<'a> {
         let keyed = self.places[id.index()].shape == Some(Shape::Keyed);
         match &self.graph.op(id).op {
             Op::Input { element, .. } | Op::Recover { element, .. } => self.written(element),
+            Op::RecoverPart { element, key, .. } => {
+                let element = self.written(element);
+                self.call(id, key, &[reference(&element)]);
+                element
+            }
             Op::Interval { .. } | Op::FirstTick(_) => Ty::unit(),
             Op::SourceIter { items, .. } => item_of(&self.call(id, items, &[])),
             Op::Random { .. } => Ty::path("u64"),
@@ -154,6 +160,10 @@ impl<'a> Pass<'a> {
             }
             Op::Scan { init, step } if keyed => {
                 Ty::Tuple(vec![component(&first, 0), self.scan(id, init, step, component(&first, 1))])
+            }
+            op @ Op::Scan { step, .. } if is_in_order(op) => {
+                self.errors.extend(error::slot(step.span(), &component(&first, 0)));
+                component(&first, 1)
             }
             Op::Scan { init, step } => self.scan(id, init, step, first),
             Op::Fold { init, step } => self.aggregate(id, &first, |pass, item| pass.fold(id, init, step, item)),

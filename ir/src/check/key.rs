@@ -108,7 +108,7 @@ impl Keys {
             Op::Scan { .. } | Op::Output { .. } | Op::Snapshot(_) | Op::Persist | Op::Delta => Vec::new(),
             Op::UnwrapOr | Op::DeferTick { .. } => Vec::new(),
             Op::Input { .. } | Op::Interval { .. } | Op::SourceIter { .. } | Op::Random { .. } => Vec::new(),
-            Op::Recover { .. } | Op::FirstTick(_) => Vec::new(),
+            Op::Recover { .. } | Op::RecoverPart { .. } | Op::FirstTick(_) => Vec::new(),
         }
     }
 

@@ -19,7 +19,7 @@ pub(super) fn check(graph: &Graph, data: &Data, types: &[Ty], broken: &[bool]) -
                 Op::Max | Op::Min | Op::Sort => order(graph, data, id, &of(0)),
                 // These tell no elements apart.
                 Op::Input { .. } | Op::Interval { .. } | Op::SourceIter { .. } | Op::Random { .. } => None,
-                Op::Recover { .. } | Op::FirstTick(_) | Op::Output { .. } => None,
+                Op::Recover { .. } | Op::RecoverPart { .. } | Op::FirstTick(_) | Op::Output { .. } => None,
                 Op::Send { .. } | Op::Broadcast { .. } | Op::Demux { .. } => None,
                 Op::Exchange { .. } | Op::Gather { .. } | Op::Replicate { .. } => None,
                 Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::FlatMap(_) | Op::Union => None,

@@ -10,7 +10,7 @@ use std::collections::{HashMap, HashSet};
 
 /// Reports what cannot be recovered, and warns of state that is not.
 pub(super) fn check(graph: &Graph, places: &[Place], types: &[Ty]) -> Vec<Diagnostic> {
-    let recovers = graph.program.operator_ids().filter(|id| matches!(graph.op(*id).op, Op::Recover { .. }));
+    let recovers = graph.program.operator_ids().filter(|id| graph.op(*id).op.recovers().is_some());
     let recovers: Vec<OperatorId> = recovers.collect();
     if recovers.is_empty() {
         return Vec::new();
@@ -36,7 +36,9 @@ impl<'a> Logs<'a> {
     }
 
     fn recovered(&self, graph: &Graph, types: &[Ty], id: OperatorId) -> Option<Diagnostic> {
-        let Op::Recover { element, log, at } = &graph.op(id).op else { return None };
+        let (Op::Recover { element, log, at } | Op::RecoverPart { element, log, at, .. }) = &graph.op(id).op else {
+            return None;
+        };
         let Some(written) = self.0.get(&(*at, log.as_str())) else { return Some(self.unknown(graph, id, log, *at)) };
         let (recovered, found) = (&types[id.index()], &types[written.index()]);
         if recovered.agrees(found) {

@@ -6,6 +6,7 @@ use super::graph::Graph;
 use super::hint::matters;
 use super::place::Place;
 use crate::op::ResultRetries;
+use crate::slots::is_in_order;
 use crate::{Code, Diagnostic, Fact, Op, OperatorId, Retries, Shape};
 use std::collections::VecDeque;
 
@@ -33,6 +34,7 @@ fn derived(graph: &Graph, retries: &[Retries], id: OperatorId) -> Retries {
         return Retries::AtLeastOnce;
     }
     match operator.op.properties().retries {
+        _ if is_in_order(&operator.op) => Retries::ExactlyOnce,
         ResultRetries::Once => Retries::ExactlyOnce,
         ResultRetries::Again => Retries::AtLeastOnce,
         ResultRetries::First => first(graph, retries, id),
@@ -90,7 +92,7 @@ fn blame(graph: &Graph, retries: &[Retries], from: OperatorId) -> (OperatorId, &
         }
     }
     match graph.op(id).op {
-        Op::Recover { .. } => (id, "what is recovered may be there already"),
+        Op::Recover { .. } | Op::RecoverPart { .. } => (id, "what is recovered may be there already"),
         Op::Merge => (id, "a merge may emit a point again"),
         _ => (id, "elements may come again from here"),
     }

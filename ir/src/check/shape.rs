@@ -34,7 +34,7 @@ pub(super) fn accepted(op: &Op, clock: Clock, position: usize) -> &'static [Shap
         Op::CrossSingleton => [UNKEYED, AT_MOST_ONE][position.min(1)],
         Op::FilterIfSome | Op::FilterIfNone => [UNKEYED, OPTIONAL][position.min(1)],
         Op::Input { .. } | Op::Interval { .. } | Op::SourceIter { .. } | Op::Random { .. } => COLLECTION,
-        Op::Recover { .. } | Op::FirstTick(_) | Op::Batch(_) => COLLECTION,
+        Op::Recover { .. } | Op::RecoverPart { .. } | Op::FirstTick(_) | Op::Batch(_) => COLLECTION,
         Op::KeyBy(_) | Op::Join { .. } | Op::Quorum { .. } | Op::Unique => COLLECTION,
         Op::CrossProduct | Op::AntiJoin | Op::Deal { .. } | Op::Sort | Op::Delta => COLLECTION,
         Op::Persist | Op::First | Op::Last | Op::Enumerate => COLLECTION,
@@ -80,6 +80,7 @@ pub(super) fn result(op: &Op, clock: Clock, first: Option<Shape>, second: Option
         | Op::SourceIter { .. }
         | Op::Random { .. }
         | Op::Recover { .. }
+        | Op::RecoverPart { .. }
         | Op::Batch(_)
         | Op::AllTicks
         | Op::AllTicksAtomic

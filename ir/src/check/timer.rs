@@ -19,10 +19,10 @@ pub(super) fn check(graph: &Graph, places: &[Place]) -> Vec<Diagnostic> {
     diagnostics
 }
 
-/// Sources are at a location of the program, never at a part that a plan adds.
+/// Sources are at a location of the program, never at a part that a plan adds. Only logs have parts.
 fn away_from_home(graph: &Graph, id: OperatorId) -> Option<Diagnostic> {
     let op = &graph.op(id).op;
-    if op.kind() != Kind::Source {
+    if op.kind() != Kind::Source || matches!(op, Op::RecoverPart { .. }) {
         return None;
     }
     let at = op.stands_at().filter(|at| graph.is_helper(*at))?;

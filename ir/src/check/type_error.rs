@@ -38,6 +38,15 @@ pub(super) fn annotation(graph: &Graph, id: OperatorId, span: Span, annotated: &
     .help(format!("write `{found}`, or leave the annotation out"))
 }
 
+/// A slot of `in_order` that is no `u64`; none if it may be one.
+pub(super) fn slot(span: Span, found: &Ty) -> Option<Diagnostic> {
+    (!found.agrees(&Ty::path("u64"))).then(|| {
+        Diagnostic::new(Code::TypeMismatch, span, format!("the closure of `in_order` yields `{found}`"))
+            .label("expected `u64`")
+            .help("slots count from 0: convert a number with `as u64`")
+    })
+}
+
 /// A union, an `unwrap_or` or a `defer_tick` of two types.
 pub(super) fn two_types(graph: &Graph, id: OperatorId, first: &Ty, second: &Ty) -> Diagnostic {
     let name = graph.op(id).op.name();

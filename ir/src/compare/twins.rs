@@ -46,7 +46,7 @@ pub(super) fn shape(program: &Program, id: OperatorId) -> String {
     let parameter = match op {
         Op::Interval { period_ms, .. } | Op::Random { period_ms, .. } => Some(period_ms.to_string()),
         Op::Quorum { members, .. } => Some(members.to_string()),
-        Op::Recover { log, .. } | Op::PersistTo { log } => Some(log.clone()),
+        Op::Recover { log, .. } | Op::RecoverPart { log, .. } | Op::PersistTo { log } => Some(log.clone()),
         Op::Input { element, .. } => Some(element.text().to_string()),
         _ => None,
     };

@@ -197,6 +197,7 @@ table! {
     Op::SourceIter { .. } =>       "source_iter"      Source    Outside     Total    Never  Once    Never  Lacks  Nothing Later;
     Op::Random { .. } =>           "random"           Source    Outside     Total    Never  Once    Never  Lacks  Nothing Beats;
     Op::Recover { .. } =>          "recover"          Source    Outside     Total    Never  Again   Never  Lacks  Nothing Later;
+    Op::RecoverPart { .. } =>      "recover_part"     Source    Outside     Total    Never  Again   Never  Lacks  Nothing Later;
     Op::Send { .. } =>             "send"             Hop       Outside     Hop      Never  Inputs  Never  Lacks  Nothing Later;
     Op::Broadcast { .. } =>        "broadcast"        Hop       Outside     Hop      Never  Inputs  Never  Lacks  Nothing Later;
     Op::Demux { .. } =>            "demux"            Hop       Outside     Hop      Never  Inputs  Never  Lacks  Nothing Later;

@@ -6,7 +6,9 @@ use super::flow::Call;
 use super::fragment::{self, Expression, Parameters};
 use super::lex::Delimiter;
 use super::literal::{duration_ms, text};
-use super::operators::{Argument, READ_BEATS, READ_FROM, READ_PIECE, ROUND_ROBIN, Spec, find, meant, yields};
+use super::operators::{
+    Argument, IN_ORDER, READ_BEATS, READ_FROM, READ_PIECE, RELEASE, ROUND_ROBIN, Spec, find, meant, yields,
+};
 use super::reader::Reader;
 use crate::limits::CHAIN_OPERATORS_MAX;
 use crate::{Closure, Code, Diagnostic, ElementType, Span};
@@ -284,6 +286,7 @@ fn is_about_arguments(code: Code) -> bool {
 fn write_out(step: Step, steps: &mut Vec<Step>) {
     let specs = match step.spec.name {
         ROUND_ROBIN => ["deal", "demux"].into_iter().filter_map(find).collect(),
+        IN_ORDER => ["key_by", "entries", "arrival_order"].into_iter().filter_map(find).chain([&RELEASE]).collect(),
         READ_FROM => vec![&READ_BEATS, &READ_PIECE],
         _ => return steps.push(step),
     };

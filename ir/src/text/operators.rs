@@ -106,11 +106,14 @@ pub(super) const ROUND_ROBIN: &str = "round_robin";
 
 /// `p.read_from::<T>(csv(..))` is written for an `interval` and a `scan`.
 pub(super) const READ_FROM: &str = "read_from";
+/// `x.in_order(slot)` is written for `x.key_by(slot).entries().arrival_order()` and a `scan`.
+pub(super) const IN_ORDER: &str = "in_order";
+const RECOVER_PART: &str = "recover_part";
 /// Operators that are newer than flows with their names, which are used where a program has them.
-const YIELDING: [&str; 3] = ["through", READ_FROM, "write_to"];
+const YIELDING: [&str; 5] = ["through", READ_FROM, "write_to", IN_ORDER, RECOVER_PART];
 /// Operators that are written for others.
 #[cfg(test)]
-pub(super) const WRITTEN_OUT: [&str; 4] = [ROUND_ROBIN, "through", READ_FROM, "write_to"];
+pub(super) const WRITTEN_OUT: [&str; 5] = [ROUND_ROBIN, IN_ORDER, "through", READ_FROM, "write_to"];
 
 /// All operators, and `until`.
 pub(super) static OPERATORS: &[Spec] = &[
@@ -196,6 +199,8 @@ pub(super) static OPERATORS: &[Spec] = &[
     row!("scan", [F0, F3], "x.scan(|| init, |state, element, out| ..)", |v| {
         Some(Op::Scan { init: v.closure()?, step: v.closure()? })
     }),
+    // Read as `key_by`, `entries`, `arrival_order` and `scan`.
+    row!(IN_ORDER, [F1], "x.in_order(|element| slot)", |_| None),
     row!("deal", [Argument::Location], "x.deal(workers).demux(workers)", |v| Some(Op::Deal { among: v.location? })),
     // Read as `deal` and `demux`.
     row!(ROUND_ROBIN, [Argument::Location], "x.round_robin(workers)", |_| None),
@@ -244,6 +249,15 @@ pub(super) static OPERATORS: &[Spec] = &[
     }),
     row!("gather", [Argument::Location], "x.gather(leader)", |v| Some(Op::Gather { to: v.location? })),
     row!("replicate", [Argument::Location], "x.replicate(helper)", |v| Some(Op::Replicate { to: v.location? })),
+    Spec {
+        starts_at: StartsAt::Location,
+        ..row!(
+            RECOVER_PART,
+            [Argument::Type, Argument::Text, KEY],
+            "helper.recover_part::<Entry>(\"log\", |element| key)",
+            |v| Some(Op::RecoverPart { log: v.text.take()?, element: v.element.take()?, at: v.at?, key: v.closure()? })
+        )
+    },
 ];
 
 /// `x.unique().until(w, f)` is written for `x.map(vote).quorum(first_vote, 1).until(w, f)`: each element is a vote for itself,
@@ -267,6 +281,10 @@ pub(super) static READ_BEATS: Spec = Spec {
 pub(super) static READ_PIECE: Spec = row!("scan", [], "p.read_from::<Order>(csv(\"orders.csv\"))", |v| {
     Some(connectors::read_from(&v.element.take()?, &v.closure()?))
 });
+
+/// The last step of `in_order`.
+pub(super) static RELEASE: Spec =
+    row!("scan", [], "x.in_order(|element| slot)", |v| Some(crate::slots::in_order(v.closure()?.span())));
 
 fn canonical(text: &str) -> Closure {
     Closure::from_canonical(text, Span::NONE)

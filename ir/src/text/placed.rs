@@ -22,6 +22,10 @@ impl Reader {
                 (false, true) => {
                     Err(wrong(format!("`{}` is for processes and clusters, but `{name}` is external", op.name())))
                 }
+                _ if matches!(op, Op::RecoverPart { .. }) && self.program.family(at) == at => {
+                    Err(wrong(format!("`recover_part` is for helpers, but `{name}` is {noun}"))
+                        .help("use `recover`, without a key"))
+                }
                 _ => Ok(()),
             };
         }

@@ -162,7 +162,7 @@ impl<'a> Statements<'a> {
             given.map(|closure| Argument::Text(closure.to_string())).collect::<Vec<_>>()
         };
         match &operator.op {
-            Op::Input { element, .. } | Op::Recover { element, .. } => {
+            Op::Input { element, .. } | Op::Recover { element, .. } | Op::RecoverPart { element, .. } => {
                 calls[0].head = format!(".{}::<{element}>", operator.op.name());
             }
             Op::Join { until: Some(until) } | Op::Quorum { until: Some(until), .. } => {
@@ -205,6 +205,9 @@ impl<'a> Statements<'a> {
                 vec![Argument::Text(init.to_string()), Argument::Text(step.to_string())]
             }
             Op::PersistTo { log } | Op::Recover { log, .. } => text(format!("{log:?}")),
+            Op::RecoverPart { log, key, .. } => {
+                vec![Argument::Text(format!("{log:?}")), Argument::Text(key.to_string())]
+            }
             Op::Output { port, .. } => {
                 let streams = operator.inputs.iter().map(|id| Argument::Chain(*id));
                 std::iter::once(Argument::Text(format!("{port:?}"))).chain(streams).collect()

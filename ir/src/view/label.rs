@@ -7,7 +7,7 @@ pub fn call(program: &Program, id: OperatorId) -> String {
     let op = &program.operator(id).op;
     let mut arguments: Vec<String> = match op {
         Op::Input { port, .. } | Op::Output { port, .. } => vec![format!("{port:?}")],
-        Op::Recover { log, .. } | Op::PersistTo { log } => vec![format!("{log:?}")],
+        Op::Recover { log, .. } | Op::RecoverPart { log, .. } | Op::PersistTo { log } => vec![format!("{log:?}")],
         Op::Interval { period_ms, .. } | Op::Random { period_ms, .. } => vec![format!("{period_ms}ms")],
         Op::Deal { among } => vec![program.location(*among).name.clone()],
         _ => Vec::new(),

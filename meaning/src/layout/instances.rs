@@ -30,7 +30,7 @@ fn crashed_by(
 /// Whether all locations that a crash stops recover from disk.
 pub(super) fn recover(program: &Program, instances: &[Instance], who: usize) -> bool {
     let recovers = |at: LocationId| {
-        let here = |op: &Op| matches!(op, Op::Recover { at: here, .. } if program.family(*here) == program.family(at));
+        let here = |op: &Op| op.recovers().is_some_and(|(_, here)| program.family(here) == program.family(at));
         program.operators.iter().any(|operator| here(&operator.op))
     };
     instances.iter().filter(|instance| instance.crashed_by.contains(&who)).all(|instance| recovers(instance.location))

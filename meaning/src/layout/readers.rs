@@ -17,7 +17,7 @@ pub(super) fn decides(op: &Op) -> bool {
 /// Whether some location recovers what is written here.
 pub(super) fn is_recovered(program: &Program, id: OperatorId) -> bool {
     let Op::PersistTo { log: written } = &program.operator(id).op else { return false };
-    program.operators.iter().any(|operator| matches!(&operator.op, Op::Recover { log, .. } if log == written))
+    program.operators.iter().any(|operator| operator.op.recovers().is_some_and(|(log, _)| log == written))
 }
 
 /// The readers of each stream. If all operators between a queue and a reader feed only that reader, the reader needs no

@@ -97,7 +97,7 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
         let layout = &self.machine.layout;
         let here = |id: OperatorId| layout.at[layout.runs_at(id).index()].iter().copied().filter(|ix| is_selected(*ix));
         for id in layout.program.operator_ids() {
-            if let Op::Recover { log, .. } = layout.op(id) {
+            if let Some((log, _)) = layout.op(id).recovers() {
                 here(id).for_each(|instance| self.recover(id, log, instance));
             }
         }

@@ -130,6 +130,7 @@ pub(crate) fn outside(evaluator: &mut Evaluator, slot: &mut ValueId, position: u
         Op::Send { .. } | Op::Broadcast { .. } | Op::Demux { .. } | Op::Output { .. } => Ok(vec![x]),
         Op::Exchange { .. } | Op::Gather { .. } | Op::Replicate { .. } => Ok(vec![x]),
         Op::Recover { .. }
+        | Op::RecoverPart { .. }
         | Op::FirstTick(_)
         | Op::Persist
         | Op::First

@@ -133,8 +133,18 @@ fn campaign(cases: u32, seed: [u8; 32]) -> Counted {
 }
 
 /// Operators that occur only in plans, those that belong to other rows, and those that reach outside.
-const OTHERS: [&str; 8] =
-    ["exchange", "gather", "replicate", "round_robin", "until", "through", "read_from", "write_to"];
+const OTHERS: [&str; 10] = [
+    "exchange",
+    "gather",
+    "replicate",
+    "recover_part",
+    "in_order",
+    "round_robin",
+    "until",
+    "through",
+    "read_from",
+    "write_to",
+];
 
 #[test]
 fn every_operator_is_generated() {

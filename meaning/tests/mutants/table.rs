@@ -332,6 +332,19 @@ pub const RULES: &[Mutant] = &[
         ..NONE
     },
     Mutant {
+        rule: "split-log",
+        wrong: "a log is written by another key than it is recovered by",
+        common: "let x = clients.input::<(u64, u64)>(\"in\").send(a).map(|x| x.1);
+            clients.output(\"out\", old.map(|x| x.0).unique().map(|x| (0, x)));",
+        source: "let kept = x.persist_to(\"log\"); let old = a.recover::<(u64, u64)>(\"log\");",
+        right: "helper h of a[2]; let kept = x.exchange(h, |x| x.0).persist_to(\"log\");
+            let old = h.recover_part::<(u64, u64)>(\"log\", |x| x.0);",
+        mutant: "helper h of a[2]; let kept = x.exchange(h, |x| x.1).persist_to(\"log\");
+            let old = h.recover_part::<(u64, u64)>(\"log\", |x| x.0);",
+        sent: &[&[12, 13]],
+        crash: Some(("a", 0)),
+    },
+    Mutant {
         rule: "implement-inspect",
         wrong: "each replica shows the element, and lets it go",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",

@@ -9,7 +9,9 @@ use crate::runner::choices;
 use crate::support::read;
 use crate::wrong_ticks::{COUNTS, PAIRS, SAYS, by_client, filter_before, flat_map_before, unique_after};
 use algebra::{changed_first, crossing, doubled, doubting, joined, misread, swapped, uniqued, unordered};
-use programs::{ANSWERS, COPIES, ITEMS, KEYED, LOOP, MEMBERS, ORDERED, QUEUES, SHOP, STAGES, SUMS, TICK, TWO, VOTES};
+use programs::{
+    ANSWERS, COPIES, ITEMS, KEYED, LOGGED, LOOP, MEMBERS, ORDERED, QUEUES, SHOP, STAGES, SUMS, TICK, TWO, VOTES,
+};
 use smallvec::smallvec;
 use std::collections::BTreeMap;
 use suki_cost_model::{Profile, Target, rates};
@@ -88,6 +90,7 @@ const MUTANTS: &[Mutant] = &[
     placed("implement-running", "a value for a key, of what some part has", of_some, SUMS),
     placed("implement-cross-replicated", "both sides at every part", replicas_twice, ORDERED),
     placed("implement-persist", "every replica writes", replicated::<PERSIST>, TWO),
+    placed("split-log", "recovered by account, written otherwise", written_anywhere, LOGGED),
     placed("implement-inspect", "every replica shows", replicated::<INSPECT>, TWO),
     placed("split-by-key", "a part for each client, not for each key", by_client, PAIRS),
     placed("implement-sink", "every replica puts out", replicated_sink, TWO),
@@ -166,6 +169,12 @@ fn by_first_field(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         let by_key = || vec![at(encoded, demand, Distribution::Hash(key.clone()), children[0])];
         (split && is(SCAN, logical)).then(by_key)
     })
+}
+
+/// A log that parts recover by account, wherever it is written.
+fn written_anywhere(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
+    let by_key = demand.place.distribution == Distribution::Hash(Key::Path(vec!["1".into(), "0".into()]));
+    offers(encoded, demand, |logical, _| (by_key && matches!(logical, Logical::Source { .. })).then(Vec::new))
 }
 
 fn aside(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {

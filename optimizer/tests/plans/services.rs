@@ -39,3 +39,28 @@ fn programs_gain_without_advice() {
         assert!(mean >= MEAN_MIN, "{folder}: {mean}");
     }
 }
+
+#[test]
+fn state_behind_logs_and_slots_is_split_by_key() {
+    let check = |file: &str, least: f64| {
+        let text = std::fs::read_to_string(format!("{}/{file}.ir", env!("CARGO_MANIFEST_DIR"))).expect("it is there");
+        let outcome = checked(&Ask { flush: Flush::Turn, ..Ask::machines(20) }, &text);
+        assert!(gain(&outcome) > least, "{}\n{}", gain(&outcome), outcome.plan);
+    };
+    check("tests/services/ledger", 18.0);
+    check("tests/services/write_ahead_log", 18.0);
+    check("tests/services/stored_links", 18.0);
+    check("../tests/simulation/programs/links", 18.0);
+    check("../tests/simulation/programs/slots", 10.0);
+}
+
+/// Compiled operators choose parts by fields only: the key is computed first, and the keyed stream is spread.
+#[test]
+fn programs_in_rust_are_not_spread_by_closures() {
+    let text = r#"process server; external clients;
+        let counts = clients.input::<u64>("in").send(server).key_by(|(_, n)| n % 1_000).arrival_order()
+            .scan(|| 0u64, #[cost_ns(5_000)] |count, (client, _), out| { *count += 1; out.push((client, *count)); });
+        clients.output("out", counts.values());"#;
+    let outcome = checked(&Ask { flush: Flush::Turn, keeps_closures: true, ..Ask::machines(8) }, text);
+    assert!(outcome.plan.to_string().matches("% 1_000").count() == 1 && gain(&outcome) > 5.0, "{}", outcome.plan);
+}

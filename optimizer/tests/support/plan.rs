@@ -12,6 +12,7 @@ pub struct Ask {
     pub machines: Option<u32>,
     pub colocate: Vec<Vec<String>>,
     pub prove: bool,
+    pub keeps_closures: bool,
     pub flush: Flush,
 }
 
@@ -22,6 +23,7 @@ impl Ask {
             machines: Some(machines),
             colocate: Vec::new(),
             prove: false,
+            keeps_closures: false,
             flush: Flush::Each,
         }
     }
@@ -50,6 +52,7 @@ impl Ask {
             flush: self.flush,
             colocate: self.colocate.clone(),
             prove: self.prove,
+            keeps_closures: self.keeps_closures,
             ..Goal::default()
         }
     }

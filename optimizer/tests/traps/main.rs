@@ -10,6 +10,7 @@ mod families;
 mod groups;
 mod inventory;
 mod keys;
+mod logs;
 mod order;
 mod senders;
 mod state;

@@ -225,8 +225,10 @@ impl Decoder<'_> {
             Logical::Region { .. } => return self.region(site, choice, logical),
             Logical::Trigger { batch } => return self.entry(site, choice, *batch),
             Logical::Project { output } => self.project(site, choice, *output),
-            Logical::Source { op, .. }
-            | Logical::Keyed(op)
+            Logical::Source { op, .. } => {
+                Wire::Operator(self.push(choice.rule, self.source(site, op), Vec::new(), distribution))
+            }
+            Logical::Keyed(op)
             | Logical::Whole(op)
             | Logical::Scan { op, .. }
             | Logical::Deal { op, .. }
@@ -259,6 +261,17 @@ impl Decoder<'_> {
             }
         }
         id
+    }
+
+    /// A source at its site: a log that is recovered by key is at a helper.
+    fn source(&self, site: SiteIndex, op: &Op) -> Op {
+        let place = &self.space.sites[site].place;
+        match (op.clone(), &place.distribution) {
+            (Op::Recover { element, log, .. }, Distribution::Hash(key)) => {
+                Op::RecoverPart { element, log, at: self.helpers.location(place.role), key: closure(key) }
+            }
+            (op, _) => op,
+        }
     }
 
     /// A run of stateless operators, one by one, each with the distribution that the next one asks for.

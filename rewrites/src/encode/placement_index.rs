@@ -1,6 +1,7 @@
 //! What rules of placement ask for again and again, looked up once.
 
 use super::Encoded;
+use super::logs::Logs;
 use crate::Role;
 use crate::language::PlaceId;
 use crate::ticks::{self, Split};
@@ -12,6 +13,7 @@ use suki_ir::{Fact, LocationId, OperatorId, TickId};
 pub(super) struct PlacementIndex {
     pub(super) definitions: FxHashSet<Id>,
     pub(super) routed: FxHashSet<Id>,
+    pub(super) logs: Logs,
     /// By tick.
     pub(super) splits: Vec<Vec<Split>>,
     /// By location of the source program.
@@ -34,6 +36,7 @@ impl Encoded {
         self.settled = PlacementIndex {
             definitions: self.definitions.iter().map(|(_, definition)| graph.find(*definition)).collect(),
             routed: routed.difference(&fixed).copied().collect(),
+            logs: Logs::of(self),
             splits: (0..self.program().ticks.len()).map(|tick| ticks::splits(self, TickId::new(tick))).collect(),
             roles: (0..self.program().locations.len()).map(|family| self.roles_of(LocationId::new(family))).collect(),
         };

@@ -142,17 +142,16 @@ pub(super) fn home_op(program: &Program, op: &Op) -> Op {
         Op::Send { to, .. } => Op::Send { to: program.family(*to), key: None },
         Op::Broadcast { to, .. } => Op::Broadcast { to: program.family(*to), key: None },
         Op::Demux { to, .. } => Op::Demux { to: program.family(*to), key: None },
+        Op::RecoverPart { element, log, at, .. } => {
+            Op::Recover { element: element.clone(), log: log.clone(), at: program.family(*at) }
+        }
         other => other.clone(),
     }
 }
 
 /// Locations that come back with their logs after a crash.
 pub(super) fn recovering(program: &Program) -> FxHashSet<LocationId> {
-    let recovers = |operator: &Operator| match operator.op {
-        Op::Recover { at, .. } => Some(program.family(at)),
-        _ => None,
-    };
-    program.operators.iter().filter_map(recovers).collect()
+    program.operators.iter().filter_map(|operator| operator.op.recovers()).map(|(_, at)| program.family(at)).collect()
 }
 
 /// The one copy of a type that all streams share.

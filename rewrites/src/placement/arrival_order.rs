@@ -51,6 +51,7 @@ fn is_read_by_key(encoded: &Encoded, demand: &Demand) -> bool {
             for node in &encoded.graph[reader].nodes {
                 match encoded.logical(node) {
                     Some(Logical::Stateless(stages)) if matches!(stages.first(), Some(Op::KeyBy(_))) => return true,
+                    Some(Logical::Effect { .. }) if encoded.is_split_log(reader) => return true,
                     Some(Logical::Effect { .. }) if encoded.graph.find(node.children[0]) == stream => open.push(reader),
                     Some(scan) if entries(encoded, scan).is_some() => return true,
                     _ => {}

@@ -13,6 +13,7 @@ pub mod keys;
 pub mod partition;
 pub mod persist;
 pub mod quorum;
+pub mod recover;
 pub mod region;
 pub mod replicate;
 pub mod running;
@@ -86,11 +87,12 @@ pub(crate) fn beside_replicas(encoded: &Encoded, demand: &Demand, is: fn(&Logica
     found.map(|(id, _, children)| offer(id, children)).collect()
 }
 
-/// The demanded stream, moved from each role of the demand's family that `gives` it. Running values and lattice streams are
-/// read where they are made.
+/// The demanded stream, moved from each role of the demand's family that `gives` it. Running values, lattice streams and
+/// those that a log keeps are read where they are made.
 pub(crate) fn moved(encoded: &Encoded, demand: &Demand, gives: impl Fn(Role) -> bool) -> impl Iterator<Item = Offer> {
     let stays =
         encoded.graph[demand.stream].data.stream().stays && encoded.conditions.hold(Condition::OneOracleOneMachine);
+    let stays = stays || encoded.stays_with_log(demand.stream);
     let roles = encoded.roles(demand.place.role.family()).iter().filter(move |(role, _)| !stays && gives(*role));
     roles
         .map(|(_, place)| Offer { means: Means::Move, needs: smallvec![Need { place: *place, stream: demand.stream }] })

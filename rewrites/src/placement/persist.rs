@@ -3,14 +3,14 @@
 use crate::encode::Encoded;
 use crate::placement::effect;
 use crate::rule::{Apply, Demand, Offer, Rule, Strength};
-use crate::{Role, Sort};
+use crate::{Distribution, Role, Sort};
 use suki_ir::Op;
 
 pub(crate) const RULE: Rule = Rule {
     name: "implement-persist",
     strength: Strength::Equal,
     statement: "at(L, d, persist_to(x)) = persist_to at L of at(L, d, x)",
-    condition: "d is not replicated; a location that recovers writes at home",
+    condition: "d is not replicated; a location that recovers writes at home, or as split-log says",
     reason: "Each element leaves once it is on the disk of the part that has it, and a family fails as one. \
              Nothing reads the order in a log that is not recovered.",
     counter_example: "Replicated: every part writes each record, and the record leaves once for each. \
@@ -23,7 +23,8 @@ pub(crate) const RULE: Rule = Rule {
 
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let role = demand.place.role;
-    if role != Role::Home(role.family()) && encoded.recovers(role.family()) {
+    let by_key = matches!(demand.place.distribution, Distribution::Hash(_)) && encoded.is_split_log(demand.stream);
+    if role != Role::Home(role.family()) && encoded.recovers(role.family()) && !by_key {
         return Vec::new();
     }
     effect(encoded, demand, |op| matches!(op, Op::PersistTo { .. }), false)

@@ -24,6 +24,10 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     if !matches!(demand.place.role, Role::Home(_)) && !anywhere {
         return Vec::new();
     }
-    let sources = operators(encoded, demand).filter(|(_, logical, _)| matches!(logical, Logical::Source { .. }));
-    sources.map(|(id, _, children)| in_place(demand, id, children)).collect()
+    let sources = operators(encoded, demand).filter_map(|(id, logical, _)| match logical {
+        // A log that could be elsewhere is written where it is recovered.
+        Logical::Source { origin, .. } => Some(in_place(demand, id, encoded.split_log(*origin).as_slice())),
+        _ => None,
+    });
+    sources.collect()
 }

@@ -158,7 +158,7 @@ impl Running {
     fn of(plan: &'static Plan, folder: &Folder) -> Result<Running, ServeError> {
         let options = folder.options();
         let data: &Path = options.data.as_deref().expect("it is set");
-        let (journal, recovered) = Journal::open(plan, ME, Some(data), true)?;
+        let (journal, recovered) = Journal::open(plan, ME, Some(data), true, &[])?;
         let mut running = Running { node: Adder::default(), net: Net::new(plan, ME, 1, Flush::Turn, journal) };
         running.net.log = Logger::silent();
         open(&mut running.node, &mut running.net, &recovered, data, &options)?;

@@ -21,7 +21,7 @@ const PLACE: Place = Place { process: 0, member: 0, part: 0 };
 
 /// Opens the journal in the folder of this test.
 fn open(name: &str, plan: &'static Plan) -> Result<(Journal, Recovered), JournalError> {
-    Journal::open(plan, PLACE, Some(&folder(name)), false)
+    Journal::open(plan, PLACE, Some(&folder(name)), false, &[])
 }
 
 fn folder(name: &str) -> PathBuf {
@@ -120,6 +120,18 @@ fn damage_before_the_end_is_an_error() {
     std::fs::remove_dir_all(folder("damaged")).expect("it is there");
 }
 
+/// All of it would look like one interrupted write.
+#[test]
+fn a_damaged_version_is_an_error() {
+    write("version", &[1]);
+    write("version", &[2]);
+    let bytes = [&first_form::MAGIC, &std::fs::read(file("version")).expect("it is there")[MAGIC.len()..]].concat();
+    std::fs::write(file("version"), &bytes).expect("it can be written");
+    assert!(matches!(open("version", &PLAN), Err(JournalError::Damaged { .. })));
+    assert_eq!(std::fs::read(file("version")).expect("it is there"), bytes, "it is unchanged");
+    std::fs::remove_dir_all(folder("version")).expect("it is there");
+}
+
 #[test]
 fn a_log_has_one_process_only() {
     write("locked", &[1]);
@@ -149,6 +161,6 @@ fn another_plan_goes_on_with_a_log() {
     std::fs::write(file("plan"), "something else, and long enough").expect("it can be written");
     let error = open("plan", &PLAN).expect_err("it is no log");
     assert!(error.to_string().ends_with("it is no log"), "{error}");
-    assert!(matches!(Journal::open(&PLAN, PLACE, None, false), Err(JournalError::NoFolder)));
+    assert!(matches!(Journal::open(&PLAN, PLACE, None, false, &[]), Err(JournalError::NoFolder)));
     std::fs::remove_dir_all(folder("plan")).expect("it is there");
 }

@@ -199,6 +199,11 @@ impl<'a> Texts<'a> {
         Op::Scan { init: closure("|| 0u64"), step: closure(step) }
     }
 
+    /// The last step of `in_order`.
+    pub fn in_order(&mut self) -> Op {
+        suki_ir::slots::in_order(self.span)
+    }
+
     /// The first half of `unique_until`.
     pub fn vote(&mut self) -> Op {
         Op::Map(Closure::from_canonical("|element| (MemberId::<()>::new(0), element)", self.span))

@@ -69,7 +69,7 @@ pub(super) fn bind(plan: &Graph, source: &Graph, makes: &[Make]) -> Result<Vec<O
     let blamed = if blamed.is_empty() { open.iter().collect() } else { blamed };
     let misfits = plan.order.iter().filter(|id| !open.contains(id) && !fits(id));
     let mut unbound: Vec<Unbound> = blamed.into_iter().chain(misfits).map(|id| unbound(plan, *id, &bound)).collect();
-    unbound.extend(plan.channels.iter().filter_map(|id| no_pick(plan, *id)));
+    unbound.extend(plan.order.iter().filter_map(|id| no_pick(plan, *id)));
     if unbound.is_empty() { Ok(bound) } else { Err(unbound) }
 }
 
@@ -121,7 +121,7 @@ fn is_same(plan: &Graph, id: OperatorId, source: &Graph, other: OperatorId) -> b
     };
     match (op, known) {
         (Op::Input { port, .. }, Op::Input { port: known, .. }) => port == known,
-        (Op::Recover { log, .. }, Op::Recover { log: known, .. }) => log == known,
+        (Op::Recover { log, .. } | Op::RecoverPart { log, .. }, Op::Recover { log: known, .. }) => log == known,
         (Op::Send { .. } | Op::Broadcast { .. }, Op::Send { .. } | Op::Broadcast { .. })
         | (Op::Demux { .. }, Op::Demux { .. }) => sender(plan, id) == sender(source, other),
         (Op::DeferTick { init }, Op::DeferTick { init: known }) if init.is_some() != known.is_some() => false,
@@ -156,7 +156,7 @@ fn unbound(plan: &Graph, id: OperatorId, bound: &[Option<Make>]) -> Unbound {
 fn no_pick(plan: &Graph, id: OperatorId) -> Option<Unbound> {
     let key = match plan.op(id) {
         Op::Send { key, .. } | Op::Broadcast { key, .. } | Op::Demux { key, .. } => key.as_ref()?,
-        Op::Exchange { key, .. } => key,
+        Op::Exchange { key, .. } | Op::RecoverPart { key, .. } => key,
         _ => return None,
     };
     Picks::of(key).is_none().then(|| described(plan, id, "its key is more than fields of an element".into()))

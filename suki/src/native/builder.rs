@@ -142,7 +142,7 @@ impl<'g> Builder<'g> {
             });
         }
         // What has been recovered comes first.
-        self.entries.sort_by_key(|(id, _)| (!matches!(graph.op(*id), Op::Recover { .. }), *id));
+        self.entries.sort_by_key(|(id, _)| (graph.op(*id).recovers().is_none(), *id));
         for ((tick, _), leave) in std::mem::take(&mut self.leaving) {
             self.tick(tick).leaving.push(leave);
         }

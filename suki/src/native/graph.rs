@@ -54,13 +54,8 @@ impl Graph {
 
     /// The log of a `persist_to`, or the one that is recovered.
     pub fn log(&self, id: OperatorId) -> u16 {
-        let is_it = |log: &OperatorId| match (self.op(*log), self.op(id)) {
-            (Op::PersistTo { log: written }, Op::Recover { log: read, at, .. }) => {
-                written == read && self.from(*log) == *at
-            }
-            _ => *log == id,
-        };
-        number(self.logs.iter().position(is_it))
+        let writer = dataflow::writer(&self.program, &self.streams, id).unwrap_or(id);
+        number(self.logs.iter().position(|log| *log == writer))
     }
 
     pub fn op(&self, id: OperatorId) -> &Op {

@@ -5,14 +5,16 @@ use super::data;
 use super::entry::Entry;
 use super::graph::Graph;
 use super::make::Make;
+use super::pick::Picks;
 use super::store::{Kept, keep};
 use std::rc::Rc;
 use std::sync::Arc;
 use suki_ir::{HASH_START, hash_text};
-use suki_ir::{LocationId, OperatorId};
+use suki_ir::{LocationId, Op, OperatorId};
 use suki_runtime::keep::{KeepError, Parts};
+use suki_runtime::route::part_of_encoded;
 use suki_runtime::wire::WireError;
-use suki_runtime::{Net, Node, Place, Recovered, Sender};
+use suki_runtime::{LogKey, Net, Node, Place, Recovered, Sender};
 
 /// What all processes of a program share.
 pub(super) struct Shared {
@@ -99,6 +101,19 @@ impl Node for Process {
     fn start(&mut self, disk: &Recovered) -> Result<(), WireError> {
         data::enter(self.me.member);
         self.entries().try_for_each(|(_, entry)| entry.start(disk))
+    }
+
+    fn log_keys(&self) -> Vec<LogKey<'_>> {
+        let Shared { graph, makes, .. } = &*self.shared;
+        let keys = self.entries().filter_map(|(id, _)| {
+            let Op::RecoverPart { key, at, .. } = graph.op(*id) else { return None };
+            let (picks, ty, parts) = (Picks::of(key)?, makes[id.index()].as_ref()?.element, graph.program.parts(*at));
+            Some(LogKey::new(graph.log(*id), key.text(), move |element| match (ty.key)(element, &picks) {
+                Some(key) => Ok(part_of_encoded(&key, parts)),
+                None => Err(WireError::Message(format!("it is no `{}`", ty.name))),
+            }))
+        });
+        keys.collect()
     }
 
     fn turn(&mut self, net: &mut Net) {

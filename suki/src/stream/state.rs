@@ -21,6 +21,28 @@ impl<T: Data, P: Place> Stream<T, P> {
         lower::operator(Source::caller(), &[self.id()], native::scan(init, step), op)
     }
 
+    /// The elements by their `slot`, from 0 and without gaps: each waits for those before it. Of several with one slot the first counts.
+    #[track_caller]
+    pub fn in_order(self, slot: impl Fn(&T) -> u64 + Send + Sync + 'static) -> Self
+    where
+        P: Location,
+    {
+        let arrived = self.key_by(slot).entries().arrival_order();
+        let make = native::scan::<(u64, T), (u64, std::collections::BTreeMap<u64, T>), T>(
+            Default::default,
+            |(next, waiting), (slot, element), out| {
+                if slot >= *next {
+                    waiting.entry(slot).or_insert(element);
+                }
+                while let Some(element) = waiting.remove(next) {
+                    out.push(element);
+                    *next += 1;
+                }
+            },
+        );
+        lower::operator(Source::caller(), &[arrived.id()], make, |texts| texts.in_order())
+    }
+
     /// All pairs of an element here and one there.
     #[track_caller]
     pub fn cross_product<U: Data>(self, other: Stream<U, P>) -> Stream<(T, U), P> {

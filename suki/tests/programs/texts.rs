@@ -274,3 +274,16 @@ fn every_operator_has_its_text() {
     let (read, found) = suki_ir::parse(&text);
     assert!(found.is_empty() && read.to_string() == text, "{found:?}\n{text}");
 }
+
+#[suki::flow]
+fn slots(leader: Leader, clients: Clients) {
+    clients.output("replies", clients.input::<(u64, char)>("requests").send(leader).in_order(|(_, (slot, _))| *slot));
+}
+
+#[test]
+fn slots_are_released_in_order() {
+    has(&text(slots), &[".key_by(|(_, (slot, _))| *slot)", "waiting.entry(slot)"]);
+    let sent = [(2u64, 'c'), (2, 'x'), (0, 'a'), (4, 'e'), (0, 'y'), (1, 'b')];
+    let released = suki::simulate(slots).send("requests", sent).replies::<(u64, char)>("replies");
+    assert_eq!(released, [(0, 'a'), (1, 'b'), (2, 'c')]);
+}

@@ -18,9 +18,9 @@ const LOG_BYTES: &str = "100000";
 
 /// The programs of a plan.
 pub struct Programs {
-    folder: PathBuf,
+    pub folder: PathBuf,
     /// Name, member and part of each process.
-    places: Vec<[String; 3]>,
+    pub places: Vec<[String; 3]>,
 }
 
 impl Programs {

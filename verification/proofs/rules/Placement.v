@@ -58,7 +58,7 @@ Section Placement.
 
   (** rule: implement-persist *)
   (** statement: at(L, d, persist_to(x)) = persist_to at L of at(L, d, x) *)
-  (** condition: d is not replicated; a location that recovers writes at home *)
+  (** condition: d is not replicated; a location that recovers writes at home, or as split-log says *)
   (** needs: none *)
   Theorem implement_persist {A} n d (o : order A) s x : d <> Replicated -> held n d o s x ->
     held n d o (fun p => durable (persist_to (s p))) (durable (persist_to x)) /\

@@ -1,7 +1,7 @@
 (** What parts have of a sequence. It comes from one instance, and is distributed by a key [k]. For each value of [k] its
     elements are at one part, in their order: [PerKey k]. So the rules for streams that are ordered per key serve
     sequences as well, and whoever reads the order reads it for a key that determines [k]. *)
-From Coq Require Import List Arith.
+From Coq Require Import List Permutation Arith.
 From Suki Require Import History.
 Import ListNotations.
 Set Implicit Arguments.
@@ -66,6 +66,31 @@ Proof.
   split; [apply U|]. split; [|exact O]. unfold of_key at 2. rewrite <- whole_filter. symmetry.
   apply whole_at with (s := fun p => filter (fun a => k a =? v) (s p)); auto.
 Qed.
+
+(** ** Logs by key
+
+    A crash leaves the first [kept p] elements of what part [p] was to write. These logs, one after the other, are the log of a
+    source to which they have arrived first: with all that is lost behind them they are the same bag. And each part has, of
+    that log, its keys in their order. *)
+(** rule: split-log *)
+(** kind: refines *)
+(** statement: at(helpers, hash k, recover(l)) = each part recovers its own log l *)
+(** condition: l is written at the same helpers by the same k; it is no sequence that others know; recovered elements are not moved before an order is chosen *)
+(** needs: none *)
+Theorem split_log hash {A} n (k : A -> Code) s x (kept : nat -> nat) : 0 < n -> held hash n (Hash k) NoOrder s x ->
+  let logs := fun p => firstn (kept p) (s p) in
+  held hash n (Hash k) (PerKey k) logs (whole n logs) /\ exists lost, Permutation (whole n logs ++ lost) x.
+Proof.
+  intros N (S & P) logs. split.
+  - apply orders_of_parts; auto. intros p a L I. apply P; auto.
+    rewrite <- (firstn_skipn (kept p) (s p)). apply in_or_app. now left.
+  - exists (whole n (fun p => skipn (kept p) (s p))). rewrite <- whole_app. simpl in S. rewrite <- S.
+    unfold whole, logs. induction (seq 0 n) as [|p l IH]; simpl; auto. now rewrite firstn_skipn, IH.
+Qed.
+
+(** Of a sequence that others know, the parts' logs need not be a prefix: 0 and 1 go to two parts, and only 1 is stored. *)
+Theorem counter_split_log : ~ exists lost, whole 2 (fun p => firstn p [p]) ++ lost = [0; 1].
+Proof. intros (lost & E). discriminate E. Qed.
 
 (** ** States that consist of tables
 

@@ -72,7 +72,7 @@ impl Placing<'_> {
     }
 
     /// The parts of a helper get the elements whose key names them.
-    fn spread_by(&self, id: OperatorId, closure: &Closure) -> Result<(), String> {
+    pub(super) fn spread_by(&self, id: OperatorId, closure: &Closure) -> Result<(), String> {
         let key = match self.distribution(id) {
             Distribution::One => return Ok(()),
             Distribution::Hash(key) => key,

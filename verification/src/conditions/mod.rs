@@ -7,6 +7,7 @@ mod dependency;
 mod edges;
 mod groups;
 mod keys;
+mod logs;
 mod rows;
 mod timer;
 
@@ -26,6 +27,8 @@ use timer::Timers;
 /// A plan with its claims.
 pub(crate) struct Placing<'a> {
     source: &'a Program,
+    /// The streams of the source.
+    written: &'a [Stream],
     view: &'a View<'a>,
     keys: Keys<'a>,
     dependencies: Dependencies<'a>,
@@ -55,7 +58,17 @@ pub fn check(
     let (keys, dependencies) = (Keys::new(items, source, plan), Dependencies::new(logic, votes));
     let heard = groups::heard_in_order(logic);
     let idle_ticks = idle_ticks(plan, view.streams, keys.lineage());
-    let placing = Placing { source, view, keys, dependencies, timers: Timers::of(plan), idle_ticks, heard, claims };
+    let placing = Placing {
+        source,
+        written: logic.streams,
+        view,
+        keys,
+        dependencies,
+        timers: Timers::of(plan),
+        idle_ticks,
+        heard,
+        claims,
+    };
     let before = refusals.len();
     let refuse = |refusals: &mut Vec<Refusal>, id: OperatorId, reason: String| {
         let rule = certificate.placements[id.index()].rule.clone();
@@ -89,6 +102,7 @@ fn rules(op: &Op, in_group: bool, to_helper: bool) -> &'static [&'static str] {
         Op::FilterIfSome | Op::FilterIfNone => REGION,
         Op::Input { .. } | Op::Interval { .. } | Op::SourceIter { .. } => &["implement-source"],
         Op::Random { .. } | Op::Recover { .. } => &["implement-source"],
+        Op::RecoverPart { .. } => &["split-log"],
         Op::Send { .. } | Op::Broadcast { .. } | Op::Demux { .. } if !to_helper => &["enter"],
         Op::Send { .. } | Op::Broadcast { .. } | Op::Demux { .. } | Op::Exchange { .. } => &["decouple", "partition"],
         Op::Gather { .. } => &["gather", "decouple"],
@@ -167,7 +181,7 @@ impl Placing<'_> {
         }
         match op.kind() {
             _ if in_group || op.kind() == Kind::Boundary => self.region(id, rule),
-            Kind::Source if self.is_helper(at) => Err("sources stay at home".into()),
+            Kind::Source if self.is_helper(at) => self.source_at_helper(id),
             Kind::Source => Ok(()),
             Kind::Hop | Kind::Move => self.edge(id),
             Kind::Sink => self.sink(id),

@@ -45,12 +45,12 @@ impl Placing<'_> {
                 self.keeps_order(id, "what happens in order happens at one instance")?;
                 self.each_once(id)
             }
-            // A log that is recovered is written where it is read, or the plan is no program. Nothing reads the order in others.
+            // A log that is recovered is checked where it is read. Nothing reads the order in others.
             Op::PersistTo { .. } => self.each_once(id),
             Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::FlatMap(_) | Op::KeyBy(_) => self.stateless(id),
             Op::Values | Op::Keys | Op::Entries | Op::Unordered => self.stateless(id),
             Op::Input { .. } | Op::Interval { .. } | Op::SourceIter { .. } | Op::Random { .. } => Err(NO_ROW.into()),
-            Op::Recover { .. } | Op::Output { .. } => Err(NO_ROW.into()),
+            Op::Recover { .. } | Op::RecoverPart { .. } | Op::Output { .. } => Err(NO_ROW.into()),
             Op::Send { .. } | Op::Broadcast { .. } | Op::Demux { .. } => Err(NO_ROW.into()),
             Op::Exchange { .. } | Op::Gather { .. } | Op::Replicate { .. } => Err(NO_ROW.into()),
             Op::Batch(_) | Op::Snapshot(_) | Op::AllTicks | Op::AllTicksAtomic | Op::EndAtomic => Err(NO_ROW.into()),

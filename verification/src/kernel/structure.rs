@@ -30,7 +30,9 @@ pub fn translated(op: &Op, families: &[LocationId], ticks: &[TickId]) -> Op {
         Op::Interval { period_ms, at } => Op::Interval { period_ms: *period_ms, at: family(at) },
         Op::SourceIter { items, at } => Op::SourceIter { items: items.clone(), at: family(at) },
         Op::Random { period_ms, at } => Op::Random { period_ms: *period_ms, at: family(at) },
-        Op::Recover { element, log, at } => Op::Recover { element: element.clone(), log: log.clone(), at: family(at) },
+        Op::Recover { element, log, at } | Op::RecoverPart { element, log, at, .. } => {
+            Op::Recover { element: element.clone(), log: log.clone(), at: family(at) }
+        }
         Op::Deal { among } => Op::Deal { among: family(among) },
         Op::Output { port, to } => Op::Output { port: port.clone(), to: family(to) },
         Op::Send { to, .. } => Op::Send { to: family(to), key: None },
@@ -41,12 +43,11 @@ pub fn translated(op: &Op, families: &[LocationId], ticks: &[TickId]) -> Op {
         Op::FirstTick(tick) => Op::FirstTick(ticks[tick.index()]),
         Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::FlatMap(_) | Op::Union | Op::KeyBy(_) => op.clone(),
         Op::Values | Op::Keys | Op::Entries | Op::Inspect(_) | Op::Unordered | Op::PersistTo { .. } => op.clone(),
-        Op::Join { .. } | Op::Quorum { .. } | Op::CrossProduct | Op::Unique | Op::Merge => op.clone(),
-        Op::ArrivalOrder | Op::Scan { .. } | Op::Fold { .. } | Op::Reduce(_) | Op::Count => op.clone(),
-        Op::Max | Op::Min | Op::First | Op::Last | Op::Sort | Op::Delta | Op::AntiJoin => op.clone(),
+        Op::Join { .. } | Op::Quorum { .. } | Op::CrossProduct | Op::Unique | Op::Merge | Op::AntiJoin => op.clone(),
+        Op::ArrivalOrder | Op::Scan { .. } | Op::Fold { .. } | Op::Reduce(_) | Op::DeferTick { .. } => op.clone(),
+        Op::Count | Op::Max | Op::Min | Op::First | Op::Last | Op::Sort | Op::Delta | Op::UnwrapOr => op.clone(),
         Op::AllTicks | Op::AllTicksAtomic | Op::EndAtomic | Op::Persist | Op::Enumerate => op.clone(),
-        Op::UnwrapOr | Op::DeferTick { .. } | Op::CrossSingleton => op.clone(),
-        Op::FilterIfSome | Op::FilterIfNone => op.clone(),
+        Op::CrossSingleton | Op::FilterIfSome | Op::FilterIfNone => op.clone(),
         // They are no part of what a plan means, and no operator of a source is compared with them.
         Op::Exchange { .. } | Op::Gather { .. } | Op::Replicate { .. } => op.clone(),
     }
@@ -132,8 +133,7 @@ fn locations(source: &Program, plan: &Program, refusals: &mut Vec<Refusal>) -> V
 /// Whether `planned` is the location `known` of the source. Where it stands is up to the plan if the source does not say it.
 fn is_placed(known: &Location, planned: &Location) -> bool {
     let region = known.wishes.region.clone().or_else(|| planned.wishes.region.clone());
-    let known = Location { wishes: Wishes { region, ..known.wishes.clone() }, ..known.clone() };
-    known == *planned
+    *planned == Location { wishes: Wishes { region, ..known.wishes.clone() }, ..known.clone() }
 }
 
 fn ticks(source: &Program, plan: &Program, families: &[LocationId], refusals: &mut Vec<Refusal>) -> Vec<TickId> {

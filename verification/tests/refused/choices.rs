@@ -144,3 +144,41 @@ fn logs_of_parts() {
         "let before = bank.recover::<(ClientId, (u64, u64))>(\"log\");\nclients.output(\"before\", before);\n";
     all_refused(vec![("a log that is recovered elsewhere", logged(recovers), "S0028")]);
 }
+
+/// Parts recover a log by the key that they write it by, if it may have gaps, and before anything new comes.
+#[test]
+fn logs_by_key() {
+    const RECOVER: &str = "::<(ClientId, (u64, u64))>(\"log\"";
+    let case = |more: &str, written_by: &str, said: &str, moved: &str| {
+        let source = format!(
+            "process bank;\nexternal clients;\n\
+             let queue = clients.input::<(u64, u64)>(\"asks\").send(bank).arrival_order();\n{more}\
+             let stored = queue.persist_to(\"log\");\nlet old = bank.recover{RECOVER});\nlet bag = old.unordered();\n\
+             let again = bag.arrival_order();\nlet done = again.unordered();\nclients.output(\"done\", done);\n"
+        );
+        let plan = source
+            .replace("external clients;", "external clients;\nhelper tills of bank[3];")
+            .replace(
+                "let stored = queue.",
+                &format!("let new = queue.exchange(tills, |x| x.{written_by}.clone());\nlet stored = new."),
+            )
+            .replace(&format!("bank.recover{RECOVER}"), &format!("tills.recover_part{RECOVER}, |x| x.{said}.clone()"))
+            .replace("let again = bag.", moved);
+        let written = ["new", "stored"].map(|name| (name, by(written_by)));
+        let read = ["old", "bag", "moved", "again", "done"].map(|name| (name, by("1.0")));
+        Case::new(&source, &plan, &[&written[..], &read].concat())
+    };
+    let (stays, moves) =
+        ("let again = bag.", "let moved = bag.exchange(tills, |x| x.1.0.clone());\nlet again = moved.");
+    case("", "1.0", "1.0", stays).accepted();
+    all_refused(vec![
+        ("written by another key", case("", "1.1", "1.0", stays), "on one side"),
+        ("the plan says another key", case("", "1.0", "1.1", stays), "is not what"),
+        (
+            "clients see the sequence",
+            case("clients.output(\"seen\", queue);\n", "1.0", "1.0", stays),
+            "others may know",
+        ),
+        ("moved before an order", case("", "1.0", "1.0", moves), "may overtake"),
+    ]);
+}

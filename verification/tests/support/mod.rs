@@ -131,7 +131,7 @@ fn origins(source: &Program, plan: &Program) -> Vec<Origin> {
             Op::Interval { period_ms, .. } => period_ms.to_string(),
             _ => String::new(),
         };
-        (op.name(), named, own)
+        (if op.recovers().is_some() { "recover" } else { op.name() }, named, own)
     };
     let hops = feedback(source);
     let linear = |op: &Op| {
@@ -163,6 +163,7 @@ fn placements(plan: &Program, spread: &BTreeMap<&str, &Distribution>) -> Vec<Pla
         let operator = plan.operator(id);
         let rule = match &operator.op {
             op if op.kind() == Kind::Boundary || streams[id.index()].group().is_some() => "implement-region",
+            Op::RecoverPart { .. } => "split-log",
             op if op.kind() == Kind::Source => "implement-source",
             op @ (Op::Send { .. } | Op::Broadcast { .. } | Op::Demux { .. }) if !helper(op) => "enter",
             Op::Send { .. } | Op::Broadcast { .. } | Op::Demux { .. } | Op::Exchange { .. } => "partition",

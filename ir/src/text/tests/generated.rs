@@ -25,7 +25,7 @@ const PROCESS_HELPERS: [u32; 2] = [5, 6];
 const CLUSTER_HELPER: u32 = 7;
 
 /// How many rows the match of operators has.
-const ROWS: u8 = 56;
+const ROWS: u8 = 57;
 
 /// Random numbers from which one operator is made.
 #[derive(Clone, Debug)]
@@ -141,6 +141,10 @@ impl Seed {
             52 => (Op::AntiJoin, 2),
             53 => (Op::Replicate { to: self.place(&PROCESS_HELPERS, &[]).0 }, 1),
             54 => (Op::Entries, 1),
+            55 => {
+                let at = self.place(&PROCESS_HELPERS, &[]).0;
+                (Op::RecoverPart { element: quoted(TYPES[0]), log: self.text(), at, key: f(1) }, 0)
+            }
             _ => (Op::Map(f(1)), 1),
         }
     }

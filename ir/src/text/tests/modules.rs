@@ -8,7 +8,7 @@ use proptest::prelude::*;
 
 /// Steps of chains in flows, every operator on streams among them. What is in capitals is put in: the
 /// parameters of the flow, or what they stand for outside of flows. Other names are those of the program.
-const STEPS: [&str; 53] = [
+const STEPS: [&str; 54] = [
     ".send(HOME)",
     ".send(fan, |v: &(ClientId, u64)| v.1 + COUNT)",
     ".broadcast(FAR)",
@@ -35,6 +35,7 @@ const STEPS: [&str; 53] = [
     ".scan(|| COUNT, |s, v, out| { *s += COUNT; out.push((*s, v)); })",
     ".deal(FAR)",
     ".round_robin(FAR)",
+    ".in_order(|v| v.1 + COUNT)",
     ".through::<(MemberId<FAR>, u64)>(#[pure] program(\"cat\"))",
     ".write_to(json_lines(\"a.jsonl\"))",
     ".merge()",
@@ -64,7 +65,8 @@ const STEPS: [&str; 53] = [
     ".replicate(fan)",
 ];
 /// Beginnings of chains without an argument.
-const SOURCES: [&str; 6] = [
+const SOURCES: [&str; 7] = [
+    "fan.recover_part::<(u64, u64)>(\"log\", |v| v.1 + COUNT)",
     "HOME.interval(20ms)",
     "HOME.source_iter(|| vec![COUNT; 3])",
     "FAR.random(1s)",

@@ -99,3 +99,12 @@ pub const COPIES: &str = r#"
     let x = clients.input::<u64>("in").send(a);
     clients.output("out", x.map(|(client, n)| (client, n / 2)).union(x).unique());
 "#;
+
+/// A log of deposits, of which a restart tells the accounts.
+pub const LOGGED: &str = r#"
+    process bank;
+    external clients;
+    clients.output("done", clients.input::<(u64, u64)>("deposits").send(bank).persist_to("log"));
+    let accounts = bank.recover::<(ClientId, (u64, u64))>("log").map(|(_, (account, _))| account).unique();
+    clients.output("accounts", accounts.map(|account| (ClientId(0), account)));
+"#;

@@ -1,0 +1,58 @@
+//! Logs that are recovered. Their conditions have no names: each trap is a small change of a program whose log is split.
+
+use crate::support::world::{World, split};
+use suki_rewrites::rule::Means;
+
+const BANK: &str = r#"
+    process bank; external clients;
+    let queue = clients.input::<(u64, u64)>("in").send(bank).arrival_order();
+    let stored = queue.persist_to("log");
+    let old = bank.recover::<(ClientId, (u64, u64))>("log");
+    let all = old.union(stored);
+    let largest = all.key_by(|(_, (account, _))| *account).arrival_order()
+        .scan(|| 0u64, #[idempotent] |largest, (client, (account, amount)), out| {
+            *largest = amount.max(*largest);
+            out.push((client, (account, *largest)));
+        })
+        .values();
+    clients.output("out", largest);
+"#;
+
+#[test]
+fn only_logs_that_may_have_gaps_are_split() {
+    let check = |changes: &[(&str, &str)], expect: bool| {
+        let world = World::of(&changes.iter().fold(BANK.to_string(), |text, (from, to)| text.replace(from, to)), &[]);
+        assert_eq!([world.runs("old", split), world.runs("stored", split)], [expect; 2], "{changes:?}");
+    };
+    check(&[], true);
+    check(&[("old.union(stored)", "old.union(stored).union(queue.filter(|x| x.1.1 == 0))")], true);
+    // A crash would leave number 5 without 4.
+    check(
+        &[("queue.persist", "queue.enumerate().map(|(n, (client, (account, _)))| (client, (account, n))).persist")],
+        false,
+    );
+    check(&[("let all", "clients.output(\"seen\", queue); let all")], false);
+    // What is written depends on what is recovered.
+    check(
+        &[("queue.persist", "largest.persist"), ("union(stored)", "union(queue)"), (", largest);", ", stored);")],
+        false,
+    );
+}
+
+#[test]
+fn a_log_is_recovered_where_it_is_written() {
+    let world = World::of(BANK, &[]);
+    for (site, choice) in world.executions("old") {
+        let written = world.needs(choice).next().expect("it needs its log");
+        assert_eq!((&written.place, written.stream), (&site.place, world.stream("stored")));
+        assert!(written.choices.iter().all(|choice| matches!(choice.means, Means::Execute(_))));
+    }
+}
+
+/// A read that goes straight to a helper would be answered before the log has arrived there.
+#[test]
+fn nothing_overtakes_recovered_elements() {
+    let world = World::of(BANK, &[]);
+    let moves = |name| world.choices_of(name).iter().any(|(_, choice)| choice.means == Means::Move);
+    assert_eq!(["old", "all", "largest"].map(moves), [false, false, true]);
+}

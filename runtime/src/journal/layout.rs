@@ -1,0 +1,103 @@
+//! The files of a recovered log: one for a member, or one for each of its parts.
+
+use crate::wire::WireError;
+use crate::{Log, Place, Plan};
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+use twox_hash::XxHash3_64;
+
+type PartOf<'a> = dyn Fn(&[u8]) -> Result<u32, WireError> + 'a;
+
+/// The key by which a log is split over the parts of a helper.
+pub struct LogKey<'a> {
+    pub(super) log: u16,
+    hash: u32,
+    pub(super) part_of: Box<PartOf<'a>>,
+}
+
+impl<'a> LogKey<'a> {
+    /// The key of `log` whose closure is `text`. `part_of` gives the part of an encoded element.
+    pub fn new(log: u16, text: &str, part_of: impl Fn(&[u8]) -> Result<u32, WireError> + 'a) -> Self {
+        LogKey { log, hash: XxHash3_64::oneshot(text.as_bytes()) as u32, part_of: Box::new(part_of) }
+    }
+
+    pub(super) fn layout(&self, plan: &Plan) -> Layout {
+        Layout::Split { key: self.hash, parts: plan.roles[plan.logs[self.log as usize].role as usize].parts }
+    }
+}
+
+impl std::fmt::Debug for LogKey<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "the key {:08x} of log {}", self.hash, self.log)
+    }
+}
+
+/// How the elements of a log are divided over files.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Layout {
+    Whole,
+    Split { key: u32, parts: u32 },
+}
+
+impl Layout {
+    pub fn parts(self) -> u32 {
+        match self {
+            Layout::Whole => 1,
+            Layout::Split { parts, .. } => parts,
+        }
+    }
+}
+
+/// One file of a log.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct LogFile {
+    pub layout: Layout,
+    pub part: u32,
+    pub path: PathBuf,
+}
+
+/// The names of the files that one member's log has in any plan.
+pub(super) struct Names {
+    whole: String,
+    pub stem: String,
+}
+
+impl Names {
+    pub fn new(plan: &Plan, member: u32, log: &Log) -> Self {
+        let home = &plan.roles[plan.roles[log.role as usize].family as usize];
+        let place = Place { process: home.process.unwrap_or_default(), member, part: 0 };
+        Names { whole: super::file_name(plan, place, log), stem: format!("{}-{member}-{}", home.name, log.name) }
+    }
+
+    pub fn of(&self, layout: Layout, part: u32) -> String {
+        match layout {
+            Layout::Whole => self.whole.clone(),
+            Layout::Split { key, parts } => format!("{}.{key:08x}-{part}-of-{parts}.log", self.stem),
+        }
+    }
+
+    fn parse(&self, name: &str) -> Option<(Layout, u32)> {
+        if name == self.whole {
+            return Some((Layout::Whole, 0));
+        }
+        let (key, rest) = name.strip_prefix(&self.stem)?.strip_prefix('.')?.strip_suffix(".log")?.split_once('-')?;
+        let (part, parts) = rest.split_once("-of-")?;
+        Some((
+            Layout::Split { key: u32::from_str_radix(key, 16).ok()?, parts: parts.parse().ok()? },
+            part.parse().ok()?,
+        ))
+    }
+
+    /// The files in a folder, which need not exist.
+    pub fn found(&self, folder: &Path) -> io::Result<Vec<LogFile>> {
+        let entries = match std::fs::read_dir(folder) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
+            entries => entries?.collect::<io::Result<Vec<_>>>()?,
+        };
+        let files = entries.iter().filter_map(|entry| {
+            let (layout, part) = self.parse(entry.file_name().to_str()?)?;
+            Some(LogFile { layout, part, path: entry.path() })
+        });
+        Ok(files.collect())
+    }
+}
