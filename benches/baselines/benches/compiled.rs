@@ -148,7 +148,10 @@ fn generated(name: &str, text: &str, flow: &Flow) -> Result<Generated, Error> {
     for (path, text) in files {
         write(&folder.join(path), &text.replace(&own.to_string(), &other.to_string()))?;
     }
-    let built = Command::new("cargo").args(["build", "--profile", "measure"]).current_dir(&folder).status();
+    let built = Command::new("cargo")
+        .args(["build", "--profile", "measure", "--target-dir", "target"])
+        .current_dir(&folder)
+        .status();
     if !built.map_err(Error::file("cargo"))?.success() {
         return Err(Error::Side(format!("{name} could not be built in {}", folder.display())));
     }
