@@ -42,8 +42,8 @@ mod workspace;
 pub use identity::{Identity, identities};
 pub use laws::{Laws, laws};
 pub use manifest::{
-    ChannelEntry, ChannelKind, Instance, LogEntry, MachineWishes, Manifest, PortEntry, ProcessEntry, RoleEntry,
-    TimerEntry,
+    ChannelEntry, ChannelKind, HopEntry, Instance, LogEntry, MachineWishes, Manifest, PortEntry, ProcessEntry,
+    RoleEntry, TimerEntry,
 };
 pub use source::Source;
 use suki_ir::{OperatorId, Program};

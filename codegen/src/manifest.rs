@@ -1,5 +1,7 @@
 //! `manifest.json`: processes and channels, for tools that start, monitor and drive a generated workspace.
 
+mod comparison;
+
 use crate::names::crate_name;
 use crate::network::{self, channel_name, target};
 use crate::plan::Plan;
@@ -25,6 +27,9 @@ pub struct Manifest {
     pub roles: Vec<RoleEntry>,
     /// Streams between locations; the index is the number on the wire.
     pub channels: Vec<ChannelEntry>,
+    /// By channel: what other plans know it by; empty if that is not known.
+    #[serde(default)]
+    pub hops: Vec<HopEntry>,
     /// Timers in the runtime's order.
     pub timers: Vec<TimerEntry>,
     /// Logs in the runtime's order.
@@ -228,6 +233,17 @@ pub struct ChannelEntry {
     pub place: String,
 }
 
+/// A channel as other plans of the program know it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HopEntry {
+    /// The hash of the locations at its ends and of what it carries, 16 hexadecimal digits; empty if no other plan can use it.
+    pub signature: String,
+    /// Whether it is an output whose order clients may rely on.
+    pub is_ordered: bool,
+    /// The signatures that it has in plans which send its elements before some stateless operators. The receiver takes these, too.
+    pub variants: Vec<String>,
+}
+
 /// One timer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TimerEntry {
@@ -306,6 +322,11 @@ impl Manifest {
             field: plan.names.get(id).to_string(),
             role: name(plan.at(id)),
         });
+        let hops = plan.hops().iter().map(|hop| HopEntry {
+            signature: hop.signature.map_or(String::new(), |signature| format!("{signature:016x}")),
+            is_ordered: hop.is_ordered,
+            variants: hop.variants.iter().map(|variant| format!("{:016x}", variant.signature)).collect(),
+        });
         Self {
             format: Self::FORMAT,
             program: plan.source.stem().to_string(),
@@ -314,6 +335,7 @@ impl Manifest {
             processes: processes.collect(),
             roles: roles.collect(),
             channels: network::channels(plan).into_iter().map(|id| channel(plan, id)).collect(),
+            hops: hops.collect(),
             timers: timers.collect(),
             logs: logs.collect(),
             ports: plan.order().filter_map(|id| port(plan, id)).collect(),
@@ -324,20 +346,6 @@ impl Manifest {
     pub fn instances(&self) -> impl Iterator<Item = Instance<'_>> {
         let of = |kind| move |(member, part)| Instance { kind, member, part };
         self.processes.iter().flat_map(move |kind| places(kind.members, kind.parts).map(of(kind)))
-    }
-
-    /// Whether processes of both have the same names, and the same messages between them: then one may take the place of the other,
-    /// unless a state has changed.
-    pub fn is_similar(&self, other: &Manifest) -> bool {
-        let shape = |manifest: &Manifest| {
-            let mut manifest = manifest.clone();
-            manifest.hash.clear();
-            manifest.channels.iter_mut().for_each(|channel| channel.place.clear());
-            manifest.roles.iter_mut().for_each(|role| role.inspects = false);
-            manifest.processes.iter_mut().for_each(|process| process.wishes = MachineWishes::default());
-            manifest
-        };
-        shape(self) == shape(other)
     }
 
     pub(crate) fn json(&self) -> String {

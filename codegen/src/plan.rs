@@ -5,7 +5,9 @@ use crate::names::Names;
 use crate::program_items::{Declared, items};
 use crate::shadow::is_shadowed;
 use crate::source::Source;
+use crate::state::{Hop, hops};
 use crate::types::Types;
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use suki_ir::dataflow::Dataflow;
 pub(crate) use suki_ir::dataflow::Edge;
@@ -32,6 +34,7 @@ pub(crate) struct Plan<'a> {
     pub frees: Vec<bool>,
     /// Whether processes count the elements of named streams.
     pub counts: bool,
+    hops: OnceCell<Vec<Hop>>,
 }
 
 impl<'a> Plan<'a> {
@@ -55,12 +58,18 @@ impl<'a> Plan<'a> {
             unions_after,
             frees,
             counts: false,
+            hops: OnceCell::new(),
         }
     }
 
     /// The same plan with processes that count.
     pub fn counting(self) -> Self {
         Self { counts: true, ..self }
+    }
+
+    /// By channel: what other plans know it by.
+    pub fn hops(&self) -> &[Hop] {
+        self.hops.get_or_init(|| hops(self))
     }
 
     pub fn operator(&self, id: OperatorId) -> &'a Operator {

@@ -3,6 +3,8 @@
 //! Fused locations share a process. Elements between them are moved to the `Inputs` of the receiver and handled in the
 //! next turn, as are elements that an instance sends to itself.
 
+mod detour;
+
 use crate::names::crate_name;
 use crate::network::{self, Process, channel, role, target};
 use crate::plan::Plan;
@@ -75,7 +77,8 @@ impl Glue<'_> {
         let node = quote!(#receive #fire #start #log_keys #turn #persisted);
         let asks = names_in(node.clone());
         let keep = matches!(used, Use::Process(_)).then(|| self.keep(&roles));
-        let node = quote!(impl Node for Glue { #node #keep });
+        let detour = matches!(used, Use::Process(_)).then(|| self.detour());
+        let node = quote!(impl Node for Glue { #node #keep #detour });
         let (me, own) = if asks.contains("me") { (quote!(me: Place,), quote!(me)) } else { Default::default() };
         let (program, imports) = (self.plan.imports(), imports(&asks, !lists.is_empty()));
         let made = quote!(Glue { #(#made,)* #(#written_made,)* #(#list_made,)* #own });

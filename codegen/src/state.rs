@@ -1,9 +1,12 @@
 //! What a saved state is, in words that another version of the program, or another plan of it, has as well: the meaning of its
 //! stream, and the part of a location that each of its entries belongs to.
 
+mod history;
+mod hops;
 mod meaning;
 mod route;
 
+pub(crate) use hops::{Hop, Variant, hops};
 pub(crate) use meaning::{Meanings, all_forms, clients, forms};
 pub(crate) use route::Routes;
 

@@ -138,7 +138,7 @@ pub(crate) fn files(plan: &Plan, form: Form) -> Files {
 /// The dependencies of a process that runs several locations.
 fn fused(names: &[String]) -> String {
     let lines = names.iter().map(|name| format!("{name} = {{ path = \"../{name}\" }}\n"));
-    format!("{MESSAGES}{}", lines.collect::<String>())
+    format!("{CLOSURES}{MESSAGES}{}", lines.collect::<String>())
 }
 
 /// The feature of crates with state, and of processes that run these locations.

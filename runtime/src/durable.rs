@@ -6,6 +6,8 @@
 //! first the [`Head`], then one for all turns that are written together, with a checksum of what they have said and the
 //! [`Entry`]s that they have handled.
 
+#[cfg(feature = "durable")]
+mod callers;
 mod entry;
 #[cfg(feature = "durable")]
 mod first_form;
@@ -266,6 +268,7 @@ pub(crate) fn settle_turns(node: &mut dyn Node, net: &mut Net) -> bool {
 
 /// The part of a turn that is the same when it is computed again.
 fn step(node: &mut dyn Node, net: &mut Net) {
+    net.go_on_with_detour();
     net.deliver_own(node);
     node.turn(net);
     net.counters.turns += 1;

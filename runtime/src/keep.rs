@@ -16,6 +16,9 @@ use serde::{Deserialize, Serialize};
 #[cfg(feature = "durable")]
 pub use table::{Entries, Share, Table};
 
+/// The name of the section that [`Parts::clients`] writes.
+pub(crate) const CLIENTS_FORM: &str = "what clients depend on";
+
 /// Why a state cannot be saved or loaded.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
@@ -257,11 +260,10 @@ impl<'a> Parts<'a> {
     /// # Errors
     /// It cannot be written.
     pub fn clients(&mut self, form: u64) -> Result<(), KeepError> {
-        const NAME: &str = "what clients depend on";
         #[cfg(feature = "durable")]
         match &mut self.mode {
-            Mode::Save(to) => return to.value(NAME, &form),
-            Mode::Load(from) => from.has_clients = from.value(NAME) == Some(form),
+            Mode::Save(to) => return to.value(CLIENTS_FORM, &form),
+            Mode::Load(from) => from.clients_form = Some(form),
             Mode::Check(_) | Mode::LoadFirst(_) => {}
         }
         Ok(())

@@ -4,7 +4,7 @@
 //! through [`Net`]); `session` exactly-once delivery across reconnections; `wire` frames, codecs, handshake;
 //! `transport` TCP and Unix sockets, read into a `read_buffer`; `tls` who may connect; `membership` addresses; `client` the load driver, and what
 //! applications call a program with; `journal` logs on disk, `durable` processes that survive crashes, both in
-//! `block_file`s; `answers` what programs and files say to closures; `keep` what snapshots save, `msgpack` in which form; `op`, `lattice` the state of operators; `value` untyped values; `counters`,
+//! `block_file`s; `stage` how running processes change to another plan; `answers` what programs and files say to closures; `keep` what snapshots save, `msgpack` in which form; `op`, `lattice` the state of operators; `value` untyped values; `counters`,
 //! `metrics`, `log` monitoring; `limits`.
 //! **Not in this room**: programs, plans, rules. This crate depends on none of ours: generated code is the only
 //! connection.
@@ -48,6 +48,7 @@ mod read_buffer;
 pub mod route;
 mod serve;
 mod session;
+mod stage;
 pub mod tls;
 mod transport;
 pub mod value;
@@ -65,6 +66,6 @@ pub use membership::{Membership, MembershipError};
 pub use net::Net;
 pub use node::Node;
 pub use options::{Flush, Options, Stop};
-pub use plan::{Channel, Log, Place, Plan, Process, Reach, Role, Timer};
+pub use plan::{Channel, Hop, Log, Place, Plan, Process, Reach, Role, Timer};
 pub use serve::{run, serve};
 pub use transport::{Address, AddressError, Reading, Writing, bind_tcp, connect};

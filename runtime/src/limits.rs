@@ -37,6 +37,8 @@ pub const TURN_BYTES_MIN: usize = 64;
 pub const TURN_MS_MAX: u64 = 20;
 /// Connections of clients.
 pub const CLIENTS_MAX: usize = 10_000;
+/// Earlier plans whose clients are still served.
+pub const EARLIER_PLANS_MAX: usize = 8;
 /// Descriptors that clients leave to files, handshakes, and connections to the admin address.
 pub const SPARE_DESCRIPTORS: usize = 64;
 /// Connections without a completed handshake.

@@ -2,7 +2,9 @@
 
 mod arrival;
 mod clients;
+mod detour;
 mod durable;
+mod earlier;
 mod hosted;
 #[cfg(feature = "durable")]
 mod links;
@@ -11,6 +13,11 @@ mod pressure;
 mod send_queue;
 
 pub(crate) use clients::Admission;
+#[cfg(feature = "durable")]
+pub(crate) use detour::SavedDetour;
+pub(crate) use earlier::Earlier;
+#[cfg(feature = "durable")]
+pub(crate) use earlier::{EarlierPlace, EarlierPlan, FIRST_ROLE, Port};
 #[cfg(feature = "durable")]
 pub(crate) use links::Links;
 pub(crate) use peers::{Peer, State};
@@ -24,6 +31,7 @@ use crate::log::{Level, Logger};
 use crate::wire::{WireError, frame};
 use crate::{ClientId, ExitReason, Flush, Instance, Place, Plan};
 use clients::Clients;
+use detour::Detour;
 use peers::Peers;
 use pressure::{Pace, Pressure};
 use send_queue::Flushed;
@@ -74,6 +82,11 @@ pub struct Net {
     pub(crate) stopping: bool,
     /// Other plans whose clients find the same ports here.
     pub(crate) callers: Vec<u64>,
+    /// Other plans whose clients go through the home.
+    pub(crate) earlier: Earlier,
+    pub(crate) detour: Detour,
+    /// Hears its family only, so that this comes to rest.
+    pub(crate) is_isolated: bool,
     /// Why the process has to end.
     pub(crate) ended: Option<ExitReason>,
     pub(crate) end: Rc<Notify>,
@@ -106,6 +119,9 @@ impl Net {
             again: false,
             stopping: false,
             callers: Vec::new(),
+            earlier: Earlier::default(),
+            detour: Detour::default(),
+            is_isolated: false,
             ended: None,
             end: Rc::new(Notify::new()),
             capacity_available: Rc::new(Notify::new()),
@@ -203,10 +219,16 @@ impl Net {
     #[inline]
     pub fn reply<T: Serialize>(&mut self, channel: u16, client: ClientId, value: &T) {
         let role = self.plan.channels.get(channel as usize).map_or(u16::MAX, |channel| channel.to);
-        let Some(at) = self.clients.find(role, client) else { return self.counters.dropped += 1 };
+        let write = |out: &mut Vec<u8>| frame::append(out, channel, value);
+        let Some(at) = self.clients.find(role, client) else {
+            return self.counters.dropped += u64::from(!self.reply_to_earlier(channel, client, &write));
+        };
         let Some(queue) = self.clients.queue(at) else { return self.counters.dropped += 1 };
-        match frame::append(queue.outbox.end(), channel, value) {
-            Ok(bytes) if queue.has_session => self.replied(at, channel, bytes),
+        match write(queue.outbox.end()) {
+            Ok(bytes) if queue.has_session => {
+                self.count_out(channel, bytes);
+                self.replied(at, bytes);
+            }
             Ok(bytes) => {
                 if self.durable.as_ref().is_some_and(TurnLog::is_live) {
                     queue.outbox.hold(bytes);
@@ -219,6 +241,10 @@ impl Net {
                     self.counters.clients_overflowed += 1;
                     self.log.refusal("client_does_not_read", &[("client", &client.number())]);
                     self.close_client(at);
+                }
+                if !self.earlier.0.is_empty() {
+                    // When the turn is computed again, a client without a session is not known.
+                    self.reply_to_earlier(channel, client, &write);
                 }
             }
             Err(error) => self.unsendable(channel, &error),
@@ -251,6 +277,9 @@ impl Net {
     fn sent(&mut self, index: usize, channel: u16, bytes: usize) {
         self.count_out(channel, bytes);
         if self.durable.is_some() {
+            if self.peers.all[index].is_diverted {
+                return self.divert(index, bytes);
+            }
             self.say(Target::Peer(index), bytes);
         }
         if self.peers.all[index].queue.outbox.kept_bytes() > QUEUE_BYTES_MAX && self.peers.all[index].is_full() {

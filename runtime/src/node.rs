@@ -2,7 +2,7 @@
 
 use crate::keep::{KeepError, Parts};
 use crate::wire::WireError;
-use crate::{LogKey, Net, Recovered, Sender};
+use crate::{Hop, LogKey, Net, Recovered, Sender};
 
 /// One process of a program, as the runtime sees it. Generated code implements it with the `State`, `Inputs` and
 /// `Outputs` of its locations.
@@ -41,6 +41,28 @@ pub trait Node {
         &[]
     }
 
+    /// By channel: what other plans of the program know it by. Without an implementation the process works with none of them.
+    fn hops(&self) -> &'static [Hop] {
+        &[]
+    }
+
+    /// In a home: the part that gets an element which `from` has sent on a hop to this family.
+    ///
+    /// # Errors
+    /// [`WireError::Message`] if a client has sent a payload that is no message of the channel.
+    fn part(&self, _channel: u16, _from: Sender, _payload: &[u8]) -> Result<u32, WireError> {
+        Ok(0)
+    }
+
+    /// In a home: takes an element of a hop that another plan sends before some stateless operators, and this one after them. Appends
+    /// what these make of it to `out`, and returns the channel; none if they drop it.
+    ///
+    /// # Errors
+    /// There is no such hop, or the payload is none of its elements.
+    fn translate(&self, _signature: u64, _payload: &[u8], _out: &mut Vec<u8>) -> Result<Option<u16>, WireError> {
+        Err(WireError::Control)
+    }
+
     /// Passes everything that it remembers between two turns to `parts`, which saves it or replaces it by what was saved.
     ///
     /// # Errors
@@ -72,6 +94,15 @@ impl<N: Node + ?Sized> Node for Box<N> {
     }
     fn forms(&self) -> &'static [u64] {
         (**self).forms()
+    }
+    fn hops(&self) -> &'static [Hop] {
+        (**self).hops()
+    }
+    fn part(&self, channel: u16, from: Sender, payload: &[u8]) -> Result<u32, WireError> {
+        (**self).part(channel, from, payload)
+    }
+    fn translate(&self, signature: u64, payload: &[u8], out: &mut Vec<u8>) -> Result<Option<u16>, WireError> {
+        (**self).translate(signature, payload, out)
     }
     fn keep(&mut self, parts: &mut Parts<'_>) -> Result<(), KeepError> {
         (**self).keep(parts)

@@ -68,6 +68,33 @@ pub struct Channel {
     pub piggyback: bool,
 }
 
+/// A channel as other plans of the program know it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Hop {
+    signature: u64,
+    is_ordered: bool,
+}
+
+impl Hop {
+    /// `signature` is the hash of the locations at its ends and of what it carries; 0 for a channel that no other plan can use.
+    pub const fn new(signature: u64) -> Hop {
+        Hop { signature, is_ordered: false }
+    }
+
+    /// The same for an output whose order clients may rely on.
+    pub const fn ordered(signature: u64) -> Hop {
+        Hop { signature, is_ordered: true }
+    }
+
+    pub(crate) fn signature(self) -> Option<u64> {
+        Some(self.signature).filter(|signature| *signature != 0)
+    }
+
+    pub(crate) fn is_ordered(self) -> bool {
+        self.is_ordered
+    }
+}
+
 /// Which members of two roles a channel connects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reach {
@@ -141,6 +168,17 @@ impl Plan {
         self.roles.iter().enumerate().map(|(index, role)| (index as u16, role)).filter(move |(_, role)| {
             role.process == Some(place.process) && place.member < role.members && place.part < role.parts
         })
+    }
+
+    /// The process that has the location which `place` runs, or helps.
+    pub(crate) fn home(&self, place: Place) -> Place {
+        let home = self.roles_at(place).find_map(|(_, role)| self.place(Instance::new(role.family, place.member, 0)));
+        home.unwrap_or(place)
+    }
+
+    /// The role that clients connect as.
+    pub(crate) fn clients(&self) -> Option<u16> {
+        (0..).zip(self.roles).find(|(_, role)| role.process.is_none()).map(|(index, _)| index)
     }
 
     /// Whether everything that runs in `place` may restart.

@@ -5,6 +5,7 @@
 mod accept;
 mod admin;
 mod alone;
+mod change;
 mod dial;
 mod maintenance;
 mod pacing;
@@ -72,7 +73,7 @@ fn serve_boxed(plan: &'static Plan, process: u16, node: Make<'_>) -> ExitCode {
     let settles = arguments.next_if(|first| first == SETTLE).is_some();
     #[cfg(feature = "durable")]
     if arguments.next_if(|first| first == taking_over::INSPECT).is_some() {
-        return taking_over::inspect(plan, &arguments.next().unwrap_or_default());
+        return taking_over::inspect(plan, &taking_over::origin(&mut arguments));
     }
     #[cfg(feature = "durable")]
     let from = arguments.next_if(|first| first == taking_over::TAKE_OVER).map(|_| taking_over::origin(&mut arguments));
@@ -235,6 +236,7 @@ async fn start(
         pacing: Pacing::new(),
         client_buffers: Arc::default(),
     });
+    change::isolate_when_asked(&core);
     spawn_local(accept::accept(core.clone(), listener));
     if let Some((listener, address)) = admin {
         core.net.borrow().log.line(Level::Info, "admin", &[("address", &address)]);

@@ -124,7 +124,7 @@ impl Outbox {
     }
 
     /// The position in the stream after everything in the buffer.
-    fn end_position(&self) -> u64 {
+    pub fn end_position(&self) -> u64 {
         self.acknowledged + self.stream_bytes() as u64
     }
 
@@ -138,6 +138,11 @@ impl Outbox {
     #[inline]
     pub fn last_bytes(&self, count: usize) -> &[u8] {
         &self.bytes[self.bytes.len() - count..]
+    }
+
+    /// Takes back the last `count` bytes, which were just appended.
+    pub fn take_last(&mut self, count: usize) -> Vec<u8> {
+        self.bytes.split_off(self.bytes.len() - count)
     }
 
     /// The bytes that were not written yet, and may be.

@@ -2,9 +2,12 @@
 
 mod bincode;
 mod codec;
+pub(crate) mod envelope;
+pub(crate) mod fields;
 pub mod form;
 pub mod frame;
 pub mod hello;
+pub mod optional;
 mod postcard;
 #[cfg(test)]
 mod tests;

@@ -136,11 +136,10 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         upgrade::go_on(data, &manifest, &run_folder, &asked, ui)?;
         run_folder.keep_plan(&source.text)?;
     }
-    let start = |manifest| Fleet::start(manifest, &run_folder, args.tcp, args.search.flush(), &asked, ui);
-    let mut fleet = start(manifest)?;
+    let mut fleet = Fleet::start(manifest, &run_folder, args.tcp, args.search.flush(), &asked, ui)?;
     let start_time = began.elapsed() - build;
     if args.serve.is_wanted() {
-        let served = serve::serve(&args.serve, &mut fleet, &start, &run_folder, &asked, ui);
+        let served = serve::serve(&args.serve, &mut fleet, &run_folder, &asked, ui);
         fleet.withdraw(&run_folder);
         fleet.stop();
         return served;

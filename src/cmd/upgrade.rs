@@ -162,7 +162,7 @@ impl NewProgram {
         }
         ui.live().say("changing over");
         let changed = live::ask(data, &wanted, &asked)?;
-        Ok(if changed.is_own || !changed.rows.is_empty() { changed } else { known })
+        Ok(if changed.is_own || !changed.rows.is_empty() { changed } else { Succession { how: changed.how, ..known } })
     }
 
     fn rehearse(&self, data: &Path, successor: &Successor<'_>) -> Result<Succession, Problem> {
@@ -209,8 +209,7 @@ pub fn go_on(data: &Path, manifest: &Manifest, folder: &Folder, asked: &Asked, u
 pub fn succeed(data: &Path, missing: &MissingStreams, successor: Successor<'_>) -> Result<Succession, Problem> {
     exchange::finish(data)?;
     if !successor.is_needed(data)? {
-        let program = successor.manifest.program.clone();
-        return Ok(Succession { program, is_own: true, rows: Vec::new(), clients: 0, _locks: Vec::new() });
+        return Ok(Succession::without_rows(&successor.manifest.program, true));
     }
     let succession = successor.take_over(data, &exchange::next(data), missing)?;
     if succession.is_possible() {

@@ -11,7 +11,7 @@
 //! `SUKI_FAULTS` says how many faults strike each program, `SUKI_SEED` repeats a campaign whose seed was printed. Full and
 //! slow disks need root and `strace`; where these are missing, so are the faults.
 
-mod faults;
+pub mod faults;
 pub mod processes;
 mod proxies;
 

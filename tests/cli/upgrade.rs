@@ -1,13 +1,14 @@
 //! Durable processes are replaced by another version of their program, or by another plan of it, and go on with their state.
 
-use crate::run::{cache, left, processes, remaining, runner, runs, wait_until};
+mod families;
+mod service;
+
+use crate::run::{cache, left, remaining, runner, runs};
 use crate::support::{Run, command, root, run, scratch};
 use serde_json::Value;
+use service::{OnDrop, Service, post};
 use std::collections::BTreeMap;
-use std::io::{BufRead, BufReader, Read, Write};
-use std::net::TcpStream;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
@@ -211,67 +212,9 @@ fn registers_are_divided_over_parts_and_put_together_again() {
     assert_eq!(played(&several, &out, &gets)["replies"].len(), 200);
 }
 
-/// `suki-opt run --http` with durable processes.
-struct Service {
-    run: Child,
-    address: String,
-    runs: PathBuf,
-}
-
-impl Service {
-    fn start(name: &str, file: &Path, data: &Path) -> Service {
-        let runs = runs(name);
-        let args = [path(file), "--plan", "source", "--http", "0", "--data", path(data)];
-        let mut run = runner(&args, &runs).stdout(Stdio::piped()).spawn().expect("the binary is built");
-        let mut lines = BufReader::new(run.stdout.take().expect("it is piped")).lines().map_while(Result::ok);
-        let url = lines.next().expect("it says where it serves");
-        Service { run, address: url.trim_start_matches("http://").to_string(), runs }
-    }
-
-    /// Ends it, so that all of its processes end as well.
-    fn end(mut self, signal: &str) {
-        let killed = Command::new("kill").args([signal, &self.run.id().to_string()]).status();
-        assert!(killed.expect("there is a kill").success());
-        self.run.wait().expect("it is ours");
-        wait_until("the end of all processes", || processes(&self.runs).is_empty());
-        let _ = std::fs::remove_dir_all(&self.runs);
-    }
-}
-
-impl Drop for Service {
-    fn drop(&mut self) {
-        // A test that fails ends it here, and it ends its processes.
-        let _ = self.run.kill();
-        let _ = self.run.wait();
-    }
-}
-
-/// The answer to a request for a register; none if there is none, or it is not known what has become of the request.
+/// The answer to a request for a register.
 fn called(address: &str, key: u64, op: &Value) -> Option<Value> {
-    let body = serde_json::json!({"key": key, "op": op}).to_string();
-    let mut stream = TcpStream::connect(address).ok()?;
-    stream.set_read_timeout(Some(Duration::from_secs(20))).ok()?;
-    let length = body.len();
-    let head = "POST /requests HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length:";
-    stream.write_all(format!("{head} {length}\r\n\r\n{body}").as_bytes()).ok()?;
-    let mut response = String::new();
-    stream.read_to_string(&mut response).ok()?;
-    let (head, body) = response.split_once("\r\n\r\n")?;
-    match head.split(' ').nth(1)? {
-        "200" => serde_json::from_str(body).ok(),
-        // A gateway that ends sends those on who come at the last moment.
-        "307" => called(address, key, op),
-        _ => None,
-    }
-}
-
-/// Does something at the end, whatever that is.
-struct OnDrop<F: Fn()>(F);
-
-impl<F: Fn()> Drop for OnDrop<F> {
-    fn drop(&mut self) {
-        self.0();
-    }
+    post(address, &serde_json::json!({"key": key, "op": op}))
 }
 
 /// Callers write all the time, and remember what was acknowledged. The service gets four parts after a crash, then one again; and

@@ -42,7 +42,7 @@ impl Meanings {
 }
 
 /// The stream that `id` only moves between a member and its helpers, or gives up the order of.
-fn unmoved(plan: &Plan, mut id: OperatorId) -> OperatorId {
+pub(super) fn unmoved(plan: &Plan, mut id: OperatorId) -> OperatorId {
     // A cycle has a hop.
     while plan.op(id).kind() == Kind::Move || matches!(plan.op(id), Op::Unordered) {
         id = plan.input(id, 0);
@@ -51,7 +51,7 @@ fn unmoved(plan: &Plan, mut id: OperatorId) -> OperatorId {
 }
 
 /// The hash of an operator with its closures, and all that these call.
-fn own(plan: &Plan, items: &Items, id: OperatorId) -> u64 {
+pub(super) fn own(plan: &Plan, items: &Items, id: OperatorId) -> u64 {
     let op = match plan.op(id) {
         Op::RecoverPart { element, log, at, .. } => {
             &Op::Recover { element: element.clone(), log: log.clone(), at: *at }
@@ -70,18 +70,14 @@ fn own(plan: &Plan, items: &Items, id: OperatorId) -> u64 {
         // Its closure says to which part an element goes.
         return start;
     }
-    op.closures().into_iter().fold(start, |hash, closure| {
-        let tokens = closure.closure().into_token_stream();
-        let named = items.behind(tokens.clone());
-        named.iter().fold(hash_tokens(tokens, hash), |hash, item| hash_tokens(items.0[item].clone(), hash))
-    })
+    op.closures().into_iter().fold(start, |hash, closure| items.hash(closure.closure().into_token_stream(), hash))
 }
 
 /// The types, constants and functions of a program by name. Types and constants are without comments.
-struct Items(BTreeMap<String, TokenStream>);
+pub(super) struct Items(BTreeMap<String, TokenStream>);
 
 impl Items {
-    fn of(plan: &Plan) -> Self {
+    pub fn of(plan: &Plan) -> Self {
         let mut found = Self(BTreeMap::new());
         for item in items(plan.program) {
             match &item {
@@ -100,7 +96,7 @@ impl Items {
         found
     }
 
-    fn types(plan: &Plan) -> Self {
+    pub fn types(plan: &Plan) -> Self {
         let mut found = Self(BTreeMap::new());
         types_and_constants(plan.program).for_each(|(name, item)| found.add(&name, &item));
         found
@@ -109,6 +105,12 @@ impl Items {
     /// Methods of several types may have one name.
     fn add(&mut self, name: &syn::Ident, item: &impl ToTokens) {
         self.0.entry(name.to_string()).or_default().extend(item.to_token_stream());
+    }
+
+    /// The hash of `tokens` with all items behind them.
+    pub fn hash(&self, tokens: TokenStream, so_far: u64) -> u64 {
+        let named = self.behind(tokens.clone());
+        named.iter().fold(hash_tokens(tokens, so_far), |hash, item| hash_tokens(self.0[item].clone(), hash))
     }
 
     /// All items that `tokens` name, and those that they name.

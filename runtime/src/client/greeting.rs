@@ -27,8 +27,22 @@ impl Access {
     }
 }
 
-/// Connects to a process and introduces a client.
+/// Connects to a process and introduces a client. Where another plan has taken over, the home of a helper answers in its place.
 pub(super) async fn greet(plan: &Plan, access: &Access, to: Place, from: From) -> io::Result<Greeted> {
+    let (hello, home) = (Hello { plan: plan.hash, to, from }, plan.home(to));
+    let greeted = say(plan, access, to, hello).await;
+    let is_gone = matches!(greeted, Err(_) | Ok((_, _, Err(Refusal::Plan | Refusal::Address))));
+    if !is_gone || home == to || !matches!(from, From::Session { .. }) {
+        return greeted;
+    }
+    match say(plan, access, home, hello).await {
+        Ok((reading, writing, answer @ (Ok(_) | Err(Refusal::Resume)))) => Ok((reading, writing, answer)),
+        Ok(_) | Err(_) => greeted,
+    }
+}
+
+/// Says a hello to the process `to`.
+async fn say(plan: &Plan, access: &Access, to: Place, hello: Hello) -> io::Result<Greeted> {
     let name = plan.name(to);
     let address = access.membership.address(plan, to).map_err(|error| io::Error::other(error.to_string()))?;
     let address = address.ok_or_else(|| io::Error::other(format!("{name} has not started yet")))?;
@@ -38,7 +52,7 @@ pub(super) async fn greet(plan: &Plan, access: &Access, to: Place, from: From) -
     let patience = Duration::from_millis(crate::limits::HELLO_MS_MAX);
     let (mut reading, writing) =
         timeout(patience, connect(access.tls.as_ref(), plan, to, &address)).await.map_err(late)??;
-    writing.write_all(&Hello { plan: plan.hash, to, from }.encode()).await?;
+    writing.write_all(&hello.encode()).await?;
     let mut answer = [0; WELCOME_BYTES];
     timeout(patience, reading.read_exact(&mut answer)).await.map_err(late)??;
     Ok((reading, writing, decode_answer(&answer)))

@@ -3,6 +3,8 @@
 //! An entry is a byte for its kind and its fields, little-endian. Bytes follow their `u32` length.
 
 use crate::ClientId;
+use crate::stage::Stage;
+use crate::wire::fields::Fields;
 
 /// One event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,6 +27,8 @@ pub enum Entry<'a> {
     Turn,
     /// What a program or file has said to a closure in this turn.
     Answer { bytes: &'a [u8] },
+    /// The turn goes on to this stage of a detour.
+    Stage { stage: Stage },
 }
 
 impl<'a> Entry<'a> {
@@ -55,6 +59,7 @@ impl<'a> Entry<'a> {
             Entry::Ended { role, client } => put(6, &[&role.to_le_bytes(), &client.number().to_le_bytes()]),
             Entry::Turn => put(7, &[]),
             Entry::Answer { bytes } => put(8, &[&(bytes.len() as u32).to_le_bytes(), bytes]),
+            Entry::Stage { stage } => put(9, &[&[stage as u8]]),
         }
     }
 
@@ -75,44 +80,11 @@ impl<'a> Entry<'a> {
             6 => Entry::Ended { role: rest.u16()?, client: rest.client()? },
             7 => Entry::Turn,
             8 => Entry::Answer { bytes: rest.bytes()? },
+            9 => Entry::Stage { stage: Stage::ALL.get(usize::from(rest.take::<1>()?[0]))?.0 },
             _ => return None,
         };
         *bytes = rest.0;
         Some(entry)
-    }
-}
-
-/// The fields that are left.
-struct Fields<'a>(&'a [u8]);
-
-impl<'a> Fields<'a> {
-    fn take<const N: usize>(&mut self) -> Option<[u8; N]> {
-        let (field, rest) = self.0.split_first_chunk()?;
-        self.0 = rest;
-        Some(*field)
-    }
-
-    fn u16(&mut self) -> Option<u16> {
-        self.take().map(u16::from_le_bytes)
-    }
-
-    fn u32(&mut self) -> Option<u32> {
-        self.take().map(u32::from_le_bytes)
-    }
-
-    fn u64(&mut self) -> Option<u64> {
-        self.take().map(u64::from_le_bytes)
-    }
-
-    fn client(&mut self) -> Option<ClientId> {
-        self.u64().map(ClientId::new)
-    }
-
-    fn bytes(&mut self) -> Option<&'a [u8]> {
-        let length = self.u32()? as usize;
-        let (bytes, rest) = self.0.split_at_checked(length)?;
-        self.0 = rest;
-        Some(bytes)
     }
 }
 
@@ -133,6 +105,7 @@ mod tests {
             Entry::Ended { role: 2, client },
             Entry::Turn,
             Entry::Answer { bytes: b"7" },
+            Entry::Stage { stage: Stage::Returned },
         ];
         let mut bytes = Vec::new();
         all.iter().for_each(|entry| entry.append(&mut bytes));

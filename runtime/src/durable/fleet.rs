@@ -3,10 +3,10 @@
 use super::folder::Folder;
 use super::replay::MAGIC;
 use super::sections::Saved;
-use super::snapshot::{self, HEAD, NAMES, NETWORK};
+use super::snapshot::{self, DETOUR, HEAD, NAMES, NETWORK};
 use super::{Head, Names};
 use crate::block_file::{self, BlockError};
-use crate::net::Links;
+use crate::net::{Links, SavedDetour};
 use crate::wire::{Codec, Wire};
 use crate::{Plan, ServeError};
 use rustix::io::Errno;
@@ -39,13 +39,14 @@ pub struct Member {
     snapshot: Option<u64>,
 }
 
-/// The processes that have their states in `data`, by name.
+/// The processes that have their states in `data`, by name: those of `family`, or all if that is empty.
 ///
 /// # Errors
 /// A file cannot be used.
-pub fn members(data: &Path) -> Result<Vec<Member>, ServeError> {
-    let mut members =
-        Folder::all(data)?.into_iter().map(|folder| member(data, folder)).collect::<Result<Vec<_>, _>>()?;
+pub fn members(data: &Path, family: &[String]) -> Result<Vec<Member>, ServeError> {
+    let named = || family.iter().map(|name| Folder::new(data, name)).collect();
+    let folders = if family.is_empty() { Folder::all(data)? } else { named() };
+    let mut members = folders.into_iter().map(|folder| member(data, folder)).collect::<Result<Vec<_>, _>>()?;
     members.sort_by(|a, b| a.name.cmp(&b.name));
     Ok(members)
 }
@@ -117,6 +118,7 @@ pub struct Resting {
     pub head: Head,
     pub names: Names,
     pub links: Links,
+    pub detour: SavedDetour,
     pub file: Saved,
 }
 
@@ -135,7 +137,8 @@ impl Resting {
         let read = || -> Result<Resting, BlockError> {
             let mut file = snapshot::open_saved(&path)?;
             let (head, names, links) = (file.value(HEAD)?, file.value(NAMES)?, file.value(NETWORK)?);
-            Ok(Resting { name: member.name.clone(), head, names, links, file })
+            let detour = file.value(DETOUR).unwrap_or_default();
+            Ok(Resting { name: member.name.clone(), head, names, links, detour, file })
         };
         read().map_err(|error| super::replay::refused(&path, error))
     }
@@ -146,17 +149,27 @@ impl Resting {
     }
 }
 
-/// What is on its way between processes that are at rest, in words.
-pub fn on_their_way(all: &[Resting]) -> Vec<String> {
+/// What is on its way between processes that are at rest, in words. `are_all`: otherwise they are one family, whose home keeps what
+/// it has for others.
+pub fn on_their_way(all: &[Resting], are_all: bool) -> Vec<String> {
     let mut found = Vec::new();
+    let named = |name: &str| all.iter().find(|one| one.name == name);
     for from in all {
         if from.links.has_own() {
             found.push(format!("{} has messages for itself", from.name));
         }
-        for (index, to) in from.names.places.iter().enumerate() {
-            let back = |to: &Resting| to.names.places.iter().position(|name| *name == from.name);
-            let received = all.iter().find(|one| one.name == *to).and_then(|to| Some(to.links.received(back(to)?)));
-            let bytes = from.links.sent(index).saturating_sub(received.unwrap_or(0));
+        if from.detour.has_barriers() {
+            found.push(format!("{} holds messages back", from.name));
+        }
+        let direct = from.names.places.iter().enumerate().filter_map(|(index, name)| {
+            let back =
+                named(name).and_then(|to| to.links.peer(to.names.places.iter().position(|it| *it == from.name)?));
+            Some((name, from.links.peer(index)?, back))
+        });
+        let links = from.detour.links.iter().filter(|_| are_all);
+        let links = links.map(|(name, link)| (name, link, named(name).and_then(|to| to.detour.links.get(&from.name))));
+        for (to, link, back) in direct.chain(links) {
+            let bytes = link.sent().saturating_sub(back.map_or(0, |back| back.received()));
             if bytes > 0 {
                 found.push(format!("{bytes} bytes from {} have not arrived at {to}", from.name));
             }

@@ -32,6 +32,11 @@ impl Head {
         }
     }
 
+    /// The same head for a process that goes on with the sessions of `before`.
+    pub fn following(self, before: &Head) -> Head {
+        Head { incarnation: before.incarnation, ..self }
+    }
+
     /// The head of the next file of the same process.
     pub fn next(&self, plan: &Plan) -> Head {
         Head { plan: plan.hash, ..self.clone() }

@@ -17,8 +17,8 @@ pub struct Loading {
     is_take_over: bool,
     /// What it takes over.
     taken: Vec<Taken>,
-    /// Whether old clients find the same ports.
-    pub has_clients: bool,
+    /// What the clients of the program that loads depend on.
+    pub clients_form: Option<u64>,
 }
 
 /// What becomes of a state.
@@ -50,7 +50,7 @@ pub struct Taken {
 impl Loading {
     /// Loads the snapshot of the same process.
     pub fn own(file: Saved) -> Loading {
-        Loading { files: vec![file], part: None, is_take_over: false, taken: Vec::new(), has_clients: false }
+        Loading { files: vec![file], part: None, is_take_over: false, taken: Vec::new(), clients_form: None }
     }
 
     /// Loads the snapshot of the same process, which may have been another version of the program.
@@ -71,7 +71,7 @@ impl Loading {
             Taken { stream: **stream, before, outcome, why: String::new(), entries: 0 }
         });
         let taken = taken.collect();
-        Loading { files, part: Some(part), is_take_over: true, taken, has_clients: false }
+        Loading { files, part: Some(part), is_take_over: true, taken, clients_form: None }
     }
 
     /// Whether the state is that of another program or plan.
@@ -96,11 +96,6 @@ impl Loading {
         let mut lost = sections.filter(|one| one.title.is_stream() && one.entries > 0 && !is_taken(&one.title));
         let name = &lost.next()?.title.name;
         Some(format!("the program has no `{name}` any more: `suki-opt upgrade --drop {name}` forgets its state"))
-    }
-
-    /// A value that all of them have alike.
-    pub fn value<T: DeserializeOwned>(&mut self, name: &str) -> Option<T> {
-        self.files.first_mut().and_then(|file| file.value(name).ok())
     }
 
     /// What has become of each state.

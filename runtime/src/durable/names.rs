@@ -1,6 +1,7 @@
 //! What the numbers in a snapshot's network stand for.
 
 use crate::Plan;
+use crate::net::EarlierPlace;
 use serde::{Deserialize, Serialize};
 
 /// The names of a plan's processes, locations and logs.
@@ -38,8 +39,35 @@ impl Names {
         }
     }
 
+    /// The name of the home of a process.
+    pub fn home(&self, place: &str) -> String {
+        let (kind, member, _) = split(place);
+        let role = self.roles.iter().find(|role| role.process == kind);
+        let home = role.and_then(|role| self.roles.iter().find(|home| home.name == role.home));
+        home.map_or_else(|| place.into(), |home| format!("{}/{member}/0", home.process))
+    }
+
+    /// All processes that have the same home as this one.
+    pub fn family(&self, place: &str) -> Vec<EarlierPlace> {
+        let mut kinds: Vec<&str> = self.places.iter().map(|name| split(name).0).collect();
+        kinds.dedup();
+        let home = self.home(place);
+        let family = self.places.iter().filter(|name| self.home(name) == home).filter_map(|name| {
+            let (kind, _, part) = split(name);
+            let process = kinds.iter().position(|known| *known == kind)? as u16;
+            Some(EarlierPlace { name: name.clone(), process, part: part.parse().ok()? })
+        });
+        family.collect()
+    }
+
     /// The number of members of a location of the source program.
     pub fn members(&self, home: &str) -> Option<u32> {
         self.roles.iter().find(|role| role.name == home).map(|role| role.members)
     }
+}
+
+/// The kind, the member and the part in the name of a process.
+fn split(place: &str) -> (&str, &str, &str) {
+    let mut pieces = place.split('/');
+    [(); 3].map(|()| pieces.next().unwrap_or_default()).into()
 }

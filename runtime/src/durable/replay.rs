@@ -176,6 +176,7 @@ fn happen(node: &mut dyn Node, net: &mut Net, entry: Entry<'_>) -> Result<(), St
             net.remove_client(at);
         }
         Entry::Answer { bytes } => answers::repeat(bytes),
+        Entry::Stage { stage } => net.detour.next = Some(stage),
         // It is no event, but stands between them.
         Entry::Turn => {}
     }

@@ -170,7 +170,7 @@ pub fn settle(plan: &'static Plan, process: u16, options: &Options, mut node: Bo
     };
     let mut net = Net::new(plan, me, 0, Flush::Turn, Journal::noted());
     net.log = Logger::silent();
-    net.make_durable();
+    net.make_durable(node.hops());
     let mut replay = Replay {
         node: &mut *node,
         net: &mut net,

@@ -8,8 +8,8 @@ use super::sections::{self, Saved, Writer};
 use super::{Head, Names};
 use crate::Node;
 use crate::block_file::BlockError;
-use crate::keep::{KeepError, Parts};
-use crate::net::Net;
+use crate::keep::{CLIENTS_FORM, KeepError, Parts};
+use crate::net::{Net, Port};
 use std::fs::File;
 use std::io::{Read, Seek};
 use std::path::Path;
@@ -20,6 +20,9 @@ pub const NAMES: &str = "the plan";
 pub const NETWORK: &str = "the network";
 const CALLERS: &str = "plans of clients";
 const FORMS: &str = "forms of channels";
+pub const PORTS: &str = "ports of clients";
+pub const EARLIER: &str = "earlier plans";
+pub const DETOUR: &str = "the detour";
 
 /// Writes the snapshot with this number: first beside its place, then it is complete and moved there.
 ///
@@ -34,6 +37,9 @@ pub fn save(folder: &Folder, number: u64, head: &Head, node: &mut dyn Node, net:
     writer.value(NETWORK, &net.links())?;
     writer.value(CALLERS, &net.callers)?;
     writer.value(FORMS, &node.forms())?;
+    writer.value(PORTS, &Port::all(net.plan, node.hops()))?;
+    writer.value(EARLIER, &net.earlier)?;
+    writer.value(DETOUR, &net.saved_detour())?;
     node.keep(&mut Parts::save(&mut writer))?;
     writer.finish()?;
     std::fs::rename(&beside, &path)?;
@@ -98,7 +104,9 @@ pub fn load(path: &Path, node: &mut dyn Node, net: &mut Net) -> Result<(Head, bo
             let has_same_forms = !forms.is_empty() && forms == node.forms();
             head.fits(net.plan, net.me, has_same_forms).map_err(BlockError::Refused)?;
             net.restore(saved.value(NETWORK)?).map_err(BlockError::Refused)?;
-            let callers = callers(&mut saved);
+            net.restore_detour(saved.value(DETOUR).unwrap_or_default()).map_err(BlockError::Refused)?;
+            net.earlier = saved.value(EARLIER).unwrap_or_default();
+            let (callers, clients_form) = (callers(&mut saved), saved.value(CLIENTS_FORM).ok());
             // Where messages are the same, states may change.
             let mut loading = if has_same_forms && head.plan() != net.plan.hash {
                 let mut streams = Vec::new();
@@ -111,7 +119,7 @@ pub fn load(path: &Path, node: &mut dyn Node, net: &mut Net) -> Result<(Head, bo
             if let Some(why) = loading.refused() {
                 return Err(BlockError::Refused(why));
             }
-            if loading.has_clients {
+            if clients_form.is_some() && clients_form == loading.clients_form {
                 net.callers = callers;
                 // Clients of another version of the program go on.
                 if head.plan() != net.plan.hash && !net.callers.contains(&head.plan()) {

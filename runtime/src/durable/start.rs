@@ -37,7 +37,7 @@ pub(crate) fn open(
     let lock = block_file::open_locked(&lock).map_err(|error| refused(&lock, error))?;
     let extent = folder.extent()?;
     let savable = node.keep(&mut Parts::check(&mut Vec::new()));
-    net.make_durable();
+    net.make_durable(node.hops());
     let started = Instant::now();
     let mut replay = Replay { node, net, recovered, head: None, turns: 0, has_same_forms: false, plan: None };
     if let Some(number) = extent.snapshot {

@@ -6,15 +6,16 @@ use super::folder::Folder;
 use super::loading::{Loading, Taken, old_titles};
 use super::replay::{MAGIC, refused};
 use super::start::first_block;
-use super::{Head, Names, snapshot};
+use super::{Head, Names, callers, snapshot};
 use crate::block_file::{self, BlockError, BlockFile};
 use crate::journal::Journal;
 use crate::keep::{Parts, Title};
 use crate::log::Logger;
-use crate::net::Net;
+use crate::net::{Net, SavedDetour};
+use crate::stage::{self, Stage};
 use crate::{Flush, JournalError, Node, Options, Place, Plan, Recovered, ServeError};
 use serde::Serialize;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 /// The number of the first file of turns.
 const FIRST: u64 = 1;
@@ -35,17 +36,19 @@ pub struct Inspected {
 ///
 /// # Errors
 /// A file cannot be used.
-pub fn inspect(plan: &Plan, data: &Path) -> Result<Inspected, ServeError> {
-    let processes = fleet::members(data)?;
+pub fn inspect(plan: &Plan, from: &Origin) -> Result<Inspected, ServeError> {
+    let processes = fleet::members(&from.folder, &from.family)?;
     let places: Vec<String> = plan.places().map(|place| plan.name(place)).collect();
-    let is_own = processes.iter().all(|one| one.plan == plan.hash && places.contains(&one.name));
+    // Taking over ends a change of plans that was interrupted.
+    let is_changing = from.folder.join(stage::FILE).exists();
+    let is_own = !is_changing && processes.iter().all(|one| one.plan == plan.hash && places.contains(&one.name));
     let (mut restless, mut refused) = (Vec::new(), Vec::new());
     if !is_own {
         let unsettled = processes.iter().filter(|one| !one.is_settled);
         restless.extend(unsettled.map(|one| format!("{} has turns that are in no snapshot", one.name)));
         if restless.is_empty() {
             let all = processes.iter().map(Resting::read).collect::<Result<Vec<_>, _>>()?;
-            restless = fleet::on_their_way(&all);
+            restless = fleet::on_their_way(&all, from.family.is_empty());
             refused = all.first().map_or_else(Vec::new, |one| other_members(&one.names, &Names::of(plan)));
         }
     }
@@ -80,6 +83,8 @@ pub struct Origin {
     pub folder: PathBuf,
     /// Streams by their old names and their new ones.
     pub renamed: Vec<(String, String)>,
+    /// The processes of one family, while the others go on; empty for all.
+    pub family: Vec<String>,
 }
 
 /// Makes the first snapshot of a process in `options.data` from the states in `from`, which stay as they are.
@@ -100,16 +105,24 @@ pub fn take_over(
     let mut streams = Vec::new();
     node.keep(&mut Parts::check(&mut streams)).map_err(|error| failed(error.into()))?;
     let mut old = Vec::new();
-    for member in fleet::members(&from.folder)? {
+    for member in fleet::members(&from.folder, &from.family)? {
         let mut resting = Resting::read(&member)?;
         resting.file.rename(&from.renamed).map_err(failed)?;
         if resting.member() == Some(me.member) {
             old.push(resting);
         }
     }
+    let mut net = Net::new(plan, me, 0, Flush::Turn, Journal::noted());
+    net.log = Logger::silent();
+    net.make_durable(node.hops());
+    let mut head = Head::new(plan, me, &Recovered::default());
+    if !from.family.is_empty() {
+        // If the change is interrupted before this process has started, only this program can receive what others have for it.
+        fleet::keep_program(plan, process, &from.folder).map_err(|error| failed(error.into()))?;
+        head = go_on_apart(&old, head, &mut net).map_err(|why| failed(BlockError::Refused(why)))?;
+    }
     let identities: Vec<_> = old.iter().map(|one| one.links.identities()).collect();
-    let itself = old.iter().position(|one| one.name == plan.name(me));
-    let itself = itself.map(|at| (old[at].links.clone(), old[at].head.plan(), snapshot::callers(&mut old[at].file)));
+    let callers = callers::Callers::of(&mut old, &net);
     let files: Vec<_> = old.into_iter().map(|one| one.file).collect();
     let before = old_titles(&files).into_iter().map(|title| {
         let entries =
@@ -120,21 +133,13 @@ pub fn take_over(
     let before = before.collect();
     let mut loading = Loading::take_over(files, me.part, &streams);
     node.keep(&mut Parts::load(&mut loading)).map_err(|error| failed(error.into()))?;
-    let mut net = Net::new(plan, me, 0, Flush::Turn, Journal::noted());
-    net.log = Logger::silent();
-    net.make_durable();
-    if let Some((links, plan, callers)) = itself.filter(|_| loading.has_clients) {
-        net.restore_clients(links).map_err(|why| failed(BlockError::Refused(why)))?;
-        net.callers = callers;
-        net.callers.push(plan);
-    }
+    callers::take_over(&callers, loading.clients_form, &mut net).map_err(|why| failed(BlockError::Refused(why)))?;
     // New clients are told that others have used the state.
     for (identity, have_others) in identities {
         let is_another = net.clients.identity.zip(identity).is_some_and(|(one, other)| one != other);
         net.clients.have_others |= have_others || is_another;
         net.clients.identity = net.clients.identity.or(identity);
     }
-    let head = Head::new(plan, me, &Recovered::default());
     let mut write = || -> Result<(), BlockError> {
         // It makes the folder, and keeps others away.
         let _lock = block_file::open_locked(&folder.lock())?;
@@ -147,3 +152,19 @@ pub fn take_over(
     let clients = net.clients.len();
     Ok(Report { process: plan.name(me), taken: loading.into_taken(), before, clients })
 }
+
+/// Lets a process begin while families are apart: a home goes on with the sessions that it had with the others. Returns its head.
+fn go_on_apart(old: &[Resting], head: Head, net: &mut Net) -> Result<Head, String> {
+    if let Some(one) = old.iter().find(|one| one.detour.stage != Stage::Apart) {
+        return Err(format!("{} still has direct sessions with other families", one.name));
+    }
+    if !net.detour.homes.is_home() {
+        return net.restore_detour(SavedDetour::apart()).map(|()| head);
+    }
+    let home = old.iter().find(|one| one.name == head.process()).ok_or("the old plan has another home")?;
+    net.restore_detour(home.detour.clone())?;
+    Ok(head.following(&home.head))
+}
+
+#[cfg(test)]
+mod tests;

@@ -328,7 +328,7 @@ fn two_files(name: &str) -> (Folder, (Adder, Vec<Vec<u8>>)) {
 fn each_file_is_one_programs() {
     let (folder, expect) = two_files("versions");
     let later: &'static Plan = Box::leak(Box::new(Plan { hash: 6, ..PLAN }));
-    let written_by = || fleet::members(&folder.0.join("data")).expect("they can be read")[0].plan;
+    let written_by = || fleet::members(&folder.0.join("data"), &[]).expect("they can be read")[0].plan;
     assert_eq!((written_by(), folder.file("turns.2").exists()), (5, false));
     assert_eq!(Running::of(later, &folder).expect("all is there").state(), expect);
     assert_eq!((written_by(), folder.file("turns.2").exists()), (6, true));

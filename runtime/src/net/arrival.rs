@@ -2,6 +2,7 @@
 
 use super::{Net, Target};
 use crate::counters::Traffic;
+use crate::wire::envelope::{self, Envelope};
 use crate::wire::frame::{self, Frame, Pieces};
 use crate::wire::{WireError, frame::CONTROL};
 use crate::{Channel, ClientId, Instance, Node, Place, Plan, Sender};
@@ -19,7 +20,7 @@ pub(crate) struct Inlet {
     role: u16,
     /// None: clients.
     process: Option<u16>,
-    here: bool,
+    pub here: bool,
 }
 
 /// By channel.
@@ -92,14 +93,31 @@ impl Net {
     #[inline]
     fn data(&mut self, node: &mut dyn Node, source: Source, frame: Frame<'_>) -> Result<(), WireError> {
         let inlet = self.inlets.get(frame.channel as usize).filter(|inlet| inlet.here);
-        let Some(inlet) = inlet else { return Err(WireError::Channel(frame.channel)) };
-        let sender = match source {
-            Source::Peer(peer) if inlet.process == Some(peer.process) => {
+        let sender = match (source, inlet) {
+            (Source::Peer(peer), Some(inlet)) if inlet.process == Some(peer.process) => {
                 Sender::Peer(Instance::new(inlet.role, peer.member, peer.part))
             }
-            Source::Client(role, client) if inlet.role == role => Sender::Client(client),
-            Source::Peer(_) | Source::Client(..) => return Err(WireError::Channel(frame.channel)),
+            (Source::Client(role, client), Some(inlet)) if inlet.role == role => Sender::Client(client),
+            _ => return self.indirect(node, source, frame),
         };
+        self.deliver(node, sender, frame)
+    }
+
+    /// Takes a frame that is of no channel from its sender to this process.
+    #[cold]
+    fn indirect(&mut self, node: &mut dyn Node, source: Source, frame: Frame<'_>) -> Result<(), WireError> {
+        match source {
+            Source::Peer(_) if frame.channel == envelope::CHANNEL => {
+                self.envelope_arrived(node, Envelope::decode(frame.payload)?)
+            }
+            Source::Peer(_) => Err(WireError::Channel(frame.channel)),
+            Source::Client(role, client) => self.earlier_request(node, (role, client), frame),
+        }
+    }
+
+    /// Passes an element of a channel that leads here to the node.
+    #[inline]
+    pub(super) fn deliver(&mut self, node: &mut dyn Node, sender: Sender, frame: Frame<'_>) -> Result<(), WireError> {
         count_in(&mut self.counters.channels[frame.channel as usize], frame);
         node.receive(frame.channel, sender, frame.payload)
     }

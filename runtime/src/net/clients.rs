@@ -147,6 +147,7 @@ impl Net {
     /// Whether a connection is read, and if not, why.
     pub(crate) fn admission(&mut self, target: Target) -> Admission {
         let at = match target {
+            _ if self.is_shut_out(target) => return Admission::Never,
             // The family has to be heard.
             Target::Peer(index) if self.peers.family_waits() && !self.peers.all[index].family => {
                 return Admission::Peers;
@@ -168,6 +169,11 @@ impl Net {
             }
             Some(_) | None => Admission::Open,
         }
+    }
+
+    /// Whether the process is isolated from a peer or client.
+    pub(crate) fn is_shut_out(&self, target: Target) -> bool {
+        self.is_isolated && !matches!(target, Target::Peer(index) if self.detour.homes.is_inner(index))
     }
 
     /// Closes clients whose frames take too long.
@@ -209,6 +215,6 @@ pub(crate) enum Admission {
     Peers,
     /// The client does not read its replies. Notified when it does.
     Itself(Rc<tokio::sync::Notify>),
-    /// The process is stopping.
+    /// The process is stopping, or isolated.
     Never,
 }

@@ -9,7 +9,7 @@ use crate::session::{CONFIRMATION_BYTES, Inbox};
 use crate::wire::WireError;
 use crate::wire::frame::{self, Frame};
 use crate::wire::hello::Refusal;
-use crate::{ClientId, Flush};
+use crate::{ClientId, Flush, Hop};
 use std::rc::Rc;
 
 /// The session of a client with a durable process.
@@ -23,7 +23,8 @@ pub(crate) struct Session {
 
 impl Net {
     /// Makes this the network of a durable process, which computes its state again.
-    pub(crate) fn make_durable(&mut self) {
+    pub(crate) fn make_durable(&mut self, hops: &'static [Hop]) {
+        self.find_homes(hops);
         self.durable = Some(TurnLog::default());
         // Messages leave at the end of a turn.
         self.flush = Flush::Turn;
@@ -163,9 +164,8 @@ impl Net {
     }
 
     /// A message was appended for a client with a session.
-    pub(super) fn replied(&mut self, at: usize, channel: u16, bytes: usize) {
+    pub(super) fn replied(&mut self, at: usize, bytes: usize) {
         self.say(Target::Client(at), bytes);
-        self.count_out(channel, bytes);
         self.touched(Target::Client(at));
         let Some(client) = self.clients.get(at) else { return };
         if client.queue.outbox.stream_bytes() > CLIENT_QUEUE_BYTES_MAX {
@@ -197,8 +197,8 @@ impl Net {
     /// Notes to which peers lossy messages are dropped in the next turn.
     pub(crate) fn note_away(&mut self) {
         let Some(log) = self.durable.as_mut().filter(|_| self.has_lossy) else { return };
-        for (index, peer) in self.peers.all.iter_mut().enumerate().filter(|(_, peer)| peer.wanted) {
-            let is_away = peer.state != State::Connected || peer.pace.long;
+        for (index, peer) in self.peers.all.iter_mut().enumerate().filter(|(_, peer)| peer.wanted || peer.is_diverted) {
+            let is_away = !peer.is_diverted && (peer.state != State::Connected || peer.pace.long);
             if peer.drops_lossy != Some(is_away) {
                 peer.drops_lossy = Some(is_away);
                 log.note(Entry::Away { index: index as u32, is_away }, false);
@@ -256,6 +256,9 @@ impl Net {
         (session.away_rounds, client.partial_rounds) = (0, 0);
         client.queue.close();
         (client.queue.connection, client.queue.has_session) = (connection, true);
+        if known.is_none() {
+            self.adopt(role, id);
+        }
         self.note(Entry::Session { role, client: id, incarnation, position }, false);
         Ok(at)
     }

@@ -1,7 +1,7 @@
 //! What a snapshot of a durable process has of its network: sessions, and messages that are not acknowledged.
 
 use super::durable::Session;
-use super::{Net, State};
+use super::{Net, Peer, State};
 use crate::ClientId;
 use crate::session::{Inbox, Outbox};
 use crate::wire::frame::Pieces;
@@ -22,14 +22,38 @@ pub(crate) struct Links {
     logs: Vec<u64>,
 }
 
+/// The session with a peer.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct PeerLink {
+pub(crate) struct PeerLink {
     met: Option<u64>,
     received: u64,
     pieces: Pieces,
     sent: Sent,
     drops_lossy: Option<bool>,
     is_failed: bool,
+}
+
+impl PeerLink {
+    pub(super) fn of(peer: &Peer) -> PeerLink {
+        PeerLink {
+            met: peer.met,
+            received: peer.inbox.received(),
+            pieces: peer.pieces.clone(),
+            sent: Sent::of(&peer.queue.outbox),
+            drops_lossy: peer.drops_lossy,
+            is_failed: peer.state == State::Failed,
+        }
+    }
+
+    /// The end of everything that was sent to the peer.
+    pub fn sent(&self) -> u64 {
+        self.sent.0 + self.sent.1.len() as u64
+    }
+
+    /// The end of everything that was received from it.
+    pub fn received(&self) -> u64 {
+        self.received
+    }
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -53,14 +77,9 @@ impl Links {
         self.identities
     }
 
-    /// The end of everything that it has sent to a peer, by the position of that one.
-    pub fn sent(&self, peer: usize) -> u64 {
-        self.peers.get(peer).map_or(0, |peer| peer.sent.0 + peer.sent.1.len() as u64)
-    }
-
-    /// The end of everything that it has received from a peer.
-    pub fn received(&self, peer: usize) -> u64 {
-        self.peers.get(peer).map_or(0, |peer| peer.received)
+    /// Its session with a peer, by the position of that one.
+    pub fn peer(&self, index: usize) -> Option<&PeerLink> {
+        self.peers.get(index)
     }
 }
 
@@ -81,14 +100,7 @@ impl Sent {
 impl Net {
     /// The links of a process that has computed its turns again, and has no connections.
     pub(crate) fn links(&self) -> Links {
-        let peers = self.peers.all.iter().map(|peer| PeerLink {
-            met: peer.met,
-            received: peer.inbox.received(),
-            pieces: peer.pieces.clone(),
-            sent: Sent::of(&peer.queue.outbox),
-            drops_lossy: peer.drops_lossy,
-            is_failed: peer.state == State::Failed,
-        });
+        let peers = self.peers.all.iter().take(self.plan.places().count()).map(PeerLink::of);
         let clients = self.clients.all().filter_map(|client| {
             let session = client.session.as_ref()?;
             Some(ClientLink {
@@ -114,36 +126,48 @@ impl Net {
     /// # Errors
     /// They are those of another plan.
     pub(crate) fn restore(&mut self, mut links: Links) -> Result<(), String> {
-        if links.peers.len() != self.peers.all.len() {
+        if links.peers.len() != self.plan.places().count() {
             return Err("it has another number of processes".into());
         }
         for (index, link) in std::mem::take(&mut links.peers).into_iter().enumerate() {
-            let peer = &mut self.peers.all[index];
-            (peer.met, peer.pieces, peer.drops_lossy) = (link.met, link.pieces, link.drops_lossy);
-            (peer.inbox, peer.queue.outbox) = (Inbox::with(link.received), link.sent.outbox());
-            if link.is_failed {
-                self.peers.set(index, State::Failed);
-            }
+            self.restore_peer(index, link);
         }
         (self.own, self.again) = (std::mem::take(&mut links.own), links.again);
-        self.restore_clients(links)
+        self.restore_sessions(&links, Some)?;
+        (self.clients.identity, self.clients.have_others) = links.identities;
+        Ok(())
     }
 
-    /// Continues the sessions of clients.
+    /// Continues the session with a peer.
+    pub(super) fn restore_peer(&mut self, index: usize, link: PeerLink) {
+        let peer = &mut self.peers.all[index];
+        (peer.met, peer.pieces, peer.drops_lossy) = (link.met, link.pieces, link.drops_lossy);
+        (peer.inbox, peer.queue.outbox) = (Inbox::with(link.received), link.sent.outbox());
+        if link.is_failed {
+            self.peers.set(index, State::Failed);
+        }
+    }
+
+    /// Continues the sessions of clients. `role` gives the role that each has now; none: it ends. It comes before the earlier plans
+    /// are known: their clients are not new.
     ///
     /// # Errors
     /// One of them cannot be.
-    pub(crate) fn restore_clients(&mut self, links: Links) -> Result<(), String> {
-        for link in links.clients {
-            let resumed = self.client_resumed((link.role, link.client), link.incarnation, [0, 0], None);
+    pub(crate) fn restore_sessions(
+        &mut self,
+        links: &Links,
+        mut role: impl FnMut(u16) -> Option<u16>,
+    ) -> Result<(), String> {
+        for link in &links.clients {
+            let Some(role) = role(link.role) else { continue };
+            let resumed = self.client_resumed((role, link.client), link.incarnation, [0, 0], None);
             let at = resumed.map_err(|why| why.to_string())?;
             let Some(client) = self.clients.get(at) else { continue };
-            client.queue.outbox = link.sent.outbox();
+            client.queue.outbox = link.sent.clone().outbox();
             if let Some(Session { inbox, .. }) = &mut client.session {
                 *inbox = Inbox::with(link.received);
             }
         }
-        (self.clients.identity, self.clients.have_others) = links.identities;
         Ok(())
     }
 }

@@ -11,7 +11,7 @@ use crate::{ExitReason, Instance, Place, Plan, Reach};
 use std::rc::Rc;
 use twox_hash::XxHash3_64;
 
-/// All processes of the plan, by their position in [`Plan::places`].
+/// All processes of the plan, by their position in [`Plan::places`]; then the links of a home with others.
 #[derive(Debug)]
 pub(crate) struct Peers {
     pub all: Vec<Peer>,
@@ -52,10 +52,16 @@ pub(crate) struct Peer {
     pub met: Option<u64>,
     /// What it must have alike to be spoken with.
     pub agreement: u64,
-    /// Whether there is a channel with it, or it is in the same family.
+    /// Whether this process has a session with it at the present stage.
     pub wanted: bool,
+    /// Whether this process connects to it, and does not wait for it to do so.
+    pub is_dialled: bool,
     /// Whether there is a channel from it to this process.
     pub feeds: bool,
+    /// Whether there is a channel from this process to it.
+    pub is_fed: bool,
+    /// Whether elements for it are held, or take a detour.
+    pub is_diverted: bool,
     /// Whether it is in the same family: the processes of a family fail together.
     pub family: bool,
     /// It has said that another process of its family is silent.
@@ -170,7 +176,10 @@ impl Peer {
             met: None,
             agreement: plan.hash,
             wanted: family || sends(me, place) || sends(place, me),
+            is_dialled: me < place,
             feeds: sends(place, me),
+            is_fed: sends(me, place),
+            is_diverted: false,
             family,
             misses_others: false,
             restartable: plan.is_restartable(place),
@@ -179,6 +188,19 @@ impl Peer {
             away_rounds: 0,
             pace: Pace::default(),
         }
+    }
+
+    /// The session of a home with another one, in a detour.
+    pub(super) fn link(plan: &Plan, me: Place, place: Place, agreement: u64) -> Peer {
+        // Plans may have their processes in another order.
+        let is_dialled = plan.name(me) < plan.name(place);
+        let name = format!("{} (detour)", plan.name(place));
+        Peer { name, agreement, wanted: false, is_dialled, feeds: true, ..Peer::new(plan, me, place) }
+    }
+
+    /// Whether this process has a session with it at some stage.
+    pub fn is_known(&self) -> bool {
+        self.family || self.feeds || self.is_fed
     }
 
     /// Whether messages to it are dropped: it has failed, or its queue is long and the channel is lossy.
@@ -194,9 +216,9 @@ impl Peer {
         }
     }
 
-    /// Whether this process should connect to it. `is_first`: it comes after this process in the plan.
-    pub fn is_missed(&self, is_first: bool) -> bool {
-        self.state != State::Connected && (is_first || self.away_rounds > DIAL_ROUNDS_MAX)
+    /// Whether this process should connect to it.
+    pub fn is_missed(&self) -> bool {
+        self.wanted && self.state != State::Connected && (self.is_dialled || self.away_rounds > DIAL_ROUNDS_MAX)
     }
 
     /// The incarnation that a hello to it names. For one that is given up that is none of its own: it has lost messages.
@@ -230,7 +252,8 @@ impl Peer {
     /// Checks the incarnation that the other side has sent.
     pub fn check(&self, incarnation: u64) -> Result<(), Refusal> {
         match (self.state, self.met) {
-            _ if !self.wanted => Err(Refusal::Stranger),
+            _ if !self.is_known() => Err(Refusal::Stranger),
+            _ if !self.wanted => Err(Refusal::Stage),
             (_, Some(met)) if met != incarnation && (self.family || !self.restartable) => Err(Refusal::Incarnation),
             (State::Failed, Some(met)) if met == incarnation || !self.restartable => Err(Refusal::Fenced),
             (State::Failed, None) => Err(Refusal::Fenced),
@@ -319,6 +342,20 @@ impl Net {
             self.peers.set(index, State::Disconnected);
             self.end_pace(index);
         }
+    }
+
+    /// Ends a session in which nothing is on its way. The next one may be with a process of another plan.
+    pub(super) fn end_session(&mut self, index: usize) {
+        let peer = &mut self.peers.all[index];
+        if peer.state == State::Failed {
+            return;
+        }
+        peer.queue.close();
+        peer.queue.outbox.reset();
+        peer.inbox.reset();
+        (peer.met, peer.away_rounds) = (None, 0);
+        self.peers.set(index, State::Disconnected);
+        self.end_pace(index);
     }
 
     /// A peer cannot go on, or not with this process. A durable one may do so later, when somebody has helped it.

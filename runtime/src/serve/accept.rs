@@ -2,7 +2,7 @@
 
 use super::{Core, reader, turn};
 use crate::limits::{HANDSHAKES_MAX, HELLO_MS_MAX, READ_BYTES_MIN};
-use crate::net::{Connection, Target};
+use crate::net::{Connection, Net, Target};
 use crate::tls::{self, Door, Guest};
 use crate::transport::{Listener, Reading, Writing};
 use crate::wire::hello::{From, HELLO_BYTES, Hello, Refusal, Welcome, encode_answer};
@@ -102,25 +102,55 @@ async fn hello(reading: &mut Reading) -> Result<Hello, Option<Refusal>> {
     }
 }
 
+/// Who says a hello.
+#[derive(Clone, Copy, Debug)]
+enum Caller {
+    /// By its position among the peers.
+    Peer(usize),
+    /// By its role.
+    Client(u16),
+    /// Nobody that the plan has.
+    Stranger,
+}
+
+/// Finds out who says a hello, and whether it is meant for this process.
+fn caller(net: &Net, hello: &Hello, guest: &Guest) -> Result<Caller, Refusal> {
+    // The positions in the hello of another home, or of an earlier client, are those of its own plan.
+    if let (From::Peer { incarnation, met, received, .. }, Some(link)) = (hello.from, net.link_with(hello.plan)) {
+        let place = net.peers.all[link].place;
+        return guest.check(net.plan, &From::Peer { place, incarnation, met, received }).map(|()| Caller::Peer(link));
+    }
+    guest.check(net.plan, &hello.from)?;
+    if let (From::Session { .. }, Some(role)) = (hello.from, net.earlier_role(hello.plan, hello.to)) {
+        return Ok(Caller::Client(role));
+    }
+    let (agrees, caller) = match hello.from {
+        From::Peer { place, .. } => {
+            let known = net.peers.find(place);
+            let agreement = known.map_or(net.plan.hash, |index| net.peers.all[index].agreement);
+            (hello.plan == agreement, known.map(Caller::Peer))
+        }
+        From::Client { role, .. } | From::Session { role, .. } => {
+            let is_external = net.plan.roles.get(role as usize).is_some_and(|role| role.process.is_none());
+            (
+                hello.plan == net.plan.hash || net.callers.contains(&hello.plan),
+                is_external.then_some(Caller::Client(role)),
+            )
+        }
+    };
+    match (agrees, hello.to == net.me) {
+        (false, _) => Err(Refusal::Plan),
+        (true, false) => Err(Refusal::Address),
+        (true, true) => Ok(caller.unwrap_or(Caller::Stranger)),
+    }
+}
+
 /// Checks the handshake, answers, and sets the connection of the peer or client. This is one synchronous step, so
 /// nothing can happen in between.
 fn greet(core: &Core, hello: &Hello, guest: &Guest, connection: &Rc<Connection>) -> Result<Target, Refusal> {
-    guest.check(core.plan, &hello.from)?;
+    let caller = caller(&core.net.borrow(), hello, guest)?;
     turn::settle(core);
     let mut net = core.net.borrow_mut();
-    let agrees = match hello.from {
-        From::Peer { place, .. } => {
-            let known = net.peers.find(place).map(|index| net.peers.all[index].agreement);
-            hello.plan == known.unwrap_or(core.plan.hash)
-        }
-        From::Client { .. } | From::Session { .. } => hello.plan == core.plan.hash || net.callers.contains(&hello.plan),
-    };
-    if !agrees {
-        return Err(Refusal::Plan);
-    }
-    if hello.to != core.me {
-        return Err(Refusal::Address);
-    }
     if net.stopping || net.ended.is_some() {
         return Err(Refusal::Stopping);
     }
@@ -128,10 +158,8 @@ fn greet(core: &Core, hello: &Hello, guest: &Guest, connection: &Rc<Connection>)
     if is_client && net.clients.are_full(crate::transport::clients_max(net.peers.all.len())) {
         return Err(Refusal::Full);
     }
-    let is_external = |role: u16| core.plan.roles.get(role as usize).is_some_and(|role| role.process.is_none());
-    let (target, received) = match hello.from {
-        From::Peer { place, incarnation, met, received } => {
-            let index = net.peers.find(place).ok_or(Refusal::Stranger)?;
+    let (target, received) = match (hello.from, caller) {
+        (From::Peer { incarnation, met, received, .. }, Caller::Peer(index)) => {
             net.peers.all[index].check(incarnation)?;
             // It has met another process at this place. If that was an earlier one, which must not come back, this process
             // will be refused itself when it connects: anybody can say such a hello.
@@ -144,22 +172,19 @@ fn greet(core: &Core, hello: &Hello, guest: &Guest, connection: &Rc<Connection>)
             net.peer_connected(index, incarnation, received, connection.clone())?;
             (Target::Peer(index), net.peers.all[index].inbox.received())
         }
-        From::Client { role, client } => {
-            if !is_external(role) {
-                return Err(Refusal::Stranger);
-            }
+        (From::Client { client, .. }, Caller::Client(role)) => {
             let at = net.client_connected(role, client, connection.clone())?;
             (Target::Client(at), u64::from(net.clients.have_others))
         }
-        From::Session { role, client, incarnation, received, acknowledged } => {
-            if !is_external(role) || net.durable.is_none() {
-                return Err(Refusal::Stranger);
-            }
+        (From::Session { client, incarnation, received, acknowledged, .. }, Caller::Client(role))
+            if net.durable.is_some() =>
+        {
             let positions = [received, acknowledged];
             let at = net.client_resumed((role, client), incarnation, positions, Some(connection.clone()))?;
             let session = net.clients.get(at).and_then(|client| client.session.as_ref());
             (Target::Client(at), session.map_or(0, |session| session.inbox.received()))
         }
+        _ => return Err(Refusal::Stranger),
     };
     let answer = encode_answer(Ok(Welcome { incarnation: net.incarnation, received }));
     // A new connection accepts these few bytes at once; otherwise it is broken.
@@ -170,9 +195,18 @@ fn greet(core: &Core, hello: &Hello, guest: &Guest, connection: &Rc<Connection>)
     Ok(target)
 }
 
-/// Whether nothing is wrong: clients ask for a session to find out whether a process is durable.
+/// Whether nothing is wrong, and the refusal is the answer to a question.
 fn is_question(core: &Core, hello: &Hello, refusal: Refusal) -> bool {
-    refusal == Refusal::Stranger && matches!(hello.from, From::Session { .. }) && core.net.borrow().durable.is_none()
+    let (net, is_session) = (core.net.borrow(), matches!(hello.from, From::Session { .. }));
+    match refusal {
+        // Clients ask for a session to find out whether a process is durable.
+        Refusal::Stranger => is_session && net.durable.is_none(),
+        // They ask the home of a helper that is away whether it has taken its place.
+        Refusal::Address => is_session && core.plan.home(hello.to) == core.me,
+        // A helper sends them on to its home.
+        Refusal::Plan => is_session && net.earlier.0.iter().any(|plan| plan.hashes.contains(&hello.plan)),
+        _ => refusal == Refusal::Stage,
+    }
 }
 
 fn refuse(core: &Core, writing: &Writing, refusal: Refusal, from: &str) {

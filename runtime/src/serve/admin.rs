@@ -1,9 +1,9 @@
-//! `/metrics`, `/counters`, `/health`, `/live` and `/ready` over HTTP: one request for each connection, as Prometheus and probes
+//! `/metrics`, `/counters`, `/health`, `/live`, `/ready` and `/stage` over HTTP: one request for each connection, as Prometheus and probes
 //! make them. Nothing can be changed. In a process with certificates, others than those on the same machine have to show one;
 //! both HTTP and HTTPS are spoken, since probes have none.
 
-use super::Core;
 use super::pending::Pending;
+use super::{Core, change};
 use crate::limits::{ADMIN_CONNECTIONS_MAX, HELLO_MS_MAX, REQUEST_BYTES_MAX};
 use crate::metrics;
 use crate::net::Net;
@@ -13,6 +13,8 @@ use std::rc::Rc;
 use std::time::Duration;
 use tokio::io::AsyncReadExt;
 use tokio::task::spawn_local;
+
+const JSON: &str = "application/json";
 
 /// Answers requests forever.
 pub async fn answer(core: Rc<Core>, listener: Listener) {
@@ -55,7 +57,10 @@ async fn one(core: &Core, halves: (Reading, Writing)) {
             }
         }
     }
-    let (status, kind, body) = respond(&core.net.borrow(), &bytes, is_trusted);
+    let (status, kind, body) = match is_trusted && bytes.starts_with(b"GET /stage ") {
+        true => ("200 OK", JSON, change::status(core)),
+        false => respond(&core.net.borrow(), &bytes, is_trusted),
+    };
     let length = body.len();
     let head =
         format!("HTTP/1.1 {status}\r\nContent-Type: {kind}\r\nContent-Length: {length}\r\nConnection: close\r\n\r\n");
@@ -65,7 +70,6 @@ async fn one(core: &Core, halves: (Reading, Writing)) {
 
 /// Whoever is not trusted learns whether the process is ready, and nothing else.
 fn respond(net: &Net, request: &[u8], is_trusted: bool) -> (&'static str, &'static str, String) {
-    const JSON: &str = "application/json";
     let line = request.split(|byte| *byte == b'\r').next().unwrap_or_default();
     match line.split(|byte| *byte == b' ').collect::<Vec<_>>().as_slice() {
         // The loop answers, so it turns.

@@ -19,7 +19,7 @@ use tokio::task::{AbortHandle, spawn_local};
 pub fn dial_peers(core: &Rc<Core>) {
     let net = core.net.borrow();
     for index in 0..net.peers.all.len() {
-        if net.peers.all[index].wanted {
+        if net.peers.all[index].is_known() {
             spawn_local(dial(core.clone(), index));
         }
     }
@@ -28,9 +28,8 @@ pub fn dial_peers(core: &Rc<Core>) {
 /// Connects to a peer again and again, until it has failed for good.
 async fn dial(core: Rc<Core>, index: usize) {
     let mut pause_ms = REDIAL_MS.0;
-    let is_first = core.net.borrow().peers.own < index;
     while core.net.borrow().peers.all[index].may_come() {
-        if !core.net.borrow().peers.all[index].is_missed(is_first) {
+        if !core.net.borrow().peers.all[index].is_missed() {
             tokio::time::sleep(Duration::from_millis(MAINTENANCE_MS)).await;
             continue;
         }
@@ -73,7 +72,7 @@ async fn run_connection(core: Rc<Core>, index: usize, handle: AbortHandle) -> bo
     turn::settle(&core);
     let (hello, received) = {
         let net = core.net.borrow();
-        if net.ended.is_some() {
+        if net.ended.is_some() || !net.peers.all[index].wanted {
             return false;
         }
         let peer = &net.peers.all[index];
@@ -144,13 +143,13 @@ fn refused(core: &Core, index: usize, refusal: Refusal) {
     let fields: [(&str, &dyn Display); 2] = [("peer", &name), ("why", &refusal)];
     if refusal.lasts() {
         net.log.once("refused", &fields);
-    } else {
+    } else if refusal != Refusal::Stage {
         net.log.refusal("refused", &fields);
     }
     match refusal {
         // The other side may accept later: try again.
         Refusal::Full | Refusal::Stopping | Refusal::Magic | Refusal::Version | Refusal::Plan | Refusal::Address => {}
-        Refusal::Plain | Refusal::Certificate | Refusal::Tls | Refusal::Handshake => {}
+        Refusal::Plain | Refusal::Certificate | Refusal::Tls | Refusal::Handshake | Refusal::Stage => {}
         // What was sent is lost, and only a new start from disk makes up for it.
         Refusal::Fenced if core.plan.is_restartable(core.me) && net.durable.is_none() => {
             net.finish(ExitReason::Fenced(name))

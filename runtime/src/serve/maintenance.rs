@@ -1,6 +1,6 @@
 //! Periodic maintenance, independent of arriving messages.
 
-use super::Core;
+use super::{Core, change};
 use crate::limits::{FRAME_ROUNDS_MAX, MAINTENANCE_MS};
 use crate::log::Level;
 use crate::tls::Tls;
@@ -17,6 +17,7 @@ pub async fn maintain(core: Rc<Core>) {
         interval.tick().await;
         // Reads what has arrived meanwhile before looking for silent peers.
         tokio::task::yield_now().await;
+        change::follow_file(&core);
         let mut net = core.net.borrow_mut();
         match core.tls.as_ref().map(Tls::refresh) {
             None | Some(Ok(false)) => {}

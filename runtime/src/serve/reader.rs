@@ -30,6 +30,10 @@ pub async fn read(core: Rc<Core>, target: Target, connection: Rc<Connection>, mu
             }
             Ok(_) | Err(_) => return,
         }
+        if core.net.borrow().is_shut_out(target) {
+            // It was isolated meanwhile. These bytes come again with the next connection.
+            continue;
+        }
         if !arrived(&core, target, &connection, &mut buffer) {
             return;
         }

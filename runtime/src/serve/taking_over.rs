@@ -12,20 +12,26 @@ pub const INSPECT: &str = "--inspect";
 pub const TAKE_OVER: &str = "--take-over";
 /// After the folder: `OLD=NEW` for a stream that is called otherwise now.
 const RENAMED: &str = "--renamed";
+/// After the folder: the name of a process of the one family that is meant.
+const FAMILY: &str = "--family";
 
-/// Reads what follows [`TAKE_OVER`].
+/// Reads what follows [`INSPECT`] and [`TAKE_OVER`].
 pub fn origin(arguments: &mut Peekable<impl Iterator<Item = String>>) -> Origin {
-    let mut origin = Origin { folder: arguments.next().unwrap_or_default().into(), renamed: Vec::new() };
-    while arguments.next_if(|flag| flag == RENAMED).is_some() {
-        let names = arguments.next().unwrap_or_default();
-        origin.renamed.extend(names.split_once('=').map(|(old, new)| (old.into(), new.into())));
+    let folder = arguments.next().unwrap_or_default().into();
+    let mut origin = Origin { folder, renamed: Vec::new(), family: Vec::new() };
+    while let Some(flag) = arguments.next_if(|flag| flag == RENAMED || flag == FAMILY) {
+        let value = arguments.next().unwrap_or_default();
+        match flag.as_str() {
+            FAMILY => origin.family.push(value),
+            _ => origin.renamed.extend(value.split_once('=').map(|(old, new)| (old.into(), new.into()))),
+        }
     }
     origin
 }
 
 /// Says what is in a folder.
-pub fn inspect(plan: &Plan, folder: &str) -> ExitCode {
-    answer(durable::inspect(plan, folder.as_ref()))
+pub fn inspect(plan: &Plan, from: &Origin) -> ExitCode {
+    answer(durable::inspect(plan, from))
 }
 
 /// Takes over what is in a folder, and says what that was.

@@ -32,7 +32,7 @@ async fn tick(core: Rc<Core>, timer: u16, period: Duration) {
         // failure by missing messages.
         let stands = {
             let net = core.net.borrow();
-            net.peers.family_stands() && !net.stopping
+            net.peers.family_stands() && !net.stopping && !net.is_isolated
         };
         if stands {
             let number = random_id();

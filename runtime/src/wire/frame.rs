@@ -97,6 +97,15 @@ pub fn append_encoded(
     if length > FRAME_BYTES_MAX { Ok(divide(out, start, channel)) } else { Ok(finish(out, start, channel, length)) }
 }
 
+/// Appends the element that is all `pieces` together, whose length was checked before; returns the length of its frames.
+pub(crate) fn append_joined(out: &mut Vec<u8>, channel: u16, pieces: &[&[u8]]) -> usize {
+    let start = out.len();
+    out.extend_from_slice(&[0; HEADER_BYTES]);
+    pieces.iter().for_each(|piece| out.extend_from_slice(piece));
+    let length = out.len() - start - HEADER_BYTES;
+    if length > FRAME_BYTES_MAX { divide(out, start, channel) } else { finish(out, start, channel, length) }
+}
+
 /// Appends room for a header, and the encoded value; returns the length of the latter.
 #[inline]
 fn encode(

@@ -127,11 +127,14 @@ pub enum Refusal {
     /// The other side begins with a TLS handshake.
     #[error("the connecting side speaks TLS, and the other was started without `--tls`")]
     Tls,
+    /// The two have no session at this stage of a change of plans.
+    #[error("it is at another stage of a change of plans")]
+    Stage,
 }
 
 impl Refusal {
     /// All reasons; the number on the wire is the position plus one.
-    pub const ALL: [Refusal; 14] = [
+    pub const ALL: [Refusal; 15] = [
         Refusal::Magic,
         Refusal::Version,
         Refusal::Plan,
@@ -146,6 +149,7 @@ impl Refusal {
         Refusal::Certificate,
         Refusal::Tls,
         Refusal::Handshake,
+        Refusal::Stage,
     ];
 
     /// Whether somebody has to be given a certificate, or another one, before the answer is another.

@@ -13,7 +13,7 @@ const END: &str = "end-of-states";
 const LOOKS_MAX: usize = 100;
 
 /// What stands beside the states in a folder, and is none: states that come and those that were there, the plan, and what a disk keeps.
-const BESIDE: [&str; 6] = ["next", "before", "upgrading", "upgrading.part", PLAN, "lost+found"];
+const BESIDE: [&str; 7] = ["next", "before", "upgrading", "upgrading.part", "stage.part", PLAN, "lost+found"];
 /// The programs that have written them.
 const PROGRAMS: &str = "programs";
 

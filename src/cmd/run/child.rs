@@ -1,7 +1,7 @@
 //! Processes of ours. None of them outlives us: each has a group of its own, is killed when its owner drops it, and
 //! ends by itself when the pipe to its standard input closes, as it does when we are killed.
 
-use rustix::process::{Pid, Signal, kill_process_group};
+use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 use std::fs::File;
 use std::io;
 use std::os::unix::process::{CommandExt, ExitStatusExt};
@@ -83,6 +83,14 @@ impl Started {
     pub fn kill(&mut self) {
         self.signal(Signal::KILL);
         self.ended = self.child.wait().ok();
+    }
+
+    /// Has it hear its family only. The programs that it has started would be ended by this signal.
+    pub fn isolate(&mut self) {
+        if self.ended().is_none() {
+            // It has ended just now: whoever asks finds that out.
+            let _ = kill_process(Pid::from_child(&self.child), Signal::USR1);
+        }
     }
 
     /// Stops it for ever: it does not end, and does nothing.

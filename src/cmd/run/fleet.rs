@@ -1,5 +1,7 @@
 //! All processes of a run.
 
+mod detour;
+mod order;
 mod replace;
 
 use super::BEAT;
@@ -16,13 +18,18 @@ use crate::ui::Ui;
 use std::ffi::OsString;
 use std::path::PathBuf;
 use std::process::Command;
+use std::rc::Rc;
 use std::time::{Duration, Instant};
-use suki_codegen::{Manifest, ProcessEntry};
+use suki_codegen::{Instance, Manifest, ProcessEntry};
 
 /// How long all processes may take until each has met its peers.
 const START_MAX: Duration = Duration::from_secs(60);
 /// How long processes may take to finish what they have.
 const STOP_MAX: Duration = Duration::from_secs(4);
+/// How long processes may take to write their snapshots: another version cannot go on with a log alone.
+const SETTLE_MAX: Duration = Duration::from_secs(600);
+/// Time between two looks at processes that others wait for.
+const MOMENT: Duration = Duration::from_millis(5);
 
 /// The name of the load driver's program.
 pub const CLIENT: &str = "client";
@@ -34,14 +41,19 @@ pub fn programs(manifest: &Manifest) -> Vec<String> {
 
 struct Process {
     started: Started,
+    /// That of its plan.
+    manifest: Rc<Manifest>,
+    /// Its position in that plan.
     kind: usize,
     member: u32,
+    /// The name of its home.
+    home: String,
     admin: PathBuf,
     is_ready: bool,
     /// It may end: it was struck, or is of the family of one that was.
     is_doomed: bool,
-    /// Starts it once more, where processes are durable.
-    again: Option<Start>,
+    start: Start,
+    is_durable: bool,
     panics: Panics,
 }
 
@@ -64,6 +76,10 @@ impl Start {
 pub struct Fleet {
     manifest: Manifest,
     processes: Vec<Process>,
+    tcp: bool,
+    flush: When,
+    /// Processes so far, those of earlier plans included: each has sockets of its own.
+    spawned: usize,
 }
 
 /// What one kind of process has done.
@@ -77,18 +93,46 @@ pub struct Done {
 }
 
 impl Process {
-    /// Starts a durable process that has ended.
+    /// Starts a process that has ended.
     fn start_again(&mut self, folder: &Folder) -> Result<(), Problem> {
-        let Some(again) = &self.again else { return Ok(()) };
         let name = self.started.name.clone();
-        self.started = start(&name, again.command(), folder.log(&format!("{name}/again")))?;
+        self.started = start(&name, self.start.command(), folder.log(&format!("{name}/again")))?;
+        self.is_ready = false;
         Ok(())
+    }
+
+    /// Removes its address from where others look for it.
+    fn withdraw(&self, folder: &Folder) {
+        let path = folder.addresses().join(self.started.name.replace('/', "-"));
+        // Whoever has removed it before has done the same.
+        let _ = std::fs::remove_file(path.with_extension("admin"));
+        let _ = std::fs::remove_file(path);
     }
 }
 
 fn start(name: &str, command: Command, log: PathBuf) -> Result<Started, Problem> {
     let started = Started::new(name.to_string(), command, log);
     started.map_err(|error| Problem::could_not_run(format!("could not start {name}: {}", reason(&error))))
+}
+
+/// Stops processes together, and waits for their snapshots as long as `meanwhile` finds nothing wrong.
+fn end_together<'a>(
+    processes: impl Iterator<Item = &'a mut Process>,
+    mut meanwhile: impl FnMut() -> Result<(), Problem>,
+) -> Result<(), Problem> {
+    let mut all: Vec<&mut Started> = processes.map(|process| &mut process.started).collect();
+    all.iter_mut().for_each(|started| started.ask_to_stop());
+    let asked = Instant::now();
+    for started in all {
+        while started.ended().is_none() {
+            meanwhile()?;
+            if asked.elapsed() > SETTLE_MAX {
+                return Err(Problem::could_not_run(format!("{} does not end", started.name)));
+            }
+            std::thread::sleep(MOMENT);
+        }
+    }
+    Ok(())
 }
 
 impl Fleet {
@@ -103,17 +147,26 @@ impl Fleet {
     ) -> Result<Self, Problem> {
         let live = ui.live();
         live.say("starting");
-        let mut fleet = Fleet { manifest, processes: Vec::new() };
-        let kinds = fleet.manifest.processes.clone();
-        for (kind, ProcessEntry { name, members, parts, .. }) in kinds.iter().enumerate() {
-            for (member, part) in (0..*members).flat_map(|member| (0..*parts).map(move |part| (member, part))) {
-                fleet.spawn(kind, &format!("{name}/{member}/{part}"), (member, part), folder, tcp, flush)?;
-            }
-        }
+        let mut fleet = Fleet { manifest: manifest.clone(), processes: Vec::new(), tcp, flush, spawned: 0 };
+        fleet.spawn_all(&manifest, None, folder)?;
+        fleet.wait_until(BEAT, |fleet| fleet.check(asked))?;
+        Ok(fleet)
+    }
+
+    /// Waits until each process that was started has met its peers. Any durable one may crash meanwhile.
+    fn wait_until_ready(&mut self, folder: &Folder, asked: &Asked) -> Result<(), Problem> {
+        self.wait_until(MOMENT, |fleet| fleet.keep(folder, asked))
+    }
+
+    fn wait_until(
+        &mut self,
+        pause: Duration,
+        check: impl Fn(&mut Fleet) -> Result<(), Problem>,
+    ) -> Result<(), Problem> {
         let deadline = Instant::now() + START_MAX;
         loop {
-            fleet.check(asked)?;
-            let waiting = fleet.processes.iter_mut().filter(|process| !process.is_ready);
+            check(self)?;
+            let waiting = self.processes.iter_mut().filter(|process| !process.is_ready);
             let waiting: Vec<String> = waiting
                 .filter_map(|process| {
                     process.is_ready = scrape::is_ready(&process.admin);
@@ -121,52 +174,52 @@ impl Fleet {
                 })
                 .collect();
             if waiting.is_empty() {
-                return Ok(fleet);
+                return Ok(());
             }
             if Instant::now() > deadline {
                 let named = waiting.iter().take(5).cloned().collect::<Vec<_>>().join(", ");
                 return Err(Problem::could_not_run(format!("{} processes did not get ready: {named}", waiting.len())));
             }
-            std::thread::sleep(BEAT);
+            std::thread::sleep(pause);
         }
     }
 
-    fn spawn(
-        &mut self,
-        kind: usize,
-        name: &str,
-        (member, part): (u32, u32),
-        folder: &Folder,
-        tcp: bool,
-        flush: When,
-    ) -> Result<(), Problem> {
-        let number = self.processes.len();
+    /// Starts the processes of a plan, or those that have this `home`.
+    fn spawn_all(&mut self, manifest: &Manifest, home: Option<&str>, folder: &Folder) -> Result<(), Problem> {
+        let mut all = manifest.instances().filter(|it| home.is_none_or(|home| manifest.home_of(it) == home));
+        let shared = Rc::new(manifest.clone());
+        all.try_for_each(|instance| self.spawn(&shared, instance, folder))
+    }
+
+    fn spawn(&mut self, manifest: &Rc<Manifest>, instance: Instance<'_>, folder: &Folder) -> Result<(), Problem> {
+        let (name, number) = (instance.name(), self.spawned);
+        self.spawned += 1;
         let admin = folder.path().join(format!("a{number}"));
         let listen =
-            if tcp { "127.0.0.1:0".to_string() } else { format!("unix:{}/s{number}", folder.path().display()) };
-        let (member_flag, part_flag, admin_flag) =
-            (member.to_string(), part.to_string(), format!("unix:{}", admin.display()));
-        let flags = ["--member", &member_flag, "--part", &part_flag, "--listen", &listen, "--flush", flush.as_str()];
+            if self.tcp { "127.0.0.1:0".to_string() } else { format!("unix:{}/s{number}", folder.path().display()) };
+        let (member, part, admin_flag) =
+            (instance.member.to_string(), instance.part.to_string(), format!("unix:{}", admin.display()));
+        let flags = ["--member", &member, "--part", &part, "--listen", &listen, "--flush", self.flush.as_str()];
         let mut arguments: Vec<OsString> = flags.into_iter().chain(["--admin", &admin_flag]).map(Into::into).collect();
         let folders =
             [("--membership", folder.addresses()), ("--data", folder.data()), ("--scratch", folder.path().into())];
         arguments.extend(folders.into_iter().flat_map(|(flag, folder)| [flag.into(), folder.into_os_string()]));
-        let ProcessEntry { name: program, durable, .. } = &self.manifest.processes[kind];
-        let is_durable = *durable && folder.is_durable();
+        let is_durable = instance.kind.durable && folder.is_durable();
         if is_durable {
             arguments.extend(folder.durable_flags().into_iter().map(Into::into));
         }
-        let first = Start { program: folder.program(program), arguments };
-        let started = start(name, first.command(), folder.log(name))?;
-        let again = is_durable.then_some(first);
+        let first = Start { program: folder.program(&instance.kind.name), arguments };
         self.processes.push(Process {
-            started,
-            kind,
-            member,
+            started: start(&name, first.command(), folder.log(&name))?,
+            manifest: Rc::clone(manifest),
+            kind: manifest.processes.iter().position(|kind| kind == instance.kind).unwrap_or_default(),
+            member: instance.member,
+            home: manifest.home_of(&instance),
             admin,
             is_ready: false,
             is_doomed: false,
-            again,
+            start: first,
+            is_durable,
             panics: Panics::default(),
         });
         Ok(())
@@ -194,8 +247,8 @@ impl Fleet {
     /// The same, but durable processes that were killed are started again.
     pub fn keep(&mut self, folder: &Folder, asked: &Asked) -> Result<(), Problem> {
         for process in &mut self.processes {
-            let Process { again, started, panics, .. } = process;
-            if again.is_some() && started.ended().is_some_and(|status| panics.may_go_on(status)) {
+            let Process { is_durable, started, panics, .. } = process;
+            if *is_durable && started.ended().is_some_and(|status| panics.may_go_on(status)) {
                 process.start_again(folder)?;
             }
         }
@@ -204,19 +257,13 @@ impl Fleet {
 
     /// Removes the addresses of all processes from where applications look for them.
     pub fn withdraw(&self, folder: &Folder) {
-        for process in &self.processes {
-            let path = folder.addresses().join(process.started.name.replace('/', "-"));
-            // Whoever has removed it before has done the same.
-            let _ = std::fs::remove_file(path.with_extension("admin"));
-            let _ = std::fs::remove_file(path);
-        }
+        self.processes.iter().for_each(|process| process.withdraw(folder));
     }
 
     /// Strikes the process called `name`. From now on it may end, and so may its family; but a durable one that was killed
     /// is started again.
     pub fn strike(&mut self, name: &str, blow: Blow, folder: &Folder) -> Result<(), Problem> {
-        let is_struck =
-            |process: &Process| process.again.is_some() && (name == fault::ALL || process.started.name == name);
+        let is_struck = |process: &Process| process.is_durable && (name == fault::ALL || process.started.name == name);
         if blow == Blow::Kill && self.processes.iter().any(is_struck) {
             let is_struck = |process: &&mut Process| is_struck(process);
             self.processes.iter_mut().filter(is_struck).for_each(|process| process.started.kill());
@@ -280,6 +327,18 @@ impl Fleet {
         self.processes.len()
     }
 
+    /// The names of all homes.
+    fn homes(&self) -> Vec<String> {
+        let homes = self.processes.iter().filter(|process| process.home == process.started.name);
+        homes.map(|process| process.home.clone()).collect()
+    }
+
+    /// Whether each home has its process. A change of plans that fails in the middle of a family leaves none.
+    pub fn is_whole(&self) -> bool {
+        let is_there = |home: String| self.processes.iter().any(|process| process.started.name == home);
+        self.manifest.instances().all(|instance| is_there(self.manifest.home_of(&instance)))
+    }
+
     /// What happened between two calls of [`Fleet::counters`], by kind of process.
     pub fn done(&self, before: &[Counters], after: &[Counters]) -> Vec<Done> {
         let of = |(kind, ProcessEntry { name, .. }): (usize, &ProcessEntry)| {
@@ -294,13 +353,31 @@ impl Fleet {
 
     /// Asks all to finish what they have, and ends those that do not.
     pub fn stop(&mut self) {
+        self.pause();
+        self.processes.clear();
+    }
+
+    /// The same, but they can be started again.
+    pub fn pause(&mut self) {
         // Those that may have been stopped for ever would not answer.
         self.processes.retain(|process| !process.is_doomed);
         self.processes.iter_mut().for_each(|process| process.started.ask_to_stop());
         let deadline = Instant::now() + STOP_MAX;
         while Instant::now() < deadline && self.processes.iter_mut().any(|process| process.started.ended().is_none()) {
-            std::thread::sleep(Duration::from_millis(5));
+            std::thread::sleep(MOMENT);
         }
-        self.processes.clear();
+        self.processes.iter_mut().for_each(|process| process.started.kill());
+    }
+
+    /// After a pause: starts the processes of a `new` plan, or the same ones again.
+    pub fn resume(&mut self, new: Option<&Manifest>, folder: &Folder, asked: &Asked) -> Result<(), Problem> {
+        match new {
+            Some(manifest) => {
+                (self.manifest, self.processes) = (manifest.clone(), Vec::new());
+                self.spawn_all(manifest, None, folder)?;
+            }
+            None => self.processes.iter_mut().try_for_each(|process| process.start_again(folder))?,
+        }
+        self.wait_until_ready(folder, asked)
     }
 }

@@ -123,17 +123,12 @@ impl Folder {
         self.path.join(if changes == 0 { "bin".into() } else { format!("bin{changes}") })
     }
 
-    /// Changes over to the programs called `names` in another folder.
+    /// Changes over to the programs called `names` in another folder. Those before stay where they are.
     pub fn change_over(&self, programs: &Path, names: &[String]) -> Result<(), Problem> {
         self.changes.fetch_add(1, Relaxed);
         let made = std::fs::create_dir_all(self.programs());
         let taken = made.map_err(|error| Problem::could_not_run(format!("no folder for programs: {}", reason(&error))));
-        taken.and_then(|()| self.take(programs, names)).inspect_err(|_| self.change_back())
-    }
-
-    /// Goes back to the programs before.
-    pub fn change_back(&self) {
-        self.changes.fetch_sub(1, Relaxed);
+        taken.and_then(|()| self.take(programs, names))
     }
 
     /// Keeps the text of the plan that runs beside its state, for `suki-opt profile`.

@@ -1,6 +1,8 @@
 //! What a process says of itself: its counters, and whether it is ready.
 
+use serde::Deserialize;
 use serde_json::Value;
+use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::os::unix::net::UnixStream;
 use std::path::Path;
@@ -62,6 +64,36 @@ pub fn all(admin: &Path) -> Option<Value> {
 /// Whether the process has met all its peers.
 pub fn is_ready(admin: &Path) -> bool {
     get(admin, "/health").is_some_and(|health| health["ready"] == true)
+}
+
+/// How far a process is in a change of plans.
+#[derive(Debug, PartialEq, Eq, Deserialize)]
+pub struct Status {
+    pub stage: String,
+    /// Peers for which it holds messages back.
+    pub barriers: usize,
+    /// Whether it has a connection with all peers of this stage.
+    pub is_connected: bool,
+    /// Whether it hears its family only.
+    pub is_isolated: bool,
+    /// Whether it has nothing to do by itself.
+    pub is_idle: bool,
+    /// Its sessions with the others that have its home, by name.
+    pub family: BTreeMap<String, Session>,
+    /// Those of a home with other homes.
+    pub homes: BTreeMap<String, Session>,
+}
+
+/// Bytes of a session.
+#[derive(Debug, PartialEq, Eq, Deserialize)]
+pub struct Session {
+    pub sent: u64,
+    pub received: u64,
+}
+
+/// That of a process, if it answers.
+pub fn status(admin: &Path) -> Option<Status> {
+    serde_json::from_value(get(admin, "/stage")?).ok()
 }
 
 /// The answer to one request. None: there is none.

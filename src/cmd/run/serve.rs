@@ -1,5 +1,6 @@
 //! Processes for applications: nothing drives them, and they run until they are no longer wanted.
 
+mod change;
 pub mod gateway;
 
 use super::BEAT;
@@ -7,8 +8,7 @@ use super::fleet::Fleet;
 use super::folder::Folder;
 use super::signals::Asked;
 use crate::cmd::read::reason;
-use crate::cmd::upgrade::live::{Service, Wanted};
-use crate::cmd::upgrade::{self, Succession, Successor};
+use crate::cmd::upgrade::live::Service;
 use crate::problem::Problem;
 use crate::ui::Ui;
 use gateway::Gateway;
@@ -69,21 +69,12 @@ pub fn programs(manifest: &Manifest, has_gateway: bool) -> Vec<String> {
     super::fleet::programs(manifest).into_iter().chain(has_gateway.then(|| gateway::program(manifest))).collect()
 }
 
-/// Starts the processes of a program.
-type Start<'a> = &'a dyn Fn(Manifest) -> Result<Fleet, Problem>;
-
 /// Says where the program is served, and waits until it is no longer wanted.
-pub fn serve(
-    args: &Args,
-    fleet: &mut Fleet,
-    start: Start<'_>,
-    folder: &Folder,
-    asked: &Asked,
-    ui: &Ui,
-) -> Result<(), Problem> {
+pub fn serve(args: &Args, fleet: &mut Fleet, folder: &Folder, asked: &Asked, ui: &Ui) -> Result<(), Problem> {
     let mut gateway = None;
     if let Some(address) = &args.http {
-        let (started, url) = Gateway::start(address, fleet.manifest(), folder)?;
+        let manifest = fleet.manifest().clone();
+        let (started, url) = Gateway::start(address, &manifest, folder, &mut || fleet.keep(folder, asked))?;
         ui.write(&format!("{url}\n"))?;
         gateway = Some(started);
     }
@@ -95,59 +86,18 @@ pub fn serve(
     while asked.to_stop().is_none() {
         fleet.keep(folder, asked)?;
         if let Some(gateway) = &mut gateway {
-            gateway.keep(fleet.manifest(), folder)?;
+            gateway.keep(folder)?;
         }
         if let Some(service) = &service
             && let Some(wanted) = service.wanted()
         {
-            let done = change_over(wanted, fleet, start, gateway.as_mut(), folder, (asked, ui));
+            let done = change::change_over(wanted, fleet, gateway.as_mut(), folder, (asked, ui));
             service.answer(&done)?;
-            if fleet.len() == 0 {
+            if !fleet.is_whole() {
                 return done.map(drop);
             }
         }
         std::thread::sleep(BEAT);
     }
     Ok(())
-}
-
-/// Goes on with another program or plan, and with the state of this one. If that is refused, all is as it was.
-fn change_over(
-    wanted: Wanted,
-    fleet: &mut Fleet,
-    start: Start<'_>,
-    mut gateway: Option<&mut Gateway>,
-    folder: &Folder,
-    (asked, ui): (&Asked, &Ui),
-) -> Result<Succession, Problem> {
-    let Wanted { programs, manifest, text, missing } = wanted;
-    folder.change_over(&programs, &self::programs(&manifest, gateway.is_some()))?;
-    if missing.is_empty() && fleet.is_replaceable(&manifest) {
-        ui.say("changing over, one family of processes at a time\n");
-        let program = manifest.program.clone();
-        fleet.replace(manifest, folder, asked).inspect_err(|_| folder.change_back())?;
-        folder.keep_plan(&text)?;
-        // What becomes of the state was looked at before.
-        return Ok(Succession { program, is_own: false, rows: Vec::new(), clients: 0, _locks: Vec::new() });
-    }
-    let before = fleet.manifest().clone();
-    ui.say("changing over\n");
-    if let Some(gateway) = &mut gateway {
-        // It answers what it has. Whoever calls from now on waits for the next one.
-        gateway.end();
-    }
-    fleet.withdraw(folder);
-    fleet.stop();
-    let successor = Successor { manifest: &manifest, folder, asked, ui };
-    let done = upgrade::succeed(&folder.data(), &missing, successor);
-    let is_changed = done.as_ref().is_ok_and(Succession::is_possible);
-    match is_changed {
-        true => folder.keep_plan(&text)?,
-        false => folder.change_back(),
-    }
-    *fleet = start(if is_changed { manifest } else { before })?;
-    if let Some(gateway) = gateway {
-        gateway.start_next(fleet.manifest(), folder)?;
-    }
-    done
 }

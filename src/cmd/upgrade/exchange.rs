@@ -8,6 +8,10 @@ use std::path::{Path, PathBuf};
 
 /// The file that is there meanwhile. It says what is being done.
 const MARK: &str = "upgrading";
+/// What it says while the states of one family are removed; their folders follow.
+const FAMILY: &str = "family ";
+/// The file that takes running processes through a change of plans. It belongs to their states.
+pub const STAGE: &str = "stage";
 /// The states that are coming, and those that were there.
 const NEXT: &str = "next";
 const BEFORE: &str = "before";
@@ -43,6 +47,24 @@ pub fn exchange(data: &Path) -> Result<(), Problem> {
     told(data, done.and_then(|()| remove(&data.join(PROGRAMS))))
 }
 
+/// The states in `next` take the place of those of the processes called `old`. These are not kept: the other families go on, and
+/// would know more than they do.
+pub fn exchange_family(data: &Path, old: &[String]) -> Result<(), Problem> {
+    let folders = old.join(" ").replace('/', "-");
+    let marked = remove(&data.join(BEFORE)).and_then(|()| mark(data, &format!("{FAMILY}{folders}")));
+    told(data, marked.and_then(|()| go_on_with_family(data, &folders)))
+}
+
+/// Removes the programs of all plans but the one with this hash.
+pub fn forget_programs(data: &Path, hash: &str) {
+    for entry in std::fs::read_dir(data.join(PROGRAMS)).into_iter().flatten().flatten() {
+        if !entry.file_name().to_string_lossy().ends_with(hash) {
+            // What stays takes only space.
+            let _ = std::fs::remove_file(entry.path());
+        }
+    }
+}
+
 /// The states before the last exchange become the present ones, and these those before.
 pub fn back(data: &Path) -> Result<(), Problem> {
     if !data.join(BEFORE).is_dir() {
@@ -55,20 +77,36 @@ pub fn back(data: &Path) -> Result<(), Problem> {
 /// Finishes what was interrupted.
 pub fn finish(data: &Path) -> Result<(), Problem> {
     let Ok(word) = std::fs::read_to_string(data.join(MARK)) else { return Ok(()) };
+    if let Some(folders) = word.strip_prefix(FAMILY) {
+        return told(data, go_on_with_family(data, folders));
+    }
     match STEPS.iter().find(|(_, name)| *name == word.trim()) {
         Some((step, _)) => told(data, go_on(data, *step)),
         None => Err(Problem::could_not_run(format!("{} says nothing that is known", data.join(MARK).display()))),
     }
 }
 
+/// Says what is being done. The file is there in whole or not at all.
+fn mark(data: &Path, words: &str) -> io::Result<()> {
+    let beside = data.join(format!("{MARK}.part"));
+    std::fs::write(&beside, words)?;
+    File::open(&beside)?.sync_all()?;
+    std::fs::rename(&beside, data.join(MARK))?;
+    sync(data)
+}
+
+fn go_on_with_family(data: &Path, folders: &str) -> io::Result<()> {
+    // Only what is in the folder itself, whatever the file says.
+    for name in folders.split_whitespace().filter_map(|name| Path::new(name).file_name()) {
+        remove(&data.join(name))?;
+    }
+    sync(data)?;
+    go_on(data, Step::In)
+}
+
 fn go_on(data: &Path, from: Step) -> io::Result<()> {
     for (step, word) in STEPS.iter().skip_while(|(step, _)| *step != from) {
-        // It is there in whole or not at all.
-        let beside = data.join(format!("{MARK}.part"));
-        std::fs::write(&beside, word)?;
-        File::open(&beside)?.sync_all()?;
-        std::fs::rename(&beside, data.join(MARK))?;
-        sync(data)?;
+        mark(data, word)?;
         match step {
             Step::Back if data.join(BEFORE).exists() => std::fs::rename(data.join(BEFORE), next(data))?,
             Step::Back => {}
@@ -94,12 +132,12 @@ fn move_all(from: &Path, to: &Path) -> io::Result<()> {
     sync(from)
 }
 
-/// Whether it is the folder of a process, or a log: there may be other things beside them.
+/// Whether it is the folder of a process, a log, or the stage: there may be other things beside them.
 fn is_state(path: &Path) -> bool {
     let name = |path: &Path| path.file_name().map_or(String::new(), |name| name.to_string_lossy().into_owned());
     match std::fs::read_dir(path) {
         Ok(mut entries) => entries.any(|entry| entry.is_ok_and(|entry| name(&entry.path()).starts_with("turns."))),
-        Err(_) => name(path).contains(".log"),
+        Err(_) => name(path).contains(".log") || name(path) == STAGE,
     }
 }
 
@@ -156,6 +194,23 @@ mod tests {
         back(&data).expect("it can be changed");
         assert_eq!(states(&data), [vec!["a", "a.log", "b"], vec!["a", "c", "c.log"]]);
         assert!(data.join("others/file").exists() && !next(&data).exists() && !data.join(MARK).exists());
+        std::fs::remove_dir_all(&data).expect("it is ours");
+    }
+
+    #[test]
+    fn one_family_changes_places_also_after_an_interruption() {
+        let expect = [vec!["a", "a.log", "b", "c", "c.log"], vec![]];
+        let data = made("family");
+        std::fs::create_dir_all(data.join("before/d")).expect("it can be written");
+        exchange_family(&data, &["a".into()]).expect("it can be changed");
+        assert_eq!(states(&data), expect);
+        assert!(!data.join(BEFORE).exists(), "it does not fit the others any more");
+        std::fs::remove_dir_all(&data).expect("it is ours");
+        let data = made("interrupted");
+        std::fs::remove_file(data.join("a/turns.1")).expect("it is there");
+        std::fs::write(data.join(MARK), "family a").expect("it can be written");
+        finish(&data).expect("it can be changed");
+        assert_eq!(states(&data), expect);
         std::fs::remove_dir_all(&data).expect("it is ours");
     }
 

@@ -38,7 +38,7 @@ pub struct Wanted {
 /// What has come of it.
 #[derive(Debug, Serialize, Deserialize)]
 enum Answer {
-    Changed { program: String, is_own: bool, rows: Vec<Row>, clients: usize },
+    Changed { program: String, is_own: bool, rows: Vec<Row>, clients: usize, how: Option<String> },
     Failed { why: String, notes: Vec<String>, help: Option<String> },
 }
 
@@ -73,9 +73,13 @@ impl Service {
     /// Tells whoever has asked what has come of it.
     pub fn answer(&self, done: &Result<Succession, Problem>) -> Result<(), Problem> {
         let answer = match done {
-            Ok(Succession { program, is_own, rows, clients, .. }) => {
-                Answer::Changed { program: program.clone(), is_own: *is_own, rows: rows.clone(), clients: *clients }
-            }
+            Ok(Succession { program, is_own, rows, clients, how, .. }) => Answer::Changed {
+                program: program.clone(),
+                is_own: *is_own,
+                rows: rows.clone(),
+                clients: *clients,
+                how: how.clone(),
+            },
             Err(Problem { message, notes, help, .. }) => {
                 Answer::Failed { why: message.clone(), notes: notes.clone(), help: help.clone() }
             }
@@ -101,8 +105,8 @@ pub fn ask(data: &Path, wanted: &Wanted, asked: &Asked) -> Result<Succession, Pr
     put(&data.join(WANTED), wanted)?;
     loop {
         match take(&data.join(ANSWER)) {
-            Some(Answer::Changed { program, is_own, rows, clients }) => {
-                return Ok(Succession { program, is_own, rows, clients, _locks: Vec::new() });
+            Some(Answer::Changed { program, is_own, rows, clients, how }) => {
+                return Ok(Succession { program, is_own, rows, clients, how, _locks: Vec::new() });
             }
             Some(Answer::Failed { why, notes, help }) => {
                 return Err(Problem { help, ..Problem::could_not_run(why).notes(notes) });

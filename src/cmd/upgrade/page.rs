@@ -19,6 +19,8 @@ pub struct Succession {
     pub rows: Vec<Row>,
     /// Sessions of clients that go on.
     pub clients: usize,
+    /// How a running service has changed over.
+    pub how: Option<String>,
     /// Keep the old processes from starting.
     pub _locks: Vec<File>,
 }
@@ -83,6 +85,11 @@ impl Row {
 }
 
 impl Succession {
+    /// One that says nothing of streams.
+    pub fn without_rows(program: &str, is_own: bool) -> Self {
+        Succession { program: program.into(), is_own, rows: Vec::new(), clients: 0, how: None, _locks: Vec::new() }
+    }
+
     /// Whether nothing is refused.
     pub fn is_possible(&self) -> bool {
         !self.rows.iter().any(Row::is_refused)
@@ -126,6 +133,9 @@ impl Render for Succession {
         if *clients > 0 {
             page.push_str(&format!("\n  {} of clients go on\n", count(*clients, "session", "sessions")));
         }
+        if let Some(how) = &self.how {
+            page.push_str(&format!("\nchanged over {how}\n"));
+        }
         page
     }
 
@@ -141,6 +151,7 @@ impl Render for Succession {
     fn json(&self) -> String {
         let object = json!({
             "reason": "state", "program": self.program, "is_own": self.is_own, "streams": self.rows, "clients": self.clients,
+            "how": self.how,
         });
         format!("{object}\n")
     }

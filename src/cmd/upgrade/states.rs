@@ -1,8 +1,8 @@
 //! The programs of the new version are asked what they can go on with, each for itself.
 
-use super::MissingStreams;
 use super::page::{Row, Succession};
 use super::settle::{settle, settle_apart};
+use super::{MissingStreams, exchange};
 use crate::cmd::read::reason;
 use crate::cmd::run::folder::Folder;
 use crate::cmd::run::scrape;
@@ -27,6 +27,7 @@ const BEAT: Duration = Duration::from_millis(100);
 const WAITING: &str = "waiting";
 
 /// The new programs.
+#[derive(Clone, Copy)]
 pub struct Successor<'a> {
     pub manifest: &'a Manifest,
     /// Where they are.
@@ -110,7 +111,7 @@ impl Successor<'_> {
         }
         let program = self.manifest.program.clone();
         if found.is_own {
-            return Ok(Succession { program, is_own: true, rows: Vec::new(), clients: 0, _locks: Vec::new() });
+            return Ok(Succession::without_rows(&program, true));
         }
         for attempt in 1..=ATTEMPTS {
             if found.restless.is_empty() {
@@ -133,9 +134,22 @@ impl Successor<'_> {
         let locks = found.processes.iter().map(|old| lock(data, &old.name)).collect::<Result<_, _>>()?;
         // An earlier attempt may have been interrupted.
         let _ = std::fs::remove_dir_all(out);
-        let reports = self.all_take_over(data, out, missing)?;
+        let reports = self.all_take_over(data, out, missing, None)?;
         let clients = reports.iter().map(|report| report.clients).sum();
-        Ok(Succession { program, is_own: false, rows: rows(&reports, missing), clients, _locks: locks })
+        Ok(Succession { program, is_own: false, rows: rows(&reports, missing), clients, how: None, _locks: locks })
+    }
+
+    /// Makes the states of the new processes that have this `home` from those of the `old` ones, which have stopped, while other
+    /// families go on. Returns what is still on its way among the old ones; nothing is made then.
+    pub fn take_over_family(&self, data: &Path, home: &str, old: &[String]) -> Result<Vec<String>, Problem> {
+        let Inspected { restless, .. } = self.inspect_some(data, old)?;
+        if restless.is_empty() {
+            let (out, missing) = (exchange::next(data), MissingStreams::default());
+            exchange::forget_next(data)?;
+            let rows = rows(&self.all_take_over(data, &out, &missing, Some((home, old)))?, &missing);
+            Succession { rows, ..Succession::without_rows(home, false) }.check()?;
+        }
+        Ok(restless)
     }
 
     /// What would become of the state in `data`, a copy of what running processes have, each for itself. Elements that wait do not
@@ -143,16 +157,16 @@ impl Successor<'_> {
     pub fn rehearse(&self, data: &Path, out: &Path, missing: &MissingStreams) -> Result<Succession, Problem> {
         let (program, found) = (self.manifest.program.clone(), self.inspect(data)?);
         if found.is_own {
-            return Ok(Succession { program, is_own: true, rows: Vec::new(), clients: 0, _locks: Vec::new() });
+            return Ok(Succession::without_rows(&program, true));
         }
         settle_apart(&found.processes, data, self.folder, self.asked, |_, _| Ok(()))?;
-        let mut reports = self.all_take_over(data, out, missing)?;
+        let mut reports = self.all_take_over(data, out, missing, None)?;
         for report in &mut reports {
             report.taken.retain(|taken| taken.stream.part != WAITING);
             report.before.retain(|(title, _)| title.part != WAITING);
         }
         let clients = reports.iter().map(|report| report.clients).sum();
-        Ok(Succession { program, is_own: false, rows: rows(&reports, missing), clients, _locks: Vec::new() })
+        Ok(Succession { program, is_own: false, rows: rows(&reports, missing), clients, how: None, _locks: Vec::new() })
     }
 
     /// What the programs count while they do again what is logged in `data`, a copy of what running processes have; with the name of
@@ -197,23 +211,37 @@ impl Successor<'_> {
     }
 
     fn inspect(&self, data: &Path) -> Result<Inspected, Problem> {
+        self.inspect_some(data, &[])
+    }
+
+    /// What the processes of one `family` have in `data`; all if that is empty.
+    fn inspect_some(&self, data: &Path, family: &[String]) -> Result<Inspected, Problem> {
         let kind = self.manifest.processes.first().map_or("", |process| &process.name);
         let mut command = Command::new(self.folder.program(kind));
-        command.arg("--inspect").arg(data);
+        command.arg("--inspect").arg(data).args(family_flags(family));
         answer(command)
     }
 
-    fn all_take_over(&self, data: &Path, out: &Path, missing: &MissingStreams) -> Result<Vec<Report>, Problem> {
+    /// Has all new processes take over, or those of one `family`: its home, and the names of its old processes.
+    fn all_take_over(
+        &self,
+        data: &Path,
+        out: &Path,
+        missing: &MissingStreams,
+        family: Option<(&str, &[String])>,
+    ) -> Result<Vec<Report>, Problem> {
         let mut commands = Vec::new();
-        for kind in &self.manifest.processes {
-            for (member, part) in (0..kind.members).flat_map(|member| (0..kind.parts).map(move |part| (member, part))) {
-                let mut command = Command::new(self.folder.program(&kind.name));
-                command.arg("--take-over").arg(data);
-                command.args(missing.rename.iter().flat_map(|names| ["--renamed", names]));
-                command.arg("--data").arg(out).arg("--membership").arg(self.folder.path());
-                command.args(["--durable", "yes", "--member", &member.to_string(), "--part", &part.to_string()]);
-                commands.push(command);
+        for instance in self.manifest.instances() {
+            if family.is_some_and(|(home, _)| self.manifest.home_of(&instance) != home) {
+                continue;
             }
+            let (member, part) = (instance.member.to_string(), instance.part.to_string());
+            let mut command = Command::new(self.folder.program(&instance.kind.name));
+            command.arg("--take-over").arg(data).args(family_flags(family.unwrap_or_default().1));
+            command.args(missing.rename.iter().flat_map(|names| ["--renamed", names]));
+            command.arg("--data").arg(out).arg("--membership").arg(self.folder.path());
+            command.args(["--durable", "yes", "--member", &member, "--part", &part]);
+            commands.push(command);
         }
         let at_once = std::thread::available_parallelism().map_or(1, usize::from);
         let mut reports = Vec::new();
@@ -227,6 +255,10 @@ impl Successor<'_> {
         }
         Ok(reports)
     }
+}
+
+fn family_flags(names: &[String]) -> impl Iterator<Item = &str> {
+    names.iter().flat_map(|name| ["--family", name])
 }
 
 /// Whether `data` has the folder of any durable process: without one there is no need to build a program.

@@ -1,25 +1,19 @@
 //! Another version of the program takes the places of the processes, one family at a time. The others go on: to them and to clients
 //! it is as if the processes of the family had crashed, and come back with all they had.
 
-use super::{Fleet, Process, START_MAX, fault};
+use super::{Fleet, end_together};
 use crate::cmd::run::folder::Folder;
-use crate::cmd::run::scrape;
 use crate::cmd::run::signals::Asked;
 use crate::problem::Problem;
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::rc::Rc;
 use suki_codegen::Manifest;
-
-/// How long processes may take to write their snapshots: another version cannot go on with a log alone.
-const SETTLE_MAX: Duration = Duration::from_secs(600);
-/// Others wait for them.
-const MOMENT: Duration = Duration::from_millis(5);
 
 impl Fleet {
     /// Whether the processes of another version can take the places of these, one after the other.
     pub fn is_replaceable(&self, new: &Manifest) -> bool {
         let is_known = !new.forms.is_empty();
-        is_known && self.manifest.is_similar(new) && self.processes.iter().all(|process| process.again.is_some())
+        is_known && self.manifest.is_similar(new) && self.processes.iter().all(|process| process.is_durable)
     }
 
     /// Goes on with the programs in `folder`, which are those of `new`.
@@ -27,14 +21,12 @@ impl Fleet {
     /// # Errors
     /// A family cannot go on: it runs its old programs again. Those that were changed before stay so.
     pub fn replace(&mut self, new: Manifest, folder: &Folder, asked: &Asked) -> Result<(), Problem> {
-        let mut left: Vec<usize> = (0..self.processes.len()).collect();
-        while let Some(first) = left.first() {
-            let family = self.family(*first);
-            left.retain(|at| !family.contains(at));
+        let shared = Rc::new(new.clone());
+        for home in self.homes() {
+            let family: Vec<usize> = (0..self.processes.len()).filter(|at| self.processes[*at].home == home).collect();
             let of = |at: &usize| {
-                let Process { again, kind, .. } = &self.processes[*at];
-                let old = again.as_ref().map_or(PathBuf::new(), |again| again.program.clone());
-                (old, folder.program(&self.manifest.processes[*kind].name))
+                let process = &self.processes[*at];
+                (process.start.program.clone(), folder.program(&new.processes[process.kind].name))
             };
             let (old, next): (Vec<_>, Vec<_>) = family.iter().map(of).unzip();
             if let Err(problem) = self.restart(&family, &next, folder, asked) {
@@ -45,26 +37,10 @@ impl Fleet {
                     }
                 });
             }
+            family.iter().for_each(|at| self.processes[*at].manifest = Rc::clone(&shared));
         }
         self.manifest = new;
         Ok(())
-    }
-
-    /// The processes that must have the same plan as the one at a position: those of its member that help one another.
-    fn family(&self, first: usize) -> Vec<usize> {
-        let kind = |at: usize| &self.manifest.processes[self.processes[at].kind];
-        let is_related = |one: usize, other: usize| {
-            self.processes[one].member == self.processes[other].member
-                && fault::are_related(&self.manifest, kind(one), kind(other))
-        };
-        let (mut found, mut at) = (vec![first], 0);
-        while let Some(one) = found.get(at).copied() {
-            let others = (0..self.processes.len()).filter(|other| !found.contains(other) && is_related(one, *other));
-            let others: Vec<usize> = others.collect();
-            found.extend(others);
-            at += 1;
-        }
-        found
     }
 
     /// Stops some processes together, starts `programs` in their places, and waits until these have met their peers.
@@ -75,40 +51,14 @@ impl Fleet {
         folder: &Folder,
         asked: &Asked,
     ) -> Result<(), Problem> {
-        family.iter().for_each(|at| self.processes[*at].started.ask_to_stop());
-        let asked_to_stop = Instant::now();
-        for at in family {
-            let started = &mut self.processes[*at].started;
-            while started.ended().is_none() {
-                if let Some(word) = asked.to_stop() {
-                    return Err(Problem::could_not_run(word));
-                }
-                if asked_to_stop.elapsed() > SETTLE_MAX {
-                    return Err(Problem::could_not_run(format!("{} does not end", started.name)));
-                }
-                std::thread::sleep(MOMENT);
-            }
-        }
+        let ending = self.processes.iter_mut().enumerate().filter(|(at, _)| family.contains(at));
+        end_together(ending.map(|(_, process)| process), || {
+            asked.to_stop().map_or(Ok(()), |word| Err(Problem::could_not_run(word)))
+        })?;
         for (at, program) in family.iter().zip(programs) {
-            let process = &mut self.processes[*at];
-            if let Some(again) = &mut process.again {
-                again.program.clone_from(program);
-            }
-            process.start_again(folder)?;
+            self.processes[*at].start.program.clone_from(program);
+            self.processes[*at].start_again(folder)?;
         }
-        let started = Instant::now();
-        loop {
-            // Any process may crash meanwhile.
-            self.keep(folder, asked)?;
-            let late = family.iter().find(|at| !scrape::is_ready(&self.processes[**at].admin));
-            match late {
-                None => return Ok(()),
-                Some(at) if started.elapsed() > START_MAX => {
-                    let name = &self.processes[*at].started.name;
-                    return Err(Problem::could_not_run(format!("{name} did not get ready")));
-                }
-                Some(_) => std::thread::sleep(MOMENT),
-            }
-        }
+        self.wait_until_ready(folder, asked)
     }
 }

@@ -10,6 +10,7 @@ use std::mem::MaybeUninit;
 use std::net::TcpListener;
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::net::UnixStream;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 use suki_codegen::Manifest;
@@ -17,9 +18,16 @@ use suki_codegen::Manifest;
 /// How long it may take to answer what it has.
 const STOP_MAX: Duration = Duration::from_secs(4);
 
+/// Time between two looks whether it answers.
+const MOMENT: Duration = Duration::from_millis(5);
+
+/// Keeps the processes running that a gateway connects to before it answers.
+type Meanwhile<'a> = &'a mut dyn FnMut() -> Result<(), Problem>;
+
 /// What callers know by its address.
 pub struct Gateway {
     listener: TcpListener,
+    program: PathBuf,
     started: Started,
     /// Its standard input: it ends when this is closed.
     _input: UnixStream,
@@ -34,21 +42,27 @@ pub fn program(manifest: &Manifest) -> String {
 
 impl Gateway {
     /// Starts it, and waits until it answers; with its URL.
-    pub fn start(address: &str, manifest: &Manifest, folder: &Folder) -> Result<(Gateway, String), Problem> {
+    pub fn start(
+        address: &str,
+        manifest: &Manifest,
+        folder: &Folder,
+        meanwhile: Meanwhile<'_>,
+    ) -> Result<(Gateway, String), Problem> {
         let listener = TcpListener::bind(address).map_err(|error| {
             Problem::could_not_run(format!("could not serve HTTP at {address}: {}", reason(&error)))
         })?;
-        let (started, input, url) = answering(&listener, manifest, folder)?;
-        Ok((Gateway { listener, started, _input: input, panics: Panics::default() }, url))
+        let program = folder.program(&program(manifest));
+        let (started, input, url) = answering(&listener, &program, folder, meanwhile)?;
+        Ok((Gateway { listener, program, started, _input: input, panics: Panics::default() }, url))
     }
 
     /// Starts it again if it was killed.
-    pub fn keep(&mut self, manifest: &Manifest, folder: &Folder) -> Result<(), Problem> {
+    pub fn keep(&mut self, folder: &Folder) -> Result<(), Problem> {
         let Some(status) = self.started.ended() else { return Ok(()) };
         if !self.panics.may_go_on(status) {
             return Err(failed(&self.started, &words(status)));
         }
-        (self.started, self._input) = spawned(&self.listener, manifest, folder, "/again", Stdio::null())?;
+        (self.started, self._input) = spawned(&self.listener, &self.program, folder, "/again", Stdio::null())?;
         Ok(())
     }
 
@@ -57,36 +71,49 @@ impl Gateway {
         self.started.end(STOP_MAX);
     }
 
-    /// Starts the one of another program, and waits until it answers.
-    pub fn start_next(&mut self, manifest: &Manifest, folder: &Folder) -> Result<(), Problem> {
-        (self.started, self._input, _) = answering(&self.listener, manifest, folder)?;
+    /// Starts it again after its end, and waits until it answers.
+    pub fn start_again(&mut self, folder: &Folder, meanwhile: Meanwhile<'_>) -> Result<(), Problem> {
+        (self.started, self._input, _) = answering(&self.listener, &self.program, folder, meanwhile)?;
+        Ok(())
+    }
+
+    /// Starts the one of another program. This one ends when that answers.
+    pub fn replace(&mut self, manifest: &Manifest, folder: &Folder, meanwhile: Meanwhile<'_>) -> Result<(), Problem> {
+        let program = folder.program(&program(manifest));
+        let (started, input, _) = answering(&self.listener, &program, folder, meanwhile)?;
+        self.end();
+        (self.program, self.started, self._input) = (program, started, input);
         Ok(())
     }
 }
 
 fn answering(
     listener: &TcpListener,
-    manifest: &Manifest,
+    program: &Path,
     folder: &Folder,
+    meanwhile: Meanwhile<'_>,
 ) -> Result<(Started, UnixStream, String), Problem> {
-    let (mut started, input) = spawned(listener, manifest, folder, "", Stdio::piped())?;
-    let mut url = String::new();
-    if let Some(stdout) = started.child.stdout.take() {
-        // It says where it listens, or ends.
-        let _ = BufReader::new(stdout).read_line(&mut url);
+    let (mut started, input) = spawned(listener, program, folder, "", Stdio::piped())?;
+    let stdout = started.child.stdout.take();
+    // It says where it listens, or ends.
+    let said = std::thread::spawn(|| BufReader::new(stdout?).lines().next()?.ok());
+    while !said.is_finished() {
+        meanwhile()?;
+        std::thread::sleep(MOMENT);
     }
+    let url = said.join().ok().flatten().unwrap_or_default();
     if url.is_empty() { Err(failed(&started, "did not start")) } else { Ok((started, input, url.trim().to_string())) }
 }
 
 fn spawned(
     listener: &TcpListener,
-    manifest: &Manifest,
+    program: &Path,
     folder: &Folder,
     again: &str,
     output: Stdio,
 ) -> Result<(Started, UnixStream), Problem> {
-    let name = program(manifest);
-    let mut command = Command::new(folder.program(&name));
+    let name = program.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    let mut command = Command::new(program);
     command.args(["--listen", "-"]).arg("--membership").arg(folder.addresses());
     command.arg("--scratch").arg(folder.path()).stdout(output);
     let start = || {

@@ -1,0 +1,81 @@
+//! What becomes of the sessions of clients when another plan takes over. Those whose ports are reached as before go on with the
+//! process of the same name. Those of other plans go on with the home of that process, if the new plan has all of their ports.
+
+use super::fleet::Resting;
+use super::snapshot;
+use crate::keep::CLIENTS_FORM;
+use crate::limits::{CLIENTS_MAX, EARLIER_PLANS_MAX};
+use crate::net::{Earlier, EarlierPlan, FIRST_ROLE, Links, Net};
+
+/// The clients that an old process had.
+pub struct Callers {
+    name: String,
+    links: Links,
+    /// Its own plan, if it knows what clients depend on.
+    own: Option<EarlierPlan>,
+    earlier: Earlier,
+}
+
+impl Callers {
+    /// Those of the `old` processes that had the name of `net`, or its home.
+    pub fn of(old: &mut [Resting], net: &Net) -> Vec<Callers> {
+        let [me, home] = [net.me, net.plan.home(net.me)].map(|place| net.plan.name(place));
+        let related = old.iter_mut().filter(|one| one.name == me || one.names.home(&one.name) == home);
+        let callers = related.map(|old| {
+            let own = old.file.value(CLIENTS_FORM).ok().map(|form| EarlierPlan {
+                hashes: [snapshot::callers(&mut old.file), vec![old.head.plan()]].concat(),
+                form,
+                ports: old.file.value(snapshot::PORTS).unwrap_or_default(),
+                places: old.names.family(&old.name),
+            });
+            let earlier = old.file.value(snapshot::EARLIER).unwrap_or_default();
+            Callers { name: old.name.clone(), links: old.links.clone(), own, earlier }
+        });
+        callers.collect()
+    }
+
+    /// The form of the plan of a session with this role, and the process that the client takes it to be with.
+    fn session(&self, role: u16) -> Option<(u64, &str)> {
+        if role < FIRST_ROLE {
+            return Some((self.own.as_ref()?.form, &self.name));
+        }
+        self.earlier.places().find(|(its, ..)| *its == role).map(|(_, plan, place)| (plan.form, place.name.as_str()))
+    }
+}
+
+/// Gives `net` its sessions. `form` is what its own clients depend on.
+///
+/// # Errors
+/// There are too many.
+pub fn take_over(callers: &[Callers], form: Option<u64>, net: &mut Net) -> Result<(), String> {
+    let [me, home] = [net.me, net.plan.home(net.me)].map(|place| net.plan.name(place));
+    let mut earlier = Earlier::default();
+    for plan in callers.iter().flat_map(|one| one.earlier.0.iter().chain(&one.own)) {
+        let hashes = match earlier.0.iter().position(|known| known.form == plan.form) {
+            _ if Some(plan.form) == form => &mut net.callers,
+            Some(at) => &mut earlier.0[at].hashes,
+            None => {
+                earlier.0.extend(net.has_ports_of(plan).then(|| plan.clone()));
+                continue;
+            }
+        };
+        hashes.extend(&plan.hashes);
+        hashes.sort_unstable();
+        hashes.dedup();
+    }
+    earlier.0.drain(..earlier.0.len().saturating_sub(EARLIER_PLANS_MAX));
+    // The home keeps room for clients of its own plan. Those beyond it are told that their sessions have ended.
+    let mut room = 0..CLIENTS_MAX / 2;
+    for old in callers {
+        let direct = net.plan.clients();
+        net.restore_sessions(&old.links, |role| match old.session(role)? {
+            (its, name) if Some(its) == form => direct.filter(|_| name == me),
+            (its, name) => {
+                let found = earlier.places().find(|(_, plan, place)| plan.form == its && place.name == name);
+                found.map(|(role, ..)| role).filter(|_| me == home && room.next().is_some())
+            }
+        })?;
+    }
+    net.earlier = earlier;
+    Ok(())
+}

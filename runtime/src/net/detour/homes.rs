@@ -1,0 +1,120 @@
+//! The routes of a detour: from a helper to its home, from there to the home of the receiver, and on to one of its helpers.
+
+use crate::net::{Net, Peer};
+use crate::{Channel, Hop, Instance, Place, Plan};
+use rustc_hash::FxHashMap;
+use std::ops::Range;
+use twox_hash::XxHash3_64;
+
+/// What a process knows of homes. Processes are named by their positions among the peers.
+#[derive(Debug, Default)]
+pub(crate) struct Homes {
+    /// By channel; empty where there are no detours.
+    hops: &'static [Hop],
+    /// By signature.
+    channels: FxHashMap<u64, u16>,
+    /// By process of the plan: its home.
+    of: Vec<usize>,
+    own: usize,
+    /// In a home, by other home that its family has hops with: the peer that is their link. Links follow the processes of the plan.
+    links: FxHashMap<usize, usize>,
+}
+
+impl Homes {
+    /// Whether the program can take detours.
+    pub fn exist(&self) -> bool {
+        !self.hops.is_empty()
+    }
+
+    /// Whether this process is a home.
+    pub fn is_home(&self) -> bool {
+        self.of.get(self.own) == Some(&self.own)
+    }
+
+    /// The home of this process.
+    pub fn home(&self) -> usize {
+        self.of[self.own]
+    }
+
+    /// Whether a peer is of the same family, or shares its home.
+    pub fn is_inner(&self, index: usize) -> bool {
+        self.of.get(index).is_some_and(|home| *home == self.home())
+    }
+
+    /// The other processes with the same home.
+    pub fn inner(&self) -> impl Iterator<Item = usize> + '_ {
+        (0..self.of.len()).filter(|index| *index != self.own && self.is_inner(*index))
+    }
+
+    /// The processes of other families.
+    pub fn outer(&self) -> impl Iterator<Item = usize> + '_ {
+        (0..self.of.len()).filter(|index| !self.is_inner(*index))
+    }
+
+    /// The links with other homes.
+    pub fn links(&self) -> Range<usize> {
+        self.of.len()..self.of.len() + self.links.len()
+    }
+
+    /// The next process on the way to another one; none if there is no way.
+    pub fn towards(&self, index: usize) -> Option<usize> {
+        let home = self.of.get(index)?;
+        match (self.is_home(), *home == self.own) {
+            (false, _) => Some(self.home()),
+            (true, true) => Some(index),
+            (true, false) => self.links.get(home).copied(),
+        }
+    }
+
+    /// What other plans know a channel by.
+    pub fn signature(&self, channel: u16) -> Option<u64> {
+        self.hops.get(channel as usize)?.signature()
+    }
+
+    /// The channel of this plan that has a signature.
+    pub fn channel(&self, signature: u64) -> Option<u16> {
+        self.channels.get(&signature).copied()
+    }
+}
+
+impl Net {
+    /// Lets a durable process take detours, if its program knows its hops.
+    pub(in crate::net) fn find_homes(&mut self, hops: &'static [Hop]) {
+        let (plan, own) = (self.plan, self.peers.own);
+        if hops.len() != plan.channels.len() || hops.is_empty() || own >= self.peers.all.len() {
+            return;
+        }
+        let home = |(index, peer): (usize, &Peer)| {
+            let home = plan.roles_at(plan.home(peer.place)).next();
+            home.and_then(|(role, _)| self.peers.index(Instance::new(role, peer.place.member, 0))).unwrap_or(index)
+        };
+        let of: Vec<usize> = self.peers.all.iter().enumerate().map(home).collect();
+        let channels = (0..).zip(hops).filter_map(|(channel, hop)| Some((hop.signature()?, channel))).collect();
+        let mut links = FxHashMap::default();
+        for other in (0..of.len()).filter(|other| of[own] == own && *other != own && of[*other] == *other) {
+            let place = self.peers.all[other].place;
+            if let Some(agreement) = agreement(plan, self.me, place) {
+                links.insert(other, self.peers.all.len());
+                self.peers.all.push(Peer::link(plan, self.me, place, agreement));
+            }
+        }
+        self.detour.homes = Homes { hops, channels, of, own, links };
+        // Whatever passes a home makes its helpers wait for one another.
+        self.peers.all.iter_mut().for_each(|peer| peer.feeds |= peer.family);
+    }
+
+    /// The link whose hellos have this hash.
+    pub(crate) fn link_with(&self, agreement: u64) -> Option<usize> {
+        self.detour.homes.links().find(|index| self.peers.all[*index].agreement == agreement)
+    }
+}
+
+/// The hash of the names of two homes; none if there is no hop between their families.
+fn agreement(plan: &Plan, a: Place, b: Place) -> Option<u64> {
+    let is_at = |place, role: u16| plan.roles_at(place).any(|(index, _)| index == plan.roles[role as usize].family);
+    let leads = |channel: &Channel, from, to| is_at(from, channel.from) && is_at(to, channel.to);
+    let mut names = [a, b].map(|place| plan.name(place));
+    names.sort();
+    let has_hop = plan.channels.iter().any(|channel| leads(channel, a, b) || leads(channel, b, a));
+    has_hop.then(|| XxHash3_64::oneshot(names.join(" ").as_bytes()))
+}

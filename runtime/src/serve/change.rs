@@ -1,0 +1,57 @@
+//! A durable process in a change of plans: it follows the file with the stage, says how far it is, and lets its family come to rest.
+
+use super::{Core, turn};
+use crate::log::{Level, escape};
+use crate::net::Peer;
+use crate::stage::{self, Stage};
+use std::rc::Rc;
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::task::spawn_local;
+
+/// Goes on to the stage that the file names, if there is one.
+pub fn follow_file(core: &Core) {
+    let Some(data) = core.options.data.as_deref().filter(|_| core.options.durable) else { return };
+    let named = std::fs::read_to_string(data.join(stage::FILE)).ok().and_then(|name| Stage::named(name.trim()));
+    if named.is_some_and(|stage| core.net.borrow_mut().ask_for_stage(stage)) {
+        core.turn.notify_one();
+    }
+}
+
+/// From SIGUSR1 on the process hears its family only, and no client or timer.
+pub fn isolate_when_asked(core: &Rc<Core>) {
+    let can = core.net.borrow().detour.homes.exist();
+    let Some(mut asked) = can.then(|| signal(SignalKind::user_defined1()).ok()).flatten() else { return };
+    let core = core.clone();
+    spawn_local(async move {
+        asked.recv().await;
+        let mut net = core.net.borrow_mut();
+        net.is_isolated = true;
+        net.log.line(Level::Info, "isolated", &[]);
+    });
+}
+
+/// How far the process is, as one JSON object. All that it says is on disk.
+pub fn status(core: &Core) -> String {
+    turn::settle(core);
+    let net = core.net.borrow();
+    let sessions = |indices: &mut dyn Iterator<Item = usize>| {
+        let sessions = indices.map(|index| {
+            let Peer { place, queue, inbox, .. } = &net.peers.all[index];
+            let (name, sent, received) =
+                (escape(&net.plan.name(*place)), queue.outbox.end_position(), inbox.received());
+            format!("\"{name}\":{{\"sent\":{sent},\"received\":{received}}}")
+        });
+        sessions.collect::<Vec<_>>().join(",")
+    };
+    format!(
+        "{{\"stage\":\"{}\",\"barriers\":{},\"is_connected\":{},\"is_isolated\":{},\"is_idle\":{},\"family\":{{{}}},\
+         \"homes\":{{{}}}}}",
+        net.detour.stage.name(),
+        net.detour.barriers(),
+        net.missing().next().is_none() && net.ended.is_none(),
+        net.is_isolated,
+        !net.wants_again(),
+        sessions(&mut net.detour.homes.inner()),
+        sessions(&mut net.detour.homes.links()),
+    )
+}

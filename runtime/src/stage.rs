@@ -1,0 +1,59 @@
+//! The stages of a detour, in which all messages between families pass their homes.
+//!
+//! What two homes say to one another does not depend on their plans. So while the families are [apart](Stage::Apart), each can be
+//! replaced by its processes in another plan, and to the others that is a broken connection.
+//!
+//! A durable process goes to the next stage when the file [`FILE`] in its `--data` names it. Whoever writes the file waits until all
+//! processes have reached a stage, and no barrier is open, before it names the next.
+
+use serde::{Deserialize, Serialize};
+
+/// The name of the file.
+pub const FILE: &str = "stage";
+
+/// How messages travel between families.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Stage {
+    /// As the plan says.
+    #[default]
+    Direct,
+    /// The same, and homes have connected.
+    Linked,
+    /// Through the homes, once a barrier has passed the direct route.
+    Diverted,
+    /// The same, and the direct sessions have ended.
+    Apart,
+    /// The same, and new direct sessions have begun.
+    Reconnected,
+    /// As the plan says, once a barrier has passed the homes.
+    Returned,
+}
+
+impl Stage {
+    /// All of them in their order, with their names. The first follows the last.
+    pub const ALL: [(Stage, &str); 6] = [
+        (Stage::Direct, "direct"),
+        (Stage::Linked, "linked"),
+        (Stage::Diverted, "diverted"),
+        (Stage::Apart, "apart"),
+        (Stage::Reconnected, "reconnected"),
+        (Stage::Returned, "returned"),
+    ];
+
+    pub fn named(name: &str) -> Option<Stage> {
+        Stage::ALL.iter().find(|(_, known)| *known == name).map(|(stage, _)| *stage)
+    }
+
+    pub fn name(self) -> &'static str {
+        Stage::ALL[self as usize].1
+    }
+
+    pub fn next(self) -> Stage {
+        Stage::ALL[(self as usize + 1) % Stage::ALL.len()].0
+    }
+
+    /// Whether messages pass the homes.
+    pub fn is_detoured(self) -> bool {
+        matches!(self, Stage::Diverted | Stage::Apart | Stage::Reconnected)
+    }
+}
