@@ -9,7 +9,7 @@ use std::path::PathBuf;
 /// Makes the state in DIR ready for another plan of the program: more or fewer parts, other helpers; DIR stays as it is
 ///
 /// The processes must have stopped: it waits for them. `upgrade` does the same in place. With --live, a running service goes on
-/// with the new program after a pause.
+/// with the new program, one family of processes at a time where that is possible.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// The folder with the states, as given to `run --data`

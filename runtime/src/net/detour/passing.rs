@@ -40,8 +40,9 @@ impl Net {
             Envelope::Request { hop, client, payload } => {
                 (known(hop)?, Sender::Client(client), self.me.member, payload)
             }
-            Envelope::Barrier { from, to } if to as usize != own || !homes.outer().any(|it| it == from as usize) => {
-                let next = homes.towards(to as usize).filter(|next| *next != own).ok_or(REFUSED)?;
+            Envelope::Barrier { from, .. } if from as usize >= homes.links().start => return Err(REFUSED),
+            Envelope::Barrier { to, .. } if to as usize != own => {
+                let next = homes.towards(to as usize).filter(|_| homes.is_home()).ok_or(REFUSED)?;
                 self.pass(next, envelope);
                 return Ok(());
             }

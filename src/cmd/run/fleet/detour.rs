@@ -94,7 +94,8 @@ impl Fleet {
                 let names: Vec<&str> =
                     late.iter().take(5).map(|at| self.processes[*at].started.name.as_str()).collect();
                 let what = format!("{} did not get to the stage `{stage}`, or miss a peer there", names.join(", "));
-                return Err(Problem::could_not_run(what).help(UNFINISHED));
+                let help = if Fleet::is_changing(folder) { UNFINISHED } else { "nothing has changed: see their logs" };
+                return Err(Problem::could_not_run(what).help(help));
             }
             std::thread::sleep(LOOK);
         }
