@@ -174,6 +174,9 @@ async fn start(
     }
     let own = || instance_name(plan.program, &plan.name(me));
     let tls = options.tls.as_deref().map(|folder| Tls::open(folder, own())).transpose()?;
+    if let Some(data) = options.data.as_deref().filter(|_| options.durable) {
+        durable::Folder::new(data, &plan.name(me)).wait_until_free();
+    }
     // A second process of the same member ends here, before it has touched anything.
     let (listener, address) = match &options.listen {
         Some(address) => listen(address).await?,

@@ -3,14 +3,21 @@
 
 use crate::ServeError;
 use crate::block_file::sync_folder;
+use crate::limits::ALONE_MS_MAX;
+use rustix::fs::{FlockOperation, flock};
+use rustix::io::Errno;
 use std::fs::File;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
 const TURNS: &str = "turns";
 const STATE: &str = "state";
 /// The end of the name of a snapshot that is being written.
 pub const PART: &str = ".part";
+
+/// Time between two looks at the lock.
+const LOOK: Duration = Duration::from_millis(10);
 
 /// The folder.
 #[derive(Clone, Debug)]
@@ -58,6 +65,22 @@ impl Folder {
     /// Locked by the process while it runs.
     pub fn lock(&self) -> PathBuf {
         self.0.join("lock")
+    }
+
+    /// Waits for a moment if the folder is locked. A process that was killed while it started the maker of a snapshot has left its
+    /// lock and its sockets to that one, until it has loaded its program or has ended as well.
+    pub fn wait_until_free(&self) {
+        let is_locked = || {
+            File::open(self.lock())
+                .is_ok_and(|file| flock(file, FlockOperation::NonBlockingLockShared) == Err(Errno::WOULDBLOCK))
+        };
+        let began = Instant::now();
+        let mut was_locked = is_locked();
+        while was_locked && began.elapsed() < Duration::from_millis(ALONE_MS_MAX) {
+            was_locked = is_locked();
+            // Also after the last look: descriptors are closed one after the other.
+            std::thread::sleep(LOOK);
+        }
     }
 
     /// Locked by whoever makes a snapshot.

@@ -351,6 +351,20 @@ fn an_older_copy_of_a_folder_is_found_out() {
     assert_eq!(ended.and_then(|status| status.code()), Some(1), "it ends by itself");
 }
 
+/// The maker of a snapshot has the lock and the sockets of its parent, from its fork until it has loaded its program.
+#[test]
+fn a_start_waits_for_what_a_killed_process_has_left() {
+    let mut pair = Pair::start("left");
+    check(&load(&pair.folder, 10));
+    pair.kill(0);
+    let lock = std::fs::File::open(pair.folder.join("data/server-0-0/lock")).expect("it is there");
+    rustix::fs::flock(&lock, rustix::fs::FlockOperation::LockExclusive).expect("it is free");
+    pair.restart(0);
+    std::thread::sleep(Duration::from_millis(300));
+    drop(lock);
+    assert!(load(&pair.folder, 10).is_right());
+}
+
 #[test]
 fn a_run_goes_on_where_the_last_one_has_ended() {
     let mut pair = Pair::start("later");

@@ -114,8 +114,8 @@ fn a_service_changes_one_family_at_a_time() {
         wait_until("the first stage", || data.join("stage").exists() || changing.is_finished());
         let mut load = driver(&service, "60").stdout(Stdio::null()).spawn().expect("it is built");
         wait_until("the leader", || !data.join("leader_part-0-1").exists() || changing.is_finished());
-        service.end("-KILL");
         load.kill().and_then(|()| load.wait()).expect("it is ours");
+        service.end("-KILL");
     });
     assert!(data.join("stage").exists(), "the change was interrupted");
     let service = Service::start("families", &source, &data);
