@@ -1,8 +1,8 @@
 //! Seeded bugs in what everything else is checked by, or runs on: the reference interpreter, the certificate checker, the
 //! runtime. Each is killed by the test that `mutants.toml` names, which passes without it.
 //!
-//! The crates are copied with their bugs, and built once, into the target folder that this test is in: what they depend on is
-//! there already. Bugs of generated code are in the same table; `codegen/tests/simulation` switches them on.
+//! The crates are copied with their bugs, and built once, into the target folder that this test is in: the macros that they
+//! depend on are there already. Bugs of generated code are in the same table; `codegen/tests/simulation` switches them on.
 
 mod patch;
 
@@ -20,6 +20,8 @@ const BUGS_MIN: usize = 30;
 /// Where the copies are in their workspace. Cargo tells packages apart by such paths: under their own they would take the
 /// places of the originals in the target folder.
 const COPIES: &str = "with-bugs";
+/// Optimising would take longer than the few tests that are run.
+const PROFILE: &str = "\n[profile.dev]\nincremental = false\ndebug = false\n";
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -57,14 +59,13 @@ fn files(folder: &str) -> Vec<String> {
 /// Writes the workspace of the crates with their bugs.
 fn copy(mutants: &[Mutant]) {
     let text = read(&root().join("Cargo.toml"));
-    let (head, rest) = text.split_once("\n[package]\n").expect("the workspace comes first");
-    let profiles = &rest[rest.find("\n[profile.").expect("profiles come last")..];
+    let (head, _) = text.split_once("\n[package]\n").expect("the workspace comes first");
     let members = CRATES.map(|name| format!("{COPIES}/{name}"));
     let line = |line: &str| match line.starts_with("members = ") {
         true => format!("members = {members:?}\n"),
         false => line.replace("path = \"", &format!("path = \"{}/", root().display())) + "\n",
     };
-    write(&workspace().join("Cargo.toml"), &(head.lines().map(line).collect::<String>() + profiles));
+    write(&workspace().join("Cargo.toml"), &(head.lines().map(line).collect::<String>() + PROFILE));
     write(&workspace().join("Cargo.lock"), &read(&root().join("Cargo.lock")));
     for file in CRATES.iter().flat_map(|name| files(name)) {
         let mut text = read(&root().join(&file));
