@@ -3,10 +3,12 @@
 
 mod history;
 mod hops;
+mod log_types;
 mod meaning;
 mod route;
 
 pub(crate) use hops::{Hop, Variant, hops};
+pub(crate) use log_types::log_types;
 pub(crate) use meaning::{Meanings, all_forms, clients, forms};
 pub(crate) use route::Routes;
 

@@ -2,10 +2,12 @@
 //!
 //! All elements of a turn are one block of the file, each after its `u32` length.
 
+mod element_type;
 mod first_form;
 mod layout;
 mod repartition;
 
+pub(crate) use element_type::NewTypes;
 pub use layout::LogKey;
 use layout::{Layout, Names};
 pub(crate) use repartition::repartition;
@@ -45,6 +47,20 @@ pub enum JournalError {
         path: PathBuf,
         /// What is wrong.
         why: &'static str,
+    },
+    /// The elements of a log have another type than the program has for them.
+    #[error(
+        "{}: the log has elements of `{was}`, and the program reads `{now}`. Start the version that has written it, or give the \
+         log another name. If only names have changed, or an enum has new variants at its end, remove this file",
+        path.display()
+    )]
+    OtherType {
+        /// The file that has the type.
+        path: PathBuf,
+        /// What it says.
+        was: String,
+        /// The type in the program.
+        now: &'static str,
     },
     /// Another process has opened the file.
     #[error("{}: {}", path.display(), BlockError::Locked)]
@@ -101,12 +117,14 @@ enum Stored {
 #[derive(Debug, Default)]
 pub struct Recovered {
     logs: Vec<Vec<Vec<u8>>>,
+    /// By log: its file, where that is known.
+    paths: Vec<Option<PathBuf>>,
 }
 
 impl Recovered {
     /// Encoded elements by log, in the order in which they were written.
     pub fn new(logs: Vec<Vec<Vec<u8>>>) -> Self {
-        Recovered { logs }
+        Recovered { logs, paths: Vec::new() }
     }
 
     /// The elements of a log, in the order in which they were written.
@@ -115,7 +133,11 @@ impl Recovered {
     /// [`WireError::Message`] for a record that is no `T`.
     pub fn read<T: DeserializeOwned>(&self, log: u16) -> Result<Vec<T>, WireError> {
         let records = self.logs.get(log as usize).map_or(&[][..], Vec::as_slice);
-        records.iter().map(|record| Wire::decode(record)).collect()
+        let named = |error| match (error, self.paths.get(log as usize)) {
+            (WireError::Message(why), Some(Some(path))) => WireError::Message(format!("{}: {why}", path.display())),
+            (error, _) => error,
+        };
+        records.iter().map(|record| Wire::decode(record).map_err(named)).collect()
     }
 
     /// How many elements each log has.
@@ -126,7 +148,7 @@ impl Recovered {
     /// Only the first elements of each log.
     pub(crate) fn first(&self, counts: &[u64]) -> Recovered {
         let first = |(elements, count): (&Vec<Vec<u8>>, &u64)| elements.iter().take(*count as usize).cloned().collect();
-        Recovered { logs: self.logs.iter().zip(counts).map(first).collect() }
+        Recovered { logs: self.logs.iter().zip(counts).map(first).collect(), paths: self.paths.clone() }
     }
 
     /// Whether there are no records, as at the first start.
@@ -173,6 +195,7 @@ impl Journal {
                 journal.cuts.extend(cut);
                 open = Some(Open { path, file, pending: Vec::new() });
             }
+            recovered.paths.push(open.as_ref().map(|open| open.path.clone()));
             journal.logs.push(open);
             recovered.logs.push(elements);
         }
@@ -316,7 +339,7 @@ fn read_first_form(mut file: &File) -> Result<(Vec<Vec<u8>>, u64, u64), BlockErr
 pub(crate) fn read_all(plan: &Plan, place: Place, folder: &Path) -> Result<Recovered, JournalError> {
     let is_here = |log: &Log| plan.roles_at(place).any(|(role, _)| role == log.role);
     let elements = |log| if is_here(log) { read(plan, place, log, folder) } else { Ok(Vec::new()) };
-    Ok(Recovered { logs: plan.logs.iter().map(elements).collect::<Result<_, _>>()? })
+    plan.logs.iter().map(elements).collect::<Result<_, _>>().map(Recovered::new)
 }
 
 /// The file of a log that is not split by a key.

@@ -28,6 +28,12 @@ pub trait Node {
         Vec::new()
     }
 
+    /// By log: the type of its elements as text, with the types that this names; empty for a log that is not recovered. Without an
+    /// implementation any type reads what it can decode.
+    fn log_types(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     /// Handles everything that has arrived, and sends the results through `net`.
     fn turn(&mut self, net: &mut Net);
 
@@ -85,6 +91,9 @@ impl<N: Node + ?Sized> Node for Box<N> {
     }
     fn log_keys(&self) -> Vec<LogKey<'_>> {
         (**self).log_keys()
+    }
+    fn log_types(&self) -> &'static [&'static str] {
+        (**self).log_types()
     }
     fn turn(&mut self, net: &mut Net) {
         (**self).turn(net);

@@ -20,7 +20,7 @@ mod turn;
 use crate::block_file::Cut;
 use crate::durable::TurnLog;
 use crate::ids::random_id;
-use crate::journal::{Journal, repartition};
+use crate::journal::{Journal, NewTypes, repartition};
 use crate::limits::READ_BYTES_MAX;
 use crate::log::{Level, Logger};
 use crate::net::Net;
@@ -190,10 +190,12 @@ async fn start(
         None => None,
     };
     alone::check(plan, me, &options.membership, tls.as_ref(), &address).await?;
+    let mut types = NewTypes::default();
     // A durable process that has a state reads no log of another plan.
     if let Some(data) =
         options.data.as_deref().filter(|data| durable::Folder::new(data, &plan.name(me)).check_unused().is_ok())
     {
+        types = NewTypes::find(plan, me, data, node.log_types())?;
         repartition(plan, me, data, &node.log_keys(), &Logger::new(plan.name(me), 0))?;
     }
     let (journal, recovered) = Journal::open(plan, me, options.data.as_deref(), options.durable, &node.log_keys())?;
@@ -208,6 +210,7 @@ async fn start(
         }
         node.start(&recovered)?;
     }
+    types.write()?;
     for Cut { path, bytes, kept } in &net.journal.cuts {
         let kept = kept.as_ref().map_or("zeros".into(), |kept| kept.display().to_string());
         net.log.line(

@@ -27,7 +27,6 @@ impl Glue<'_> {
                 #[cfg(feature = "durable")]
                 #[allow(clippy::all, reason = "types are those of the operators")]
                 fn translate(&self, signature: u64, payload: &[u8], out: &mut Vec<u8>) -> Result<Option<u16>, WireError> {
-                    use suki_runtime::wire::{Codec, Wire};
                     match signature { #(#variants)* _ => Err(WireError::Control) }
                 }
             }
@@ -72,7 +71,7 @@ impl Glue<'_> {
         quote!(#signature => {
             let x = suki_runtime::decode_if_possible!(#read, payload)? #value;
             #(#stages)*
-            Wire::encode(#written, out).map(|()| Some(#number))
+            <suki_runtime::wire::Wire as suki_runtime::wire::Codec>::encode(#written, out).map(|()| Some(#number))
         })
     }
 

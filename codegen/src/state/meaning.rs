@@ -109,8 +109,13 @@ impl Items {
 
     /// The hash of `tokens` with all items behind them.
     pub fn hash(&self, tokens: TokenStream, so_far: u64) -> u64 {
-        let named = self.behind(tokens.clone());
-        named.iter().fold(hash_tokens(tokens, so_far), |hash, item| hash_tokens(self.0[item].clone(), hash))
+        self.with_items(tokens).into_iter().fold(so_far, |hash, tokens| hash_tokens(tokens, hash))
+    }
+
+    /// `tokens` and all items behind them.
+    pub fn with_items(&self, tokens: TokenStream) -> Vec<TokenStream> {
+        let items = self.behind(tokens.clone()).into_iter().map(|item| self.0[&item].clone());
+        std::iter::once(tokens).chain(items).collect()
     }
 
     /// All items that `tokens` name, and those that they name.
