@@ -16,6 +16,7 @@ use suki_cost_model::Profile;
 
 /// A shop counts what it has sold.
 const SHOP: &str = "
+use std::collections::BTreeSet;
 struct Order { id: u64, item: u32, count: u32 }
 struct Stock { sold: u32, last: Size }
 enum Size { Small, Large(u32) }
@@ -30,6 +31,10 @@ let sold = orders.key_by(|(_, order)| order.item)
         out.push((client, (order.id, stock.sold)));
     });
 clients.output(\"totals\", sold.values());
+let firsts = orders.arrival_order().scan(|| BTreeSet::<u32>::new(), |items, (client, order), out| {
+    if items.insert(order.item) { out.push((client, order.item)); }
+});
+clients.output(\"firsts\", firsts);
 let seen = orders.map(|(_, order)| order.id).unique();
 clients.output(\"new\", seen.map(|id| (ClientId::new(0), id)));
 ";
@@ -123,6 +128,7 @@ fn a_shop_gets_new_versions() {
     let outputs = played(&second, &data, &[order(1, 7, 2), order(3, 8, 1)]);
     assert_eq!(outputs["totals"], [serde_json::json!([1, 305]), serde_json::json!([3, 310])]);
     assert_eq!((&outputs["new"][..], &outputs["items"][..]), (&[Value::from(3)][..], &[7, 8].map(Value::from)[..]));
+    assert!(!outputs.contains_key("firsts"), "a set is a state, too: {outputs:?}");
     // A stream is gone, and another one is called otherwise.
     let gone = changed(
         &std::fs::read_to_string(&second).expect("it was written"),

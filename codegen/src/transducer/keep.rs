@@ -151,20 +151,21 @@ impl Transducer<'_> {
         let of = |place: &[String]| {
             let fields = place.iter().filter_map(|field| syn::parse_str::<syn::Member>(field).ok());
             let part = (reads_key && !place.is_empty()).then(|| quote!(let key = &key #(.#fields)*;));
-            quote!({ #part #share })
+            part.map_or_else(|| share.clone(), |part| quote!({ #part #share }))
         };
         if let [(table, place)] = entry.tables.as_slice()
             && table.is_empty()
             && let Some((key, value)) = map_of(ty)
         {
-            let share = if place.is_empty() { share } else { of(place) };
+            let share = of(place);
             let kept = quote!(suki_runtime::keep_table!(parts, self, #name, |#variable: &#key| #share););
             return Some((quote!(#key: (#value)), kept));
         }
         let taken = entry.tables.iter().map(|(table, place)| {
             let fields: Vec<syn::Member> = table.iter().filter_map(|field| syn::parse_str(field).ok()).collect();
             let share = of(place);
-            quote!(suki_runtime::keep::take(&mut into #(.#fields)*, from #(.#fields)*, |#variable| is_own(#share));)
+            let into = if fields.is_empty() { quote!(into) } else { quote!(&mut into #(.#fields)*) };
+            quote!(suki_runtime::keep::take(#into, from #(.#fields)*, |#variable| is_own(#share));)
         });
         let kept = quote! {
             suki_runtime::keep_tables!(
