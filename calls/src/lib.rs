@@ -18,11 +18,7 @@ pub use schema::Schemas;
 use suki_ir::{Clause, Program};
 use syn::Pat;
 
-/// All Rust items of a program, parsed.
-pub fn items(program: &Program) -> Vec<syn::Item> {
-    let parsed = program.items.iter().filter_map(|item| syn::parse_file(&item.text).ok());
-    parsed.flat_map(|file| file.items).collect()
-}
+pub use suki_ir::state::items;
 
 /// The pattern without its type annotation.
 pub fn untyped(pattern: &Pat) -> &Pat {

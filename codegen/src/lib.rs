@@ -113,7 +113,7 @@ pub fn closure_names(program: &Program, types: &Types, source: Source<'_>) -> Ve
 
 /// What each stream with a name means, as a hash that is the same wherever it is computed, and whatever it is called.
 pub fn meanings(program: &Program, types: &Types, source: Source<'_>) -> std::collections::BTreeMap<String, u64> {
-    let meanings = state::Meanings::of(&plan::Plan::new(program, types, source));
+    let meanings = suki_ir::state::Meanings::of(program, &plan::Plan::new(program, types, source).streams);
     let named = program.operator_ids().filter_map(|id| Some((program.operator(id).name.clone()?, meanings.get(id))));
     named.collect()
 }
@@ -140,9 +140,23 @@ pub fn manifest(program: &Program, types: &Types, options: &Options) -> Manifest
 
 /// The same of a program in Rust, which is compiled already, and whose processes are called after its locations.
 pub fn compiled_manifest(program: &Program, source: Source<'_>) -> Manifest {
-    let mut manifest = Manifest::of(&plan::Plan::new(program, &Types::said(program), source));
+    let types = Types::said(program);
+    let plan = plan::Plan::new(program, &types, source);
+    let mut manifest = Manifest::of(&plan);
     manifest.processes.iter_mut().for_each(|process| process.name = process.roles.join("_"));
+    for (hop, (signature, _)) in manifest.hops.iter_mut().zip(state::annex(&plan).hops) {
+        // It has no code that makes up for operators which another plan applies after a hop.
+        hop.variants.clear();
+        if signature == 0 {
+            hop.signature.clear();
+        }
+    }
     manifest
+}
+
+/// What such a program needs to take over the state of another plan, and to work with its processes and clients meanwhile.
+pub fn compiled_annex(program: &Program, source: Source<'_>) -> suki_ir::state::Annex {
+    state::annex(&plan::Plan::new(program, &Types::said(program), source))
 }
 
 /// The former name of [`TypeProbe`].

@@ -263,7 +263,7 @@ impl Glue<'_> {
             Op::PersistTo { .. } => true,
             _ => self.plan.is_channel(*id) && self.process.locations.contains(&self.plan.from(*id)),
         });
-        let meanings = state::Meanings::of(self.plan);
+        let meanings = suki_ir::state::Meanings::of(self.plan.program, &self.plan.streams);
         let waiting = waiting.map(|(id, inputs)| {
             let meaning = Literal::u64_unsuffixed(meanings.get(id));
             let (name, ty, place) =
@@ -274,7 +274,7 @@ impl Glue<'_> {
             let share = if self.process.parts > 1 { quote!(Unknown) } else { quote!(All) };
             quote! {
                 parts.of(&suki_runtime::keep::Stream {
-                    name: #stream, part: "waiting", op: "waiting", place: #place, location: #location, meaning: #meaning, key: "", entry: #entry,
+                    name: #stream, part: "waiting", op: "waiting", place: #place, location: #location, meaning: #meaning, key: "", entry: #entry, copied: None,
                 });
                 suki_runtime::keep_table!(parts, self.#inputs, #name, |_: &#ty| suki_runtime::keep::Share::#share);
             }

@@ -52,21 +52,6 @@ impl Declared {
     }
 }
 
-/// The types and constants of a program with their names, without comments.
-pub(crate) fn types_and_constants(program: &Program) -> impl Iterator<Item = (syn::Ident, syn::Item)> {
-    items(program).into_iter().filter_map(|mut item| {
-        let (name, attributes) = match &mut item {
-            syn::Item::Struct(item) => (item.ident.clone(), &mut item.attrs),
-            syn::Item::Enum(item) => (item.ident.clone(), &mut item.attrs),
-            syn::Item::Type(item) => (item.ident.clone(), &mut item.attrs),
-            syn::Item::Const(item) => (item.ident.clone(), &mut item.attrs),
-            _ => return None,
-        };
-        attributes.retain(|attribute| !attribute.path().is_ident("doc"));
-        Some((name, item))
-    })
-}
-
 /// The last segments of all paths in an item's `#[derive(..)]` attributes.
 pub(crate) fn derives(attributes: &[syn::Attribute]) -> BTreeSet<String> {
     let mut found = BTreeSet::new();

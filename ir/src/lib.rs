@@ -12,6 +12,7 @@
 //! | [`text`], [`json`] | syntax | data |
 //! | [`mod@check`] | analysis | data |
 //! | [`dataflow`] | what is needed to run it | data, analysis |
+//! | [`state`] | what its saved states are | data, syntax |
 //! | `reading` | both, for a program with its files | syntax, analysis |
 //! | [`view`], [`mod@compare`] | pictures and differences | all |
 //!
@@ -40,6 +41,7 @@ mod reading;
 pub mod slots;
 mod source;
 mod span;
+pub mod state;
 mod stream;
 mod suggest;
 pub mod text;

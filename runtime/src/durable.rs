@@ -20,6 +20,8 @@ mod loading;
 mod log_writer;
 #[cfg(feature = "durable")]
 mod names;
+#[cfg(feature = "durable")]
+mod programs;
 mod replay;
 #[cfg(feature = "durable")]
 mod sections;
@@ -38,8 +40,6 @@ mod unsettled;
 pub(crate) use entry::Entry;
 #[cfg(feature = "durable")]
 pub(crate) use first_form::FirstReader;
-#[cfg(feature = "durable")]
-pub(crate) use fleet::keep_program;
 pub(crate) use folder::Folder;
 use head::Head;
 #[cfg(feature = "durable")]
@@ -49,7 +49,9 @@ pub(crate) use log_writer::{Shared, Tail};
 #[cfg(feature = "durable")]
 use names::Names;
 #[cfg(feature = "durable")]
-pub(crate) use sections::Writer;
+pub(crate) use programs::keep_program;
+#[cfg(feature = "durable")]
+pub(crate) use sections::{Saved, Writer};
 #[cfg(feature = "durable")]
 use settle::Settling;
 #[cfg(feature = "durable")]

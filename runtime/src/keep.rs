@@ -4,13 +4,19 @@
 //! or another plan of it, finds what it needs. A type that serde does not know is found when the code is compiled, and named
 //! when the process starts.
 
+mod fields;
+#[cfg(feature = "durable")]
+mod image;
 #[cfg(feature = "durable")]
 mod table;
 
 #[cfg(feature = "durable")]
 use crate::durable::{FirstReader, Loading, Writer};
+pub use fields::{Part, Savable, Unsavable};
 #[cfg(feature = "durable")]
-use crate::wire::WireError;
+pub use fields::{Rows, Tables, take};
+#[cfg(feature = "durable")]
+pub use image::Image;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 #[cfg(feature = "durable")]
@@ -18,6 +24,11 @@ pub use table::{Entries, Share, Table};
 
 /// The name of the section that [`Parts::clients`] writes.
 pub(crate) const CLIENTS_FORM: &str = "what clients depend on";
+
+/// The same for [`Parts::form`]; a number follows.
+pub(crate) const FORM: &str = "the form of location";
+/// Why a snapshot without streams is refused.
+const NAMELESS: &str = "it does not name its streams: only the program that has written it can go on with it";
 
 /// Why a state cannot be saved or loaded.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -50,6 +61,8 @@ pub struct Stream {
     pub key: &'static str,
     /// The type of its entries.
     pub entry: &'static str,
+    /// Of a join: the side of which each part of the location has a copy, 0 for the left one.
+    pub copied: Option<u8>,
 }
 
 /// A [`Stream`] as it was saved.
@@ -63,6 +76,7 @@ pub(crate) struct Title {
     pub meaning: u64,
     pub key: String,
     pub entry: String,
+    pub copied: Option<u8>,
 }
 
 impl From<&Stream> for Title {
@@ -76,6 +90,7 @@ impl From<&Stream> for Title {
             meaning: stream.meaning,
             key: stream.key.into(),
             entry: stream.entry.into(),
+            copied: stream.copied,
         }
     }
 }
@@ -173,10 +188,11 @@ impl<'a> Parts<'a> {
                 }
                 Mode::Load(from) => {
                     let mut found = None;
-                    from.each(&title, true, &mut |entry: T| {
+                    from.each(&title, true, &mut |entry: T, _| {
                         found.get_or_insert(entry);
                         true
                     })?;
+                    from.check_whole(&title);
                     if let Some(found) = found {
                         *value = found;
                     }
@@ -198,6 +214,22 @@ impl<'a> Parts<'a> {
         table: &mut T,
         share: impl Fn(&T::Key) -> Share,
     ) -> Result<(), KeepError> {
+        let Mode::LoadFirst(from) = &mut self.mode else { return self.rows(name, table, &share) };
+        *table = from.part(name)?;
+        Ok(())
+    }
+
+    /// The same for a program that has never written the first form of snapshots, which needs no code for that form.
+    ///
+    /// # Errors
+    /// An entry cannot be written, or what was saved is none.
+    #[cfg(feature = "durable")]
+    pub fn rows<T: Table>(
+        &mut self,
+        name: &str,
+        table: &mut T,
+        share: &dyn Fn(&T::Key) -> Share,
+    ) -> Result<(), KeepError> {
         let title = self.title(name);
         match &mut self.mode {
             Mode::Check(_) => {}
@@ -208,16 +240,22 @@ impl<'a> Parts<'a> {
             }
             Mode::Load(from) => {
                 let own = from.part;
-                from.each(&title, false, &mut |entry: T::Entry| {
-                    match own.map(|own| (own, share(T::key(&entry)))) {
-                        Some((own, Share::Part(part))) if part != own => {}
+                from.each(&title, false, &mut |entry: T::Entry, repeated| {
+                    let Some(entry) = T::without(entry, repeated) else { return true };
+                    let own = match own.map(|own| (own, share(T::key(&entry)))) {
+                        Some((own, Share::Part(part))) if part != own => {
+                            title.copied.and_then(|side| T::without(entry, Some(1 - side)))
+                        }
                         Some((_, Share::Unknown)) => return false,
-                        Some(_) | None => table.add(entry),
+                        Some(_) | None => Some(entry),
+                    };
+                    if let Some(entry) = own {
+                        table.add(entry);
                     }
                     true
                 })?;
             }
-            Mode::LoadFirst(from) => *table = from.part(name)?,
+            Mode::LoadFirst(_) => return Err(KeepError::new(NAMELESS)),
         }
         Ok(())
     }
@@ -240,7 +278,7 @@ impl<'a> Parts<'a> {
         let title = self.title(name);
         let Mode::Load(from) = &mut self.mode else { return Ok(()) };
         let own = from.part;
-        from.each(&title, true, &mut |saved: T| {
+        from.each(&title, true, &mut |saved: T, _| {
             let mut is_known = true;
             take(state, saved, &mut |share| match share {
                 Share::Part(part) => Some(part) == own,
@@ -263,33 +301,11 @@ impl<'a> Parts<'a> {
         #[cfg(feature = "durable")]
         match &mut self.mode {
             Mode::Save(to) => return to.value(CLIENTS_FORM, &form),
+            Mode::Load(from) if from.is_nameless() => return Err(KeepError::new(NAMELESS)),
             Mode::Load(from) => from.clients_form = Some(form),
             Mode::Check(_) | Mode::LoadFirst(_) => {}
         }
         Ok(())
-    }
-
-    /// Saves what `encoded` writes, or returns what was saved: for code that is not compiled for each type.
-    ///
-    /// # Errors
-    /// It cannot be written or read.
-    #[cfg(feature = "durable")]
-    pub fn encoded(
-        &mut self,
-        name: &str,
-        encoded: &dyn Fn(&mut Vec<u8>) -> Result<(), WireError>,
-    ) -> Result<Option<Vec<u8>>, KeepError> {
-        let mut bytes = Vec::new();
-        let loads = match &self.mode {
-            Mode::Check(_) => return Ok(None),
-            Mode::Save(_) => {
-                encoded(&mut bytes).map_err(|error| KeepError(format!("`{name}`: {error}")))?;
-                false
-            }
-            Mode::Load(_) | Mode::LoadFirst(_) => true,
-        };
-        self.part(name, &mut bytes)?;
-        Ok(loads.then_some(bytes))
     }
 
     /// Compares the hash of what the parts after it are made of with the saved one.
@@ -299,7 +315,7 @@ impl<'a> Parts<'a> {
     pub fn form(&mut self, form: u64) -> Result<(), KeepError> {
         let mut saved = form;
         self.forms += 1;
-        let name = format!("the form of location {}", self.forms);
+        let name = format!("{FORM} {}", self.forms);
         #[cfg(feature = "durable")]
         if let Mode::Load(from) = &self.mode
             && from.is_take_over()
@@ -314,155 +330,5 @@ impl<'a> Parts<'a> {
             "it was saved by a version of the program with other types, keys or operators that keep state. `suki-opt \
              upgrade` takes it over; or start that version, or choose another --data",
         ))
-    }
-}
-
-/// A part of a state, for [`keep!`](crate::keep!).
-#[derive(Debug)]
-pub struct Part<'a, T>(pub &'a mut T);
-
-/// A state of many entries, with what says where each belongs, for [`keep_table!`](crate::keep_table!).
-#[cfg(feature = "durable")]
-#[derive(Debug)]
-pub struct Rows<'a, T, F>(pub &'a mut T, pub F);
-
-/// A state of several tables, with what takes entries out of a saved one, for [`keep_tables!`](crate::keep_tables!).
-#[cfg(feature = "durable")]
-#[derive(Debug)]
-pub struct Tables<'a, T, F>(pub &'a mut T, pub F);
-
-/// Moves the entries of a table for whose keys `is_own` says so.
-#[cfg(feature = "durable")]
-pub fn take<T: Table + IntoIterator<Item = T::Entry>>(into: &mut T, from: T, mut is_own: impl FnMut(&T::Key) -> bool) {
-    from.into_iter().filter(|entry| is_own(T::key(entry))).for_each(|entry| into.add(entry));
-}
-
-/// Parts that serde can save.
-pub trait Savable {
-    /// See [`Parts::part`].
-    ///
-    /// # Errors
-    /// See there.
-    fn keep(self, name: &str, parts: &mut Parts<'_>) -> Result<(), KeepError>;
-}
-
-impl<T: Serialize + DeserializeOwned> Savable for Part<'_, T> {
-    fn keep(self, name: &str, parts: &mut Parts<'_>) -> Result<(), KeepError> {
-        parts.part(name, self.0)
-    }
-}
-
-#[cfg(feature = "durable")]
-impl<T: Table + Serialize + DeserializeOwned, F: Fn(&T::Key) -> Share> Savable for Rows<'_, T, F> {
-    fn keep(self, name: &str, parts: &mut Parts<'_>) -> Result<(), KeepError> {
-        parts.table(name, self.0, self.1)
-    }
-}
-
-#[cfg(feature = "durable")]
-impl<T: Serialize + DeserializeOwned, F: Fn(&mut T, T, &mut dyn FnMut(Share) -> bool)> Savable for Tables<'_, T, F> {
-    fn keep(self, name: &str, parts: &mut Parts<'_>) -> Result<(), KeepError> {
-        parts.tables(name, self.0, self.1)
-    }
-}
-
-/// All other parts. Method calls prefer [`Savable`], which needs no reference.
-pub trait Unsavable {
-    /// Says so.
-    ///
-    /// # Errors
-    /// Always.
-    fn keep(&self, name: &str, parts: &mut Parts<'_>) -> Result<(), KeepError>;
-}
-
-impl<T> Unsavable for Part<'_, T> {
-    fn keep(&self, name: &str, _: &mut Parts<'_>) -> Result<(), KeepError> {
-        Err(unsavable::<T>(name))
-    }
-}
-
-#[cfg(feature = "durable")]
-impl<T, F> Unsavable for Rows<'_, T, F> {
-    fn keep(&self, name: &str, _: &mut Parts<'_>) -> Result<(), KeepError> {
-        Err(unsavable::<T>(name))
-    }
-}
-
-#[cfg(feature = "durable")]
-impl<T, F> Unsavable for Tables<'_, T, F> {
-    fn keep(&self, name: &str, _: &mut Parts<'_>) -> Result<(), KeepError> {
-        Err(unsavable::<T>(name))
-    }
-}
-
-fn unsavable<T>(name: &str) -> KeepError {
-    KeepError(format!("`{name}` is a {}, which cannot be serialized", std::any::type_name::<T>()))
-}
-
-/// Passes fields to [`Parts`]: `keep!(parts, self, first, second)`. It returns from the function after an error.
-#[macro_export]
-macro_rules! keep {
-    ($parts:expr, $of:expr $(, $field:ident)* $(,)?) => {{
-        #[allow(unused_imports, reason = "most types can be saved")]
-        use $crate::keep::{Savable as _, Unsavable as _};
-        $($crate::keep::Part(&mut $of.$field).keep(stringify!($field), $parts)?;)*
-    }};
-}
-
-/// The same for a field with many entries: `keep_table!(parts, self, counts, |key: &u64| Share::of(key, 4))`.
-#[cfg(feature = "durable")]
-#[macro_export]
-macro_rules! keep_table {
-    ($parts:expr, $of:expr, $field:ident, $share:expr) => {{
-        #[allow(unused_imports, reason = "most types can be saved")]
-        use $crate::keep::{Savable as _, Unsavable as _};
-        $crate::keep::Rows(&mut $of.$field, $share).keep(stringify!($field), $parts)?;
-    }};
-}
-
-/// The same for a field that has several tables: `keep_tables!(parts, self, store, |into: &mut Store, from: Store, is_own: &mut dyn
-/// FnMut(Share) -> bool| take(&mut into.stock, from.stock, |key| is_own(Share::of(key, 4))))`.
-#[cfg(feature = "durable")]
-#[macro_export]
-macro_rules! keep_tables {
-    ($parts:expr, $of:expr, $field:ident, $take:expr) => {{
-        #[allow(unused_imports, reason = "most types can be saved")]
-        use $crate::keep::{Savable as _, Unsavable as _};
-        $crate::keep::Tables(&mut $of.$field, $take).keep(stringify!($field), $parts)?;
-    }};
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use std::rc::Rc;
-
-    struct State<T> {
-        count: u64,
-        other: T,
-    }
-
-    #[test]
-    fn types_that_cannot_be_saved_are_named() {
-        fn check(mut state: State<Vec<u8>>) -> Result<(), KeepError> {
-            let mut none = Vec::new();
-            let parts = &mut Parts::check(&mut none);
-            keep!(parts, state, count);
-            keep_table!(parts, state, other, |_: &u8| Share::All);
-            Ok(())
-        }
-        fn refuse(mut state: State<Vec<Rc<u8>>>) -> Result<(), KeepError> {
-            keep!(&mut Parts::check(&mut Vec::new()), state, count, other);
-            Ok(())
-        }
-        fn refuse_table(mut state: State<Vec<Rc<u8>>>) -> Result<(), KeepError> {
-            keep_table!(&mut Parts::check(&mut Vec::new()), state, other, |_: &Rc<u8>| Share::All);
-            Ok(())
-        }
-        assert_eq!(check(State { count: 1, other: vec![2] }), Ok(()));
-        for refuse in [refuse, refuse_table] {
-            let error = refuse(State { count: 1, other: vec![Rc::new(2)] }).expect_err("serde does not know it");
-            assert!(error.to_string().starts_with("`other` is a alloc::vec::Vec<alloc::rc::Rc<u8>>"), "{error}");
-        }
     }
 }

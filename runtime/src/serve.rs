@@ -65,18 +65,30 @@ type Make<'a> = Box<dyn FnOnce(Place) -> Box<dyn Node> + 'a>;
 /// The `main` of a generated process: parses the flags, runs, and returns the exit code.
 pub fn serve<N: Node + 'static>(plan: &'static Plan, process: u16, node: impl FnOnce(Place) -> N) -> ExitCode {
     // Generic code is compiled again for every generated process, so there is as little of it as possible.
-    serve_boxed(plan, process, Box::new(|place| Box::new(node(place))))
+    serve_boxed(plan, process, None, Box::new(|place| Box::new(node(place))))
 }
 
-fn serve_boxed(plan: &'static Plan, process: u16, node: Make<'_>) -> ExitCode {
+/// The same for a program in Rust, which is all of its processes. `text` is its plan file: a durable process keeps it beside the
+/// copy of its program.
+pub fn serve_compiled(
+    plan: &'static Plan,
+    process: u16,
+    text: &str,
+    node: &dyn Fn(Place) -> Box<dyn Node>,
+) -> ExitCode {
+    serve_boxed(plan, process, Some(text), Box::new(node))
+}
+
+fn serve_boxed(plan: &'static Plan, process: u16, text: Option<&str>, node: Make<'_>) -> ExitCode {
     let mut arguments = std::env::args().skip(1).peekable();
     let settles = arguments.next_if(|first| first == SETTLE).is_some();
     #[cfg(feature = "durable")]
     if arguments.next_if(|first| first == taking_over::INSPECT).is_some() {
-        return taking_over::inspect(plan, &taking_over::origin(&mut arguments));
+        return taking_over::inspect(plan, &taking_over::origin(&mut arguments, text));
     }
     #[cfg(feature = "durable")]
-    let from = arguments.next_if(|first| first == taking_over::TAKE_OVER).map(|_| taking_over::origin(&mut arguments));
+    let from =
+        arguments.next_if(|first| first == taking_over::TAKE_OVER).map(|_| taking_over::origin(&mut arguments, text));
     let options = match flags::read(arguments) {
         Ok(options) => Options { settle: Some(settle_command), ..options },
         Err(error) => {
@@ -94,7 +106,7 @@ fn serve_boxed(plan: &'static Plan, process: u16, node: Make<'_>) -> ExitCode {
     }
     #[cfg(feature = "durable")]
     if let Some(data) = options.data.as_deref().filter(|_| options.durable)
-        && let Err(error) = durable::keep_program(plan, process, data)
+        && let Err(error) = durable::keep_program(plan, place, data, text)
     {
         let why = format!("{}: the program is not kept beside its state: {error}", plan.name(place));
         crate::log::plain(&why);

@@ -16,6 +16,7 @@ pub mod volumes;
 pub mod wait;
 
 use super::compile::Building;
+use super::compiled::Compiled;
 use super::generate::{self, Emit};
 use super::plan::as_text;
 use super::read::{self, Text, reason};
@@ -34,7 +35,7 @@ use carrier::Carrier;
 use kubectl::{ClusterArgs, Kubectl};
 use objects::{is_same, prune};
 use page::Served;
-use programs::{Compiled, Programs};
+use programs::Programs;
 use rollout::{Rollout, is_interrupted, keep_volumes};
 use serde_json::Value;
 use std::cell::RefCell;
@@ -204,14 +205,7 @@ fn deploy(args: &Args, asked: &Asked, ui: &Ui) -> Result<(), Problem> {
         let (new, folder, missing) = (&manifest, &folder, &args.missing);
         Rollout { kubectl, deployment, old, new, folder, missing, timeout, asked, ui }
     });
-    let is_told = match (&rollout, &record) {
-        (Some(rollout), Some(record)) => match &deployment.one {
-            Some(_) if rollout.is_in_place(record, &sets) => false,
-            Some(_) => return Err(rollout.other_state()),
-            None => rollout.rehearse(&sets)?,
-        },
-        _ => false,
-    };
+    let is_told = rollout.as_ref().map_or(Ok(false), |rollout| rollout.rehearse(&sets))?;
     let uses = |set: &Value| set["spec"]["template"]["spec"]["containers"][0]["image"] == deployment.image.as_str();
     if sets.is_empty() || !sets.iter().all(uses) {
         carry(&deployment.image, &folder, &programs, &carrier, ui)?;
@@ -238,9 +232,6 @@ fn deploy(args: &Args, asked: &Asked, ui: &Ui) -> Result<(), Problem> {
         };
         if let Some(word) = asked.to_stop() {
             return Err(Problem::could_not_run(word));
-        }
-        if !goes_on && deployment.one.is_some() {
-            return Err(rollout.restore(&sets, rollout.other_state()));
         }
         if !goes_on {
             rollout.run(record, &sets, is_told)?;
@@ -302,14 +293,12 @@ impl Args {
 
     /// A program in Rust, which its author has planned and compiled.
     fn compiled(&self, compiled: Compiled, ui: &Ui) -> Result<Prepared, Problem> {
-        compiled.check(!self.without_tls, self.plan == Which::Source, ui)?;
-        let program = read::usable(&compiled.text(), "deploy", ui)?;
-        self.check_connectors(&program)?;
-        let manifest = compiled.manifest(&program);
-        let one = Some(compiled.one_program());
+        programs::check(&compiled, !self.without_tls, self.plan == Which::Source, ui)?;
+        self.check_connectors(&compiled.program)?;
+        let (manifest, one) = (compiled.manifest.clone(), Some(programs::one_program(&compiled)));
         // Nothing but the program itself can run its closures, so that there is nothing to profile with a text.
-        let deployment = Deployment { one, plan: None, ..self.deployment(&manifest, &compiled.tag()?, "") };
-        Ok(Prepared { manifest, deployment, programs: Programs::Compiled(compiled) })
+        let deployment = Deployment { one, plan: None, ..self.deployment(&manifest, &programs::tag(&compiled)?, "") };
+        Ok(Prepared { manifest, deployment, programs: Programs::Compiled(Box::new(compiled)) })
     }
 
     /// Whether all that the program reads is in the image.

@@ -16,7 +16,7 @@ pub struct Args {
     #[arg(value_name = "DIR")]
     data: PathBuf,
 
-    /// The program or plan that will go on, an .ir file
+    /// The program or plan that will go on, an .ir file; or a program in Rust, compiled
     #[arg(long, value_name = "FILE")]
     to: PathBuf,
 

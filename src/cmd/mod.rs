@@ -6,6 +6,7 @@ mod calibrate;
 pub mod certificates;
 mod check;
 mod compile;
+mod compiled;
 mod completions;
 mod connectors;
 mod deliver;

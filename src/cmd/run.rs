@@ -14,6 +14,7 @@ pub(super) mod signals;
 mod warnings;
 
 use super::compile::Building;
+use super::compiled::Compiled;
 use super::plan::as_text;
 use super::read::{self, Text};
 use super::request::FileRequest;
@@ -28,7 +29,7 @@ use report::Report;
 use signals::Asked;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
-use suki_codegen::{rust, served};
+use suki_codegen::{Manifest, rust, served};
 use suki_ir::Program;
 
 /// How often it is looked whether all is well.
@@ -38,7 +39,7 @@ const BEAT: Duration = Duration::from_millis(50);
 #[derive(Debug, clap::Args)]
 #[group(id = "run")]
 pub struct Args {
-    /// The program or plan, an .ir file; `-` reads standard input
+    /// The program or plan, an .ir file; `-` reads standard input. With --serve or --http also a program in Rust, compiled
     #[arg(value_name = "FILE")]
     file: PathBuf,
 
@@ -115,32 +116,23 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     }
     let name = read::stem(&args.file);
     args.serve.check()?;
-    let (program, source) = asked.interruptible(|| program(&args.file, args.plan, &args.search, ui))?;
-    connectors::check(&program, &source)?;
-    if args.script.is_none() && !args.serve.is_wanted() {
-        read::warn_undriven(&program, &name, ui);
-    }
-    let folder = match &args.out {
-        Some(out) => std::path::absolute(out).map_err(|error| Problem::could_not_run(read::reason(&error)))?,
-        None => {
-            let search = (args.plan == Which::Optimised).then_some(&args.search);
-            cache::folder(&args.file, args.plan.as_str(), search)
-        }
-    };
-    let run_folder = Folder::with_state(args.data.as_deref(), args.log_bytes)?.serving(args.serve.folder())?;
-    let began = Instant::now();
-    compile(args, &program, &source, &folder, &run_folder, &asked, ui)?;
+    let run_folder = || Folder::with_state(args.data.as_deref(), args.log_bytes)?.serving(args.serve.folder());
+    let Built { manifest, text, folder: run_folder, began } =
+        match Compiled::ask(&args.file, args.plan == Which::Source)? {
+            Some(compiled) => provided(args, compiled, run_folder()?)?,
+            None => generated(args, run_folder, &asked, ui)?,
+        };
     let build = began.elapsed();
-    let manifest = workspace::manifest(&folder)?;
     if let Some(data) = &args.data {
         upgrade::go_on(data, &manifest, &run_folder, &asked, ui)?;
-        run_folder.keep_plan(&source.text)?;
+        run_folder.keep_plan(&text)?;
     }
     let mut fleet = Fleet::start(manifest, &run_folder, args.tcp, args.search.flush(), &asked, ui)?;
     let start_time = began.elapsed() - build;
     if args.serve.is_wanted() {
         let served = serve::serve(&args.serve, &mut fleet, &run_folder, &asked, ui);
         fleet.withdraw(&run_folder);
+        run_folder.withdraw_plan(fleet.manifest());
         fleet.stop();
         return served;
     }
@@ -156,6 +148,55 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let report = Report::new(&name, args.plan.as_str(), args.search.flush(), driven, [build, start_time]);
     ui.show(&report)?;
     report.check()
+}
+
+/// Programs that can start.
+struct Built {
+    manifest: Manifest,
+    /// The text of their plan.
+    text: String,
+    /// The folder of the run, which has them.
+    folder: Folder,
+    /// When their build began.
+    began: Instant,
+}
+
+/// Plans and builds a program from its text.
+fn generated(
+    args: &Args,
+    run_folder: impl FnOnce() -> Result<Folder, Problem>,
+    asked: &Asked,
+    ui: &Ui,
+) -> Result<Built, Problem> {
+    let (program, source) = asked.interruptible(|| program(&args.file, args.plan, &args.search, ui))?;
+    connectors::check(&program, &source)?;
+    if args.script.is_none() && !args.serve.is_wanted() {
+        read::warn_undriven(&program, &read::stem(&args.file), ui);
+    }
+    let folder = match &args.out {
+        Some(out) => std::path::absolute(out).map_err(|error| Problem::could_not_run(read::reason(&error)))?,
+        None => {
+            let search = (args.plan == Which::Optimised).then_some(&args.search);
+            cache::folder(&args.file, args.plan.as_str(), search)
+        }
+    };
+    let (run_folder, began) = (run_folder()?, Instant::now());
+    compile(args, &program, &source, &folder, &run_folder, asked, ui)?;
+    Ok(Built { manifest: workspace::manifest(&folder)?, text: source.text, folder: run_folder, began })
+}
+
+/// Takes a program in Rust, which has a load driver of its own.
+fn provided(args: &Args, compiled: Compiled, folder: Folder) -> Result<Built, Problem> {
+    if !args.serve.is_wanted() {
+        return Err(Problem::could_not_run(format!(
+            "{} is a program in Rust, which is only served",
+            args.file.display()
+        ))
+        .help("add `--serve DIR` or `--http PORT`; `cargo run -- run` drives it with its workload"));
+    }
+    folder.check_served(compiled.manifest.instances().map(|it| it.name()))?;
+    compiled.provide(&folder)?;
+    Ok(Built { manifest: compiled.manifest, text: String::new(), folder, began: Instant::now() })
 }
 
 /// What is to be run, and the text whose lines generated code speaks of.

@@ -7,6 +7,7 @@ mod settle;
 mod states;
 
 use super::compile::Building;
+use super::compiled::Compiled;
 use super::deploy::states::copy;
 use super::read::reason;
 use super::run::build::Profile;
@@ -34,7 +35,7 @@ pub struct Args {
     #[arg(value_name = "DIR")]
     data: PathBuf,
 
-    /// The new program or plan, an .ir file
+    /// The new program or plan, an .ir file; or a program in Rust, compiled
     #[arg(value_name = "FILE", required_unless_present = "back")]
     file: Option<PathBuf>,
 
@@ -177,6 +178,11 @@ impl NewProgram {
 
     /// Builds the program of `file`. Its programs are in the folder.
     fn built(&self, file: &Path, has_gateway: bool, asked: &Asked, ui: &Ui) -> Result<Built, Problem> {
+        if let Some(compiled) = Compiled::ask(file, self.plan == Which::Source)? {
+            let folder = Folder::new()?;
+            compiled.provide(&folder)?;
+            return Ok(Built { manifest: compiled.manifest, text: String::new(), folder });
+        }
         let (program, source) = asked.interruptible(|| program(file, self.plan, &self.search, ui))?;
         let search = (self.plan == Which::Optimised).then_some(&self.search);
         let folder = cache::folder(file, self.plan.as_str(), search);

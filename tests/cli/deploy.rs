@@ -9,7 +9,7 @@ mod growth;
 mod placement;
 
 use crate::run::{cache, wait_until};
-use crate::support::{Run, command, root, run, scratch, suki_opt};
+use crate::support::{Run, command, in_rust, root, run, scratch, suki_opt, version};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -104,15 +104,7 @@ fn manifests_are_shown_without_a_cluster() {
 
 /// The smallest program in Rust, compiled.
 fn compiled() -> PathBuf {
-    let path = Path::new(env!("CARGO_BIN_EXE_suki-opt")).with_file_name("suki-begin");
-    // Tests of the whole workspace have built it.
-    if !path.exists() {
-        let mut cargo = Command::new(env!("CARGO"));
-        let built =
-            cargo.args(["build", "--offline", "-p", "suki", "--bin", "suki-begin"]).current_dir(root()).status();
-        assert!(built.expect("there is cargo").success());
-    }
-    path
+    in_rust("suki-begin")
 }
 
 #[test]
@@ -415,42 +407,33 @@ fn two_phase_commit_is_upgraded_under_load() {
 #[test]
 #[ignore = "needs a cluster: the first lines of this file say how to start one"]
 fn a_program_in_rust_goes_on_with_its_state() {
-    let cluster = Cluster::new("begin");
+    let cluster = Cluster::new("shop");
     let flags = ["--without-tls", "--http"];
+    // How often item 7 was sold, and a mark of the version.
     let ask = || {
-        let body = scratch("begin.json", "{}").display().to_string();
-        let path = "/api/v1/namespaces/begin/services/begin-http:http/proxy/requests";
+        let body = scratch("shop.json", "{\"item\": 7}").display().to_string();
+        let path = "/api/v1/namespaces/shop/services/shop-http:http/proxy/requests";
         let answer = cluster.kubectl(&["create", "--raw", path, "-f", &body]);
-        assert!(answer.trim().parse::<u64>().is_ok(), "{answer}");
+        let answer: Value = serde_json::from_str(&answer).expect("it is JSON");
+        (answer["sold"].as_u64(), answer["mark"].as_u64())
     };
-    let served = cluster.deploy(&compiled(), &flags);
-    assert_eq!(served["processes"], 3, "{served}");
-    ask();
+    let (first, third) = (version("deployed", 1), version("deployed", 3));
+    let served = cluster.deploy(&first, &flags);
+    assert_eq!((served["processes"].as_u64(), ask()), (Some(2), (Some(1), Some(1))), "{served}");
     for pod in cluster.pods() {
         cluster.kubectl(&["delete", &pod]);
     }
-    let again = cluster.deploy(&compiled(), &flags);
-    assert_eq!(again["changed"], 0, "{again}");
-    for pod in cluster.pods() {
-        let log = cluster.kubectl(&["logs", &pod]);
-        assert!(log.contains("state_is_back"), "{pod}: {log}");
-    }
-    ask();
-    // A plan with other processes would need their states.
-    let plan = scratch("begin.plan", "");
-    let mut planning = Command::new(compiled());
+    let again = cluster.deploy(&first, &flags);
+    assert_eq!((again["changed"].as_u64(), ask()), (Some(0), (Some(2), Some(1))), "{again}");
+    // Another version and another plan at once.
+    let plan = scratch("deployed.plan", "");
+    let mut planning = Command::new(&third);
     planning.args(["plan", "--max-machines", "4"]).env("SUKI_OPT", env!("CARGO_BIN_EXE_suki-opt"));
     let planned = planning.env("SUKI_PLAN", &plan).output().expect("it starts");
     assert!(planned.status.success(), "{planned:?}");
-    let deploy = || run(cluster.command(&compiled(), &flags).env("SUKI_PLAN", &plan));
-    let refused = deploy();
-    assert!(refused.code == 1 && refused.stderr.contains("cannot go on with the state that is there"), "{refused:?}");
-    ask();
-    let ended = cluster.suki_opt(&["undeploy", cluster.name, "--delete-data"]);
-    assert_eq!(ended.code, 0, "{ended:?}");
-    let planned = deploy();
+    let planned = run(cluster.command(&third, &flags).env("SUKI_PLAN", &plan));
     assert_eq!(planned.code, 0, "{planned:?}");
     let served: Value = serde_json::from_str(&planned.stdout).expect("it is JSON");
-    assert_eq!(served["processes"], 5, "{served}");
-    ask();
+    assert!(served["processes"].as_u64() > Some(3), "{served}");
+    assert_eq!(ask(), (Some(3), Some(30)));
 }

@@ -84,3 +84,25 @@ pub fn check_golden(golden: &str, actual: &str) {
         line(actual),
     );
 }
+
+/// A program of the crate `suki`, compiled.
+pub fn in_rust(name: &str) -> PathBuf {
+    let path = Path::new(env!("CARGO_BIN_EXE_suki-opt")).with_file_name(name);
+    // Tests of the whole workspace have built it.
+    if !path.exists() {
+        let mut cargo = Command::new(env!("CARGO"));
+        let built = cargo.args(["build", "--offline", "-p", "suki", "--bin", name]).current_dir(root()).status();
+        assert!(built.expect("there is cargo").success());
+    }
+    path
+}
+
+/// A version of the shop in `suki/examples/versions.rs`, as a file of the test `test`.
+pub fn version(test: &str, number: u8) -> PathBuf {
+    let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{test}-version-{number}"));
+    // Written here, it could be open in the child of another test at its start, and would be busy.
+    let mut copy = Command::new("sh");
+    copy.args(["-c", "cp -f \"$0\" \"$1\" && printf \"$2\" >> \"$1\""]);
+    assert!(copy.arg(in_rust("suki-versions")).arg(&path).arg(number.to_string()).status().expect("a shell").success());
+    path
+}

@@ -1,5 +1,6 @@
 //! Durable processes are replaced by another version of their program, or by another plan of it, and go on with their state.
 
+mod compiled;
 mod families;
 mod service;
 

@@ -3,11 +3,11 @@
 //!
 //! So a stateless operator multiplies, a union adds, and what only passes elements on does nothing. Cycles are unrolled.
 
-use super::meaning::{Items, own};
 use super::{HASH_START, hash_text};
 use crate::plan::Plan;
 use quote::ToTokens;
 use suki_ir::dataflow::inputs_first;
+use suki_ir::state::{Items, own_meaning};
 use suki_ir::{Kind, Op};
 
 /// How many hops and ticks before a stream count.
@@ -15,13 +15,13 @@ const ROUNDS: usize = 32;
 
 /// By operator; 0 if nothing that counts comes before it.
 pub(super) fn histories(plan: &Plan) -> Vec<u64> {
-    let items = Items::of(plan);
+    let items = Items::of(plan.program);
     let own = plan.program.operator_ids().map(|id| match plan.op(id) {
         // Its location does not count.
         op @ (Op::Map(f) | Op::Filter(f) | Op::FilterMap(f) | Op::FlatMap(f)) => {
             items.hash(f.closure().into_token_stream(), hash_text(HASH_START, op.name()))
         }
-        _ => own(plan, &items, id),
+        _ => own_meaning(plan.program, &plan.streams, &items, id),
     });
     let own: Vec<u64> = own.collect();
     // Every cycle has one of these.

@@ -4,13 +4,13 @@
 //! a hop has the history of its elements. That of an output has none: no plan changes what a client gets.
 
 use super::history::histories;
-use super::meaning::{Items, unmoved};
 use super::{HASH_START, hash_text};
 use crate::closures::{payload, uses_self_id};
 use crate::network;
 use crate::plan::Plan;
 use crate::types::borrows;
 use quote::ToTokens;
+use suki_ir::state::{Items, unmoved};
 use suki_ir::{Clause, Kind, Op, OperatorId, View};
 
 /// How many operators before a hop another plan may have after it.
@@ -36,7 +36,7 @@ pub(crate) struct Variant {
 
 /// By channel.
 pub(crate) fn hops(plan: &Plan) -> Vec<Hop> {
-    let (types, histories) = (Items::types(plan), histories(plan));
+    let (types, histories) = (Items::types(plan.program), histories(plan));
     // Elements travel through homes, so each process must have one.
     let is_helper = |at: &_| plan.program.family(*at) != *at;
     let has_homes =
@@ -83,9 +83,9 @@ fn stages(plan: &Plan, id: OperatorId) -> Vec<OperatorId> {
         return Vec::new();
     }
     let before = |id: &OperatorId| {
-        let mut input = unmoved(plan, plan.input(*id, 0));
+        let mut input = unmoved(plan.program, plan.input(*id, 0));
         while matches!(plan.op(input), Op::AllTicks) {
-            input = unmoved(plan, plan.input(input, 0));
+            input = unmoved(plan.program, plan.input(input, 0));
         }
         let (Op::Map(f) | Op::Filter(f) | Op::FilterMap(f)) = plan.op(input) else { return None };
         (!uses_self_id(f) && !borrows(plan.types.element(plan.input(input, 0)))).then_some(input)

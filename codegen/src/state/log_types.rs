@@ -1,39 +1,19 @@
 //! The types of the elements of recovered logs, as text that is stored beside them.
 
-use super::meaning::Items;
 use crate::network;
 use crate::plan::Plan;
-use proc_macro2::{Delimiter, Group, TokenStream, TokenTree};
 use quote::ToTokens;
 use suki_ir::dataflow::writer;
+use suki_ir::state::Items;
 
 /// By log: the type of its elements, and the definitions that this names; empty for one that is not recovered.
 pub(crate) fn log_types(plan: &Plan) -> Vec<String> {
-    let types = Items::types(plan);
+    let types = Items::types(plan.program);
     let text = |log| {
         let recover = plan.order().find(|id| writer(plan.program, &plan.streams, *id) == Some(log))?;
-        let all = types.with_items(plan.types.element(recover).into_token_stream());
-        Some(all.into_iter().map(|tokens| suki_ir::text::tokens(bare(tokens))).collect::<Vec<_>>().join("; "))
+        Some(types.text(plan.types.element(recover).into_token_stream()))
     };
     network::logs(plan).into_iter().map(|log| text(log).unwrap_or_default()).collect()
-}
-
-/// The same without attributes, and without the comma before a closing brace: neither changes an encoding.
-fn bare(tokens: TokenStream) -> TokenStream {
-    let is = |token: &TokenTree, sign: char| matches!(token, TokenTree::Punct(punct) if punct.as_char() == sign);
-    let mut kept: Vec<TokenTree> = Vec::new();
-    for token in tokens {
-        match token {
-            TokenTree::Group(_) if kept.pop_if(|last| is(last, '#')).is_some() => {}
-            TokenTree::Group(group) => {
-                let mut inner: Vec<TokenTree> = bare(group.stream()).into_iter().collect();
-                inner.pop_if(|last| group.delimiter() == Delimiter::Brace && is(last, ','));
-                kept.push(Group::new(group.delimiter(), inner.into_iter().collect()).into());
-            }
-            other => kept.push(other),
-        }
-    }
-    kept.into_iter().collect()
 }
 
 #[cfg(test)]

@@ -1,12 +1,12 @@
 //! Which part of a location has the state of a key. The elements of the key come by a hop or move that computes the part from
 //! another key; that one is read from the key of the state here.
 
+use super::Share;
 use crate::plan::Plan;
 use crate::program_items::items;
-use proc_macro2::{Literal, TokenStream};
-use quote::quote;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
+use suki_ir::state::copied_side;
 use suki_ir::{Closure, Op, OperatorId};
 use suki_rewrites::Key;
 use suki_rewrites::lineage::{Absent, EntryKey, Memo, TABLES, Value, call, fields, key_of, result, substitute};
@@ -38,49 +38,67 @@ impl<'a> Routes<'a> {
         Self { plan, memo: Memo::of(plan.program), structs: structs.collect(), seen: RefCell::default() }
     }
 
-    /// The `Share` of the state of `key`, a variable, in an operator that keeps one state for each `part` of its elements.
-    pub fn share(&self, id: OperatorId, part: &Key) -> TokenStream {
+    /// The share of the main state of an operator that saves it entry by entry.
+    pub fn of(&self, id: OperatorId) -> Share {
+        let (first, inputs) = (Key::Path(vec!["0".into()]), &self.plan.operator(id).inputs);
+        let found = match self.plan.op(id) {
+            Op::Quorum { key, .. } => self.votes(id, key),
+            Op::Unique | Op::Delta | Op::Persist | Op::DeferTick { .. } => self.share(id, inputs[0], &Key::whole()),
+            Op::AntiJoin => self.share(id, inputs[0], &first).or(|| self.share(id, inputs[1], &Key::whole())),
+            Op::Join { .. } => self.share(id, inputs[0], &first).or(|| self.share(id, inputs[1], &first)),
+            Op::CrossProduct if self.parts(id) > 1 => Share::Unknown,
+            Op::CrossProduct => Share::All,
+            _ => self.share(id, inputs[0], &first),
+        };
+        match (found, copied_side(self.plan.program, &self.plan.streams, id)) {
+            // An element of the other side finds all partners at any part.
+            (Share::All | Share::Unknown, Some(_)) => Share::Of(Key::whole(), self.parts(id)),
+            (found, _) => found,
+        }
+    }
+
+    fn parts(&self, id: OperatorId) -> u32 {
+        self.plan.program.parts(self.plan.at(id))
+    }
+
+    /// The share of an operator that keeps one state for each `part` of the elements of `input`.
+    fn share(&self, id: OperatorId, input: OperatorId, part: &Key) -> Share {
         let value = value_of(part).map(Known::Value);
-        self.known(id, [Some(Known::Key(part.clone())), value].into_iter().flatten())
+        self.known(id, input, [Some(Known::Key(part.clone())), value].into_iter().flatten())
     }
 
     /// What tells the entries of the state of a scan that an element concerns, with its place in the keys of each table. Plans may
     /// divide these tables by it. Of several the one that this plan has them divided by, if it is known; none if the state has
     /// other parts.
-    pub fn entries(&self, id: OperatorId, init: &Closure, step: &Closure) -> Option<(EntryKey, TokenStream)> {
+    pub fn entries(&self, id: OperatorId, init: &Closure, step: &Closure) -> Option<(EntryKey, Share)> {
         let is_own = TABLES.iter().any(|name| self.structs.contains(*name));
         let entries = self.memo.entries(init, step);
-        let shares = entries.keys.iter().filter(|_| !is_own).map(|entry| (entry.clone(), self.share(id, &entry.key)));
+        let share = |entry: &EntryKey| (entry.clone(), self.share(id, self.plan.input(id, 0), &entry.key));
+        let shares = entries.keys.iter().filter(|_| !is_own).map(share);
         let shares: Vec<_> = shares.collect();
-        let known = shares.iter().position(|(_, share)| !share.to_string().ends_with("Unknown"));
+        let known = shares.iter().position(|(_, share)| *share != Share::Unknown);
         shares.into_iter().nth(known.unwrap_or(0))
     }
 
-    /// The same for votes, whose `key` is computed from what a member has sent.
-    pub fn votes(&self, id: OperatorId, of_vote: &Closure) -> TokenStream {
+    /// The share of votes, whose key is computed from what a member has sent.
+    fn votes(&self, id: OperatorId, of_vote: &Closure) -> Share {
         let value = called(of_vote);
         let key = substitute(&Key::whole(), &value).map(Known::Key);
-        self.known(id, key.into_iter().chain([Known::Value(value)]))
+        self.known(id, self.plan.input(id, 0), key.into_iter().chain([Known::Value(value)]))
     }
 
-    fn known(&self, id: OperatorId, keys: impl Iterator<Item = Known>) -> TokenStream {
-        let parts = self.plan.program.parts(self.plan.at(id));
-        if parts <= 1 {
-            return quote!(suki_runtime::keep::Share::All);
+    fn known(&self, id: OperatorId, input: OperatorId, mut keys: impl Iterator<Item = Known>) -> Share {
+        if self.parts(id) <= 1 {
+            return Share::All;
         }
-        let inputs = &self.plan.operator(id).inputs;
-        let found =
-            keys.flat_map(|key| inputs.iter().map(move |input| (key.clone(), *input))).find_map(|(key, input)| {
-                self.seen.borrow_mut().clear();
-                self.behind(input, &key)
-            });
+        let found = keys.find_map(|key| {
+            self.seen.borrow_mut().clear();
+            self.behind(input, &key)
+        });
         match found {
-            Some(Found::Copies) => quote!(suki_runtime::keep::Share::All),
-            Some(Found::Route(route)) => {
-                let parts = Literal::u32_unsuffixed(parts);
-                quote!(suki_runtime::keep::Share::of(#route, #parts))
-            }
-            None => quote!(suki_runtime::keep::Share::Unknown),
+            Some(Found::Copies) => Share::All,
+            Some(Found::Route(route)) => Share::Of(route, self.parts(id)),
+            None => Share::Unknown,
         }
     }
 
@@ -135,30 +153,14 @@ impl<'a> Routes<'a> {
         }
     }
 
-    /// `wanted` as an expression of the variable `key`, whose value is `known` of the same element.
-    fn within(&self, known: &Known, wanted: &Key) -> Option<TokenStream> {
+    /// `wanted` as fields of the key of a state, whose value is `known` of the same element.
+    fn within(&self, known: &Known, wanted: &Key) -> Option<Key> {
         match (known, wanted) {
-            (Known::Key(known), wanted) if known == wanted => Some(quote!(key)),
-            (_, Key::Path(path)) => {
-                let position = match known {
-                    Known::Key(key) => value_of(key).and_then(|known| self.position(&known, path)),
-                    Known::Value(known) => self.position(known, path),
-                };
-                let fields = position?.into_iter().map(|field| match field.parse::<usize>() {
-                    Ok(index) => {
-                        let index = syn::Index::from(index);
-                        quote!(#index)
-                    }
-                    Err(_) => {
-                        let name = crate::print::ident(&field);
-                        quote!(#name)
-                    }
-                });
-                Some(quote!(&key #(.#fields)*))
-            }
+            (Known::Key(known), wanted) if known == wanted => Some(Key::whole()),
+            (Known::Key(key), Key::Path(path)) => self.position(&value_of(key)?, path).map(Key::Path),
+            (Known::Value(known), Key::Path(path)) => self.position(known, path).map(Key::Path),
             (_, Key::Tuple(items)) => {
-                let items = items.iter().map(|item| self.within(known, item)).collect::<Option<Vec<_>>>()?;
-                Some(if items.is_empty() { quote!(&()) } else { quote!(&(#(#items,)*)) })
+                items.iter().map(|item| self.within(known, item)).collect::<Option<_>>().map(Key::Tuple)
             }
             (_, Key::Closure(_)) => None,
         }
@@ -201,8 +203,8 @@ impl Known {
 enum Found {
     /// Each part has all of them.
     Copies,
-    /// An expression for the key that the part is computed from.
-    Route(TokenStream),
+    /// The fields of the key that the part is computed from.
+    Route(Key),
 }
 
 /// What the closure of a quorum makes of an element with the member that has sent it.
@@ -240,7 +242,7 @@ mod tests {
 
     /// The share of the state of the operator that defines `stream`, a function of `key`.
     #[track_caller]
-    fn check(program: &str, part: &str, expect: &str) {
+    fn check(program: &str, expect: &str) {
         let text = format!(
             "struct Vote {{ id: u64, slot: u64 }} process p; cluster c[3]; external clients; helper h of p[4];
              let asked = clients.input::<Vote>(\"a\").send(h, |x| x.1.id.clone());
@@ -252,24 +254,34 @@ mod tests {
         let types = Types::empty(&program);
         let plan = Plan::new(&program, &types, Source { name: "a.ir", text: &text });
         let seen = program.operator_ids().find(|id| program.operator(*id).name.as_deref() == Some("seen"));
-        let part = if part.is_empty() { Key::whole() } else { Key::Path(vec![part.into()]) };
-        let found = suki_ir::text::tokens(Routes::new(&plan).share(seen.expect("it is there"), &part));
+        let share = Routes::new(&plan).of(seen.expect("it is there"));
+        let found = suki_ir::text::tokens(quote::quote!(#share));
         assert_eq!(found.strip_prefix("suki_runtime::keep::Share::"), Some(expect));
     }
 
     #[test]
     fn routes_are_read_from_keys() {
-        check("let seen = asked.map(|(_, vote)| vote.id).unique();", "", "of(key, 4)");
-        check("let seen = asked.map(|(_, vote)| vote).unique();", "", "of(&key.id, 4)");
-        check("let seen = asked.map(|(_, vote)| Vote { id: 0, slot: vote.id }).unique();", "", "of(&key.slot, 4)");
-        check("let seen = asked.map(|(_, vote)| (vote.slot, vote.id)).unique();", "", "of(&key.1, 4)");
+        check("let seen = asked.map(|(_, vote)| vote.id).unique();", "of(key, 4)");
+        check("let seen = asked.map(|(_, vote)| vote).unique();", "of(&key.id, 4)");
+        check("let seen = asked.map(|(_, vote)| Vote { id: 0, slot: vote.id }).unique();", "of(&key.slot, 4)");
+        check("let seen = asked.map(|(_, vote)| (vote.slot, vote.id)).unique();", "of(&key.1, 4)");
         let seen = "let pairs = asked.map(|(c, vote)| ((vote.slot, vote.id), c)); let seen = pairs.join(pairs);";
-        check(seen, "0", "of(&key.1, 4)");
+        check(seen, "of(&key.1, 4)");
+    }
+
+    #[test]
+    fn what_meets_a_replicated_side_goes_to_one_part() {
+        let all = "let all = clients.input::<u64>(\"c\").send(p).map(|(client, n)| (n, client)).replicate(h);";
+        check(&format!("{all} let seen = asked.map(|(c, vote)| (vote.slot, c)).join(all);"), "of(key, 4)");
+        check(&format!("{all} let seen = asked.cross_product(all);"), "of(key, 4)");
+        // Each part has the watermark, but not the votes.
+        let votes = "asked.map(|(c, vote)| (vote.slot, c))";
+        check(&format!("{all} let seen = {votes}.join({votes}).until(all.map(|x| x.0), |slot| *slot);"), "Unknown");
     }
 
     #[test]
     fn what_cannot_be_read_is_not_guessed() {
-        check("let seen = asked.map(|(_, vote)| vote.slot).unique();", "", "Unknown");
-        check("let seen = asked.map(|(_, vote)| vote.id % 2).unique();", "", "Unknown");
+        check("let seen = asked.map(|(_, vote)| vote.slot).unique();", "Unknown");
+        check("let seen = asked.map(|(_, vote)| vote.id % 2).unique();", "Unknown");
     }
 }

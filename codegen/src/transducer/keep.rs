@@ -2,13 +2,12 @@
 
 use super::{Field, Transducer};
 use crate::hash_order;
-use crate::program_items::types_and_constants;
-use crate::state::{HASH_START, Meanings, Routes, hash_tokens};
+use crate::state::{HASH_START, Routes, Share};
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::{ToTokens, quote};
 use std::collections::BTreeMap;
+use suki_ir::state::{Meanings, copied_side, hash_tokens, key_text, types_and_constants};
 use suki_ir::{Kind, Op, OperatorId};
-use suki_rewrites::Key;
 
 /// The states that an operator has besides the main one.
 const PARTS: [&str; 3] = ["until", "all", "is_over"];
@@ -26,7 +25,8 @@ impl Transducer<'_> {
             }
             None => {
                 let form = Literal::u64_unsuffixed(self.form());
-                let (meanings, routes, owners) = (Meanings::of(self.plan), Routes::new(self.plan), self.owners());
+                let (meanings, routes, owners) =
+                    (Meanings::of(self.plan.program, &self.plan.streams), Routes::new(self.plan), self.owners());
                 let kept = fields.iter().map(|field| match owners.get(&field.name) {
                     Some((id, part)) => self.keep_stream(field, *id, part, &meanings, &routes),
                     None => keep_plain(field),
@@ -77,12 +77,16 @@ impl Transducer<'_> {
         }
         let (stream, place) = (self.plan.names.get(id), self.plan.source.place(self.plan.operator(id).span));
         let (op_name, location) = (op.name(), self.plan.location_name(self.plan.program.family(self.at)));
-        let (meaning, key) = (Literal::u64_unsuffixed(meanings.get(id)), self.key_text(id));
+        let (program, streams) = (self.plan.program, &self.plan.streams);
+        let (meaning, key) = (Literal::u64_unsuffixed(meanings.get(id)), key_text(program, streams, id));
+        let copied = copied_side(program, streams, id).map(Literal::u8_unsuffixed);
+        let copied = copied.map_or_else(|| quote!(None), |side| quote!(Some(#side)));
         let (entry, kept) = self.saved_entries(field, id, routes);
         let entry = suki_ir::text::tokens(entry);
         quote! {
             parts.of(&suki_runtime::keep::Stream {
                 name: #stream, part: #part, op: #op_name, place: #place, location: #location, meaning: #meaning, key: #key, entry: #entry,
+                copied: #copied,
             });
             #kept
         }
@@ -95,11 +99,10 @@ impl Transducer<'_> {
         id: OperatorId,
         routes: &Routes<'_>,
     ) -> (TokenStream, TokenStream) {
-        let table = |key: &TokenStream, share: TokenStream| {
-            let variable = if share.to_string().contains("key") { quote!(key) } else { quote!(_) };
+        let table = |key: &TokenStream, share: Share| {
+            let variable = if share.reads_key() { quote!(key) } else { quote!(_) };
             quote!(suki_runtime::keep_table!(parts, self, #name, |#variable: &#key| #share);)
         };
-        let all = || quote!(suki_runtime::keep::Share::All);
         let op = self.plan.op(id);
         let is_lattice = match op {
             Op::Merge => true,
@@ -108,26 +111,18 @@ impl Transducer<'_> {
             }
             _ => false,
         };
-        let first = Key::Path(vec!["0".into()]);
         match arguments(ty) {
-            Some((kind, arguments)) => {
-                let by_key = |entry: TokenStream| (entry, table(&arguments[0], routes.share(id, &first)));
-                match (kind.as_str(), &arguments[..]) {
-                    ("Until", [mark]) => (quote!(#mark), table(mark, all())),
-                    ("Vec" | "Unique" | "Delta", [element]) => {
-                        (quote!(#element), table(element, routes.share(id, &Key::whole())))
-                    }
-                    ("Quorum", [key, ..]) => {
-                        let Op::Quorum { key: of_vote, .. } = op else { return (quote!(#key), table(key, all())) };
-                        (quote!(#key), table(key, routes.votes(id, of_vote)))
-                    }
-                    (_, [key, rest @ ..]) => by_key(quote!(#key: (#(#rest),*))),
-                    _ => (quote!(#ty), quote!(suki_runtime::keep!(parts, self, #name);)),
+            Some((kind, arguments)) => match (kind.as_str(), &arguments[..]) {
+                ("Until", [mark]) => (quote!(#mark), table(mark, Share::All)),
+                ("Vec" | "Unique" | "Delta", [key]) | ("Quorum", [key, ..]) => {
+                    (quote!(#key), table(key, routes.of(id)))
                 }
-            }
+                (_, [key, rest @ ..]) => (quote!(#key: (#(#rest),*)), table(key, routes.of(id))),
+                _ => (quote!(#ty), quote!(suki_runtime::keep!(parts, self, #name);)),
+            },
             None if is_lattice => {
                 let point = self.element_type(id);
-                (quote!(#point), table(&quote!(#point), all()))
+                (quote!(#point), table(&quote!(#point), Share::All))
             }
             None => self
                 .divided(name, ty, id, routes)
@@ -145,13 +140,13 @@ impl Transducer<'_> {
     ) -> Option<(TokenStream, TokenStream)> {
         let Op::Scan { init, step } = self.plan.op(id) else { return None };
         let (entry, share) = routes.entries(id, init, step).filter(|_| !self.plan.is_keyed(id))?;
-        let reads_key = share.to_string().contains("key");
+        let reads_key = share.reads_key();
         let variable = if reads_key { quote!(key) } else { quote!(_) };
         // The key that tells them apart is a part of the table's own.
         let of = |place: &[String]| {
             let fields = place.iter().filter_map(|field| syn::parse_str::<syn::Member>(field).ok());
             let part = (reads_key && !place.is_empty()).then(|| quote!(let key = &key #(.#fields)*;));
-            part.map_or_else(|| share.clone(), |part| quote!({ #part #share }))
+            part.map_or_else(|| quote!(#share), |part| quote!({ #part #share }))
         };
         if let [(table, place)] = entry.tables.as_slice()
             && table.is_empty()
@@ -174,21 +169,6 @@ impl Transducer<'_> {
             );
         };
         Some((quote!(#ty), kept))
-    }
-
-    /// What the keys of a state are computed by, as far as the operator itself says so.
-    fn key_text(&self, id: OperatorId) -> String {
-        match self.plan.op(id) {
-            Op::Quorum { key, members, .. } => format!("{}, {members} votes", key.text()),
-            op if self.plan.is_keyed(id) || matches!(op, Op::Join { .. }) => {
-                let mut before = self.plan.input(id, 0);
-                while matches!(self.plan.op(before), Op::ArrivalOrder | Op::Unordered) {
-                    before = self.plan.input(before, 0);
-                }
-                if let Op::KeyBy(key) = self.plan.op(before) { key.text().to_string() } else { String::new() }
-            }
-            _ => String::new(),
-        }
     }
 
     /// The hash of everything that a saved state depends on: its fields, what may wait for the next step, the types of the

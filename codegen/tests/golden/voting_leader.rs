@@ -113,6 +113,7 @@ impl State {
                     meaning: 5495503637778510432,
                     key: "",
                     entry: "u64: (ClientId, ())",
+                    copied: None,
                 },
             );
         suki_runtime::keep_table!(
@@ -129,6 +130,7 @@ impl State {
                     meaning: 4554234304010773246,
                     key: "|vote| vote.id, 3 votes",
                     entry: "u64",
+                    copied: None,
                 },
             );
         suki_runtime::keep_table!(

@@ -1,24 +1,18 @@
 //! The states of all processes of a program, in one folder.
 
 use super::folder::Folder;
+use super::programs::program;
 use super::replay::MAGIC;
 use super::sections::Saved;
 use super::snapshot::{self, DETOUR, HEAD, NAMES, NETWORK};
 use super::{Head, Names};
+use crate::ServeError;
 use crate::block_file::{self, BlockError};
 use crate::net::{Links, SavedDetour};
 use crate::wire::{Codec, Wire};
-use crate::{Plan, ServeError};
-use rustix::io::Errno;
-use rustix::process::{Pid, test_kill_process};
 use serde::Serialize;
 use std::fs::File;
 use std::path::{Path, PathBuf};
-
-/// The folder with the programs that have written the logs, in the one of all processes.
-const PROGRAMS: &str = "programs";
-/// The beginning of the name of one that is being copied; the number of the process follows.
-const PART: &str = "part-";
 
 /// What is known of a process without its program.
 #[derive(Clone, Debug, Serialize)]
@@ -78,37 +72,6 @@ fn member(data: &Path, folder: Folder) -> Result<Member, ServeError> {
         folder,
         snapshot: extent.snapshot,
     })
-}
-
-/// Where the program of a kind of process is kept.
-fn program(data: &Path, kind: &str, plan: u64) -> PathBuf {
-    data.join(PROGRAMS).join(format!("{kind}-{plan:016x}"))
-}
-
-/// Keeps this program beside the state that it writes: another version of it may have to be told first what is in the log.
-///
-/// # Errors
-/// It cannot be copied.
-pub fn keep_program(plan: &Plan, kind: u16, data: &Path) -> std::io::Result<()> {
-    let path = program(data, plan.processes.get(kind as usize).map_or("?", |process| process.name), plan.hash);
-    if path.exists() {
-        return Ok(());
-    }
-    let folder = data.join(PROGRAMS);
-    std::fs::create_dir_all(&folder)?;
-    // What processes have left that were killed here would fill the disk after some starts.
-    for entry in std::fs::read_dir(&folder)?.flatten() {
-        let pid = entry.file_name().to_str().and_then(|name| Pid::from_raw(name.strip_prefix(PART)?.parse().ok()?));
-        if pid.is_some_and(|pid| test_kill_process(pid) == Err(Errno::SRCH)) {
-            let _ = std::fs::remove_file(entry.path());
-        }
-    }
-    // Several processes of the kind may do so at once.
-    let beside = folder.join(format!("{PART}{}", std::process::id()));
-    let kept = std::fs::copy(std::env::current_exe()?, &beside)
-        .and_then(|_| File::open(&beside)?.sync_all())
-        .and_then(|()| std::fs::rename(&beside, &path));
-    kept.inspect_err(|_| drop(std::fs::remove_file(&beside)))
 }
 
 /// A process that is at rest, as its snapshot shows it.

@@ -2,7 +2,7 @@
 //! another plan.
 
 use super::sections::Saved;
-use crate::keep::{KeepError, Stream, Title};
+use crate::keep::{CLIENTS_FORM, FORM, KeepError, Stream, Title};
 use crate::msgpack;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -20,6 +20,9 @@ pub struct Loading {
     /// What the clients of the program that loads depend on.
     pub clients_form: Option<u64>,
 }
+
+/// Takes an entry from the front of the bytes. See [`Loading::each`].
+type Add<'a> = &'a mut dyn FnMut(&mut &[u8], Option<u8>) -> Result<bool, msgpack::Error>;
 
 /// What becomes of a state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -79,14 +82,39 @@ impl Loading {
         self.is_take_over
     }
 
+    /// Whether a snapshot has states, but does not say of which streams: all of them would seem to be new.
+    pub fn is_nameless(&self) -> bool {
+        self.files.iter().any(|file| {
+            file.find(|title| title.name.starts_with(FORM)).is_some()
+                && file.find(|title| title.is_stream() || title.name == CLIENTS_FORM).is_none()
+        })
+    }
+
+    /// Refuses a `scan` that has one state now, of which several parts had a share.
+    pub fn check_whole(&mut self, title: &Title) {
+        let is_divided = |taken: &&mut Taken| taken.entries > 1 && taken.outcome != Outcome::Refused;
+        let mut all = self.taken.iter_mut().filter(is_divided);
+        if let Some(taken) = all.find(|taken| title.op == "scan" && is_of(title, &taken.stream)) {
+            taken.outcome = Outcome::Refused;
+            taken.why = "it was divided over several parts, and the new closure does not show how to put it together: change the \
+                         plan to one part first"
+                .into();
+        }
+    }
+
+    /// What does not fit.
+    pub fn misfit(&self) -> Option<String> {
+        let Taken { stream, why, .. } = self.taken.iter().find(|taken| taken.outcome == Outcome::Refused)?;
+        Some(format!("`{}` ({}, {}): {why}", stream.name, stream.op, stream.place))
+    }
+
     /// What does not fit, or would be lost.
     pub fn refused(&self) -> Option<String> {
         if !self.is_take_over {
             return None;
         }
-        let refused = self.taken.iter().find(|taken| taken.outcome == Outcome::Refused);
-        if let Some(Taken { stream, why, .. }) = refused {
-            return Some(format!("`{}` ({}, {}): {why}", stream.name, stream.op, stream.place));
+        if let Some(why) = self.misfit() {
+            return Some(why);
         }
         let is_taken = |title: &Title| {
             let mut before = self.taken.iter().filter_map(|taken| taken.before.as_ref());
@@ -103,22 +131,18 @@ impl Loading {
         self.taken
     }
 
-    /// Passes all entries of a part to `add`, which says whether it can tell to whom an entry belongs.
+    /// Passes all entries of a part to `add`, which says whether it can tell to whom an entry belongs. With an entry of a join it gets the
+    /// side that it has had already, as a copy from another snapshot.
     pub fn each<T: DeserializeOwned>(
         &mut self,
         title: &Title,
         is_needed: bool,
-        add: &mut dyn FnMut(T) -> bool,
+        add: &mut dyn FnMut(T, Option<u8>) -> bool,
     ) -> Result<(), KeepError> {
-        self.read(title, is_needed, &mut |bytes| Ok(add(msgpack::decode(bytes)?)))
+        self.read(title, is_needed, &mut |bytes, repeated| Ok(add(msgpack::decode(bytes)?, repeated)))
     }
 
-    fn read(
-        &mut self,
-        title: &Title,
-        is_needed: bool,
-        add: &mut dyn FnMut(&mut &[u8]) -> Result<bool, msgpack::Error>,
-    ) -> Result<(), KeepError> {
+    fn read(&mut self, title: &Title, is_needed: bool, add: Add<'_>) -> Result<(), KeepError> {
         let taken = self.taken.iter_mut().find(|taken| title.is_stream() && is_of(title, &taken.stream));
         let old = match &taken {
             Some(taken) => match &taken.before {
@@ -130,9 +154,10 @@ impl Loading {
         let (mut entries, mut is_known, mut has_section, mut read) = (0, true, false, Ok(()));
         for file in &mut self.files {
             let Some(position) = file.find(|saved| is_same(saved, &old)) else { continue };
+            let repeated = file.sections[position].title.copied.filter(|_| has_section);
             has_section = true;
             read = read.and(file.each(position, &mut |bytes| {
-                is_known &= add(bytes)?;
+                is_known &= add(bytes, repeated)?;
                 entries += 1;
                 Ok(())
             }));

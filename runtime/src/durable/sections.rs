@@ -25,10 +25,10 @@ const BLOCK_BYTES: usize = 64 << 10;
 /// Writes a file with a checksum.
 #[derive(Debug)]
 pub struct Writer {
-    file: File,
+    /// None: everything stays in `piece`.
+    file: Option<File>,
     piece: Vec<u8>,
     sum: u64,
-    length: u64,
     /// The title of a section that is no stream's, until it has an entry.
     title: Vec<u8>,
     /// Entries that are not written yet.
@@ -38,13 +38,22 @@ pub struct Writer {
 
 impl Writer {
     pub fn new(path: &Path) -> io::Result<Writer> {
-        let (file, piece) = (File::create(path)?, Vec::with_capacity(PIECE_BYTES));
-        let mut writer = Writer { file, piece, sum: 0, length: 0, title: Vec::new(), block: Vec::new(), count: 0 };
-        writer.put(&MAGIC)?;
-        Ok(writer)
+        Ok(Writer::to(Some(File::create(path)?)))
+    }
+
+    /// One that writes to memory, and ends with [`Writer::into_bytes`].
+    pub fn in_memory() -> Writer {
+        Writer::to(None)
+    }
+
+    fn to(file: Option<File>) -> Writer {
+        Writer { file, piece: MAGIC.into(), sum: 0, title: Vec::new(), block: Vec::new(), count: 0 }
     }
 
     fn put(&mut self, mut bytes: &[u8]) -> io::Result<()> {
+        if self.file.is_none() {
+            return self.piece.write_all(bytes);
+        }
         while !bytes.is_empty() {
             if self.piece.len() == PIECE_BYTES {
                 self.put_piece()?;
@@ -58,8 +67,7 @@ impl Writer {
 
     fn put_piece(&mut self) -> io::Result<()> {
         self.sum = XxHash3_64::oneshot_with_seed(self.sum, &self.piece);
-        self.length += self.piece.len() as u64;
-        self.file.write_all(&self.piece)?;
+        self.file.iter_mut().try_for_each(|file| file.write_all(&self.piece))?;
         self.piece.clear();
         Ok(())
     }
@@ -118,8 +126,15 @@ impl Writer {
     pub fn finish(mut self) -> io::Result<()> {
         self.put(&0_u32.to_le_bytes())?;
         self.put_piece()?;
-        self.file.write_all(&self.sum.to_le_bytes())?;
-        self.file.sync_all()
+        let Some(mut file) = self.file else { return Ok(()) };
+        file.write_all(&self.sum.to_le_bytes())?;
+        file.sync_all()
+    }
+
+    /// What was written to memory, without a checksum.
+    pub fn into_bytes(mut self) -> Vec<u8> {
+        self.piece.extend(0_u32.to_le_bytes());
+        self.piece
     }
 }
 
@@ -144,10 +159,15 @@ pub fn check(file: &mut File) -> Result<u64, BlockError> {
     if expected == sum.to_le_bytes() { Ok(length) } else { Err(BlockError::Damaged) }
 }
 
+/// A file, or its bytes in memory.
+pub trait Source: Read + Seek + std::fmt::Debug {}
+
+impl<T: Read + Seek + std::fmt::Debug> Source for T {}
+
 /// A file whose checksum is right.
 #[derive(Debug)]
 pub struct Saved {
-    file: BufReader<File>,
+    file: BufReader<Box<dyn Source>>,
     pub sections: Vec<Section>,
 }
 
@@ -161,8 +181,8 @@ pub struct Section {
 
 impl Saved {
     /// Finds the sections of a file that [`check`] has accepted.
-    pub fn of(file: File) -> Result<Saved, BlockError> {
-        let mut saved = Saved { file: BufReader::new(file), sections: Vec::new() };
+    pub fn of(file: impl Source + 'static) -> Result<Saved, BlockError> {
+        let mut saved = Saved { file: BufReader::new(Box::new(file)), sections: Vec::new() };
         let mut at = saved.file.seek(SeekFrom::Start(MAGIC.len() as u64))?;
         loop {
             let length = u32::from_le_bytes(saved.array()?);

@@ -6,7 +6,7 @@ use super::folder::Folder;
 use super::loading::{Loading, Taken, old_titles};
 use super::replay::{MAGIC, refused};
 use super::start::first_block;
-use super::{Head, Names, callers, snapshot};
+use super::{Head, Names, callers, programs, snapshot};
 use crate::block_file::{self, BlockError, BlockFile};
 use crate::journal::Journal;
 use crate::keep::{Parts, Title};
@@ -41,7 +41,9 @@ pub fn inspect(plan: &Plan, from: &Origin) -> Result<Inspected, ServeError> {
     let places: Vec<String> = plan.places().map(|place| plan.name(place)).collect();
     // Taking over ends a change of plans that was interrupted.
     let is_changing = from.folder.join(stage::FILE).exists();
-    let is_own = !is_changing && processes.iter().all(|one| one.plan == plan.hash && places.contains(&one.name));
+    let is_own = !is_changing
+        && processes.iter().all(|one| one.plan == plan.hash && places.contains(&one.name))
+        && !(from.text.is_some() && processes.iter().any(programs::needs_another));
     let (mut restless, mut refused) = (Vec::new(), Vec::new());
     if !is_own {
         let unsettled = processes.iter().filter(|one| !one.is_settled);
@@ -85,6 +87,8 @@ pub struct Origin {
     pub renamed: Vec<(String, String)>,
     /// The processes of one family, while the others go on; empty for all.
     pub family: Vec<String>,
+    /// The plan file of the program that takes over, if that is one in Rust.
+    pub text: Option<String>,
 }
 
 /// Makes the first snapshot of a process in `options.data` from the states in `from`, which stay as they are.
@@ -118,7 +122,7 @@ pub fn take_over(
     let mut head = Head::new(plan, me, &Recovered::default());
     if !from.family.is_empty() {
         // If the change is interrupted before this process has started, only this program can receive what others have for it.
-        fleet::keep_program(plan, process, &from.folder).map_err(|error| failed(error.into()))?;
+        programs::keep_program(plan, me, &from.folder, from.text.as_deref()).map_err(|error| failed(error.into()))?;
         head = go_on_apart(&old, head, &mut net).map_err(|why| failed(BlockError::Refused(why)))?;
     }
     let identities: Vec<_> = old.iter().map(|one| one.links.identities()).collect();

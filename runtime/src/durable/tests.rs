@@ -305,7 +305,7 @@ fn programs_are_kept_once_and_nothing_else() {
     std::fs::create_dir_all(&programs).expect("it can be written");
     // No process has such a number.
     std::fs::write(programs.join("part-1999999999"), "some").expect("it can be written");
-    keep_program(&PLAN, 0, &folder.0.join("data")).expect("there is room");
+    keep_program(&PLAN, Place { process: 0, member: 0, part: 0 }, &folder.0.join("data"), None).expect("there is room");
     let files = std::fs::read_dir(&programs).expect("it is there").flatten().map(|entry| entry.file_name());
     assert_eq!(files.collect::<Vec<_>>(), ["adder-0000000000000005"]);
 }

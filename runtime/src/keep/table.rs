@@ -43,6 +43,11 @@ pub trait Table {
 
     /// Adds an entry.
     fn add(&mut self, entry: Self::Entry);
+
+    /// An entry of a join without the elements of one `side`, 0 for the left one; none if nothing remains.
+    fn without(entry: Self::Entry, _side: Option<u8>) -> Option<Self::Entry> {
+        Some(entry)
+    }
 }
 
 /// Takes the entries of a [`Table`].

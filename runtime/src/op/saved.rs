@@ -206,6 +206,10 @@ impl<K: Name, L: Data, R: Data> Table for Join<K, L, R> {
         sides.0.extend(lefts);
         sides.1.extend(rights);
     }
+
+    fn without(entry: Self::Entry, side: Option<u8>) -> Option<Self::Entry> {
+        without(entry, side)
+    }
 }
 
 /// As those of a [`Join`], which keeps pairs that have matched as well.
@@ -231,6 +235,23 @@ impl<K: Name, L: Data, R: Data> Table for UniqueJoin<K, L, R> {
             (Some(_), Some(_)) | (None, None) => {}
         }
     }
+
+    fn without(entry: Self::Entry, side: Option<u8>) -> Option<Self::Entry> {
+        without(entry, side)
+    }
+}
+
+/// See [`Table::without`].
+fn without<K, L, R>(
+    (key, mut lefts, mut rights): (K, Vec<L>, Vec<R>),
+    side: Option<u8>,
+) -> Option<(K, Vec<L>, Vec<R>)> {
+    match side {
+        Some(0) => lefts.clear(),
+        Some(_) => rights.clear(),
+        None => {}
+    }
+    (!lefts.is_empty() || !rights.is_empty()).then_some((key, lefts, rights))
 }
 
 /// Sets of members as lists.

@@ -15,10 +15,10 @@ const RENAMED: &str = "--renamed";
 /// After the folder: the name of a process of the one family that is meant.
 const FAMILY: &str = "--family";
 
-/// Reads what follows [`INSPECT`] and [`TAKE_OVER`].
-pub fn origin(arguments: &mut Peekable<impl Iterator<Item = String>>) -> Origin {
+/// Reads what follows [`INSPECT`] and [`TAKE_OVER`]. `text` is the plan file of a program in Rust.
+pub fn origin(arguments: &mut Peekable<impl Iterator<Item = String>>, text: Option<&str>) -> Origin {
     let folder = arguments.next().unwrap_or_default().into();
-    let mut origin = Origin { folder, renamed: Vec::new(), family: Vec::new() };
+    let mut origin = Origin { folder, renamed: Vec::new(), family: Vec::new(), text: text.map(Into::into) };
     while let Some(flag) = arguments.next_if(|flag| flag == RENAMED || flag == FAMILY) {
         let value = arguments.next().unwrap_or_default();
         match flag.as_str() {

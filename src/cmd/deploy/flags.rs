@@ -1,8 +1,8 @@
 //! Flags that no cluster could accept: it would refuse them only when everything is built.
 
-use super::programs::Compiled;
 use super::{Args, volumes};
 use crate::args::Search;
+use crate::cmd::compiled::Compiled;
 use crate::cmd::read;
 use crate::problem::Problem;
 
@@ -17,11 +17,7 @@ impl Args {
             read::source(&self.file)?;
         } else {
             let is_planning = self.search != Search::with(&[]);
-            let flags = [
-                (self.autoscale.is_some(), "--autoscale"),
-                (!self.missing.drop.is_empty(), "--drop"),
-                (is_planning, "flags for planning"),
-            ];
+            let flags = [(self.autoscale.is_some(), "--autoscale"), (is_planning, "flags for planning")];
             if let Some((_, flag)) = flags.iter().find(|(is_given, _)| *is_given) {
                 let what =
                     format!("{flag}: not for {}, a program in Rust that is planned already", self.file.display());

@@ -44,9 +44,7 @@ impl Rollout<'_> {
     /// Whether the new processes may take the places of the old ones: each goes on with its own state then, or does not start.
     pub fn is_in_place(&self, record: &Value, before: &[Value]) -> bool {
         let is_exchanging = !record["metadata"]["annotations"][EXCHANGE].is_null();
-        // After `undeploy` there is only the state, which nothing moves for a program in Rust.
-        let can_start = runs(before) || before.is_empty() && self.deployment.one.is_some();
-        self.old.is_similar(self.new) && self.missing.is_empty() && !is_exchanging && can_start
+        self.old.is_similar(self.new) && self.missing.is_empty() && !is_exchanging && runs(before)
     }
 
     /// Lets the new program take over a copy of the state, while the old one runs on. Returns whether it can; false: that shows only
@@ -110,21 +108,12 @@ impl Rollout<'_> {
     }
 
     /// Starts the old version again, since there is a problem with the new one.
-    pub fn restore(&self, before: &[Value], problem: Problem) -> Problem {
+    fn restore(&self, before: &[Value], problem: Problem) -> Problem {
         self.ui.live().say("starting the old version again");
         match self.gateways("go-on").and_then(|()| self.go_back(before)) {
             Ok(()) => problem,
             Err(other) => problem.notes(vec![format!("the old version does not start again: {}", other.message)]),
         }
-    }
-
-    /// Why a program in Rust is given up that cannot start in place of the old one: nothing moves states for it.
-    pub fn other_state(&self) -> Problem {
-        Problem::failed(format!("{} cannot go on with the state that is there; nothing has changed", self.new.program))
-            .help(
-                "its plan or the types of its state have changed: another --name deploys it beside the old one; `undeploy \
-                 --delete-data` gives up the state",
-            )
     }
 
     /// All instances of both versions, each once.

@@ -12,6 +12,7 @@ use super::scrape::{self, Counters};
 use super::signals::Asked;
 use super::warnings::{self, Warning};
 use crate::args::When;
+use crate::cmd::compiled;
 use crate::cmd::read::reason;
 use crate::problem::Problem;
 use crate::ui::Ui;
@@ -66,7 +67,8 @@ struct Start {
 
 impl Start {
     fn command(&self) -> Command {
-        let mut command = Command::new(&self.program);
+        let kind = self.program.file_name().unwrap_or_default().to_string_lossy();
+        let mut command = compiled::process(&self.program, &kind);
         command.args(&self.arguments);
         command
     }

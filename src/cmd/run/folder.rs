@@ -3,6 +3,7 @@
 //! Its path is short, since the path of a socket may have some hundred bytes only. When we are killed, the processes that
 //! see it remove the folder; if there was none yet, the next run does.
 
+use super::fleet::CLIENT;
 use crate::cmd::read::reason;
 use crate::problem::Problem;
 use rustix::fs::{FlockOperation, flock};
@@ -11,6 +12,7 @@ use rustix::process::{Pid, test_kill_process};
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+use suki_codegen::Manifest;
 use suki_codegen::deploy::PLAN;
 
 const PREFIX: &str = "suki-run-";
@@ -131,11 +133,35 @@ impl Folder {
         taken.and_then(|()| self.take(programs, names))
     }
 
-    /// Keeps the text of the plan that runs beside its state, for `suki-opt profile`.
+    /// Keeps the text of the plan that runs beside its state, for `suki-opt profile`. A program in Rust has none.
     pub fn keep_plan(&self, text: &str) -> Result<(), Problem> {
         let path = self.data().join(PLAN);
+        if text.is_empty() {
+            return Ok(());
+        }
         let kept = std::fs::create_dir_all(self.data()).and_then(|()| std::fs::write(&path, text));
         kept.map_err(|error| Problem::could_not_run(format!("could not write {}: {}", path.display(), reason(&error))))
+    }
+
+    /// Puts the plan file of a program in Rust beside its addresses, where applications read it.
+    pub fn show_plan(&self, manifest: &Manifest) -> Result<(), Problem> {
+        let (own, shown) = (plan_of(&self.program(CLIENT)), plan_of(&self.addresses().join(&manifest.program)));
+        let beside = shown.with_extension("part");
+        let copied = if own.exists() {
+            std::fs::copy(own, &beside).and_then(|_| std::fs::rename(beside, &shown))
+        } else {
+            Ok(())
+        };
+        copied
+            .map_err(|error| Problem::could_not_run(format!("could not write {}: {}", shown.display(), reason(&error))))
+    }
+
+    /// Removes it again.
+    pub fn withdraw_plan(&self, manifest: &Manifest) {
+        if plan_of(&self.program(CLIENT)).exists() {
+            // Whoever has removed it before has done the same.
+            let _ = std::fs::remove_file(plan_of(&self.addresses().join(&manifest.program)));
+        }
     }
 
     /// Takes the programs called `names` from where they were built.
@@ -144,9 +170,15 @@ impl Folder {
     }
 }
 
-/// Takes the programs called `names` from `built` to the folder `to`.
+/// Where the plan file is, if `program` is one in Rust.
+pub fn plan_of(program: &Path) -> PathBuf {
+    program.with_extension("plan")
+}
+
+/// Takes the programs called `names` from `built` to the folder `to`, with their plan files.
 pub fn take(built: &Path, names: &[String], to: &Path) -> Result<(), Problem> {
-    for name in names {
+    let plans = names.iter().map(|name| plan_of(name.as_ref())).filter(|plan| built.join(plan).exists());
+    for name in &names.iter().map(PathBuf::from).chain(plans).collect::<Vec<_>>() {
         let (from, to) = (built.join(name), to.join(name));
         // What an earlier run has left may be this very file: nothing may be copied onto it.
         let _ = std::fs::remove_file(&to);

@@ -71,6 +71,7 @@ pub fn programs(manifest: &Manifest, has_gateway: bool) -> Vec<String> {
 
 /// Says where the program is served, and waits until it is no longer wanted.
 pub fn serve(args: &Args, fleet: &mut Fleet, folder: &Folder, asked: &Asked, ui: &Ui) -> Result<(), Problem> {
+    folder.show_plan(fleet.manifest())?;
     let mut gateway = None;
     if let Some(address) = &args.http {
         let manifest = fleet.manifest().clone();

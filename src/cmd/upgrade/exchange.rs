@@ -58,7 +58,7 @@ pub fn exchange_family(data: &Path, old: &[String]) -> Result<(), Problem> {
 /// Removes the programs of all plans but the one with this hash.
 pub fn forget_programs(data: &Path, hash: &str) {
     for entry in std::fs::read_dir(data.join(PROGRAMS)).into_iter().flatten().flatten() {
-        if !entry.file_name().to_string_lossy().ends_with(hash) {
+        if !entry.file_name().to_string_lossy().contains(hash) {
             // What stays takes only space.
             let _ = std::fs::remove_file(entry.path());
         }

@@ -2,6 +2,7 @@
 //! read their logs.
 
 use super::states::Old;
+use crate::cmd::compiled;
 use crate::cmd::read::reason;
 use crate::cmd::run::child::{Started, words};
 use crate::cmd::run::folder::Folder;
@@ -9,7 +10,6 @@ use crate::cmd::run::scrape;
 use crate::cmd::run::signals::Asked;
 use crate::problem::Problem;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::time::{Duration, Instant};
 
 /// How long they may take to read their logs and to meet one another.
@@ -63,7 +63,7 @@ fn made(folder: PathBuf) -> Result<PathBuf, Problem> {
 type Running = (Started, PathBuf);
 
 fn started(
-    Old { name, program, .. }: &Old,
+    old @ Old { name, program, .. }: &Old,
     number: usize,
     data: &Path,
     addresses: &Path,
@@ -75,7 +75,7 @@ fn started(
     };
     let mut place = name.split('/').skip(1);
     let admin = folder.path().join(format!("b{number}"));
-    let mut command = Command::new(program);
+    let mut command = compiled::process(program, old.kind());
     command.args(["--durable", "yes"]);
     command.args(["--member", place.next().unwrap_or("0"), "--part", place.next().unwrap_or("0")]);
     command.arg("--listen").arg(format!("unix:{}/t{number}", folder.path().display()));

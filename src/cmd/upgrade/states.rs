@@ -3,6 +3,7 @@
 use super::page::{Row, Succession};
 use super::settle::{settle, settle_apart};
 use super::{MissingStreams, exchange};
+use crate::cmd::compiled;
 use crate::cmd::read::reason;
 use crate::cmd::run::folder::Folder;
 use crate::cmd::run::scrape;
@@ -56,7 +57,7 @@ pub struct Old {
 
 impl Old {
     /// Which of the program's processes it is.
-    fn kind(&self) -> &str {
+    pub fn kind(&self) -> &str {
         self.name.split('/').next().unwrap_or_default()
     }
 }
@@ -217,7 +218,7 @@ impl Successor<'_> {
     /// What the processes of one `family` have in `data`; all if that is empty.
     fn inspect_some(&self, data: &Path, family: &[String]) -> Result<Inspected, Problem> {
         let kind = self.manifest.processes.first().map_or("", |process| &process.name);
-        let mut command = Command::new(self.folder.program(kind));
+        let mut command = compiled::process(&self.folder.program(kind), kind);
         command.arg("--inspect").arg(data).args(family_flags(family));
         answer(command)
     }
@@ -236,7 +237,7 @@ impl Successor<'_> {
                 continue;
             }
             let (member, part) = (instance.member.to_string(), instance.part.to_string());
-            let mut command = Command::new(self.folder.program(&instance.kind.name));
+            let mut command = compiled::process(&self.folder.program(&instance.kind.name), &instance.kind.name);
             command.arg("--take-over").arg(data).args(family_flags(family.unwrap_or_default().1));
             command.args(missing.rename.iter().flat_map(|names| ["--renamed", names]));
             command.arg("--data").arg(out).arg("--membership").arg(self.folder.path());

@@ -1,6 +1,7 @@
 //! `#[data]`: derives, and the text of a type for the optimizer.
 
 use crate::form;
+use crate::versions;
 use crate::words;
 use proc_macro2::{TokenStream, TokenTree};
 use quote::{ToTokens, quote};
@@ -46,10 +47,12 @@ pub fn expand(arguments: &TokenStream, item: TokenStream) -> syn::Result<TokenSt
     for field in fields(&mut item) {
         field.attrs.extend(form::attribute(&field.ty));
     }
+    let defaults = versions::translate(&name, &generics, fields(&mut item))?;
     Ok(quote! {
         #[derive(#(#derived,)* ::suki::serde::Serialize, ::suki::serde::Deserialize)]
         #[serde(crate = "::suki::serde")]
         #item
+        #defaults
         #definition
         #requests
     })

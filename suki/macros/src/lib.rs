@@ -11,6 +11,7 @@ mod data;
 mod flow;
 mod form;
 mod place;
+mod versions;
 mod words;
 
 use proc_macro::TokenStream;
@@ -29,6 +30,9 @@ pub fn flow(arguments: TokenStream, item: TokenStream) -> TokenStream {
 ///
 /// It derives `Clone`, `Debug`, the comparisons, `Hash` and serde's traits, as far as the fields allow them. Write
 /// `#[suki::data(partial)]` if a field's own type has no `Eq`, `Ord` and `Hash`.
+///
+/// For states that an earlier version has saved, a new field can have `#[default(expression)]`, and one with another name
+/// `#[was(old_name)]`.
 #[proc_macro_attribute]
 pub fn data(arguments: TokenStream, item: TokenStream) -> TokenStream {
     finished(data::expand(&arguments.into(), item.into()))

@@ -5,6 +5,7 @@ use super::kept::Kept;
 use super::source::{self, PLAN};
 use crate::Flow;
 use crate::native::Executable;
+use rustix::process::{Pid, Signal, kill_process};
 use std::ffi::OsString;
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
@@ -24,6 +25,8 @@ const LOG_BYTES_MAX: u64 = 16_384;
 /// A process that ends more often than this within [`ENDS_TIME`] is not started again: what ends it comes again, too.
 const ENDS_MAX: usize = 10;
 const ENDS_TIME: Duration = Duration::from_secs(10);
+/// How long durable processes may take to write their snapshots.
+const STOP_MAX: Duration = Duration::from_secs(600);
 
 /// The kind of process that somebody wants this one to be.
 pub(super) fn role() -> Option<String> {
@@ -33,7 +36,12 @@ pub(super) fn role() -> Option<String> {
 /// Is that process until it ends.
 pub(super) fn serve(flow: &Flow, role: &str) -> Result<ExitCode, Failure> {
     let kept = if std::env::var_os(PLAN).is_some() { Kept::read(flow)? } else { None };
-    let executable = kept.map_or_else(|| super::as_written(flow), |kept| kept.executable(flow))?;
+    let executable = kept.as_ref().map_or_else(|| super::as_written(flow), |kept| kept.executable(flow))?;
+    let mut text = Kept::text(flow, &executable.program().to_string());
+    if let Some(annex) = kept.and_then(|kept| kept.annex) {
+        executable.set_annex(&annex);
+        text = annex.appended_to(&text);
+    }
     let plan = executable.plan();
     let Some(process) = plan.processes.iter().position(|process| process.name == role) else {
         let names: Vec<&str> = plan.processes.iter().map(|process| process.name).collect();
@@ -42,7 +50,7 @@ pub(super) fn serve(flow: &Flow, role: &str) -> Result<ExitCode, Failure> {
     if !suki_ir::connectors::uses(&flow.program).is_empty() {
         suki_runtime::answers::expect();
     }
-    Ok(suki_runtime::serve(plan, process as u16, |place| executable.node(place, host::random)))
+    Ok(suki_runtime::serve_compiled(plan, process as u16, &text, &|place| executable.node(place, host::random)))
 }
 
 /// What processes are given.
@@ -154,6 +162,21 @@ impl Fleet {
         Ok(())
     }
 
+    /// Lets all processes end together and write their snapshots: another version cannot go on with a log alone.
+    fn stop(&mut self) {
+        let is_running = |process: &mut Process| matches!(process.child.try_wait(), Ok(None));
+        for process in &mut self.processes {
+            if is_running(process) {
+                // One that has just ended is as it should be.
+                let _ = kill_process(Pid::from_child(&process.child), Signal::TERM);
+            }
+        }
+        let asked = Instant::now();
+        while self.processes.iter_mut().any(is_running) && asked.elapsed() < STOP_MAX {
+            std::thread::sleep(BEAT);
+        }
+    }
+
     /// Does `work` on another thread while all processes live.
     pub fn during<T: Send>(&mut self, work: impl FnOnce() -> T + Send) -> Result<T, Failure> {
         std::thread::scope(|scope| {
@@ -194,6 +217,9 @@ fn last_lines(log: &Path) -> String {
 
 impl Drop for Fleet {
     fn drop(&mut self) {
+        if self.is_durable {
+            self.stop();
+        }
         for Process { name, child, .. } in &mut self.processes {
             // One that has ended already is as it should be.
             let _ = child.kill();

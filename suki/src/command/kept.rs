@@ -6,6 +6,7 @@ use crate::native::{Executable, Unbound};
 use std::path::Path;
 use suki_ir::Program;
 use suki_ir::compare::compare;
+use suki_ir::state::Annex;
 
 /// What stands between the two programs.
 const BETWEEN: &str = "// ---- The plan.\n";
@@ -15,6 +16,8 @@ const DIFFERENCES_MAX: usize = 8;
 /// A plan that fits the program.
 pub(super) struct Kept {
     pub plan: Program,
+    /// What `suki-opt` has appended, if it has started this process.
+    pub annex: Option<Annex>,
 }
 
 /// Plan again, since that is what helps.
@@ -43,6 +46,7 @@ impl Kept {
             Err(error) => return Err(Failure::new(format!("could not read {}: {error}", path.display()), "")),
         };
         let name = path.display();
+        let (text, annex) = Annex::split(&text);
         let parts = text.split_once("\n\n").and_then(|(_, rest)| rest.split_once(BETWEEN));
         let Some((planned, plan)) = parts else {
             return Err(Failure::new(format!("{name} is no plan that this program has written"), AGAIN));
@@ -55,7 +59,7 @@ impl Kept {
             let differences = differences(&planned.0, &flow.program);
             return Err(Failure::new(format!("{name} is for another program than this one:\n{differences}"), AGAIN));
         }
-        Ok(Some(Self { plan: plan.0 }))
+        Ok(Some(Self { plan: plan.0, annex }))
     }
 
     /// The program as planned.

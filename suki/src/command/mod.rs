@@ -1,7 +1,7 @@
 //! The command line of a program, and whatever reads and writes files.
 
 mod application;
-mod deploy;
+mod delegated;
 mod excerpt;
 mod fleet;
 mod gateway;
@@ -29,6 +29,8 @@ cargo run -- plan [FLAGS]       spreads it over machines with `suki-opt`, and ke
 cargo run -- run [FLAGS]        runs all processes on this machine, drives them, and checks what they answer
 cargo run -- run --serve DIR    runs them for applications until Ctrl-C, their addresses going to this folder
 cargo run -- run --http PORT    the same for callers in any language: HTTP and JSON; `--data DIR` keeps the state
+cargo run -- upgrade DIR        takes over the state of another version or plan; `--dry-run` says what would become of it
+cargo run -- migrate DIR --live the same for a service that runs, which changes over to this program
 cargo run -- gateway [FLAGS]    serves HTTP and JSON for processes that run elsewhere
 cargo run -- simulate [FLAGS]   runs them under simulated faults, seed after seed
 cargo run -- bench [FLAGS]      runs the program as written and as planned
@@ -113,8 +115,8 @@ fn start(built: Result<Flow, Problems>) -> ExitCode {
             chosen(&flow, &mut arguments).and_then(|(one, is_planned)| simulate(&flow, &one, is_planned, arguments))
         }
         "bench" => measure::bench(&flow, &arguments),
-        "deploy" | "status" | "undeploy" => return deploy::call(&flow, &verb, &arguments).unwrap_or_else(failed),
-        "describe" => deploy::describe(&flow, arguments),
+        "deploy" | "status" | "undeploy" | "upgrade" | "migrate" => Err(delegated::call(&flow, &verb, &arguments)),
+        "describe" => delegated::describe(&flow, arguments),
         "" | "help" | "--help" | "-h" => {
             log::product(USAGE);
             Ok(())
@@ -128,7 +130,7 @@ fn start(built: Result<Flow, Problems>) -> ExitCode {
 fn run_processes(flow: &Flow, mut arguments: Vec<String>) -> Result<(), Failure> {
     let (one, is_planned) = chosen(flow, &mut arguments)?;
     match Serving::take(&mut arguments)? {
-        Some(serving) => serve::serve(flow, &one, serving),
+        Some(serving) => serve::serve(flow, &one, is_planned, serving),
         None => measure::run(flow, &one, is_planned, &arguments),
     }
 }

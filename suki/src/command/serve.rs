@@ -1,7 +1,7 @@
 //! `run --serve` and `run --http`: processes for applications, which run until they are no longer wanted.
 
 use super::fleet::{BEAT, Fleet, Setting};
-use super::{Failure, gateway, signals};
+use super::{Failure, delegated, gateway, signals};
 use crate::Flow;
 use crate::native::Executable;
 use std::path::PathBuf;
@@ -52,6 +52,15 @@ impl Serving {
             None => Ok(None),
         }
     }
+
+    /// The same as flags of `suki-opt run`.
+    fn flags(&self, is_planned: bool) -> Vec<String> {
+        let shown = |folder: &Option<PathBuf>| folder.as_ref().map(|folder| folder.display().to_string());
+        let plan = (!is_planned).then(|| "source".to_string());
+        let all =
+            [("serve", shown(&self.folder)), ("http", self.http.clone()), ("data", shown(&self.data)), ("plan", plan)];
+        all.into_iter().filter_map(|(flag, value)| Some(format!("--{flag}={}", value?))).collect()
+    }
 }
 
 /// Where to listen: by default only this machine can connect.
@@ -64,7 +73,12 @@ fn address(text: &str) -> Result<String, Failure> {
 }
 
 /// Runs the processes until Ctrl-C. Those that keep their state are started again when they are killed.
-pub(super) fn serve(flow: &Flow, one: &Executable, serving: Serving) -> Result<(), Failure> {
+pub(super) fn serve(flow: &Flow, one: &Executable, is_planned: bool, serving: Serving) -> Result<(), Failure> {
+    if serving.data.is_some() {
+        // It takes over the state of other versions, and changes over to them.
+        let missing = delegated::call(flow, "run", &serving.flags(is_planned));
+        log::plain(&format!("warning: {}; without it, `upgrade` and `migrate` are not possible", missing.message));
+    }
     let asked = signals::asked_to_stop().map_err(|error| Failure::new(format!("signals: {error}"), ""))?;
     let Serving { folder, http, data } = serving;
     let mut fleet = Fleet::start(flow, one, &Setting { addresses: folder.clone(), data, cpu: None })?;

@@ -126,10 +126,11 @@ pub(crate) fn operator<H: Handle>(
 fn push(
     at: Place,
     inputs: &[OperatorId],
-    make: Make,
+    mut make: Make,
     element: &'static str,
     op: &mut dyn FnMut(&mut Texts) -> Option<Op>,
 ) -> OperatorId {
+    make.at = Some(at);
     let written = written(at);
     let id = with(|building| {
         let id = OperatorId::new(building.program.operators.len());

@@ -3,9 +3,9 @@
 use super::data::Element;
 use super::entry::{Entry, Queue};
 use super::graph::{Edge, Graph};
+use super::kept::Owned;
 use super::make::{Build, Make};
 use super::site::Site;
-use super::store::Kept;
 use super::tick::{Emit, Node, Tick};
 use std::any::Any;
 use std::cell::RefCell;
@@ -52,7 +52,7 @@ pub(super) struct Builder<'g> {
     pub inlets: HashMap<Edge, Rc<dyn Any>>,
     results: HashMap<(OperatorId, Mode), Published>,
     pub entries: Vec<(OperatorId, Rc<dyn Entry>)>,
-    pub kept: Vec<(String, Rc<dyn Kept>)>,
+    pub kept: Vec<Owned>,
     ticks: BTreeMap<TickId, Tick>,
     leaving: BTreeMap<(TickId, OperatorId), Emit>,
     pub later: Vec<(OperatorId, TickId, Later)>,
@@ -65,7 +65,7 @@ pub(super) struct Instance {
     /// What comes in, in the order in which it is handled.
     pub entries: Vec<(OperatorId, Rc<dyn Entry>)>,
     pub ticks: Vec<Tick>,
-    pub kept: Vec<(String, Rc<dyn Kept>)>,
+    pub kept: Vec<Owned>,
 }
 
 impl Instance {
@@ -237,14 +237,5 @@ impl<'g> Builder<'g> {
         let mut queues = self.queues.borrow_mut();
         let queue = queues.entry(id).or_insert_with(|| Rc::new(Rc::new(Queue::<T>::default())));
         queue.downcast_ref::<Rc<Queue<T>>>().cloned().unwrap_or_default()
-    }
-
-    /// What an operator is called.
-    pub fn name(&self, id: OperatorId) -> String {
-        let operator = self.graph.program.operator(id);
-        match &operator.name {
-            Some(name) => name.clone(),
-            None => format!("{}_{}", operator.op.name(), id.index()),
-        }
     }
 }

@@ -37,6 +37,11 @@ impl<T> Ref<T> {
     pub(super) fn of(value: Rc<T>) -> Self {
         Ref { value }
     }
+
+    /// The shared value.
+    pub(super) fn into_shared(self) -> Rc<T> {
+        self.value
+    }
 }
 
 impl<T> Clone for Ref<T> {

@@ -2,12 +2,13 @@
 
 use super::code;
 use super::data::Element;
+use super::kept::{Kept, Sharing};
 use super::push::Outlet;
-use super::store::{Kept, load_all, save_all};
-use std::any::Any;
+use std::any::{Any, type_name};
 use std::cell::{Cell, RefCell};
 use std::marker::PhantomData;
 use std::rc::Rc;
+use suki_runtime::keep::{KeepError, Parts};
 use suki_runtime::wire::WireError;
 use suki_runtime::{Net, Recovered, Sender};
 
@@ -88,13 +89,27 @@ impl<T> Queue<T> {
     }
 }
 
+/// Its elements are saved in the encoding of messages, which they have anyway: so no more code is compiled for each hop.
 impl<T: Element> Kept for Queue<T> {
-    fn save(&self) -> Result<Vec<Vec<u8>>, WireError> {
-        save_all(&self.arrived.borrow())
+    fn entry(&self) -> &'static str {
+        type_name::<T>()
     }
 
-    fn load(&self, parts: &[Vec<u8>]) -> Result<(), WireError> {
-        load_all(&mut self.arrived.borrow_mut(), parts)
+    fn keep(&self, parts: &mut Parts<'_>, sharing: &Sharing) -> Result<(), KeepError> {
+        let mut encoded: Vec<Vec<u8>> = Vec::new();
+        for element in &*self.arrived.borrow() {
+            let mut bytes = Vec::new();
+            code::encode(element, &mut bytes).map_err(|error| KeepError::new(error.to_string()))?;
+            encoded.push(bytes);
+        }
+        let waiting = encoded.len();
+        parts.rows("", &mut encoded, &|_| sharing.of(&()))?;
+        for bytes in &encoded[waiting..] {
+            let element =
+                code::decode(bytes).map_err(|error| KeepError::new(format!("an element that waits: {error}")))?;
+            self.arrived.borrow_mut().push(element);
+        }
+        Ok(())
     }
 }
 

@@ -6,14 +6,14 @@ use super::make::{Make, Type};
 use super::network;
 use super::process::{Process, Shared};
 use std::sync::Arc;
+use suki_ir::state::Annex;
 use suki_ir::{OperatorId, Program};
-use suki_runtime::{Node, Place, Plan};
+use suki_runtime::{Hop, Node, Place, Plan};
 
 /// A program that can run: all of its processes, each made on request.
 #[derive(Clone)]
 pub struct Executable {
     shared: Arc<Shared>,
-    plan: &'static Plan,
 }
 
 impl Executable {
@@ -35,12 +35,28 @@ impl Executable {
         let processes = suki_ir::dataflow::processes(plan);
         let from_clients = graph.channels.iter().map(|id| graph.is_external(graph.from(*id))).collect();
         let plan = network::plan(&graph, name, &processes);
-        Ok(Executable { plan, shared: Arc::new(Shared { graph, makes, processes, from_clients }) })
+        let (described, routes, hops) = Default::default();
+        let shared = Shared { graph, makes, processes, from_clients, plan, described, routes, hops };
+        Ok(Executable { shared: Arc::new(shared) })
+    }
+
+    /// Gives its processes what they need to change from or to another plan. The first call counts.
+    pub fn set_annex(&self, annex: &Annex) {
+        let hop = |(signature, is_ordered): &(u64, bool)| {
+            if *is_ordered { Hop::ordered(*signature) } else { Hop::new(*signature) }
+        };
+        self.shared.routes.get_or_init(|| annex.routes.clone());
+        self.shared.hops.get_or_init(|| annex.hops.iter().map(hop).collect::<Vec<_>>().leak());
+    }
+
+    /// By channel: the hash of all that its two ends must have alike.
+    pub fn forms(&self) -> &'static [u64] {
+        self.shared.described().forms
     }
 
     /// What the runtime and the simulator know of it.
     pub fn plan(&self) -> &'static Plan {
-        self.plan
+        self.shared.plan
     }
 
     /// The program or plan that it is.

@@ -3,6 +3,7 @@
 use super::code::encode;
 use super::data::Element;
 use super::entry::{Arrival, Queue};
+use super::graph::Graph;
 use super::make::{Make, Type};
 use super::pick::{self, Picks};
 use super::push::Push;
@@ -10,7 +11,9 @@ use super::site::Site;
 use serde::Serialize;
 use std::marker::PhantomData;
 use std::rc::Rc;
-use suki_ir::{Closure, Kind, Op};
+use suki_ir::{Kind, Op, OperatorId};
+use suki_runtime::route::part_of_encoded;
+use suki_runtime::wire::WireError;
 use suki_runtime::{Instance, MemberId, Net, Sender};
 
 /// Gives an element the form in which it arrives.
@@ -101,6 +104,39 @@ impl<C: 'static, A: Arrives<T, S>, T: Element, S: Element> Push<(MemberId<C>, T)
     }
 }
 
+/// The key by which a plan chooses the part for an element that `sender` gives to a hop or move.
+fn key(graph: &Graph, id: OperatorId, sender: pick::Sender) -> Option<Picks> {
+    let key = match graph.op(id) {
+        Op::Send { key, .. } | Op::Broadcast { key, .. } | Op::Demux { key, .. } => Picks::of(key.as_ref()?)?,
+        Op::Exchange { key, .. } => Picks::of(key)?,
+        _ => return None,
+    };
+    Some(if graph.op(id).kind() == Kind::Hop && graph.is_tagged(graph.from(id)) { key.before(sender) } else { key })
+}
+
+/// The part that gets an encoded element of a hop, which another process has not chosen.
+///
+/// # Errors
+/// It is no such element.
+pub(super) fn part(
+    graph: &Graph,
+    id: OperatorId,
+    carried: Type,
+    from: Sender,
+    payload: &[u8],
+) -> Result<u32, WireError> {
+    let sender = match from {
+        Sender::Peer(peer) => pick::Sender::Member(peer.member),
+        Sender::Client(client) => pick::Sender::OtherClient(client.number()),
+    };
+    let key = key(graph, id, sender);
+    let parts = key.as_ref().map_or(1, |_| graph.program.parts(graph.at(id)));
+    match (carried.key)(payload, &key.unwrap_or(Picks::Tuple(Vec::new()))) {
+        Some(key) => Ok(part_of_encoded(&key, parts)),
+        None => Err(WireError::Message(format!("it is no `{}`", carried.name))),
+    }
+}
+
 /// Where the elements of a hop or move go, whatever their type is.
 struct Way {
     channel: u16,
@@ -123,16 +159,8 @@ impl Way {
         let (to, from, me) = (op.target()?, graph.from(site.id), place.member);
         let (role, members, parts) = (to.index() as u16, graph.program.members(to), graph.program.parts(to));
         let crosses = op.kind() == Kind::Hop;
-        let key: Option<&Closure> = match op {
-            Op::Send { key, .. } | Op::Broadcast { key, .. } | Op::Demux { key, .. } => key.as_ref(),
-            Op::Exchange { key, .. } => Some(key),
-            _ => None,
-        };
-        let key = key.and_then(Picks::of).map(|key| match () {
-            () if !crosses || !graph.is_tagged(from) => key,
-            () if graph.is_external(from) => key.before(pick::Sender::Client),
-            () => key.before(pick::Sender::Member(me)),
-        });
+        let key =
+            key(graph, site.id, if graph.is_external(from) { pick::Sender::Client } else { pick::Sender::Member(me) });
         let is_near = crosses && key.is_none() && site.builder.locations.contains(&to);
         let is_here = is_near
             && match op {

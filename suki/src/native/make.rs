@@ -7,6 +7,7 @@ use super::op;
 use super::pick::Picks;
 use super::site::Site;
 use super::untyped::Untyped;
+use crate::problem::Place;
 use std::any::TypeId;
 use std::fmt;
 use std::sync::Arc;
@@ -29,6 +30,8 @@ pub struct Make {
     pub(super) leave: Option<Build>,
     /// What a hop or log carries.
     pub(super) carried: Option<Type>,
+    /// Where it is written; none for one that a plan adds.
+    pub(crate) at: Option<Place>,
     /// Its closures in textual order.
     #[cfg(test)]
     pub(super) closures: Vec<Untyped>,
@@ -47,6 +50,7 @@ impl Make {
             build: Arc::new(build),
             leave: None,
             carried: None,
+            at: None,
             #[cfg(test)]
             closures: Vec::new(),
         }

@@ -16,6 +16,7 @@ mod entry;
 mod executable;
 mod graph;
 mod hop;
+mod kept;
 mod make;
 mod network;
 mod op;

@@ -26,6 +26,8 @@ pub(crate) enum Sender {
     Member(u32),
     /// The client that sends now.
     Client,
+    /// The client with this number.
+    OtherClient(u64),
 }
 
 impl Picks {
@@ -69,6 +71,15 @@ impl Picks {
         }
     }
 
+    /// The same key of values that have the element behind these fields.
+    pub fn behind(&self, fields: &[String]) -> Picks {
+        match self {
+            Picks::One(path) => Picks::One([fields, path].concat()),
+            Picks::Tuple(items) => Picks::Tuple(items.iter().map(|item| item.behind(fields)).collect()),
+            Picks::Sender(_) => self.clone(),
+        }
+    }
+
     /// Fields of a struct.
     pub fn fields(names: &[String]) -> Picks {
         Picks::Tuple(names.iter().map(|name| Picks::One(vec![name.clone()])).collect())
@@ -98,6 +109,7 @@ impl Picks {
             Picks::One(path) => element.serialize(Field { path, key }),
             Picks::Tuple(items) => items.iter().try_for_each(|item| item.write(element, key)),
             Picks::Sender(Sender::Member(member)) => Field { path: &[], key }.leaf(&member.to_le_bytes()),
+            Picks::Sender(Sender::OtherClient(client)) => Field { path: &[], key }.leaf(&client.to_le_bytes()),
             Picks::Sender(Sender::Client) => Field { path: &[], key }.leaf(&client::sending().number().to_le_bytes()),
         }
     }
@@ -296,7 +308,8 @@ impl<'a> Serializer for Field<'a> {
         self.items(&at.to_le_bytes())?.field(None, value)
     }
     fn serialize_seq(self, length: Option<usize>) -> Result<Fields<'a>, Absent> {
-        self.items(&(length.ok_or(Absent)? as u64).to_le_bytes())
+        // A path leads on to the first element, or to the first key of a map, by `0`.
+        if self.path.is_empty() { self.items(&(length.ok_or(Absent)? as u64).to_le_bytes()) } else { self.fields() }
     }
     fn serialize_tuple(self, _: usize) -> Result<Fields<'a>, Absent> {
         self.fields()

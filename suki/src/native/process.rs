@@ -4,17 +4,19 @@ use super::builder::{Builder, Instance, Queues};
 use super::data;
 use super::entry::Entry;
 use super::graph::Graph;
+use super::hop;
+use super::kept::{Described, Kept, Sharing, WAITING};
 use super::make::Make;
 use super::pick::Picks;
-use super::store::{Kept, keep};
+use std::collections::BTreeMap;
 use std::rc::Rc;
-use std::sync::Arc;
-use suki_ir::{HASH_START, hash_text};
-use suki_ir::{LocationId, Op, OperatorId};
-use suki_runtime::keep::{KeepError, Parts};
+use std::sync::{Arc, OnceLock};
+use suki_ir::state::Route;
+use suki_ir::{LocationId, Op, OperatorId, hash_text};
+use suki_runtime::keep::{KeepError, Parts, Stream};
 use suki_runtime::route::part_of_encoded;
 use suki_runtime::wire::WireError;
-use suki_runtime::{LogKey, Net, Node, Place, Recovered, Sender};
+use suki_runtime::{Hop, LogKey, Net, Node, Place, Plan, Recovered, Sender};
 
 /// What all processes of a program share.
 pub(super) struct Shared {
@@ -25,6 +27,18 @@ pub(super) struct Shared {
     pub processes: Vec<Vec<LocationId>>,
     /// Whether channels start at clients.
     pub from_clients: Vec<bool>,
+    pub plan: &'static Plan,
+    /// It takes a moment to make, and simulations do without it.
+    pub described: OnceLock<Described>,
+    /// From the annex of the plan, if it has one.
+    pub routes: OnceLock<BTreeMap<u32, Route>>,
+    pub hops: OnceLock<&'static [Hop]>,
+}
+
+impl Shared {
+    pub fn described(&self) -> &Described {
+        self.described.get_or_init(|| Described::of(&self.graph, self.plan))
+    }
 }
 
 /// A running process.
@@ -62,22 +76,18 @@ impl Process {
         self.instances.iter().flat_map(|instance| &instance.entries)
     }
 
-    /// Everything that is there between two turns.
-    pub fn kept(&self) -> Vec<(String, &dyn Kept)> {
-        let mut all: Vec<(String, &dyn Kept)> = Vec::new();
-        for instance in &self.instances {
-            all.extend(instance.kept.iter().map(|(name, kept)| (name.clone(), &**kept)));
-            let queue = |id: &OperatorId| format!("the queue of operator {}", id.index());
-            all.extend(instance.entries.iter().filter_map(|(id, entry)| Some((queue(id), entry.kept()?))));
-        }
-        all
-    }
-
-    /// The hash of what the saved parts are made of.
-    fn form(&self) -> u64 {
-        let mut parts: Vec<&str> = self.shared.makes.iter().flatten().map(Make::element).collect();
-        parts.extend(self.instances.iter().flat_map(|instance| &instance.kept).map(|(name, _)| name.as_str()));
-        hash_text(HASH_START, &parts.join("\n"))
+    /// Everything that is there between two turns: states, and elements from this process or from its disk.
+    fn kept(&self) -> Vec<(OperatorId, &'static Stream, &dyn Kept)> {
+        let Shared { graph, makes, processes, .. } = &*self.shared;
+        let states = self.instances.iter().flat_map(|instance| &instance.kept);
+        let states = states.map(|(id, part, kept)| (*id, *part, &**kept));
+        let is_own = |id: OperatorId| processes[usize::from(self.me.process)].contains(&graph.from(id));
+        let queues =
+            self.entries().filter_map(|(id, entry)| Some((*id, WAITING, entry.kept().filter(|_| is_own(*id))?)));
+        let described = states.chain(queues).map(|(id, part, kept)| {
+            (id, self.shared.described().stream(graph, makes[id.index()].as_ref(), (id, part), kept), kept)
+        });
+        described.collect()
     }
 }
 
@@ -126,8 +136,35 @@ impl Node for Process {
         self.entries().for_each(|(_, entry)| entry.persisted());
     }
 
+    fn forms(&self) -> &'static [u64] {
+        self.shared.described().forms
+    }
+
+    fn hops(&self) -> &'static [Hop] {
+        self.shared.hops.get().copied().unwrap_or_default()
+    }
+
+    fn part(&self, channel: u16, from: Sender, payload: &[u8]) -> Result<u32, WireError> {
+        let Shared { graph, makes, .. } = &*self.shared;
+        let id = *graph.channels.get(usize::from(channel)).ok_or(WireError::Channel(channel))?;
+        let carried = makes[id.index()].as_ref().and_then(|make| make.carried);
+        carried.map_or(Ok(0), |carried| hop::part(graph, id, carried, from, payload))
+    }
+
+    fn log_types(&self) -> &'static [&'static str] {
+        self.shared.described().log_types
+    }
+
     fn keep(&mut self, parts: &mut Parts<'_>) -> Result<(), KeepError> {
-        parts.form(self.form())?;
-        self.kept().into_iter().try_for_each(|(name, kept)| keep(kept, &name, parts))
+        let (Shared { graph, routes, .. }, described, kept) = (&*self.shared, self.shared.described(), self.kept());
+        parts.clients(described.clients)?;
+        parts.form(kept.iter().fold(described.types, |hash, (_, Stream { name, part, op, key, .. }, _)| {
+            hash_text(hash, &format!("{name} {part} {op} {key};"))
+        }))?;
+        kept.into_iter().try_for_each(|(id, stream, kept)| {
+            let route = routes.get().and_then(|routes| routes.get(&id.0)).filter(|_| stream.part.is_empty());
+            parts.of(stream);
+            kept.keep(parts, &Sharing::new(graph.program.parts(graph.at(id)), route))
+        })
     }
 }

@@ -1,11 +1,12 @@
 //! An operator under construction at one instance of its place.
 
 use super::builder::{Builder, Mode, Published};
-use super::data::{Element, Key, State};
+use super::data::{Element, Key};
 use super::entry::{Entry, Queue};
 use super::graph::Edge;
+use super::kept::{Kept, Saved};
 use super::push::{Outlet, Push};
-use super::store::{Batch, Kept, Slot, Source, Table};
+use super::store::{Batch, Slot, Source, Table};
 use super::tick::{Node, Step, Work};
 use std::any::Any;
 use std::cell::{Cell, RefCell};
@@ -71,7 +72,7 @@ impl Site<'_, '_> {
         let lasts = matches!(self.op(), Op::Persist) && mode == Mode::All;
         let batch = Rc::new(Batch::new(lasts));
         if lasts {
-            self.lasts("all", batch.clone());
+            self.lasts(batch.clone());
         } else {
             self.node.held.push(batch.clone());
         }
@@ -186,21 +187,24 @@ impl Site<'_, '_> {
     }
 
     /// Something is kept from turn to turn, so the operator runs in every tick.
-    pub fn lasts(&mut self, part: &str, kept: Rc<dyn Kept>) {
+    pub fn lasts(&mut self, kept: Rc<dyn Kept>) {
+        self.lasts_as("", kept);
+    }
+
+    fn lasts_as(&mut self, part: &'static str, kept: Rc<dyn Kept>) {
         self.is_root = true;
-        let name = format!("{} {part}", self.builder.name(self.id));
-        self.builder.kept.push((name, kept));
+        self.builder.kept.push((self.id, part, kept));
     }
 
     /// A state that lasts.
-    pub fn lasting<S: State>(&mut self, first: S) -> Rc<RefCell<S>> {
+    pub fn lasting<S: Saved>(&mut self, first: S) -> Rc<RefCell<S>> {
         let state = Rc::new(RefCell::new(first));
-        self.lasts("state", state.clone());
+        self.lasts_as(S::PART, state.clone());
         state
     }
 
     /// A state that results from the elements of the argument at `position`, and lasts as long as they count.
-    pub fn state<S: State + Default>(&mut self, position: usize) -> Rc<RefCell<S>> {
+    pub fn state<S: Saved + Default>(&mut self, position: usize) -> Rc<RefCell<S>> {
         if self.gets_new(position) {
             return self.lasting(S::default());
         }
@@ -212,9 +216,18 @@ impl Site<'_, '_> {
 
     /// The value that the operator makes of all elements of its argument.
     pub fn slot<A: Element>(&mut self, first: impl Fn() -> Option<A> + 'static) -> Rc<Slot<A>> {
+        self.slot_kept_as(first, |slot| slot)
+    }
+
+    /// The same for a value that is saved in a way of its own.
+    pub fn slot_kept_as<A: Element>(
+        &mut self,
+        first: impl Fn() -> Option<A> + 'static,
+        kept: fn(Rc<Slot<A>>) -> Rc<dyn Kept>,
+    ) -> Rc<Slot<A>> {
         let slot = Rc::new(Slot::new(first()));
         if self.gets_new(0) {
-            self.lasts("value", slot.clone());
+            self.lasts(kept(slot.clone()));
         } else {
             let own = slot.clone();
             self.afresh(move || match first() {
@@ -231,7 +244,7 @@ impl Site<'_, '_> {
     pub fn table<K: Key, A: Element>(&mut self) -> Rc<Table<K, A>> {
         let table = Rc::new(Table(RefCell::new(Groups::new())));
         if self.gets_new(0) {
-            self.lasts("values", table.clone());
+            self.lasts(table.clone());
         } else {
             let own = table.clone();
             self.afresh(move || drop(own.0.take()));

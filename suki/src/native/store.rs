@@ -1,15 +1,14 @@
 //! What is there during a tick: batches, values and tables.
 
-use super::code::{decode, encode};
-use super::data::{Element, Key};
+use super::data::{Element, Key, Ref};
+use super::kept::{Kept, Sharing};
 use super::push::Push;
-use serde::Serialize;
+use std::any::type_name;
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use suki_runtime::Net;
 use suki_runtime::keep::{KeepError, Parts};
 use suki_runtime::op::Groups;
-use suki_runtime::wire::WireError;
 
 /// Elements that an operator in a tick can read.
 pub(super) trait Source<T> {
@@ -21,62 +20,8 @@ pub(super) trait Source<T> {
     fn feed(&self, to: &dyn Push<T>, net: &mut Net);
 }
 
-/// What is saved of a process between two turns: parts in the encoding of messages, which elements have anyway. So no more
-/// code is compiled for them.
-pub(super) trait Kept {
-    /// All parts.
-    fn save(&self) -> Result<Vec<Vec<u8>>, WireError>;
-    /// Replaces it by what was saved.
-    fn load(&self, parts: &[Vec<u8>]) -> Result<(), WireError>;
-}
-
-/// Saves something, or replaces it by what was saved.
-pub(super) fn keep(kept: &dyn Kept, name: &str, parts: &mut Parts<'_>) -> Result<(), KeepError> {
-    if let Some(saved) = parts.encoded(name, &|out| encode(&kept.save()?, out))? {
-        let loaded = decode::<Vec<Vec<u8>>>(&saved).and_then(|saved| kept.load(&saved));
-        loaded.map_err(|error| KeepError::new(format!("`{name}`: {error}")))?;
-    }
-    Ok(())
-}
-
-/// A value as a message has it.
-pub(super) fn encoded<T: Serialize>(value: &T) -> Result<Vec<u8>, WireError> {
-    let mut bytes = Vec::new();
-    encode(value, &mut bytes)?;
-    Ok(bytes)
-}
-
-/// The elements of a list, one by one.
-pub(super) fn save_all<T: Serialize>(elements: &[T]) -> Result<Vec<Vec<u8>>, WireError> {
-    let mut parts = Vec::new();
-    for element in elements {
-        parts.push(encoded(element)?);
-    }
-    Ok(parts)
-}
-
-/// Replaces a list by what was saved of it.
-pub(super) fn load_all<T: Element>(elements: &mut Vec<T>, parts: &[Vec<u8>]) -> Result<(), WireError> {
-    elements.clear();
-    for part in parts {
-        elements.push(decode(part)?);
-    }
-    Ok(())
-}
-
-impl<S: super::State> Kept for RefCell<S> {
-    fn save(&self) -> Result<Vec<Vec<u8>>, WireError> {
-        Ok(vec![encoded(&*self.borrow())?])
-    }
-
-    fn load(&self, parts: &[Vec<u8>]) -> Result<(), WireError> {
-        *self.borrow_mut() = decode(parts.first().map_or(&[], Vec::as_slice))?;
-        Ok(())
-    }
-}
-
 /// The elements of a stream, whatever their type is.
-pub(super) trait Held: Kept {
+pub(super) trait Held {
     /// Whether there are some.
     fn has_any(&self) -> bool;
     /// Forgets them.
@@ -160,12 +105,12 @@ impl<T: Element> Source<T> for Batch<T> {
 }
 
 impl<T: Element> Kept for Batch<T> {
-    fn save(&self) -> Result<Vec<Vec<u8>>, WireError> {
-        save_all(&self.elements.borrow())
+    fn entry(&self) -> &'static str {
+        type_name::<T>()
     }
 
-    fn load(&self, parts: &[Vec<u8>]) -> Result<(), WireError> {
-        load_all(&mut self.elements.borrow_mut(), parts)
+    fn keep(&self, parts: &mut Parts<'_>, sharing: &Sharing) -> Result<(), KeepError> {
+        self.elements.keep(parts, sharing)
     }
 }
 
@@ -248,18 +193,15 @@ impl<T: Element> Source<T> for Slot<T> {
 }
 
 impl<T: Element> Kept for Slot<T> {
-    fn save(&self) -> Result<Vec<Vec<u8>>, WireError> {
-        match self.get() {
-            Some(value) => Ok(vec![encoded(&*value)?]),
-            None => Ok(Vec::new()),
-        }
+    fn entry(&self) -> &'static str {
+        type_name::<T>()
     }
 
-    fn load(&self, parts: &[Vec<u8>]) -> Result<(), WireError> {
-        self.unset();
-        if let [part] = parts {
-            self.set(decode(part)?);
-        }
+    fn keep(&self, parts: &mut Parts<'_>, _: &Sharing) -> Result<(), KeepError> {
+        let mut value = self.get().map(Ref::of);
+        parts.part("", &mut value)?;
+        self.is_some.set(value.is_some());
+        self.value.replace(value.map(Ref::into_shared));
         Ok(())
     }
 }
@@ -278,12 +220,12 @@ impl<T: Element> Held for Slot<T> {
 pub(super) struct Table<K, A>(pub RefCell<Groups<K, A>>);
 
 impl<K: Key, A: Element> Kept for Table<K, A> {
-    fn save(&self) -> Result<Vec<Vec<u8>>, WireError> {
-        self.0.save()
+    fn entry(&self) -> &'static str {
+        self.0.entry()
     }
 
-    fn load(&self, parts: &[Vec<u8>]) -> Result<(), WireError> {
-        self.0.load(parts)
+    fn keep(&self, parts: &mut Parts<'_>, sharing: &Sharing) -> Result<(), KeepError> {
+        self.0.keep(parts, sharing)
     }
 }
 

@@ -70,6 +70,7 @@ fn what_cannot_be_done_is_said() {
     check(&["simulate", "--seeds", "many"], &[], 2, &["--seeds cannot be `many`"]);
     check(&["paln"], &[], 2, &["there is no command `paln`", "cargo run -- plan"]);
     check(&["plan"], &[("SUKI_OPT", "/nowhere/suki-opt")], 2, &["could not start /nowhere/suki-opt", "`SUKI_OPT`"]);
+    check(&["upgrade", "--dry-run"], &[], 2, &["upgrade needs the folder with the state", "cargo run -- upgrade DIR"]);
     check(&["bench"], &[], 2, &["there is no plan to compare with"]);
     check(&[], &[], 0, &["cargo run -- simulate"]);
     check(&["check"], &[], 0, &["begin: no errors, 0 warnings"]);
@@ -92,7 +93,7 @@ fn a_program_is_served_until_it_is_no_longer_wanted() {
     let folder = std::env::temp_dir().join(format!("suki-served-{}", std::process::id()));
     let [at, data] = ["at", "data"].map(|part| folder.join(part).display().to_string());
     let mut command = Command::new(env!("CARGO_BIN_EXE_suki-begin"));
-    command.args(["run", "--serve", &at, "--data", &data, "--http", "0"]);
+    command.args(["run", "--serve", &at, "--data", &data, "--http", "0"]).env("SUKI_OPT", "/nowhere/suki-opt");
     let mut served = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("it runs");
     let mut lines = BufReader::new(served.stdout.take().expect("it is piped")).lines().map_while(Result::ok);
     assert_eq!(lines.next(), Some(at.clone()));
@@ -106,6 +107,7 @@ fn a_program_is_served_until_it_is_no_longer_wanted() {
     assert!(stopped.expect("there is a kill").success());
     assert_eq!(served.wait().expect("it ends").code(), Some(0));
     assert_eq!(std::fs::read_dir(&at).expect("it is there").count(), 0, "nobody looks for what has ended");
+    assert!(folder.join("data/leader-0-0/state.1").exists(), "another version could not go on with the log alone");
     std::fs::remove_dir_all(&folder).expect("it is ours");
 }
 

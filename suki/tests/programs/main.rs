@@ -81,6 +81,7 @@ mod errors;
 mod outside;
 mod plans;
 mod protocols;
+mod take_over;
 mod texts;
 mod wrong;
 

@@ -20,7 +20,12 @@ impl Service {
     pub fn start(name: &str, file: &Path, data: &Path) -> Service {
         let runs = runs(name);
         let args = [path(file), "--plan", "source", "--http", "0", "--data", path(data)];
-        let mut run = runner(&args, &runs).stdout(Stdio::piped()).spawn().expect("the binary is built");
+        Service::of(runner(&args, &runs), runs)
+    }
+
+    /// The service that `command` starts, with `runs` as its folder for temporary files.
+    pub fn of(mut command: Command, runs: PathBuf) -> Service {
+        let mut run = command.stdout(Stdio::piped()).spawn().expect("the binary is built");
         let mut lines = BufReader::new(run.stdout.take().expect("it is piped")).lines().map_while(Result::ok);
         let url = lines.next().expect("it says where it serves");
         Service { run, address: url.trim_start_matches("http://").to_string(), runs }

@@ -33,7 +33,7 @@ fn streams_are_known_by_what_they_mean_then_by_their_names() {
 }
 
 const fn described(name: &'static str, op: &'static str, key: &'static str, entry: &'static str) -> Stream {
-    Stream { name, part: "", op, place: "a.ir:1", location: "server", meaning: 1, key, entry }
+    Stream { name, part: "", op, place: "a.ir:1", location: "server", meaning: 1, key, entry, copied: None }
 }
 
 /// States of several kinds, of the location's part `part` of `parts`.
@@ -251,4 +251,37 @@ fn both_joins_have_one_form() {
     parts.of(&OPEN);
     parts.table("open", &mut unique, |_| Share::All).expect("it fits");
     assert_eq!([1, 2, 3].map(|key| unique.right(key, ())), [Some((1, (7, ()))), None, Some((3, (7, ())))]);
+}
+
+/// A snapshot in memory.
+fn written(keep: impl FnOnce(&mut Parts<'_>) -> Result<(), KeepError>) -> Saved {
+    let mut writer = Writer::in_memory();
+    keep(&mut Parts::save(&mut writer)).expect("it can be saved");
+    Saved::of(std::io::Cursor::new(writer.into_bytes())).expect("it has sections")
+}
+
+#[test]
+fn one_share_of_a_divided_scan_is_not_taken_for_all_of_it() {
+    static TABLES: Stream = described("tables", "scan", "", "Vec<u64>");
+    let keep = |parts: &mut Parts<'_>, mut state: Vec<u64>| {
+        parts.of(&TABLES);
+        parts.part("tables", &mut state)
+    };
+    let misfit = |count: u64| {
+        let files = (0..count).map(|part| written(|parts| keep(parts, vec![part]))).collect();
+        let mut loading = Loading::take_over(files, 0, &[&TABLES]);
+        keep(&mut Parts::load(&mut loading), Vec::new()).expect("it goes on, to find all");
+        loading.misfit()
+    };
+    assert_eq!(misfit(1), None);
+    assert!(misfit(2).is_some_and(|why| why.contains("it was divided over several parts")));
+}
+
+#[test]
+fn states_without_streams_are_not_taken_for_none() {
+    let old = written(|parts| parts.form(7).and_then(|()| parts.part("sold state", &mut 3_u64)));
+    let refused = Parts::load(&mut Loading::take_over(vec![old], 0, &[])).clients(1).expect_err("all would be lost");
+    assert!(refused.to_string().starts_with("it does not name its streams"), "{refused}");
+    let stateless = written(|parts| parts.clients(1).and_then(|()| parts.form(7)));
+    assert_eq!(Parts::load(&mut Loading::take_over(vec![stateless], 0, &[])).clients(1), Ok(()));
 }

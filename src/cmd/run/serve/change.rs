@@ -47,6 +47,7 @@ pub fn change_over(
     }
     if done.is_possible() {
         folder.keep_plan(&text)?;
+        folder.show_plan(&manifest)?;
         // One that still runs is served, but through the homes.
         gateway.map(|gateway| gateway.replace(&manifest, folder, &mut || fleet.keep(folder, asked))).transpose()?;
         done.how = Some(how);

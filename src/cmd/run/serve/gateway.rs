@@ -1,5 +1,6 @@
 //! The gateway of a service. Its socket is ours and stays open: while one gateway ends and the next one starts, callers wait.
 
+use crate::cmd::compiled;
 use crate::cmd::read::reason;
 use crate::cmd::run::child::{Panics, Started, words};
 use crate::cmd::run::folder::Folder;
@@ -11,7 +12,7 @@ use std::net::TcpListener;
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::time::Duration;
 use suki_codegen::Manifest;
 
@@ -113,7 +114,7 @@ fn spawned(
     output: Stdio,
 ) -> Result<(Started, UnixStream), Problem> {
     let name = program.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    let mut command = Command::new(program);
+    let mut command = compiled::gateway(program);
     command.args(["--listen", "-"]).arg("--membership").arg(folder.addresses());
     command.arg("--scratch").arg(folder.path()).stdout(output);
     let start = || {

@@ -1,6 +1,6 @@
 //! `batch`, `snapshot`, `persist`, `all_ticks`: into ticks, through them, and out.
 
-use super::merge::grow;
+use super::merge::{grow, slot};
 use crate::native::data::Element;
 use crate::native::make::{Make, Type};
 use crate::native::push::Store;
@@ -33,7 +33,7 @@ pub fn lattice_snapshot<T: Element + Lattice>() -> Make {
         if matches!(graph.op(graph.inputs(site.id)[0]), Op::Merge) {
             return;
         }
-        let (wakes, join) = (site.wakes(), site.slot(|| None::<T>));
+        let (wakes, join) = (site.wakes(), slot::<T>(site));
         let take = move |point: T, _: &mut Net| {
             if grow(&join, point) {
                 wakes.wake();

@@ -15,7 +15,7 @@ pub fn defer_tick<T: Element>() -> Make {
             return value::<T>(site, None);
         }
         let (now, next) = (Rc::new(Batch::<T>::new(false)), Rc::new(Batch::<T>::new(false)));
-        site.lasts("before", now.clone());
+        site.lasts(now.clone());
         site.publish::<T>(now.clone());
         let own = next.clone();
         site.at_end(move || {
@@ -36,7 +36,7 @@ pub fn defer_tick_or<T: Element>(init: impl Fn() -> T + Send + Sync + 'static) -
 
 fn value<T: Element>(site: &mut Site<'_, '_>, first: Option<T>) {
     let (now, next) = (Rc::new(Slot::new(first)), Rc::new(Slot::<T>::new(None)));
-    site.lasts("before", now.clone());
+    site.lasts(now.clone());
     site.publish::<T>(now.clone());
     site.publish_special(now.clone());
     let own = next.clone();
@@ -51,7 +51,7 @@ fn value<T: Element>(site: &mut Site<'_, '_>, first: Option<T>) {
 pub fn first_tick() -> Make {
     Make::new([], Type::of::<()>(), |site| {
         let first = Rc::new(Slot::new(Some(())));
-        site.lasts("first", first.clone());
+        site.lasts(first.clone());
         site.publish::<()>(first.clone());
         site.publish_special(first.clone());
         site.at_end(move || first.unset());

@@ -1,10 +1,14 @@
 //! `merge`: the join of all points so far.
 
 use crate::native::data::Element;
+use crate::native::kept::{Kept, Sharing};
 use crate::native::make::{Make, Type};
 use crate::native::push::Store;
+use crate::native::site::Site;
 use crate::native::store::Slot;
+use std::rc::Rc;
 use suki_runtime::Net;
+use suki_runtime::keep::{KeepError, Parts, Share};
 use suki_runtime::lattice::Lattice;
 
 /// Takes a point into the join; whether it has grown.
@@ -16,10 +20,33 @@ pub(super) fn grow<T: Element + Lattice>(join: &Slot<T>, point: T) -> bool {
     true
 }
 
+/// The join of all points so far.
+pub(super) fn slot<T: Element + Lattice>(site: &mut Site<'_, '_>) -> Rc<Slot<T>> {
+    site.slot_kept_as(|| None, |slot| Rc::new(Merged(slot)))
+}
+
+/// A join as it is saved: those of several parts are merged.
+struct Merged<T>(Rc<Slot<T>>);
+
+impl<T: Element + Lattice> Kept for Merged<T> {
+    fn entry(&self) -> &'static str {
+        std::any::type_name::<T>()
+    }
+
+    fn keep(&self, parts: &mut Parts<'_>, _: &Sharing) -> Result<(), KeepError> {
+        let mut join = self.0.get().map(|join| T::clone(&join));
+        parts.rows("", &mut join, &|_| Share::All)?;
+        if let Some(join) = join {
+            self.0.set(join);
+        }
+        Ok(())
+    }
+}
+
 /// `x.merge()`.
 pub fn merge<T: Element + Lattice>() -> Make {
     Make::new([Type::of::<T>()], Type::of::<T>(), |site| {
-        let (next, wakes, join) = (site.readers::<T>(), site.wakes(), site.slot(|| None::<T>));
+        let (next, wakes, join) = (site.readers::<T>(), site.wakes(), slot::<T>(site));
         let take = move |point: T, net: &mut Net| {
             if grow(&join, point) {
                 wakes.wake();

@@ -1,19 +1,18 @@
 //! `quorum`: each key once, when enough members have sent it.
 
 use crate::native::data::{Element, Key};
+use crate::native::kept::{Saved, Sharing, rows};
 use crate::native::make::{Make, Type};
 use crate::native::push::{End, Push, Store};
 use crate::native::site::Site;
 use crate::native::untyped;
-use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use suki_ir::Op;
+use suki_runtime::keep::{KeepError, Parts};
 use suki_runtime::op::{Forget, Many, Quorum, Until};
 use suki_runtime::{MemberId, Net};
 
 /// The votes so far. Those of a small cluster are bits of one word.
-#[derive(Serialize, Deserialize)]
-#[serde(bound(deserialize = "K: Key"))]
 enum Votes<K> {
     Few(Quorum<K>),
     Many(Quorum<K, Many>),
@@ -36,6 +35,17 @@ impl<K: Key> Votes<K> {
         match self {
             Votes::Few(votes) => votes.vote(key, member),
             Votes::Many(votes) => votes.vote(key, member),
+        }
+    }
+}
+
+impl<K: Key> Saved for Votes<K> {
+    type Entry = K;
+
+    fn keep(&mut self, parts: &mut Parts<'_>, sharing: &Sharing) -> Result<(), KeepError> {
+        match self {
+            Votes::Few(votes) => rows(votes, parts, sharing),
+            Votes::Many(votes) => rows(votes, parts, sharing),
         }
     }
 }

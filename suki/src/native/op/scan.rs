@@ -1,6 +1,7 @@
 //! `scan`: a state that goes through all elements, one for each key of a keyed stream.
 
 use crate::native::data::{Element, Key, State};
+use crate::native::kept::Scanned;
 use crate::native::make::{Make, Type};
 use crate::native::push::{Each, Outlet};
 use crate::native::untyped;
@@ -17,10 +18,11 @@ pub fn scan<T: Element, S: State, U: Element>(
     let closures = Arc::new((init, step));
     let (init, step) = (closures.clone(), closures.clone());
     Make::new([Type::of::<T>()], Type::of::<U>(), move |site| {
-        let (closures, state, out) = (closures.clone(), site.lasting((closures.0)()), RefCell::new(Vec::new()));
+        let (closures, state, out) =
+            (closures.clone(), site.lasting(Scanned((closures.0)())), RefCell::new(Vec::new()));
         let f = move |element: T, next: &Outlet<U>, net: &mut Net| {
             let mut made = out.take();
-            (closures.1)(&mut state.borrow_mut(), element, &mut made);
+            (closures.1)(&mut state.borrow_mut().0, element, &mut made);
             made.drain(..).for_each(|made| next.push(made, net));
             out.replace(made);
         };

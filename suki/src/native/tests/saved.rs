@@ -2,6 +2,7 @@
 
 use crate::native::Executable;
 use crate::native::process::Process;
+use suki_runtime::keep::Image;
 use suki_runtime::wire::WireError;
 use suki_runtime::{Net, Node, Place, Recovered, Sender};
 
@@ -22,11 +23,10 @@ impl Saved {
     /// The process, which is another one after a turn.
     fn next(&mut self) -> &mut Process {
         if std::mem::take(&mut self.has_turned) {
-            let next = self.executable.process(self.place, self.random);
-            for ((name, old), (_, new)) in self.process.kept().into_iter().zip(next.kept()) {
-                let saved = old.save().unwrap_or_else(|error| panic!("{name}: {error}"));
-                new.load(&saved).unwrap_or_else(|error| panic!("{name}: {error}"));
-            }
+            let mut next = self.executable.process(self.place, self.random);
+            Image::of(&mut self.process)
+                .and_then(|image| image.restore(&mut next))
+                .expect("it can be saved and loaded");
             self.process = next;
         }
         &mut self.process

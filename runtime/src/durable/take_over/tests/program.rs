@@ -134,8 +134,17 @@ impl Node for Counter {
     }
 
     fn keep(&mut self, parts: &mut Parts<'_>) -> Result<(), KeepError> {
-        const STREAM: Stream =
-            Stream { name: "counts", part: "", op: "scan", place: "", location: "", meaning: 1, key: "", entry: "" };
+        const STREAM: Stream = Stream {
+            name: "counts",
+            part: "",
+            op: "scan",
+            place: "",
+            location: "",
+            meaning: 1,
+            key: "",
+            entry: "",
+            copied: None,
+        };
         parts.clients(self.version.plan.hash)?;
         let (version, channel) =
             (self.version, if self.is_front { self.version.requests } else { self.version.counts });

@@ -1,0 +1,31 @@
+//! What a program in Rust is told of its plan.
+
+use super::{Routes, Share};
+use crate::network;
+use crate::plan::Plan;
+use suki_ir::state::{Annex, Route};
+use suki_ir::{Kind, Op, OperatorId};
+
+/// The routes of all operators that may keep entries, and the hops.
+pub(crate) fn annex(plan: &Plan) -> Annex {
+    let routes = Routes::new(plan);
+    let route = |id: OperatorId| {
+        let (share, tables) = match plan.op(id) {
+            Op::Scan { init, step } if !plan.is_keyed(id) => {
+                routes.entries(id, init, step).map(|(entry, share)| (share, entry.tables))?
+            }
+            op if plan.operator(id).inputs.is_empty() || plan.is_channel(id) || op.kind() == Kind::Stateless => {
+                return None;
+            }
+            _ => (routes.of(id), Vec::new()),
+        };
+        let key = if let Share::Of(key, _) = share { Some(key.to_closure_text()) } else { None };
+        Some((id.0, Route { key, tables }))
+    };
+    let hops = network::channels(plan).into_iter().zip(plan.hops()).map(|(id, hop)| {
+        // A type that the text does not show may be another one in another version.
+        let is_known = !plan.streams[plan.input(id, 0).index()].element.has_unknown();
+        (hop.signature.filter(|_| is_known).unwrap_or(0), hop.is_ordered)
+    });
+    Annex { routes: plan.order().filter_map(route).collect(), hops: hops.collect() }
+}

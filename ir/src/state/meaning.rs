@@ -1,0 +1,88 @@
+//! What streams mean, as hashes. Names of streams, and where they are computed, are not part of it.
+
+use super::Items;
+use crate::{HASH_START, Kind, Op, OperatorId, Program, Shape, Stream, hash_text};
+use quote::ToTokens;
+
+/// How many operators before a stream count. Further ones tell no more streams apart, and each change would concern all that
+/// is after it.
+const STEPS: usize = 4;
+
+/// The meaning of each stream.
+#[derive(Debug)]
+pub struct Meanings(Vec<u64>);
+
+impl Meanings {
+    /// Those of a program with these `streams`.
+    pub fn of(program: &Program, streams: &[Stream]) -> Self {
+        let items = Items::of(program);
+        let own: Vec<u64> = program.operator_ids().map(|id| own_meaning(program, streams, &items, id)).collect();
+        let mut meanings = own.clone();
+        for _ in 0..STEPS {
+            let next = program.operators.iter().zip(&own).map(|(operator, own)| {
+                let mut inputs: Vec<u64> =
+                    operator.inputs.iter().map(|input| meanings[unmoved(program, *input).index()]).collect();
+                if matches!(operator.op, Op::Union) {
+                    inputs.sort_unstable();
+                }
+                inputs.iter().fold(*own, |hash, input| hash_text(hash, &input.to_string()))
+            });
+            meanings = next.collect();
+        }
+        Self(meanings)
+    }
+
+    /// That of one stream.
+    pub fn get(&self, id: OperatorId) -> u64 {
+        self.0[id.index()]
+    }
+}
+
+/// The stream that `id` only moves between a member and its helpers, or gives up the order of.
+pub fn unmoved(program: &Program, mut id: OperatorId) -> OperatorId {
+    // A cycle has a hop.
+    while program.operator(id).op.kind() == Kind::Move || matches!(program.operator(id).op, Op::Unordered) {
+        id = program.operator(id).inputs[0];
+    }
+    id
+}
+
+/// The hash of an operator with its closures, and all that these call.
+pub fn own_meaning(program: &Program, streams: &[Stream], items: &Items, id: OperatorId) -> u64 {
+    let op = match &program.operator(id).op {
+        Op::RecoverPart { element, log, at, .. } => {
+            &Op::Recover { element: element.clone(), log: log.clone(), at: *at }
+        }
+        op => op,
+    };
+    let family = &program.location(program.family(streams[id.index()].at)).name;
+    let start = hash_text(hash_text(HASH_START, op.name()), family);
+    let port = match op {
+        Op::Input { port, .. } | Op::Output { port, .. } => port,
+        Op::PersistTo { log } | Op::Recover { log, .. } => log,
+        _ => "",
+    };
+    let start = hash_text(start, port);
+    if op.kind() == Kind::Hop {
+        // Its closure says to which part an element goes.
+        return start;
+    }
+    op.closures().into_iter().fold(start, |hash, closure| items.hash(closure.closure().into_token_stream(), hash))
+}
+
+/// What the keys of a state are computed by, as far as the operator itself says so.
+pub fn key_text(program: &Program, streams: &[Stream], id: OperatorId) -> String {
+    let operator = program.operator(id);
+    let is_keyed = matches!(streams[id.index()].shape, Shape::Keyed | Shape::RunningKeyed);
+    match &operator.op {
+        Op::Quorum { key, members, .. } => format!("{}, {members} votes", key.text()),
+        op if is_keyed || matches!(op, Op::Join { .. }) => {
+            let mut before = program.operator(operator.inputs[0]);
+            while matches!(before.op, Op::ArrivalOrder | Op::Unordered) {
+                before = program.operator(before.inputs[0]);
+            }
+            if let Op::KeyBy(key) = &before.op { key.text().to_string() } else { String::new() }
+        }
+        _ => String::new(),
+    }
+}

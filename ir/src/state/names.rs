@@ -1,0 +1,36 @@
+//! A name for each operator.
+
+use crate::{Op, Program};
+use std::collections::BTreeSet;
+
+/// By operator: a name that no other has, and that is not `reserved`. Operators without one are named after the stream that they
+/// lead to; outputs after their port, by `of_port`.
+pub fn names(program: &Program, reserved: &[&str], of_port: fn(&str) -> String) -> Vec<String> {
+    let mut taken: BTreeSet<String> = reserved.iter().map(ToString::to_string).collect();
+    let mut names = vec![String::new(); program.operators.len()];
+    for (name, operator) in names.iter_mut().zip(&program.operators) {
+        if let Some(given) = &operator.name {
+            *name = free(given.clone(), &mut taken);
+        }
+    }
+    let mut leads_to = String::from("stream");
+    for (name, operator) in names.iter_mut().zip(&program.operators).rev() {
+        match (&operator.name, &operator.op) {
+            (Some(_), _) => leads_to = name.clone(),
+            (None, Op::Output { port, .. }) => {
+                leads_to = of_port(port);
+                *name = free(leads_to.clone(), &mut taken);
+            }
+            (None, op) => *name = free(format!("{leads_to}_{}", op.name()), &mut taken),
+        }
+    }
+    names
+}
+
+/// The name, with a number if it is in use.
+fn free(name: String, taken: &mut BTreeSet<String>) -> String {
+    let candidates = std::iter::once(name.clone()).chain((2..).map(|number| format!("{name}_{number}")));
+    let free = candidates.into_iter().find(|candidate| !taken.contains(candidate)).unwrap_or(name);
+    taken.insert(free.clone());
+    free
+}

@@ -1,0 +1,137 @@
+//! A program in Rust, which its author has planned and compiled. It is every process of the program, and its gateway: variables
+//! tell it which, and where its plan is.
+
+use super::read::reason;
+use super::run::folder::{self, Folder};
+use super::run::serve;
+use crate::problem::Problem;
+use serde::Deserialize;
+use std::fs::File;
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use suki_codegen::{Manifest, Source, compiled_annex, compiled_manifest};
+use suki_ir::{Diagnostic, Program};
+
+/// How files begin that Linux can run.
+const EXECUTABLE: &[u8] = b"\x7fELF";
+
+/// What such a program says of itself.
+#[derive(Debug, Deserialize)]
+pub struct Described {
+    /// What the function is called.
+    pub name: String,
+    /// The program as it runs.
+    program: String,
+    /// The file that its processes read that from.
+    plan: String,
+    /// As in a [`Manifest`].
+    hash: String,
+    forms: String,
+    /// Whether it can have certificates.
+    pub tls: bool,
+    /// Whether it was built for speed.
+    pub optimised: bool,
+    /// Whether it runs as its plan says.
+    pub planned: bool,
+}
+
+/// A program in Rust.
+#[derive(Debug)]
+pub struct Compiled {
+    /// Where it is.
+    pub path: PathBuf,
+    /// What it has said.
+    pub described: Described,
+    /// The program as it runs.
+    pub program: Program,
+    /// Its processes.
+    pub manifest: Manifest,
+    /// Its plan file, with the annex.
+    pub plan: String,
+}
+
+impl Compiled {
+    /// Whether there is such a program at `path`.
+    pub fn is_at(path: &Path) -> bool {
+        let mut begin = [0; EXECUTABLE.len()];
+        // A pipe can be read only once.
+        path.is_file()
+            && File::open(path).and_then(|mut file| file.read_exact(&mut begin)).is_ok()
+            && begin == EXECUTABLE
+    }
+
+    /// Asks the program at `path` what it is, as planned or `as_written`; none if that is a text.
+    pub fn ask(path: &Path, as_written: bool) -> Result<Option<Self>, Problem> {
+        if !Self::is_at(path) {
+            return Ok(None);
+        }
+        let path = std::path::absolute(path).unwrap_or_else(|_| path.into());
+        let described = describe(&path, as_written)?;
+        let name = format!("{}.ir", described.name);
+        // It has checked itself, and tells its warnings with their lines in Rust.
+        let (program, found) = suki_ir::parse(&described.program);
+        if found.iter().any(Diagnostic::is_error) {
+            return Err(unknown(&path));
+        }
+        let source = Source { name: &name, text: &described.program };
+        let (hash, forms) = (described.hash.clone(), described.forms.clone());
+        let manifest = Manifest { hash, forms, ..compiled_manifest(&program, source) };
+        let plan = compiled_annex(&program, source).appended_to(&described.plan);
+        Ok(Some(Compiled { path, described, program, manifest, plan }))
+    }
+
+    /// Takes it to `folder`, under the name of each program that generated code would have. Each has the plan file beside it.
+    pub fn provide(&self, folder: &Folder) -> Result<(), Problem> {
+        let own = folder.program(&self.described.name);
+        let provide = || -> io::Result<()> {
+            // Its author may build it again at any time.
+            std::fs::copy(&self.path, &own)?;
+            std::fs::write(folder::plan_of(&own), &self.plan)?;
+            let others = serve::programs(&self.manifest, true).into_iter().map(|name| folder.program(&name));
+            others.filter(|other| !other.exists()).try_for_each(|other| {
+                std::fs::hard_link(&own, &other).or_else(|_| std::fs::copy(&own, &other).map(drop))?;
+                std::fs::write(folder::plan_of(&other), &self.plan)
+            })
+        };
+        provide().map_err(|error| {
+            Problem::could_not_run(format!("could not copy {}: {}", self.path.display(), reason(&error)))
+        })
+    }
+}
+
+fn describe(path: &Path, as_written: bool) -> Result<Described, Problem> {
+    let mut command = Command::new(path);
+    command.arg("describe").args(as_written.then_some("--as-written")).stdin(Stdio::null());
+    let failed = |why| Problem::could_not_run(format!("{} {why}", path.display()));
+    let said = command.output().map_err(|error| failed(format!("does not start: {}", reason(&error))))?;
+    if !said.status.success() {
+        let words = String::from_utf8_lossy(&said.stderr).lines().map(str::to_string).collect();
+        return Err(failed("does not say which program it is".into()).notes(words));
+    }
+    serde_json::from_slice(&said.stdout).map_err(|_| unknown(path))
+}
+
+fn unknown(path: &Path) -> Problem {
+    Problem::could_not_run(format!("{} is no program of suki-opt", path.display())).help(
+        "name an .ir file, or a program in Rust whose `main` is `suki::run(..)`, built with this version of `suki`",
+    )
+}
+
+/// The command that starts `program`, generated or in Rust, as a process of this `kind`.
+pub fn process(program: &Path, kind: &str) -> Command {
+    let (mut command, plan) = (Command::new(program), folder::plan_of(program));
+    if plan.exists() {
+        command.env("SUKI_PLAN", plan).env("SUKI_PROCESS", kind);
+    }
+    command
+}
+
+/// The same as a gateway.
+pub fn gateway(program: &Path) -> Command {
+    let (mut command, plan) = (Command::new(program), folder::plan_of(program));
+    if plan.exists() {
+        command.env("SUKI_PLAN", plan).arg("gateway");
+    }
+    command
+}

@@ -1,0 +1,51 @@
+//! Commands that `suki-opt` carries out with this very program, which is all of its processes: `deploy`, `status` and `undeploy` on a
+//! cluster, `upgrade` and `migrate` of a state, and `run` with one.
+
+use super::kept::Kept;
+use super::{Failure, chosen, plan};
+use crate::Flow;
+use std::ffi::OsString;
+use std::os::unix::process::CommandExt;
+use suki_ir::{HASH_START, hash_text};
+use suki_runtime::log;
+
+/// Becomes a `suki-opt` that does what `verb` says, and says itself what is wrong. Returns only if there is none.
+pub(super) fn call(flow: &Flow, verb: &str, flags: &[String]) -> Failure {
+    let own: OsString = match std::env::current_exe() {
+        Ok(own) => own.into(),
+        Err(error) => return Failure::new(format!("this program: {error}"), ""),
+    };
+    // A folder with a state, or another deployment of the program.
+    let named = flags.first().filter(|first| !first.starts_with('-'));
+    let (before, after) = flags.split_at(usize::from(named.is_some()));
+    let mut optimizer = plan::optimizer();
+    optimizer.arg(verb);
+    match verb {
+        "deploy" | "run" => optimizer.arg(own).args(flags),
+        "upgrade" | "migrate" if named.is_none() && !flags.iter().any(|flag| flag == "--help") => {
+            let help =
+                format!("`cargo run -- {verb} DIR`, with the folder that was given to `run --data`; flags follow it");
+            return Failure::new(format!("{verb} needs the folder with the state"), help);
+        }
+        "upgrade" if flags.iter().any(|flag| flag == "--back") => optimizer.args(flags),
+        "upgrade" => optimizer.args(before).arg(own).args(after),
+        "migrate" => optimizer.args(flags).arg("--to").arg(own),
+        _ => optimizer.args(named.is_none().then_some(&flow.name)).args(flags),
+    };
+    let error = optimizer.exec();
+    plan::missing(&optimizer, &error)
+}
+
+/// Tells `suki-opt` which program this is.
+pub(super) fn describe(flow: &Flow, mut arguments: Vec<String>) -> Result<(), Failure> {
+    let (one, is_planned) = chosen(flow, &mut arguments)?;
+    let program = one.program().to_string();
+    let forms = one.forms().iter().fold(HASH_START, |hash, form| hash_text(hash, &form.to_string()));
+    let described = serde_json::json!({
+        "name": flow.name, "plan": Kept::text(flow, &program), "program": program, "planned": is_planned,
+        "hash": format!("{:016x}", one.plan().hash), "forms": format!("{forms:016x}"),
+        "tls": cfg!(feature = "tls"), "optimised": !cfg!(debug_assertions),
+    });
+    log::product(&described.to_string());
+    Ok(())
+}

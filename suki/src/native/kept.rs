@@ -1,0 +1,108 @@
+//! What a process has between two turns, as snapshots save it: entry by entry and with the names of fields, so that another version
+//! or plan can take it over.
+
+mod described;
+mod scanned;
+mod sharing;
+
+pub(super) use described::{Described, WAITING};
+pub(super) use scanned::Scanned;
+pub(super) use sharing::Sharing;
+
+use super::data::{Element, Key, State};
+use std::any::type_name;
+use std::cell::RefCell;
+use std::rc::Rc;
+use suki_ir::OperatorId;
+use suki_runtime::hashed::HashMap;
+use suki_runtime::keep::{KeepError, Parts, Share, Table};
+use suki_runtime::op::{Delta, Groups, Join, Keyed, Unique, UniqueJoin, Until};
+
+/// A state that operators share.
+pub(super) trait Kept {
+    /// What rustc calls its entries.
+    fn entry(&self) -> &'static str;
+
+    /// Saves it, or adds what was saved and belongs to this part.
+    fn keep(&self, parts: &mut Parts<'_>, sharing: &Sharing) -> Result<(), KeepError>;
+}
+
+/// A state with its operator, and which of the operator's states it is: empty for the main one.
+pub(super) type Owned = (OperatorId, &'static str, Rc<dyn Kept>);
+
+/// What is [`Kept`] in a `RefCell`.
+pub(super) trait Saved: 'static {
+    /// What its entries are.
+    type Entry;
+    /// Which of its operator's states it is.
+    const PART: &'static str = "";
+
+    /// See [`Kept::keep`].
+    fn keep(&mut self, parts: &mut Parts<'_>, sharing: &Sharing) -> Result<(), KeepError>;
+}
+
+impl<S: Saved> Kept for RefCell<S> {
+    fn entry(&self) -> &'static str {
+        type_name::<S::Entry>()
+    }
+
+    fn keep(&self, parts: &mut Parts<'_>, sharing: &Sharing) -> Result<(), KeepError> {
+        self.borrow_mut().keep(parts, sharing)
+    }
+}
+
+/// Keeps a state whose entries are divided by their keys.
+pub(super) fn rows<T: Table<Key: Element>>(
+    table: &mut T,
+    parts: &mut Parts<'_>,
+    sharing: &Sharing,
+) -> Result<(), KeepError> {
+    parts.rows("", table, &|key| sharing.of(key))
+}
+
+macro_rules! tables {
+    ($([$($parameters:tt)*] $table:ty;)*) => {$(
+        impl<$($parameters)*> Saved for $table {
+            type Entry = <Self as Table>::Entry;
+
+            fn keep(&mut self, parts: &mut Parts<'_>, sharing: &Sharing) -> Result<(), KeepError> {
+                rows(self, parts, sharing)
+            }
+        }
+    )*};
+}
+
+tables! {
+    [T: Element] Vec<T>;
+    [T: Key] Unique<T>;
+    [T: Key] Delta<T>;
+    [K: Key, V: Element] HashMap<K, V>;
+    [K: Key, S: State] Keyed<K, S>;
+    [K: Key, A: Element] Groups<K, A>;
+    [K: Key, L: Element, R: Element] Join<K, L, R>;
+    [K: Key, L: Element, R: Element] UniqueJoin<K, L, R>;
+}
+
+macro_rules! counters {
+    ($($number:ty),*) => {$(
+        impl Saved for $number {
+            type Entry = Self;
+
+            fn keep(&mut self, parts: &mut Parts<'_>, _: &Sharing) -> Result<(), KeepError> {
+                parts.part("", self)
+            }
+        }
+    )*};
+}
+
+counters!(u32, u64);
+
+/// Each part has the watermark.
+impl<W: Element + Ord> Saved for Until<W> {
+    type Entry = W;
+    const PART: &'static str = "until";
+
+    fn keep(&mut self, parts: &mut Parts<'_>, _: &Sharing) -> Result<(), KeepError> {
+        parts.rows("", self, &|_| Share::All)
+    }
+}

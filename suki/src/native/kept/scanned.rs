@@ -1,0 +1,97 @@
+//! The state of a `scan` without keys. It is saved as a whole; where it consists of tables, plans may divide these.
+
+use super::{Saved, Sharing};
+use crate::native::data::State;
+use std::cell::OnceCell;
+use suki_runtime::keep::{KeepError, Parts, Share};
+use suki_runtime::value::{Value, from_value, to_value};
+
+/// The state.
+pub(in crate::native) struct Scanned<S>(pub S);
+
+impl<S: State> Saved for Scanned<S> {
+    type Entry = S;
+
+    fn keep(&mut self, parts: &mut Parts<'_>, sharing: &Sharing) -> Result<(), KeepError> {
+        if sharing.tables.is_empty() {
+            return parts.part("", &mut self.0);
+        }
+        // The state before anything is taken over.
+        let empty = OnceCell::new();
+        let share =
+            |one: &Value, sharing: &Sharing| from_value::<S>(one).map_or(Share::Unknown, |one| sharing.of(&one));
+        parts.tables("", &mut self.0, |state, saved, is_own| {
+            let mut taken = || {
+                let (mut own, saved) = (to_value(state).ok()?, to_value(&saved).ok()?);
+                let empty = empty.get_or_init(|| own.clone());
+                take(&mut own, saved, empty, sharing, &mut |one, sharing| is_own(share(one, sharing)))?;
+                from_value(&own).ok()
+            };
+            match taken() {
+                Some(taken) => *state = taken,
+                None => _ = is_own(Share::Unknown),
+            }
+        })
+    }
+}
+
+/// Moves the entries of all tables from `saved` to `own`, as far as they belong to this part. The part of a key depends on its
+/// type, which an untyped value does not have: `is_own` gets a state with just one entry, and where its key is.
+fn take(
+    own: &mut Value,
+    mut saved: Value,
+    empty: &Value,
+    sharing: &Sharing,
+    is_own: &mut dyn FnMut(&Value, &Sharing) -> bool,
+) -> Option<()> {
+    for (table, key) in &sharing.tables {
+        let (path, mut one) = (positions(empty, table)?, empty.clone());
+        let first = sharing.behind(&[table.as_slice(), &["0".into()], key].concat());
+        let entries: Vec<Value> = match std::mem::replace(at(&mut saved, &path)?, Value::Unit) {
+            Value::Map(pairs) => pairs.into_iter().map(|pair| Value::Map(vec![pair])).collect(),
+            Value::Sequence(elements) => elements.into_iter().map(|element| Value::Sequence(vec![element])).collect(),
+            _ => return None,
+        };
+        for entry in entries {
+            *at(&mut one, &path)? = entry;
+            if sharing.is_divided() && !is_own(&one, &first) {
+                continue;
+            }
+            match (at(own, &path)?, at(&mut one, &path)?) {
+                (Value::Map(all), Value::Map(one)) => all.append(one),
+                (Value::Sequence(all), Value::Sequence(one)) => all.append(one),
+                _ => return None,
+            }
+        }
+    }
+    Some(())
+}
+
+/// Where a table is in the `empty` state, by the positions of `fields`. A struct with one field without a name is that field.
+fn positions(mut empty: &Value, fields: &[String]) -> Option<Vec<usize>> {
+    let mut path = Vec::new();
+    for field in fields {
+        let found = match empty {
+            Value::Record(_, all) => all.iter().position(|(name, _)| name == field).map(|at| (at, &all[at].1)),
+            Value::Sequence(all) => field.parse().ok().and_then(|at: usize| Some((at, all.get(at)?))),
+            _ => None,
+        };
+        match found {
+            Some((position, inner)) => {
+                path.push(position);
+                empty = inner;
+            }
+            None if field == "0" => {}
+            None => return None,
+        }
+    }
+    Some(path)
+}
+
+fn at<'a>(value: &'a mut Value, path: &[usize]) -> Option<&'a mut Value> {
+    path.iter().try_fold(value, |value, position| match value {
+        Value::Record(_, all) => all.get_mut(*position).map(|(_, inner)| inner),
+        Value::Sequence(all) => all.get_mut(*position),
+        _ => None,
+    })
+}

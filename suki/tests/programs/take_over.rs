@@ -1,0 +1,191 @@
+//! A program whose state goes from plan to plan answers as one that has never stopped.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::rc::Rc;
+use suki::native::Executable;
+use suki::prelude::*;
+use suki::{Flow, Rng};
+use suki_ir::Program;
+use suki_runtime::host::{Host, Receiver, random};
+use suki_runtime::keep::Image;
+use suki_runtime::wire::WireError;
+use suki_runtime::{Instance, Net, Node, Place, Recovered, Sender};
+
+#[suki::data]
+struct Ask {
+    id: u64,
+    item: u32,
+    buyer: u16,
+}
+
+#[suki::data]
+struct Books {
+    sold: BTreeMap<u32, u64>,
+    buyers: BTreeSet<(u16, u32)>,
+}
+
+#[suki::process]
+struct Shop;
+#[suki::external]
+struct Clients;
+
+#[suki::flow]
+fn keyed(shop: Shop, clients: Clients) {
+    let asks = clients.input::<Ask>("asks").send(shop);
+    let sold = asks.key_by(|(_, ask)| (ask.buyer, ask.item)).arrival_order().scan(
+        || 0_u64,
+        |sold, (client, ask), out| {
+            *sold += 1;
+            out.push((client, (ask.id, *sold)));
+        },
+    );
+    let firsts = asks.map(|(client, ask)| (client, (u64::from(ask.item), 0))).unique();
+    clients.output("told", sold.values().union(firsts));
+    clients.drive("asks", |i, rng| Ask { id: i, item: rng.below(1_000) as u32, buyer: 0 });
+    clients.observe("told", View::Bag);
+}
+
+#[suki::flow]
+fn tables(shop: Shop, clients: Clients) {
+    let told = clients.input::<Ask>("asks").send(shop).arrival_order().scan(
+        || Books { sold: BTreeMap::new(), buyers: BTreeSet::new() },
+        |books, (client, ask), out| {
+            let is_new = books.buyers.insert((ask.buyer, ask.item));
+            let sold = books.sold.entry(ask.item).or_insert(0);
+            *sold += 1;
+            out.push((client, (ask.id, *sold, is_new)));
+        },
+    );
+    clients.output("told", told);
+    clients.drive("asks", |i, rng| Ask { id: i, item: rng.below(1_000) as u32, buyer: 0 });
+    clients.observe("told", View::Bag);
+}
+
+#[suki::flow]
+fn pairs(shop: Shop, clients: Clients) {
+    let asks = clients.input::<Ask>("asks").send(shop);
+    let many = asks.map(|(client, ask)| (ask.item, (client, ask.id)));
+    let few = asks.filter_map(|(_, ask)| (ask.buyer == 0).then_some((ask.item, ask.id)));
+    let told = many.join(few).map(|(_, ((client, id), other))| (client, (id, other)));
+    clients.output("told", told);
+}
+
+/// A node that its host does not have alone.
+struct Lent(Rc<RefCell<Box<dyn Node>>>);
+
+impl Node for Lent {
+    fn receive(&mut self, channel: u16, from: Sender, payload: &[u8]) -> Result<(), WireError> {
+        self.0.borrow_mut().receive(channel, from, payload)
+    }
+    fn fire(&mut self, _: u16) {}
+    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
+        Ok(())
+    }
+    fn turn(&mut self, net: &mut Net) {
+        self.0.borrow_mut().turn(net);
+    }
+}
+
+/// Lets the processes of a plan take over `states`, and handle one request after the other. Returns their replies, sorted.
+fn go_on(one: &Executable, states: &mut Vec<Image>, asks: &[Ask]) -> Vec<Vec<u8>> {
+    let (plan, client) = (one.plan(), ClientId::new(0));
+    let clients = [(plan.roles.iter().position(|role| role.process.is_none()).expect("it has clients") as u16, client)];
+    let mut nodes = Vec::new();
+    let mut start = |place: Place| {
+        let mut node = one.node(place, random);
+        Image::take_over(states, place.part, &mut node).expect("the state fits");
+        nodes.push(Rc::new(RefCell::new(node)));
+        let node = Box::new(Lent(nodes[nodes.len() - 1].clone()));
+        (place, Host::start(plan, place, 1, node, &Recovered::default(), &clients).expect("it starts"))
+    };
+    let mut hosts: BTreeMap<Place, Host> = plan.places().map(&mut start).collect();
+    let (mut replies, mut open) = (Vec::new(), VecDeque::new());
+    for ask in asks {
+        assert!(one.send("asks", client, ask, |channel, to, payload| {
+            open.push_back((plan.place(to).expect("it runs"), channel, Sender::Client(client), payload.to_vec()));
+        }));
+        while let Some((place, channel, from, payload)) = open.pop_front() {
+            let host = hosts.get_mut(&place).expect("it runs");
+            host.receive(channel, from, &payload).expect("it is of its channel");
+            while host.turn(|receiver, frame| match receiver {
+                Receiver::Client(_) => replies.push(frame.payload.to_vec()),
+                Receiver::Place(to) => {
+                    let from = Instance::new(plan.channels[frame.channel as usize].from, place.member, place.part);
+                    open.push_back((to, frame.channel, Sender::Peer(from), frame.payload.to_vec()));
+                }
+            }) {}
+        }
+    }
+    *states = nodes.iter().map(|node| Image::of(&mut *node.borrow_mut()).expect("it can be saved")).collect();
+    replies.sort();
+    replies
+}
+
+/// A plan with the annex that `suki-opt` gives it.
+fn executable(flow: &Flow, plan: &Program) -> Executable {
+    let one = Executable::planned(&flow.name, plan, &flow.program, &flow.makes).expect("it has the program's closures");
+    one.set_annex(&suki_codegen::compiled_annex(plan, suki_codegen::Source { name: "a.ir", text: "" }));
+    one
+}
+
+fn planned(flow: &Flow, machines: u32) -> Program {
+    let mut options = suki_driver::Options::default().within(machines);
+    options.goal.keeps_closures = true;
+    suki_driver::plan(&flow.program, &options).expect("there is a plan").program().clone()
+}
+
+/// The program as written, then these plans, then as written again.
+#[track_caller]
+fn check(flow: &Flow, plans: &[Program]) {
+    let written = executable(flow, &flow.program);
+    let is_divided = |plan: &Program| plan.location_ids().any(|at| plan.parts(at) > 1);
+    assert!(plans.iter().all(is_divided), "{}", plans[0]);
+    let (mut rng, mut unchanged, mut changed) = (Rng::new(7, 0, 0), Vec::new(), Vec::new());
+    for (round, plan) in (0_u64..).zip([&flow.program].into_iter().chain(plans).chain([&flow.program])) {
+        let ask = |id: u64| Ask { id: round * 100 + id, item: rng.below(12) as u32, buyer: rng.below(4) as u16 };
+        let asks: Vec<Ask> = (0..60).map(ask).collect();
+        let expect = go_on(&written, &mut unchanged, &asks);
+        assert!(expect.len() > 30, "{}", expect.len());
+        assert!(go_on(&executable(flow, plan), &mut changed, &asks) == expect, "round {round}:\n{plan}");
+    }
+}
+
+#[test]
+fn states_by_key_and_tables_in_a_scan_are_divided_anew() {
+    for flow in [suki::build(keyed), suki::build(tables)] {
+        let flow = flow.expect("it is right");
+        check(&flow, &[planned(&flow, 8), planned(&flow, 5)]);
+    }
+}
+
+#[test]
+fn a_side_that_each_part_has_is_taken_over_once() {
+    let flow = suki::build(pairs).expect("it is right");
+    let replicated = |parts: u32| {
+        let changes = [
+            ("process shop;", format!("process shop; helper parts of shop[{parts}];")),
+            ("many.join(few)", "many.exchange(parts, |x| x.1.1.clone()).join(few.replicate(parts))".into()),
+        ];
+        let text = changes.iter().fold(flow.program.to_string(), |text, (from, to)| {
+            assert!(text.contains(from), "{text}");
+            text.replace(from, to)
+        });
+        let (plan, found) = suki_ir::parse(&text);
+        assert!(!found.iter().any(suki_ir::Diagnostic::is_error), "{found:?}");
+        plan
+    };
+    check(&flow, &[replicated(4), replicated(3)]);
+}
+
+#[test]
+fn without_routes_nothing_is_divided() {
+    let flow = suki::build(keyed).expect("it is right");
+    let mut states = Vec::new();
+    go_on(&executable(&flow, &flow.program), &mut states, &[Ask { id: 1, item: 2, buyer: 3 }]);
+    let one = Executable::planned(&flow.name, &planned(&flow, 8), &flow.program, &flow.makes).expect("it runs");
+    let refused =
+        one.plan().places().find_map(|at| Image::take_over(&states, at.part, &mut one.node(at, random)).err());
+    let refused = refused.expect("a part would have all keys, or none").to_string();
+    assert!(refused.contains("take_over.rs:") && refused.contains("it cannot be divided"), "{refused}");
+}
