@@ -30,6 +30,8 @@ pub struct Outbox {
     start: usize,
     /// End of the bytes that were written to the connection.
     written: usize,
+    /// The same for earlier connections. A hello may be outdated when it arrives, so a later one may name more than it.
+    written_before: usize,
     /// Position in the stream of `bytes[start]`.
     acknowledged: u64,
     /// The control frames in the buffer.
@@ -75,6 +77,7 @@ impl Outbox {
         self.bytes.copy_within(self.start.., 0);
         self.bytes.truncate(self.bytes.len() - self.start);
         self.written -= self.start;
+        self.written_before = self.written_before.saturating_sub(self.start);
         self.held.iter_mut().flatten().for_each(|from| *from -= self.start);
         self.start = 0;
     }
@@ -115,6 +118,7 @@ impl Outbox {
             self.control.pop_back();
             self.bytes.truncate(self.bytes.len() - bytes);
             self.written -= bytes;
+            self.written_before = self.written_before.min(self.written);
             self.control_bytes -= bytes;
         }
         frame::append_bytes(self.end(), channel, payload);
@@ -215,7 +219,7 @@ impl Outbox {
         if self.start == self.bytes.len() {
             (self.control_bytes, self.control) = (0, VecDeque::new());
             self.bytes.clear();
-            (self.start, self.written, self.held) = (0, 0, [None; 2]);
+            (self.start, self.written, self.written_before, self.held) = (0, 0, 0, [None; 2]);
             // Returns the memory of a long queue.
             self.bytes.shrink_to(SPARE_BYTES_MAX);
         }
@@ -229,7 +233,10 @@ impl Outbox {
         if position < self.acknowledged {
             return Err(NeverSent);
         }
-        self.acknowledge(position)?;
+        let written = self.written;
+        self.written = written.max(self.written_before);
+        self.acknowledge(position).inspect_err(|_| self.written = written)?;
+        self.written_before = self.written;
         self.written = self.start;
         Ok(())
     }

@@ -4,7 +4,7 @@
 use super::{Core, reader, turn};
 use crate::ExitReason;
 use crate::limits::{HELLO_MS_MAX, MAINTENANCE_MS, REDIAL_MS};
-use crate::net::{Connection, Target};
+use crate::net::{Connection, Peer, Target};
 use crate::tls::{connect, is_refusal};
 use crate::transport::Reading;
 use crate::wire::hello::{From, Hello, Refusal, WELCOME_BYTES, Welcome, decode_answer};
@@ -70,7 +70,7 @@ async fn run_connection(core: Rc<Core>, index: usize, handle: AbortHandle) -> bo
         Err(error) => return not_met(&core, index, &error),
     };
     turn::settle(&core);
-    let (hello, received) = {
+    let (hello, before) = {
         let net = core.net.borrow();
         if net.ended.is_some() || !net.peers.all[index].wanted {
             return false;
@@ -82,7 +82,7 @@ async fn run_connection(core: Rc<Core>, index: usize, handle: AbortHandle) -> bo
             met: peer.remembered(),
             received: peer.inbox.received(),
         };
-        (Hello { plan: peer.agreement, to: place, from }, peer.inbox.received())
+        (Hello { plan: peer.agreement, to: place, from }, progress(peer))
     };
     if writing.write_all(&hello.encode()).await.is_err() {
         return false;
@@ -92,11 +92,13 @@ async fn run_connection(core: Rc<Core>, index: usize, handle: AbortHandle) -> bo
         Err(error) => return not_met(&core, index, &error),
     };
     let connection = Rc::new(Connection::new(writing, handle));
+    // The other side has connected meanwhile, so the positions in the hello and in its answer are outdated.
+    if progress(&core.net.borrow().peers.all[index]) != before {
+        return false;
+    }
     match answer {
         Ok(welcome) => {
-            // The other side has connected meanwhile, and what it has sent would come again.
-            let is_late = core.net.borrow().peers.all[index].inbox.received() != received;
-            if is_late || !welcomed(&core, index, welcome, &connection) {
+            if !welcomed(&core, index, welcome, &connection) {
                 return false;
             }
             reader::read(core, Target::Peer(index), connection, reading).await;
@@ -107,6 +109,11 @@ async fn run_connection(core: Rc<Core>, index: usize, handle: AbortHandle) -> bo
             false
         }
     }
+}
+
+/// What has arrived from a peer: bytes of its stream, and acknowledgements.
+fn progress(peer: &Peer) -> [u64; 2] {
+    [peer.inbox.received(), peer.queue.outbox.acknowledged()]
 }
 
 /// Handles an accepted handshake; returns whether the connection is used.

@@ -23,6 +23,8 @@ enum Event {
     Told,
     /// The connection breaks and is replaced.
     Reconnect,
+    /// The same, but first a hello arrives that is outdated: both sides have dialled, and its connection is closed already.
+    Crossed,
     /// The frames that were being written to disk are there, and the next ones are being written.
     Sync,
 }
@@ -36,6 +38,7 @@ fn events() -> impl Strategy<Value = Vec<Event>> {
         2 => Just(Event::Acknowledge),
         2 => Just(Event::Told),
         1 => Just(Event::Reconnect),
+        1 => Just(Event::Crossed),
         3 => Just(Event::Sync),
     ];
     vec(event, 0..400)
@@ -70,6 +73,10 @@ impl Direction {
                 if self.is_durable {
                     self.outbox.hold(HEADER_BYTES + payload.len());
                 }
+            }
+            Event::Crossed => {
+                self.outbox.resume(self.outbox.acknowledged()).expect("it is kept");
+                self.happen(Event::Reconnect);
             }
             Event::Sync => {
                 self.outbox.release();
