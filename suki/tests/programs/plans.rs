@@ -2,9 +2,23 @@
 
 use super::PROGRAMS;
 use suki::native::Executable;
+use suki_ir::{Op, Program};
+
+/// Each state that several parts share can be divided among them.
+fn check_routes(name: &str, plan: &Program) {
+    let annex = suki_codegen::compiled_annex(plan, suki_codegen::Source { name, text: "" });
+    let streams = suki_ir::infer(plan).0;
+    for id in plan.operator_ids().filter(|id| plan.parts(streams[id.index()].at) > 1) {
+        let operator = plan.operator(id);
+        if matches!(operator.op, Op::Scan { .. } | Op::Join { .. } | Op::Quorum { .. } | Op::Unique | Op::Persist) {
+            let key = annex.routes.get(&id.0).and_then(|route| route.key.as_ref());
+            assert!(key.is_some(), "{name}: {} {:?}\n{plan}", operator.op.name(), operator.name);
+        }
+    }
+}
 
 #[test]
-fn each_plan_finds_its_operators() {
+fn each_plan_finds_its_operators_and_the_parts_of_their_states() {
     let mut options = suki_driver::Options::default().within(12);
     options.goal.keeps_closures = true;
     for (name, build) in PROGRAMS {
@@ -18,5 +32,6 @@ fn each_plan_finds_its_operators() {
                 plan.program()
             );
         }
+        check_routes(name, plan.program());
     }
 }
