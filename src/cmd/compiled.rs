@@ -76,7 +76,9 @@ impl Compiled {
         }
         let source = Source { name: &name, text: &described.program };
         let (hash, forms) = (described.hash.clone(), described.forms.clone());
-        let manifest = Manifest { hash, forms, ..compiled_manifest(&program, source) };
+        let mut manifest = Manifest { hash, forms, ..compiled_manifest(&program, source) };
+        // No file has the lines of this text.
+        manifest.channels.iter_mut().for_each(|channel| channel.place = "in the plan".into());
         let plan = compiled_annex(&program, source).appended_to(&described.plan);
         Ok(Some(Compiled { path, described, program, manifest, plan }))
     }

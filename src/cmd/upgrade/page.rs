@@ -131,7 +131,10 @@ impl Render for Succession {
             _ => text.to_string(),
         });
         if *clients > 0 {
-            page.push_str(&format!("\n  {} of clients go on\n", count(*clients, "session", "sessions")));
+            page.push_str(&format!(
+                "\n  {} on\n",
+                count(*clients, "session of a client goes", "sessions of clients go")
+            ));
         }
         if let Some(how) = &self.how {
             page.push_str(&format!("\nchanged over {how}\n"));
