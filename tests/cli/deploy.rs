@@ -130,10 +130,10 @@ fn a_program_in_rust_is_all_of_its_processes() {
     for words in ["begin was built without certificates", "features = [\"tls\"]", "--without-tls"] {
         assert!(refused.stderr.contains(words), "{words:?} is missing in\n{}", refused.stderr);
     }
-    for (flags, word) in [(&["--max-machines", "4"][..], "flags for planning"), (&["--drop", "x"], "--drop: not for")] {
-        let refused = deploy(flags);
-        assert!(refused.code == 2 && refused.stderr.contains(word), "{refused:?}");
-    }
+    let refused = deploy(&["--max-machines", "4"]);
+    assert!(refused.code == 2 && refused.stderr.contains("flags for planning"), "{refused:?}");
+    let dropping = deploy(&["--without-tls", "--drop", "x"]);
+    assert_eq!(dropping.code, 0, "{dropping:?}");
     let other = run(&mut command(&["deploy", "/bin/true", "--dry-run"]));
     assert!(other.code == 2 && other.stderr.contains("/bin/true is no program of suki-opt"), "{other:?}");
 }
