@@ -4,6 +4,10 @@
 pub const FRAME_BYTES_MAX: usize = 1 << 20;
 /// One element between processes. Longer ones than a frame travel in pieces.
 pub const ELEMENT_BYTES_MAX: usize = 32 << 20;
+/// Default size limit of an encoded request or reply.
+pub const MESSAGE_BYTES: usize = 32 << 20;
+/// Largest value to which that limit can be set.
+pub const MESSAGE_BYTES_MAX: usize = 128 << 20;
 /// Bytes kept for one peer until it acknowledges them. Beyond it a peer that does not read is declared failed.
 pub const QUEUE_BYTES_MAX: usize = 64 << 20;
 /// The same for a peer that reads, although too slowly, or that has not started yet.
