@@ -7,6 +7,7 @@ mod image;
 pub mod kubectl;
 mod nodes;
 mod objects;
+mod ownership;
 mod page;
 mod programs;
 mod rollout;
@@ -192,7 +193,11 @@ fn deploy(args: &Args, asked: &Asked, ui: &Ui) -> Result<(), Problem> {
     };
     deployment.namespace = Some(kubectl.namespace.clone());
     let record = kubectl.json(&["get", "configmap", &deployment.name])?;
+    if record.as_ref().is_none_or(|record| record["data"]["manifest.json"].is_null()) {
+        ownership::check_earlier_claims(&kubectl, &deployment, args.name.as_deref().unwrap_or(&manifest.program))?;
+    }
     let old = record.as_ref().map(|record| recorded(record, &manifest, &kubectl)).transpose()?;
+    ownership::check_names(&kubectl, &deployment, &manifest)?;
     let interrupted = record.as_ref().map_or(Ok(false), |record| is_interrupted(record, &manifest))?;
     old.as_ref().map_or(Ok(()), |old| rollout::check_members(old, &manifest))?;
     let folder = Folder::new()?;
@@ -243,7 +248,7 @@ fn deploy(args: &Args, asked: &Asked, ui: &Ui) -> Result<(), Problem> {
     if interrupted || rollout.is_some() {
         rollout::finish(kubectl, deployment)?;
     }
-    prune(kubectl, deployment, &objects)?;
+    prune(kubectl, deployment, &objects, ui)?;
     awaited(true).wait(asked, ui)?;
     if args.http {
         ui.live().say("waiting for the gateway");

@@ -6,6 +6,7 @@
 //!     tests/kubernetes/cluster down
 
 mod growth;
+mod ownership;
 mod placement;
 
 use crate::run::{cache, wait_until};

@@ -27,8 +27,9 @@ const STOP_S: u32 = 300;
 /// How often a starting process is asked whether it has read its state, every two seconds: for half an hour.
 const START_PROBES: u32 = 900;
 
-/// The key of the label that all objects of a deployment have, and its value in `managed-by`.
+/// The labels of all objects of a deployment. Other tools use the first one too, with the same values.
 const NAME: &str = "app.kubernetes.io/name";
+const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
 const MANAGER: &str = "suki-opt";
 
 /// What a program in Kubernetes has besides the program itself.
@@ -124,9 +125,9 @@ impl Deployment {
         names::host_name(&format!("{}_{}", self.name, instance.replace('/', "_")), names::SET_MAX)
     }
 
-    /// The label that selects all objects of the deployment.
+    /// The label selector for all objects of the deployment, and for none of another application with the same name.
     pub fn selector(&self) -> String {
-        format!("{NAME}={}", self.name)
+        format!("{NAME}={},{MANAGED_BY}={MANAGER}", self.name)
     }
 
     fn own(&self) -> Value {
@@ -140,10 +141,8 @@ impl Deployment {
 
     /// The labels of all objects, and `more`.
     fn labels(&self, more: &Value) -> Value {
-        let mut labels = Map::from_iter([
-            (NAME.to_string(), json!(self.name)),
-            ("app.kubernetes.io/managed-by".to_string(), json!(MANAGER)),
-        ]);
+        let mut labels =
+            Map::from_iter([(NAME.to_string(), json!(self.name)), (MANAGED_BY.to_string(), json!(MANAGER))]);
         labels.extend(more.as_object().cloned().unwrap_or_default());
         Value::Object(labels)
     }
@@ -168,7 +167,7 @@ impl Deployment {
             "apiVersion": "v1", "kind": "Service", "metadata": self.metadata(&self.name, json!({})),
             "spec": {
                 "clusterIP": "None", "publishNotReadyAddresses": true,
-                "selector": { NAME: self.name, "app.kubernetes.io/component": "instance" },
+                "selector": self.labels(&json!({ "app.kubernetes.io/component": "instance" })),
                 "ports": [{ "name": "peers", "port": PORT }, { "name": "admin", "port": ADMIN_PORT }],
             },
         })
@@ -184,7 +183,7 @@ impl Deployment {
                 "apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": self.metadata(&name, json!({})),
                 "spec": {
                     "maxUnavailable": 1, "unhealthyPodEvictionPolicy": "AlwaysAllow",
-                    "selector": { "matchLabels": { NAME: self.name, "suki-opt/budget": counted(kind) } },
+                    "selector": { "matchLabels": self.labels(&json!({ "suki-opt/budget": counted(kind) })) },
                 },
             })
         };
@@ -299,6 +298,7 @@ impl Deployment {
     /// The gateway keeps nothing: any number of pods do the same.
     fn gateway_objects(&self, manifest: &Manifest, program: &str, pods: u32) -> [Value; 2] {
         let name = format!("{}-http", self.name);
+        // The selector of an existing Deployment cannot be changed, so only the Service selects by all labels.
         let selector = json!({ NAME: self.name, "app.kubernetes.io/component": "gateway" });
         let labels = json!({ "app.kubernetes.io/component": "gateway", "suki-opt/plan": manifest.hash });
         let listen = format!("*:{GATEWAY_PORT}");
@@ -321,7 +321,9 @@ impl Deployment {
         }
         let service = json!({
             "apiVersion": "v1", "kind": "Service", "metadata": self.metadata(&name, json!({})),
-            "spec": { "selector": selector, "ports": [{ "name": "http", "port": 80, "targetPort": "http" }] },
+            "spec": {
+                "selector": self.labels(&selector), "ports": [{ "name": "http", "port": 80, "targetPort": "http" }],
+            },
         });
         let pod = json!({ "labels": self.labels(&labels) });
         let deployment = json!({

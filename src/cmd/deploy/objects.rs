@@ -3,6 +3,7 @@
 use super::KINDS;
 use super::kubectl::Kubectl;
 use crate::problem::Problem;
+use crate::ui::Ui;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use suki_codegen::deploy::Deployment;
@@ -18,8 +19,8 @@ pub fn is_same(before: &Value, after: &Value) -> bool {
     before_is == after_is
 }
 
-/// Removes what the deployment has no more. Volumes stay.
-pub fn prune(kubectl: &Kubectl, deployment: &Deployment, objects: &[Value]) -> Result<(), Problem> {
+/// Deletes the objects of the deployment that are not among `objects`, and lists them. Volumes stay.
+pub fn prune(kubectl: &Kubectl, deployment: &Deployment, objects: &[Value], ui: &Ui) -> Result<(), Problem> {
     let name = |object: &Value| {
         let kind = object["kind"].as_str().unwrap_or_default().to_lowercase();
         format!("{kind}/{}", object["metadata"]["name"].as_str().unwrap_or_default())
@@ -30,6 +31,7 @@ pub fn prune(kubectl: &Kubectl, deployment: &Deployment, objects: &[Value]) -> R
     if !gone.is_empty() {
         let names: Vec<&str> = gone.iter().map(String::as_str).collect();
         kubectl.run(&[&["delete", "--wait=false"], &names[..]].concat())?;
+        ui.say(&format!("deleted what this version no longer needs: {}", names.join(", ")));
     }
     Ok(())
 }

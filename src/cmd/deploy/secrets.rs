@@ -33,7 +33,7 @@ pub fn provide(kubectl: &Kubectl, deployment: &Deployment, manifest: &Manifest) 
         return Ok(());
     }
     let wrong = |error: rcgen::Error| Problem::could_not_run(format!("could not make a certificate: {error}"));
-    let name = format!("{}-ca", deployment.name);
+    let name = authority_name(deployment);
     let mut secrets = Vec::new();
     let authority = match present.iter().any(|one| one["metadata"]["name"] == name.as_str()) {
         true => {
@@ -60,6 +60,11 @@ pub fn provide(kubectl: &Kubectl, deployment: &Deployment, manifest: &Manifest) 
         secrets.push(secret(deployment, &one.secret, "kubernetes.io/tls", &files, now));
     }
     kubectl.apply_secrets(&secrets)
+}
+
+/// Returns the name of the secret that holds the certificate authority.
+pub fn authority_name(deployment: &Deployment) -> String {
+    format!("{}-ca", deployment.name)
 }
 
 fn secret(deployment: &Deployment, name: &str, kind: &str, files: &Value, now: Duration) -> Value {

@@ -1,0 +1,62 @@
+//! `deploy` and `undeploy` leave the objects of other applications alone. A shell script stands in for kubectl.
+
+use super::{deploy_with, path_with};
+use crate::support::{Run, command, run};
+use serde_json::{Value, json};
+
+const OURS: &str = "app.kubernetes.io/name=voting,app.kubernetes.io/managed-by=suki-opt";
+
+/// Returns a kubectl that logs its calls to `kubectl.calls`, and prints each object for the calls that contain its pattern.
+fn kubectl(answers: &[(&str, Value)]) -> String {
+    let cases: String = answers.iter().map(|(call, object)| format!("*'{call}'*) printf %s '{object}';;\n")).collect();
+    format!("echo \"$*\" >> \"$0.calls\"\ncase \"$*\" in *current-context*) echo test;;\n{cases}esac")
+}
+
+/// Deploys `voting.ir`, and checks that it is refused before anything in the cluster is changed.
+#[track_caller]
+fn refusal(name: &str, answers: &[(&str, Value)]) -> Run {
+    let path = path_with(name, Some(&kubectl(answers)));
+    let run = deploy_with(&path, &["--plan", "source", "--load", "true", "--build", "dev"]);
+    let calls = std::fs::read_to_string(path.join("kubectl.calls")).expect("kubectl was called");
+    assert!(run.code == 2 && !calls.contains("apply") && !calls.contains("delete"), "{run:?}\n{calls}");
+    run
+}
+
+#[test]
+fn objects_of_other_applications_are_not_overwritten() {
+    let object = |name: &str| json!({ "metadata": { "name": name } });
+    let answers = [
+        ("get service voting ", object("voting")),
+        ("get secret voting-ca ", object("voting-ca")),
+        ("get persistentvolumeclaim data-voting-leader-0-0-0 ", object("data-voting-leader-0-0-0")),
+        (&format!("get statefulsets -l {OURS} "), json!({ "items": [object("voting-leader-0-0")] })),
+        ("get statefulset voting-leader-0-0 ", object("voting-leader-0-0")),
+    ];
+    let said = refusal("foreign", &answers).stderr;
+    for object in ["service/voting", "secret/voting-ca", "persistentvolumeclaim/data-voting-leader-0-0-0"] {
+        assert!(said.contains(object), "{object} is missing in {said}");
+    }
+    assert!(!said.contains("statefulset/"), "{said}");
+}
+
+#[test]
+fn volume_claims_with_earlier_names_are_not_abandoned() {
+    let labels = json!({ "app": "voting", "instance": "leader-0-0", "location": "leader" });
+    let claims = json!({ "items": [{ "metadata": { "name": "leader-0-0", "labels": labels } }] });
+    let said = refusal("claims", &[("get persistentvolumeclaims -l app=voting ", claims)]).stderr;
+    assert!(said.contains("`leader-0-0` is now called `data-voting-leader-0-0-0`"), "{said}");
+}
+
+#[test]
+fn undeploy_deletes_only_objects_with_both_labels() {
+    let shown = deploy_with(&path_with("record", None), &["--plan", "source", "--dry-run"]);
+    let list: Value = serde_json::from_str(&shown.stdout).expect("it is JSON");
+    let record = json!({ "data": { "manifest.json": list["items"][0]["data"]["manifest.json"] } });
+    let path = path_with("undeploy", Some(&kubectl(&[("get configmap voting ", record)])));
+    let ended = run(command(&["undeploy", "voting", "--delete-data"]).env("PATH", &path));
+    assert_eq!(ended.code, 0, "{ended:?}");
+    let calls = std::fs::read_to_string(path.join("kubectl.calls")).expect("kubectl was called");
+    let deletions: Vec<&str> =
+        calls.lines().filter(|call| call.contains(" delete ") && !call.contains("can-i")).collect();
+    assert!(deletions.len() == 2 && deletions.iter().all(|call| call.contains(&format!("-l {OURS} "))), "{calls}");
+}
