@@ -29,13 +29,16 @@ pub(super) fn plan(graph: &Graph, name: &str, processes: &[Vec<LocationId>]) -> 
         family: role(program.family(at)),
         restartable: dataflow::is_restartable(program, graph.order.iter().copied(), at),
     };
+    // A client has one connection to a process, in the role of the first external location, whichever ports it uses.
+    let clients = program.location_ids().find(|at| graph.is_external(*at));
+    let end = |at: LocationId| self::role(clients.filter(|_| graph.is_external(at)).unwrap_or(at));
     let channel = |id: &OperatorId| {
         let facts = &program.operator(*id).facts;
         let is_move = graph.op(*id).kind() == Kind::Move;
         Channel {
             name: text(&label(*id)),
-            from: self::role(graph.from(*id)),
-            to: self::role(target(graph, *id)),
+            from: end(graph.from(*id)),
+            to: end(target(graph, *id)),
             reach: if is_move { Reach::Family } else { Reach::Everyone },
             lossy: facts.contains(&Fact::Lossy),
             piggyback: facts.contains(&Fact::Piggyback),

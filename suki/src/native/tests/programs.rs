@@ -140,3 +140,17 @@ fn a_value_may_stand_for_another() {
     ];
     assert!(same("values", &program, &makes, &sends("in", Value::number), 20) > 200);
 }
+
+const TWO_EXTERNALS: &str = "process server; external admins; external users;
+    admins.output(\"done\", admins.input::<u64>(\"orders\").send(server));
+    users.output(\"replies\", users.input::<u64>(\"requests\").send(server));";
+
+#[test]
+fn one_client_reaches_every_external_location() {
+    let port = || [native::input::<u64>(), native::send(of_client::<u64>), native::output::<u64>()];
+    let makes: Vec<Make> = port().into_iter().chain(port()).collect();
+    let executable = Executable::new("two", &suki_ir::parse(TWO_EXTERNALS).0, &makes).expect("all code is there");
+    for (input, output) in [("orders", "done"), ("requests", "replies")] {
+        assert_eq!(replies(&executable, input, &[7u64], 0), [(0, output.to_string(), 7u64.to_le_bytes().to_vec())]);
+    }
+}

@@ -14,13 +14,9 @@ type Message = (u16, Sender, Vec<u8>);
 /// The replies to these elements, each from a client of its own: the client with the output and the encoded reply, sorted.
 pub fn replies<T: Any>(executable: &Executable, port: &str, inputs: &[T], seed: u64) -> Vec<(u64, String, Vec<u8>)> {
     let plan = executable.plan();
-    let clients: Vec<(u16, ClientId)> = plan
-        .roles
-        .iter()
-        .enumerate()
-        .filter(|(_, role)| role.process.is_none())
-        .flat_map(|(role, _)| (0..inputs.len()).map(move |client| (role as u16, ClientId::new(client as u64))))
-        .collect();
+    // Real clients connect in the role of the first external location only.
+    let role = plan.roles.iter().position(|role| role.process.is_none()).expect("there are clients") as u16;
+    let clients: Vec<(u16, ClientId)> = (0..inputs.len()).map(|client| (role, ClientId::new(client as u64))).collect();
     let start = |place| {
         let disk = Recovered::new(vec![Vec::new(); plan.logs.len()]);
         Host::start(plan, place, 1, executable.node(place, random), &disk, &clients).expect("it starts")
