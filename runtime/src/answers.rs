@@ -5,6 +5,8 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
+use std::fs::File;
+use std::sync::Arc;
 use std::time::Instant;
 
 /// What is done with answers in the current turn.
@@ -20,16 +22,29 @@ enum Turn {
 thread_local! {
     static TURN: RefCell<Turn> = const { RefCell::new(Turn::Plain) };
     static WAITED_NS: Cell<u64> = const { Cell::new(0) };
+    static CALLED_NS: Cell<u64> = const { Cell::new(0) };
+    static UNSYNCED: RefCell<Vec<Arc<SinkFile>>> = const { RefCell::new(Vec::new()) };
     static ARE_EXPECTED: Cell<bool> = const { Cell::new(false) };
     static ARE_HELD: Cell<bool> = const { Cell::new(false) };
     static IS_SIMULATED: Cell<bool> = const { Cell::new(false) };
 }
 
-/// The answer of a program or file: what `ask` returns, or what it has returned when this turn was computed first.
+/// Calls a program for one element, as [`io`] does. The time that it takes also limits how much input the next turn reads.
+///
+/// # Panics
+/// See [`io`].
+pub fn answer(ask: impl FnOnce() -> Vec<u8>) -> Vec<u8> {
+    let before_ns = waited_ns();
+    let answer = io(ask);
+    CALLED_NS.set(called_ns() + (waited_ns() - before_ns));
+    answer
+}
+
+/// Polls a source or writes to a file. Returns the result of `ask`, or the logged result if this turn is being replayed.
 ///
 /// # Panics
 /// A turn that is computed again asks more often than it did then: the program has changed.
-pub fn answer(ask: impl FnOnce() -> Vec<u8>) -> Vec<u8> {
+pub fn io(ask: impl FnOnce() -> Vec<u8>) -> Vec<u8> {
     let repeated = TURN.with_borrow_mut(|turn| match turn {
         Turn::Repeated(answers) => Some(answers.pop_front()),
         Turn::Plain | Turn::Logged(_) => None,
@@ -61,6 +76,38 @@ pub fn is_logged() -> bool {
 /// For how long closures on this thread have waited for answers.
 pub fn waited_ns() -> u64 {
     WAITED_NS.get()
+}
+
+/// The part of [`waited_ns`] that was spent in [`answer`].
+pub(crate) fn called_ns() -> u64 {
+    CALLED_NS.get()
+}
+
+/// An open file that a sink appends to.
+#[derive(Debug)]
+pub struct SinkFile {
+    /// The file.
+    pub file: File,
+    /// Its path, for error messages.
+    pub path: String,
+}
+
+/// Has a durable process sync `file` before it logs the current turn, because replay does not repeat the turn's writes.
+pub fn sync_with_turn(file: &Arc<SinkFile>) {
+    if is_logged() {
+        UNSYNCED.with_borrow_mut(|files| add_once(files, file));
+    }
+}
+
+/// Moves the files that were passed to [`sync_with_turn`] to `into`.
+pub(crate) fn take_unsynced(into: &mut Vec<Arc<SinkFile>>) {
+    UNSYNCED.with_borrow_mut(|files| files.drain(..).for_each(|file| add_once(into, &file)));
+}
+
+fn add_once(files: &mut Vec<Arc<SinkFile>>, file: &Arc<SinkFile>) {
+    if !files.iter().any(|known| Arc::ptr_eq(known, file)) {
+        files.push(Arc::clone(file));
+    }
 }
 
 /// Says whether others cannot keep up, so that sources wait. Timers fire all the same, if rarely.

@@ -231,6 +231,7 @@ pub(crate) fn turn(node: &mut dyn Node, net: &mut Net) -> bool {
             return false;
         }
         answers.iter().for_each(|bytes| Entry::Answer { bytes }.append(&mut tail.block));
+        answers::take_unsynced(&mut tail.sinks);
         if let Some(log) = &mut net.durable {
             log.end(&mut tail.block);
         }

@@ -2,6 +2,7 @@
 //! meanwhile. Where there is not, the process does it itself: waking a thread takes long on a busy machine.
 
 use super::SPARE_BYTES_MAX;
+use crate::answers::SinkFile;
 use crate::block_file::BlockFile;
 use std::io;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
@@ -15,6 +16,8 @@ pub struct Tail {
     pub file: Option<BlockFile>,
     /// The block that is written next, after room for its header; empty if there is none.
     pub block: Vec<u8>,
+    /// The files that the turns in `block` have written to.
+    pub sinks: Vec<Arc<SinkFile>>,
     /// Blocks whose writing has begun.
     pub begun: u64,
     /// Blocks that are on disk.
@@ -89,7 +92,7 @@ impl Shared {
         }
         if let Some(mut file) = tail.file.take() {
             tail.begun += 1;
-            let written = file.append(&mut tail.block);
+            let written = append(&mut file, &mut tail.block, std::mem::take(&mut tail.sinks));
             tail.block.clear();
             tail.block.shrink_to(SPARE_BYTES_MAX);
             tail.end_write(file, written);
@@ -112,9 +115,10 @@ impl Shared {
             tail = self.wait_while(tail, |tail| !tail.has_next() && !tail.is_over);
             let Some(mut file) = tail.file.take().filter(|_| !tail.is_over) else { return };
             let mut block = std::mem::replace(&mut tail.block, std::mem::take(&mut spare));
+            let sinks = std::mem::take(&mut tail.sinks);
             tail.begun += 1;
             drop(tail);
-            let written = file.append(&mut block);
+            let written = append(&mut file, &mut block, sinks);
             block.clear();
             block.shrink_to(SPARE_BYTES_MAX);
             spare = block;
@@ -125,6 +129,15 @@ impl Shared {
             self.done.notify_one();
         }
     }
+}
+
+/// Syncs the sinks, and only then logs their turns: replay does not write the elements of a logged turn again.
+fn append(file: &mut BlockFile, block: &mut [u8], sinks: Vec<Arc<SinkFile>>) -> io::Result<()> {
+    for sink in sinks {
+        let named = |error: io::Error| io::Error::new(error.kind(), format!("cannot sync {}: {error}", sink.path));
+        sink.file.sync_data().map_err(named)?;
+    }
+    file.append(block)
 }
 
 /// Writes a log until it is dropped. What is not on disk by then is lost.
@@ -161,5 +174,30 @@ impl Drop for LogWriter {
             let _ = thread.join();
         }
         self.shared.lock().file = None;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::answers;
+    use crate::block_file::BLOCK_HEADER_BYTES;
+
+    /// A pipe cannot be synced, which shows both that the sync happens and that it comes first.
+    #[test]
+    fn a_turn_is_not_logged_before_its_sinks_are_synced() {
+        let path = std::env::temp_dir().join(format!("suki-sinks-{}", std::process::id()));
+        let file = BlockFile::begin(&path, *b"sukitest", &mut [0; BLOCK_HEADER_BYTES]).expect("it is new");
+        std::fs::remove_file(path).expect("it is there");
+        let (length, writer) = (file.length(), LogWriter::new(file).expect("there is a thread"));
+        let pipe = std::os::fd::OwnedFd::from(io::pipe().expect("there is a pipe").1);
+        answers::log();
+        answers::sync_with_turn(&Arc::new(SinkFile { file: pipe.into(), path: "out.csv".into() }));
+        let mut tail = writer.shared.lock();
+        answers::take_unsynced(&mut tail.sinks);
+        tail.block = vec![0; 2 * BLOCK_HEADER_BYTES];
+        writer.shared.write(&mut tail);
+        assert!(tail.error.as_ref().is_some_and(|error| error.to_string().starts_with("cannot sync out.csv")));
+        assert_eq!((tail.written, tail.file_bytes), (0, length));
     }
 }
