@@ -4,11 +4,15 @@
 //! The file starts with a magic number and a random id, whose lowest bits check the others. A block is a `u32` length, a `u32` check of the length, a `u64`
 //! checksum of the payload, and the payload. The checks depend on the id and on the block's position, so that payloads
 //! cannot contain anything that looks like a block. Integers are little-endian.
+//!
+//! An interrupted write is short, or has zeros where sectors did not reach the disk. A last block that is wrong in another way
+//! may have been acknowledged, so it is refused and not cut off; see [`is_torn`].
 
 use crate::ids::random_id;
 use rustix::fs::{FlockOperation, flock};
 use std::fs::{File, OpenOptions};
 use std::io::{self, ErrorKind, Read, Seek, SeekFrom, Write};
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use twox_hash::XxHash3_64;
 
@@ -20,6 +24,13 @@ pub const BLOCK_HEADER_BYTES: usize = 16;
 const ID_CHECK_BITS: u32 = 16;
 /// Bytes that are searched for a block at a time.
 const WINDOW_BYTES: usize = 1 << 20;
+
+/// The smallest unit that a disk writes as a whole.
+const SECTOR_BYTES: u64 = 512;
+/// The longest that a new file can be before its first sync.
+const NEW_FILE_BYTES_MAX: u64 = 4_096;
+/// The longest payload in which a flipped bit is searched for. The time grows with the square of the length.
+const SEARCHED_BYTES_MAX: usize = 2_048;
 
 /// What is said of a file with a damaged block that others follow.
 pub const DAMAGED: &str = "a record before the end is damaged: restore the file from a copy";
@@ -55,6 +66,12 @@ pub enum BlockError {
     /// A block is damaged that others follow.
     #[error("{DAMAGED}")]
     Damaged,
+    /// The last block, which begins at this position, was written completely and is damaged.
+    #[error(
+        "the last record is damaged, and may hold acknowledged writes: restore the file from a copy, or give the record up \
+         with `truncate -s {0} FILE`"
+    )]
+    DamagedEnd(u64),
     /// Another process has opened the file.
     #[error("another process uses it; this one is running already, or has the same --data as another")]
     Locked,
@@ -80,7 +97,7 @@ impl BlockFile {
     /// after a damaged block.
     ///
     /// # Errors
-    /// The file is of another kind, or is damaged before its end, or `each` refuses a block; it is unchanged then.
+    /// The file is of another kind, or is damaged, or `each` refuses a block; it is unchanged then.
     pub fn open(
         mut file: File,
         path: &Path,
@@ -90,15 +107,18 @@ impl BlockFile {
     ) -> Result<(BlockFile, Option<Cut>), BlockError> {
         let length = file.metadata()?.len();
         let found = read(&file, magic, may_have_gaps, each)?;
-        let Some(Found { id, end }) = found else {
+        let Some(Found { id, last, end }) = found else {
             let id = checked_id(random_id());
             let header = [magic, id.to_le_bytes()].concat();
             file.set_len(0)?;
             file.seek(SeekFrom::Start(0))?;
             file.write_all(&header)?;
             file.sync_all()?;
-            return Ok((BlockFile { file, id, end: FILE_HEADER_BYTES as u64 }, None));
+            let zeros =
+                (length > FILE_HEADER_BYTES as u64).then(|| Cut { path: path.into(), bytes: length, kept: None });
+            return Ok((BlockFile { file, id, end: FILE_HEADER_BYTES as u64 }, zeros));
         };
+        rewrite(path, last, end)?;
         let cut = if end < length { Some(cut_off(&mut file, path, end, length)?) } else { None };
         file.seek(SeekFrom::Start(end))?;
         Ok((BlockFile { file, id, end }, cut))
@@ -153,13 +173,15 @@ impl BlockFile {
 /// A file's id, and where its last whole block ends.
 pub struct Found {
     pub id: u64,
+    /// The start of the last whole block; 0 if there is only the header.
+    pub last: u64,
     pub end: u64,
 }
 
 /// Passes all whole blocks to `each`. None: the file has no complete header yet.
 ///
 /// # Errors
-/// The file is of another kind, or is damaged before its end, or `each` refuses a block.
+/// The file is of another kind, or is damaged, or `each` refuses a block.
 pub fn read(
     file: &File,
     magic: [u8; 8],
@@ -174,7 +196,9 @@ pub fn read(
     let header = &mut header[..length.min(FILE_HEADER_BYTES as u64) as usize];
     input.read_exact(header)?;
     if header.iter().zip(magic).any(|(found, expected)| *found != expected) {
-        return Err(BlockError::Magic);
+        // After a power failure, a new file can have its length and none of its bytes.
+        let is_unwritten = length <= NEW_FILE_BYTES_MAX && is_zero(&read_at(file, 0, length)?);
+        return if is_unwritten { Ok(None) } else { Err(BlockError::Magic) };
     }
     let Some(id) = header.last_chunk().filter(|_| header.len() == FILE_HEADER_BYTES) else { return Ok(None) };
     let id = u64::from_le_bytes(*id);
@@ -182,8 +206,9 @@ pub fn read(
     if is_damaged && length == FILE_HEADER_BYTES as u64 {
         return Ok(None);
     }
-    let mut end = FILE_HEADER_BYTES as u64;
+    let (mut last, mut end) = (0, FILE_HEADER_BYTES as u64);
     while let Some(payload) = block(&mut input, id, end, length)? {
+        last = end;
         end += (BLOCK_HEADER_BYTES + payload.len()) as u64;
         each(payload)?;
     }
@@ -191,9 +216,75 @@ pub fn read(
     let has_lost_all = is_damaged && end == FILE_HEADER_BYTES as u64;
     if has_lost_all || (!may_have_gaps && has_block_after(&mut input, id, end, length)?) {
         Err(BlockError::Damaged)
+    } else if !may_have_gaps && is_damaged_block(&read_at(file, end, length)?, id, end) {
+        Err(BlockError::DamagedEnd(end))
     } else {
-        Ok(Some(Found { id, end }))
+        Ok(Some(Found { id, last, end }))
     }
+}
+
+/// Whether `rest`, the bytes from `at` on in which no block is whole, are a complete block that was damaged later.
+fn is_damaged_block(rest: &[u8], id: u64, at: u64) -> bool {
+    let Some((header, payload)) = rest.split_at_checked(BLOCK_HEADER_BYTES) else { return false };
+    let has_sum = |payload: &[u8]| header[8..] == sum(id, at, payload).to_le_bytes();
+    match length(header, id, at) {
+        Some(length) if length > payload.len() => false,
+        Some(length) if is_torn(&rest[..BLOCK_HEADER_BYTES + length], at) => {
+            // The zeros may be data. They are if one flipped bit elsewhere explains the checksum.
+            let found = u64::from_le_bytes(std::array::from_fn(|byte| header[8 + byte]));
+            let mut payload = payload[..length].to_vec();
+            let bits = if length <= SEARCHED_BYTES_MAX { 8 * length } else { 0 };
+            (found ^ sum(id, at, &payload)).is_power_of_two()
+                || (0..bits).any(|bit| {
+                    payload[bit / 8] ^= 1 << (bit % 8);
+                    // A sector that held nothing but this bit may simply be missing.
+                    let is_found =
+                        has_sum(&payload) && !in_zero_sector(&rest[..BLOCK_HEADER_BYTES + length], at, bit / 8);
+                    payload[bit / 8] ^= 1 << (bit % 8);
+                    is_found
+                })
+        }
+        Some(_) => true,
+        None => {
+            let first = &rest[..rest.len().min((SECTOR_BYTES - at % SECTOR_BYTES) as usize)];
+            !is_torn(rest, at) || (has_sum(payload) && !is_zero(first))
+        }
+    }
+}
+
+/// Whether a record that begins at `at` looks like a write that a power failure interrupted: its part of some sector is all
+/// zeros, or it ends in as many zeros as a header has bytes.
+pub fn is_torn(record: &[u8], at: u64) -> bool {
+    let (first, others) = record.split_at(record.len().min((SECTOR_BYTES - at % SECTOR_BYTES) as usize));
+    is_zero(first)
+        || others.chunks(SECTOR_BYTES as usize).any(is_zero)
+        || record.last_chunk::<BLOCK_HEADER_BYTES>().is_some_and(|end| is_zero(end))
+}
+
+/// Whether the sector with the byte at `offset` of the payload has only zeros of the block that begins at `at`.
+fn in_zero_sector(block: &[u8], at: u64, offset: usize) -> bool {
+    let sector = |index: usize| (at + index as u64) / SECTOR_BYTES;
+    (0..block.len()).all(|index| sector(index) != sector(BLOCK_HEADER_BYTES + offset) || block[index] == 0)
+}
+
+fn is_zero(bytes: &[u8]) -> bool {
+    bytes.iter().all(|byte| *byte == 0)
+}
+
+fn read_at(file: &File, from: u64, to: u64) -> io::Result<Vec<u8>> {
+    let mut bytes = vec![0; (to - from) as usize];
+    file.read_exact_at(&mut bytes, from)?;
+    Ok(bytes)
+}
+
+/// Writes a range of the file again, and syncs the file.
+///
+/// The last block may be in the page cache only: its writer was killed before the sync, or the sync failed, after which Linux
+/// does not try to write the pages again.
+fn rewrite(path: &Path, from: u64, to: u64) -> io::Result<()> {
+    let file = OpenOptions::new().read(true).write(true).open(path)?;
+    file.write_all_at(&read_at(&file, from, to)?, from)?;
+    file.sync_data()
 }
 
 /// Reads the block at `at`, where `input` is. None: there is no whole one.
@@ -249,7 +340,7 @@ pub fn cut_off(file: &mut File, path: &Path, at: u64, length: u64) -> io::Result
     let mut rest = Vec::new();
     file.seek(SeekFrom::Start(at))?;
     Read::by_ref(file).take(length - at).read_to_end(&mut rest)?;
-    let kept = if rest.iter().any(|byte| *byte != 0) {
+    let kept = if !is_zero(&rest) {
         let mut name = path.as_os_str().to_os_string();
         name.push(format!(".cut-{at}"));
         let mut kept = File::create(&name)?;

@@ -76,6 +76,9 @@ impl JournalError {
             BlockError::Io(error) => JournalError::Io { path: path.into(), error },
             BlockError::Locked => JournalError::Locked { path: path.into() },
             BlockError::Magic => JournalError::Damaged { path: path.into(), why: "it is no log" },
+            BlockError::DamagedEnd(_) => {
+                JournalError::Io { path: path.into(), error: io::Error::new(ErrorKind::InvalidData, error) }
+            }
             BlockError::Damaged | BlockError::Refused(_) => {
                 JournalError::Damaged { path: path.into(), why: block_file::DAMAGED }
             }
@@ -329,7 +332,11 @@ fn read_first_form(mut file: &File) -> Result<(Vec<Vec<u8>>, u64, u64), BlockErr
     // A log whose header was interrupted has the rest of it now.
     bytes.resize(bytes.len().max(first_form::HEADER_BYTES), 0);
     let (records, end) = first_form::records(&bytes[first_form::HEADER_BYTES..]).ok_or(BlockError::Damaged)?;
-    Ok((records, (first_form::HEADER_BYTES + end) as u64, bytes.len() as u64))
+    let end = first_form::HEADER_BYTES + end;
+    if first_form::is_damaged_record(&bytes[end..], end as u64) {
+        return Err(BlockError::DamagedEnd(end as u64));
+    }
+    Ok((records, end as u64, bytes.len() as u64))
 }
 
 /// Reads all logs of the roles at `place` while their process runs.

@@ -107,6 +107,55 @@ fn each_flipped_bit_before_the_last_block_is_found() {
     }
 }
 
+/// The second payload ends in zeros, as a torn write does.
+#[test]
+fn each_flipped_bit_in_the_last_block_is_found() {
+    let folder = Folder::new("last");
+    for payload in [b"second".to_vec(), [&b"second"[..], &[0; 24]].concat()] {
+        let whole = folder.written(&[b"first", &payload]);
+        let last = whole.len() - BLOCK_HEADER_BYTES - payload.len();
+        for bit in last * 8..whole.len() * 8 {
+            let mut bytes = whole.clone();
+            bytes[bit / 8] ^= 1 << (bit % 8);
+            std::fs::write(folder.file(), &bytes).expect("it can be written");
+            assert!(matches!(folder.open(), Err(BlockError::DamagedEnd(at)) if at == last as u64), "bit {bit}");
+            assert_eq!(std::fs::read(folder.file()).expect("it is there"), bytes, "it is unchanged");
+        }
+    }
+}
+
+#[test]
+fn any_sector_of_the_last_write_may_be_missing() {
+    let folder = Folder::new("sectors");
+    // The sector boundary falls on each byte of the last block in turn.
+    let payload = [7, 7, 7, 0, 1, 0];
+    for last in 512 - BLOCK_HEADER_BYTES - payload.len() + 2..512 {
+        let whole = folder.written(&[&vec![1; last - FILE_HEADER_BYTES - BLOCK_HEADER_BYTES], &payload]);
+        for missing in [last..512, 512..whole.len()] {
+            let mut bytes = whole.clone();
+            bytes[missing.clone()].fill(0);
+            std::fs::write(folder.file(), &bytes).expect("it can be written");
+            let (_, found, _) = folder.open().unwrap_or_else(|error| panic!("{missing:?}: {error}"));
+            assert_eq!(found.len(), 1, "{missing:?}");
+        }
+    }
+}
+
+#[test]
+fn a_new_file_of_zeros_is_begun_again() {
+    let folder = Folder::new("zeros");
+    for length in [1, 16, 90, 4_096] {
+        std::fs::write(folder.file(), vec![0; length]).expect("it can be written");
+        let (mut file, ..) = folder.open().expect("nothing was in it");
+        append(&mut file, b"one");
+        assert_eq!(folder.open().expect("it is whole").1, [b"one"], "{length} bytes");
+    }
+    for bytes in [vec![0; 4_097], [&[0; 16][..], b"data"].concat()] {
+        std::fs::write(folder.file(), bytes).expect("it can be written");
+        assert!(matches!(folder.open(), Err(BlockError::Magic)), "it has had records");
+    }
+}
+
 #[test]
 fn payloads_that_look_like_blocks_are_none() {
     let folder = Folder::new("forged");

@@ -50,18 +50,23 @@ fn member(data: &Path, folder: Folder) -> Result<Member, ServeError> {
     let path = folder.turns(extent.last);
     let mut heads = Vec::new();
     let mut is_settled = extent.snapshot == Some(extent.last);
-    let mut read = || {
-        block_file::read(&File::open(&path)?, MAGIC, false, &mut |block| {
-            match heads.is_empty() {
-                true => {
-                    heads.push(Wire::decode::<Head>(&block).map_err(|error| BlockError::Refused(error.to_string()))?)
+    // A crash can leave the last file without its head. The file before it has one then.
+    for path in [extent.last].into_iter().chain(extent.closed().next_back()).map(|number| folder.turns(number)) {
+        let mut read = || {
+            block_file::read(&File::open(&path)?, MAGIC, false, &mut |block| {
+                match heads.is_empty() {
+                    true => heads
+                        .push(Wire::decode::<Head>(&block).map_err(|error| BlockError::Refused(error.to_string()))?),
+                    false => is_settled = false,
                 }
-                false => is_settled = false,
-            }
-            Ok(())
-        })
-    };
-    read().map_err(|error| super::replay::refused(&path, error))?;
+                Ok(())
+            })
+        };
+        read().map_err(|error| super::replay::refused(&path, error))?;
+        if !heads.is_empty() {
+            break;
+        }
+    }
     let head = heads.pop().ok_or_else(|| ServeError::State { path, why: "it has no beginning".into() })?;
     Ok(Member {
         program: Some(program(data, head.kind(), head.plan())).filter(|path| path.exists()),

@@ -371,6 +371,8 @@ fn the_next_file_may_be_incomplete() {
         let running = Running::start(&folder).unwrap_or_else(|error| panic!("{length} bytes: {error}"));
         assert_eq!(running.state(), expect, "{length} bytes");
     }
+    std::fs::write(folder.file("turns.1"), [0; 90]).expect("it can be written");
+    assert_eq!(Running::start(&folder).expect("nothing was in it").state(), expect);
 }
 
 #[test]

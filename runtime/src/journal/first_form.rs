@@ -1,7 +1,7 @@
 //! The first form of logs, which files that have it keep: a record for each element, `u32` length, `u64` checksum of
 //! the payload, payload.
 
-use crate::block_file::BLOCK_HEADER_BYTES;
+use crate::block_file::{BLOCK_HEADER_BYTES, is_torn};
 use crate::limits::FRAME_BYTES_MAX;
 use twox_hash::XxHash3_64;
 
@@ -20,6 +20,14 @@ pub fn records(body: &[u8]) -> Option<(Vec<Vec<u8>>, usize)> {
     }
     let is_damaged = (at == 0 && has_blocks(body)) || (at + 1..body.len()).any(|at| record(&body[at..]).is_some());
     (!is_damaged).then_some((records, at))
+}
+
+/// Whether `rest`, the bytes from `at` on in which no record is whole, are a complete record that was damaged later.
+pub fn is_damaged_record(rest: &[u8], at: u64) -> bool {
+    let Some(([a, b, c, d, sum @ ..], payload)) = rest.split_first_chunk::<RECORD_HEADER_BYTES>() else { return false };
+    let length = u32::from_le_bytes([*a, *b, *c, *d]) as usize;
+    let has_wrong_length = checksum(payload) == u64::from_le_bytes(*sum);
+    has_wrong_length || rest.get(..RECORD_HEADER_BYTES + length).is_some_and(|record| !is_torn(record, at))
 }
 
 /// Whether lengths of blocks lead exactly to the end, as in a file of the present form.

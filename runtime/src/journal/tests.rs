@@ -120,6 +120,23 @@ fn damage_before_the_end_is_an_error() {
     std::fs::remove_dir_all(folder("damaged")).expect("it is there");
 }
 
+#[test]
+fn a_damaged_last_record_is_an_error() {
+    write("last", &[1]);
+    write("last", &[2]);
+    let new = std::fs::read(file("last")).expect("it is there");
+    for whole in [new, in_first_form(&[1, 2, 3])] {
+        for at in whole.len() - 20..whole.len() {
+            let mut bytes = whole.clone();
+            bytes[at] ^= 4;
+            std::fs::write(file("last"), &bytes).expect("it can be written");
+            let error = open("last", &PLAN).expect_err("it is damaged").to_string();
+            assert!(error.contains(".log: the last record is damaged"), "{at}: {error}");
+        }
+    }
+    std::fs::remove_dir_all(folder("last")).expect("it is there");
+}
+
 /// All of it would look like one interrupted write.
 #[test]
 fn a_damaged_version_is_an_error() {
