@@ -54,6 +54,9 @@ impl CsvConnector {
     pub fn decimal_point(self) -> Self {
         self
     }
+    pub fn allow_formulas(self) -> Self {
+        self
+    }
     pub fn windows_1252(self) -> Self {
         self
     }

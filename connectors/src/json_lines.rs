@@ -1,12 +1,13 @@
 //! Files with a JSON value on each line.
 
+use crate::position::{Checksum, Position, advance};
 use crate::text::Text;
-use crate::{elements, excerpt, fail, line_of, sink, type_name};
+use crate::{ROW_BYTES_MAX, excerpt, fail, line_of, sink, type_name};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::fs::File;
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, Read};
 
 /// A file with a JSON value on each line.
 #[derive(Default, Serialize, Deserialize)]
@@ -14,6 +15,9 @@ pub struct JsonLinesConnector {
     path: String,
     /// Elements that were read, so that a durable process goes on behind them.
     taken: u64,
+    /// The checksum of their rows.
+    #[serde(default)]
+    checksum: Option<u64>,
     #[serde(skip)]
     open: Option<Lines>,
 }
@@ -30,6 +34,7 @@ struct Lines {
     file: Option<BufReader<Text<File>>>,
     number: u64,
     line: Vec<u8>,
+    checksum: Checksum,
 }
 
 impl JsonLinesConnector {
@@ -38,8 +43,11 @@ impl JsonLinesConnector {
     /// # Panics
     /// The file cannot be read, or a line is no `T`.
     pub fn read<T: Serialize + DeserializeOwned>(&mut self) -> Vec<T> {
-        let JsonLinesConnector { path, taken, open } = self;
-        elements(taken, |taken, count| open.get_or_insert_with(|| Lines::open(path, taken)).elements(count))
+        let JsonLinesConnector { path, taken, checksum, open } = self;
+        advance(taken, checksum, |position, count| {
+            let lines = open.get_or_insert_with(|| Lines::open(path, position));
+            (lines.elements(count), Some(lines.checksum.0))
+        })
     }
 
     /// Appends an element. Returns nothing to log.
@@ -47,35 +55,36 @@ impl JsonLinesConnector {
     /// # Panics
     /// The file cannot be written.
     pub fn write(&self, element: &(impl Serialize + ?Sized)) -> String {
-        sink::to_file(&self.path, |_| line_of(element))
+        sink::to_file(&self.path, |_| Ok(()), |_| line_of(element))
     }
 }
 
 impl Lines {
     /// Opens a file behind its first elements.
-    fn open(path: &str, taken: u64) -> Lines {
-        let file = Text::open(path, false);
-        let mut lines = Lines { path: path.into(), file: Some(BufReader::new(file)), number: 0, line: Vec::new() };
-        lines.skip(taken);
+    fn open(path: &str, position: Position) -> Lines {
+        let file = Some(BufReader::new(Text::open(path, false)));
+        let mut lines = Lines { path: path.into(), file, number: 0, line: Vec::new(), checksum: Checksum::default() };
+        position.seek(path, || lines.next().then_some(lines.checksum));
         lines
-    }
-
-    fn skip(&mut self, elements: u64) {
-        for _ in 0..elements {
-            self.next();
-        }
     }
 
     /// Reads the next line that is not empty. Whether there is one.
     fn next(&mut self) -> bool {
         while let Some(file) = &mut self.file {
             self.line.clear();
-            match file.read_until(b'\n', &mut self.line) {
+            match file.take(ROW_BYTES_MAX as u64 + 1).read_until(b'\n', &mut self.line) {
                 Ok(0) => self.file = None,
+                Ok(bytes) if bytes > ROW_BYTES_MAX => {
+                    let (path, number, mib) = (&self.path, self.number + 1, ROW_BYTES_MAX >> 20);
+                    fail(&format!(
+                        "{path}, line {number}: it is longer than {mib} MiB. Write each element on its own line"
+                    ))
+                }
                 Ok(_) => self.number += 1,
                 Err(error) => fail(&format!("{}, line {}: {error}", self.path, self.number + 1)),
             }
             if !self.line.trim_ascii().is_empty() {
+                self.checksum.add(self.line.trim_ascii());
                 return true;
             }
         }
@@ -98,6 +107,9 @@ impl Lines {
                  with `jq -c '.[]' {path}`"
             ));
         }
+        if self.line.trim_ascii().contains(&b'\r') {
+            fail(&format!("{path}, line {number}: lines end with CR alone. Save the file with LF or CRLF line ends"));
+        }
         fail(&format!("{path}, line {number}: `{line}` is no {} in JSON: {error}", type_name::<T>()))
     }
 }
@@ -105,7 +117,7 @@ impl Lines {
 /// A copy opens the file anew.
 impl Clone for JsonLinesConnector {
     fn clone(&self) -> Self {
-        JsonLinesConnector { path: self.path.clone(), taken: self.taken, open: None }
+        JsonLinesConnector { path: self.path.clone(), open: None, ..*self }
     }
 }
 

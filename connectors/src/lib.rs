@@ -1,7 +1,7 @@
 //! Programs and files as parts of a dataflow: what closures of generated programs, and of programs in Rust, call.
 //!
 //! **In this room**: [`program`] programs that read and write lines of JSON, or `raw` bytes (`form`); [`json_lines`], `csv` and `parquet` files as sources and
-//! sinks; `text` what files are encoded in.
+//! sinks; `text` what files are encoded in; `position` where a source resumes.
 //! **Not in this room**: the language, which has operators that become these calls (`ir/src/connectors.rs`), and the log in
 //! which durable processes keep the answers (`suki_runtime::answers`).
 //!
@@ -15,6 +15,7 @@ mod json_lines;
 mod limits;
 #[cfg(feature = "parquet")]
 mod parquet;
+mod position;
 mod program;
 mod raw;
 mod running;
@@ -31,10 +32,8 @@ pub use program::{ProgramConnector, program};
 pub use table::{CsvConnector, csv};
 
 use serde::Serialize;
-use serde::de::DeserializeOwned;
 use std::cell::Cell;
 use suki_runtime::answers;
-use suki_runtime::wire::{Codec, Wire};
 
 /// Time for all that follows from the elements of a source in one turn.
 const TURN_NS_MAX: u64 = 20_000_000;
@@ -60,6 +59,9 @@ fn piece_elements() -> usize {
 
 /// Elements that a source gives in one turn.
 const PIECE_ELEMENTS_MAX: usize = 4_096;
+
+/// The longest row of a table or line of JSON.
+const ROW_BYTES_MAX: usize = 64 << 20;
 
 /// Ends the process: a closure cannot return an error.
 #[track_caller]
@@ -112,27 +114,4 @@ fn line_of(element: &(impl Serialize + ?Sized)) -> Vec<u8> {
         }
         Err(error) => fail(&format!("an element cannot be written as JSON: {error}")),
     }
-}
-
-/// The next elements of a source; a durable process takes them from its log when it computes the turn again.
-fn elements<T: Serialize + DeserializeOwned>(taken: &mut u64, read: impl FnOnce(u64, usize) -> Vec<T>) -> Vec<T> {
-    let (before, count) = (*taken, piece_elements());
-    let mut live = None;
-    let logged = answers::answer(|| {
-        let elements = if answers::are_sources_held() { Vec::new() } else { read(before, count) };
-        let mut bytes = Vec::new();
-        if answers::is_logged()
-            && let Err(error) = Wire::encode(&elements, &mut bytes)
-        {
-            fail(&format!("an element cannot be kept in the log: {error}"));
-        }
-        live = Some(elements);
-        bytes
-    });
-    let elements = live.unwrap_or_else(|| match Wire::decode::<Vec<T>>(&logged) {
-        Ok(elements) => elements,
-        Err(error) => fail(&format!("the log has other elements than {}: {error}", type_name::<T>())),
-    });
-    *taken = before + elements.len() as u64;
-    elements
 }

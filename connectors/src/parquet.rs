@@ -1,17 +1,21 @@
 //! Parquet files, as databases and data frames save tables.
 
 mod columns;
+mod folder;
 mod parts;
 mod shape;
 mod times;
 mod value;
 
-use crate::{elements, fail, type_name};
+use crate::position::{Checksum, Position, advance};
+use crate::{fail, type_name};
 use ::parquet::basic::ConvertedType;
 use ::parquet::file::reader::{FileReader, SerializedFileReader};
-use ::parquet::record::Row;
+use ::parquet::file::serialized_reader::ReadOptionsBuilder;
 use ::parquet::record::reader::RowIter;
+use ::parquet::record::{Field, Row};
 use ::parquet::schema::types::SchemaDescPtr;
+use folder::TableFile;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -24,6 +28,9 @@ pub struct ParquetConnector {
     path: String,
     /// Elements that were read, so that a durable process goes on behind them.
     taken: u64,
+    /// The checksum of their rows.
+    #[serde(default)]
+    checksum: Option<u64>,
     #[serde(skip)]
     open: Option<Rows>,
 }
@@ -36,13 +43,16 @@ pub fn parquet(path: &str) -> ParquetConnector {
 /// A table that is being read.
 struct Rows {
     /// Files that come next, the last one first.
-    files: Vec<PathBuf>,
+    files: Vec<TableFile>,
     /// None before the first file and behind each.
     file: Option<OpenFile>,
+    checksum: Checksum,
 }
 
 struct OpenFile {
     path: PathBuf,
+    /// Columns that the names of its folders add to each row.
+    partition: Vec<(String, Field)>,
     schema: SchemaDescPtr,
     rows: RowIter<'static>,
     /// Rows that were read.
@@ -56,8 +66,11 @@ impl ParquetConnector {
     /// # Panics
     /// The file cannot be read, or a row is no `T`.
     pub fn read<T: Serialize + DeserializeOwned>(&mut self) -> Vec<T> {
-        let ParquetConnector { path, taken, open } = self;
-        elements(taken, |taken, count| open.get_or_insert_with(|| Rows::open(path, taken)).elements(count))
+        let ParquetConnector { path, taken, checksum, open } = self;
+        advance(taken, checksum, |position, count| {
+            let rows = open.get_or_insert_with(|| Rows::open(path, position));
+            (rows.elements(count), Some(rows.checksum.0))
+        })
     }
 
     /// Adds an element to a folder of Parquet files. Returns nothing to log.
@@ -71,12 +84,12 @@ impl ParquetConnector {
 
 impl Rows {
     /// Opens a table behind its first elements.
-    fn open(path: &str, taken: u64) -> Rows {
-        let files = files(Path::new(path)).unwrap_or_else(|error| fail(&format!("{path} cannot be read: {error}")));
-        let mut rows = Rows { files, file: None };
-        for _ in 0..taken {
-            rows.next();
-        }
+    fn open(path: &str, position: Position) -> Rows {
+        let files = folder::files(Path::new(path));
+        let mut files = files.unwrap_or_else(|error| fail(&format!("{path} cannot be read: {error}")));
+        files.reverse();
+        let mut rows = Rows { files, file: None, checksum: Checksum::default() };
+        position.seek(path, || rows.next().is_some().then_some(rows.checksum));
         rows
     }
 
@@ -90,6 +103,7 @@ impl Rows {
                 self.file = None;
                 continue;
             };
+            row.get_column_iter().for_each(|(_, field)| add(&mut self.checksum, field));
             return self.file.as_ref().map(|file| (row, file));
         }
     }
@@ -107,10 +121,10 @@ impl Rows {
 }
 
 impl OpenFile {
-    fn open(path: PathBuf) -> OpenFile {
+    fn open(TableFile { path, mut partition }: TableFile) -> OpenFile {
         let shown = path.display();
-        let file = File::open(&path).unwrap_or_else(|error| fail(&format!("{shown} cannot be read: {error}")));
-        let reader = SerializedFileReader::new(file).unwrap_or_else(|error| {
+        let open = || File::open(&path).unwrap_or_else(|error| fail(&format!("{shown} cannot be read: {error}")));
+        let mut reader = SerializedFileReader::new(open()).unwrap_or_else(|error| {
             fail(&format!(
                 "{shown} is no complete Parquet file: {error}. Write or copy it again; tables of text are read with `csv(..)`"
             ))
@@ -121,38 +135,70 @@ impl OpenFile {
         {
             fail(&format!("{shown}: column `{}` has intervals: write them as numbers or text", column.path()));
         }
-        OpenFile { path, schema, rows: reader.into_iter(), number: 0 }
+        if let Some(raw) = times::int96_as_bytes(&schema) {
+            let options = ReadOptionsBuilder::new().with_parquet_schema(raw).build();
+            reader = SerializedFileReader::new_with_options(open(), options)
+                .unwrap_or_else(|error| fail(&format!("{shown} cannot be read: {error}")));
+        }
+        // Some writers store the partition columns in the files as well.
+        partition.retain(|(name, _)| schema.root_schema().get_fields().iter().all(|column| column.name() != name));
+        OpenFile { path, partition, schema, rows: reader.into_iter(), number: 0 }
     }
 
     fn next(&mut self) -> Option<Row> {
         let row = self.rows.next()?;
         self.number += 1;
         let (path, number) = (self.path.display(), self.number);
-        Some(row.unwrap_or_else(|error| {
+        let row = row.unwrap_or_else(|error| {
             let is_unknown = error.to_string().contains("Disabled feature");
             let help = if is_unknown { ". Write it with another compression: snappy, gzip, lz4 or zstd" } else { "" };
             fail(&format!("{path}, row {number} cannot be read: {error}{help}"))
-        }))
+        });
+        let mut columns = row.into_columns();
+        columns.extend_from_slice(&self.partition);
+        Some(Row::new(columns))
     }
 }
 
-/// The file, or all of a folder, the first one last. Hidden files are not complete.
-fn files(path: &Path) -> std::io::Result<Vec<PathBuf>> {
-    if !path.is_dir() {
-        return Ok(vec![path.into()]);
-    }
-    let all = std::fs::read_dir(path)?.map(|entry| entry.map(|entry| entry.path()));
-    let mut files = all.collect::<std::io::Result<Vec<PathBuf>>>()?;
-    let is_shown = |path: &Path| path.file_name().is_some_and(|name| !name.to_string_lossy().starts_with(['.', '_']));
-    files.retain(|path| path.extension().is_some_and(|ending| ending == "parquet") && is_shown(path));
-    files.sort_by(|one, other| other.cmp(one));
-    Ok(files)
+/// Adds a value to a checksum. The reader's own text forms are not used, because they change between its versions.
+fn add(checksum: &mut Checksum, field: &Field) {
+    let number: i64 = match field {
+        Field::Str(text) => return checksum.add(text.as_bytes()),
+        Field::Bytes(bytes) => return checksum.add(bytes.data()),
+        Field::Decimal(decimal) => return checksum.add(decimal.data()),
+        Field::Null => return checksum.add(&[]),
+        Field::Group(row) => return row.get_column_iter().for_each(|(_, field)| add(checksum, field)),
+        Field::ListInternal(list) => {
+            list.elements().iter().for_each(|field| add(checksum, field));
+            list.len() as i64
+        }
+        Field::MapInternal(map) => {
+            map.entries().iter().flat_map(|(key, value)| [key, value]).for_each(|field| add(checksum, field));
+            map.len() as i64
+        }
+        Field::Bool(value) => (*value).into(),
+        Field::Byte(value) => (*value).into(),
+        Field::Short(value) => (*value).into(),
+        Field::UByte(value) => (*value).into(),
+        Field::UShort(value) => (*value).into(),
+        Field::UInt(value) => (*value).into(),
+        Field::ULong(value) => *value as i64,
+        Field::Int(value) | Field::Date(value) | Field::TimeMillis(value) => (*value).into(),
+        Field::Long(value)
+        | Field::TimeMicros(value)
+        | Field::TimestampMillis(value)
+        | Field::TimestampMicros(value) => *value,
+        Field::Float16(value) => value.to_bits().into(),
+        Field::Float(value) => value.to_bits().into(),
+        Field::Double(value) => value.to_bits() as i64,
+    };
+    checksum.add(&number.to_le_bytes());
 }
 
 /// A copy opens the file anew.
 impl Clone for ParquetConnector {
     fn clone(&self) -> Self {
-        ParquetConnector { path: self.path.clone(), taken: self.taken, open: None }
+        ParquetConnector { path: self.path.clone(), open: None, ..*self }
     }
 }
 

@@ -2,8 +2,9 @@
 
 use crate::feed::Feed;
 use crate::form::Form;
+use crate::position::advance;
 use crate::running::{Running, Terms};
-use crate::{elements, excerpt, fail, sink};
+use crate::{excerpt, fail, sink};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::cell::RefCell;
@@ -102,7 +103,9 @@ impl ProgramConnector {
     /// The program cannot be started, ends with an error again and again, or has written something else.
     pub fn read<T: Serialize + DeserializeOwned>(&mut self) -> Vec<T> {
         let ProgramConnector { command, taken, terms, feed, .. } = self;
-        elements(taken, |taken, count| feed.get_or_insert_with(|| Feed::new(command, *terms, taken)).elements(count))
+        advance(taken, &mut None, |position, count| {
+            (feed.get_or_insert_with(|| Feed::new(command, *terms, position.taken)).elements(count), None)
+        })
     }
 
     /// Gives it an element, without an answer. Returns nothing to log.

@@ -3,22 +3,26 @@
 use crate::fail;
 use crate::program::again;
 use crate::running::{Running, Terms};
+use rustix::fs::{FlockOperation, flock};
 use serde::Serialize;
 use std::cell::RefCell;
 use std::collections::HashMap;
 use std::fs::{File, OpenOptions};
-use std::io::Write;
-use suki_runtime::answers::{answer, is_simulated};
+use std::io::{self, BufRead, BufReader, Write};
+use std::os::unix::fs::FileExt;
+use std::path::Path;
+use std::sync::Arc;
+use suki_runtime::answers::{self, SinkFile, is_simulated};
 
 thread_local! {
     static PROGRAMS: RefCell<HashMap<String, Running>> = RefCell::default();
-    static FILES: RefCell<HashMap<String, File>> = RefCell::default();
+    static FILES: RefCell<HashMap<String, Open>> = RefCell::default();
 }
 
 /// Writes once for each turn that happens: not when it is computed again.
 pub fn once(write: impl FnOnce()) -> String {
     if !is_simulated() {
-        answer(|| {
+        answers::io(|| {
             write();
             Vec::new()
         });
@@ -28,7 +32,10 @@ pub fn once(write: impl FnOnce()) -> String {
 
 /// Gives an element to a program. What it writes itself goes to the log.
 pub fn to_program(command: &str, terms: Terms, element: &(impl Serialize + ?Sized)) -> String {
-    once(|| {
+    if is_simulated() {
+        return String::new();
+    }
+    answers::answer(|| {
         let message = terms.form.message(element);
         let mut running = PROGRAMS.with_borrow_mut(|all| all.remove(command));
         again(command, terms, &mut running, &message, |running| {
@@ -36,31 +43,73 @@ pub fn to_program(command: &str, terms: Terms, element: &(impl Serialize + ?Size
             running.give(&message)
         });
         PROGRAMS.with_borrow_mut(|all| running.and_then(|running| all.insert(command.into(), running)));
-    })
+        Vec::new()
+    });
+    String::new()
 }
 
-/// Appends what `line` makes to a file; it is told whether the file is empty. Each element is written at once and as a whole,
-/// so that several processes can write to one file.
-pub fn to_file(path: &str, line: impl FnOnce(bool) -> Vec<u8>) -> String {
+/// A file that this process has written to.
+struct Open {
+    sink: Arc<SinkFile>,
+    /// False for pipes and devices, which cannot be synced.
+    is_regular: bool,
+}
+
+/// Appends the result of `line` to a file, in a single write, so that several processes can share the file.
+///
+/// `line` gets whether the file is empty. Before the first write to a file that is not, `check` can read it and refuse it.
+pub fn to_file(
+    path: &str,
+    check: impl FnOnce(&mut dyn BufRead) -> Result<(), String>,
+    line: impl FnOnce(bool) -> Vec<u8>,
+) -> String {
     once(|| {
         FILES.with_borrow_mut(|all| {
-            let written = match all.get_mut(path) {
-                Some(file) => file.write_all(&line(false)),
-                None => open(path).and_then(|mut file| {
-                    // The first line belongs to whoever finds the file empty.
-                    rustix::fs::flock(&file, rustix::fs::FlockOperation::LockExclusive)?;
-                    let is_empty = file.metadata()?.len() == 0;
-                    file.write_all(&line(is_empty))?;
-                    rustix::fs::flock(&file, rustix::fs::FlockOperation::Unlock)?;
-                    all.insert(path.into(), file);
-                    Ok(())
-                }),
+            let written = match all.get(path) {
+                Some(open) => (&open.sink.file).write_all(&line(false)),
+                None => write_first(path, check, line).map(|open| drop(all.insert(path.into(), open))),
             };
             written.unwrap_or_else(|error| fail(&format!("{path} cannot be written: {error}")));
+            if let Some(open) = all.get(path).filter(|open| open.is_regular) {
+                answers::sync_with_turn(&open.sink);
+            }
         });
     })
 }
 
-fn open(path: &str) -> std::io::Result<File> {
-    OpenOptions::new().append(true).create(true).open(path)
+fn write_first(
+    path: &str,
+    check: impl FnOnce(&mut dyn BufRead) -> Result<(), String>,
+    line: impl FnOnce(bool) -> Vec<u8>,
+) -> io::Result<Open> {
+    let mut file = OpenOptions::new().append(true).create(true).open(path)?;
+    // The header belongs to the process that finds the file empty.
+    flock(&file, FlockOperation::LockExclusive)?;
+    let metadata = file.metadata()?;
+    let (length, is_regular) = (metadata.len(), metadata.is_file());
+    let mut bytes = Vec::new();
+    if is_regular && length > 0 {
+        let (existing, mut last) = (File::open(path)?, [0]);
+        existing.read_exact_at(&mut last, length - 1)?;
+        let mut existing = BufReader::new(existing);
+        if matches!(existing.fill_buf()?, [0xff, 0xfe, ..] | [0xfe, 0xff, ..]) {
+            return Err(io::Error::other(
+                "it is in UTF-16, and rows are written in UTF-8. Convert it, or move it away",
+            ));
+        }
+        check(&mut existing).map_err(io::Error::other)?;
+        bytes.extend((last != *b"\n").then_some(b'\n'));
+    }
+    bytes.extend(line(length == 0));
+    file.write_all(&bytes)?;
+    flock(&file, FlockOperation::Unlock)?;
+    if is_regular && answers::is_logged() {
+        sync_name(Path::new(path))?;
+    }
+    Ok(Open { sink: Arc::new(SinkFile { file, path: path.into() }), is_regular })
+}
+
+/// Syncs the folder that contains `path`, so that a new file or folder survives a power failure.
+pub fn sync_name(path: &Path) -> io::Result<()> {
+    path.canonicalize()?.parent().map_or(Ok(()), |folder| File::open(folder)?.sync_all())
 }

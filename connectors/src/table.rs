@@ -7,20 +7,26 @@ mod cell;
 mod layout;
 mod number;
 mod spaces;
+mod write;
 
+use crate::fail;
+use crate::position::{Checksum, Position, advance};
 use crate::text::Text;
-use crate::{elements, fail, sink};
-use csv::{ReaderBuilder, StringRecord, WriterBuilder};
+use csv::{ReaderBuilder, StringRecord};
 use layout::Layout;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use spaces::Unspaced;
+use spaces::{RowStart, Unspaced};
 use std::fmt;
 use std::fs::File;
-use std::io::{self, Chain, Cursor, Read};
+use std::io::{Chain, Cursor, Read};
+use std::ops::RangeInclusive;
+use suki_runtime::log::{Level, Logger};
 
 /// Text at the beginning of a file that its layout follows from.
 const SAMPLE_BYTES: u64 = 64 << 10;
+/// The sample grows to this size until it has a header and a row.
+const SAMPLE_BYTES_MAX: usize = 4 << 20;
 
 /// A file with a table of columns.
 #[derive(Default, Serialize, Deserialize)]
@@ -29,6 +35,9 @@ pub struct CsvConnector {
     options: Options,
     /// Elements that were read, so that a durable process goes on behind them.
     taken: u64,
+    /// The checksum of their rows.
+    #[serde(default)]
+    checksum: Option<u64>,
     #[serde(skip)]
     open: Option<Box<Rows>>,
 }
@@ -39,6 +48,8 @@ pub(crate) struct Options {
     separator: Option<char>,
     decimal: Option<char>,
     is_windows_1252: bool,
+    #[serde(default)]
+    allows_formulas: bool,
 }
 
 /// The table at `path`, seen from the folder in which the process was started.
@@ -77,39 +88,32 @@ impl CsvConnector {
         self
     }
 
+    /// Writes text that begins with `=`, `+`, `-` or `@` unchanged. By default it gets an apostrophe in front, because
+    /// spreadsheets evaluate such text as a formula.
+    pub fn allow_formulas(mut self) -> Self {
+        self.options.allows_formulas = true;
+        self
+    }
+
     /// The next elements; none at the end of the file. The fields of a struct are columns, by their names; tuples take
     /// columns in order.
     ///
     /// # Panics
     /// The file cannot be read, or a row is no `T`, or could be several.
     pub fn read<T: Serialize + DeserializeOwned>(&mut self) -> Vec<T> {
-        let CsvConnector { path, options, taken, open } = self;
-        elements(taken, |taken, count| {
-            open.get_or_insert_with(|| Box::new(Rows::open::<T>(path, *options, taken))).elements(count)
+        let CsvConnector { path, options, taken, checksum, open } = self;
+        advance(taken, checksum, |position, count| {
+            let rows = open.get_or_insert_with(|| Box::new(Rows::open::<T>(path, *options, position)));
+            (rows.elements(count), Some(rows.checksum.0))
         })
     }
 
     /// Appends an element as a row. An empty file gets the names of the columns first. Returns nothing to log.
     ///
     /// # Panics
-    /// The file cannot be written, or the element has lists or structs in it.
+    /// The file cannot be written or has other columns, or the element has lists or structs in it.
     pub fn write(&self, element: &(impl Serialize + ?Sized)) -> String {
-        if self.options.decimal == Some(',') || self.options.is_windows_1252 {
-            fail(&format!("{}: tables are written with decimal points, in UTF-8; leave out the options", self.path));
-        }
-        let separator = u8::try_from(self.options.separator.unwrap_or(',')).unwrap_or(b',');
-        sink::to_file(&self.path, |is_empty| {
-            let mut writer =
-                WriterBuilder::new().delimiter(separator).has_headers(is_empty).flexible(true).from_writer(Vec::new());
-            let row = writer.serialize(element).map_err(|error| error.to_string());
-            let row = row.and_then(|()| writer.into_inner().map_err(|error| error.to_string()));
-            row.unwrap_or_else(|error| {
-                fail(&format!(
-                    "{}: an element is no row of a table: {error}. `json_lines` takes all elements",
-                    self.path
-                ))
-            })
-        })
+        write::row(&self.path, self.options, element)
     }
 }
 
@@ -123,49 +127,137 @@ struct Rows {
     /// None at its end.
     rows: Option<csv::Reader<Content>>,
     row: StringRecord,
+    /// The line on which `row` begins, and any fault in its quotes.
+    start: RowStart,
+    /// The numbers of cells that a row may have; none before the header or the first row.
+    widths: Option<RangeInclusive<usize>>,
+    checksum: Checksum,
 }
 
 impl Rows {
-    /// Opens a file behind its first elements.
-    fn open<T: DeserializeOwned>(path: &str, options: Options, taken: u64) -> Rows {
+    /// Opens a file at a position. Rows before it are not checked: they have been accepted already.
+    fn open<T: DeserializeOwned>(path: &str, options: Options, position: Position) -> Rows {
         let mut text = Text::open(path, options.is_windows_1252);
-        let mut sample = Vec::new();
-        let read = text.by_ref().take(SAMPLE_BYTES).read_to_end(&mut sample);
-        let failed = |error: io::Error| -> usize { fail(&format!("{path} cannot be read: {error}")) };
-        let is_whole = (read.unwrap_or_else(failed) as u64) < SAMPLE_BYTES;
-        let layout = Layout::of::<T>(&sample, is_whole, options).unwrap_or_else(|why| fail(&format!("{path}: {why}")));
+        let (sample, is_whole) =
+            sample(&mut text).unwrap_or_else(|error| fail(&format!("{path} cannot be read: {error}")));
+        let layout = Layout::of::<T>(&sample, is_whole, options, position.taken > 0);
+        let layout = layout.unwrap_or_else(|why| fail(&format!("{path}: {why}")));
         let content = Unspaced::new(Cursor::new(sample).chain(text), layout.separator, layout.spaces);
-        let rows = reader(layout.separator).from_reader(content);
-        let mut rows = Rows { path: path.into(), layout, rows: Some(rows), row: StringRecord::new() };
-        for _ in 0..rows.layout.before as u64 + taken {
+        let rows = Some(reader(layout.separator).from_reader(content));
+        let (row, start, checksum) = Default::default();
+        let mut rows = Rows { path: path.into(), layout, rows, row, start, widths: None, checksum };
+        for _ in 0..rows.layout.before {
             rows.next();
         }
+        if rows.layout.has_header {
+            rows.check_header(position);
+        }
+        position.seek(path, || rows.next_element().then_some(rows.checksum));
         rows
+    }
+
+    fn check_header(&mut self, position: Position) {
+        // Rows may leave out the cells at the end that have no name.
+        let named = (0..self.row.len()).rfind(|at| !self.row[*at].trim().is_empty()).map_or(0, |at| at + 1);
+        self.widths = Some(named..=self.row.len());
+        if position.taken > 0 {
+            return;
+        }
+        if let Some(fault) = self.start.fault {
+            self.refuse(fault);
+        }
+        if self.layout.columns.is_empty() {
+            let names = crate::listed(self.row.iter());
+            Logger::here().line(Level::Info, "first_row_is_header", &[("file", &self.path), ("row", &names)]);
+        }
     }
 
     /// Reads the next row that is not empty. Whether there is one.
     fn next(&mut self) -> bool {
         while let Some(rows) = &mut self.rows {
-            match rows.read_record(&mut self.row) {
-                Ok(true) if self.row.iter().all(|cell| cell.trim().is_empty()) => {}
+            let read = rows.read_record(&mut self.row);
+            let end = rows.position().byte();
+            self.start = rows.get_mut().row_before(end);
+            match read {
+                Ok(true) if self.start.fault.is_none() && self.row.iter().all(|cell| cell.trim().is_empty()) => {}
                 Ok(true) => return true,
                 Ok(false) => self.rows = None,
-                Err(error) => refuse(&self.path, &error),
+                Err(error) => self.unreadable(&error),
             }
         }
         false
     }
 
+    /// Reads the next row below the header, and adds it to the checksum. Whether there is one.
+    fn next_element(&mut self) -> bool {
+        let is_there = self.next();
+        if is_there {
+            self.row.iter().for_each(|cell| self.checksum.add(cell.trim().as_bytes()));
+            self.widths.get_or_insert(self.row.len()..=self.row.len());
+        }
+        is_there
+    }
+
     fn elements<T: DeserializeOwned>(&mut self, count: usize) -> Vec<T> {
         let mut elements = Vec::new();
-        while elements.len() < count && self.next() {
-            elements.push(cell::row(&self.row, &self.layout).unwrap_or_else(|why| {
-                let line = self.row.position().map_or(0, csv::Position::line);
-                fail(&format!("{}, line {line}: {why}", self.path))
-            }));
+        while elements.len() < count && self.next_element() {
+            self.check_row();
+            elements.push(cell::row(&self.row, &self.layout).unwrap_or_else(|why| self.refuse(why)));
         }
         elements
     }
+
+    /// Refuses a row whose cells may be in the wrong columns.
+    fn check_row(&self) {
+        if let Some(fault) = self.start.fault {
+            self.refuse(fault);
+        }
+        let cells = self.row.len();
+        let Some(widths) = self.widths.as_ref().filter(|widths| !widths.contains(&cells) && !self.layout.is_list)
+        else {
+            return;
+        };
+        let (columns, separator) = (widths.end(), char::from(self.layout.separator).escape_default());
+        let first = if self.layout.has_header { "the header" } else { "the first row" };
+        let fix = match cells > *columns {
+            true => format!("Put quotes around each cell that contains `{separator}`, or remove the extra cells"),
+            false => format!("The row may be cut short; empty cells need their `{separator}` too"),
+        };
+        self.refuse(format!("the number of cells is {cells} in this row and {columns} in {first}. {fix}"));
+    }
+
+    fn refuse(&self, why: impl fmt::Display) -> ! {
+        fail(&format!("{}, line {}: {why}", self.path, self.start.line))
+    }
+
+    fn unreadable(&self, error: &csv::Error) -> ! {
+        let csv::ErrorKind::Utf8 { err, .. } = error.kind() else { self.refuse(error) };
+        let (path, line, column) = (&self.path, self.start.line, err.field() + 1);
+        fail(&format!(
+            "{path}, line {line}, column {column}: a letter that is not UTF-8. Save the file as UTF-8, or write \
+             `csv({path:?}).windows_1252()`"
+        ))
+    }
+}
+
+/// Reads the beginning of a table. Also returns whether that is all of it.
+fn sample(text: &mut impl Read) -> std::io::Result<(Vec<u8>, bool)> {
+    let (mut sample, mut line_ends) = (Vec::new(), 0);
+    // Two lines may have four such bytes.
+    while line_ends < 4 && sample.len() < SAMPLE_BYTES_MAX {
+        let count = text.by_ref().take(SAMPLE_BYTES).read_to_end(&mut sample)?;
+        if (count as u64) < SAMPLE_BYTES {
+            return Ok((sample, true));
+        }
+        line_ends += sample[sample.len() - count..].iter().filter(|byte| matches!(byte, b'\n' | b'\r')).count();
+    }
+    Ok((sample, false))
+}
+
+/// Returns a separator as a byte.
+fn ascii(separator: char) -> Result<u8, String> {
+    let byte = u8::try_from(separator).ok().filter(u8::is_ascii);
+    byte.ok_or_else(|| format!("`{separator}` cannot separate columns: it is no ASCII character"))
 }
 
 /// How rows are read, whatever they are separated by.
@@ -175,25 +267,10 @@ fn reader(separator: u8) -> ReaderBuilder {
     reader
 }
 
-/// Reports a file that is no table.
-fn refuse(path: &str, error: &csv::Error) -> ! {
-    match error.kind() {
-        csv::ErrorKind::Utf8 { pos, err } => {
-            let line = pos.as_ref().map_or(0, csv::Position::line);
-            fail(&format!(
-                "{path}, line {line}, column {}: a letter that is not UTF-8. Save the file as UTF-8, or write \
-                 `csv({path:?}).windows_1252()`",
-                err.field() + 1
-            ))
-        }
-        _ => fail(&format!("{path}: {error}")),
-    }
-}
-
 /// A copy opens the file anew.
 impl Clone for CsvConnector {
     fn clone(&self) -> Self {
-        CsvConnector { path: self.path.clone(), options: self.options, taken: self.taken, open: None }
+        CsvConnector { path: self.path.clone(), open: None, ..*self }
     }
 }
 

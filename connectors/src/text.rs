@@ -94,6 +94,9 @@ impl<R: Read> Text<R> {
                     io::Error::new(io::ErrorKind::InvalidData, "it begins as UTF-16, and goes on as something else")
                 };
                 self.ready = text.map_err(wrong)?.into_bytes();
+                if self.is_at_end && !self.part.is_empty() {
+                    return Err(io::Error::new(io::ErrorKind::InvalidData, "it is UTF-16, and ends within a letter"));
+                }
             }
         }
         Ok(())

@@ -150,3 +150,109 @@ fn what_is_written_is_read_again() {
     let map = std::collections::BTreeMap::from([("a", 1)]);
     assert!(refused(|| csv(&path).write(&map)).contains("`json_lines` takes all"));
 }
+
+#[test]
+fn a_number_format_comes_from_its_own_column() {
+    let read = |name: &str, text: &str| csv(&file(name, text)).read::<Order>()[0].price;
+    assert_eq!(read("host.csv", "id,name,price,host\n1,Li,1.234,192.168.100.200\n"), 1.234);
+    assert_eq!(read("list.csv", "id,name,price,note\n1,Li,1.125,\"3,4\"\n"), 1.125);
+    assert_eq!(read("own.csv", "id;name;price;note\n1;Li;1.234;2.1\n2;Bo;0,5;2.2\n"), 1234.0);
+    for text in ["id;name;price;note\n1;Li;1.234;2.1\n", "id,name,price,note\n1,Li,\"1,234\",2.1\n"] {
+        assert!(refused(|| read("version.csv", text)).contains("may be 1234 or 1.234"), "{text}");
+    }
+}
+
+#[test]
+fn damaged_rows_are_refused_with_their_line() {
+    let check = |rows: &str, expect: &str| {
+        for end in ["\n", "\r\n", "\r"] {
+            let path = file("damaged.csv", format!("id,name,price,note\n\n0,\"a\nb\",1,\n{rows}").replace('\n', end));
+            let said = refused(|| csv(&path).read::<Order>());
+            assert!(said.contains(&format!("line 5: {expect}")), "{rows:?} {end:?}: {said}");
+        }
+    };
+    check("1,Li,1,234.50,x\n", "the number of cells is 5 in this row and 4 in the header");
+    check("1,Li,1,234.50,\n", "the number of cells is 5");
+    check("1,Li,3", "the number of cells is 3");
+    check("1,Li,2.5,\"urgent\n2,Bo,3.5,x\n", "a quote opens a cell and is never closed");
+    check("1,Li,2.5,\"urgent\n2,Bo,3.5,\"x\"\n", "text follows the closing quote");
+    check("1,\"a \\\"b\\\" c\",2.5,x\n", "text follows the closing quote");
+    let header = file("header.csv", "id,name,price,\"note\n1,Li,2.5,x\n");
+    assert!(refused(|| csv(&header).read::<Order>()).contains("line 1: a quote opens"));
+    let header = file("header.csv", b"id,name,price,gr\xf6\xdfe\n1,Li,2.5,1\n");
+    assert!(refused(|| csv(&header).read::<Order>()).contains("line 1, column 4: a letter that is not UTF-8"));
+    let header = file("header.csv", format!("id,name,price,{}\n1,Li,2.5,1\n", "x".repeat(70_000)));
+    assert_eq!(csv(&header).read::<Order>(), [order(1, "Li", 2.5)]);
+    assert_eq!(csv(&file("ragged.csv", "1,2\n3\n")).read::<Vec<u64>>(), [vec![1, 2], vec![3]]);
+}
+
+#[test]
+fn a_first_row_with_a_missing_value_is_no_header() {
+    for text in ["Li,\nBo,2\n", "Li,n/a\nBo,2\n", "Li,-\nBo,2\n"] {
+        let path = file("first.csv", text);
+        assert!(refused(|| csv(&path).read::<(String, u64)>()).contains("line 1: column 2"), "{text}");
+    }
+    let path = file("hint.csv", "sep=;\nLi;a\n");
+    assert_eq!(csv(&path).read::<(String, String)>(), [("Li".into(), "a".into())]);
+}
+
+/// A clone has the position and no open file, like a connector that is loaded from a snapshot.
+#[test]
+fn a_source_resumes_only_in_the_same_rows() {
+    let (mut table, mut lines) = (csv(&file("resumed.csv", "1\n2\n")), json_lines(&file("resumed.jsonl", "1\n2\n")));
+    assert_eq!([table.read::<u64>(), lines.read()], [[1, 2]; 2]);
+    let write = |text: &str| drop(["resumed.csv", "resumed.jsonl"].map(|name| file(name, text)));
+    write("1\r\n2\r\n3\r\n");
+    assert_eq!([table.clone().read::<u64>(), lines.clone().read()], [[3]; 2]);
+    for (text, expect) in [("7\n8\n9\n", "it now begins with other rows"), ("1\n", "it now has only 1")] {
+        write(text);
+        for said in [refused(|| table.clone().read::<u64>()), refused(|| lines.clone().read::<u64>())] {
+            assert!(said.contains("2 rows were read") && said.contains(expect), "{said}");
+        }
+    }
+}
+
+/// These rows were accepted when the position was stored: the first as a header, the second despite its extra cell.
+#[test]
+fn a_position_without_a_checksum_is_resumed() {
+    let path = file("stored.csv", "Li,\nBo,2,x\nAl,3\n");
+    let options = serde_json::json!({ "separator": null, "decimal": null, "is_windows_1252": false });
+    let stored = serde_json::json!({ "path": path, "options": options, "taken": 1 });
+    let mut table: CsvConnector = serde_json::from_value(stored).expect("it has all fields that are needed");
+    assert_eq!(table.read::<(String, u64)>(), [("Al".into(), 3)]);
+    assert_eq!(table.clone().read::<(String, u64)>(), []);
+}
+
+#[test]
+fn a_sink_continues_an_existing_file_or_refuses_it() {
+    let path = file("unended.csv", "\u{feff}ID,Name,Price,Note\n9,Bo,1.5,");
+    csv(&path).write(&order(1, "Li", 2.5));
+    assert_eq!(csv(&path).read::<Order>(), [order(9, "Bo", 1.5), order(1, "Li", 2.5)]);
+    let path = file("unended.jsonl", "9");
+    json_lines(&path).write(&1);
+    assert_eq!(json_lines(&path).read::<u64>(), [9, 1]);
+    for before in ["price,id,note,name\n", "id;name;price;note\n", "id,name,price\n"] {
+        let path = file("reordered.csv", before);
+        assert!(refused(|| csv(&path).write(&order(1, "Li", 2.5))).contains("its columns are"), "{before}");
+        assert_eq!(std::fs::read_to_string(path).expect("it is there"), before);
+    }
+}
+
+#[test]
+fn formulas_are_written_only_on_request() {
+    let row = ("=1+1", "@SUM(A1,A2)", "\t-x", "+49 30", -2.5, "-7", "a,=\"b\"", "");
+    let written = |name: &str, options: fn(CsvConnector) -> CsvConnector| {
+        let path = file(name, "");
+        options(csv(&path)).write(&row);
+        std::fs::read_to_string(path).expect("it is there")
+    };
+    let safe = "'=1+1,\"'@SUM(A1,A2)\",'\t-x,'+49 30,-2.5,-7,\"a,=\"\"b\"\"\",\n";
+    assert_eq!(written("safe.csv", |table| table), safe);
+    assert_eq!(written("formulas.csv", CsvConnector::allow_formulas), safe.replace('\'', ""));
+}
+
+/// Run alone, `cargo test -p suki-connectors`, this has the features that generated programs have.
+#[test]
+fn doubles_keep_all_digits() {
+    assert_eq!(json_lines(&file("double.jsonl", "945.2706955539223")).read::<f64>(), [945.270_695_553_922_3]);
+}

@@ -3,7 +3,9 @@
 
 #![cfg(feature = "parquet")]
 
-use parquet::data_type::{ByteArray, ByteArrayType, DataType, DoubleType, FixedLenByteArrayType, Int32Type, Int64Type};
+use parquet::data_type::{
+    ByteArray, ByteArrayType, DataType, DoubleType, FixedLenByteArrayType, Int32Type, Int64Type, Int96Type,
+};
 use parquet::file::writer::SerializedFileWriter;
 use parquet::schema::parser::parse_message_type;
 use serde::{Deserialize, Serialize};
@@ -215,6 +217,47 @@ fn what_is_written_is_read_again() {
         .join()
         .expect("they can be written");
     assert_eq!(all::<(u64, String)>(&path), pairs);
+}
+
+#[test]
+fn integers_and_times_keep_all_digits() {
+    assert_eq!(read::<DoubleType, Option<i64>>("double X", 5.0), Some(5));
+    for inexact in [5.5, 1e17] {
+        assert!(refused(|| read::<DoubleType, i64>("double X", inexact)).contains("column `X`"));
+    }
+    let time = |nanoseconds: u32| parquet::data_type::Int96::from(vec![nanoseconds, 0, 2_440_589]);
+    assert_eq!(read::<Int96Type, i64>("int96 x", time(1_234_567)), 86_400_001_234_567);
+    assert_eq!(read::<Int96Type, String>("int96 x", time(1_234_567)), "1970-01-02 00:00:00.001234567 +00:00");
+    assert_eq!(read::<Int96Type, String>("int96 x", time(1_000_000)), "1970-01-02 00:00:00.001 +00:00");
+}
+
+#[test]
+fn partitioned_folders_are_read_with_their_columns() {
+    #[derive(Debug, PartialEq, Serialize, Deserialize)]
+    struct Row {
+        x: u64,
+        year: Option<u64>,
+        city: String,
+    }
+    let path = folder("partitioned.parquet");
+    let write = |partition: &str, x: u64| {
+        let part = format!("{path}/{partition}");
+        std::thread::spawn(move || drop(suki_connectors::parquet(&part).write(&Cell { x })))
+            .join()
+            .expect("it is written");
+    };
+    write("plain", 0);
+    assert!(refused(|| all::<Row>(&path)).contains("plain is neither a .parquet file nor a partition folder"));
+    write("year=2025/city=S%C3%A3o Paulo", 1);
+    write("year=__HIVE_DEFAULT_PARTITION__/city=007", 2);
+    let part = format!("{path}/year=2025/city=S%C3%A3o Paulo");
+    std::fs::rename(format!("{part}/part-000001.parquet"), format!("{part}/000000_0")).expect("it is there");
+    let mut source = suki_connectors::parquet(&path);
+    let row = |x, year, city: &str| Row { x, year, city: city.into() };
+    assert_eq!(source.read::<Row>(), [row(1, Some(2025), "São Paulo"), row(2, None, "007")]);
+    assert_eq!(source.clone().read::<Row>(), []);
+    write("year=2024/city=Bern", 3);
+    assert!(refused(|| source.clone().read::<Row>()).contains("it now begins with other rows"));
 }
 
 /// Writes until it is killed; `SUKI_WRITES` is where.

@@ -17,7 +17,7 @@ const TYPES: [&str; 4] = ["ProgramConnector", "CsvConnector", "JsonLinesConnecto
 /// The options of each: methods that return the connector, each with an argument that it may have.
 const OPTIONS: [&[(&str, &str)]; 4] = [
     &[("cpu", "0.5"), ("memory_mib", "512"), (BYTES, "")],
-    &[("separator", "';'"), ("decimal_comma", ""), ("decimal_point", ""), ("windows_1252", "")],
+    &[("separator", "';'"), ("decimal_comma", ""), ("decimal_point", ""), ("windows_1252", ""), ("allow_formulas", "")],
     &[],
     &[],
 ];

@@ -15,7 +15,9 @@ use std::collections::HashMap;
 use std::fs::{self, File, OpenOptions};
 use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
+use suki_runtime::answers::{self, SinkFile};
 use suki_runtime::log::{Level, Logger};
 
 /// A part has so many rows, or so many bytes of JSON.
@@ -50,7 +52,7 @@ struct Part {
     number: u64,
     columns: Columns,
     /// The same rows as JSON lines, which nobody else touches.
-    lines: File,
+    lines: Arc<SinkFile>,
     bytes: usize,
     began: Instant,
 }
@@ -86,12 +88,16 @@ impl Part {
         }
         let mut lines = OpenOptions::new();
         let lines = lines.append(true).create_new(true).open(hidden(folder, last + 1)).map_err(said)?;
+        if answers::is_logged() {
+            sink::sync_name(&hidden(folder, last + 1)).and_then(|()| sink::sync_name(folder)).map_err(said)?;
+        }
         Part::of(folder, last + 1, shape, lines)
     }
 
     fn of(folder: &Path, number: u64, shape: &Shape, lines: File) -> Result<Part> {
         flock(&lines, FlockOperation::NonBlockingLockExclusive).map_err(said)?;
         let columns = Columns::new(shape.clone());
+        let lines = Arc::new(SinkFile { file: lines, path: hidden(folder, number).display().to_string() });
         Ok(Part { folder: folder.into(), number, columns, lines, bytes: 0, began: Instant::now() })
     }
 
@@ -117,7 +123,8 @@ impl Part {
     }
 
     fn add(&mut self, line: &[u8]) -> Result<()> {
-        self.lines.write_all(line).map_err(said)?;
+        (&self.lines.file).write_all(line).map_err(said)?;
+        answers::sync_with_turn(&self.lines);
         self.bytes += line.len();
         self.columns.add(&serde_json::from_slice(line).map_err(said)?)
     }
@@ -131,8 +138,11 @@ impl Part {
         if std::mem::take(&mut self.columns.rows) > 0 {
             let written = self.folder.join(format!(".part-{:06}.parquet", self.number));
             self.columns.write(&written).map_err(said)?;
+            File::open(&written).and_then(|file| file.sync_all()).map_err(said)?;
             fs::rename(written, file(&self.folder, self.number)).map_err(said)?;
         }
+        // The hidden file is the only other copy of the rows.
+        File::open(&self.folder).and_then(|folder| folder.sync_all()).map_err(said)?;
         fs::remove_file(hidden(&self.folder, self.number)).map_err(said)
     }
 }

@@ -10,6 +10,9 @@ use serde::de::value::{Error, MapDeserializer, SeqDeserializer, StrDeserializer}
 use serde::de::{DeserializeOwned, Deserializer, Error as _, IntoDeserializer, Visitor};
 use std::borrow::Cow;
 
+/// From 2^53 on, a double may be the rounded form of another integer.
+const EXACT_MAX: f64 = (1u64 << 53) as f64;
+
 /// The element in a row.
 ///
 /// # Errors
@@ -85,6 +88,9 @@ impl<'r> Value<'r> {
 
     /// What is written as text: texts, times, decimals.
     fn text(self) -> Result<Option<Cow<'r, str>>, Error> {
+        if let Some(nanoseconds) = self.int96() {
+            return Ok(Some(times::int96_text(nanoseconds)?.into()));
+        }
         let text = match self.field {
             Field::Str(text) => return Ok(Some(text.into())),
             Field::Bytes(bytes) if self.logical() == Some(&LogicalType::Uuid) => uuid(bytes.data()),
@@ -100,6 +106,18 @@ impl<'r> Value<'r> {
             },
         };
         Ok(Some(text.into()))
+    }
+
+    fn int96(self) -> Option<i128> {
+        times::int96(self.field, self.schema?)
+    }
+
+    /// Parses the value of a partition column, which is text from the name of a folder and has no type of its own.
+    fn partition<T: std::str::FromStr>(self) -> Option<T> {
+        match (self.field, self.schema) {
+            (Field::Str(text), None) => text.to_lowercase().parse().ok(),
+            _ => None,
+        }
     }
 
     fn nanoseconds(self) -> Option<times::Micros> {
@@ -183,7 +201,9 @@ macro_rules! whole_numbers {
                     Ok(whole) => whole,
                     Err(_) => return value.deserialize_any(visitor),
                 },
-                field => match times::nanoseconds(field) {
+                // pandas saves a column of integers as doubles if it has nulls.
+                Field::Double(number) if number.fract() == 0.0 && number.abs() < EXACT_MAX => *number as i128,
+                field => match times::nanoseconds(field).or_else(|| value.int96()) {
                     Some(nanoseconds) => nanoseconds,
                     None => return value.deserialize_any(visitor),
                 }
@@ -200,6 +220,9 @@ macro_rules! decimals {
     ($($method:ident)*) => { $(
         fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
             let value = self.alone();
+            if let Some(number) = value.partition() {
+                return visitor.visit_f64(number);
+            }
             let Field::Decimal(decimal) = value.field else { return value.deserialize_any(visitor) };
             visitor.visit_f64(decimal_text(decimal)?.parse().map_err(Error::custom)?)
         }
@@ -236,6 +259,7 @@ impl<'de> Deserializer<'de> for Value<'_> {
             Field::Float16(value) => visitor.visit_f32(f32::from(*value)),
             Field::Float(value) => visitor.visit_f32(*value),
             Field::Double(value) => visitor.visit_f64(*value),
+            Field::Bytes(_) if self.int96().is_some() => visitor.visit_str(&self.text()?.unwrap_or_default()),
             Field::Bytes(bytes) => visitor.visit_bytes(bytes.data()),
             Field::Group(row) => match self.tuple() {
                 Some(columns) => Value::seq(columns.into_iter(), visitor),
@@ -271,7 +295,10 @@ impl<'de> Deserializer<'de> for Value<'_> {
     texts! { deserialize_char deserialize_str deserialize_string deserialize_identifier }
 
     fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        self.alone().deserialize_any(visitor)
+        match self.partition() {
+            Some(value) => visitor.visit_bool(value),
+            None => self.alone().deserialize_any(visitor),
+        }
     }
 
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {

@@ -1,7 +1,7 @@
 //! Rows of a table as elements, and cells as their fields.
 
 use super::layout::Layout;
-use super::number;
+use super::number::{self, Decimal};
 use crate::listed;
 use csv::StringRecord;
 use serde::de::value::StrDeserializer;
@@ -52,7 +52,8 @@ struct Row<'r> {
 
 impl<'r> Row<'r> {
     fn cell(self, at: usize, name: Option<&'static str>) -> Cell<'r> {
-        Cell { text: self.row.get(at).unwrap_or(""), at, name, decimal: self.layout.decimal }
+        let decimal = self.layout.decimals.get(at).copied().unwrap_or(self.layout.decimal);
+        Cell { text: self.row.get(at).unwrap_or(""), at, name, decimal }
     }
 
     /// The cells in order.
@@ -178,7 +179,7 @@ struct Cell<'r> {
     text: &'r str,
     at: usize,
     name: Option<&'static str>,
-    decimal: Option<char>,
+    decimal: Decimal,
 }
 
 impl Cell<'_> {
@@ -194,7 +195,7 @@ impl Cell<'_> {
         if text.is_empty() {
             return Err(self.wrong("it is empty; a field of type `Option<..>` may be"));
         }
-        let plain = number::plain(text, self.decimal).map_err(|why| self.wrong(&why))?;
+        let plain = number::plain(text, self.decimal.of(text, is_whole)).map_err(|why| self.wrong(&why))?;
         // Spreadsheets write `7,00` for 7.
         let plain = match plain.split_once('.') {
             Some((whole, decimals)) if is_whole && decimals.bytes().all(|digit| digit == b'0') => whole,

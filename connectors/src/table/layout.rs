@@ -1,7 +1,8 @@
 //! How a table is laid out: its separator, the row with the names of its columns, the sign before decimals.
 
+use super::number::{Decimal, decimal_sign};
 use super::spaces::{Spaces, Unspaced};
-use super::{Options, number, reader};
+use super::{Options, SAMPLE_BYTES_MAX, ascii, reader};
 use crate::{listed, plain};
 use csv::StringRecord;
 use serde::de::{self, DeserializeOwned, Deserializer, Visitor};
@@ -14,6 +15,9 @@ const TITLE_ROWS_MAX: usize = 20;
 /// Rows that tell what a table is like.
 const ROWS_MAX: usize = 200;
 
+/// Words that stand for a missing value, and never name a column.
+const MISSING: [&str; 7] = ["n_a", "na", "nan", "null", "none", "nil", "unknown"];
+
 /// The columns of fields, by name.
 type Columns = Vec<(&'static str, usize)>;
 
@@ -21,7 +25,7 @@ type Columns = Vec<(&'static str, usize)>;
 type Named<'s> = (&'s Sample, usize, Columns);
 
 /// The layout of a table.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug)]
 pub struct Layout {
     /// What columns are separated by.
     pub separator: u8,
@@ -31,8 +35,13 @@ pub struct Layout {
     pub before: usize,
     /// For each field of a struct its column; empty where elements take columns in order.
     pub columns: Columns,
-    /// The sign before decimals, where it is known.
-    pub decimal: Option<char>,
+    /// Whether the last row before the first element names the columns.
+    pub has_header: bool,
+    /// Whether elements are lists, so that rows may have any number of cells.
+    pub is_list: bool,
+    /// The sign before decimals in each column of the sample, and in any further column.
+    pub decimals: Vec<Decimal>,
+    pub decimal: Decimal,
 }
 
 /// Rows of a sample, as one separator makes them.
@@ -43,26 +52,52 @@ struct Sample {
 }
 
 impl Layout {
-    /// The layout of the table that begins with `sample`, for elements of type `T`.
+    /// The layout of the table that begins with `sample`, for elements of type `T`. `is_resumed`: elements were read from
+    /// it before.
     ///
     /// # Errors
     /// What is missing, or could mean two things.
-    pub fn of<T: DeserializeOwned>(sample: &[u8], is_whole: bool, options: Options) -> Result<Layout, String> {
-        let stated = options.separator.or_else(|| stated_separator(sample));
-        let candidates = stated.map_or(SEPARATORS.to_vec(), |separator| vec![separator]);
-        let samples: Vec<Sample> = candidates.into_iter().map(|separator| rows(sample, is_whole, separator)).collect();
-        let (sample, before, columns) = match fields::<T>() {
-            Some(fields) => named(&samples, fields)?,
-            None => {
+    pub fn of<T: DeserializeOwned>(
+        sample: &[u8],
+        is_whole: bool,
+        options: Options,
+        is_resumed: bool,
+    ) -> Result<Layout, String> {
+        let hint = stated_separator(sample);
+        let candidates = options.separator.or(hint).map_or(SEPARATORS.to_vec(), |separator| vec![separator]);
+        let mut samples: Vec<Sample> =
+            candidates.into_iter().map(|separator| rows(sample, is_whole, separator)).collect();
+        let (element, hints) = (element::<T>(), usize::from(hint.is_some()));
+        samples.iter_mut().for_each(|sample| drop(sample.rows.drain(..hints.min(sample.rows.len()))));
+        let (sample, above, columns) = match element {
+            Element::Struct(_) if !is_whole && samples.iter().all(|sample| sample.rows.is_empty()) => {
+                let mib = SAMPLE_BYTES_MAX >> 20;
+                return Err(format!(
+                    "its first row does not end: it has an unclosed quote, or is longer than {mib} MiB"
+                ));
+            }
+            Element::Struct(fields) => named(&samples, fields)?,
+            Element::List | Element::Other => {
                 let sample = unnamed::<T>(&samples)?;
-                (sample, usize::from(has_names::<T>(sample)), Vec::new())
+                (sample, usize::from(has_names::<T>(sample, is_resumed)), Vec::new())
             }
         };
-        let separator = u8::try_from(sample.separator)
-            .map_err(|_| format!("`{}` cannot separate columns: it is no ASCII character", sample.separator))?;
-        let cells = sample.rows.iter().skip(before).flatten();
-        let decimal = options.decimal.or_else(|| number::decimal_sign(cells, separator));
-        Ok(Layout { separator, spaces: sample.spaces, before, columns, decimal })
+        let (separator, rows) = (ascii(sample.separator)?, &sample.rows[above..]);
+        let sign = |at: usize| {
+            let found = || decimal_sign(rows.iter().filter_map(|row| row.get(at)), separator);
+            options.decimal.map_or_else(found, Decimal::Known)
+        };
+        let width = rows.iter().map(StringRecord::len).max().unwrap_or(0);
+        Ok(Layout {
+            separator,
+            spaces: sample.spaces,
+            before: hints + above,
+            columns,
+            has_header: above > 0,
+            is_list: matches!(element, Element::List),
+            decimals: (0..width).map(sign).collect(),
+            decimal: sign(width),
+        })
     }
 }
 
@@ -80,9 +115,10 @@ fn stated_separator(sample: &[u8]) -> Option<char> {
 fn rows(sample: &[u8], is_whole: bool, separator: char) -> Sample {
     let separated = u8::try_from(separator).unwrap_or(b',');
     let spaces = Spaces::of(sample, separated);
-    let records = reader(separated).from_reader(Unspaced::new(sample, separated, spaces)).into_records().take(ROWS_MAX);
+    let records = reader(separated).from_reader(Unspaced::new(sample, separated, spaces)).into_byte_records();
     // What is wrong is reported when its row is read.
-    let mut rows: Vec<StringRecord> = records.map_while(Result::ok).collect();
+    let mut rows: Vec<_> =
+        records.take(ROWS_MAX).map_while(Result::ok).map(StringRecord::from_byte_record_lossy).collect();
     if !is_whole && rows.len() < ROWS_MAX {
         // The sample ends within it.
         rows.pop();
@@ -153,31 +189,48 @@ fn unnamed<T: DeserializeOwned>(samples: &[Sample]) -> Result<&Sample, String> {
     }
 }
 
-/// Whether the first row has names instead of values: it is no element, and the second one is.
-fn has_names<T: DeserializeOwned>(sample: &Sample) -> bool {
-    let has_digits = |row: &StringRecord| row.iter().any(|cell| cell.contains(|letter: char| letter.is_ascii_digit()));
-    sample.rows.first().is_some_and(|first| !is_element::<T>(first) && !has_digits(first))
+/// Whether the first row is a header: it is no element, and all its cells are words without digits.
+///
+/// Once elements have been read, a first row that is no element is known to have been skipped.
+fn has_names<T: DeserializeOwned>(sample: &Sample, is_resumed: bool) -> bool {
+    let is_name = |cell: &str| {
+        cell.contains(char::is_alphabetic)
+            && !cell.contains(|letter: char| letter.is_ascii_digit())
+            && !MISSING.contains(&plain(cell).as_str())
+    };
+    sample.rows.first().is_some_and(|first| !is_element::<T>(first) && (is_resumed || first.iter().all(is_name)))
 }
 
 /// Whether a row is an element, whichever sign stands before decimals.
 fn is_element<T: DeserializeOwned>(row: &StringRecord) -> bool {
     [',', '.'].into_iter().any(|decimal| {
-        let (spaces, columns) = (Spaces::default(), Vec::new());
-        let layout = Layout { separator: b',', spaces, before: 0, columns, decimal: Some(decimal) };
+        let (spaces, before, columns, has_header, is_list, decimals) = Default::default();
+        let decimal = Decimal::Known(decimal);
+        let layout = Layout { separator: b',', spaces, before, columns, has_header, is_list, decimals, decimal };
         super::cell::row::<T>(row, &layout).is_ok()
     })
 }
 
-/// The names of a struct's fields; none for other types.
-fn fields<T: DeserializeOwned>() -> Option<&'static [&'static str]> {
-    let mut fields = None;
-    // The fields are all that is asked for: there is no value.
-    let _ = T::deserialize(Asks(&mut fields));
-    fields
+/// How a type takes the cells of a row.
+#[derive(Clone, Copy)]
+enum Element {
+    /// By the names of these fields.
+    Struct(&'static [&'static str]),
+    /// All cells, however many there are.
+    List,
+    /// A fixed number of cells, in order.
+    Other,
 }
 
-/// Notes which fields a type asks for.
-struct Asks<'f>(&'f mut Option<&'static [&'static str]>);
+fn element<T: DeserializeOwned>() -> Element {
+    let mut element = Element::Other;
+    // Only the request matters: there is no value.
+    let _ = T::deserialize(Asks(&mut element));
+    element
+}
+
+/// Notes what a type asks for.
+struct Asks<'f>(&'f mut Element);
 
 /// There is no value.
 #[derive(Debug)]
@@ -208,7 +261,12 @@ impl<'de> Deserializer<'de> for Asks<'_> {
         fields: &'static [&'static str],
         _: V,
     ) -> Result<V::Value, NoValue> {
-        *self.0 = Some(fields);
+        *self.0 = Element::Struct(fields);
+        Err(NoValue)
+    }
+
+    fn deserialize_seq<V: Visitor<'de>>(self, _: V) -> Result<V::Value, NoValue> {
+        *self.0 = Element::List;
         Err(NoValue)
     }
 
@@ -217,7 +275,7 @@ impl<'de> Deserializer<'de> for Asks<'_> {
     }
 
     serde::forward_to_deserialize_any! {
-        bool i8 i16 i32 i64 i128 u8 u16 u32 u64 u128 f32 f64 char str string bytes byte_buf option unit unit_struct seq tuple
+        bool i8 i16 i32 i64 i128 u8 u16 u32 u64 u128 f32 f64 char str string bytes byte_buf option unit unit_struct tuple
         tuple_struct map enum identifier ignored_any
     }
 }

@@ -103,9 +103,30 @@ fn meaning(digits: &str) -> Meaning {
     }
 }
 
-/// The sign before decimals in a table: the one that its numbers agree on. Where commas separate columns, and nothing speaks
-/// against it, it is the point.
-pub fn decimal_sign<'c>(cells: impl Iterator<Item = &'c str>, separator: u8) -> Option<char> {
+/// The sign before decimals in a column.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Decimal {
+    /// The program states it, or the numbers of the column agree on it.
+    Known(char),
+    /// No number shows it, and commas separate the columns: a point stands before decimals.
+    Point,
+    Unknown,
+}
+
+impl Decimal {
+    /// Returns the sign with which `text` is read. A quoted `1,234` among commas is certain only as a whole number.
+    pub fn of(self, text: &str, is_whole: bool) -> Option<char> {
+        let may_be_decimal_comma = || text.contains(',') && plain(text, None).is_err();
+        match self {
+            Decimal::Known(sign) => Some(sign),
+            Decimal::Point if is_whole || !may_be_decimal_comma() => Some('.'),
+            Decimal::Point | Decimal::Unknown => None,
+        }
+    }
+}
+
+/// Finds the sign before decimals from the cells of one column. Other columns may hold addresses, versions or lists.
+pub fn decimal_sign<'c>(cells: impl Iterator<Item = &'c str>, separator: u8) -> Decimal {
     let (mut commas, mut points) = (false, false);
     for cell in cells {
         let digits = cell.trim().trim_start_matches(['-', '+']);
@@ -117,10 +138,10 @@ pub fn decimal_sign<'c>(cells: impl Iterator<Item = &'c str>, separator: u8) -> 
         }
     }
     match (commas, points) {
-        (true, false) => Some(','),
-        (false, true) => Some('.'),
-        (false, false) if separator == b',' => Some('.'),
-        _ => None,
+        (true, false) => Decimal::Known(','),
+        (false, true) => Decimal::Known('.'),
+        (false, false) if separator == b',' => Decimal::Point,
+        _ => Decimal::Unknown,
     }
 }
 
@@ -163,8 +184,8 @@ mod tests {
     }
 
     #[test]
-    fn a_table_agrees_on_a_sign() {
-        let sign = |cells: &[&str], separator| decimal_sign(cells.iter().copied(), separator);
+    fn a_column_agrees_on_a_sign() {
+        let sign = |cells: &[&str], separator| decimal_sign(cells.iter().copied(), separator).of("1.234", false);
         assert_eq!(sign(&["1.234", "12,50", "x"], b';'), Some(','));
         assert_eq!(sign(&["1.234", "12.50"], b';'), Some('.'));
         assert_eq!(sign(&["1.234"], b';'), None);

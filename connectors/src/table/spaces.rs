@@ -2,10 +2,29 @@
 //!
 //! Between a separator and a quote they are no text. Others are text, as spreadsheets have it, unless all separators of a table have
 //! them.
+//!
+//! The same scan finds the line of each row, and quotes that do not pair up: the `csv` crate accepts those without an error.
 
+use crate::ROW_BYTES_MAX;
+use std::collections::VecDeque;
 use std::io::{self, Read};
 
 const PIECE_BYTES: usize = 64 << 10;
+
+const UNCLOSED: &str = "a quote opens a cell and is never closed. Close it, or remove it";
+const TEXT_AFTER_QUOTE: &str = "text follows the closing quote of a cell. Put quotes around the whole cell, and write each quote \
+                                within it as `\"\"`, not as `\\\"`";
+
+/// The beginning of a row.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct RowStart {
+    /// The number of bytes that [`Unspaced`] produces before the row.
+    offset: u64,
+    /// Its line, from 1.
+    pub line: u64,
+    /// The first mistake in its quotes.
+    pub fault: Option<&'static str>,
+}
 
 /// Where all separators of a table have spaces.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -18,7 +37,8 @@ impl Spaces {
     /// Those of the table that begins with `sample`.
     pub fn of(sample: &[u8], separator: u8) -> Spaces {
         let mut scanner = Scanner::new(separator, Spaces::default());
-        sample.iter().for_each(|byte| scanner.push(*byte, &mut Vec::new()));
+        let mut unused = Vec::new();
+        sample.iter().for_each(|byte| scanner.push(*byte, &mut unused));
         Spaces { before: scanner.before == Some(true), behind: scanner.behind == Some(true) }
     }
 }
@@ -37,16 +57,32 @@ impl<R: Read> Unspaced<R> {
     pub fn new(from: R, separator: u8, spaces: Spaces) -> Self {
         Unspaced { from, scanner: Scanner::new(separator, spaces), ready: Vec::new(), start: 0, is_at_end: false }
     }
+
+    /// Returns the start of the row that was just read, up to the offset `end`.
+    pub fn row_before(&mut self, end: u64) -> RowStart {
+        let rows = &mut self.scanner.rows;
+        let count = rows.iter().take_while(|row| row.offset < end).count();
+        rows.drain(..count).next().unwrap_or(RowStart { line: self.scanner.line, ..RowStart::default() })
+    }
 }
 
 impl<R: Read> Read for Unspaced<R> {
     fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
         while self.start == self.ready.len() && !self.is_at_end {
+            if self.scanner.row_bytes > ROW_BYTES_MAX {
+                let mib = ROW_BYTES_MAX >> 20;
+                return Err(io::Error::other(format!(
+                    "the row is longer than {mib} MiB. Look for a quote that is not closed"
+                )));
+            }
             let mut bytes = vec![0; PIECE_BYTES];
             let count = self.from.read(&mut bytes)?;
             self.is_at_end = count == 0;
             (self.start, self.ready) = (0, Vec::with_capacity(count));
             bytes[..count].iter().for_each(|byte| self.scanner.push(*byte, &mut self.ready));
+            if self.is_at_end && self.scanner.place == Place::Quoted {
+                self.scanner.note(UNCLOSED);
+            }
         }
         let count = out.len().min(self.ready.len() - self.start);
         out[..count].copy_from_slice(&self.ready[self.start..self.start + count]);
@@ -75,14 +111,43 @@ struct Scanner {
     /// Whether all separators so far had spaces before and behind them; none where only quotes, or nothing, stood beside them.
     before: Option<bool>,
     behind: Option<bool>,
+    /// Rows that were scanned and not yet asked for.
+    rows: VecDeque<RowStart>,
+    /// Bytes that were produced in all, and scanned in the current row.
+    offset: u64,
+    row_bytes: usize,
+    line: u64,
+    is_after_cr: bool,
 }
 
 impl Scanner {
     fn new(separator: u8, spaces: Spaces) -> Self {
-        Scanner { separator, spaces, place: Place::Row, held: 0, before: None, behind: None }
+        let (rows, offset, row_bytes, is_after_cr) = Default::default();
+        let (place, before, behind) = (Place::Row, None, None);
+        Scanner { separator, spaces, place, held: 0, before, behind, rows, offset, row_bytes, line: 1, is_after_cr }
+    }
+
+    /// Notes a fault of the current row.
+    fn note(&mut self, fault: &'static str) {
+        if let Some(row) = self.rows.back_mut() {
+            row.fault.get_or_insert(fault);
+        }
     }
 
     fn push(&mut self, byte: u8, out: &mut Vec<u8>) {
+        let is_line_end = matches!(byte, b'\n' | b'\r');
+        if self.row_bytes == 0 && !is_line_end {
+            self.rows.push_back(RowStart { offset: self.offset, line: self.line, fault: None });
+        }
+        let before = out.len();
+        self.scan(byte, out);
+        self.offset += (out.len() - before) as u64;
+        self.row_bytes = if is_line_end && self.place == Place::Row { 0 } else { self.row_bytes + 1 };
+        self.line += u64::from(is_line_end && !(byte == b'\n' && self.is_after_cr));
+        self.is_after_cr = byte == b'\r';
+    }
+
+    fn scan(&mut self, byte: u8, out: &mut Vec<u8>) {
         let place = self.place;
         match byte {
             b'"' if place == Place::Quoted => self.place = Place::Quote,
@@ -102,6 +167,9 @@ impl Scanner {
         let (place, held) = (self.place, std::mem::take(&mut self.held));
         let all = |so_far: Option<bool>| Some(so_far.unwrap_or(true) && held > 0);
         let is_end = byte == self.separator || matches!(byte, b'\n' | b'\r');
+        if place == Place::Quote && !is_end {
+            self.note(TEXT_AFTER_QUOTE);
+        }
         let is_text = match place {
             Place::Text if byte == self.separator => {
                 self.before = all(self.before);

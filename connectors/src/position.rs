@@ -1,0 +1,107 @@
+//! The position of a source: how many elements it has produced, and a checksum of the rows that they came from.
+//!
+//! A durable process resumes a file by skipping that many rows. The checksum detects a file that was replaced meanwhile. It covers
+//! the content of rows and not the bytes of the file, so rows can be appended, and line ends or the encoding can change.
+
+use crate::{fail, piece_elements, type_name};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use suki_runtime::answers;
+use suki_runtime::wire::{Codec, Wire};
+
+/// A running checksum of rows: FNV-1a with 64 bits. It is stored, so another algorithm needs another field in the connectors.
+#[derive(Clone, Copy, Debug)]
+pub struct Checksum(pub u64);
+
+impl Default for Checksum {
+    fn default() -> Self {
+        Checksum(0xcbf2_9ce4_8422_2325)
+    }
+}
+
+impl Checksum {
+    /// Adds one value.
+    pub fn add(&mut self, value: &[u8]) {
+        let step = |sum: u64, next: u64| (sum ^ next).wrapping_mul(0x0100_0000_01b3);
+        self.0 = step(value.iter().map(|byte| u64::from(*byte)).fold(self.0, step), value.len() as u64);
+    }
+}
+
+/// The position of a source. Programs have no checksum, and neither have positions that were stored without one.
+#[derive(Clone, Copy, Debug)]
+pub struct Position {
+    pub taken: u64,
+    pub checksum: Option<u64>,
+}
+
+impl Position {
+    /// Skips the rows before this position. `next` reads a row and returns the checksum so far, or none at the end of the file.
+    ///
+    /// # Panics
+    /// The file has fewer rows, or other ones.
+    pub fn seek(self, path: &str, mut next: impl FnMut() -> Option<Checksum>) {
+        let Position { taken, checksum } = self;
+        let changed = |how: &str| -> ! {
+            fail(&format!(
+                "{path} has changed: {taken} rows were read from it before this start, and {how}. Restore those rows, and add \
+                 new ones after them. To read another file from its start, rename the stream and upgrade with `--drop`"
+            ))
+        };
+        let mut found = None;
+        for count in 0..taken {
+            found = Some(next().unwrap_or_else(|| changed(&format!("it now has only {count}"))).0);
+        }
+        if checksum.is_some() && found != checksum {
+            changed("it now begins with other rows");
+        }
+    }
+}
+
+/// Returns the next elements of a source, and advances its position. During replay, both come from the log.
+///
+/// `read` gets the position and the largest number of elements. It returns the elements and the checksum after them.
+pub fn advance<T: Serialize + DeserializeOwned>(
+    taken: &mut u64,
+    checksum: &mut Option<u64>,
+    read: impl FnOnce(Position, usize) -> (Vec<T>, Option<u64>),
+) -> Vec<T> {
+    let (position, count) = (Position { taken: *taken, checksum: *checksum }, piece_elements());
+    let mut live = None;
+    let logged = answers::io(|| {
+        let (elements, sum) = if answers::are_sources_held() { (Vec::new(), None) } else { read(position, count) };
+        let mut bytes = Vec::new();
+        let encoded = match sum.filter(|_| !elements.is_empty()) {
+            _ if !answers::is_logged() => Ok(()),
+            Some(sum) => Wire::encode(&(&elements, sum), &mut bytes),
+            None => Wire::encode(&elements, &mut bytes),
+        };
+        encoded.unwrap_or_else(|error| fail(&format!("an element cannot be kept in the log: {error}")));
+        live = Some((elements, sum));
+        bytes
+    });
+    let (elements, sum) = live.unwrap_or_else(|| decode(&logged));
+    if !elements.is_empty() {
+        (*taken, *checksum) = (position.taken + elements.len() as u64, sum);
+    }
+    elements
+}
+
+/// Decodes a log entry: the elements, which a checksum may follow.
+fn decode<T: DeserializeOwned>(logged: &[u8]) -> (Vec<T>, Option<u64>) {
+    let with_sum = Wire::decode::<(Vec<T>, u64)>(logged).map(|(elements, sum)| (elements, Some(sum)));
+    let decoded = with_sum.or_else(|_| Wire::decode::<Vec<T>>(logged).map(|elements| (elements, None)));
+    decoded.unwrap_or_else(|error| fail(&format!("the log has other elements than {}: {error}", type_name::<T>())))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn log_entries_are_read_with_and_without_a_checksum() {
+        let (mut plain, mut summed) = (Vec::new(), Vec::new());
+        Wire::encode(&vec![1u64, 2], &mut plain).expect("they are numbers");
+        Wire::encode(&(vec![1u64, 2], 9u64), &mut summed).expect("they are numbers");
+        assert_eq!([decode::<u64>(&plain), decode(&summed)], [(vec![1, 2], None), (vec![1, 2], Some(9))]);
+    }
+}

@@ -1,0 +1,71 @@
+//! Elements as rows of a table.
+
+use super::{Options, ascii, reader};
+use crate::{fail, listed, plain, sink};
+use csv::WriterBuilder;
+use serde::Serialize;
+use std::io::{BufRead, Read};
+
+/// The first characters of a cell that spreadsheets evaluate.
+const FORMULA_SIGNS: [char; 8] = ['=', '+', '-', '@', '\u{ff1d}', '\u{ff0b}', '\u{ff0d}', '\u{ff20}'];
+
+/// Appends an element to the table at `path`. Returns nothing to log.
+pub fn row(path: &str, options: Options, element: &(impl Serialize + ?Sized)) -> String {
+    if options.decimal == Some(',') || options.is_windows_1252 {
+        fail(&format!("{path}: tables are written with decimal points, in UTF-8; leave out the options"));
+    }
+    let separator = ascii(options.separator.unwrap_or(',')).unwrap_or_else(|why| fail(&format!("{path}: {why}")));
+    let encode = |has_header: bool| {
+        let mut writer =
+            WriterBuilder::new().delimiter(separator).has_headers(has_header).flexible(true).from_writer(Vec::new());
+        let text = writer.serialize(element).map_err(|error| error.to_string());
+        let text = text.and_then(|()| writer.into_inner().map_err(|error| error.to_string())).unwrap_or_else(|error| {
+            fail(&format!("{path}: an element is no row of a table: {error}. `json_lines` takes all elements"))
+        });
+        if options.allows_formulas { text } else { without_formulas(&text, separator) }
+    };
+    let check = |existing: &mut dyn BufRead| {
+        let (both, row) = (encode(true), encode(false));
+        check_header(existing, &both[..both.len() - row.len()], separator)
+    };
+    sink::to_file(path, check, encode)
+}
+
+/// Checks that an existing table begins with the columns in `header`. Elements without field names have an empty one.
+fn check_header(existing: &mut dyn BufRead, header: &[u8], separator: u8) -> Result<(), String> {
+    let first_row = |text: &mut dyn Read| -> Result<Vec<String>, String> {
+        let row = reader(separator).from_reader(text).into_byte_records().next().transpose();
+        let row = row.map_err(|error| error.to_string())?.unwrap_or_default();
+        Ok(row.iter().map(|cell| String::from_utf8_lossy(cell).into_owned()).collect())
+    };
+    let (found, wanted) = (first_row(&mut { existing })?, first_row(&mut { header })?);
+    if wanted.is_empty() || found.iter().map(|name| plain(name)).eq(wanted.iter().map(|name| plain(name))) {
+        return Ok(());
+    }
+    let [found, wanted] = [found, wanted].map(|names| listed(names.iter().map(String::as_str)));
+    Err(format!(
+        "its columns are {found}, and those of the elements are {wanted}. Move the file away, or give it these columns in this \
+         order, separated by `{}`",
+        char::from(separator)
+    ))
+}
+
+/// Puts an apostrophe before the text of each cell that a spreadsheet would evaluate. Numbers stay as they are.
+fn without_formulas(rows: &[u8], separator: u8) -> Vec<u8> {
+    let (mut out, mut start, mut is_quoted) = (Vec::with_capacity(rows.len()), 0, false);
+    for (at, byte) in rows.iter().enumerate() {
+        is_quoted ^= *byte == b'"';
+        if is_quoted || (*byte != separator && *byte != b'\n') {
+            continue;
+        }
+        let quotes = usize::from(rows[start] == b'"');
+        let text = String::from_utf8_lossy(&rows[start + quotes..at - quotes]);
+        out.extend(&rows[start..start + quotes]);
+        if text.trim_start().starts_with(FORMULA_SIGNS) && text.parse::<f64>().is_err() {
+            out.push(b'\'');
+        }
+        out.extend(&rows[start + quotes..=at]);
+        start = at + 1;
+    }
+    out
+}
