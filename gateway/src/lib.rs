@@ -8,29 +8,46 @@
 //! which `suki_runtime::client::application` has.
 
 mod body;
+mod connection;
 mod options;
 mod relay;
 mod respond;
 mod service;
+#[cfg(test)]
+mod tests;
+mod upload;
 
 pub use respond::Gateway;
 pub use service::{Answer, BadJson, Failure, Input, Service, read};
 
 use options::{Options, USAGE};
 use relay::Relay;
-use respond::respond;
 use service::Called;
 use std::process::ExitCode;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use suki_runtime::client::application::{self, Client};
 use suki_runtime::client::erased::Number;
 use suki_runtime::client::program::Program;
-use suki_runtime::log;
+use suki_runtime::log::{self, Level, Logger};
 use tokio::net::TcpListener;
+use tokio::sync::Semaphore;
+use upload::Uploads;
 
 /// How long the processes of the program may take to start.
 const START_MAX: Duration = Duration::from_secs(60);
+/// File descriptors that are left for the connections to processes.
+const PROCESS_DESCRIPTORS: usize = 128;
+/// The shortest time between two warnings that callers have to wait.
+const WARNING_PERIOD: Duration = Duration::from_secs(10);
+
+/// The state that all connections share.
+struct Server {
+    gateway: Gateway,
+    relay: Arc<Relay>,
+    uploads: Uploads,
+    transfer_timeout: Duration,
+}
 
 /// Serves `program`, whose OpenAPI document is `document`, until the process is ended. Exit code 2: it cannot.
 pub fn main<P>(
@@ -93,13 +110,20 @@ fn run<F: Future<Output = Result<Gateway, String>>>(
             });
         }
         let gateway = open(connect, options.timeout).await?;
+        let (uploads, transfer_timeout) =
+            (Uploads::new(options.body_bytes, options.transfer_timeout), options.transfer_timeout);
+        let server = Server { gateway, relay: Arc::clone(&relay), uploads, transfer_timeout };
+        suki_runtime::raise_descriptors();
+        let connections_max = suki_runtime::clients_max(PROCESS_DESCRIPTORS);
         let problem = |error| format!("cannot listen on {}: {error}", options.listen);
         match handed {
-            None => accept(gateway, relay, suki_runtime::bind_tcp(&options.listen).await.map_err(problem)?).await,
+            None => {
+                accept(server, suki_runtime::bind_tcp(&options.listen).await.map_err(problem)?, connections_max).await
+            }
             Some(listener) => {
                 listener.set_nonblocking(true).map_err(problem)?;
                 let listener = TcpListener::from_std(listener).map_err(problem)?;
-                let accepts = tokio::spawn(accept(gateway, Arc::clone(&relay), listener));
+                let accepts = tokio::spawn(accept(server, listener, connections_max));
                 relay.left().await;
                 // Whoever connects now waits for the next one.
                 accepts.abort();
@@ -109,25 +133,36 @@ fn run<F: Future<Output = Result<Gateway, String>>>(
     })
 }
 
-/// Accepts connections, and says where.
-async fn accept(gateway: Gateway, relay: Arc<Relay>, listener: TcpListener) -> Result<(), String> {
+/// Prints the address, and accepts connections. Beyond `connections_max`, callers wait in the queue of the listener.
+async fn accept(server: Server, listener: TcpListener, connections_max: usize) -> Result<(), String> {
     let address = listener.local_addr().map_err(|error| format!("there is no address: {error}"))?;
     log::product(&format!("http://{address}"));
-    let gateway = Arc::new(gateway);
+    let (server, connections) = (Arc::new(server), Arc::new(Semaphore::new(connections_max)));
+    let (logger, mut warned) = (Logger::new("gateway".into(), 0), None::<Instant>);
+    let mut warn = |why: String| {
+        if warned.is_none_or(|at| at.elapsed() >= WARNING_PERIOD) {
+            warned = Some(Instant::now());
+            logger.line(Level::Warn, "callers_wait", &[("why", &why)]);
+        }
+    };
     loop {
-        let Ok((stream, _)) = listener.accept().await else {
-            // Most likely there are no file descriptors left; that ends when connections are closed.
-            tokio::time::sleep(Duration::from_millis(50)).await;
-            continue;
-        };
-        let (gateway, relay) = (Arc::clone(&gateway), Arc::clone(&relay));
-        tokio::spawn(async move {
-            let service =
-                hyper::service::service_fn(|request| respond(Arc::clone(&gateway), Arc::clone(&relay), request));
-            let mut server = hyper::server::conn::http1::Builder::new();
-            server.timer(hyper_util::rt::TokioTimer::new());
-            // The caller knows when its connection breaks.
-            let _ = server.serve_connection(hyper_util::rt::TokioIo::new(stream), service).await;
-        });
+        if connections.available_permits() == 0 {
+            warn(format!("the limit of {connections_max} connections is reached"));
+        }
+        let permit = Arc::clone(&connections).acquire_owned().await.map_err(|error| error.to_string())?;
+        match listener.accept().await {
+            Ok((stream, _)) => {
+                let serves = connection::serve(Arc::clone(&server), stream);
+                tokio::spawn(async move {
+                    serves.await;
+                    drop(permit);
+                });
+            }
+            Err(error) => {
+                // Most likely there are no file descriptors left; that ends when connections are closed.
+                warn(format!("cannot accept a connection: {error}"));
+                tokio::time::sleep(Duration::from_millis(50)).await;
+            }
+        }
     }
 }

@@ -10,6 +10,8 @@ pub const USAGE: &str = "\
 --listen HOST:PORT  where to serve HTTP; port 0 takes a free one, `*` all interfaces (127.0.0.1:8080);
                     `-` takes the socket that the standard input brings
 --timeout S         how long a request may take (10)
+--body-bytes N      the longest body of a request (67108864)
+--transfer-timeout S  how long headers and a body may each take to arrive, and a response may stay unread (30)
 --outstanding N     requests under way at a time; others wait (1024)
 --tls FOLDER        a client's certificate, where processes want one: ca.crt, tls.crt and tls.key are there
 --shared yes        others serve at the same address: when this one ends, callers are sent there
@@ -20,6 +22,8 @@ pub struct Options {
     pub connect: application::Options,
     pub listen: String,
     pub timeout: Duration,
+    pub body_bytes: u32,
+    pub transfer_timeout: Duration,
     pub is_shared: bool,
     pub scratch: Option<PathBuf>,
 }
@@ -35,6 +39,8 @@ impl Options {
             timeout: connect.timeout,
             connect,
             listen: "127.0.0.1:8080".into(),
+            body_bytes: 64 << 20,
+            transfer_timeout: Duration::from_secs(30),
             is_shared: false,
             scratch: None,
         };
@@ -48,6 +54,13 @@ impl Options {
                 "--timeout" => {
                     let seconds = value.parse().ok().and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
                     options.timeout = seconds.ok_or_else(wrong)?;
+                }
+                "--body-bytes" => {
+                    options.body_bytes = value.parse().ok().filter(|bytes| *bytes > 0).ok_or_else(wrong)?
+                }
+                "--transfer-timeout" => {
+                    let seconds = value.parse::<u32>().ok().filter(|seconds| *seconds > 0).ok_or_else(wrong)?;
+                    options.transfer_timeout = Duration::from_secs(seconds.into());
                 }
                 "--outstanding" => {
                     options.connect.outstanding = value.parse().ok().filter(|count| *count > 0).ok_or_else(wrong)?;
@@ -83,6 +96,8 @@ mod tests {
         check("--listen", "--listen needs a value");
         check("--timeout -1", "--timeout cannot be `-1`");
         check("--outstanding 0", "--outstanding cannot be `0`");
+        check("--body-bytes 1MB", "--body-bytes cannot be `1MB`");
+        check("--transfer-timeout 0", "--transfer-timeout cannot be `0`");
         check("--shared maybe", "--shared cannot be `maybe`");
         check("--port 80", "there is no flag --port");
     }

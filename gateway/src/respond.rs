@@ -1,20 +1,18 @@
 //! From a request to its response.
 
+use crate::Server;
 use crate::body::Content;
-use crate::relay::Relay;
 use crate::service::{Failure, Service};
-use hyper::body::{Body, Incoming};
+use hyper::body::Incoming;
 use hyper::header::{ALLOW, CACHE_CONTROL, CONNECTION, CONTENT_TYPE, HOST, HeaderMap, LOCATION, ORIGIN};
 use hyper::{Method, Request, Response, StatusCode};
 use serde_json::{Value, json};
 use std::convert::Infallible;
-use std::future::poll_fn;
-use std::pin::Pin;
 use std::sync::Arc;
 use suki_runtime::client::application::Error;
+use suki_runtime::limits::FRAME_BYTES_MAX;
+use suki_runtime::wire::WireError;
 
-/// The longest body of a request.
-const BODY_BYTES_MAX: usize = 64 << 20;
 /// The path of the description.
 const DOCUMENT: &str = "openapi.json";
 /// The path that answers when no request is under way, while new ones are held back. No input begins with a dot.
@@ -33,14 +31,11 @@ pub struct Gateway {
 }
 
 /// Why there is no answer: the status, and an object that says it.
-type Refused = (StatusCode, Value);
+pub type Refused = (StatusCode, Value);
 
 /// Responds to one request.
-pub async fn respond(
-    gateway: Arc<Gateway>,
-    relay: Arc<Relay>,
-    request: Request<Incoming>,
-) -> Result<Response<Content>, Infallible> {
+pub async fn respond(server: Arc<Server>, request: Request<Incoming>) -> Result<Response<Content>, Infallible> {
+    let relay = &server.relay;
     if request.uri().path().trim_start_matches('/') == REST {
         let status = if relay.is_at_rest().await { StatusCode::OK } else { StatusCode::CONFLICT };
         return Ok(text(status, ""));
@@ -51,7 +46,7 @@ pub async fn respond(
         tokio::time::sleep(relay.moment).await;
         return Ok(sent_on(request.uri().path()));
     }
-    let responded = answer(&gateway, request).await;
+    let responded = answer(&server, request).await;
     Ok(responded.unwrap_or_else(|(status, problem)| {
         let mut response = text(status, problem.to_string());
         if status == StatusCode::METHOD_NOT_ALLOWED {
@@ -72,7 +67,8 @@ fn sent_on(place: &str) -> Response<Content> {
     response
 }
 
-async fn answer(gateway: &Gateway, request: Request<Incoming>) -> Result<Response<Content>, Refused> {
+async fn answer(server: &Server, request: Request<Incoming>) -> Result<Response<Content>, Refused> {
+    let gateway = &server.gateway;
     let name = decoded(request.uri().path().trim_start_matches('/'));
     let input = gateway.inputs.iter().position(|input| *input == name);
     let output = gateway.outputs.iter().find(|output| **output == name);
@@ -80,7 +76,7 @@ async fn answer(gateway: &Gateway, request: Request<Incoming>) -> Result<Respons
         (&Method::GET, _, _) if name == DOCUMENT => Ok(text(StatusCode::OK, gateway.document)),
         (&Method::POST, Some(input), _) => {
             check_origin(request.headers())?;
-            let body = read(request.into_body()).await?;
+            let (body, _memory) = server.uploads.read(request.into_body()).await?;
             match gateway.service.call(input, &body).await {
                 Ok(Some(answer)) => Ok(text(StatusCode::OK, answer)),
                 Ok(None) => Ok(text(StatusCode::ACCEPTED, "")),
@@ -128,7 +124,11 @@ fn failed(failure: &Failure) -> Refused {
                 Error::Refused(_) => StatusCode::PAYLOAD_TOO_LARGE,
                 _ => StatusCode::SERVICE_UNAVAILABLE,
             };
-            (status, json!({ "error": error.to_string(), "unknown": error.is_unknown() }))
+            let words = match error {
+                Error::Refused(WireError::TooLong(_)) => format!("{error} of {FRAME_BYTES_MAX} bytes"),
+                _ => error.to_string(),
+            };
+            (status, json!({ "error": words, "unknown": error.is_unknown() }))
         }
     }
 }
@@ -142,20 +142,6 @@ fn check_origin(headers: &HeaderMap) -> Result<(), Refused> {
         return Ok(());
     }
     Err((StatusCode::FORBIDDEN, json!({ "error": format!("pages of {origin} may not send requests here") })))
-}
-
-async fn read(mut body: Incoming) -> Result<String, Refused> {
-    let mut bytes = Vec::new();
-    while let Some(frame) = poll_fn(|context| Pin::new(&mut body).poll_frame(context)).await {
-        let bad = |error| (StatusCode::BAD_REQUEST, json!({ "error": format!("the body ends early: {error}") }));
-        bytes.extend_from_slice(&frame.map_err(bad)?.into_data().unwrap_or_default());
-        if bytes.len() > BODY_BYTES_MAX {
-            let error = format!("a body may have {BODY_BYTES_MAX} bytes");
-            return Err((StatusCode::PAYLOAD_TOO_LARGE, json!({ "error": error })));
-        }
-    }
-    let bad = |error| (StatusCode::BAD_REQUEST, json!({ "error": format!("the body is not UTF-8: {error}") }));
-    String::from_utf8(bytes).map_err(bad)
 }
 
 /// A path without percent-encoding.
@@ -201,6 +187,12 @@ mod tests {
         };
         assert!(check(None) && check(Some("http://localhost:8080")));
         assert!(!check(Some("http://example.org")) && !check(Some("null")));
+    }
+
+    #[test]
+    fn a_request_that_is_too_long_gets_the_limit() {
+        let (status, problem) = failed(&Failure::Call(Error::Refused(WireError::TooLong(1_100_000))));
+        assert!(status == 413 && problem.to_string().contains("limit of 1048576 bytes"), "{problem}");
     }
 
     #[test]

@@ -3,6 +3,7 @@
 use serde::de::DeserializeOwned;
 use std::pin::Pin;
 use suki_runtime::client::application::{Client, Error, Watch};
+use suki_runtime::client::json;
 use suki_runtime::client::program::Program;
 
 /// An input, with elements of the type `Q`.
@@ -42,9 +43,9 @@ impl BadJson {
 /// Reads the body of a request; one without anything is an object without fields.
 ///
 /// # Errors
-/// It is no JSON, or no `T`.
+/// It is no JSON or no `T`, or has a field that `T` does not have.
 pub fn read<T: DeserializeOwned>(body: &str) -> Result<T, BadJson> {
-    serde_json::from_str(if body.trim().is_empty() { "{}" } else { body })
+    json::parse(if body.trim().is_empty() { "{}" } else { body })
         .map_err(|error| BadJson { words: error.to_string(), place: (error.line(), error.column()) })
 }
 

@@ -68,4 +68,4 @@ pub use node::Node;
 pub use options::{Flush, Options, Stop};
 pub use plan::{Channel, Hop, Log, Place, Plan, Process, Reach, Role, Timer};
 pub use serve::{run, serve, serve_compiled};
-pub use transport::{Address, AddressError, Reading, Writing, bind_tcp, connect};
+pub use transport::{Address, AddressError, Reading, Writing, bind_tcp, clients_max, connect, raise_descriptors};

@@ -60,6 +60,24 @@ impl Membership {
         fixed::Fixed::read(path).map(Membership::Fixed)
     }
 
+    /// Reads a file or uses a folder, for a client of `plan`.
+    ///
+    /// # Errors
+    /// As for [`read`](Self::read). Also fails if a list has a name that the plan does not, and lacks a root process. Only root
+    /// processes count, because a client may have another plan than the list.
+    pub(crate) fn read_for_client(path: &Path, plan: &Plan) -> Result<Membership, MembershipError> {
+        let membership = Membership::read(path)?;
+        let Membership::Fixed(fixed) = &membership else { return Ok(membership) };
+        let names: Vec<String> = plan.places().map(|place| plan.name(place)).collect();
+        let unknown = fixed.names().find(|name| !names.contains(name));
+        let mut roots = plan.places().filter(|place| plan.home(*place) == *place).map(|place| plan.name(place));
+        let (Some(unknown), Some(missing)) = (unknown, roots.find(|name| fixed.address(name).is_err())) else {
+            return Ok(membership);
+        };
+        let text = format!("`{missing}` has no address, and no process is called `{unknown}`: check the spelling");
+        Err(MembershipError::Text { path: path.into(), text })
+    }
+
     /// The address of `place`; none if it has not been announced yet.
     ///
     /// # Errors

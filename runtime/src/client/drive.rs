@@ -82,7 +82,8 @@ where
 }
 
 fn access(program: &impl Program, load: &Load) -> Result<Access, String> {
-    let membership = Membership::read(&load.membership).map_err(|error| error.to_string())?;
+    let membership =
+        Membership::read_for_client(&load.membership, program.plan()).map_err(|error| error.to_string())?;
     Access::new(program.plan(), membership, load.tls.as_deref()).map_err(|error| error.to_string())
 }
 

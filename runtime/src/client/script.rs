@@ -50,13 +50,17 @@ pub(super) fn read<P: Program>(program: &P, path: &Path, load: &mut Load) -> Res
     let mut script = Vec::new();
     for (number, line) in BufReader::new(file).lines().enumerate().map(|(number, line)| (number + 1, line)) {
         let line = line.map_err(|error| format!("{}: {error}", place(number)))?;
+        let line = line.trim_start_matches('\u{feff}');
         if line.trim().is_empty() {
             continue;
         }
         if number > LINES_MAX {
             return Err(format!("{}: more than {LINES_MAX} lines", path.display()));
         }
-        let line: Line = serde_json::from_str(&line).map_err(|error| format!("{}: {error}", place(number)))?;
+        let line: Line = serde_json::from_str(line).map_err(|error| match line.trim().contains('\r') {
+            true => format!("{}: lines end with CR alone; save the file with LF or CRLF line ends", place(number)),
+            false => format!("{}: {error}", place(number)),
+        })?;
         if line.client >= CLIENTS_MAX {
             return Err(format!("{}: clients are numbers below {CLIENTS_MAX}", place(number)));
         }

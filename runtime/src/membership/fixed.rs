@@ -41,6 +41,11 @@ impl Fixed {
         Ok(Fixed { addresses })
     }
 
+    /// The names in the list.
+    pub(super) fn names(&self) -> impl Iterator<Item = &String> {
+        self.addresses.keys()
+    }
+
     /// The address of a process.
     pub fn address(&self, name: &str) -> Result<Address, MembershipError> {
         self.addresses.get(name).cloned().ok_or_else(|| MembershipError::Missing(name.into()))

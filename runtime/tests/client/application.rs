@@ -165,3 +165,11 @@ fn whoever_is_missing_is_named() {
     std::fs::remove_dir_all(&folder).expect("it is ours");
     assert!(PLAN.has(Place { process: 0, member: 0, part: 0 }));
 }
+
+#[test]
+fn a_misspelt_name_in_a_membership_is_reported_at_once() {
+    let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join("misspelt.toml");
+    std::fs::write(&path, "[addresses]\n\"sever/0/0\" = \"unix:none.sock\"\n").expect("it can be written");
+    let error = block_on(connect(&PLAN, Options::new(path))).err().expect("it cannot connect").to_string();
+    assert!(error.contains("has no address, and no process is called `sever/0/0`"), "{error}");
+}

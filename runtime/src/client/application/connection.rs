@@ -57,8 +57,8 @@ impl Drop for Connection {
 impl Connection {
     /// Connects to the processes of `program`.
     pub(super) async fn open(program: Object, options: Options) -> Result<Self, Error> {
-        let membership = Membership::read(&options.membership)?;
         let state = State::new(program, options.client);
+        let membership = Membership::read_for_client(&options.membership, state.plan())?;
         let access = Access::new(state.plan(), membership, options.tls.as_deref())?;
         let (links, retries) = (state.routes().places.len(), state.retries());
         let shared = Arc::new(Shared { state: Mutex::new(state), access, changed: Notify::new() });
