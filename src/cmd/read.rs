@@ -18,10 +18,11 @@ pub use crate::text::{Text, counted};
 pub fn source(path: &Path) -> Result<Text, Problem> {
     let file = text(path)?;
     // No text of the language begins with a brace.
-    if !file.text.trim_start().starts_with('{') {
+    let unmarked = file.text.trim_start_matches('\u{feff}');
+    if !unmarked.trim_start().starts_with('{') {
         return Ok(file);
     }
-    match json::read(&file.text) {
+    match json::read(unmarked) {
         Ok(program) => Ok(Text::new(format!("{} (as text)", file.name), program.to_string())),
         Err(error) => Err(json_problem(file, &error)),
     }

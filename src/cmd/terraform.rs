@@ -66,6 +66,7 @@ pub fn file(plan: &CheckedPlan, program: &str, ui: &Ui) -> Result<String, Proble
         }
     }
     let pools = pools(program, &families, cloud, target, ui);
+    pools.iter().try_for_each(check_literal)?;
     let title = format!("Nodes for {program}. `suki-opt deploy` selects them by their type and region");
     let file = match cloud.provider {
         Provider::Google => google::file(&pools),
@@ -74,6 +75,18 @@ pub fn file(plan: &CheckedPlan, program: &str, ui: &Ui) -> Result<String, Proble
     let mut whole = Map::from_iter([("//".to_string(), json!(title))]);
     whole.extend(file);
     Ok(format!("{:#}\n", Value::Object(whole)))
+}
+
+/// Refuses a machine type or place that Terraform would evaluate as a template. No cloud has such a name.
+fn check_literal(pool: &Pool) -> Result<(), Problem> {
+    let mut names = [Some(&pool.machine), pool.zone.as_ref(), pool.region.as_ref()].into_iter().flatten();
+    match names.find(|name| name.contains("${") || name.contains("%{")) {
+        None => Ok(()),
+        Some(name) => {
+            Err(Problem::failed(format!("--emit terraform: Terraform would evaluate `{name}` as a template"))
+                .help("write the name itself in `#[machine(..)]`, `#[region(..)]` or the target file"))
+        }
+    }
 }
 
 fn no_cloud(target: &Target) -> Problem {

@@ -71,6 +71,8 @@ fn what_no_cloud_has_is_refused() {
     check(&emit(&open, "emulated-cluster"), 2, &["does not say whose machines", "gcp-n2-standard-4", "[cloud]"]);
     let other = voting("other-cloud", "#[machine(\"m6i.xlarge\")]");
     check(&emit(&other, "gcp-n2-standard-4"), 1, &["Google Cloud has no `m6i.xlarge`, which `leader` wishes for"]);
+    let template = voting("template", "#[machine(\"n2-${size}\")]");
+    check(&emit(&template, "gcp-n2-standard-4"), 1, &["Terraform would evaluate `n2-${size}`"]);
     let far = voting("far", "#[region(\"eu-central-1\")]");
     let text = std::fs::read_to_string(&far).expect("it is there");
     let text = text.replacen("cluster participants", "#[region(\"us-east-1\")] cluster participants", 1);

@@ -23,11 +23,17 @@ pub struct Args {
 
 /// Puts the program on standard output.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
-    let source = read::text(&args.file)?;
+    let mut source = read::text(&args.file)?;
+    source.text = normalized(&source.text);
     let program = translated(&source.text).map_err(|fault| problem(&source, fault))?;
     let text = format!("//! From {}.\n\n{program}", source.name);
     let text = suki_ir::text::format(&text).unwrap_or(text);
     ui.write(&text)
+}
+
+/// Removes a byte order mark, and ends all lines with LF. Otherwise a comment would not end at a CR.
+fn normalized(text: &str) -> String {
+    text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n")
 }
 
 fn translated(text: &str) -> Result<String, Fault> {
@@ -41,7 +47,7 @@ fn problem(source: &Text, Fault { line, message }: Fault) -> Problem {
 
 #[cfg(test)]
 mod tests {
-    use super::translated;
+    use super::{normalized, translated};
 
     const EDGES: &str = ".decl edge(a: number, b: number)\n.input edge\n.decl to(a: number)\n.output to\n";
 
@@ -81,6 +87,15 @@ mod tests {
             "to(a) :- edge(a, _), edge(_, 5).",
             "edge.map(|(a, _)| a).cross_product(edge.filter(|(_, column_2)| column_2 == &5).map(|_| ())).map(|(a, ())| a)",
         );
+    }
+
+    #[test]
+    fn byte_order_marks_and_line_ends_change_nothing() {
+        let text = format!("// edges\n{EDGES}to(b) :- edge(_, b).\n");
+        let expected = translated(&text).expect("it is a program");
+        for saved in [format!("\u{feff}{text}"), text.replace('\n', "\r\n"), text.replace('\n', "\r")] {
+            assert_eq!(translated(&normalized(&saved)).ok().as_ref(), Some(&expected), "{saved:?}");
+        }
     }
 
     #[test]
