@@ -253,6 +253,8 @@ codes! {
     NoToken = "S0065", Error;
     /// A word that begins no statement.
     UnknownStatement = "S0066", Error;
+    /// A macro that prints, or whose value depends on the build.
+    DoubtfulMacro = "S0068", Warning;
     /// A closure with another number of parameters than the operator gives it.
     ClosureParameters = "S0070", Error;
     /// Something else where a closure is due.

@@ -23,14 +23,11 @@ const OUTSIDE: &[(&str, &str)] = &[
     ("net", "messages go through `send`, `broadcast` and `demux`"),
 ];
 
-/// Macros that do more than compute a value, with what to use instead.
-const EFFECTS: &[(&str, &str)] = &[
-    ("println", "`x.inspect(|element| ..)` shows elements"),
-    ("eprintln", "`x.inspect(|element| ..)` shows elements"),
-    ("print", "`x.inspect(|element| ..)` shows elements"),
-    ("eprint", "`x.inspect(|element| ..)` shows elements"),
-    ("dbg", "`x.inspect(|element| ..)` shows elements"),
-];
+/// Macros that print.
+const PRINTING: [&str; 5] = ["println", "eprintln", "print", "eprint", "dbg"];
+/// Macros whose value the build decides.
+const OF_THE_BUILD: [&str; 10] =
+    ["cfg", "env", "option_env", "file", "line", "column", "module_path", "include", "include_str", "include_bytes"];
 /// Macros that compute a value, or say that there is none.
 const MACROS: [&str; 18] = [
     "vec",
@@ -68,7 +65,7 @@ pub(super) fn check(program: &Program, vocabulary: &Vocabulary) -> Vec<Diagnosti
         }
         if text.contains('!') {
             let found = macros(text).into_iter();
-            diagnostics.extend(found.filter_map(|name| macro_error(program, vocabulary, &name, span)));
+            diagnostics.extend(found.filter_map(|name| macro_diagnostic(program, vocabulary, &name, span)));
         }
     }
     diagnostics
@@ -80,13 +77,19 @@ fn error((word, suggestion): (&str, &str), span: Span) -> Diagnostic {
         .help(suggestion)
 }
 
-/// What is wrong with a macro: it has an effect, or nobody declares it.
-fn macro_error(program: &Program, vocabulary: &Vocabulary, name: &str, span: Span) -> Option<Diagnostic> {
+/// Warns about a macro that prints or depends on the build, and reports an undeclared one as an error.
+fn macro_diagnostic(program: &Program, vocabulary: &Vocabulary, name: &str, span: Span) -> Option<Diagnostic> {
     let is_own = || program.items.iter().any(|item| item.text.contains(&format!("macro_rules! {name}")));
-    if let Some((_, suggestion)) = EFFECTS.iter().find(|(known, _)| *known == name) {
-        let message = format!("`{name}!` does more than compute a result");
-        let effect = Diagnostic::new(Code::Impure, span, message).label("closures run in several places, and again");
-        return (!is_own()).then(|| effect.help(*suggestion));
+    let doubtful = |what: &str, label: &str, help: &str| {
+        let warning = Diagnostic::new(Code::DoubtfulMacro, span, format!("`{name}!` {what}"));
+        (!is_own()).then(|| warning.label(label).help(help))
+    };
+    if PRINTING.contains(&name) {
+        let label = "closures run in several places, and again";
+        return doubtful("does more than compute a result", label, "`x.inspect(|element| ..)` shows elements");
+    }
+    if OF_THE_BUILD.contains(&name) {
+        return doubtful("depends on the build", "two builds of this program may disagree", "use a `const` item");
     }
     if vocabulary.is_open || MACROS.contains(&name) || is_own() {
         return None;

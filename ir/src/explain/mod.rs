@@ -121,6 +121,7 @@ pages! {
     S0064: missing_semicolon,
     S0065: no_token,
     S0066: unknown_statement,
+    S0068: doubtful_macro,
     S0070: closure_parameters,
     S0071: expected_closure,
     S0072: missing_argument,

@@ -40,9 +40,15 @@ fn what_reaches_outside() {
 fn macros() {
     check(
         r#"let _x = requests.map(|(_, r)| { println!("{}", r.id); r.id });"#,
-        r#"S0022 `println!` does more than compute a result
+        r#"S0068 `println!` does more than compute a result
          at |(_, r)| { println!("{}", r.id); r.id } -- closures run in several places, and again
          help: `x.inspect(|element| ..)` shows elements"#,
+    );
+    check(
+        "let _x = requests.filter(|_| cfg!(unix));",
+        "S0068 `cfg!` depends on the build
+         at |_| cfg!(unix) -- two builds of this program may disagree
+         help: use a `const` item",
     );
     check(
         "let _x = requests.map(|(_, r)| twice!(r.id));",
