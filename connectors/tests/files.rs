@@ -188,7 +188,7 @@ fn damaged_rows_are_refused_with_their_line() {
 
 #[test]
 fn a_first_row_with_a_missing_value_is_no_header() {
-    for text in ["Li,\nBo,2\n", "Li,n/a\nBo,2\n", "Li,-\nBo,2\n"] {
+    for text in ["Li,\nBo,2\n", "Li,n/a\nBo,2\n", "Li,-\nBo,2\n", "Li,inf\nBo,2\n", "Li,#REF!\nBo,2\n"] {
         let path = file("first.csv", text);
         assert!(refused(|| csv(&path).read::<(String, u64)>()).contains("line 1: column 2"), "{text}");
     }

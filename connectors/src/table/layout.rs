@@ -16,7 +16,7 @@ const TITLE_ROWS_MAX: usize = 20;
 const ROWS_MAX: usize = 200;
 
 /// Words that stand for a missing value, and never name a column.
-const MISSING: [&str; 7] = ["n_a", "na", "nan", "null", "none", "nil", "unknown"];
+const MISSING: [&str; 9] = ["n_a", "na", "nan", "inf", "infinity", "null", "none", "nil", "unknown"];
 
 /// The columns of fields, by name.
 type Columns = Vec<(&'static str, usize)>;
@@ -196,6 +196,8 @@ fn has_names<T: DeserializeOwned>(sample: &Sample, is_resumed: bool) -> bool {
     let is_name = |cell: &str| {
         cell.contains(char::is_alphabetic)
             && !cell.contains(|letter: char| letter.is_ascii_digit())
+            // Spreadsheets write errors such as `#REF!` and `#NAME?`.
+            && !(cell.starts_with('#') && cell.ends_with(['!', '?']))
             && !MISSING.contains(&plain(cell).as_str())
     };
     sample.rows.first().is_some_and(|first| !is_element::<T>(first) && (is_resumed || first.iter().all(is_name)))
