@@ -10,8 +10,6 @@ use serde_json::{Value, json};
 use std::convert::Infallible;
 use std::sync::Arc;
 use suki_runtime::client::application::Error;
-use suki_runtime::limits::FRAME_BYTES_MAX;
-use suki_runtime::wire::WireError;
 
 /// The path of the description.
 const DOCUMENT: &str = "openapi.json";
@@ -124,11 +122,7 @@ fn failed(failure: &Failure) -> Refused {
                 Error::Refused(_) => StatusCode::PAYLOAD_TOO_LARGE,
                 _ => StatusCode::SERVICE_UNAVAILABLE,
             };
-            let words = match error {
-                Error::Refused(WireError::TooLong(_)) => format!("{error} of {FRAME_BYTES_MAX} bytes"),
-                _ => error.to_string(),
-            };
-            (status, json!({ "error": words, "unknown": error.is_unknown() }))
+            (status, json!({ "error": error.to_string(), "unknown": error.is_unknown() }))
         }
     }
 }
@@ -187,12 +181,6 @@ mod tests {
         };
         assert!(check(None) && check(Some("http://localhost:8080")));
         assert!(!check(Some("http://example.org")) && !check(Some("null")));
-    }
-
-    #[test]
-    fn a_request_that_is_too_long_gets_the_limit() {
-        let (status, problem) = failed(&Failure::Call(Error::Refused(WireError::TooLong(1_100_000))));
-        assert!(status == 413 && problem.to_string().contains("limit of 1048576 bytes"), "{problem}");
     }
 
     #[test]
