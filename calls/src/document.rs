@@ -51,6 +51,7 @@ pub fn document(program: &Program, title: &str, inputs: &[Input], outputs: &[Out
                 answers.iter().filter_map(|at| Some(schemas.of_type(&outputs.get(*at)?.element))).collect();
             let told = if let [only] = told.as_slice() { only.clone() } else { json!({ "anyOf": told }) };
             responses.insert("200".into(), json!({ "description": "the answer", "content": content(told) }));
+            responses.insert("500".into(), problem("the request has made the program panic, and had no effect"));
             let late = "no answer in time: it is unknown whether the request was carried out";
             responses.insert("504".into(), problem(late));
         }

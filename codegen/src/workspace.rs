@@ -27,6 +27,9 @@ const WORKSPACE: &str = "\n[workspace.lints]\n\n[profile.release]\ncodegen-units
     # What is measured: the fastest code, built at leisure.\n\
     [profile.measure]\ninherits = \"release\"\nlto = \"fat\"\ncodegen-units = 1\n";
 
+/// The setting that programs with `suki_runtime::poison` must not have, because guards catch panics.
+const ABORT: &str = "panic = \"abort\"\n";
+
 /// The form of a workspace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Form {
@@ -129,8 +132,14 @@ pub(crate) fn files(plan: &Plan, form: Form) -> Files {
     members.sort();
     let members: Vec<String> = members.iter().map(|member| format!("\"{member}\"")).collect();
     let head = format!("[workspace]\nresolver = \"3\"\nmembers = [{}]\n", members.join(", "));
+    let uses_guards =
+        plan.program.to_string().split(|letter: char| !letter.is_alphanumeric()).any(|word| word == "poison");
     let panics = matches!(form, Form::Simulation | Form::Closures { .. });
-    let profile = if panics { format!("\n[workspace.lints]\n{}", simulation::PROFILE) } else { WORKSPACE.into() };
+    let profile = match (panics, uses_guards) {
+        (true, _) => format!("\n[workspace.lints]\n{}", simulation::PROFILE),
+        (false, true) => WORKSPACE.replace(ABORT, ""),
+        (false, false) => WORKSPACE.into(),
+    };
     add("Cargo.toml".into(), format!("{head}{profile}"));
     files
 }

@@ -119,6 +119,7 @@ fn failed(failure: &Failure) -> Refused {
         Failure::Call(error) => {
             let status = match error {
                 Error::TimedOut { .. } => StatusCode::GATEWAY_TIMEOUT,
+                Error::Failed => StatusCode::INTERNAL_SERVER_ERROR,
                 Error::Refused(_) => StatusCode::PAYLOAD_TOO_LARGE,
                 _ => StatusCode::SERVICE_UNAVAILABLE,
             };

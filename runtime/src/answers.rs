@@ -45,6 +45,10 @@ pub fn answer(ask: impl FnOnce() -> Vec<u8>) -> Vec<u8> {
 /// # Panics
 /// A turn that is computed again asks more often than it did then: the program has changed.
 pub fn io(ask: impl FnOnce() -> Vec<u8>) -> Vec<u8> {
+    crate::poison::external(|| ask_or_repeat(ask))
+}
+
+fn ask_or_repeat(ask: impl FnOnce() -> Vec<u8>) -> Vec<u8> {
     let repeated = TURN.with_borrow_mut(|turn| match turn {
         Turn::Repeated(answers) => Some(answers.pop_front()),
         Turn::Plain | Turn::Logged(_) => None,
@@ -71,6 +75,11 @@ pub fn io(ask: impl FnOnce() -> Vec<u8>) -> Vec<u8> {
 /// Whether answers of this turn go to a log.
 pub fn is_logged() -> bool {
     TURN.with_borrow(|turn| matches!(turn, Turn::Logged(_)))
+}
+
+/// Whether the current turn is replayed from the log.
+pub(crate) fn is_repeated() -> bool {
+    TURN.with(|turn| turn.try_borrow().is_ok_and(|turn| matches!(*turn, Turn::Repeated(_))))
 }
 
 /// For how long closures on this thread have waited for answers.

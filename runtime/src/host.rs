@@ -40,6 +40,7 @@ pub fn say(line: &str) {
 pub struct Host {
     node: Box<dyn Node>,
     net: Net,
+    failures: Vec<(ClientId, u64)>,
 }
 
 /// The receiver of a message.
@@ -68,7 +69,7 @@ impl Host {
         node.start(disk)?;
         let mut net = Net::hosted(plan, me, incarnation);
         clients.iter().for_each(|(role, client)| net.meet_client(*role, *client));
-        Ok(Host { node, net })
+        Ok(Host { node, net, failures: Vec::new() })
     }
 
     /// Receives a message; the next turn handles it.
@@ -89,8 +90,14 @@ impl Host {
     #[inline]
     pub fn turn(&mut self, sent: impl FnMut(Receiver, Frame<'_>)) -> bool {
         self.node.turn(&mut self.net);
+        self.failures = crate::poison::take_failures();
         self.net.take_sent(sent);
         self.net.take_again()
+    }
+
+    /// The requests that the last turn has reported with [`fail`](crate::poison::fail), by client and number.
+    pub fn failures(&self) -> &[(ClientId, u64)] {
+        &self.failures
     }
 
     /// The log records of the last turn, encoded, by log. The host stores them and then calls [`Self::persisted`].

@@ -5,7 +5,7 @@
 //! `transport` TCP and Unix sockets, read into a `read_buffer`; `tls` who may connect; `membership` addresses; `client` the load driver, and what
 //! applications call a program with; `journal` logs on disk, `durable` processes that survive crashes, both in
 //! `block_file`s; `stage` how running processes change to another plan; `answers` what programs and files say to closures; `keep` what snapshots save, `msgpack` in which form; `op`, `lattice` the state of operators; `value` untyped values; `counters`,
-//! `metrics`, `log` monitoring; `limits`.
+//! `metrics`, `log` monitoring; `poison` rollback of requests that panic; `limits`.
 //! **Not in this room**: programs, plans, rules. This crate depends on none of ours: generated code is the only
 //! connection.
 //!
@@ -43,6 +43,7 @@ pub mod op;
 mod options;
 pub mod parent_watch;
 mod plan;
+pub mod poison;
 pub mod profile;
 mod read_buffer;
 pub mod route;

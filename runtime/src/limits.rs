@@ -96,6 +96,10 @@ pub const LINES_REMEMBERED_MAX: usize = 1_000;
 pub const REQUEST_BYTES_MAX: usize = 8 << 10;
 /// Connections on the admin address.
 pub const ADMIN_CONNECTIONS_MAX: usize = 16;
+/// Bytes of requests after which a small guarded state gets a new checkpoint.
+pub const CHECKPOINT_JOURNAL_BYTES_MIN: usize = 4 << 10;
+/// Lifetime of the checkpoint of a guarded state, as a multiple of the time that it took to encode.
+pub const CHECKPOINT_AGE_FACTOR: u32 = 50;
 /// Instances of a program, and so peers of a process.
 pub const INSTANCES_MAX: usize = 100_000;
 /// Bytes of a membership file.

@@ -5,6 +5,7 @@ mod clients;
 mod detour;
 mod durable;
 mod earlier;
+mod failures;
 mod hosted;
 #[cfg(feature = "durable")]
 mod links;
@@ -218,7 +219,7 @@ impl Net {
     /// Answers a client on its current connection; without one, the answer is dropped and counted.
     #[inline]
     pub fn reply<T: Serialize>(&mut self, channel: u16, client: ClientId, value: &T) {
-        let role = self.plan.channels.get(channel as usize).map_or(u16::MAX, |channel| channel.to);
+        let role = self.plan.channels.get(channel as usize).map_or_else(|| self.role_of(client), |channel| channel.to);
         let write = |out: &mut Vec<u8>| frame::append(out, channel, value);
         let Some(at) = self.clients.find(role, client) else {
             return self.counters.dropped += u64::from(!self.reply_to_earlier(channel, client, &write));

@@ -9,6 +9,7 @@ mod change;
 mod dial;
 mod maintenance;
 mod pacing;
+mod panics;
 mod pending;
 mod reader;
 mod stop;
@@ -97,6 +98,7 @@ fn serve_boxed(plan: &'static Plan, process: u16, text: Option<&str>, node: Make
         }
     };
     let place = Place { process, member: options.member, part: options.part };
+    panics::install_hook(plan.name(place));
     if settles {
         return settle(plan, process, &options, node(place));
     }
@@ -111,7 +113,6 @@ fn serve_boxed(plan: &'static Plan, process: u16, text: Option<&str>, node: Make
         let why = format!("{}: the program is not kept beside its state: {error}", plan.name(place));
         crate::log::plain(&why);
     }
-    end_on_panic();
     crate::transport::raise_descriptors();
     if let Some(Err(error)) = options.scratch.as_deref().map(crate::parent_watch::watch) {
         crate::log::plain(&format!("{}: no thread: {error}", plan.name(place)));
@@ -124,15 +125,6 @@ fn serve_boxed(plan: &'static Plan, process: u16, text: Option<&str>, node: Make
             ExitCode::FAILURE
         }
     }
-}
-
-/// Whoever panics ends the process, also where panics unwind: without its event loop it would only seem to live.
-fn end_on_panic() {
-    let tell = std::panic::take_hook();
-    std::panic::set_hook(Box::new(move |panic| {
-        tell(panic);
-        std::process::abort();
-    }));
 }
 
 /// The first argument where this program only makes a snapshot for itself.

@@ -113,6 +113,11 @@ where
     report
 }
 
+/// Returns the message of the last panic in a simulated program on this thread.
+pub(crate) fn last_panic() -> String {
+    PANIC_MESSAGE.with_borrow(Clone::clone)
+}
+
 /// Keeps the messages of panics in simulated programs. Other threads of this process may panic on their own account.
 fn keep_messages() {
     static HOOK: Once = Once::new();

@@ -167,6 +167,16 @@ where
         }
     }
 
+    /// Handles the report that a guard has rolled back request `seq` of a client.
+    ///
+    /// # Errors
+    /// The workload requires an answer to the request.
+    pub fn failed(&self, id: ClientId, seq: u64) -> Result<(), Violation> {
+        let client = self.all.iter().find(|client| client.id == id);
+        let Some(request) = client.and_then(|client| client.requests.awaited(seq)) else { return Ok(()) };
+        Err(Violation::new(Oracle::Panic, format!("{request:?} has failed: {}", crate::campaign::last_panic())))
+    }
+
     /// Whether a message is a lattice value for an observer that joins what it receives, and not an answer.
     pub fn joins(&self, channel: u16, payload: &[u8]) -> bool {
         let joined =

@@ -40,7 +40,7 @@ pub use suki_ir::View;
 pub use suki_macros::{cluster, data, external, flow, process, tick};
 pub use suki_runtime::client::application::{Error, Options, Watch};
 pub use suki_runtime::client::rng::Rng;
-pub use suki_runtime::{ClientId, MemberId, lattice};
+pub use suki_runtime::{ClientId, MemberId, lattice, poison};
 
 #[doc(hidden)]
 pub use inventory;

@@ -232,6 +232,8 @@ where
             self.clients[client as usize].links[place].received(frame)?;
             if frame.channel < frame::CONTROL {
                 self.reply(client, frame.channel, frame.payload, now_ns);
+            } else if frame.channel == frame::FAILED {
+                self.failed(client, crate::wire::decode(frame.payload)?);
             }
         }
         if self.clients[client as usize].links[place].acknowledge() {
@@ -419,6 +421,15 @@ where
                 self.figures.counts.redirected += 1;
                 self.send(client, slot);
             }
+        }
+    }
+
+    /// Counts a request that has made the program panic as a wrong answer.
+    fn failed(&mut self, client: u32, i: u64) {
+        let requests = &mut self.clients[client as usize].requests;
+        if let Some(request) = requests.awaited(i) {
+            self.figures.wrong(|| format!("{request:?} has made the program panic"));
+            requests.forget(i);
         }
     }
 

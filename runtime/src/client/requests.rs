@@ -130,6 +130,11 @@ impl<W: Workload> Requests<W> {
         self.slots.iter().flatten()
     }
 
+    /// Finds request `i` if it is outstanding and must be answered.
+    pub fn awaited(&self, i: u64) -> Option<&W::Request> {
+        self.all_waiting().find(|waiting| waiting.i == i && !waiting.is_optional).map(|waiting| &waiting.request)
+    }
+
     /// Creates request `i`, whose number is new to all clients and which is due at `due_ns`. It is outstanding if it
     /// expects an answer. None: too many are outstanding.
     #[inline]

@@ -33,6 +33,7 @@ pub async fn maintain(core: Rc<Core>) {
         net.check_peers();
         net.check_clients(FRAME_ROUNDS_MAX);
         net.check_settling();
+        crate::poison::expire_checkpoints();
         net.log.end_round();
     }
 }

@@ -16,11 +16,14 @@ pub const PING: u16 = CONTROL + 1;
 pub const PIECE: u16 = CONTROL + 2;
 /// Reports back-pressure; the payload is the distance to the nearest slow process as `u8`, 0 for none.
 pub const PRESSURE: u16 = CONTROL + 3;
+/// Reports to a client that a request has failed without effect; the payload is the request's number, encoded as a `u64` element.
+/// It is part of the stream, like a reply. Clients of earlier releases count it and ignore it.
+pub const FAILED: u16 = CONTROL + 8;
 
 /// Whether frames of a channel stand between those of the stream, and are not counted.
 #[inline]
 pub fn is_control(channel: u16) -> bool {
-    channel >= CONTROL && channel != PIECE
+    channel >= CONTROL && channel != PIECE && channel != FAILED
 }
 
 /// A frame in a buffer.

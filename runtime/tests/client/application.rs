@@ -103,6 +103,22 @@ fn an_answer_that_does_not_come_is_an_error() {
 }
 
 #[test]
+fn a_failed_request_is_an_error_for_its_caller_only() {
+    with(
+        Fault::Fail,
+        |_| {},
+        async |client| {
+            let others = count_all(&client, 20, 20);
+            let error = client.call((0, 100, Some(0))).await.expect_err("the server fails this request");
+            assert!(matches!(error, Error::Failed) && !error.is_unknown(), "{error}");
+            for task in others {
+                task.await.expect("other requests are answered");
+            }
+        },
+    );
+}
+
+#[test]
 fn too_many_wait() {
     let few = |options: &mut Options| options.outstanding = 1;
     with(Fault::Forget, few, async |client| {

@@ -46,6 +46,7 @@ pub enum Fault {
     Invent,
     Stale,
     Garble,
+    Fail,
 }
 
 struct Server {
@@ -71,6 +72,10 @@ impl Node for Server {
     fn turn(&mut self, net: &mut Net) {
         for (client, (seq, key, put)) in self.arrived.drain(..) {
             self.count += 1;
+            if self.fault == Fault::Fail && put == Some(0) {
+                suki_runtime::poison::fail(client, seq);
+                continue;
+            }
             let value = self.values.entry(key).or_insert(0);
             let before = *value;
             let is_odd = self.count.is_multiple_of(100);
@@ -85,7 +90,13 @@ impl Node for Server {
                 Fault::Repeat if is_odd => net.reply(1, client, &reply),
                 Fault::Invent if is_odd => net.reply(1, client, &(seq + 1_000_000_000, before)),
                 Fault::Garble if is_odd => net.reply(1, client, &7_u8),
-                Fault::None | Fault::Forget | Fault::Repeat | Fault::Invent | Fault::Stale | Fault::Garble => {}
+                Fault::None
+                | Fault::Forget
+                | Fault::Repeat
+                | Fault::Invent
+                | Fault::Stale
+                | Fault::Garble
+                | Fault::Fail => {}
             }
             net.reply(1, client, &reply);
         }

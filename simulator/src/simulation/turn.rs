@@ -61,6 +61,7 @@ where
         if let Some(ended) = host.ended() {
             return Err(Violation::new(Oracle::Failed, format!("{}: {ended}", topology.name(place))));
         }
+        host.failures().iter().try_for_each(|(client, seq)| self.clients.failed(*client, *seq))?;
         process.pending = host.take_records();
         process.is_due = false;
         process.is_syncing = !process.pending.is_empty();

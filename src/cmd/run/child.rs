@@ -32,6 +32,20 @@ impl Panics {
     }
 }
 
+/// A panic that has ended a process.
+#[derive(serde::Deserialize)]
+struct Panic {
+    why: String,
+    at: String,
+}
+
+impl Panic {
+    /// Reads a line of a log.
+    fn of(line: &str) -> Option<Panic> {
+        line.contains(r#""event":"panic""#).then(|| serde_json::from_str(line).ok())?
+    }
+}
+
 /// One process that runs.
 pub struct Started {
     /// What messages call it.
@@ -103,24 +117,28 @@ impl Started {
         &self.log
     }
 
-    /// The last it had to say; of a panic the beginning, since a trace may follow.
+    /// The last lines of its log, with a panic written out as text.
     pub fn last_words(&self) -> Vec<String> {
-        let text = std::fs::read(&self.log).unwrap_or_default();
-        let text = String::from_utf8_lossy(&text);
-        let lines: Vec<&str> = text.lines().collect();
-        let panic = lines.iter().rposition(|line| line.contains("panicked at"));
-        let tail = lines.len().saturating_sub(TAIL_LINES);
-        let shown = lines[panic.map_or(tail, |panic| panic.min(tail))..].iter().take(TAIL_LINES);
-        shown.map(ToString::to_string).collect()
+        let lines = self.last_lines();
+        let shown = |line: &String| match Panic::of(line) {
+            Some(Panic { why, at }) => format!("panicked at {at}:\n{why}"),
+            None => line.clone(),
+        };
+        lines.iter().map(shown).collect::<Vec<_>>().join("\n").lines().map(Into::into).collect()
     }
 
     /// Why a program or file that it uses has ended it, if one has: that says itself what to do, and no trace helps.
     pub fn refusal(&self) -> Option<Vec<String>> {
-        let words = self.last_words();
-        let (_, behind) = words.first()?.split_once("panicked at")?.1.split_once("connectors")?;
-        let is_said = |line: &String| !line.starts_with("stack backtrace") && !line.starts_with("note: run with");
-        let said: Vec<String> = words.iter().skip(1).take_while(|line| is_said(line)).cloned().collect();
-        (behind.split('/').nth(1) == Some("src") && !said.is_empty()).then_some(said)
+        let Panic { why, at } = self.last_lines().iter().rev().find_map(|line| Panic::of(line))?;
+        let (_, behind) = at.split_once("connectors")?;
+        (behind.split('/').nth(1) == Some("src")).then(|| why.lines().map(Into::into).collect())
+    }
+
+    fn last_lines(&self) -> Vec<String> {
+        let text = std::fs::read(&self.log).unwrap_or_default();
+        let text = String::from_utf8_lossy(&text);
+        let lines: Vec<&str> = text.lines().collect();
+        lines[lines.len().saturating_sub(TAIL_LINES)..].iter().map(ToString::to_string).collect()
     }
 
     fn signal(&mut self, signal: Signal) {

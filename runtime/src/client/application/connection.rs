@@ -106,7 +106,7 @@ impl Connection {
             Ok(Asked { shared: &self.shared, i, answer }.answer().await)
         });
         match answered.await {
-            Ok(Ok(Some(reply))) => Ok(reply),
+            Ok(Ok(Some(result))) => result,
             Ok(Err(error)) => Err(error),
             Ok(Ok(None)) | Err(_) if is_sent => Err(self.timed_out(patience)),
             Ok(Ok(None)) | Err(_) => Err(self.busy(patience)),
@@ -149,11 +149,11 @@ impl Connection {
 struct Asked<'a> {
     shared: &'a Shared,
     i: u64,
-    answer: oneshot::Receiver<Reply>,
+    answer: oneshot::Receiver<Result<Reply, Error>>,
 }
 
 impl Asked<'_> {
-    async fn answer(mut self) -> Option<Reply> {
+    async fn answer(mut self) -> Option<Result<Reply, Error>> {
         (&mut self.answer).await.ok()
     }
 }

@@ -56,6 +56,9 @@ pub enum Error {
     /// The request was not sent: it is longer than a message may be, or has no encoding.
     #[error("not sent: {0}")]
     Refused(WireError),
+    /// The request has made the program panic, and was rolled back.
+    #[error("the request has made the program panic, and had no effect: see `request_failed` in the service's log")]
+    Failed,
 }
 
 /// The same words as for people: this is what a `main` prints that ends with an error.

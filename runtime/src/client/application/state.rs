@@ -44,7 +44,7 @@ pub(super) struct State {
     /// The number of the next request.
     next: u64,
     /// Who waits for an answer, by the number of the request.
-    waiting: FxHashMap<u64, oneshot::Sender<Reply>>,
+    waiting: FxHashMap<u64, oneshot::Sender<Result<Reply, Error>>>,
     watchers: Vec<Watcher>,
     started: Instant,
     /// The usual time from when a request is sent to its answer: a moving average.
@@ -143,7 +143,7 @@ impl State {
     }
 
     /// Sends a new request. Its number, and where the answer will come.
-    pub fn ask(&mut self, request: Request) -> Result<(u64, oneshot::Receiver<Reply>), WireError> {
+    pub fn ask(&mut self, request: Request) -> Result<(u64, oneshot::Receiver<Result<Reply, Error>>), WireError> {
         let i = self.next;
         self.next += 1;
         let request = self.program.again(&request, &self.requests.first_attempt(i), &mut Rng::new(0, 0, 0));
@@ -189,6 +189,8 @@ impl State {
             self.links[link].received(frame)?;
             if frame.channel < frame::CONTROL {
                 self.reply(frame.channel, frame.payload)?;
+            } else if frame.channel == frame::FAILED {
+                self.failed(crate::wire::decode(frame.payload)?);
             }
         }
         Ok(taken)
@@ -202,7 +204,7 @@ impl State {
                 self.usual_ns = (7 * self.usual_ns + now_ns.saturating_sub(request.sent_ns)) / 8;
                 if let Some(waiting) = self.waiting.remove(&request.i) {
                     // Whoever asked may have gone.
-                    let _ = waiting.send(reply);
+                    let _ = waiting.send(Ok(reply));
                 }
             }
             Outcome::Notice | Outcome::Wrong => self.watchers.retain_mut(|watcher| watcher(&reply)),
@@ -210,6 +212,15 @@ impl State {
             Outcome::Duplicated | Outcome::Repeated | Outcome::Stale => {}
         }
         Ok(())
+    }
+
+    /// Ends request `i` with an error, unless it is over.
+    fn failed(&mut self, i: u64) {
+        if let Some(waiting) = self.waiting.remove(&i) {
+            self.requests.forget(i);
+            // The caller may have gone.
+            let _ = waiting.send(Err(Error::Failed));
+        }
     }
 
     /// Sends overdue requests again.
