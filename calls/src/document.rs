@@ -53,6 +53,7 @@ pub fn document(program: &Program, title: &str, inputs: &[Input], outputs: &[Out
             responses.insert("200".into(), json!({ "description": "the answer", "content": content(told) }));
             responses.insert("500".into(), problem("the request has made the program panic, and had no effect"));
             let late = "no answer in time: it is unknown whether the request was carried out";
+            responses.insert("502".into(), problem("carried out, but the answer exceeds the size limit"));
             responses.insert("504".into(), problem(late));
         }
         responses.insert("400".into(), problem("the body is not as described; says where"));

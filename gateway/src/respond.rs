@@ -120,7 +120,8 @@ fn failed(failure: &Failure) -> Refused {
             let status = match error {
                 Error::TimedOut { .. } => StatusCode::GATEWAY_TIMEOUT,
                 Error::Failed => StatusCode::INTERNAL_SERVER_ERROR,
-                Error::Refused(_) => StatusCode::PAYLOAD_TOO_LARGE,
+                Error::Refused(_) | Error::RequestTooLong { .. } => StatusCode::PAYLOAD_TOO_LARGE,
+                Error::ReplyTooLong { .. } => StatusCode::BAD_GATEWAY,
                 _ => StatusCode::SERVICE_UNAVAILABLE,
             };
             (status, json!({ "error": error.to_string(), "unknown": error.is_unknown() }))
@@ -182,6 +183,18 @@ mod tests {
         };
         assert!(check(None) && check(Some("http://localhost:8080")));
         assert!(!check(Some("http://example.org")) && !check(Some("null")));
+    }
+
+    #[test]
+    fn messages_above_the_limit_name_it() {
+        let (bytes, limit) = (3_000_000, 1 << 20);
+        for (error, expected) in
+            [(Error::RequestTooLong { bytes, limit }, 413), (Error::ReplyTooLong { bytes, limit }, 502)]
+        {
+            let (status, problem) = failed(&Failure::Call(error));
+            assert_eq!((status.as_u16(), &problem["unknown"]), (expected, &json!(expected == 502)));
+            assert!(problem.to_string().contains("the limit is 1048576"), "{problem}");
+        }
     }
 
     #[test]

@@ -125,6 +125,11 @@ impl TurnLog {
         self.said = (self.said ^ to ^ XxHash3_64::oneshot(frame)).wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(29);
     }
 
+    /// Checks whether an entry waits for a turn.
+    pub fn is_due(&self) -> bool {
+        self.is_due
+    }
+
     /// Whether everything that has come in is on disk.
     pub fn is_idle(&self) -> bool {
         !self.is_due && self.writer.as_ref().is_none_or(|writer| writer.shared.lock().is_idle())
@@ -145,6 +150,7 @@ impl TurnLog {
             Entry::Turn.append(block);
         }
         block.append(&mut self.entries);
+        self.entries.shrink_to(SPARE_BYTES_MAX);
     }
 
     /// Ends a turn.

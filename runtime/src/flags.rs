@@ -1,6 +1,6 @@
 //! The command line of a process.
 
-use crate::limits::LOG_BYTES;
+use crate::limits::{LOG_BYTES, MESSAGE_BYTES_MAX};
 use crate::{Address, Flush, Membership, Options};
 
 /// The help text, printed after an error.
@@ -13,10 +13,14 @@ pub const USAGE: &str = "\
 --data DIR         where the logs are kept
 --durable yes|no   keep the whole state there: a crash is only a pause; all processes and clients choose alike (no)
 --log-bytes N      how much log a durable process keeps beside its snapshots, unless the state is larger (134217728)
+--message-mib N    the size limit of a request or reply in MiB, from 1 to 128 ($SUKI_MESSAGE_MIB, or 32)
 --tls FOLDER       connect only with those that have a certificate of this program: ca.crt, tls.crt and tls.key are there
 --admin ADDRESS    where /metrics, /counters, /health, /live and /ready are served
 --slow-cpu Q       make do with this share of a core, above 0 and at most 1
 --scratch DIR      end when the standard input does, and remove this folder then";
+
+/// The variable with the default of `--message-mib`. It reaches the processes that `run` starts.
+const MESSAGE_MIB: &str = "SUKI_MESSAGE_MIB";
 
 /// Parses the flags.
 ///
@@ -26,6 +30,7 @@ pub fn read(arguments: impl Iterator<Item = String>) -> Result<Options, String> 
     let (mut member, mut part, mut membership) = (0, 0, None);
     let (mut listen, mut flush, mut data, mut admin, mut slow_cpu) = (None, Flush::default(), None, None, None);
     let (mut scratch, mut durable, mut log_bytes, mut tls) = (None, false, LOG_BYTES, None);
+    let mut message_mib = std::env::var(MESSAGE_MIB).ok().map(|value| mebibytes(MESSAGE_MIB, &value)).transpose()?;
     let mut arguments = arguments;
     while let Some(flag) = arguments.next() {
         let value = arguments.next().ok_or_else(|| format!("{flag} needs a value"))?;
@@ -45,6 +50,7 @@ pub fn read(arguments: impl Iterator<Item = String>) -> Result<Options, String> 
             "--data" => data = Some(value.into()),
             "--durable" => durable = yes_or_no(&value).ok_or_else(wrong)?,
             "--log-bytes" => log_bytes = value.parse().map_err(|_| wrong())?,
+            "--message-mib" => message_mib = Some(mebibytes(&flag, &value)?),
             "--tls" => tls = Some(value.into()),
             "--admin" => admin = Some(address(&value)?),
             "--slow-cpu" => slow_cpu = Some(share(&value).ok_or_else(wrong)?),
@@ -57,7 +63,14 @@ pub fn read(arguments: impl Iterator<Item = String>) -> Result<Options, String> 
         return Err("--durable needs --data".into());
     }
     let others = Options::new(member, part, membership);
-    Ok(Options { listen, flush, data, durable, log_bytes, tls, admin, slow_cpu, scratch, ..others })
+    let message_mib = message_mib.unwrap_or(others.message_mib);
+    Ok(Options { listen, flush, data, durable, log_bytes, message_mib, tls, admin, slow_cpu, scratch, ..others })
+}
+
+fn mebibytes(name: &str, value: &str) -> Result<usize, String> {
+    let most = MESSAGE_BYTES_MAX >> 20;
+    let found = value.parse().ok().filter(|mib| (1..=most).contains(mib));
+    found.ok_or_else(|| format!("{name} cannot be `{value}`: give a number from 1 to {most}"))
 }
 
 fn address(text: &str) -> Result<Address, String> {
@@ -95,6 +108,7 @@ mod tests {
         check("--slow-cpu 0", "--slow-cpu cannot be `0`");
         check("--slow-cpu 2", "--slow-cpu cannot be `2`");
         check("--verbose yes", "there is no flag --verbose");
+        check("--message-mib 129", "--message-mib cannot be `129`: give a number from 1 to 128");
         check("--durable 1", "--durable cannot be `1`");
         check("--log-bytes 1M", "--log-bytes cannot be `1M`");
         check(&format!("--durable yes --membership {}", std::env::temp_dir().display()), "--durable needs --data");

@@ -13,7 +13,7 @@ use layout::{Layout, Names};
 pub(crate) use repartition::repartition;
 
 use crate::block_file::{self, BLOCK_HEADER_BYTES, BlockError, BlockFile, Cut};
-use crate::limits::FRAME_BYTES_MAX;
+use crate::limits::{ELEMENT_BYTES_MAX, FRAME_BYTES_MAX};
 use crate::wire::{Codec, Wire, WireError};
 use crate::{Log, Place, Plan};
 use serde::Serialize;
@@ -253,7 +253,8 @@ impl Journal {
         open.pending.resize(start, 0);
         let encoded = Wire::encode(value, &mut open.pending);
         let length = open.pending.len() - start;
-        let fits = if length > FRAME_BYTES_MAX { Err(WireError::TooLong(length)) } else { Ok(()) };
+        let length_max = if matches!(open.file, Stored::Records(_)) { FRAME_BYTES_MAX } else { ELEMENT_BYTES_MAX };
+        let fits = if length > length_max { Err(WireError::TooLong(length)) } else { Ok(()) };
         if let Err(error) = encoded.and(fits) {
             open.pending.truncate(before);
             return Err(error);

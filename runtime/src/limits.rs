@@ -3,7 +3,7 @@
 /// Payload of one frame.
 pub const FRAME_BYTES_MAX: usize = 1 << 20;
 /// One element between processes. Longer ones than a frame travel in pieces.
-pub const ELEMENT_BYTES_MAX: usize = 32 << 20;
+pub const ELEMENT_BYTES_MAX: usize = 512 << 20;
 /// Default size limit of an encoded request or reply.
 pub const MESSAGE_BYTES: usize = 32 << 20;
 /// Largest value to which that limit can be set.
@@ -12,7 +12,7 @@ pub const MESSAGE_BYTES_MAX: usize = 128 << 20;
 pub const QUEUE_BYTES_MAX: usize = 64 << 20;
 /// The same for a peer that reads, although too slowly, or that has not started yet.
 pub const QUEUE_BYTES_AWAITED_MAX: usize = 1 << 30;
-/// The same in a durable process, whose peers come back.
+/// Bytes that a durable process keeps for a peer that has taken nothing for [`BACKLOG_ROUNDS_MAX`] rounds.
 pub const QUEUE_BYTES_DURABLE_MAX: usize = 256 << 20;
 /// Bytes of log that a durable process keeps beside its snapshots by default; more if its state is larger.
 pub const LOG_BYTES: u64 = 128 << 20;
@@ -20,13 +20,20 @@ pub const LOG_BYTES: u64 = 128 << 20;
 pub const UNLOGGED_BYTES_MAX: usize = 16 << 20;
 /// Unwritten bytes for a peer that is still reading. Above it clients and timers are delayed, until half of it is left.
 pub const QUEUE_BYTES_HIGH: usize = 4 << 20;
-/// Bytes that a client has not read yet. Above half of it the client's inputs are delayed, beyond it the connection is
-/// closed.
+/// Undelivered replies of a client above which its requests wait.
+pub const CLIENT_BACKLOG_BYTES: usize = 4 << 20;
+/// Undelivered replies above which earlier releases ended a session. It applies only when their logs are replayed.
 pub const CLIENT_QUEUE_BYTES_MAX: usize = 8 << 20;
-/// Bytes not yet read by all clients together.
+/// Undelivered replies of all clients whose backlog has not shrunk for [`BACKLOG_ROUNDS_MAX`] rounds.
 pub const CLIENT_QUEUES_BYTES_MAX: usize = 512 << 20;
+/// Undelivered replies of all clients that have read nothing for one round.
+pub const CLIENT_QUEUES_BYTES_CEILING: usize = 2 << 30;
 /// Read buffers of all clients together, beyond their initial size.
-pub const CLIENT_BUFFERS_BYTES_MAX: usize = 256 << 20;
+pub const CLIENT_BUFFERS_BYTES_MAX: usize = 512 << 20;
+/// Bytes of waiting requests that are read past, to find the acknowledgements behind them.
+pub const READ_AHEAD_BYTES_MAX: usize = 256 << 10;
+/// Requests of a client that the first turn of a burst handles.
+pub const REQUEST_BATCH_MIN: usize = 8;
 /// Bytes received from a peer before an acknowledgement is sent.
 pub const ACKNOWLEDGE_EVERY_BYTES: u64 = 32 << 10;
 /// Initial size of a read buffer.
@@ -41,6 +48,10 @@ pub const TURN_BYTES_MIN: usize = 64;
 pub const TURN_MS_MAX: u64 = 20;
 /// Connections of clients.
 pub const CLIENTS_MAX: usize = 10_000;
+/// Sessions of a durable process, with or without a connection.
+pub const SESSIONS_MAX: usize = 2 * CLIENTS_MAX;
+/// Sessions without a connection that end together when there are too many.
+pub const SESSIONS_EVICTED: usize = 500;
 /// Earlier plans whose clients are still served.
 pub const EARLIER_PLANS_MAX: usize = 8;
 /// Descriptors that clients leave to files, handshakes, and connections to the admin address.
@@ -71,6 +82,8 @@ pub const DIAL_ROUNDS_MAX: u32 = 4;
 pub const AWAY_ROUNDS_MAX: u32 = 40;
 /// Rounds without a connection to a client before a durable process forgets its session: an hour.
 pub const CLIENT_AWAY_ROUNDS_MAX: u32 = 14_400;
+/// Rounds in which a receiver has to reduce its backlog before it counts as stuck.
+pub const BACKLOG_ROUNDS_MAX: u32 = 40;
 /// Rounds from the first to the last byte of a frame.
 pub const FRAME_ROUNDS_MAX: u32 = 40;
 /// Rounds in which a peer reads nothing of a long queue before clients and timers are no longer delayed for it. More for

@@ -11,6 +11,8 @@ mod hosted;
 mod links;
 mod peers;
 mod pressure;
+mod replies;
+mod requests;
 mod send_queue;
 
 pub(crate) use clients::Admission;
@@ -22,15 +24,16 @@ pub(crate) use earlier::{EarlierPlace, EarlierPlan, FIRST_ROLE, Port};
 #[cfg(feature = "durable")]
 pub(crate) use links::Links;
 pub(crate) use peers::{Peer, State};
+pub(crate) use requests::Gate;
 pub(crate) use send_queue::{Connection, SendQueue};
 
 use crate::counters::Counters;
 use crate::durable::TurnLog;
 use crate::journal::Journal;
-use crate::limits::{CLIENT_QUEUE_BYTES_MAX, CLIENT_QUEUES_BYTES_MAX, QUEUE_BYTES_MAX, REFUSAL_LINES_PER_ROUND_MAX};
+use crate::limits::{MESSAGE_BYTES, QUEUE_BYTES_MAX, READ_BYTES_MAX, REFUSAL_LINES_PER_ROUND_MAX};
 use crate::log::{Level, Logger};
 use crate::wire::{WireError, frame};
-use crate::{ClientId, ExitReason, Flush, Instance, Place, Plan};
+use crate::{ExitReason, Flush, Instance, Place, Plan};
 use clients::Clients;
 use detour::Detour;
 use peers::Peers;
@@ -60,6 +63,9 @@ pub struct Net {
     pub(crate) journal: Journal,
     /// What comes in and goes out, in a durable process.
     pub(crate) durable: Option<TurnLog>,
+    /// The size limit of requests and replies. `None` while turns of an earlier release are replayed: these logs record no limit,
+    /// and their turns dropped clients and peers with long queues.
+    pub(crate) message_limit: Option<usize>,
     /// Clients with sessions that have sent something in this turn.
     heard: Vec<usize>,
     has_lossy: bool,
@@ -105,6 +111,7 @@ impl Net {
             clients: Clients::default(),
             journal,
             durable: None,
+            message_limit: Some(MESSAGE_BYTES),
             heard: Vec::new(),
             has_lossy: plan.channels.iter().any(|channel| channel.lossy),
             counters: Counters::new(plan.channels.len()),
@@ -216,42 +223,6 @@ impl Net {
         }
     }
 
-    /// Answers a client on its current connection; without one, the answer is dropped and counted.
-    #[inline]
-    pub fn reply<T: Serialize>(&mut self, channel: u16, client: ClientId, value: &T) {
-        let role = self.plan.channels.get(channel as usize).map_or_else(|| self.role_of(client), |channel| channel.to);
-        let write = |out: &mut Vec<u8>| frame::append(out, channel, value);
-        let Some(at) = self.clients.find(role, client) else {
-            return self.counters.dropped += u64::from(!self.reply_to_earlier(channel, client, &write));
-        };
-        let Some(queue) = self.clients.queue(at) else { return self.counters.dropped += 1 };
-        match write(queue.outbox.end()) {
-            Ok(bytes) if queue.has_session => {
-                self.count_out(channel, bytes);
-                self.replied(at, bytes);
-            }
-            Ok(bytes) => {
-                if self.durable.as_ref().is_some_and(TurnLog::is_live) {
-                    queue.outbox.hold(bytes);
-                }
-                let kept_bytes = queue.outbox.kept_bytes();
-                self.count_out(channel, bytes);
-                self.clients.kept_bytes += bytes;
-                self.touched(Target::Client(at));
-                if kept_bytes > CLIENT_QUEUE_BYTES_MAX || self.clients.kept_bytes > CLIENT_QUEUES_BYTES_MAX {
-                    self.counters.clients_overflowed += 1;
-                    self.log.refusal("client_does_not_read", &[("client", &client.number())]);
-                    self.close_client(at);
-                }
-                if !self.earlier.0.is_empty() {
-                    // When the turn is computed again, a client without a session is not known.
-                    self.reply_to_earlier(channel, client, &write);
-                }
-            }
-            Err(error) => self.unsendable(channel, &error),
-        }
-    }
-
     /// Appends an element to a log. After the turn it is synced, then [`Node::persisted`](crate::Node::persisted) is
     /// called.
     pub fn persist<T: Serialize>(&mut self, log: u16, value: &T) {
@@ -283,7 +254,7 @@ impl Net {
             }
             self.say(Target::Peer(index), bytes);
         }
-        if self.peers.all[index].queue.outbox.kept_bytes() > QUEUE_BYTES_MAX && self.peers.all[index].is_full() {
+        if self.peers.all[index].queue.outbox.kept_bytes() > QUEUE_BYTES_MAX && self.overflows(index) {
             return self.give_up(index, "its queue is full");
         }
         if self.plan.channels.get(channel as usize).is_some_and(|channel| channel.piggyback) {
@@ -355,31 +326,35 @@ impl Net {
             Target::Client(at) => (self.clients.queue(at), &mut self.counters),
         };
         let Some(queue) = queue else { return };
-        let before_bytes = queue.outbox.unwritten().len();
         let flushed = queue.flush(counters);
         let unwritten_bytes = queue.outbox.unwritten().len();
         match target {
             Target::Peer(index) => self.peers.queued(index, unwritten_bytes, &self.capacity_available),
-            Target::Client(at) if queue.has_session => {
-                if flushed == Flushed::All {
-                    queue.capacity_available.notify_one();
-                } else if flushed == Flushed::Broken {
-                    self.close_client(at);
+            Target::Client(_) => {
+                // The reader goes on until the end of a broken connection: the client may have sent requests before it left.
+                if let Some(connection) = queue.connection.as_ref().filter(|_| flushed == Flushed::Broken) {
+                    connection.is_broken.set(true);
+                    if !queue.has_session {
+                        queue.outbox.pretend_written();
+                    }
                 }
-            }
-            Target::Client(at) => {
-                queue.outbox.forget_written();
-                if flushed == Flushed::All {
-                    queue.capacity_available.notify_one();
+                if !queue.has_session {
+                    queue.outbox.forget_written();
                 }
-                self.clients.kept_bytes -= before_bytes - unwritten_bytes;
-                // The reader of this connection may be waiting for the client to read its replies, which will not
-                // happen. The reader of a peer notices the end itself.
-                if flushed == Flushed::Broken {
-                    self.close_client(at);
+                if flushed != Flushed::Some {
+                    queue.capacity_available.notify_one();
                 }
             }
         }
+    }
+
+    /// Returns the memory that long messages have left in buffers.
+    pub(crate) fn trim(&mut self) {
+        self.peers.all.iter_mut().for_each(|peer| peer.queue.outbox.trim());
+        self.scratch.clear();
+        self.scratch.shrink_to(READ_BYTES_MAX);
+        self.own.shrink_to(READ_BYTES_MAX);
+        self.clients.trim();
     }
 
     /// The peers that should be connected and are not.
@@ -399,7 +374,9 @@ impl Net {
 
     /// Whether no messages are left for connected receivers.
     pub(crate) fn is_drained(&self) -> bool {
-        let idle = |queue: &SendQueue| queue.connection.is_none() || queue.outbox.unwritten().is_empty();
+        let idle = |queue: &SendQueue| {
+            queue.connection.as_ref().is_none_or(|it| it.is_broken.get()) || queue.outbox.unwritten().is_empty()
+        };
         !self.again
             && self.durable.as_ref().is_none_or(TurnLog::is_idle)
             && self.peers.all.iter().all(|peer| idle(&peer.queue))

@@ -1,6 +1,6 @@
 //! The options of a process.
 
-use crate::limits::LOG_BYTES;
+use crate::limits::{LOG_BYTES, MESSAGE_BYTES, MESSAGE_BYTES_MAX};
 use crate::{Address, Membership};
 use std::path::PathBuf;
 use std::process::Command;
@@ -40,6 +40,8 @@ pub struct Options {
     pub settle: Option<fn() -> Command>,
     /// Bytes of log that a durable process keeps beside its snapshots, unless the state is larger.
     pub log_bytes: u64,
+    /// The size limit of an encoded request or reply in MiB, from 1 to 128.
+    pub message_mib: usize,
     /// The folder with the certificates that TCP connections are made with; none: anybody can connect.
     pub tls: Option<PathBuf>,
     /// The address of metrics and health checks.
@@ -65,12 +67,18 @@ impl Options {
             durable: false,
             settle: None,
             log_bytes: LOG_BYTES,
+            message_mib: MESSAGE_BYTES >> 20,
             tls: None,
             admin: None,
             slow_cpu: None,
             scratch: None,
             stop: Stop::default(),
         }
+    }
+
+    /// Returns the size limit of requests and replies.
+    pub(crate) fn message_bytes(&self) -> usize {
+        self.message_mib.clamp(1, MESSAGE_BYTES_MAX >> 20) << 20
     }
 }
 

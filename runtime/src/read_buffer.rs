@@ -1,6 +1,6 @@
-//! The read buffer of a connection. Between two reads it has at most the beginning of one frame.
+//! The read buffer of a connection. It holds received bytes until a whole frame or message can be handled.
 
-use crate::limits::{CLIENT_BUFFERS_BYTES_MAX, READ_BYTES_MAX, READ_BYTES_MIN};
+use crate::limits::{CLIENT_BUFFERS_BYTES_MAX, FRAME_BYTES_MAX, READ_BYTES_MAX, READ_BYTES_MIN};
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
@@ -34,14 +34,14 @@ impl ReadBuffer {
         self.fresh as u64
     }
 
-    /// Reads once, at most so many bytes; returns 0 at the end of the connection. The buffer doubles when it is full, so its
-    /// size follows the received bytes.
+    /// Reads once, at most so many bytes; returns 0 at the end of the connection. The buffer grows when it is full, so its
+    /// size follows the received bytes. Cancelling the read loses nothing.
     ///
     /// # Errors
     /// `OutOfMemory` if the shared limit is exceeded, else the error of the system.
     pub async fn fill(&mut self, reading: &mut (impl AsyncRead + Unpin), bytes_max: usize) -> io::Result<usize> {
         if self.end == self.space.len() || (self.fresh == self.space.len() && self.fresh < READ_BYTES_MAX) {
-            self.resize(self.space.len() * 2)?;
+            self.resize(self.space.len() + self.space.len().min(FRAME_BYTES_MAX))?;
         }
         let end = self.space.len().min(self.end + bytes_max);
         self.fresh = reading.read(&mut self.space[self.end..end]).await?;
@@ -52,6 +52,9 @@ impl ReadBuffer {
     /// Removes the first `count` bytes.
     #[inline]
     pub fn consume(&mut self, count: usize) {
+        if count == 0 {
+            return;
+        }
         self.space.copy_within(count..self.end, 0);
         self.end -= count;
         if self.space.len() > READ_BYTES_MAX && self.end <= READ_BYTES_MAX {

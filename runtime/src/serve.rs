@@ -12,6 +12,7 @@ mod pacing;
 mod panics;
 mod pending;
 mod reader;
+mod requests;
 mod stop;
 #[cfg(feature = "durable")]
 mod taking_over;
@@ -22,7 +23,7 @@ use crate::block_file::Cut;
 use crate::durable::TurnLog;
 use crate::ids::random_id;
 use crate::journal::{Journal, NewTypes, repartition};
-use crate::limits::READ_BYTES_MAX;
+use crate::limits::{CLIENT_BUFFERS_BYTES_MAX, READ_BYTES_MAX};
 use crate::log::{Level, Logger};
 use crate::net::Net;
 use crate::tls::{Tls, instance_name};
@@ -36,7 +37,7 @@ use std::process::{Command, ExitCode};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, Semaphore};
 use tokio::task::{LocalSet, spawn_local};
 
 /// The state shared by all tasks of a process. Borrows never last across an `await`.
@@ -58,6 +59,8 @@ pub(crate) struct Core {
     pub pacing: Pacing,
     /// Bytes of the clients' read buffers.
     pub client_buffers: Arc<AtomicUsize>,
+    /// Permits to receive a request that is longer than a frame. Clients wait for one, so that their buffers fit into memory.
+    pub uploads: Semaphore,
 }
 
 /// Creates the node of a process.
@@ -205,6 +208,7 @@ async fn start(
     let (journal, recovered) = Journal::open(plan, me, options.data.as_deref(), options.durable, &node.log_keys())?;
     let mut net = Net::new(plan, me, random_id(), options.flush, journal);
     net.agree(node.forms());
+    net.message_limit = Some(options.message_bytes());
     if options.durable {
         let folder = options.data.as_deref().ok_or(JournalError::NoFolder)?;
         durable::open(&mut *node, &mut net, &recovered, folder, &options)?;
@@ -233,6 +237,7 @@ async fn start(
         let help = "start it with `--tls FOLDER`, which lets only processes and clients of this program connect";
         net.log.line(Level::Warn, "anybody_can_connect", &[("address", &address), ("help", &help)]);
     }
+    let uploads = Semaphore::new(CLIENT_BUFFERS_BYTES_MAX / 2 / options.message_bytes());
     let core = Rc::new(Core {
         plan,
         me,
@@ -245,6 +250,7 @@ async fn start(
         turn_bytes: Cell::new(READ_BYTES_MAX),
         pacing: Pacing::new(),
         client_buffers: Arc::default(),
+        uploads,
     });
     change::isolate_when_asked(&core);
     spawn_local(accept::accept(core.clone(), listener));

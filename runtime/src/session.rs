@@ -9,8 +9,8 @@
 //! them again is harmless.
 
 use crate::limits::ACKNOWLEDGE_EVERY_BYTES;
-use crate::wire::WireError;
 use crate::wire::frame::{self, HEADER_BYTES};
+use crate::wire::{WireError, message};
 use std::collections::VecDeque;
 
 /// Bytes are moved to the front of the buffer if at least so many before them are free.
@@ -80,6 +80,7 @@ impl Outbox {
         self.written_before = self.written_before.saturating_sub(self.start);
         self.held.iter_mut().flatten().for_each(|from| *from -= self.start);
         self.start = 0;
+        self.bytes.shrink_to(SPARE_BYTES_MAX.max(2 * self.bytes.len()));
     }
 
     /// The last `count` bytes belong to a turn that is not on disk.
@@ -258,6 +259,29 @@ impl Outbox {
     pub fn confirmed(&mut self, payload: &[u8]) -> Result<(), WireError> {
         let position = payload.try_into().map(u64::from_le_bytes).map_err(|_| WireError::Control)?;
         self.acknowledge(position).map_err(|_| WireError::Control)
+    }
+
+    /// Returns the memory of a buffer that is mostly unused.
+    pub fn trim(&mut self) {
+        let needed_bytes = self.kept_bytes().max(COMPACT_BYTES_MIN);
+        if self.bytes.capacity() > 4 * needed_bytes {
+            self.compact();
+            self.bytes.shrink_to(needed_bytes);
+        }
+    }
+
+    /// Starts a new stream with the messages of a client that no connection has taken in full. The receiver cannot have handled
+    /// these. It may have handled all others, which are dropped.
+    pub fn restart(&mut self) {
+        let (written, mut at) = (self.written.max(self.written_before), self.start);
+        let mut unsent = Vec::new();
+        while let Ok(Some((last, length))) = message::peek(&self.bytes[at..]) {
+            if at + length > written && !frame::is_control(last.channel) {
+                unsent.extend_from_slice(&self.bytes[at..at + length]);
+            }
+            at += length;
+        }
+        *self = Outbox::with(0, unsent);
     }
 
     /// Starts a new stream.

@@ -3,10 +3,12 @@
 mod bincode;
 mod codec;
 pub(crate) mod envelope;
+mod excerpt;
 pub(crate) mod fields;
 pub mod form;
 pub mod frame;
 pub mod hello;
+pub(crate) mod message;
 pub mod optional;
 mod postcard;
 #[cfg(test)]

@@ -145,6 +145,7 @@ where
         look_for_others(&shared).await;
     }
     let mut driver = shared.driver.borrow_mut();
+    driver.close();
     let tally = driver.finish();
     let groups = driver.program.atomic();
     let data = load.data.as_deref().filter(|_| !groups.is_empty());
@@ -318,7 +319,9 @@ where
     if let From::Client { .. } = from {
         driver.has_others |= welcome.received > 0;
     }
-    driver.connected(client, place, writing, welcome.received);
+    if !driver.connected(client, place, writing, welcome) {
+        return Err(io::Error::other("it expects requests that were never sent"));
+    }
     shared.dirty.notify_one();
     Ok(reading)
 }
@@ -469,6 +472,7 @@ where
             }
         }
         answered().await;
+        shared.driver.borrow_mut().close();
         let outputs = shared.driver.borrow_mut().outputs.take().unwrap_or_default();
         let line = |output: &Output| {
             let Output { client, port, value } = output;

@@ -1,5 +1,7 @@
 //! The clients of a load driver: their requests, and the handling of replies. Sockets are opened elsewhere.
 
+mod sending;
+
 use super::check::{Operation, Shared, Spec, Tally, Verdict};
 use super::checker::Checker;
 use super::figures::Figures;
@@ -11,11 +13,14 @@ use super::link::{ClientOutbox, Flushed, Link, Routes};
 use super::load::Load;
 use super::program::Program;
 use super::requests::{Outcome, Requests};
+use super::session;
 use super::think::ThinkTimes;
+use super::transfers::Transfers;
 use crate::ClientId;
+use crate::limits::MESSAGE_BYTES_MAX;
 use crate::transport::Writing;
-use crate::wire::hello::{From, Refusal};
-use crate::wire::{WireError, frame};
+use crate::wire::hello::{From, Refusal, Welcome};
+use crate::wire::{WireError, frame, message};
 use std::hash::{BuildHasher, RandomState};
 use std::rc::Rc;
 use std::time::Instant;
@@ -71,6 +76,9 @@ pub(super) struct Driver<P: Program, S: Spec> {
     started: Instant,
     /// The usual time from when a request is sent to its answer: a moving average.
     usual_ns: u64,
+    transfers: Transfers,
+    /// The smallest size limit that a process has announced.
+    message_bytes: usize,
     /// Others have used the processes, so that their state is unknown.
     pub has_others: bool,
     /// The number of the first request.
@@ -130,6 +138,8 @@ where
             events: 0,
             started: Instant::now(),
             usual_ns: 0,
+            transfers: Transfers::default(),
+            message_bytes: MESSAGE_BYTES_MAX,
             has_others: false,
             first,
             turn: 0,
@@ -193,13 +203,15 @@ where
         link.hello(role, id)
     }
 
-    /// A client was connected to a process, which has received everything before `position`.
-    pub fn connected(&mut self, client: u32, place: usize, writing: Writing, position: u64) {
+    /// A client was connected to a process. Returns false if another handshake is needed.
+    pub fn connected(&mut self, client: u32, place: usize, writing: Writing, welcome: Welcome) -> bool {
+        self.message_bytes = self.message_bytes.min(session::message_bytes(welcome));
         let link = &mut self.clients[client as usize].links[place];
-        link.connected(writing, position);
+        let is_usable = link.connected(writing, welcome);
         if link.touch() {
             self.dirty.push((client, place as u32));
         }
+        is_usable
     }
 
     /// A process has refused a session. Returns whether another handshake is worth a try at once.
@@ -227,13 +239,16 @@ where
             self.dirty_ns = now_ns;
         }
         let mut taken = 0;
-        while let Some(frame) = frame::first(&bytes[taken..])? {
-            taken += frame.bytes();
-            self.clients[client as usize].links[place].received(frame)?;
-            if frame.channel < frame::CONTROL {
-                self.reply(client, frame.channel, frame.payload, now_ns);
-            } else if frame.channel == frame::FAILED {
-                self.failed(client, crate::wire::decode(frame.payload)?);
+        while let Some(message) = message::first(&bytes[taken..])? {
+            taken += message.bytes;
+            self.clients[client as usize].links[place].received(&message)?;
+            self.transfers.count(message.bytes, now_ns);
+            if message.channel == frame::TOO_LONG {
+                self.too_long(client, &message.payload, now_ns)?;
+            } else if message.channel < frame::CONTROL {
+                self.reply(client, message.channel, &message.payload, now_ns);
+            } else if message.channel == frame::FAILED {
+                self.failed(client, crate::wire::decode(&message.payload)?);
             }
         }
         if self.clients[client as usize].links[place].acknowledge() {
@@ -281,9 +296,10 @@ where
     /// Retries overdue requests.
     fn ask_again(&mut self) {
         let Some(after_ms) = self.program.retry_after_ms() else { return };
-        let patience_ns = |retries: u32| (after_ms * 1_000_000) << retries.min(DOUBLINGS_MAX);
         let now_ns = self.now_ns();
-        let early_ns = (EARLY_FACTOR * self.usual_ns).max(EARLY_NS_MIN).min(after_ms * 1_000_000);
+        let extension_ns = self.transfers.extension_ns(now_ns);
+        let patience_ns = |retries: u32| ((after_ms * 1_000_000) << retries.min(DOUBLINGS_MAX)) + extension_ns;
+        let early_ns = (EARLY_FACTOR * self.usual_ns).max(EARLY_NS_MIN).min(after_ms * 1_000_000) + extension_ns;
         for client in 0..self.clients() {
             let Client { requests, links, .. } = &mut self.clients[client as usize];
             let mut late = requests.overdue(&self.program, patience_ns, now_ns);
@@ -375,16 +391,13 @@ where
         self.figures.counts.requests += 1;
         self.figures.note(self.shared.asked(request));
         let (routes, flush, dirty) = (&self.routes, self.load.flush, &mut self.dirty);
-        self.program.send(*id, request, &mut ClientOutbox { routes, links, flush, dirty, client });
-        *one_way += usize::from(requests.waiting() == waiting);
+        let mut out = ClientOutbox { routes, links, flush, dirty, client, limit: self.message_bytes, longest: 0 };
+        self.program.send(*id, request, &mut out);
+        // A request that is too long gets no answer either.
+        let bytes = out.longest;
+        *one_way += usize::from(requests.waiting() == waiting || bytes > self.message_bytes);
+        self.sent(client, Some(i), bytes, now_ns);
         true
-    }
-
-    fn send(&mut self, client: u32, slot: usize) {
-        let Client { id, requests, links, .. } = &mut self.clients[client as usize];
-        let Some(request) = requests.request(slot) else { return };
-        let (routes, flush, dirty) = (&self.routes, self.load.flush, &mut self.dirty);
-        self.program.send(*id, request, &mut ClientOutbox { routes, links, flush, dirty, client });
     }
 
     fn reply(&mut self, client: u32, channel: u16, payload: &[u8], now_ns: u64) {

@@ -9,8 +9,7 @@ use super::rng::Rng;
 use super::workload::{Call, Meaning, Workload};
 use crate::wire::{Codec, Wire, WireError};
 use crate::{ClientId, Instance, Plan};
-use serde::ser::SerializeTuple;
-use serde::{Serialize, Serializer};
+use serde::Serialize;
 use std::any::Any;
 use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
@@ -195,19 +194,7 @@ struct Forward<'a, O>(&'a mut O);
 
 impl<O: Outbox> EncodedOutbox for Forward<'_, O> {
     fn put(&mut self, channel: u16, to: Instance, payload: &[u8]) {
-        self.0.send(channel, to, &Encoded(payload));
-    }
-}
-
-/// What is encoded already: its bytes as they are.
-struct Encoded<'a>(&'a [u8]);
-
-impl Serialize for Encoded<'_> {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        // Sequences have their length in front, tuples do not.
-        let mut tuple = to.serialize_tuple(self.0.len())?;
-        self.0.iter().try_for_each(|byte| tuple.serialize_element(byte))?;
-        tuple.end()
+        self.0.send_encoded(channel, to, payload);
     }
 }
 
@@ -223,6 +210,10 @@ impl Outbox for Encoding<'_> {
         if Wire::encode(value, &mut self.payload).is_ok() {
             self.out.put(channel, to, &self.payload);
         }
+    }
+
+    fn send_encoded(&mut self, channel: u16, to: Instance, payload: &[u8]) {
+        self.out.put(channel, to, payload);
     }
 }
 

@@ -1,24 +1,27 @@
 //! One connection of a client.
 
+use super::session::Session;
 use crate::client::program::Outbox;
-use crate::ids::random_id;
-use crate::session::{self, Inbox};
+use crate::session;
 use crate::transport::Writing;
-use crate::wire::WireError;
-use crate::wire::frame::{self, Frame};
-use crate::wire::hello::From;
+use crate::wire::hello::{From, Welcome};
+use crate::wire::message::{self, Message};
+use crate::wire::{Codec, Wire, WireError};
 use crate::{ClientId, Flush, Instance, Place, Plan};
 use serde::Serialize;
 use std::io;
 use std::rc::Rc;
 
 /// Unwritten bytes for a process that does not read. Beyond it requests are dropped, and retried later.
-const QUEUE_BYTES_MAX: usize = 8 << 20;
+const QUEUE_BYTES_MAX: usize = 1 << 30;
+/// Bytes kept for a process that has never answered: it may not be durable, or never come.
+const UNMET_BYTES_MAX: usize = 8 << 20;
 
 /// A connection with its unwritten requests. By default the process is not durable.
 #[derive(Default)]
 pub(super) struct Link {
-    out: Vec<u8>,
+    /// Requests without a session.
+    out: session::Outbox,
     /// None while there is no connection.
     writing: Option<Rc<Writing>>,
     /// Whether it is in the list of connections to write.
@@ -27,28 +30,8 @@ pub(super) struct Link {
     is_blocked: bool,
     /// With a durable process, and with one that has not said yet whether it is.
     session: Option<Session>,
-}
-
-/// Messages that outlive the connection, and the process at its other end.
-struct Session {
-    incarnation: u64,
-    /// Requests until the process has them on disk.
-    outbox: session::Outbox,
-    inbox: Inbox,
-    /// Whether the process has accepted it.
+    /// Whether the process has ever accepted a connection.
     is_met: bool,
-}
-
-impl Session {
-    fn new() -> Self {
-        let (outbox, inbox) = (session::Outbox::default(), Inbox::default());
-        Self { incarnation: random_id(), outbox, inbox, is_met: false }
-    }
-
-    /// Whether requests are kept for a process that may not be durable, or never come.
-    fn is_full(&self) -> bool {
-        !self.is_met && self.outbox.stream_bytes() > QUEUE_BYTES_MAX
-    }
 }
 
 /// The result of a write.
@@ -77,55 +60,43 @@ impl Link {
 
     /// How a client introduces itself.
     pub fn hello(&self, role: u16, client: ClientId) -> From {
-        match &self.session {
-            None => From::Client { role, client },
-            Some(Session { incarnation, outbox, inbox, .. }) => From::Session {
-                role,
-                client,
-                incarnation: *incarnation,
-                received: inbox.received(),
-                acknowledged: outbox.acknowledged(),
-            },
-        }
+        self.session.as_ref().map_or(From::Client { role, client }, |session| session.hello(role, client))
     }
 
-    /// Sets a new connection to a process that has received everything before `position` of a session.
-    pub fn connected(&mut self, writing: Writing, position: u64) {
-        let mut session = self.session.take();
-        if session.as_mut().is_some_and(|session| session.outbox.resume(position).is_err()) {
-            session = Some(Session::new());
-        }
-        if let Some(session) = &mut session {
-            session.is_met = true;
-        }
-        *self = Link { writing: Some(Rc::new(writing)), session, ..Link::default() };
+    /// Sets a new connection. Returns false if it cannot be used, and another handshake is needed.
+    pub fn connected(&mut self, writing: Writing, welcome: Welcome) -> bool {
+        let is_usable = self.session.as_mut().is_none_or(|session| session.resume(welcome));
+        let writing = is_usable.then(|| Rc::new(writing));
+        *self = Link { writing, session: self.session.take(), is_met: true, ..Link::default() };
+        is_usable
     }
 
     /// The connection is lost, with all unwritten requests unless there is a session.
     pub fn lost(&mut self) {
-        *self = Link { session: self.session.take(), ..Link::default() };
+        *self = Link { session: self.session.take(), is_met: self.is_met, ..Link::default() };
     }
 
     /// The process does not know the session any more: what it has not answered is lost.
     pub fn forgotten(&mut self) {
-        self.session = self.session.take().map(|_| Session::new());
+        self.session.iter_mut().for_each(Session::restart);
     }
 
-    /// Counts a received frame.
-    #[inline]
-    pub fn received(&mut self, frame: Frame<'_>) -> Result<(), WireError> {
-        let Some(session) = &mut self.session else { return Ok(()) };
-        if frame.channel != frame::ACKNOWLEDGE {
-            session.inbox.take(frame.bytes());
-            return Ok(());
+    /// Ends the session and the connection.
+    pub fn close(&mut self) {
+        if let Link { session: Some(session), writing: Some(writing), .. } = std::mem::take(self) {
+            session.close(&writing);
         }
-        session.outbox.confirmed(frame.payload)
+    }
+
+    /// Counts a received message.
+    #[inline]
+    pub fn received(&mut self, message: &Message<'_>) -> Result<(), WireError> {
+        self.session.as_mut().map_or(Ok(()), |session| session.received(message))
     }
 
     /// Acknowledges what was received, now and then. Returns whether there is something to write.
     pub fn acknowledge(&mut self) -> bool {
-        let is_due = self.session.as_mut().is_some_and(|session| session.outbox.confirm(&mut session.inbox));
-        is_due && self.touch()
+        self.session.as_mut().is_some_and(Session::acknowledge) && self.touch()
     }
 
     /// Whether the connection has to be added to the list of those to write.
@@ -152,26 +123,15 @@ impl Link {
     fn write(&mut self) -> Flushed {
         let Some(writing) = &self.writing else { return Flushed::All };
         if let Some(session) = &mut self.session {
-            return write_session(writing, &mut session.outbox);
+            return write_outbox(writing, &mut session.outbox);
         }
-        let mut written = 0;
-        while written < self.out.len() {
-            match writing.try_write(&self.out[written..]) {
-                Ok(count) => written += count,
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-                    self.out.drain(..written);
-                    return Flushed::Blocked(Rc::clone(writing));
-                }
-                // The reading half notices the end of the connection as well.
-                Err(_) => break,
-            }
-        }
-        self.out.clear();
-        Flushed::All
+        let flushed = write_outbox(writing, &mut self.out);
+        self.out.forget_written();
+        flushed
     }
 }
 
-fn write_session(writing: &Rc<Writing>, outbox: &mut session::Outbox) -> Flushed {
+fn write_outbox(writing: &Rc<Writing>, outbox: &mut session::Outbox) -> Flushed {
     while !outbox.unwritten().is_empty() {
         match writing.try_write(outbox.unwritten()) {
             Ok(count) => outbox.wrote(count),
@@ -223,21 +183,34 @@ pub(super) struct ClientOutbox<'a> {
     /// Connections with unwritten requests.
     pub dirty: &'a mut Vec<(u32, u32)>,
     pub client: u32,
+    /// Longer requests are not sent.
+    pub limit: usize,
+    /// The length of the longest request so far, sent or not.
+    pub longest: usize,
 }
 
 impl Outbox for ClientOutbox<'_> {
-    #[inline]
     fn send<T: Serialize + ?Sized>(&mut self, channel: u16, to: Instance, value: &T) {
-        let Some(position) = self.routes.link(to) else { return };
+        let mut payload = Vec::new();
+        // A request without an encoding is not sent, and counts as lost.
+        if Wire::encode(value, &mut payload).is_ok() {
+            self.send_encoded(channel, to, &payload);
+        }
+    }
+
+    #[inline]
+    fn send_encoded(&mut self, channel: u16, to: Instance, payload: &[u8]) {
+        self.longest = self.longest.max(payload.len());
+        let Some(position) = self.routes.link(to).filter(|_| payload.len() <= self.limit) else { return };
         let link = &mut self.links[position];
         let out = match &mut link.session {
-            Some(session) if session.is_full() => return,
+            Some(session) if !link.is_met && session.outbox.stream_bytes() > UNMET_BYTES_MAX => return,
             Some(session) => session.outbox.end(),
-            None if link.writing.is_none() || link.out.len() > QUEUE_BYTES_MAX => return,
-            None => &mut link.out,
+            None if link.writing.is_none() || link.out.kept_bytes() > QUEUE_BYTES_MAX => return,
+            None => link.out.end(),
         };
-        // A request without an encoding, or too long for a frame, is not sent and counts as lost.
-        if frame::append(out, channel, value).is_err() || link.is_dirty || link.is_blocked {
+        message::append_payload(out, channel, payload);
+        if link.is_dirty || link.is_blocked {
             return;
         }
         if self.flush == Flush::Each && matches!(link.write(), Flushed::All) {

@@ -25,7 +25,9 @@ pub mod report;
 pub mod requests;
 pub mod rng;
 pub mod script;
+mod session;
 mod think;
+mod transfers;
 pub mod workload;
 
 pub use main::main;

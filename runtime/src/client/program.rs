@@ -3,7 +3,8 @@
 use super::workload::Workload;
 use crate::wire::WireError;
 use crate::{ClientId, Instance, Plan};
-use serde::Serialize;
+use serde::ser::SerializeTuple;
+use serde::{Serialize, Serializer};
 
 /// Implemented by the generated client crate: routes requests and decodes replies.
 pub trait Program: Workload + 'static {
@@ -46,4 +47,21 @@ pub trait Program: Workload + 'static {
 pub trait Outbox {
     /// Sends `value` to one instance.
     fn send<T: Serialize + ?Sized>(&mut self, channel: u16, to: Instance, value: &T);
+
+    /// Sends a value that is encoded already.
+    fn send_encoded(&mut self, channel: u16, to: Instance, payload: &[u8]) {
+        self.send(channel, to, &Encoded(payload));
+    }
+}
+
+/// Bytes that encode as themselves.
+struct Encoded<'a>(&'a [u8]);
+
+impl Serialize for Encoded<'_> {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        // Sequences have their length in front, tuples do not.
+        let mut tuple = to.serialize_tuple(self.0.len())?;
+        self.0.iter().try_for_each(|byte| tuple.serialize_element(byte))?;
+        tuple.end()
+    }
 }

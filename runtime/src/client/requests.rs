@@ -219,6 +219,11 @@ impl<W: Workload> Requests<W> {
         self.slots.get(slot)?.as_ref().map(|waiting| &waiting.request)
     }
 
+    /// Returns the number of the request in `slot`.
+    pub(super) fn number(&self, slot: usize) -> Option<u64> {
+        self.slots.get(slot)?.as_ref().map(|waiting| waiting.i)
+    }
+
     /// Handles a reply; `payload` is its encoding.
     pub fn reply(&mut self, workload: &W, reply: &W::Reply, payload: &[u8], now_ns: u64) -> Outcome<W::Request> {
         match workload.meaning(reply) {

@@ -14,6 +14,7 @@ pub struct Callers {
     /// Its own plan, if it knows what clients depend on.
     own: Option<EarlierPlan>,
     earlier: Earlier,
+    generation: u32,
 }
 
 impl Callers {
@@ -29,7 +30,8 @@ impl Callers {
                 places: old.names.family(&old.name),
             });
             let earlier = old.file.value(snapshot::EARLIER).unwrap_or_default();
-            Callers { name: old.name.clone(), links: old.links.clone(), own, earlier }
+            let generation = old.file.value(snapshot::GENERATION).unwrap_or_default();
+            Callers { name: old.name.clone(), links: old.links.clone(), own, earlier, generation }
         });
         callers.collect()
     }
@@ -65,17 +67,21 @@ pub fn take_over(callers: &[Callers], form: Option<u64>, net: &mut Net) -> Resul
     }
     earlier.0.drain(..earlier.0.len().saturating_sub(EARLIER_PLANS_MAX));
     // The home keeps room for clients of its own plan. Those beyond it are told that their sessions have ended.
-    let mut room = 0..CLIENTS_MAX / 2;
+    let (mut room, mut has_dropped) = (0..CLIENTS_MAX / 2, false);
+    net.clients.generation = callers.iter().map(|old| old.generation).max().unwrap_or(0);
     for old in callers {
         let direct = net.plan.clients();
         net.restore_sessions(&old.links, |role| match old.session(role)? {
             (its, name) if Some(its) == form => direct.filter(|_| name == me),
             (its, name) => {
                 let found = earlier.places().find(|(_, plan, place)| plan.form == its && place.name == name);
-                found.map(|(role, ..)| role).filter(|_| me == home && room.next().is_some())
+                let role = found.map(|(role, ..)| role).filter(|_| me == home)?;
+                has_dropped |= room.next().is_none();
+                (!has_dropped).then_some(role)
             }
         })?;
     }
+    net.clients.generation = net.clients.generation.wrapping_add(u32::from(has_dropped));
     net.earlier = earlier;
     Ok(())
 }

@@ -29,6 +29,10 @@ pub enum Entry<'a> {
     Answer { bytes: &'a [u8] },
     /// The turn goes on to this stage of a detour.
     Stage { stage: Stage },
+    /// The size limit of requests and replies from now on.
+    Limit { message_bytes: u32 },
+    /// A peer was given up, since too much waited for it.
+    GivenUp { index: u32 },
 }
 
 impl<'a> Entry<'a> {
@@ -60,6 +64,8 @@ impl<'a> Entry<'a> {
             Entry::Turn => put(7, &[]),
             Entry::Answer { bytes } => put(8, &[&(bytes.len() as u32).to_le_bytes(), bytes]),
             Entry::Stage { stage } => put(9, &[&[stage as u8]]),
+            Entry::Limit { message_bytes } => put(16, &[&message_bytes.to_le_bytes()]),
+            Entry::GivenUp { index } => put(17, &[&index.to_le_bytes()]),
         }
     }
 
@@ -81,6 +87,8 @@ impl<'a> Entry<'a> {
             7 => Entry::Turn,
             8 => Entry::Answer { bytes: rest.bytes()? },
             9 => Entry::Stage { stage: Stage::ALL.get(usize::from(rest.take::<1>()?[0]))?.0 },
+            16 => Entry::Limit { message_bytes: rest.u32()? },
+            17 => Entry::GivenUp { index: rest.u32()? },
             _ => return None,
         };
         *bytes = rest.0;
@@ -106,6 +114,8 @@ mod tests {
             Entry::Turn,
             Entry::Answer { bytes: b"7" },
             Entry::Stage { stage: Stage::Returned },
+            Entry::Limit { message_bytes: 1 << 20 },
+            Entry::GivenUp { index: 3 },
         ];
         let mut bytes = Vec::new();
         all.iter().for_each(|entry| entry.append(&mut bytes));

@@ -177,6 +177,8 @@ fn happen(node: &mut dyn Node, net: &mut Net, entry: Entry<'_>) -> Result<(), St
         }
         Entry::Answer { bytes } => answers::repeat(bytes),
         Entry::Stage { stage } => net.detour.next = Some(stage),
+        Entry::Limit { message_bytes } => net.message_limit = Some(message_bytes as usize),
+        Entry::GivenUp { index } => net.give_up(peer(net, index)?, "its queue is full"),
         // It is no event, but stands between them.
         Entry::Turn => {}
     }

@@ -23,6 +23,8 @@ const FORMS: &str = "forms of channels";
 pub const PORTS: &str = "ports of clients";
 pub const EARLIER: &str = "earlier plans";
 pub const DETOUR: &str = "the detour";
+const LIMIT: &str = "limit of messages";
+pub const GENERATION: &str = "generation of sessions";
 
 /// Writes the snapshot with this number: first beside its place, then it is complete and moved there.
 ///
@@ -40,6 +42,8 @@ pub fn save(folder: &Folder, number: u64, head: &Head, node: &mut dyn Node, net:
     writer.value(PORTS, &Port::all(net.plan, node.hops()))?;
     writer.value(EARLIER, &net.earlier)?;
     writer.value(DETOUR, &net.saved_detour())?;
+    writer.value(LIMIT, &net.message_limit)?;
+    writer.value(GENERATION, &net.clients.generation)?;
     node.keep(&mut Parts::save(&mut writer))?;
     writer.finish()?;
     std::fs::rename(&beside, &path)?;
@@ -103,6 +107,8 @@ pub fn load(path: &Path, node: &mut dyn Node, net: &mut Net) -> Result<(Head, bo
             let forms: Vec<u64> = saved.value(FORMS).unwrap_or_default();
             let has_same_forms = !forms.is_empty() && forms == node.forms();
             head.fits(net.plan, net.me, has_same_forms).map_err(BlockError::Refused)?;
+            net.message_limit = saved.value(LIMIT).unwrap_or_default();
+            net.clients.generation = saved.value(GENERATION).unwrap_or_default();
             net.restore(saved.value(NETWORK)?).map_err(BlockError::Refused)?;
             net.restore_detour(saved.value(DETOUR).unwrap_or_default()).map_err(BlockError::Refused)?;
             net.earlier = saved.value(EARLIER).unwrap_or_default();

@@ -95,7 +95,10 @@ pub(crate) fn open(
         }
     }
     let writer = LogWriter::new(file).map_err(|error| refused(&path, error.into()))?;
-    net.go_on(TurnLog { writer: Some(writer), settling, _lock: Some(lock), ..TurnLog::default() });
+    net.go_on(
+        TurnLog { writer: Some(writer), settling, _lock: Some(lock), ..TurnLog::default() },
+        options.message_bytes(),
+    );
     Ok(())
 }
 

@@ -3,8 +3,8 @@
 use super::{Net, Target};
 use crate::counters::Traffic;
 use crate::wire::envelope::{self, Envelope};
-use crate::wire::frame::{self, Frame, Pieces};
-use crate::wire::{WireError, frame::CONTROL};
+use crate::wire::frame::{self, Frame};
+use crate::wire::{WireError, frame::CONTROL, message};
 use crate::{Channel, ClientId, Instance, Node, Place, Plan, Sender};
 
 /// The sender at the other end of a connection; its frames are checked against it.
@@ -41,17 +41,47 @@ impl Net {
         from: Target,
         bytes: &[u8],
     ) -> (usize, Result<(), WireError>) {
-        let source = match from {
-            Target::Peer(index) => Source::Peer(self.peers.all[index].place),
-            Target::Client(at) => match self.clients.get(at) {
-                Some(client) => Source::Client(client.role, client.id),
-                None => return (0, Ok(())),
-            },
+        match from {
+            Target::Peer(index) => self.peer_arrivals(node, index, bytes),
+            Target::Client(at) => self.client_arrivals(node, at, bytes, usize::MAX),
+        }
+    }
+
+    /// Handles the whole messages of a client in `bytes`, up to `requests_max` requests; returns their length.
+    pub(crate) fn client_arrivals(
+        &mut self,
+        node: &mut dyn Node,
+        position: usize,
+        bytes: &[u8],
+        requests_max: usize,
+    ) -> (usize, Result<(), WireError>) {
+        let Some(client) = self.clients.get(position) else { return (0, Ok(())) };
+        let source = Source::Client(client.role, client.id);
+        let (mut at, mut stream_bytes, mut requests) = (0, 0, 0);
+        let result = loop {
+            let message = match message::first(&bytes[at..]) {
+                Ok(Some(message)) if requests < requests_max || message.channel >= CONTROL => message,
+                other => break other.map(drop),
+            };
+            let frame = Frame { channel: message.channel, payload: &message.payload };
+            let is_request = frame.channel < CONTROL;
+            let taken = if is_request { self.data(node, source, frame) } else { self.client_control(position, frame) };
+            if taken.is_err() {
+                break taken;
+            }
+            at += message.bytes;
+            if is_request {
+                (stream_bytes, requests) = (stream_bytes + message.bytes, requests + 1);
+            }
         };
-        let mut pieces = match from {
-            Target::Peer(index) => std::mem::take(&mut self.peers.all[index].pieces),
-            Target::Client(_) => Pieces::default(),
-        };
+        self.heard_client(position, requests, stream_bytes);
+        self.note_frames(Target::Client(position), &bytes[..at], stream_bytes);
+        (at, result)
+    }
+
+    fn peer_arrivals(&mut self, node: &mut dyn Node, index: usize, bytes: &[u8]) -> (usize, Result<(), WireError>) {
+        let source = Source::Peer(self.peers.all[index].place);
+        let mut pieces = std::mem::take(&mut self.peers.all[index].pieces);
         let (mut at, mut control_bytes) = (0, 0);
         let result = loop {
             let frame = match frame::first(&bytes[at..]) {
@@ -64,10 +94,10 @@ impl Net {
                     Some(whole) => self.data(node, source, Frame { channel: frame.channel, payload: &whole }),
                     None => self.data(node, source, frame),
                 }
-            } else if frame.channel == frame::PIECE && matches!(from, Target::Peer(_)) {
+            } else if frame.channel == frame::PIECE {
                 pieces.add(frame.payload)
             } else {
-                self.control(from, frame)
+                self.control(index, frame)
             };
             if taken.is_err() {
                 break taken;
@@ -76,17 +106,9 @@ impl Net {
             control_bytes += if frame::is_control(frame.channel) { frame.bytes() } else { 0 };
         };
         let stream_bytes = at - control_bytes;
-        match from {
-            Target::Peer(index) => {
-                self.peers.all[index].pieces = pieces;
-                self.acknowledge(index, stream_bytes);
-            }
-            Target::Client(client) => {
-                self.note_partial(client, at < bytes.len(), at > 0);
-                self.heard_client(client, stream_bytes);
-            }
-        }
-        self.note_frames(from, &bytes[..at], stream_bytes);
+        self.peers.all[index].pieces = pieces;
+        self.acknowledge(index, stream_bytes);
+        self.note_frames(Target::Peer(index), &bytes[..at], stream_bytes);
         (at, result)
     }
 
@@ -122,11 +144,7 @@ impl Net {
         node.receive(frame.channel, sender, frame.payload)
     }
 
-    fn control(&mut self, from: Target, frame: Frame<'_>) -> Result<(), WireError> {
-        let index = match from {
-            Target::Peer(index) => index,
-            Target::Client(at) => return self.client_control(at, frame),
-        };
+    fn control(&mut self, index: usize, frame: Frame<'_>) -> Result<(), WireError> {
         match (frame.channel, frame.payload) {
             (frame::ACKNOWLEDGE, payload) => self.peers.all[index].queue.outbox.confirmed(payload),
             (frame::PING, []) => Ok(()),

@@ -1,11 +1,14 @@
 //! The connected clients.
 
 use super::durable::Session;
+use super::replies::Backlog;
+use super::requests::Batch;
 use super::{Connection, Net, SendQueue, Target};
 use crate::ClientId;
 use crate::client::limits::CLIENTS_PER_IDENTITY;
 use crate::durable::{Entry, TurnLog};
-use crate::limits::{CLIENT_QUEUE_BYTES_MAX, CLIENTS_MAX};
+use crate::limits::{FRAME_BYTES_MAX, SESSIONS_MAX};
+use crate::wire::frame::HEADER_BYTES;
 use crate::wire::hello::Refusal;
 use rustc_hash::FxHashMap;
 use std::rc::Rc;
@@ -17,8 +20,9 @@ pub(crate) struct Clients {
     free: Vec<usize>,
     /// By external location and number: numbers are unique only within a location.
     by_id: FxHashMap<(u16, ClientId), usize>,
-    /// Unwritten bytes of all clients together.
-    pub kept_bytes: usize,
+    /// The number of sessions that have ended against the will of their clients, after these had sent requests. A client that
+    /// finds its session empty concludes from it whether that session is still the one that it had.
+    pub generation: u32,
     /// The identity of the first client that has connected.
     pub identity: Option<u64>,
     /// Clients of other identities have connected.
@@ -33,6 +37,10 @@ pub(crate) struct Client {
     pub queue: SendQueue,
     /// Maintenance rounds since the first byte of an incomplete frame.
     pub partial_rounds: u32,
+    /// The frames of a long request that had arrived by then.
+    partial_frames: usize,
+    pub batch: Batch,
+    pub backlog: Backlog,
     /// With a durable process: it outlives the connection.
     pub session: Option<Session>,
 }
@@ -70,6 +78,19 @@ impl Clients {
     pub fn positions(&self) -> std::ops::Range<usize> {
         0..self.all.len()
     }
+
+    /// Returns the memory of clients that are gone, and of queues that were long.
+    pub fn trim(&mut self) {
+        self.all.iter_mut().flatten().for_each(|client| client.queue.outbox.trim());
+        let length = self.all.iter().rposition(Option::is_some).map_or(0, |last| last + 1);
+        if 4 * length < self.all.capacity() {
+            self.all.truncate(length);
+            self.all.shrink_to_fit();
+            self.free.retain(|at| *at < length);
+            self.free.shrink_to_fit();
+            self.by_id.shrink_to_fit();
+        }
+    }
 }
 
 impl Net {
@@ -80,8 +101,8 @@ impl Net {
         id: ClientId,
         connection: Rc<Connection>,
     ) -> Result<usize, Refusal> {
-        if self.clients.find(role, id).and_then(|at| self.clients.get(at)).is_some_and(|one| one.session.is_some()) {
-            self.note(Entry::Ended { role, client: id }, false);
+        if let Some(at) = self.clients.find(role, id) {
+            self.end_client(at);
         }
         self.client_arrived(role, id, Some(connection))
     }
@@ -96,13 +117,14 @@ impl Net {
         if let Some(at) = self.clients.find(role, id) {
             self.remove_client(at);
         }
-        if self.clients.len() >= CLIENTS_MAX {
+        if self.clients.len() >= SESSIONS_MAX {
             return Err(Refusal::Full);
         }
         let identity = id.number() / CLIENTS_PER_IDENTITY;
         self.clients.have_others |= *self.clients.identity.get_or_insert(identity) != identity;
         let queue = SendQueue { connection, ..SendQueue::default() };
-        let client = Client { role, id, queue, partial_rounds: 0, session: None };
+        let (batch, backlog) = (Batch::default(), Backlog::default());
+        let client = Client { role, id, queue, partial_rounds: 0, partial_frames: 0, batch, backlog, session: None };
         let at = self.clients.free.pop().unwrap_or_else(|| {
             self.clients.all.push(None);
             self.clients.all.len() - 1
@@ -131,12 +153,21 @@ impl Net {
         }
     }
 
+    /// Removes a client between two turns, and logs the end of its session.
+    pub(super) fn end_client(&mut self, at: usize) {
+        if let Some(client) = self.clients.get(at).filter(|client| client.session.is_some()) {
+            let entry = Entry::Ended { role: client.role, client: client.id };
+            self.note(entry, true);
+        }
+        self.remove_client(at);
+    }
+
     /// Closes the connection and removes the client.
     pub(crate) fn remove_client(&mut self, at: usize) {
         if let Some(mut client) = self.clients.all.get_mut(at).and_then(Option::take) {
             client.queue.close();
-            if client.session.is_none() {
-                self.clients.kept_bytes -= client.queue.outbox.kept_bytes();
+            if client.session.is_some_and(|session| !session.is_closed && session.inbox.received() > 0) {
+                self.clients.generation = self.clients.generation.wrapping_add(1);
             }
             client.queue.capacity_available.notify_one();
             self.clients.by_id.remove(&(client.role, client.id));
@@ -145,29 +176,15 @@ impl Net {
     }
 
     /// Whether a connection is read, and if not, why.
-    pub(crate) fn admission(&mut self, target: Target) -> Admission {
-        let at = match target {
-            _ if self.is_shut_out(target) => return Admission::Never,
+    pub(crate) fn admission(&self, target: Target) -> Admission {
+        match target {
+            _ if self.is_shut_out(target) => Admission::Never,
             // The family has to be heard.
-            Target::Peer(index) if self.peers.family_waits() && !self.peers.all[index].family => {
-                return Admission::Peers;
-            }
-            _ if self.durable.as_ref().is_some_and(TurnLog::is_behind) => return Admission::Peers,
-            Target::Peer(_) => return Admission::Open,
-            Target::Client(at) => at,
-        };
-        if self.stopping {
-            return Admission::Never;
-        }
-        if self.peers.are_slow() || self.peers.family_waits() {
-            return Admission::Peers;
-        }
-        match self.clients.queue(at) {
-            // What it has read is acknowledged on this connection, which must be read.
-            Some(queue) if queue.outbox.waiting_bytes() > CLIENT_QUEUE_BYTES_MAX / 2 => {
-                Admission::Itself(queue.capacity_available.clone())
-            }
-            Some(_) | None => Admission::Open,
+            Target::Peer(index) if self.peers.family_waits() && !self.peers.all[index].family => Admission::Peers,
+            _ if self.durable.as_ref().is_some_and(TurnLog::is_behind) => Admission::Peers,
+            Target::Client(_) if self.stopping => Admission::Never,
+            Target::Client(_) if self.peers.are_slow() || self.peers.family_waits() => Admission::Peers,
+            Target::Peer(_) | Target::Client(_) => Admission::Open,
         }
     }
 
@@ -179,7 +196,12 @@ impl Net {
     /// Closes clients whose frames take too long.
     pub(crate) fn check_clients(&mut self, rounds_max: u32) {
         for at in self.clients.positions() {
-            let Some(client) = self.clients.get(at).filter(|client| client.partial_rounds > 0) else { continue };
+            let is_read = matches!(self.admission(Target::Client(at)), Admission::Open);
+            let Some(client) = self.clients.get(at) else { continue };
+            client.batch.end_round();
+            if client.partial_rounds == 0 || !is_read {
+                continue;
+            }
             client.partial_rounds += 1;
             if client.partial_rounds > rounds_max {
                 self.counters.slow += 1;
@@ -188,20 +210,22 @@ impl Net {
                 self.close_client(at);
             }
         }
+        self.check_backlogs();
         if self.durable.is_some() {
             self.check_sessions();
         }
     }
 
-    /// Records whether a frame of this client is incomplete, and whether others were completed before it.
+    /// Records that `bytes` of an incomplete message have arrived; 0 if the process does not wait for the client.
     #[inline]
-    pub(crate) fn note_partial(&mut self, at: usize, partial: bool, after_others: bool) {
+    pub(crate) fn note_partial(&mut self, at: usize, bytes: usize) {
         let Some(client) = self.clients.get(at) else { return };
+        let frames = bytes / (FRAME_BYTES_MAX + HEADER_BYTES);
         // The time counts from the first byte of a frame, so sending single bytes does not extend it.
-        if !partial {
+        if bytes == 0 {
             client.partial_rounds = 0;
-        } else if after_others || client.partial_rounds == 0 {
-            client.partial_rounds = 1;
+        } else if frames != client.partial_frames || client.partial_rounds == 0 {
+            (client.partial_rounds, client.partial_frames) = (1, frames);
         }
     }
 }
@@ -213,8 +237,6 @@ pub(crate) enum Admission {
     Open,
     /// A peer reads too slowly, one of the family is silent, or the disk is slow.
     Peers,
-    /// The client does not read its replies. Notified when it does.
-    Itself(Rc<tokio::sync::Notify>),
     /// The process is stopping, or isolated.
     Never,
 }

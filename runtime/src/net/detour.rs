@@ -154,7 +154,7 @@ impl Net {
 
     fn appended(&mut self, index: usize, bytes: usize) {
         self.say(Target::Peer(index), bytes);
-        if self.peers.all[index].is_full() {
+        if self.overflows(index) {
             return self.give_up(index, "its queue is full");
         }
         self.mark(Target::Peer(index));

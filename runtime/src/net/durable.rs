@@ -1,15 +1,17 @@
 //! The network of a durable process: it notes what comes in, and sends only what is on disk.
 
+use super::clients::Client;
 use super::{Connection, Net, State, Target};
 use crate::counters::Counters;
 use crate::durable::{self, Entry, Tail, TurnLog};
-use crate::limits::{CLIENT_AWAY_ROUNDS_MAX, CLIENT_QUEUE_BYTES_MAX};
+use crate::limits::{CLIENT_AWAY_ROUNDS_MAX, SESSIONS_EVICTED, SESSIONS_MAX};
 use crate::profile;
 use crate::session::{CONFIRMATION_BYTES, Inbox};
 use crate::wire::WireError;
 use crate::wire::frame::{self, Frame};
 use crate::wire::hello::Refusal;
 use crate::{ClientId, Flush, Hop};
+use std::cmp::Reverse;
 use std::rc::Rc;
 
 /// The session of a client with a durable process.
@@ -17,6 +19,10 @@ use std::rc::Rc;
 pub(crate) struct Session {
     pub incarnation: u64,
     pub inbox: Inbox,
+    /// The generation of the table of clients when the session began, or was restored from a snapshot.
+    pub generation: u32,
+    /// The client has asked for its end.
+    pub is_closed: bool,
     /// Maintenance rounds without a connection.
     away_rounds: u32,
 }
@@ -26,14 +32,19 @@ impl Net {
     pub(crate) fn make_durable(&mut self, hops: &'static [Hop]) {
         self.find_homes(hops);
         self.durable = Some(TurnLog::default());
+        self.message_limit = None;
         // Messages leave at the end of a turn.
         self.flush = Flush::Turn;
         self.peers.all.iter_mut().for_each(|peer| peer.drops_lossy = Some(true));
     }
 
     /// The state is there: from now on turns are logged.
-    pub(crate) fn go_on(&mut self, log: TurnLog) {
+    pub(crate) fn go_on(&mut self, log: TurnLog, message_bytes: usize) {
         self.durable = Some(log);
+        // Replies depend on the limit, so a replay must know it.
+        if self.message_limit.replace(message_bytes) != Some(message_bytes) {
+            self.note(Entry::Limit { message_bytes: message_bytes as u32 }, false);
+        }
         // What is computed again was counted before, except by a program that is there to count it.
         if profile::counted().next().is_none() {
             self.counters = Counters::new(self.plan.channels.len());
@@ -163,25 +174,15 @@ impl Net {
         !is_idle && self.ended.is_none()
     }
 
-    /// A message was appended for a client with a session.
-    pub(super) fn replied(&mut self, at: usize, bytes: usize) {
-        self.say(Target::Client(at), bytes);
-        self.touched(Target::Client(at));
-        let Some(client) = self.clients.get(at) else { return };
-        if client.queue.outbox.stream_bytes() > CLIENT_QUEUE_BYTES_MAX {
-            let number = client.id.number();
-            self.counters.clients_overflowed += 1;
-            self.log.refusal("client_does_not_read", &[("client", &number)]);
-            self.remove_client(at);
-        }
-    }
-
-    /// Counts what has arrived from a client with a session.
+    /// Counts the requests that have arrived from a client.
     #[inline]
-    pub(super) fn heard_client(&mut self, at: usize, stream_bytes: usize) {
-        if self.durable.is_some()
-            && let Some(session) = self.clients.get(at).and_then(|client| client.session.as_mut())
-        {
+    pub(super) fn heard_client(&mut self, at: usize, requests: usize, stream_bytes: usize) {
+        let is_live = self.durable.as_ref().is_some_and(TurnLog::is_live);
+        let Some(client) = self.clients.get(at).filter(|_| requests > 0) else { return };
+        if is_live || self.durable.is_none() {
+            client.batch.count(requests);
+        }
+        if let Some(session) = &mut client.session {
             session.inbox.take(stream_bytes);
             self.heard.push(at);
         }
@@ -189,9 +190,38 @@ impl Net {
 
     /// Handles a control frame of a client, which only those with a session may send.
     pub(super) fn client_control(&mut self, at: usize, frame: Frame<'_>) -> Result<(), WireError> {
-        let queue = self.clients.queue(at).filter(|queue| queue.has_session && frame.channel == frame::ACKNOWLEDGE);
-        let Some(queue) = queue else { return Err(WireError::Channel(frame.channel)) };
-        queue.outbox.confirmed(frame.payload)
+        match (self.clients.get(at), frame.channel) {
+            (Some(Client { session: Some(_), queue, .. }), frame::ACKNOWLEDGE) => queue.outbox.confirmed(frame.payload),
+            (Some(Client { session: Some(session), .. }), frame::CLOSE) => {
+                session.is_closed = true;
+                Ok(())
+            }
+            _ => Err(WireError::Channel(frame.channel)),
+        }
+    }
+
+    /// Ends the session of a client that has asked for it.
+    pub(crate) fn end_if_closed(&mut self, at: usize) {
+        if self.clients.get(at).and_then(|client| client.session.as_ref()).is_some_and(|session| session.is_closed) {
+            self.end_client(at);
+        }
+    }
+
+    /// Ends the sessions that have been without a connection for longest, if there is no room for another client.
+    pub(crate) fn evict_sessions(&mut self) {
+        if self.clients.len() < SESSIONS_MAX {
+            return;
+        }
+        let idle = self.clients.positions().filter_map(|at| {
+            let client = self.clients.get(at).filter(|client| client.queue.connection.is_none())?;
+            // After a restart all have been away equally long. Those with much traffic are the most likely to come back.
+            client.session.as_ref().map(|session| (Reverse(session.away_rounds), session.inbox.received(), at))
+        });
+        let mut idle: Vec<_> = idle.collect();
+        idle.sort_unstable();
+        idle.truncate(SESSIONS_EVICTED);
+        self.log.refusal("idle_sessions_ended", &[("count", &idle.len())]);
+        idle.into_iter().for_each(|(.., at)| self.end_client(at));
     }
 
     /// Notes to which peers lossy messages are dropped in the next turn.
@@ -237,17 +267,17 @@ impl Net {
         [position, acknowledged]: [u64; 2],
         connection: Option<Rc<Connection>>,
     ) -> Result<usize, Refusal> {
-        let is_known = |client: &super::clients::Client| {
-            client.session.as_ref().is_some_and(|session| session.incarnation == incarnation)
-        };
+        let is_known =
+            |client: &Client| client.session.as_ref().is_some_and(|session| session.incarnation == incarnation);
         let known = self.clients.find(role, id).filter(|at| self.clients.get(*at).is_some_and(|one| is_known(one)));
         let at = match known {
             Some(at) => at,
             None if position > 0 || acknowledged > 0 => return Err(Refusal::Resume),
             None => self.client_arrived(role, id, None)?,
         };
+        let generation = self.clients.generation;
         let Some(client) = self.clients.get(at) else { return Err(Refusal::Stranger) };
-        let begun = || Session { incarnation, inbox: Inbox::default(), away_rounds: 0 };
+        let begun = || Session { incarnation, inbox: Inbox::default(), generation, is_closed: false, away_rounds: 0 };
         let session = client.session.get_or_insert_with(begun);
         if acknowledged > session.inbox.received() {
             return Err(Refusal::Resume);
@@ -269,12 +299,10 @@ impl Net {
             let Some(client) = self.clients.get(at).filter(|client| client.queue.connection.is_none()) else {
                 continue;
             };
-            let (role, id) = (client.role, client.id);
             let Some(session) = &mut client.session else { continue };
             session.away_rounds += 1;
             if session.away_rounds > CLIENT_AWAY_ROUNDS_MAX {
-                self.note(Entry::Ended { role, client: id }, false);
-                self.remove_client(at);
+                self.end_client(at);
             }
         }
     }

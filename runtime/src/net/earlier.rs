@@ -4,9 +4,9 @@
 //! In the table of clients such a session has a role from [`FIRST_ROLE`] on, which stands for a plan and a process of it.
 
 use super::Net;
-use crate::wire::WireError;
 use crate::wire::envelope::Envelope;
 use crate::wire::frame::{self, Frame};
+use crate::wire::{WireError, message};
 use crate::{ClientId, Hop, Node, Place, Plan};
 use serde::{Deserialize, Serialize};
 
@@ -136,7 +136,7 @@ impl Net {
         &mut self,
         channel: u16,
         client: ClientId,
-        write: &dyn Fn(&mut Vec<u8>) -> Result<usize, WireError>,
+        write: &dyn Fn(&mut Vec<u8>) -> Result<(), WireError>,
     ) -> bool {
         let Some(hop) = self.detour.homes.signature(channel).filter(|_| !self.earlier.0.is_empty()) else {
             return false;
@@ -144,14 +144,18 @@ impl Net {
         let mut bytes = std::mem::take(&mut self.scratch);
         bytes.clear();
         let is_sent = match write(&mut bytes) {
-            Ok(_) => self.reply_through_home(hop, client, &bytes[frame::HEADER_BYTES..]),
+            Ok(()) if bytes.len() > self.message_bytes() => {
+                self.log_too_long(channel, bytes.len());
+                false
+            }
+            Ok(()) => self.reply_through_home(hop, client, &bytes),
             Err(error) => {
                 self.unsendable(channel, &error);
                 false
             }
         };
         if is_sent {
-            self.count_out(channel, bytes.len());
+            self.count_out(channel, frame::HEADER_BYTES + bytes.len());
         }
         self.scratch = bytes;
         is_sent
@@ -170,7 +174,7 @@ impl Net {
         });
         let Some((at, channel)) = found else { return false };
         let Some(queue) = self.clients.queue(at) else { return false };
-        let bytes = frame::append_joined(queue.outbox.end(), channel, &[payload]);
+        let bytes = message::append_payload(queue.outbox.end(), channel, payload);
         self.replied(at, bytes);
         true
     }

@@ -3,6 +3,7 @@
 use super::{Net, Target};
 use crate::host::Receiver;
 use crate::journal::Journal;
+use crate::limits::ELEMENT_BYTES_MAX;
 use crate::log::Logger;
 use crate::wire::frame::{self, Frame};
 use crate::{ClientId, Flush, Place, Plan};
@@ -12,6 +13,8 @@ impl Net {
     pub(crate) fn hosted(plan: &'static Plan, me: Place, incarnation: u64) -> Net {
         let mut net = Net::new(plan, me, incarnation, Flush::Turn, Journal::hosted(plan, me));
         net.log = Logger::silent();
+        // Its host delivers whole elements, as between processes.
+        net.message_limit = Some(ELEMENT_BYTES_MAX);
         net.peers.meet_all();
         net
     }
@@ -43,9 +46,6 @@ impl Net {
             frame::elements(bytes, |frame| sent(to, frame));
             queue.outbox.wrote(count);
             queue.outbox.forget_written();
-            if let Target::Client(_) = target {
-                self.clients.kept_bytes -= count;
-            }
         }
         self.dirty = dirty;
     }

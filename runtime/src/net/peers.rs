@@ -397,6 +397,7 @@ impl Net {
     pub(crate) fn check_peers(&mut self) {
         self.check_reports();
         for index in 0..self.peers.all.len() {
+            self.check_durable_backlog(index);
             let peer = &mut self.peers.all[index];
             if !peer.wanted || peer.state == State::Failed {
                 continue;

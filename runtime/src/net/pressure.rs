@@ -7,9 +7,10 @@
 
 use super::{Net, Peer, Peers, State, Target};
 use crate::answers;
+use crate::durable::Entry;
 use crate::limits::{
-    PRESSURE_DISTANCE_MAX, PRESSURE_ROUNDS_MAX, QUEUE_BYTES_AWAITED_MAX, QUEUE_BYTES_DURABLE_MAX, QUEUE_BYTES_HIGH,
-    QUEUE_BYTES_MAX, SILENT_ROUNDS_MAX, STALLED_ROUNDS_MAX, START_ROUNDS_MAX,
+    BACKLOG_ROUNDS_MAX, PRESSURE_DISTANCE_MAX, PRESSURE_ROUNDS_MAX, QUEUE_BYTES_AWAITED_MAX, QUEUE_BYTES_DURABLE_MAX,
+    QUEUE_BYTES_HIGH, QUEUE_BYTES_MAX, SILENT_ROUNDS_MAX, STALLED_ROUNDS_MAX, START_ROUNDS_MAX,
 };
 use crate::wire::frame;
 use tokio::sync::Notify;
@@ -141,7 +142,7 @@ impl Peer {
     pub fn is_full(&self) -> bool {
         let bytes = self.queue.outbox.kept_bytes();
         if self.drops_lossy.is_some() {
-            // This process is durable, and has to decide the same when it computes its messages again.
+            // This process is durable.
             return !self.family && self.queue.outbox.stream_bytes() > QUEUE_BYTES_DURABLE_MAX;
         }
         bytes > QUEUE_BYTES_MAX && (bytes > QUEUE_BYTES_AWAITED_MAX || !self.is_awaited())
@@ -163,6 +164,22 @@ impl Peer {
 }
 
 impl Net {
+    /// Checks whether a peer has to be given up in the current turn. A durable process decides that between turns, since one turn
+    /// can send more to a healthy peer than is kept for one that is gone: see [`Self::check_durable_backlog`].
+    pub(super) fn overflows(&self, index: usize) -> bool {
+        (self.durable.is_none() || self.message_limit.is_none()) && self.peers.all[index].is_full()
+    }
+
+    /// Gives up a peer of a durable process whose queue is full, and that has taken nothing for a while.
+    pub(super) fn check_durable_backlog(&mut self, index: usize) {
+        let peer = &self.peers.all[index];
+        let idle_rounds = if peer.state == State::Connected { peer.pace.stalled_rounds } else { peer.away_rounds };
+        if self.durable.is_some() && idle_rounds > BACKLOG_ROUNDS_MAX && peer.is_full() {
+            self.note(Entry::GivenUp { index: index as u32 }, true);
+            self.give_up(index, "its queue is full");
+        }
+    }
+
     /// A new connection of a peer: it is asked for nothing yet.
     pub(super) fn begin_pace(&mut self, index: usize) {
         self.peers.reported(index, 0, &self.capacity_available);

@@ -3,6 +3,7 @@
 use crate::counters::Counters;
 use crate::session::Outbox;
 use crate::transport::Writing;
+use std::cell::Cell;
 use std::io;
 use std::rc::Rc;
 use tokio::sync::Notify;
@@ -29,6 +30,8 @@ pub(crate) struct Connection {
     pub writing: Writing,
     /// Notified when not all bytes fit: a task then waits until the connection is writable.
     pub blocked: Notify,
+    /// A write to a client has failed.
+    pub is_broken: Cell<bool>,
     /// Ends the task that reads the connection.
     pub reader: AbortHandle,
 }
@@ -36,7 +39,7 @@ pub(crate) struct Connection {
 impl Connection {
     /// A connection that is read by the task `reader`.
     pub fn new(writing: Writing, reader: AbortHandle) -> Self {
-        Connection { writing, blocked: Notify::new(), reader }
+        Connection { writing, blocked: Notify::new(), is_broken: Cell::new(false), reader }
     }
 }
 

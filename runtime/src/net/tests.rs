@@ -89,6 +89,56 @@ fn long_elements_travel_in_pieces() {
     }
     assert_eq!(node.0, lengths.map(|length| (ACCEPT, length)));
 
-    sender.send(ACCEPT, Instance { role: 1, member: 0, part: 0 }, &vec![7u64; 5 << 20]);
+    sender.send(ACCEPT, Instance { role: 1, member: 0, part: 0 }, &"x".repeat(crate::limits::ELEMENT_BYTES_MAX));
     assert!(sender.ended.is_some(), "there is an end to it");
+}
+
+/// A durable leader with the sessions of clients 0 and 1, which stand in for the follower's role.
+fn with_sessions(message_limit: Option<usize>) -> Net {
+    let mut net = Net::hosted(&PLAN, Place { process: 0, member: 0, part: 0 }, 1);
+    net.make_durable(&[]);
+    net.message_limit = message_limit;
+    for client in [0, 1] {
+        net.client_resumed((1, crate::ClientId::new(client)), 1, [0, 0], None).expect("there is room");
+    }
+    net
+}
+
+/// Earlier releases ended a session in the turn in which its queue passed 8 MiB. Their logs replay only if that happens again.
+#[test]
+fn only_turns_of_earlier_releases_end_sessions() {
+    for (message_limit, sessions) in [(None, 1), (Some(MESSAGE_BYTES), 2)] {
+        let mut net = with_sessions(message_limit);
+        (0..9).for_each(|_| net.reply(ACCEPT, crate::ClientId::new(0), &"x".repeat(1_000_000)));
+        assert_eq!(net.clients.len(), sessions);
+    }
+}
+
+/// Pages that are never written take no memory.
+fn queue_of(mib: usize) -> crate::session::Outbox {
+    crate::session::Outbox::with(0, vec![0; mib << 20])
+}
+
+#[test]
+fn the_largest_stuck_client_is_dropped_when_memory_is_short() {
+    let mut net = with_sessions(Some(MESSAGE_BYTES));
+    for (at, mib) in [(0, 200), (1, 400)] {
+        net.clients.queue(at).expect("it has a session").outbox = queue_of(mib);
+    }
+    (0..crate::limits::BACKLOG_ROUNDS_MAX).for_each(|_| net.check_backlogs());
+    assert_eq!(net.clients.len(), 2, "both have had too little time");
+    (0..100).for_each(|_| net.check_backlogs());
+    assert_eq!(net.clients.all().map(|client| client.id.number()).collect::<Vec<_>>(), [0]);
+}
+
+#[test]
+fn a_durable_peer_with_a_full_queue_has_time_to_come_back() {
+    let mut net = with_sessions(Some(MESSAGE_BYTES));
+    net.peers.set(1, State::Disconnected);
+    net.peers.all[1].queue.outbox = queue_of(300);
+    assert!(!net.overflows(1));
+    (0..crate::limits::BACKLOG_ROUNDS_MAX).for_each(|_| net.check_peers());
+    assert_eq!(net.peers.all[1].state, State::Disconnected);
+    (0..2).for_each(|_| net.check_peers());
+    assert_eq!(net.peers.all[1].state, State::Failed);
 }

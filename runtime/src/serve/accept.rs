@@ -5,7 +5,7 @@ use crate::limits::{HANDSHAKES_MAX, HELLO_MS_MAX, READ_BYTES_MIN};
 use crate::net::{Connection, Net, Target};
 use crate::tls::{self, Door, Guest};
 use crate::transport::{Listener, Reading, Writing};
-use crate::wire::hello::{From, HELLO_BYTES, Hello, Refusal, Welcome, encode_answer};
+use crate::wire::hello::{From, HELLO_BYTES, Hello, Refusal, Terms, Welcome, encode_answer};
 use std::rc::Rc;
 use std::time::Duration;
 use tokio::io::AsyncReadExt;
@@ -158,6 +158,9 @@ fn greet(core: &Core, hello: &Hello, guest: &Guest, connection: &Rc<Connection>)
     if is_client && net.clients.are_full(crate::transport::clients_max(net.peers.all.len())) {
         return Err(Refusal::Full);
     }
+    if is_client {
+        net.evict_sessions();
+    }
     let (target, received) = match (hello.from, caller) {
         (From::Peer { incarnation, met, received, .. }, Caller::Peer(index)) => {
             net.peers.all[index].check(incarnation)?;
@@ -186,7 +189,15 @@ fn greet(core: &Core, hello: &Hello, guest: &Guest, connection: &Rc<Connection>)
         }
         _ => return Err(Refusal::Stranger),
     };
-    let answer = encode_answer(Ok(Welcome { incarnation: net.incarnation, received }));
+    let incarnation = match target {
+        Target::Peer(_) => net.incarnation,
+        Target::Client(at) => {
+            let session = net.clients.get(at).and_then(|client| client.session.as_ref());
+            let generation = session.map_or(0, |session| session.generation);
+            Terms { message_bytes: net.message_bytes(), generation }.encode()
+        }
+    };
+    let answer = encode_answer(Ok(Welcome { incarnation, received }));
     // A new connection accepts these few bytes at once; otherwise it is broken.
     if connection.writing.try_write(&answer).ok() != Some(answer.len()) {
         connection.reader.abort();

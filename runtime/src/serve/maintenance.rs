@@ -1,6 +1,7 @@
 //! Periodic maintenance, independent of arriving messages.
 
 use super::{Core, change};
+use crate::durable::TurnLog;
 use crate::limits::{FRAME_ROUNDS_MAX, MAINTENANCE_MS};
 use crate::log::Level;
 use crate::tls::Tls;
@@ -34,6 +35,10 @@ pub async fn maintain(core: Rc<Core>) {
         net.check_clients(FRAME_ROUNDS_MAX);
         net.check_settling();
         crate::poison::expire_checkpoints();
+        net.trim();
+        if net.durable.as_ref().is_some_and(TurnLog::is_due) {
+            core.turn.notify_one();
+        }
         net.log.end_round();
     }
 }

@@ -1,6 +1,6 @@
 //! Reads a connection until it ends. Each read takes as much as is there, and frames are decoded in place.
 
-use super::Core;
+use super::{Core, requests};
 use crate::net::{Admission, Connection, Target};
 use crate::read_buffer::ReadBuffer;
 use crate::transport::Reading;
@@ -12,29 +12,24 @@ use tokio::task::{JoinHandle, spawn_local};
 pub async fn read(core: Rc<Core>, target: Target, connection: Rc<Connection>, mut reading: Reading) {
     let _leaving = Leaving { core: core.clone(), target, connection: connection.clone() };
     let _writer = Task(spawn_local(write_when_possible(core.clone(), target, connection.clone())));
-    let mut buffer = match target {
-        Target::Peer(_) => ReadBuffer::new(None),
-        Target::Client(_) => ReadBuffer::new(Some(core.client_buffers.clone())),
+    let index = match target {
+        Target::Peer(index) => index,
+        Target::Client(at) => return requests::read(&core, at, &connection, reading).await,
     };
+    let mut buffer = ReadBuffer::new(None);
     // The last turn, and what was read since.
     let (mut turn, mut read_bytes) = (0, 0);
     loop {
         admitted(&core, target).await;
         let bytes_max = core.pacing.admitted(&core, core.turn_bytes.get()).await;
-        match buffer.fill(&mut reading, bytes_max).await {
-            Ok(count) if count > 0 => {}
-            Err(error) if error.kind() == io::ErrorKind::OutOfMemory => {
-                let mut net = core.net.borrow_mut();
-                net.counters.crowded += 1;
-                return net.log.refusal("frames_too_large_at_once", &[]);
-            }
-            Ok(_) | Err(_) => return,
+        if !filled(&core, buffer.fill(&mut reading, bytes_max).await) {
+            return;
         }
         if core.net.borrow().is_shut_out(target) {
             // It was isolated meanwhile. These bytes come again with the next connection.
             continue;
         }
-        if !arrived(&core, target, &connection, &mut buffer) {
+        if !arrived(&core, index, &connection, &mut buffer) {
             return;
         }
         // There may be more, but a turn comes first.
@@ -47,38 +42,48 @@ pub async fn read(core: Rc<Core>, target: Target, connection: Rc<Connection>, mu
     }
 }
 
-/// Handles the bytes of a read. False: the connection must be closed.
-fn arrived(core: &Core, target: Target, connection: &Rc<Connection>, buffer: &mut ReadBuffer) -> bool {
+/// Counts the result of a read. Returns false at the end of the connection.
+pub fn filled(core: &Core, read: io::Result<usize>) -> bool {
+    let mut net = core.net.borrow_mut();
+    match read {
+        Ok(count) if count > 0 => {
+            net.counters.reads += 1;
+            net.counters.read_bytes += count as u64;
+            // Pacing grants more bytes only after a turn.
+            core.turn.notify_one();
+            return true;
+        }
+        Err(error) if error.kind() == io::ErrorKind::OutOfMemory => {
+            net.counters.crowded += 1;
+            net.log.refusal("frames_too_large_at_once", &[]);
+        }
+        Ok(_) | Err(_) => {}
+    }
+    false
+}
+
+/// Handles the bytes that a peer has sent. False: the connection must be closed.
+fn arrived(core: &Core, index: usize, connection: &Rc<Connection>, buffer: &mut ReadBuffer) -> bool {
+    let target = Target::Peer(index);
     let mut node = core.node.borrow_mut();
     let mut net = core.net.borrow_mut();
     if !net.queue(target).is_some_and(|queue| queue.uses(connection)) {
         return false;
     }
-    net.counters.reads += 1;
-    net.counters.read_bytes += buffer.fresh_bytes();
     let (taken, result) = net.arrived(&mut **node, target, buffer.bytes());
     buffer.consume(taken);
-    core.turn.notify_one();
     let Err(error) = result else { return true };
     net.counters.bad_frames += 1;
-    match target {
-        Target::Peer(index) => net.crash(index, &error.to_string()),
-        Target::Client(at) => {
-            let number = net.clients.get(at).map_or(0, |client| client.id.number());
-            net.log.refusal("bad_frame", &[("client", &number), ("why", &error)]);
-            net.close_client(at);
-        }
-    }
+    net.crash(index, &error.to_string());
     false
 }
 
 /// Waits until the connection may be read.
-async fn admitted(core: &Core, target: Target) {
+pub async fn admitted(core: &Core, target: Target) {
     loop {
-        let admission = core.net.borrow_mut().admission(target);
+        let admission = core.net.borrow().admission(target);
         match admission {
             Admission::Open => return,
-            Admission::Itself(capacity_available) => capacity_available.notified().await,
             Admission::Peers => {
                 let capacity_available = core.net.borrow().capacity_available.clone();
                 capacity_available.notified().await;

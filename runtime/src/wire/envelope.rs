@@ -71,11 +71,11 @@ impl<'a> Envelope<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::limits::ELEMENT_BYTES_MAX;
+    use crate::limits::FRAME_BYTES_MAX;
 
     #[test]
     fn envelopes_are_read_as_written() {
-        let (client, longest) = (ClientId::new(9), vec![7; ELEMENT_BYTES_MAX]);
+        let (client, longest) = (ClientId::new(9), vec![7; 3 * FRAME_BYTES_MAX]);
         for envelope in [
             Envelope::Element { hop: u64::MAX, from: 1, to: 2, payload: &longest },
             Envelope::Request { hop: 3, client, payload: b"some" },

@@ -16,6 +16,12 @@ pub const PING: u16 = CONTROL + 1;
 pub const PIECE: u16 = CONTROL + 2;
 /// Reports back-pressure; the payload is the distance to the nearest slow process as `u8`, 0 for none.
 pub const PRESSURE: u16 = CONTROL + 3;
+/// Ends the pieces of a request or reply; the payload is its channel as `u16`.
+pub const END: u16 = CONTROL + 4;
+/// Replaces a reply that is longer than the size limit.
+pub const TOO_LONG: u16 = CONTROL + 5;
+/// Ends the session of the client that sends it.
+pub const CLOSE: u16 = CONTROL + 6;
 /// Reports to a client that a request has failed without effect; the payload is the request's number, encoded as a `u64` element.
 /// It is part of the stream, like a reply. Clients of earlier releases count it and ignore it.
 pub const FAILED: u16 = CONTROL + 8;
@@ -23,7 +29,7 @@ pub const FAILED: u16 = CONTROL + 8;
 /// Whether frames of a channel stand between those of the stream, and are not counted.
 #[inline]
 pub fn is_control(channel: u16) -> bool {
-    channel >= CONTROL && channel != PIECE && channel != FAILED
+    matches!(channel, ACKNOWLEDGE | PING | PRESSURE | CLOSE)
 }
 
 /// A frame in a buffer.
@@ -111,7 +117,7 @@ pub(crate) fn append_joined(out: &mut Vec<u8>, channel: u16, pieces: &[&[u8]]) -
 
 /// Appends room for a header, and the encoded value; returns the length of the latter.
 #[inline]
-fn encode(
+pub(super) fn encode(
     out: &mut Vec<u8>,
     write: impl FnOnce(&mut Vec<u8>) -> Result<(), WireError>,
     bytes_max: usize,
@@ -129,7 +135,7 @@ fn encode(
 
 /// Writes the header of the frame at `start`; returns the frame's length.
 #[inline]
-fn finish(out: &mut [u8], start: usize, channel: u16, length: usize) -> usize {
+pub(super) fn finish(out: &mut [u8], start: usize, channel: u16, length: usize) -> usize {
     out[start..start + 4].copy_from_slice(&(length as u32).to_le_bytes());
     out[start + 4..start + HEADER_BYTES].copy_from_slice(&channel.to_le_bytes());
     HEADER_BYTES + length
@@ -176,7 +182,7 @@ impl Pieces {
     }
 }
 
-/// Calls `each` with all elements in `bytes`, which are frames for a process of the program.
+/// Calls `each` with all elements in `bytes`, which are frames that this process has written.
 pub fn elements(bytes: &[u8], mut each: impl FnMut(Frame<'_>)) {
     let (mut at, mut pieces) = (0, Pieces::default());
     while let Ok(Some(frame)) = first(&bytes[at..]) {
@@ -186,8 +192,12 @@ pub fn elements(bytes: &[u8], mut each: impl FnMut(Frame<'_>)) {
             let _ = pieces.add(frame.payload);
             continue;
         }
-        match pieces.complete(frame.payload) {
-            Some(whole) => each(Frame { channel: frame.channel, payload: &whole }),
+        let last = match *frame.payload {
+            [low, high] if frame.channel == END => Frame { channel: u16::from_le_bytes([low, high]), payload: &[] },
+            _ => frame,
+        };
+        match pieces.complete(last.payload) {
+            Some(whole) => each(Frame { channel: last.channel, payload: &whole }),
             None => each(frame),
         }
     }

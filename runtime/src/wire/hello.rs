@@ -75,11 +75,36 @@ impl From {
 /// The answer to a [`Hello`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Welcome {
-    /// The incarnation of the answering side.
+    /// The incarnation of the answering side. For a client: the terms of the connection.
     pub incarnation: u64,
     /// Bytes of the session that it has received. For a client without a session: 1 if clients of another identity have
     /// connected, else 0.
     pub received: u64,
+}
+
+/// The terms that a process announces to a client, in the place of its incarnation. Clients of earlier releases ignore that field.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Terms {
+    /// The size limit of requests and replies: a whole number of MiB.
+    pub message_bytes: usize,
+    /// The number of sessions that the process had ended by force when this one began.
+    pub generation: u32,
+}
+
+impl Terms {
+    /// The top 24 bits: "ST" and the version of this layout.
+    const MARKER: u64 = 0x53_54_01;
+
+    pub fn encode(self) -> u64 {
+        Self::MARKER << 40 | u64::from((self.message_bytes >> 20) as u8) << 32 | u64::from(self.generation)
+    }
+
+    /// Reads the terms in a welcome. Processes of earlier releases announce none.
+    pub fn of(welcome: Welcome) -> Option<Terms> {
+        let bits = welcome.incarnation;
+        let message_bytes = usize::from((bits >> 32) as u8) << 20;
+        (bits >> 40 == Self::MARKER).then_some(Terms { message_bytes, generation: bits as u32 })
+    }
 }
 
 /// Why a handshake is refused.

@@ -19,7 +19,7 @@ async fn connect(plan: &'static Plan, options: impl Into<Options>) -> Result<Reg
 }
 
 /// Runs on one thread: what is built for the runtime has no other one.
-fn block_on<T>(future: impl Future<Output = T>) -> T {
+pub fn block_on<T>(future: impl Future<Output = T>) -> T {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("an event loop");
     runtime.block_on(future)
 }

@@ -167,9 +167,14 @@ fn settle_command() -> Command {
 /// One of the processes, where the variable says so.
 #[test]
 fn process() {
+    let plan = if std::env::var_os(IS_LATER).is_some() { &LATER } else { &PLAN };
+    serve_as(plan, |process, _, _| if process == 0 { Box::new(Server::default()) } else { Box::new(Store::default()) });
+}
+
+/// Runs the process of `plan` that the variable names, if any. `node` gets its number, its folder and its options.
+pub fn serve_as(plan: &'static Plan, node: impl FnOnce(u16, &Path, &mut Options) -> Box<dyn Node>) {
     let Ok(text) = std::env::var(VARIABLE) else { return };
     let (process, folder) = text.split_once(' ').expect("a number and a folder");
-    let plan = if std::env::var_os(IS_LATER).is_some() { &LATER } else { &PLAN };
     let process: u16 = process.parse().expect("it is a number");
     let folder = Path::new(folder);
     let mut options = Options::new(0, 0, Membership::read(&folder.join("at")).expect("it is a folder"));
@@ -177,7 +182,7 @@ fn process() {
     (options.data, options.durable) = (Some(folder.join("data")), true);
     options.log_bytes = LOG_BYTES;
     options.settle = Some(settle_command);
-    let node: Box<dyn Node> = if process == 0 { Box::new(Server::default()) } else { Box::new(Store::default()) };
+    let node = node(process, folder, &mut options);
     let is_settling = std::env::var_os(SETTLES).is_some();
     let ended = match is_settling {
         true => settle(plan, process, &options, node).map(|()| ExitReason::Stopped),
@@ -195,14 +200,26 @@ fn process() {
 /// Both processes, and their folder.
 pub struct Pair {
     pub folder: PathBuf,
+    /// The test that runs the processes.
+    test: &'static str,
     children: [Child; 2],
 }
 
 impl Pair {
     pub fn start(name: &str) -> Pair {
+        Pair::start_test("durable::process", name, &[])
+    }
+
+    /// Starts the processes of another program, with `files` in their folder.
+    pub fn start_test(test: &'static str, name: &str, files: &[(&str, &str)]) -> Pair {
         let folder = std::env::temp_dir().join(format!("suki-durable-{}-{name}", std::process::id()));
         std::fs::create_dir_all(folder.join("at")).expect("it can be written");
-        Pair { children: [0, 1].map(|process| spawn(process, &folder, false)), folder }
+        files.iter().for_each(|(name, text)| std::fs::write(folder.join(name), text).expect("it can be written"));
+        Pair { children: [0, 1].map(|process| spawn(test, process, &folder, false)), folder, test }
+    }
+
+    pub fn id(&self, process: usize) -> u32 {
+        self.children[process].id()
     }
 
     pub fn kill(&mut self, process: usize) {
@@ -219,12 +236,12 @@ impl Pair {
     }
 
     pub fn restart(&mut self, process: usize) {
-        self.children[process] = spawn(process, &self.folder, false);
+        self.children[process] = spawn(self.test, process, &self.folder, false);
     }
 
     /// Starts another version of the program.
     fn upgrade(&mut self, process: usize) {
-        self.children[process] = spawn(process, &self.folder, true);
+        self.children[process] = spawn(self.test, process, &self.folder, true);
     }
 
     /// The length of all files of turns of a process, and the number of the last one.
@@ -254,11 +271,9 @@ impl Drop for Pair {
     }
 }
 
-fn spawn(process: usize, folder: &Path, is_later: bool) -> Child {
+fn spawn(test: &str, process: usize, folder: &Path, is_later: bool) -> Child {
     let mut command = Command::new(std::env::current_exe().expect("it is this program"));
-    command
-        .args(["--exact", "durable::process", "--nocapture"])
-        .env(VARIABLE, format!("{process} {}", folder.display()));
+    command.args(["--exact", test, "--nocapture"]).env(VARIABLE, format!("{process} {}", folder.display()));
     if is_later {
         command.env(IS_LATER, "yes");
     }

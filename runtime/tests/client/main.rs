@@ -5,8 +5,11 @@ mod application;
 #[allow(dead_code, reason = "other tests use the rest")]
 mod authority;
 mod durable;
+mod notebook;
 mod redirects;
 mod register;
+mod sessions;
+mod sizes;
 mod tls;
 
 use register::{Fault, Registers, drive, drive_all};

@@ -84,16 +84,17 @@ impl Node for Generous {
 }
 
 #[test]
-fn a_client_that_does_not_read_is_closed() {
+fn a_client_that_reads_late_gets_all_replies() {
     let cluster = Cluster::new(&GENEROUS, false);
     let leader = cluster.start(LEADER_PLACE, Generous::default);
     let mut other = cluster.client(LEADER_PLACE, 1, 1);
     let mut client = cluster.client(LEADER_PLACE, 1, 2);
     client.send(REQUESTS, &20u64);
-    cluster.wait_counter(LEADER_PLACE, "clients_overflowed", 1);
-    assert!(client.rest().len() < 20_000_000, "the rest is thrown away");
+    assert_eq!(client.receive::<String>().expect("a reply").1.len(), 1_000_000);
     other.send(REQUESTS, &1u64);
     assert_eq!(other.receive::<String>().expect("a reply").1.len(), 1_000_000);
+    (1..20).for_each(|_| assert_eq!(client.receive::<String>().expect("a reply").1.len(), 1_000_000));
+    assert_eq!(cluster.counter(LEADER_PLACE, "clients_overflowed"), 0);
     assert_eq!(leader.stop(), ExitReason::Stopped);
 }
 

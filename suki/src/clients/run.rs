@@ -4,8 +4,6 @@ use super::spec::Checked;
 use super::{At, Number, Set, Workload};
 use crate::Flow;
 use crate::native::{Executable, Picks};
-use serde::ser::SerializeTuple;
-use serde::{Serialize, Serializer};
 use std::collections::HashMap;
 use std::sync::Arc;
 use suki_calls::Part;
@@ -209,17 +207,6 @@ impl workload::Workload for Clients {
     }
 }
 
-/// What is encoded already: its bytes as they are.
-struct Encoded<'a>(&'a [u8]);
-
-impl Serialize for Encoded<'_> {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        let mut tuple = to.serialize_tuple(self.0.len())?;
-        self.0.iter().try_for_each(|byte| tuple.serialize_element(byte))?;
-        tuple.end()
-    }
-}
-
 impl Program for Clients {
     fn plan(&self) -> &'static Plan {
         self.executable.plan()
@@ -229,7 +216,7 @@ impl Program for Clients {
     }
     fn send(&self, client: ClientId, request: &At, out: &mut impl Outbox) {
         let Some(port) = self.workload.ports.get(request.port) else { return };
-        let sent = |channel, to, payload: &[u8]| out.send(channel, to, &Encoded(payload));
+        let sent = |channel, to, payload: &[u8]| out.send_encoded(channel, to, payload);
         self.executable.send(port.name, client, request.value.any(), sent);
     }
     fn receive(&self, channel: u16, payload: &[u8]) -> Result<At, WireError> {

@@ -2,7 +2,7 @@
 
 use super::error::Error;
 use super::options::Options;
-use super::state::{Greeting, Object, State, Watcher};
+use super::state::{Answer, Greeting, Object, State, Unsent, Watcher};
 use crate::Membership;
 use crate::client::erased::{Reply, Request};
 use crate::client::greeting::{Access, greet};
@@ -12,7 +12,7 @@ use crate::read_buffer::ReadBuffer;
 use crate::transport::Reading;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
-use tokio::sync::{Notify, Semaphore, oneshot};
+use tokio::sync::{Notify, Semaphore};
 use tokio::task::AbortHandle;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 
@@ -23,17 +23,19 @@ const ABSENT_MAX: Duration = Duration::from_secs(1);
 /// Interval at which it is looked which requests are overdue.
 const RETRY_TICK: Duration = Duration::from_millis(10);
 
-/// The connections of a client to all processes that it talks to. They end when it is dropped.
+/// The connections of a client to all processes that it talks to. Dropping it ends them, and the client's sessions.
 pub struct Connection {
     shared: Arc<Shared>,
     outstanding: Semaphore,
+    /// Calls wait for the congestion window one at a time, in order of arrival.
+    turnstile: Semaphore,
     tasks: Vec<AbortHandle>,
 }
 
 struct Shared {
     state: Mutex<State>,
     access: Access,
-    /// Notified when a connection is made or refused, and when something was written.
+    /// Notified when a connection is made or refused, and when queues or the window may have room.
     changed: Notify,
 }
 
@@ -51,6 +53,7 @@ impl Shared {
 impl Drop for Connection {
     fn drop(&mut self) {
         self.tasks.iter().for_each(AbortHandle::abort);
+        self.shared.state().close();
     }
 }
 
@@ -71,7 +74,7 @@ impl Connection {
             tasks.push(tokio::spawn(retry(Arc::clone(&shared))).abort_handle());
         }
         let outstanding = Semaphore::new(options.outstanding.clamp(1, OUTSTANDING_MAX));
-        let connection = Self { shared, outstanding, tasks };
+        let connection = Self { shared, outstanding, turnstile: Semaphore::new(1), tasks };
         connection.ready(options.timeout).await?;
         Ok(connection)
     }
@@ -100,8 +103,24 @@ impl Connection {
         let answered = timeout(patience, async {
             // So many are under way until this future is dropped.
             let _permit = self.outstanding.acquire().await;
-            self.room().await;
-            let (i, answer) = self.shared.state().ask(request).map_err(Error::Refused)?;
+            let turn = self.turnstile.acquire().await;
+            self.until(State::admits_call).await;
+            drop(turn);
+            let mut skips_full = false;
+            let (i, answer) = loop {
+                let asked = self.shared.state().ask(&request, skips_full);
+                let link = match asked {
+                    Ok(asked) => break asked,
+                    Err(Unsent::Failed(error)) => return Err(error),
+                    Err(Unsent::Full(link)) => link,
+                };
+                let room_patience = self.shared.state().room_patience(link);
+                match room_patience {
+                    Some(time) => skips_full = timeout(time, self.room(link)).await.is_err(),
+                    None => self.room(link).await,
+                }
+            };
+            drop(request);
             is_sent = true;
             Ok(Asked { shared: &self.shared, i, answer }.answer().await)
         });
@@ -115,17 +134,28 @@ impl Connection {
 
     /// Sends a request, and does not wait for an answer.
     pub(super) async fn send(&self, request: Request, patience: Duration) -> Result<(), Error> {
-        match timeout(patience, self.room()).await {
-            Ok(()) => self.shared.state().send(&request).map_err(Error::Refused),
-            Err(_) => Err(self.busy(patience)),
-        }
+        let sent = timeout(patience, async move {
+            loop {
+                let sent = self.shared.state().send(&request, false);
+                match sent {
+                    Ok(()) => return Ok(()),
+                    Err(Unsent::Failed(error)) => return Err(error),
+                    Err(Unsent::Full(link)) => self.room(link).await,
+                }
+            }
+        });
+        sent.await.unwrap_or_else(|_| Err(self.busy(patience)))
     }
 
-    /// Waits until the processes take what is sent to them.
-    async fn room(&self) {
+    /// Waits until a process takes what is sent to it. Requests for other processes do not wait for this one.
+    async fn room(&self, link: usize) {
+        self.until(|state| state.has_room(link)).await;
+    }
+
+    async fn until(&self, holds: impl Fn(&mut State) -> bool) {
         loop {
             let changed = self.shared.changed.notified();
-            if self.shared.state().has_room() {
+            if holds(&mut self.shared.state()) {
                 return;
             }
             changed.await;
@@ -149,7 +179,7 @@ impl Connection {
 struct Asked<'a> {
     shared: &'a Shared,
     i: u64,
-    answer: oneshot::Receiver<Result<Reply, Error>>,
+    answer: Answer,
 }
 
 impl Asked<'_> {
@@ -161,6 +191,7 @@ impl Asked<'_> {
 impl Drop for Asked<'_> {
     fn drop(&mut self) {
         self.shared.state().forget(self.i);
+        self.shared.changed.notify_waiters();
     }
 }
 
@@ -209,6 +240,8 @@ async fn read(shared: &Shared, link: usize, mut reading: Reading) -> String {
             Err(error) => return error.to_string(),
         };
         buffer.consume(taken);
+        // An acknowledgement makes room.
+        shared.changed.notify_waiters();
     }
 }
 
@@ -236,5 +269,8 @@ async fn retry(shared: Arc<Shared>) {
     loop {
         ticks.tick().await;
         shared.state().retry();
+        if shared.state().adapt_window() {
+            shared.changed.notify_waiters();
+        }
     }
 }

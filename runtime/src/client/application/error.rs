@@ -6,6 +6,8 @@ use crate::wire::WireError;
 use std::fmt;
 use std::time::Duration;
 
+const RAISE: &str = "the processes set it with `--message-mib` or SUKI_MESSAGE_MIB";
+
 /// Why there is no client, or no answer.
 #[derive(thiserror::Error)]
 #[non_exhaustive]
@@ -53,7 +55,23 @@ pub enum Error {
         /// A process that cannot be reached, and why.
         missing: Option<String>,
     },
-    /// The request was not sent: it is longer than a message may be, or has no encoding.
+    /// The request was not sent: its encoding exceeds the size limit of the processes.
+    #[error("not sent: the request has {bytes} bytes, and the limit is {limit}; {RAISE}")]
+    RequestTooLong {
+        /// The length of the encoded request.
+        bytes: usize,
+        /// The limit in bytes.
+        limit: usize,
+    },
+    /// The request was carried out, but the encoding of its answer exceeds the size limit of the processes.
+    #[error("the request was carried out, but its answer has {bytes} bytes, and the limit is {limit}; {RAISE}")]
+    ReplyTooLong {
+        /// The length of the encoded answer.
+        bytes: usize,
+        /// The limit in bytes.
+        limit: usize,
+    },
+    /// The request was not sent: it has no encoding.
     #[error("not sent: {0}")]
     Refused(WireError),
     /// The request has made the program panic, and was rolled back.
@@ -71,7 +89,7 @@ impl fmt::Debug for Error {
 impl Error {
     /// Whether the request may have been carried out.
     pub fn is_unknown(&self) -> bool {
-        matches!(self, Error::TimedOut { .. })
+        matches!(self, Error::TimedOut { .. } | Error::ReplyTooLong { .. })
     }
 }
 

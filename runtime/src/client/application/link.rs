@@ -1,13 +1,11 @@
 //! The connection of an application to one process, and what is to be written to it.
 
 use crate::ClientId;
-use crate::ids::random_id;
-use crate::session::{Inbox, Outbox};
+use crate::client::session::Session;
 use crate::transport::Writing;
 use crate::wire::WireError;
-use crate::wire::frame::{self, Frame};
 use crate::wire::hello::{From, Refusal, Welcome};
-use serde::Serialize;
+use crate::wire::message::{self, Message};
 use std::collections::VecDeque;
 use std::io;
 use std::sync::Arc;
@@ -27,9 +25,8 @@ enum Keeping {
 /// A connection, with the requests that are not delivered yet.
 pub(super) struct Link {
     keeping: Keeping,
-    incarnation: u64,
-    outbox: Outbox,
-    inbox: Inbox,
+    /// Only its outbox is used if the process is not durable.
+    session: Session,
     /// Unless the process is durable: positions at which frames end that are not written in full.
     ends: VecDeque<u64>,
     /// The end of the last frame.
@@ -46,9 +43,7 @@ impl Link {
     pub fn new() -> Self {
         Self {
             keeping: Keeping::Unknown,
-            incarnation: random_id(),
-            outbox: Outbox::default(),
-            inbox: Inbox::default(),
+            session: Session::new(),
             ends: VecDeque::new(),
             end: 0,
             written: 0,
@@ -65,7 +60,7 @@ impl Link {
 
     /// Bytes of requests that are not delivered yet.
     pub fn waiting_bytes(&self) -> usize {
-        self.outbox.stream_bytes()
+        self.session.outbox.stream_bytes()
     }
 
     /// How the client introduces itself.
@@ -73,27 +68,31 @@ impl Link {
         if self.keeping == Keeping::Volatile {
             return From::Client { role, client };
         }
-        let (received, acknowledged) = (self.inbox.received(), self.outbox.acknowledged());
-        From::Session { role, client, incarnation: self.incarnation, received, acknowledged }
+        self.session.hello(role, client)
     }
 
     /// There is a new connection. False if the process continues elsewhere than this client: both begin anew then.
     pub fn connected(&mut self, writing: Writing, welcome: Welcome) -> bool {
-        let position = match self.keeping {
-            Keeping::Volatile => self.outbox.acknowledged(),
-            Keeping::Unknown | Keeping::Durable => {
-                (self.keeping, self.ends) = (Keeping::Durable, VecDeque::new());
-                welcome.received
+        if self.keeping == Keeping::Volatile {
+            self.written = self.session.outbox.acknowledged();
+            // A stream can always resume at its acknowledged position.
+            let _ = self.session.outbox.resume(self.written);
+        } else {
+            (self.keeping, self.ends) = (Keeping::Durable, VecDeque::new());
+            if !self.session.resume(welcome) {
+                return false;
             }
-        };
-        if self.outbox.resume(position).is_err() {
-            self.begin_anew(self.keeping);
-            return false;
         }
-        self.written = position;
         (self.writing, self.away) = (Some(Arc::new(writing)), None);
         self.unwritten.notify_one();
         true
+    }
+
+    /// Ends the session and the connection.
+    pub fn close(&mut self) {
+        if let Link { session, writing: Some(writing), .. } = std::mem::replace(self, Link::new()) {
+            session.close(&writing);
+        }
     }
 
     /// The process has refused the handshake. True if another one is worth a try at once.
@@ -103,6 +102,7 @@ impl Link {
             (Refusal::Stranger, Keeping::Unknown) => self.keeping = Keeping::Volatile,
             (Refusal::Stranger, Keeping::Durable) => self.begin_anew(Keeping::Volatile),
             // It does not know the session any more: what it has not answered is lost.
+            (Refusal::Resume, Keeping::Durable) => self.session.restart(),
             (Refusal::Resume, _) => self.begin_anew(self.keeping),
             _ => {
                 self.away = Some(format!("it refuses: {refusal}"));
@@ -122,28 +122,23 @@ impl Link {
         (self.writing, self.away) = (None, Some(why));
     }
 
-    /// Appends a request.
-    pub fn put<T: Serialize + ?Sized>(&mut self, channel: u16, value: &T) -> Result<(), WireError> {
-        let bytes = frame::append(self.outbox.end(), channel, value)?;
+    /// Appends an encoded request.
+    pub fn put(&mut self, channel: u16, payload: &[u8]) {
+        let bytes = message::append_payload(self.session.outbox.end(), channel, payload);
         if self.keeping != Keeping::Durable {
             self.end += bytes as u64;
             self.ends.push_back(self.end);
         }
         self.unwritten.notify_one();
-        Ok(())
     }
 
-    /// Counts a received frame.
-    pub fn received(&mut self, frame: Frame<'_>) -> Result<(), WireError> {
-        if self.keeping != Keeping::Durable {
-            return Ok(());
-        }
-        if frame.channel == frame::ACKNOWLEDGE {
-            return self.outbox.confirmed(frame.payload);
-        }
-        self.inbox.take(frame.bytes());
-        if self.outbox.confirm(&mut self.inbox) {
-            self.unwritten.notify_one();
+    /// Counts a received message.
+    pub fn received(&mut self, message: &Message<'_>) -> Result<(), WireError> {
+        if self.keeping == Keeping::Durable {
+            self.session.received(message)?;
+            if self.session.acknowledge() {
+                self.unwritten.notify_one();
+            }
         }
         Ok(())
     }
@@ -151,8 +146,8 @@ impl Link {
     /// Writes what fits; the connection, if there is more.
     pub fn write(&mut self) -> Option<Arc<Writing>> {
         let writing = Arc::clone(self.writing.as_ref()?);
-        while !self.outbox.unwritten().is_empty() {
-            match writing.try_write(self.outbox.unwritten()) {
+        while !self.session.outbox.unwritten().is_empty() {
+            match writing.try_write(self.session.outbox.unwritten()) {
                 Ok(count) => self.wrote(count),
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Some(writing),
                 // The reading half notices the end of the connection as well.
@@ -163,7 +158,7 @@ impl Link {
     }
 
     fn wrote(&mut self, count: usize) {
-        self.outbox.wrote(count);
+        self.session.outbox.wrote(count);
         if self.keeping == Keeping::Durable {
             return;
         }
@@ -171,7 +166,7 @@ impl Link {
         let whole = self.ends.partition_point(|end| *end <= self.written);
         if let Some(end) = self.ends.drain(..whole).next_back() {
             // These bytes were written.
-            let _ = self.outbox.acknowledge(end);
+            let _ = self.session.outbox.acknowledge(end);
         }
     }
 }
@@ -179,6 +174,7 @@ impl Link {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::wire::frame;
     use std::time::Duration;
     use tokio::io::AsyncReadExt;
     use tokio::net::UnixStream;
@@ -220,7 +216,7 @@ mod tests {
             let mut link = Link::new();
             assert!(link.refused(Refusal::Stranger), "the process is not durable");
             for number in 0..REQUESTS {
-                link.put(3, &[[number; 32]; 32].map(|row| [row; 32]).map(|rows| [rows; 4])).expect("it fits");
+                link.put(3, &vec![number; 128 << 10]);
             }
             let first = written(&mut link, |_| true).await;
             let rest = written(&mut link, |is_all| is_all).await;

@@ -10,6 +10,7 @@ mod link;
 mod options;
 mod state;
 mod watch;
+mod window;
 
 pub use connection::Connection;
 pub use error::Error;
@@ -21,6 +22,7 @@ use super::program::Program;
 use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::mpsc;
 
 /// A client of the program `P`. Its clones share their connections.
 pub struct Client<P: Program> {
@@ -95,12 +97,16 @@ where
         request: P::Request,
         answer: impl Fn(&P::Reply) -> Option<T> + Send + 'static,
     ) -> Result<T, Error> {
-        let mut answers = self.watch(answer);
+        let (sender, mut answers) = mpsc::channel(1);
+        self.connection.add_watcher(Box::new(move |reply, error| {
+            let Some(answer) = answer(reply.get()) else { return !sender.is_closed() };
+            // The caller may have gone.
+            let _ = sender.try_send(error.map_or(Ok(answer), Err));
+            false
+        }));
         self.send(request).await?;
-        match tokio::time::timeout(self.timeout, answers.next()).await {
-            Ok(answer) => Ok(answer),
-            Err(_) => Err(self.connection.timed_out(self.timeout)),
-        }
+        let answer = tokio::time::timeout(self.timeout, answers.recv()).await;
+        answer.ok().flatten().unwrap_or_else(|| Err(self.connection.timed_out(self.timeout)))
     }
 
     /// The outputs that answer no request, as far as `pick` yields something for them.

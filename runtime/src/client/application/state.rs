@@ -2,22 +2,27 @@
 
 use super::error::Error;
 use super::link::Link;
+use super::window::Window;
 use crate::client::erased::{ErasedProgram, ProgramObject, Reply, Request};
 use crate::client::limits::{DOUBLINGS_MAX, EARLY_FACTOR, EARLY_NS_MIN};
 use crate::client::link::Routes;
 use crate::client::program::{Outbox, Program};
 use crate::client::requests::{Outcome, Requests};
 use crate::client::rng::Rng;
+use crate::client::session;
+use crate::client::transfers::Transfers;
 use crate::client::workload::Workload;
 use crate::ids::random_id;
+use crate::limits::MESSAGE_BYTES;
 use crate::transport::Writing;
 use crate::wire::hello::{From, Refusal, Welcome};
-use crate::wire::{WireError, frame};
+use crate::wire::message::{self, TooLong};
+use crate::wire::{Codec, Wire, WireError, frame};
 use crate::{ClientId, Instance, Plan};
 use rustc_hash::FxHashMap;
 use serde::Serialize;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use tokio::sync::{Notify, oneshot};
 
 /// Bytes for a process that does not take them. Beyond it requests wait.
@@ -31,8 +36,11 @@ const FIRST_MASK: u64 = (1 << 56) - 1;
 /// The program of a client.
 pub(super) type Object = ErasedProgram<dyn ProgramObject + Send + Sync>;
 
-/// Gets all outputs that answer no request; false: no more.
-pub(super) type Watcher = Box<dyn FnMut(&Reply) -> bool + Send>;
+/// Gets all outputs that answer no request; false: no more. With an error, the output is only an excerpt.
+pub(super) type Watcher = Box<dyn FnMut(&Reply, Option<Error>) -> bool + Send>;
+
+/// Receives the result of a call.
+pub(super) type Answer = oneshot::Receiver<Result<Reply, Error>>;
 
 /// See the module.
 pub(super) struct State {
@@ -49,6 +57,10 @@ pub(super) struct State {
     started: Instant,
     /// The usual time from when a request is sent to its answer: a moving average.
     usual_ns: u64,
+    transfers: Transfers,
+    window: Window,
+    /// By link: the size limit that the process has announced last.
+    message_bytes: Vec<Option<usize>>,
     /// A process that runs something else.
     other_program: Option<usize>,
 }
@@ -66,6 +78,9 @@ impl State {
             watchers: Vec::new(),
             started: Instant::now(),
             usual_ns: 0,
+            transfers: Transfers::default(),
+            window: Window::new(),
+            message_bytes: vec![None; routes.places.len()],
             other_program: None,
             routes,
             program,
@@ -91,6 +106,7 @@ impl State {
 
     /// A process has answered. Returns whether there is a connection now.
     pub fn greeted(&mut self, link: usize, writing: Writing, answer: Result<Welcome, Refusal>) -> Greeting {
+        self.message_bytes[link] = answer.ok().map(session::message_bytes).or(self.message_bytes[link]);
         match answer {
             Ok(welcome) if self.links[link].connected(writing, welcome) => Greeting::Connected,
             Ok(_) => Greeting::Again,
@@ -137,17 +153,34 @@ impl State {
         self.plan().name(self.routes.places[link])
     }
 
-    /// Whether processes take what is sent to them.
-    pub fn has_room(&self) -> bool {
-        self.links.iter().all(|link| link.waiting_bytes() <= QUEUE_BYTES_MAX)
+    /// Checks whether a process takes what is sent to it.
+    pub fn has_room(&self, link: usize) -> bool {
+        self.links[link].waiting_bytes() <= QUEUE_BYTES_MAX
     }
 
-    /// Sends a new request. Its number, and where the answer will come.
-    pub fn ask(&mut self, request: Request) -> Result<(u64, oneshot::Receiver<Result<Reply, Error>>), WireError> {
+    /// Checks whether the congestion window has room for another call.
+    pub fn admits_call(&mut self) -> bool {
+        !self.retries() || self.window.admits(self.waiting.len())
+    }
+
+    /// Adapts the congestion window to the time that has passed. Returns whether it may have changed.
+    pub fn adapt_window(&mut self) -> bool {
+        self.window.tick(self.waiting.len(), self.now_ns())
+    }
+
+    /// Returns how long a call should wait for room in the queue of `link` before it leaves the request to a retry, which may go
+    /// to another process. `None` if requests are not retried.
+    pub fn room_patience(&self, link: usize) -> Option<Duration> {
+        let after_ms = self.program.retry_after_ms()?;
+        Some(Duration::from_millis(if self.links[link].is_connected() { after_ms << DOUBLINGS_MAX } else { 0 }))
+    }
+
+    /// Sends a new request; with `skips_full`, only to processes with room. Returns its number, and where the answer will come.
+    pub fn ask(&mut self, request: &Request, skips_full: bool) -> Result<(u64, Answer), Unsent> {
         let i = self.next;
+        let request = self.program.again(request, &self.requests.first_attempt(i), &mut Rng::new(0, 0, 0));
+        self.send(&request, skips_full)?;
         self.next += 1;
-        let request = self.program.again(&request, &self.requests.first_attempt(i), &mut Rng::new(0, 0, 0));
-        self.send(&request)?;
         let now_ns = self.now_ns();
         // More than fit are not let in.
         let _ = self.requests.adopt(&self.program, request, i, 0, now_ns, now_ns);
@@ -156,18 +189,48 @@ impl State {
         Ok((i, answer))
     }
 
-    /// Sends a request as it is.
-    pub fn send(&mut self, request: &Request) -> Result<(), WireError> {
-        let mut out = Links { routes: &self.routes, links: &mut self.links, refused: None };
-        self.program.send(self.client, request, &mut out);
-        out.refused.map_or(Ok(()), Err)
+    /// Sends a request as it is. After an error no process gets it.
+    pub fn send(&mut self, request: &Request, skips_full: bool) -> Result<(), Unsent> {
+        let encoded = self.encode(request);
+        self.put(encoded, skips_full)
     }
 
     fn send_again(&mut self, slot: usize) {
         let Some(request) = self.requests.request(slot) else { return };
-        let mut out = Links { routes: &self.routes, links: &mut self.links, refused: None };
-        // It has been sent before, so it has an encoding.
+        let encoded = self.encode(request);
+        // If the limit has been lowered since the first attempt, the request times out.
+        let _ = self.put(encoded, true);
+    }
+
+    fn encode(&self, request: &Request) -> Encoded {
+        let mut out = Encoded::default();
         self.program.send(self.client, request, &mut out);
+        out
+    }
+
+    fn put(&mut self, Encoded { messages, error }: Encoded, skips_full: bool) -> Result<(), Unsent> {
+        error.map_or(Ok(()), |error| Err(Unsent::Failed(Error::Refused(error))))?;
+        let bytes = messages.iter().map(|(.., payload)| payload.len()).max().unwrap_or(0);
+        let limit = self.message_bytes.iter().flatten().min().copied().unwrap_or(MESSAGE_BYTES);
+        if bytes > limit {
+            return Err(Unsent::Failed(Error::RequestTooLong { bytes, limit }));
+        }
+        let mut links = messages.iter().filter_map(|(to, ..)| self.routes.link(*to));
+        if let Some(link) = links.find(|link| !skips_full && !self.has_room(*link)) {
+            return Err(Unsent::Full(link));
+        }
+        for (to, channel, payload) in &messages {
+            if let Some(link) = self.routes.link(*to).filter(|link| !skips_full || self.has_room(*link)) {
+                self.links[link].put(*channel, payload);
+            }
+        }
+        self.transfers.count(bytes, self.now_ns());
+        Ok(())
+    }
+
+    /// Ends all sessions, so that the processes need not keep them until they expire.
+    pub fn close(&mut self) {
+        self.links.iter_mut().for_each(Link::close);
     }
 
     /// Nobody waits for the answer to request `i` any more.
@@ -184,30 +247,38 @@ impl State {
     /// Handles all complete frames at the start of `bytes`; returns their length.
     pub fn take(&mut self, link: usize, bytes: &[u8]) -> Result<usize, WireError> {
         let mut taken = 0;
-        while let Some(frame) = frame::first(&bytes[taken..])? {
-            taken += frame.bytes();
-            self.links[link].received(frame)?;
-            if frame.channel < frame::CONTROL {
-                self.reply(frame.channel, frame.payload)?;
-            } else if frame.channel == frame::FAILED {
-                self.failed(crate::wire::decode(frame.payload)?);
+        while let Some(message) = message::first(&bytes[taken..])? {
+            taken += message.bytes;
+            self.links[link].received(&message)?;
+            if message.channel == frame::TOO_LONG {
+                let notice = TooLong::decode(&message.payload)?;
+                // A type that checks its values may refuse the excerpt. The request times out then.
+                let _ = self.reply(notice.channel, notice.excerpt, Some(notice));
+            } else if message.channel < frame::CONTROL {
+                self.reply(message.channel, &message.payload, None)?;
+            } else if message.channel == frame::FAILED {
+                self.failed(crate::wire::decode(&message.payload)?);
             }
         }
         Ok(taken)
     }
 
-    fn reply(&mut self, channel: u16, payload: &[u8]) -> Result<(), WireError> {
+    /// Handles a reply, or the excerpt of one that is `too_long`.
+    fn reply(&mut self, channel: u16, payload: &[u8], too_long: Option<TooLong<'_>>) -> Result<(), WireError> {
         let reply = self.program.receive(channel, payload)?;
         let now_ns = self.now_ns();
+        self.transfers.count(payload.len(), now_ns);
+        let error = || too_long.map(|TooLong { bytes, limit, .. }| Error::ReplyTooLong { bytes, limit });
         match self.requests.reply(&self.program, &reply, payload, now_ns) {
             Outcome::Answered(request) => {
+                self.window.answered(payload.len());
                 self.usual_ns = (7 * self.usual_ns + now_ns.saturating_sub(request.sent_ns)) / 8;
                 if let Some(waiting) = self.waiting.remove(&request.i) {
                     // Whoever asked may have gone.
-                    let _ = waiting.send(Ok(reply));
+                    let _ = waiting.send(error().map_or(Ok(reply), Err));
                 }
             }
-            Outcome::Notice | Outcome::Wrong => self.watchers.retain_mut(|watcher| watcher(&reply)),
+            Outcome::Notice | Outcome::Wrong => self.watchers.retain_mut(|watcher| watcher(&reply, error())),
             Outcome::Redirected(slot) => self.send_again(slot),
             Outcome::Duplicated | Outcome::Repeated | Outcome::Stale => {}
         }
@@ -226,12 +297,13 @@ impl State {
     /// Sends overdue requests again.
     pub fn retry(&mut self) {
         let Some(after_ms) = self.program.retry_after_ms().filter(|_| !self.waiting.is_empty()) else { return };
-        let patience_ns = |retries: u32| (after_ms * 1_000_000) << retries.min(DOUBLINGS_MAX);
         let now_ns = self.now_ns();
+        let extension_ns = self.transfers.extension_ns(now_ns);
+        let patience_ns = |retries: u32| ((after_ms * 1_000_000) << retries.min(DOUBLINGS_MAX)) + extension_ns;
         let mut late = self.requests.overdue(&self.program, patience_ns, now_ns);
         // Requests that take much longer than usual may be those that the missing process would answer.
         if !self.links.iter().all(Link::is_connected) {
-            let early_ns = (EARLY_FACTOR * self.usual_ns).max(EARLY_NS_MIN).min(after_ms * 1_000_000);
+            let early_ns = (EARLY_FACTOR * self.usual_ns).max(EARLY_NS_MIN).min(after_ms * 1_000_000) + extension_ns;
             late.extend(self.requests.repeat_early(&self.program, early_ns, now_ns));
         }
         late.into_iter().for_each(|slot| self.send_again(slot));
@@ -253,19 +325,30 @@ pub(super) enum Greeting {
     Refused,
 }
 
-/// Appends requests to the links.
-struct Links<'a> {
-    routes: &'a Routes,
-    links: &'a mut [Link],
-    refused: Option<WireError>,
+/// The reason why a request was not sent.
+pub(super) enum Unsent {
+    /// The queue of this link has no room for now.
+    Full(usize),
+    Failed(Error),
 }
 
-impl Outbox for Links<'_> {
+/// The messages of one request, with their receivers and channels.
+#[derive(Default)]
+struct Encoded {
+    messages: Vec<(Instance, u16, Vec<u8>)>,
+    error: Option<WireError>,
+}
+
+impl Outbox for Encoded {
     fn send<T: Serialize + ?Sized>(&mut self, channel: u16, to: Instance, value: &T) {
-        if let Some(link) = self.routes.link(to)
-            && let Err(error) = self.links[link].put(channel, value)
-        {
-            self.refused = Some(error);
+        let mut payload = Vec::new();
+        match Wire::encode(value, &mut payload) {
+            Ok(()) => self.messages.push((to, channel, payload)),
+            Err(error) => self.error = Some(error),
         }
+    }
+
+    fn send_encoded(&mut self, channel: u16, to: Instance, payload: &[u8]) {
+        self.messages.push((to, channel, payload.to_vec()));
     }
 }

@@ -24,12 +24,12 @@ impl<T: Send + 'static> Watch<T> {
         let (sender, elements) = mpsc::channel(KEPT_MAX);
         let missed = Arc::new(AtomicU64::new(0));
         let count = Arc::clone(&missed);
-        connection.add_watcher(Box::new(move |reply| {
+        connection.add_watcher(Box::new(move |reply, error| {
             if sender.is_closed() {
                 return false;
             }
             if let Some(element) = pick(reply)
-                && let Err(TrySendError::Full(_)) = sender.try_send(element)
+                && (error.is_some() || matches!(sender.try_send(element), Err(TrySendError::Full(_))))
             {
                 count.fetch_add(1, Ordering::Relaxed);
             }
@@ -51,7 +51,8 @@ impl<T: Send + 'static> Watch<T> {
         }
     }
 
-    /// How many elements were dropped since the last call, because 1,024 others had not been read.
+    /// How many elements were dropped since the last call, because 1,024 others had not been read, or because
+    /// they exceeded the size limit.
     pub fn missed(&self) -> u64 {
         self.missed.swap(0, Ordering::Relaxed)
     }

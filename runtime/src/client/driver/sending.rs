@@ -1,0 +1,65 @@
+//! Sends the requests of a load driver, and fails those that exceed the size limit.
+
+use super::{Client, Driver};
+use crate::client::application::Error;
+use crate::client::check::Spec;
+use crate::client::link::ClientOutbox;
+use crate::client::program::Program;
+use crate::client::requests::Outcome;
+use crate::wire::WireError;
+use crate::wire::message::TooLong;
+
+impl<P, S> Driver<P, S>
+where
+    P: Program,
+    S: Spec<Request = P::Request, Reply = P::Reply>,
+{
+    /// Sends the outstanding request in `slot`.
+    pub(super) fn send(&mut self, client: u32, slot: usize) {
+        let Client { id, requests, links, .. } = &mut self.clients[client as usize];
+        let Some(request) = requests.request(slot) else { return };
+        let (routes, flush, dirty) = (&self.routes, self.load.flush, &mut self.dirty);
+        let mut out = ClientOutbox { routes, links, flush, dirty, client, limit: self.message_bytes, longest: 0 };
+        self.program.send(*id, request, &mut out);
+        let (bytes, i) = (out.longest, requests.number(slot));
+        self.sent(client, i, bytes, self.now_ns());
+    }
+
+    /// Accounts for request `i`, whose encoding has so many bytes. It fails if it was too long to be sent.
+    #[inline]
+    pub(super) fn sent(&mut self, client: u32, i: Option<u64>, bytes: usize, now_ns: u64) {
+        let limit = self.message_bytes;
+        if bytes <= limit {
+            return self.transfers.count(bytes, now_ns);
+        }
+        i.into_iter().for_each(|i| self.clients[client as usize].requests.forget(i));
+        self.failed_with(&Error::RequestTooLong { bytes, limit });
+    }
+
+    /// Handles the notice that replaces a reply above the limit.
+    #[cold]
+    pub(super) fn too_long(&mut self, client: u32, payload: &[u8], now_ns: u64) -> Result<(), WireError> {
+        let TooLong { channel, bytes, limit, excerpt } = TooLong::decode(payload)?;
+        let requests = &mut self.clients[client as usize].requests;
+        let reply = self.program.receive(channel, excerpt).ok();
+        match reply.map(|reply| requests.reply(&self.program, &reply, excerpt, now_ns)) {
+            Some(Outcome::Repeated) => {}
+            Some(Outcome::Redirected(slot)) => self.send(client, slot),
+            Some(_) | None => self.failed_with(&Error::ReplyTooLong { bytes, limit }),
+        }
+        Ok(())
+    }
+
+    fn failed_with(&mut self, error: &Error) {
+        // A script has no report.
+        if self.outputs.is_some() {
+            crate::log::plain(&format!("error: {error}"));
+        }
+        self.figures.wrong(|| error.to_string());
+    }
+
+    /// Ends all sessions, so that the processes need not keep them until they expire.
+    pub fn close(&mut self) {
+        self.clients.iter_mut().flat_map(|client| &mut client.links).for_each(|link| link.close());
+    }
+}
