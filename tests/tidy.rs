@@ -16,12 +16,13 @@ use std::path::{Path, PathBuf};
 const LINES_MAX: usize = 500;
 
 /// Every crate, and which of ours it may depend on.
-const ARROWS: [(&str, &[&str]); 17] = [
+const ARROWS: [(&str, &[&str]); 18] = [
     ("ir", &[]),
-    ("rewrites", &["suki-ir"]),
+    ("verification/subset", &["suki-ir"]),
+    ("rewrites", &["suki-ir", "suki-subset"]),
     ("cost-model", &["suki-ir"]),
     ("optimizer", &["suki-ir", "suki-rewrites", "suki-cost-model"]),
-    ("verification", &["suki-ir", "suki-rewrites"]),
+    ("verification", &["suki-ir", "suki-rewrites", "suki-subset"]),
     ("driver", &["suki-ir", "suki-rewrites", "suki-cost-model", "suki-optimizer", "suki-verification"]),
     ("meaning", &["suki-ir"]),
     ("calls", &["suki-ir"]),
@@ -196,6 +197,16 @@ fn the_checker_shares_no_rules() {
         }
     }
     assert!(found.is_empty(), "the checker may only use data types of suki-rewrites:\n{}", found.join("\n"));
+}
+
+/// A `..` would hide the fields of a `syn` node that the subset does not interpret, and a visitor would accept any node.
+#[test]
+fn the_subset_names_every_field_that_it_lowers() {
+    let lowering = sources(&root().join("verification/subset/src/lower"));
+    assert!(lowering.len() > 3);
+    forbid(&lowering, &[", .. }", ", ..)"], "the lowering names every field");
+    assert!(lowering.iter().all(|(_, text)| text.lines().all(|line| line.trim() != "..")));
+    forbid(&sources(&root().join("verification/subset/src")), &["syn::visit"], "the subset has no default traversal");
 }
 
 /// Lines that are neither blank nor comments.

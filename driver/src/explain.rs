@@ -1,5 +1,6 @@
 //! Why a plan is as it is: the rule behind each operator's place, what costs most, and what would allow more.
 
+pub use crate::unreadable::{Unreadable, unreadable};
 use crate::{CheckedPlan, CostedProgram, Options, parallel};
 use serde::Serialize;
 use suki_cost_model::role_includes;

@@ -17,6 +17,7 @@ mod parallel;
 mod plan;
 mod regions;
 mod request;
+mod unreadable;
 
 pub use costed::CostedProgram;
 pub use error::{PlanError, UnknownMeasurement};

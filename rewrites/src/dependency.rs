@@ -1,8 +1,9 @@
 //! Functional dependencies: through closures, and what a group of fields determines.
 
+use crate::Key;
 use crate::facts::Dependency;
 use crate::lineage::{self, Memo, Value};
-use suki_ir::Op;
+use suki_ir::{Op, Ty};
 
 /// Fields that together identify something, by their paths.
 pub type Fields = Vec<Vec<String>>;
@@ -12,7 +13,28 @@ pub fn image(dependencies: &[Dependency], stage: &Op) -> Vec<Dependency> {
     if dependencies.is_empty() {
         return Vec::new();
     }
-    let places = Places::of(&lineage::result(stage));
+    moved(dependencies, &Places::of(&lineage::result(stage)))
+}
+
+/// Computes the [`image`] through the fields whose way the checker's subset confirms, for inputs of type `element`.
+pub(crate) fn confirmed_image(
+    dependencies: &[Dependency],
+    stage: &Op,
+    lineage: &Memo,
+    element: &Ty,
+) -> Vec<Dependency> {
+    if dependencies.is_empty() {
+        return Vec::new();
+    }
+    let mut places = Places::of(&lineage::result(stage));
+    let stages = std::slice::from_ref(stage);
+    places.0.retain(|(out, field)| {
+        lineage.is_same_key(&Key::Path(out.clone()), stages, &Key::Path(field.clone()), element)
+    });
+    moved(dependencies, &places)
+}
+
+fn moved(dependencies: &[Dependency], places: &Places) -> Vec<Dependency> {
     let image = |dependency: &Dependency| {
         let determinant = places.all(&dependency.determinant)?;
         Some(Dependency { determinant, dependent: places.one(&dependency.dependent)? })

@@ -58,7 +58,7 @@ pub struct Encoded {
     pub edges: Edges,
     asked: FxHashMap<(Role, Id), Vec<PlaceId>>,
     /// By place and stateless operator: where what comes in must be for its result to be there.
-    before: Known<(PlaceId, LogicalId), Option<PlaceId>>,
+    before: Known<(PlaceId, LogicalId, Id), Option<PlaceId>>,
     /// The unions that each stateless operator has been tried before.
     passed: FxHashMap<Head, FxHashSet<Id>>,
     /// Locations that come back with their logs.

@@ -1,6 +1,6 @@
 //! The e-graph's analysis: facts about classes. Every fact is about histories, so equal terms share all of them.
 
-use crate::dependency::{Fields, keys_image};
+use crate::dependency::{Fields, confirmed_image, keys_image};
 use crate::language::{Head, Node, Payloads, PlaceId};
 use crate::lineage::{Memo, Value};
 use crate::{HopKind, Logical};
@@ -318,8 +318,8 @@ fn stateless_facts(context: &Context, input: &StreamFacts, stages: &[Op]) -> Str
             ResultOrder::Gather | ResultOrder::Replicate => Order::None,
         };
         if !matches!(stage, Op::Filter(_) | Op::Entries | Op::Unordered) {
+            facts.dependencies = confirmed_image(&facts.dependencies, stage, &context.lineage, &facts.element);
             facts.element = context.unknown.clone();
-            facts.dependencies = crate::dependency::image(&facts.dependencies, stage);
         }
     }
     facts

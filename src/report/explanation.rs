@@ -3,7 +3,7 @@
 use super::Suggestion;
 use serde::Serialize;
 use suki_driver::CheckedPlan;
-use suki_driver::explain::{self, Placed, UnknownPlace};
+use suki_driver::explain::{self, Placed, UnknownPlace, Unreadable};
 use suki_rewrites::rule::{Rule, rules};
 
 /// Why a plan is as it is.
@@ -32,6 +32,8 @@ pub struct Explanation {
     pub more: Vec<Suggestion>,
     /// What the conditions of the rules hold back, best first.
     pub laws: Vec<Suggestion>,
+    /// The expressions that prevent a partition because the checker cannot read them.
+    pub unreadable: Vec<Unreadable>,
 }
 
 /// What would have been planned instead.
@@ -77,6 +79,7 @@ impl Explanation {
             operators,
             more: in_words(explain::best_first(longer.into_iter().chain(more))),
             laws: in_words(laws),
+            unreadable: explain::unreadable(plan),
         })
     }
 }

@@ -5,7 +5,7 @@ use super::paint::Paint;
 use super::table::{Table, flush_left, right, section, table};
 use super::{Render, json};
 use crate::report::{Explanation, RunnerUp, Suggestion};
-use suki_driver::explain::Placed;
+use suki_driver::explain::{Placed, Unreadable};
 use suki_ir::view::in_short;
 
 /// Operators that are listed one by one; of more, only the costliest.
@@ -59,6 +59,12 @@ fn page(explanation: &Explanation, paint: Paint) -> String {
         paint.bold("what the conditions of the rules hold back; each keeps plans right, and names what is in the way")
     ));
     suggestions(&mut page, &explanation.laws, "nothing: no condition of a rule is in the way");
+    if !explanation.unreadable.is_empty() {
+        page.push_str(&format!("\n{}\n", paint.bold("closures outside the subset that the checker reads")));
+    }
+    for Unreadable { statement, operator, expression, reason, fix } in &explanation.unreadable {
+        page.push_str(&format!("  `{operator}` in `{statement}`: `{expression}` {reason}\n    help: {fix}\n"));
+    }
     page
 }
 
@@ -117,5 +123,9 @@ fn lines(explanation: &Explanation) -> String {
         explanation.more.iter().chain(&explanation.laws).map(|suggestion| {
             format!("{:.2}x: {}: {}\n", suggestion.alternative.gain, suggestion.words, suggestion.how)
         });
-    placed.chain(more).collect()
+    let unreadable =
+        explanation.unreadable.iter().map(|Unreadable { statement, operator, expression, reason, fix }| {
+            format!("{operator} in {statement}: `{expression}` {reason}: {fix}\n")
+        });
+    placed.chain(more).chain(unreadable).collect()
 }

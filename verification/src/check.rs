@@ -4,13 +4,11 @@ use crate::algebra::Sides;
 use crate::asserted_facts::{self, Same};
 use crate::conditions::{self, Votes};
 use crate::encode::{Encoding, View, encode};
-use crate::items::Items;
 use crate::kernel::congruence::Congruence;
 use crate::kernel::matching;
 use crate::kernel::structure::{Correspondence, correspond, is_root};
 use crate::kernel::terms::{TermId, Terms};
 use crate::limits;
-use crate::lineage::Lineage;
 use crate::refusal::{Refusal, Side, Site};
 use crate::{ticks, well_formed};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -18,6 +16,7 @@ use std::borrow::Cow;
 use suki_ir::check::{Memo, Vocabulary, parsed_items};
 use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Order, Program, Stream, TickId};
 use suki_rewrites::{Certificate, Distribution, FORMAT_VERSION, Logical};
+use suki_subset::Subset;
 
 /// What a user allows beyond the program's text.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -115,16 +114,16 @@ pub(crate) fn checked(
         variables: &variables,
         loses_order: lost_orders((plan, certificate), &plan_streams, planned, memo)?,
     };
-    let items = Items::of(&items);
+    let subset = Subset::of(source);
     let votes =
-        check_equivalence(&source_view, &plan_view, &items, certificate, &mut refusals).unwrap_or_else(|refusal| {
+        check_equivalence(&source_view, &plan_view, &subset, certificate, &mut refusals).unwrap_or_else(|refusal| {
             // A program that has no terms still means the same as itself.
             if source != plan || !certificate.terms.is_empty() {
                 refusals.push(refusal);
             }
             Votes::new()
         });
-    let placements = conditions::check((&source_view, &plan_view), &items, votes, certificate, &mut refusals);
+    let placements = conditions::check((&source_view, &plan_view), &subset, votes, certificate, &mut refusals);
     if refusals.is_empty() {
         return Ok(Checked { instances: certificate.instances.len(), placements });
     }
@@ -149,7 +148,7 @@ fn limited(mut refusals: Vec<Refusal>) -> Vec<Refusal> {
 fn check_equivalence(
     source: &View<'_>,
     plan: &View<'_>,
-    items: &Items,
+    subset: &Subset,
     certificate: &Certificate,
     refusals: &mut Vec<Refusal>,
 ) -> Result<Votes, Refusal> {
@@ -158,7 +157,7 @@ fn check_equivalence(
     let logic = encode(source, &mut terms)?;
     let planned = encode(plan, &mut terms)?;
     let unseen = unseen_orders(source.program, &mut terms)?;
-    let idle_ticks = ticks::idle_ticks(source.program, source.streams, &Lineage::new(items));
+    let idle_ticks = ticks::idle_ticks(source.program, source.streams, subset);
     let sides = Sides::new(source, &terms, &logic, &idle_ticks);
     let mut equalities = matching::equalities(&sides, &table, certificate, refusals);
     equalities.extend(&unseen);

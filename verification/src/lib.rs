@@ -1,8 +1,8 @@
 //! The certificate checker: whether a plan may replace its source.
 //!
 //! **In this room**: [`check`] with its own encoder (`encode`), its own kernel (`kernel`: correspondence, instances,
-//! congruence closure), its own reading of what closures compute (`algebra`), instances about ticks (`ticks`), its own conditions of placement
-//! (`conditions`) and its own reader of keys (`lineage`).
+//! congruence closure), its own reading of what closures compute (`algebra`), instances about ticks (`ticks`) and its own conditions of placement
+//! (`conditions`). It reads keys and states through `suki-subset`.
 //! **Not in this room**: rules that search, e-graphs, costs. From `suki-rewrites` come data types alone: a mistake
 //! there must not be repeated here. Nothing here does I/O, and no certificate makes it panic or hang.
 //!
@@ -16,10 +16,8 @@ mod asserted_facts;
 mod check;
 mod conditions;
 mod encode;
-mod items;
 mod kernel;
 pub mod limits;
-mod lineage;
 mod operators;
 mod refusal;
 mod slice;

@@ -10,14 +10,6 @@ pub const UNION_CHILDREN_MAX: usize = 1_000_000;
 pub const WORK_MAX: usize = 100_000_000;
 /// Parts of one key, and their nesting.
 pub const KEY_PARTS_MAX: usize = 64;
-/// Values that reading one closure may make.
-pub const LINEAGE_FUEL: u32 = 20_000;
-/// Nested expressions, patterns and values that the closure reader follows.
-pub const LINEAGE_DEPTH_MAX: u32 = 96;
-/// Ways through the branches of one closure.
-pub const LINEAGE_WAYS_MAX: usize = 64;
-/// Calls of the program's functions, one in the other, that the closure reader follows.
-pub const LINEAGE_CALLS_MAX: u32 = 4;
 /// Letters of what a run of stages computes, with all closures unfolded.
 pub const SPELLING_MAX: usize = 8_192;
 /// Letters of one closure that is unfolded: the stack has to do for as many nested expressions.
@@ -25,9 +17,7 @@ pub const UNFOLDED_MAX: usize = 4_096;
 /// Operators through which the key of a stream is followed.
 pub const KEYED_DEPTH_MAX: usize = 64;
 /// Parts of a value that functional dependencies are followed through.
-pub const DEPENDENCY_VALUE_MAX: u32 = 256;
-/// Nested types that the reader of key types follows.
-pub const TYPE_DEPTH_MAX: u32 = 64;
+pub const DEPENDENCY_VALUE_MAX: usize = 256;
 /// Instances of a certificate that is sliced.
 pub const SLICED_INSTANCES_MAX: usize = 32;
 /// Refusals of one check; finding more adds nothing.

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 const CONSTANT_DEPTH_MAX: usize = 64;
 
 /// Integer constants; read forwards, then backwards, so that long chains in either order need no deep recursion.
-pub(super) fn constants(items: &[&syn::Item]) -> BTreeMap<String, u64> {
+pub fn constants(items: &[&syn::Item]) -> BTreeMap<String, u64> {
     let mut written = BTreeMap::new();
     let mut order = Vec::new();
     for item in items {

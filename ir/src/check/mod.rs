@@ -50,6 +50,7 @@ mod workload;
 use crate::{Diagnostic, Program};
 pub use bound::{joins_that_free, keeps_all};
 pub use closure::result_type;
+pub use constant::constants;
 pub use dependency::{Dependency, dependencies};
 pub(crate) use infer::infer_whole;
 pub use infer::{infer, infer_by};

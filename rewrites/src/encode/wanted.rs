@@ -40,9 +40,18 @@ impl Encoded {
 
     /// Where the input of stateless stages must be spread by a key for their result to be where it is demanded; none where
     /// that cannot be read.
-    pub(crate) fn before(&self, demand: &Demand, operator: LogicalId, key: &Key, stages: &[Op]) -> Option<PlaceId> {
-        self.before.get(&(demand.place_id, operator), || {
-            let distribution = Distribution::Hash(self.graph.analysis.lineage.pull_back(key, stages)?);
+    pub(crate) fn before(
+        &self,
+        demand: &Demand,
+        operator: LogicalId,
+        key: &Key,
+        stages: &[Op],
+        input: Id,
+    ) -> Option<PlaceId> {
+        self.before.get(&(demand.place_id, operator, input), || {
+            let element = &self.graph[input].data.stream().element;
+            let distribution =
+                Distribution::Hash(self.graph.analysis.lineage.pull_back_confirmed(key, stages, element)?);
             Some(self.graph.analysis.payloads.intern_place(Place { role: demand.place.role, distribution }))
         })
     }

@@ -1,7 +1,8 @@
 //! Closures, each read once, however many streams and places ask what it does.
 
+use super::confirm::Confirmed;
 use super::evaluate::Reader;
-use super::{Absent, Entries, Functions, Value, computed, parts, remaining, state};
+use super::{Absent, Entries, Functions, Value, parts, remaining, state};
 use crate::Key;
 use rustc_hash::FxHashMap;
 use std::cell::RefCell;
@@ -22,8 +23,8 @@ pub struct Memo {
     picked: Known<Closure, Option<Rc<Value>>>,
     /// [`Memo::reads_parts`].
     reads_parts: Known<Closure, bool>,
-    /// [`Memo::is_followed`].
-    followed: Known<Closure, bool>,
+    /// The answers of the checker's subset.
+    pub(super) confirmed: Confirmed,
     /// [`state::entries`] of what a scan begins with and does.
     entries: Known<(Closure, Closure), Rc<Entries>>,
     /// [`remaining::keep`].
@@ -59,7 +60,8 @@ impl<K: Clone + Eq + Hash, V: Clone> Known<K, V> {
 impl Memo {
     /// Of closures of `program`.
     pub fn of(program: &Program) -> Self {
-        Self { functions: Rc::new(Functions::of(program)), ..Self::default() }
+        let confirmed = Confirmed::new(suki_subset::Subset::of(program));
+        Self { functions: Rc::new(Functions::of(program)), confirmed, ..Self::default() }
     }
 
     fn reader(&self) -> Reader<'_> {
@@ -75,19 +77,9 @@ impl Memo {
         self.reader().called(closure, &Value::argument(), Absent::Counts)
     }
 
-    /// [`super::key_of`].
-    pub(crate) fn key_of(&self, closure: &Closure) -> Key {
-        self.reader().key_of(closure)
-    }
-
     /// [`super::substitute`].
     pub(crate) fn substitute(&self, key: &Key, value: &Value) -> Option<Key> {
         self.reader().substitute(key, value)
-    }
-
-    /// Whether the checker can follow what a closure computes, though it is no field.
-    pub(crate) fn is_followed(&self, closure: &Closure) -> bool {
-        self.followed.get(closure, || closure.parsed().is_some_and(|f| computed::is_followed(&self.functions, &f)))
     }
 
     /// What of an element tells the entries of its state that a scan looks at for it.

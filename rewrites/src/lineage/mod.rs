@@ -1,9 +1,11 @@
 //! Key lineage: what a distribution of an operator's result asks of its input.
 //!
-//! Closures are read symbolically ([`Value`]); what cannot be read is unknown, never a guess.
+//! Closures are read symbolically ([`Value`]) and without types. This is a heuristic: `confirm` asks the checker's subset before
+//! a key is offered.
 
 mod composed;
 mod computed;
+mod confirm;
 mod evaluate;
 mod functions;
 mod library;

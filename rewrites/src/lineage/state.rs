@@ -9,7 +9,7 @@ mod syntax;
 use super::Functions;
 use crate::Key;
 use crate::limits::{KEYS_PER_OPERATOR_MAX, TABLES_MAX};
-pub(crate) use name::Name;
+use name::Name;
 pub use shape::TABLES;
 use std::collections::BTreeMap;
 use step::Access;
@@ -20,8 +20,6 @@ use suki_ir::{Closure, Span};
 pub struct Entries {
     /// Functions of the element, each by itself: equal ones mean that two elements may look at the same entry.
     pub keys: Vec<EntryKey>,
-    /// How the step names the entries: their equality is that of the tables.
-    pub(crate) names: Vec<Name>,
 }
 
 /// A function of an element that the names of all entries contain that it looks at.
@@ -41,7 +39,7 @@ pub(super) fn entries(functions: &Functions, init: &Closure, step: &Closure) -> 
         step::accesses(functions, &state, &step)
     };
     let accesses = found().unwrap_or_default();
-    Entries { keys: keys(functions, &accesses), names: accesses.into_iter().map(|access| access.name).collect() }
+    Entries { keys: keys(functions, &accesses) }
 }
 
 /// The sort of elements that an access is made for: a variant of a part of them; none if for all.

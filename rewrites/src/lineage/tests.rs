@@ -362,6 +362,8 @@ const ID_OF: &str = "fn id_of(request: &Request) -> u64 { request.id }";
 #[test]
 fn the_book_says_what_is_read() {
     let page = include_str!("../../../book/src/closures.md");
+    let page =
+        page.split("### Following a key").nth(1).and_then(|rest| rest.split("\n## ").next()).expect("the section");
     let rows = page.lines().filter_map(|line| line.strip_prefix("| `")?.strip_suffix(" |"));
     let memo = memo(ID_OF);
     let mut count = 0;

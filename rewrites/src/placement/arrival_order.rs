@@ -3,7 +3,7 @@
 use crate::condition::Condition;
 use crate::encode::Encoded;
 use crate::placement::scan::entries;
-use crate::placement::{in_place, operators, widen, within_group_key};
+use crate::placement::{in_place, is_by_group, operators, widen};
 use crate::rule::{Apply, Demand, Offer, Rule, Strength};
 use crate::{Distribution, Logical, Sort};
 use suki_ir::Op;
@@ -29,7 +29,8 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         match &demand.place.distribution {
             Distribution::One => offers.push(in_place(demand, id, children)),
             Distribution::Hash(key)
-                if anywhere || if *keyed { within_group_key(key) } else { is_read_by_key(encoded, demand) } =>
+                if anywhere
+                    || if *keyed { is_by_group(encoded, demand, key) } else { is_read_by_key(encoded, demand) } =>
             {
                 offers.push(in_place(demand, id, children));
             }

@@ -2,7 +2,7 @@
 
 use crate::condition::Condition;
 use crate::encode::Encoded;
-use crate::placement::{execute, in_place, keys, operators, widen, within_group_key};
+use crate::placement::{execute, in_place, is_by_group, keys, operators, widen};
 use crate::rule::{Apply, Demand, Offer, Rule, Strength};
 use crate::{Distribution, Key, Logical, Sort};
 use egg::Id;
@@ -34,7 +34,9 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         let element = &encoded.graph[demand.stream].data.stream().element;
         match &demand.place.distribution {
             Distribution::One => offers.push(in_place(demand, id, children)),
-            Distribution::Hash(key) if within_group_key(key) || !encoded.conditions.hold(Condition::KeyDetermined) => {
+            Distribution::Hash(key)
+                if is_by_group(encoded, demand, key) || !encoded.conditions.hold(Condition::KeyDetermined) =>
+            {
                 offers.push(split(encoded, demand, id, children, key, key));
                 if !encoded.conditions.hold(Condition::SameKeyBothSides) {
                     let others = keys::candidates(encoded, element, &["0"]);

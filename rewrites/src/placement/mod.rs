@@ -158,3 +158,8 @@ pub(crate) fn outside_ticks(encoded: &Encoded, facts: &StreamFacts) -> bool {
 pub(crate) fn within_group_key(key: &Key) -> bool {
     lineage::fields(key).is_some_and(|fields| fields.iter().all(|path| path.first().is_some_and(|name| name == "0")))
 }
+
+/// Returns whether state for each first component of the demanded elements may be split by `key`.
+fn is_by_group(encoded: &Encoded, demand: &Demand, key: &Key) -> bool {
+    within_group_key(key) && keys::is_group_key(encoded, demand, &["0"])
+}

@@ -33,9 +33,10 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         let Logical::Keyed(Op::Quorum { key: group, .. }) = logical else { continue };
         match &demand.place.distribution {
             Distribution::One => offers.push(in_place(demand, id, children)),
-            Distribution::Hash(key) => {
-                offers.extend(vote_key(encoded, key, group).map(|key| split(encoded, demand, id, children, key)))
-            }
+            _ if !keys::is_group_key(encoded, demand, &[]) => {}
+            Distribution::Hash(key) => offers.extend(
+                vote_key(encoded, key, group, children[0]).map(|key| split(encoded, demand, id, children, key)),
+            ),
             Distribution::Any => {
                 offers.extend(widen::by_group(encoded, demand, &[]));
                 offers.extend(
@@ -58,16 +59,17 @@ fn split(encoded: &Encoded, demand: &Demand, id: LogicalId, inputs: &[Id], votes
 }
 
 /// The key of a vote, a `(MemberId, T)`, that equals `key` of the quorum key that `group` makes of `T`.
-fn vote_key(encoded: &Encoded, key: &Key, group: &Closure) -> Option<Key> {
+fn vote_key(encoded: &Encoded, key: &Key, group: &Closure, votes: Id) -> Option<Key> {
     let memo = &encoded.graph.analysis.lineage;
-    lineage::prefixed(&memo.substitute(key, &memo.called(group))?, "1")
+    let before = lineage::prefixed(&memo.substitute(key, &memo.called(group))?, "1")?;
+    memo.is_same_vote_key(key, group, &before, &encoded.graph[votes].data.stream().element).then_some(before)
 }
 
 /// Fields of a vote that the quorum key determines by a functional dependency and does not contain; without the
 /// condition any field.
 fn determined(encoded: &Encoded, votes: Id, group: &Closure) -> Vec<Key> {
     let facts = encoded.graph[votes].data.stream();
-    let group = lineage::prefixed(&encoded.graph.analysis.lineage.key_of(group), "1");
+    let group = vote_key(encoded, &Key::whole(), group, votes);
     let Some(group) = group.as_ref().and_then(lineage::fields) else { return Vec::new() };
     let group: Vec<Vec<String>> = group.into_iter().map(<[String]>::to_vec).collect();
     let is_key =

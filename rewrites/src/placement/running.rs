@@ -2,7 +2,7 @@
 
 use crate::condition::Condition;
 use crate::encode::Encoded;
-use crate::placement::{in_place, operators, within_group_key};
+use crate::placement::{in_place, is_by_group, operators};
 use crate::rule::{Apply, Demand, Offer, Rule, Strength};
 use crate::{Distribution, Logical, Sort};
 use suki_ir::Shape;
@@ -21,7 +21,7 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    let is_by_key = matches!(&demand.place.distribution, Distribution::Hash(key) if within_group_key(key));
+    let is_by_key = matches!(&demand.place.distribution, Distribution::Hash(key) if is_by_group(encoded, demand, key));
     if !is_by_key || !is_keyed(encoded, demand) {
         return Vec::new();
     }

@@ -4,8 +4,8 @@ use crate::condition::Condition;
 use crate::encode::Encoded;
 use crate::language::LogicalId;
 use crate::limits::KEYS_PER_OPERATOR_MAX;
-use crate::lineage::{Entries, EntryKey, TABLES};
-use crate::placement::{execute, in_place, keys, operators, widen, within_group_key};
+use crate::lineage::{Entries, EntryKey};
+use crate::placement::{execute, in_place, is_by_group, keys, operators, widen};
 use crate::rule::{Apply, Demand, Offer, Rule, Strength};
 use crate::{Distribution, Key, Logical, Sort};
 use egg::Id;
@@ -34,13 +34,13 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         let determined = !encoded.conditions.hold(Condition::KeyDetermined);
         match &demand.place.distribution {
             Distribution::One => offers.push(in_place(demand, id, children)),
-            Distribution::Hash(key) if (*keyed && within_group_key(key)) || determined => {
+            Distribution::Hash(key) if (*keyed && is_by_group(encoded, demand, key)) || determined => {
                 offers.push(in_place(demand, id, children));
             }
             Distribution::Any if *keyed => {
                 offers.extend(widen::by_group(encoded, demand, &["0"]));
             }
-            Distribution::Any => offers.extend(by_entry(encoded, demand, id, children[0])),
+            Distribution::Any => offers.extend(by_entry(encoded, demand, id, logical, children[0])),
             Distribution::Hash(_) | Distribution::Replicated => {}
         }
     }
@@ -50,23 +50,17 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
 /// What of an element tells the entries of the state that it concerns; nothing if the state cannot be cut.
 pub(crate) fn entries(encoded: &Encoded, logical: &Logical) -> Option<Rc<Entries>> {
     let Logical::Scan { op: Op::Scan { init, step }, keyed: false } = logical else { return None };
-    let own = &encoded.vocabulary;
-    let hides = |name: &str| own.structs.contains_key(name) || own.enums.contains_key(name);
     let found = encoded.graph.analysis.lineage.entries(init, step);
     let is_allowed = |entry: &EntryKey| matches!(entry.key, Key::Path(_)) || !encoded.keeps_closures;
-    let is_cut = found.keys.iter().any(is_allowed) && !TABLES.into_iter().any(hides);
-    is_cut.then_some(found)
+    found.keys.iter().any(is_allowed).then_some(found)
 }
 
 /// The scan on parts that each have some of the entries.
-fn by_entry(encoded: &Encoded, demand: &Demand, id: LogicalId, input: Id) -> Vec<Offer> {
+fn by_entry(encoded: &Encoded, demand: &Demand, id: LogicalId, scan: &Logical, input: Id) -> Vec<Offer> {
     let element = &encoded.graph[input].data.stream().element;
-    let Some(entries) = operators(encoded, demand).find_map(|(_, logical, _)| entries(encoded, logical)) else {
+    let (Some(entries), Logical::Scan { op: Op::Scan { init, step }, .. }) = (entries(encoded, scan), scan) else {
         return Vec::new();
     };
-    if !entries.names.iter().all(|name| keys::names(encoded, element, name)) {
-        return Vec::new();
-    }
     let mut found: Vec<Key> = Vec::new();
     for EntryKey { key, .. } in &entries.keys {
         let more = match key {
@@ -79,6 +73,7 @@ fn by_entry(encoded: &Encoded, demand: &Demand, id: LogicalId, input: Id) -> Vec
         };
         found.extend(more.into_iter().filter(|key| !found.contains(key)).collect::<Vec<_>>());
     }
+    found.retain(|key| encoded.graph.analysis.lineage.separates(key, init, step, element));
     found.truncate(KEYS_PER_OPERATOR_MAX);
     found
         .into_iter()

@@ -36,7 +36,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         .filter(|(_, logical, _)| length(logical).is_none() || length(logical) == shortest)
         .filter_map(|(id, logical, children)| match (logical, &demand.place.distribution) {
             (Logical::Stateless(stages), Distribution::Hash(key)) => {
-                let place = encoded.before(demand, id, key, stages)?;
+                let place = encoded.before(demand, id, key, stages, children[0])?;
                 Some(execute(id, [Need { place, stream: children[0] }]))
             }
             // What has no order at the parts has none for each key either.

@@ -2,7 +2,7 @@
 
 use crate::condition::Condition;
 use crate::encode::Encoded;
-use crate::placement::{in_place, operators, widen};
+use crate::placement::{in_place, keys, operators, widen};
 use crate::rule::{Apply, Demand, Offer, Rule, Strength};
 use crate::{Distribution, Logical, Sort};
 use suki_ir::Op;
@@ -25,6 +25,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     for (id, logical, children) in operators(encoded, demand) {
         let Logical::Keyed(Op::Unique) = logical else { continue };
         match &demand.place.distribution {
+            Distribution::Hash(_) if !keys::is_group_key(encoded, demand, &[]) => {}
             Distribution::One | Distribution::Hash(_) => offers.push(in_place(demand, id, children)),
             Distribution::Any => {
                 offers.extend(widen::by_group(encoded, demand, &[]));

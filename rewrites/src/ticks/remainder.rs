@@ -50,11 +50,14 @@ fn remainder(program: &Program, streams: &[Stream], lineage: &Memo, defer: Opera
     let (all, grouped) =
         back(program, program.operator(aggregate).inputs[0], |op| is_map(op) || matches!(op, Op::KeyBy(_)));
     let first = Key::Path(vec!["0".into()]);
-    let group = lineage.pull_back(&first, &grouped)?;
+    let pull_back = |key: &Key, stages: &[Op], input: OperatorId| {
+        lineage.pull_back_confirmed(key, stages, &streams[input.index()].element)
+    };
+    let group = pull_back(&first, &grouped, all)?;
     // Complete groups are told by their keys, and taken out by the same keys.
-    let by_key = lineage.pull_back(&Key::whole(), &told)? == first && lineage.pull_back(&first, &pairs)? == group;
+    let by_key = pull_back(&Key::whole(), &told, aggregate)? == first && pull_back(&first, &pairs, open)? == group;
     pairs.extend(after);
-    let is_same = lineage.pull_back(&Key::whole(), &pairs)? == Key::whole();
+    let is_same = pull_back(&Key::whole(), &pairs, open)? == Key::whole();
     let chain = std::iter::successors(Some(leaving), |id| program.operator(*id).inputs.first().copied());
     let decides = |id: &OperatorId| matches!(program.operator(*id).op, Op::Filter(_) | Op::FilterMap(_));
     let complete = chain.take(told.len()).find(decides)?;

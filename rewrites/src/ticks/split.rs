@@ -145,17 +145,23 @@ impl Group<'_> {
     /// The key of an input, given that of the result.
     fn before(&self, id: OperatorId, position: usize, key: &Key) -> Option<Key> {
         let op = self.op(id);
+        let element = &self.encoded.streams()[self.encoded.program().operator(id).inputs[position].index()].element;
+        let is_key = |path: &[String]| {
+            keys::type_at(self.encoded, element, path).is_some_and(|ty| keys::is_key(self.encoded, &ty))
+        };
+        let is_by_group = || within_group_key(key) && is_key(&["0".to_string()]);
         match op {
+            Op::Unique if !is_key(&[]) => None,
             Op::Union | Op::Unique | Op::Persist | Op::Delta | Op::DeferTick { .. } => Some(key.clone()),
             // The keys to leave out come by themselves.
             Op::AntiJoin if position == 1 => match key {
                 Key::Path(path) if path.first().is_some_and(|name| name == "0") => Some(Key::Path(path[1..].to_vec())),
                 _ => None,
             },
-            Op::Join { .. } | Op::AntiJoin | Op::Scan { .. } => within_group_key(key).then(|| key.clone()),
-            op if op.kind() == Kind::Aggregate => within_group_key(key).then(|| key.clone()),
+            Op::Join { .. } | Op::AntiJoin | Op::Scan { .. } => is_by_group().then(|| key.clone()),
+            op if op.kind() == Kind::Aggregate => is_by_group().then(|| key.clone()),
             op if op.kind() == Kind::Stateless => {
-                self.encoded.graph.analysis.lineage.pull_back(key, std::slice::from_ref(op))
+                self.encoded.graph.analysis.lineage.pull_back_confirmed(key, std::slice::from_ref(op), element)
             }
             _ => None,
         }

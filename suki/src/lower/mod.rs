@@ -8,6 +8,7 @@ mod instances;
 mod items;
 mod names;
 mod places;
+pub(crate) mod tables;
 mod types;
 
 pub use build::{Flow, build};

@@ -61,7 +61,9 @@ impl Types {
         if let Some(name) = self.names.get(path) {
             return name.clone();
         }
-        let name = super::names::free(&last, |name| self.names.values().any(|taken| taken == name));
+        let name = super::names::free(&last, |name| {
+            super::tables::TRUSTED.contains(&name) || self.names.values().any(|taken| taken == name)
+        });
         self.names.insert(path.to_string(), name.clone());
         name
     }

@@ -15,7 +15,7 @@ impl<T: Data, P: Place> Stream<T, P> {
         step: impl Fn(&mut S, T, &mut Vec<U>) + Send + Sync + 'static,
     ) -> Stream<U, P> {
         let op = |texts: &mut lower::Texts| Op::Scan {
-            init: texts.closure(0, Signature::of::<(), S>(0)),
+            init: lower::tables::confirmed(texts.closure(0, Signature::of::<(), S>(0)), std::any::type_name::<S>()),
             step: texts.closure(1, Signature::of::<(S, T), U>(3)),
         };
         lower::operator(Source::caller(), &[self.id()], native::scan(init, step), op)

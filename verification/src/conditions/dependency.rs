@@ -9,11 +9,11 @@ use super::keys::Keys;
 use crate::asserted_facts::Same;
 use crate::encode::View;
 use crate::limits;
-use crate::lineage::Value;
 use std::collections::BTreeMap;
 use suki_ir::check::Vocabulary;
 use suki_ir::{Fact, LocationKind, Op, OperatorId};
 use suki_rewrites::Key;
+use suki_subset::Value;
 
 /// By quorum of the plan: streams of the source that are its votes, apart from their order.
 pub type Votes = BTreeMap<OperatorId, Vec<OperatorId>>;
@@ -60,7 +60,7 @@ impl<'a> Dependencies<'a> {
                 return true;
             }
             let Some((input, element)) = self.before(keys, at) else { return false };
-            (known, goal, at) = (known.over(&element), over(&goal, &element), input);
+            (known, goal, at) = (known.over(&element), goal.over(&element), input);
         }
         false
     }
@@ -76,13 +76,9 @@ impl<'a> Dependencies<'a> {
         let made = match &operator.op {
             Op::Filter(_) | Op::Inspect(_) | Op::PersistTo { .. } => Value::Element,
             Op::Entries | Op::Unordered | Op::ArrivalOrder => Value::Element,
-            Op::Map(f) => keys.result(f.text(), &Value::Element),
-            Op::FilterMap(f) => {
-                let payloads = keys.payloads(f.text());
-                let (first, rest) = payloads.split_first()?;
-                rest.iter().all(|other| other == first).then(|| first.clone())?
-            }
-            Op::KeyBy(f) => Value::Tuple(vec![keys.result(f.text(), &Value::Element), Value::Element]),
+            Op::Map(f) => keys.consumed(f.text()),
+            Op::FilterMap(f) => keys.consumed(f.text()).if_some(),
+            Op::KeyBy(f) => Value::tuple(vec![keys.borrowed(f.text(), &Value::Element), Value::Element]),
             Op::Values => Value::Element.field("1"),
             Op::Send { .. } | Op::Broadcast { .. } if from_process => Value::Element,
             // The member that it names does not arrive.
@@ -95,9 +91,10 @@ impl<'a> Dependencies<'a> {
     /// What the author states of a stream, as far as agreement means one encoding.
     fn stated(&self, keys: &Keys<'_>, id: OperatorId) -> Vec<Dependency> {
         let element = &self.source.streams[id.index()].element;
+        keys.over(element);
         let field = |name: &String| {
             let key = Key::Path(self.vocabulary.field_path(element, name)?);
-            keys.canonical(&key, element).ok()?;
+            keys.canonical(&key).ok()?;
             keys.of(&key, &Value::Element).ok()
         };
         let mut found = Vec::new();
@@ -123,7 +120,7 @@ impl Known {
     fn learn(&mut self, value: Value) {
         match value {
             Value::Tuple(parts) => parts.into_iter().for_each(|part| self.learn(part)),
-            Value::Made { fields, .. } => fields.into_iter().for_each(|(_, part)| self.learn(part)),
+            Value::Made(_, fields) => fields.into_iter().for_each(|(_, part)| self.learn(part)),
             value if value.is_known() && value.size() <= limits::DEPENDENCY_VALUE_MAX => self.0.push(value),
             _ => {}
         }
@@ -139,29 +136,21 @@ impl Known {
 
     fn determines(&self, value: &Value) -> bool {
         let parts = |value: &Value| value.parts().iter().all(|part| self.determines(part));
-        self.0.contains(value) || !matches!(value, Value::Element | Value::Unknown) && parts(value)
+        self.0.contains(value) || !matches!(value, Value::Element | Value::Never | Value::Unknown(_)) && parts(value)
     }
 
     /// The same of what the elements are made of.
     fn over(&self, element: &Value) -> Known {
         let mut known = Known::default();
-        self.0.iter().for_each(|value| known.learn(over(value, element)));
+        self.0.iter().for_each(|value| known.learn(value.over(element)));
         known
-    }
-}
-
-/// `value` of what `element` is; unknown when that grows too large.
-fn over(value: &Value, element: &Value) -> Value {
-    match value.size().saturating_mul(element.size()) <= limits::DEPENDENCY_VALUE_MAX {
-        true => value.over(element),
-        false => Value::Unknown,
     }
 }
 
 impl Placing<'_> {
     /// Whether votes that agree on the quorum's key agree on the key that they are distributed by.
     pub(super) fn determined_by_quorum(&self, id: OperatorId, key: &Key, closure: &str) -> Result<(), String> {
-        let group = self.keys.result(closure, &Value::Element.field("1"));
+        let group = self.keys.borrowed(closure, &Value::Element.field("1"));
         let goal = self.keys.of(key, &Value::Element)?;
         let mut votes = self.dependencies.votes.get(&id).into_iter().flatten();
         if votes.any(|votes| self.dependencies.determines(&self.keys, *votes, &group, goal.clone())) {

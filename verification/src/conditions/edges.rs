@@ -79,7 +79,7 @@ impl Placing<'_> {
             _ => return Err("elements go to the part that their key names".into()),
         };
         self.keys.computed_by(key, closure.text())?;
-        self.keys.canonical(key, &self.stream(id).element)
+        self.keys.canonical(key)
     }
 
     /// Clients route by a key what has no fixed address.

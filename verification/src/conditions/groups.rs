@@ -2,9 +2,9 @@
 
 use super::Placing;
 use crate::encode::View;
-use crate::lineage::Value;
 use std::collections::BTreeSet;
 use suki_ir::{Kind, Op, OperatorId, Order, Shape, TickId};
+use suki_subset::Value;
 
 impl Placing<'_> {
     /// Whether an operator of a group yields for a key what it would if the ticks of all parts were one.
@@ -39,7 +39,9 @@ impl Placing<'_> {
         self.keys.determined_by_first(key)?;
         self.keys.canonical_type(&self.stream(right).element)?;
         let pair = Value::Tuple(vec![Value::Element, Value::Element]);
-        self.keys.pulled_back(key, &[pair], &self.keys.of(self.hash(right)?, &Value::Element)?)
+        self.keys.over(&self.stream(right).element);
+        let before = self.keys.of(self.hash(right)?, &Value::Element)?;
+        self.keys.pulled_back(key, &pair, &before)
     }
 }
 

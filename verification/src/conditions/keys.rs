@@ -1,39 +1,34 @@
-//! Keys: what they compute, whether their types may be hashed, what determines them.
+//! Keys: the functions that they compute, whether they may be hashed, and what determines them.
 
-use crate::items::Items;
 use crate::limits;
-use crate::lineage::{Lineage, Value};
+use std::cell::RefCell;
 use std::collections::BTreeSet;
 use suki_ir::{Program, Ty};
 use suki_rewrites::{Distribution, Key};
+use suki_subset::{Passed, Reader, Subset, Value};
 
-/// What keys and closures of one plan mean.
+/// The keys and closures of one plan.
 pub struct Keys<'a> {
-    items: &'a Items,
-    lineage: Lineage<'a>,
+    subset: &'a Subset,
+    /// The reader for the current element type.
+    reader: RefCell<Reader<'a>>,
     closures: BTreeSet<&'a str>,
 }
 
 impl<'a> Keys<'a> {
-    /// Keys over `items` and the closures of both programs.
-    pub fn new(items: &'a Items, source: &'a Program, plan: &'a Program) -> Self {
+    /// Creates a reader of keys over the items and closures of both programs.
+    pub fn new(subset: &'a Subset, source: &'a Program, plan: &'a Program) -> Self {
         let operators = source.operators.iter().chain(&plan.operators);
         let closures = operators.flat_map(|operator| operator.op.closures()).map(|closure| closure.text());
-        Self { items, lineage: Lineage::new(items), closures: closures.collect() }
+        Self { subset, reader: RefCell::new(subset.over(&Ty::Unknown)), closures: closures.collect() }
     }
 
-    /// What closures make of elements.
-    pub fn lineage(&self) -> &Lineage<'a> {
-        &self.lineage
-    }
-
-    /// From now on keys are those of elements of type `element`.
+    /// Sets the type of the elements that all following keys are applied to.
     pub fn over(&self, element: &Ty) {
-        self.lineage.over(element);
+        self.reader.replace(self.subset.over(element));
     }
 
-    /// Whether a claimed key is small, and made only of closures that one of the programs contains, or of formulas that are read
-    /// whole: a certificate brings no code of its own.
+    /// Checks that a claimed key is small. Its closures are never run, only read, and must be short unless a program contains them.
     pub fn is_admissible(&self, distribution: &Distribution) -> Result<(), String> {
         let Distribution::Hash(key) = distribution else { return Ok(()) };
         let (mut open, mut parts) = (vec![key], 0);
@@ -43,7 +38,8 @@ impl<'a> Keys<'a> {
                 Key::Path(path) => parts += path.len(),
                 Key::Tuple(keys) => open.extend(keys),
                 Key::Closure(closure) if self.closures.contains(closure.text()) => {}
-                Key::Closure(closure) if self.is_formula(closure.text()) => {}
+                Key::Closure(closure) if closure.text().len() <= limits::UNFOLDED_MAX && closure.parsed().is_some() => {
+                }
                 Key::Closure(_) => return Err("the key is a closure that neither program contains".into()),
             }
             if parts + open.len() > limits::KEY_PARTS_MAX {
@@ -53,73 +49,71 @@ impl<'a> Keys<'a> {
         Ok(())
     }
 
-    fn is_formula(&self, closure: &str) -> bool {
-        closure.len() <= limits::UNFOLDED_MAX && self.lineage.result(closure, &Value::Element).is_known()
+    fn apply(&self, key: &Key, element: &Value) -> Value {
+        match key {
+            Key::Path(path) => path.iter().fold(element.clone(), |value, name| value.field(name)),
+            Key::Tuple(keys) => Value::tuple(keys.iter().map(|key| self.apply(key, element)).collect()),
+            Key::Closure(closure) => self.borrowed(closure.text(), element),
+        }
     }
 
-    /// `key` of `element`; an error when it cannot be read.
+    /// Applies `key` to `element`, and fails unless the result is known.
     pub fn of(&self, key: &Key, element: &Value) -> Result<Value, String> {
-        let value = self.lineage.key(key, element);
-        if value.is_known() { Ok(value) } else { Err(format!("the key `{key}` cannot be read from its input")) }
+        let value = self.apply(key, element);
+        value.known().map_err(|unknown| format!("the key `{key}` cannot be read from its input: {unknown}"))?;
+        Ok(value)
     }
 
-    /// Whether both keys are one function of the element.
+    /// Checks that both keys are one function of the element.
     pub fn same(&self, a: &Key, b: &Key) -> Result<(), String> {
-        if self.of(a, &Value::Element)? == self.of(b, &Value::Element)? {
-            return Ok(());
-        }
-        Err(format!("distributed by `{a}` on one side and by `{b}` on the other"))
+        self.same_over(a, &self.of(b, &Value::Element)?, b)
     }
 
-    /// Whether `key` is what the closure of a move or hop computes.
+    /// Checks that `key` is the function `expected`, which is `other` of elements that may have another type.
+    pub fn same_over(&self, key: &Key, expected: &Value, other: &Key) -> Result<(), String> {
+        if self.of(key, &Value::Element)? == *expected {
+            return Ok(());
+        }
+        Err(format!("distributed by `{key}` on one side and by `{other}` on the other"))
+    }
+
+    /// Checks that the closure of a move or hop computes `key`, and cannot panic: it sees elements that the program would drop first.
     pub fn computed_by(&self, key: &Key, closure: &str) -> Result<(), String> {
-        let computed = self.lineage.result(closure, &Value::Element);
-        if computed.is_known() && computed == self.of(key, &Value::Element)? {
+        if self.borrowed(closure, &Value::Element) != self.of(key, &Value::Element)? {
+            return Err(format!("the key `{key}` is not what `{closure}` computes"));
+        }
+        let total = self.reader.borrow().total(closure, Passed::ByReference);
+        total.map_err(|unknown| format!("the key `{key}` may fail where the program does not: {unknown}"))
+    }
+
+    /// Checks that `key` of `result` is `before` of the element.
+    pub fn pulled_back(&self, key: &Key, result: &Value, before: &Value) -> Result<(), String> {
+        if self.of(key, result)? == *before {
             return Ok(());
         }
-        Err(format!("the key `{key}` is not what `{closure}` computes"))
+        Err(format!("the key `{key}` is not the key of the input, pulled back through the closure"))
     }
 
-    /// Whether `key` of everything in `results` is `before` of the element.
-    pub fn pulled_back(&self, key: &Key, results: &[Value], before: &Value) -> Result<(), String> {
-        for result in results {
-            if self.of(key, result)? != *before {
-                return Err(format!("the key `{key}` is not the key of the input, pulled back through the closure"));
-            }
-        }
-        Ok(())
+    /// Returns the result of a closure that consumes the element.
+    pub fn consumed(&self, closure: &str) -> Value {
+        self.reader.borrow().result(closure, Passed::ByValue, &Value::Element)
     }
 
-    /// Everything that a closure may yield for the element.
-    pub fn results(&self, closure: &str, element: &Value) -> Vec<Value> {
-        self.lineage.results(closure, element)
+    /// Returns the result of a closure that borrows `argument`.
+    pub fn borrowed(&self, closure: &str, argument: &Value) -> Value {
+        self.reader.borrow().result(closure, Passed::ByReference, argument)
     }
 
-    /// What a closure yields for the element, as one value.
-    pub fn result(&self, closure: &str, element: &Value) -> Value {
-        self.lineage.result(closure, element)
+    /// Checks that elements for which a scan accesses the same entry of its state have the same `key`.
+    pub fn determined_by_entry(&self, key: &Key, init: &str, step: &str) -> Result<(), String> {
+        let accesses = self.reader.borrow().accesses(init, step);
+        let accesses = accesses.map_err(|unknown| format!("state for the whole stream on several parts: {unknown}"))?;
+        let separated = accesses.are_separated_by(&self.of(key, &Value::Element)?);
+        separated
+            .map_err(|unknown| format!("`{key}` does not tell which entry of the state an element concerns: {unknown}"))
     }
 
-    /// Everything that a filtering closure may let through.
-    pub fn payloads(&self, closure: &str) -> Vec<Value> {
-        self.lineage.payloads(closure, &Value::Element)
-    }
-
-    /// Whether elements for which a scan looks at the same entry of its state have the same `key`.
-    pub fn determined_by_entry(&self, key: &Key, init: &str, step: &str, element: &Ty) -> Result<(), String> {
-        let Some(looks) = self.lineage.looks(init, step) else {
-            return Err("state for the whole stream on several parts".into());
-        };
-        for look in &looks {
-            self.canonical_type(&look.entry.ty(self.items, element))?;
-        }
-        if Lineage::is_told_by_entries(&self.of(key, &Value::Element)?, &looks) {
-            return Ok(());
-        }
-        Err(format!("`{key}` does not tell which entry of the state an element concerns"))
-    }
-
-    /// Whether `key` depends on nothing but the first component: the key of a keyed stream or of a join.
+    /// Checks that `key` depends on nothing but the first component: the key of a keyed stream or of a join.
     pub fn determined_by_first(&self, key: &Key) -> Result<(), String> {
         if self.of(key, &Value::Element)?.is_determined_by_first() {
             return Ok(());
@@ -127,21 +121,26 @@ impl<'a> Keys<'a> {
         Err(format!("`{key}` is not determined by the group key"))
     }
 
-    /// Whether the key of elements of type `element` may be hashed.
-    pub fn canonical(&self, key: &Key, element: &Ty) -> Result<(), String> {
-        self.canonical_type(&self.of(key, &Value::Element)?.ty(self.items, element))
+    /// Checks that `key` of the element may be hashed.
+    pub fn canonical(&self, key: &Key) -> Result<(), String> {
+        let hashable = self.reader.borrow().hashable(&self.of(key, &Value::Element)?);
+        hashable.map_err(|unknown| no_key(&unknown.expression))
     }
 
-    /// Whether equality of a type is equality of its encoding.
+    /// Checks that equality of a type is equality of its encoding.
     pub fn canonical_type(&self, ty: &Ty) -> Result<(), String> {
-        if self.items.is_canonical(ty) {
-            return Ok(());
-        }
-        Err(format!("`{ty}` is no type for a key: its equality may differ from equality of its encoding"))
+        self.subset.over(ty).hashable(&Value::Element).map_err(|_| no_key(&ty.to_string()))
     }
 
-    /// The type of the first component.
+    /// Returns the type of the first component of a pair.
     pub fn first(&self, element: &Ty) -> Ty {
-        self.items.field_type(element, "0")
+        match element.peeled() {
+            Ty::Tuple(items) => items.first().cloned().unwrap_or(Ty::Unknown),
+            _ => Ty::Unknown,
+        }
     }
+}
+
+fn no_key(ty: &str) -> String {
+    format!("`{ty}` is no type for a key: its equality may differ from equality of its encoding")
 }

@@ -12,7 +12,6 @@ mod rows;
 mod timer;
 
 use crate::encode::View;
-use crate::items::Items;
 use crate::operators::{TermKind, properties};
 use crate::refusal::{Refusal, Side, Site};
 use crate::ticks::idle_ticks;
@@ -22,6 +21,7 @@ use keys::Keys;
 use std::collections::BTreeSet;
 use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Order, Program, Stream, Ty};
 use suki_rewrites::{Certificate, Distribution, Key};
+use suki_subset::Subset;
 use timer::Timers;
 
 /// A plan with its claims.
@@ -43,7 +43,7 @@ pub(crate) struct Placing<'a> {
 /// Checks the claimed placement of every operator; returns how many hold.
 pub fn check(
     (logic, view): (&View<'_>, &View<'_>),
-    items: &Items,
+    subset: &Subset,
     votes: Votes,
     certificate: &Certificate,
     refusals: &mut Vec<Refusal>,
@@ -55,9 +55,9 @@ pub fn check(
         return 0;
     }
     let claims = certificate.placements.iter().map(|placement| &placement.distribution).collect();
-    let (keys, dependencies) = (Keys::new(items, source, plan), Dependencies::new(logic, votes));
+    let (keys, dependencies) = (Keys::new(subset, source, plan), Dependencies::new(logic, votes));
     let heard = groups::heard_in_order(logic);
-    let idle_ticks = idle_ticks(plan, view.streams, keys.lineage());
+    let idle_ticks = idle_ticks(plan, view.streams, subset);
     let placing = Placing {
         source,
         written: logic.streams,

@@ -1,9 +1,9 @@
 //! Operators at a helper of several parts: what their inputs must be for the result to be as claimed.
 
 use super::Placing;
-use crate::lineage::Value;
 use suki_ir::{Op, OperatorId, Shape};
 use suki_rewrites::Distribution;
+use suki_subset::Value;
 
 const WHOLE: &str = "it is one piece, and each part would have some of it";
 const NO_ROW: &str = "it is not known to work on several parts";
@@ -29,10 +29,7 @@ impl Placing<'_> {
             Op::Scan { init, step } if self.stream(id).shape != Shape::Keyed => {
                 let input = self.inputs(id)[0];
                 match self.distribution(id) {
-                    Distribution::Any => {
-                        let (key, element) = (self.hash(input)?, &self.stream(input).element);
-                        self.keys.determined_by_entry(key, init.text(), step.text(), element)
-                    }
+                    Distribution::Any => self.keys.determined_by_entry(self.hash(input)?, init.text(), step.text()),
                     _ => Err("state for the whole stream on several parts".into()),
                 }
             }
@@ -96,19 +93,20 @@ impl Placing<'_> {
             Distribution::Any | Distribution::One => return self.scattered(input),
         };
         let before = self.keys.of(self.hash(input)?, &Value::Element)?;
-        let results = match self.op(id) {
-            Op::Filter(_) | Op::Entries | Op::Unordered => vec![Value::Element],
-            Op::Map(f) => self.keys.results(f.text(), &Value::Element),
-            Op::FilterMap(f) => self.keys.payloads(f.text()),
-            Op::KeyBy(f) => vec![Value::Tuple(vec![self.keys.result(f.text(), &Value::Element), Value::Element])],
-            Op::Keys => vec![Value::Element.field("0")],
-            Op::Values => vec![Value::Element.field("1")],
+        let result = match self.op(id) {
+            Op::Filter(_) | Op::Entries | Op::Unordered => Value::Element,
+            Op::Map(f) => self.keys.consumed(f.text()),
+            Op::FilterMap(f) => self.keys.consumed(f.text()).if_some(),
+            Op::KeyBy(f) => Value::tuple(vec![self.keys.borrowed(f.text(), &Value::Element), Value::Element]),
+            Op::Keys => Value::Element.field("0"),
+            Op::Values => Value::Element.field("1"),
             _ => return Err("nothing is known of the keys of what it yields".into()),
         };
-        self.keys.pulled_back(key, &results, &before)
+        self.keys.pulled_back(key, &result, &before)
     }
 
     fn union(&self, id: OperatorId) -> Result<(), String> {
+        self.keys.over(&self.stream(id).element);
         for input in self.inputs(id) {
             match self.distribution(id) {
                 Distribution::Hash(key) => self.keys.same(self.hash(*input)?, key)?,
@@ -133,9 +131,12 @@ impl Placing<'_> {
     /// Both sides are distributed by the same part of the join key, and so is the result.
     fn join(&self, id: OperatorId) -> Result<(), String> {
         let key = self.hash(id)?;
+        self.keys.over(&self.stream(id).element);
         self.keys.determined_by_first(key)?;
+        let expected = self.keys.of(key, &Value::Element)?;
         for side in &self.inputs(id)[..2] {
-            self.keys.same(self.hash(*side)?, key)?;
+            self.keys.over(&self.stream(*side).element);
+            self.keys.same_over(self.hash(*side)?, &expected, key)?;
             self.keys.canonical_type(&self.keys.first(&self.stream(*side).element))?;
         }
         Ok(())
@@ -151,8 +152,7 @@ impl Placing<'_> {
             _ => self.hash(id)?,
         };
         let before = self.keys.of(votes, &Value::Element)?;
-        let results = self.keys.results(closure, &Value::Element.field("1"));
-        self.keys.pulled_back(key, &results, &before)
+        self.keys.pulled_back(key, &self.keys.borrowed(closure, &Value::Element.field("1")), &before)
     }
 
     /// A watermark reaches every part.

@@ -2,21 +2,21 @@
 
 use super::remainder::{Remainder, remainder};
 use crate::encode::children_first;
-use crate::lineage::Lineage;
 use crate::operators::{Idles, Properties, Silent, properties};
 use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::{Op, OperatorId, Program, Shape, Stream, TickId};
+use suki_subset::Subset;
 
 /// By tick of the source, whether its group yields nothing and keeps its state when nothing comes.
-pub fn idle_ticks(source: &Program, streams: &[Stream], lineage: &Lineage<'_>) -> Vec<bool> {
-    let group = |tick| Group { source, streams, lineage, tick: TickId::new(tick) };
+pub fn idle_ticks(source: &Program, streams: &[Stream], subset: &Subset) -> Vec<bool> {
+    let group = |tick| Group { source, streams, subset, tick: TickId::new(tick) };
     (0..source.ticks.len()).map(|tick| group(tick).is_idle()).collect()
 }
 
 struct Group<'a> {
     source: &'a Program,
     streams: &'a [Stream],
-    lineage: &'a Lineage<'a>,
+    subset: &'a Subset,
     tick: TickId,
 }
 
@@ -43,7 +43,7 @@ impl Group<'_> {
         let mut kept = BTreeMap::new();
         let inside = self.source.operator_ids().filter(|id| self.has(*id) && defers(*id));
         let remainders: Vec<Remainder> =
-            inside.filter_map(|id| remainder(self.source, self.streams, self.lineage, id)).collect();
+            inside.filter_map(|id| remainder(self.source, self.streams, self.subset, id)).collect();
         for id in order.into_iter().map(OperatorId::new) {
             let inputs = &self.source.operator(id).inputs;
             if !self.has(id) && !inputs.iter().any(|input| self.has(*input)) {

@@ -1,8 +1,8 @@
 //! What a `defer_tick` keeps when whole groups have been taken out of it: those of which something is made. Of the others
 //! nothing is made in the next tick either, if nothing comes.
 
-use crate::lineage::{Lineage, Value};
 use suki_ir::{Kind, Op, OperatorId, Program, Shape, Stream};
+use suki_subset::{Passed, Subset, Value};
 
 /// The elements of a tick, of which some groups leave and the others remain.
 #[derive(Clone, Copy)]
@@ -16,8 +16,8 @@ pub struct Remainder {
 }
 
 /// What the `defer_tick` keeps, if it is such a remainder.
-pub fn remainder(source: &Program, streams: &[Stream], lineage: &Lineage<'_>, defer: OperatorId) -> Option<Remainder> {
-    let reader = Reader { source, streams, lineage };
+pub fn remainder(source: &Program, streams: &[Stream], subset: &Subset, defer: OperatorId) -> Option<Remainder> {
+    let reader = Reader { source, streams, subset };
     let parting = reader.start(source.operator(defer).inputs[0]);
     let (Op::AntiJoin, [pairs, keys]) = (&source.operator(parting).op, &source.operator(parting).inputs[..]) else {
         return None;
@@ -28,10 +28,10 @@ pub fn remainder(source: &Program, streams: &[Stream], lineage: &Lineage<'_>, de
         return None;
     }
     // Whatever leaves is a group's key, and the pairs have the key that they are grouped by.
-    let told = reader.made(groups, *keys, Value::Element)?;
-    let pair = reader.made(all, *pairs, Value::Element)?;
-    let grouped = reader.made(all, group.inputs[0], Value::Element)?;
-    let remains = reader.made(parting, source.operator(defer).inputs[0], pair.clone())?;
+    let told = reader.made(groups, groups, *keys, Value::Element)?;
+    let pair = reader.made(all, all, *pairs, Value::Element)?;
+    let grouped = reader.made(all, all, group.inputs[0], Value::Element)?;
+    let remains = reader.made(all, parting, source.operator(defer).inputs[0], pair.clone())?;
     let known =
         told == Value::Element.field("0") && pair.field("0") == grouped.field("0") && pair.field("0").is_known();
     let decides = |id: &OperatorId| matches!(source.operator(*id).op, Op::Filter(_) | Op::FilterMap(_));
@@ -42,7 +42,7 @@ pub fn remainder(source: &Program, streams: &[Stream], lineage: &Lineage<'_>, de
 struct Reader<'a> {
     source: &'a Program,
     streams: &'a [Stream],
-    lineage: &'a Lineage<'a>,
+    subset: &'a Subset,
 }
 
 impl Reader<'_> {
@@ -72,24 +72,21 @@ impl Reader<'_> {
     }
 
     /// What an element at `to` is, where one at `from` is `value`; none where it is not known, or some elements are left out
-    /// before a group is made.
-    fn made(&self, from: OperatorId, to: OperatorId, value: Value) -> Option<Value> {
+    /// before a group is made. Values are functions of the elements at `base`.
+    fn made(&self, base: OperatorId, from: OperatorId, to: OperatorId, value: Value) -> Option<Value> {
         if self.start(to) != from {
             return None;
         }
-        self.lineage.over(&self.streams[from.index()].element);
+        let reader = self.subset.over(&self.streams[base.index()].element);
         let of_groups = self.source.operator(from).op.kind() == Kind::Aggregate;
         let made = self.path(from, to).into_iter().try_fold(value, |value, id| match &self.source.operator(id).op {
-            Op::Map(f) => Some(self.lineage.result(f.text(), &value)),
-            Op::KeyBy(f) => Some(Value::Tuple(vec![self.lineage.result(f.text(), &value), value])),
+            Op::Map(f) => Some(reader.result(f.text(), Passed::ByValue, &value)),
+            Op::KeyBy(f) => Some(Value::tuple(vec![reader.result(f.text(), Passed::ByReference, &value), value])),
             Op::Entries | Op::Unordered => Some(value),
             Op::Keys => Some(value.field("0")),
             Op::Values => Some(value.field("1")),
             Op::Filter(_) if of_groups => Some(value),
-            Op::FilterMap(f) if of_groups => match &self.lineage.payloads(f.text(), &value)[..] {
-                [only] => Some(only.clone()),
-                _ => None,
-            },
+            Op::FilterMap(f) if of_groups => Some(reader.result(f.text(), Passed::ByValue, &value).if_some()),
             _ => None,
         });
         made.filter(Value::is_known)

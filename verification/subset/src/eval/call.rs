@@ -1,0 +1,223 @@
+//! Calls of closures, of the program's functions, of constructors, and of the listed functions of the standard library.
+
+use super::{Evaluated, Evaluator, Failures, Operand, Typed};
+use crate::limits::CALLS_MAX;
+use crate::names::Resolved;
+use crate::syntax::{Expr, Function, Pattern};
+use crate::types::{Container, Type};
+use crate::unknown;
+use crate::value::{NONE, SOME, Value};
+
+/// The operation that creates an empty container.
+pub(super) const EMPTY: &str = "new";
+
+impl<'a> Evaluator<'a> {
+    /// Evaluates the closure of an operator, which rustc calls with exactly the types of `arguments`.
+    pub(crate) fn run(&mut self, closure: &Function, arguments: Vec<Typed>) -> Evaluated {
+        self.apply_closure(closure, arguments.into_iter().map(Operand::Value).collect())
+    }
+
+    /// Evaluates the body of a closure in the current scope.
+    pub(super) fn apply_closure(&mut self, closure: &Function, arguments: Vec<Operand<'a>>) -> Evaluated {
+        if arguments.len() != closure.parameters.len() {
+            return Err(unknown::SYNTAX.at("a call with the wrong number of arguments"));
+        }
+        let outer = (std::mem::take(&mut self.exits), std::mem::replace(&mut self.result, closure.result.clone()));
+        let result = self.scoped(|this| {
+            for (parameter, argument) in closure.parameters.iter().zip(arguments) {
+                this.bind(parameter, argument)?;
+            }
+            let last = this.value_as(&closure.body, &closure.result)?;
+            std::mem::take(&mut this.exits).into_iter().try_fold(last, |later, (condition, early)| {
+                this.bounded(|this| Ok(this.merge(&condition, early, later, "return")))
+            })
+        });
+        (self.exits, self.result) = outer;
+        result
+    }
+
+    /// Evaluates the function of the program at `path`.
+    pub(super) fn apply(&mut self, path: &str, arguments: Vec<Operand<'a>>, at: &Expr) -> Evaluated {
+        let values: Option<Vec<Typed>> = arguments.iter().map(Operand::value).collect();
+        let function = match self.items.function(path) {
+            _ if self.calls.iter().any(|caller| caller == path) => Err(unknown::MAY_NOT_END.at(at)),
+            _ if self.calls.len() == CALLS_MAX => Err(unknown::TOO_LARGE.at(at)),
+            found => found.unwrap_or_else(|| Err(unknown::UNLISTED.at(at))),
+        };
+        // A function that gets no state may use half of the remaining fuel, and then only its result is unknown.
+        let reserve = if values.is_some() { self.fuel / 2 } else { 0 };
+        self.fuel -= reserve;
+        let outer = (std::mem::take(&mut self.scope), std::mem::take(&mut self.failures));
+        self.calls.push(path.into());
+        let result = function.clone().and_then(|function| self.apply_closure(function, arguments));
+        self.calls.pop();
+        self.fuel += reserve;
+        let Failures { partial, overflow } = std::mem::replace(&mut self.failures, outer.1);
+        self.scope = outer.0;
+        let is_total = partial.is_none();
+        self.failures.partial = self.failures.partial.take().or(partial);
+        self.failures.overflow = self.failures.overflow.take().or(overflow);
+        match (result, values, function) {
+            (Ok(result), Some(values), Ok(function)) if is_total => Ok(opaque(path, function, values, result)),
+            (Err(unknown), Some(_), function) => {
+                self.failures.partial.get_or_insert_with(|| unknown.clone());
+                let ty = function.map_or(Type::Other, |function| function.result.clone());
+                Ok(Typed { value: unknown.into(), ty })
+            }
+            (result, ..) => result,
+        }
+    }
+
+    /// Evaluates the arguments of a function of the program, after its receiver if it has one.
+    pub(super) fn arguments(
+        &mut self,
+        path: &str,
+        mut found: Vec<Operand<'a>>,
+        arguments: &[Expr],
+    ) -> Evaluated<Vec<Operand<'a>>> {
+        let parameters =
+            self.items.function(path).and_then(Result::ok).map_or(&[][..], |function| &function.parameters);
+        for argument in arguments {
+            found.push(self.argument(argument, parameters.get(found.len()).map_or(&Type::Infer, Pattern::ty))?);
+        }
+        Ok(found)
+    }
+
+    pub(super) fn call(&mut self, callee: &Expr, arguments: &[Expr], hint: &Type, at: &Expr) -> Evaluated {
+        let resolved = match callee {
+            Expr::Closure(closure) => {
+                let arguments = arguments.iter().map(|argument| self.value(argument).map(Operand::Value));
+                let arguments = arguments.collect::<Evaluated<_>>()?;
+                return self.apply_closure(closure, arguments);
+            }
+            Expr::Path(path) if self.variable(path).is_none() => self.items.names.resolve(path),
+            other => self.outside_state(other).map(|_| Resolved::Other)?,
+        };
+        match resolved {
+            Resolved::Own(path) => {
+                // A variant takes precedence over an associated function of the same name.
+                let constructor = self
+                    .items
+                    .constructor(&path)
+                    .filter(|_| path.contains("::") || self.items.function(&path).is_none());
+                if let Some((ty, fields)) = constructor {
+                    let field = |(index, argument): (usize, &Expr)| {
+                        let ty = fields.get(index).map_or(&Type::Other, |(_, ty)| ty);
+                        Ok((index.to_string(), self.value_as(argument, ty)?.value))
+                    };
+                    let fields = arguments.iter().enumerate().map(field).collect::<Evaluated<_>>()?;
+                    return Ok(Typed { value: Value::made(&path, fields), ty });
+                }
+                if let Some(of) = path.strip_suffix("::default").filter(|_| arguments.is_empty()) {
+                    return self.default(&Type::Own(of.into()), at);
+                }
+                let arguments = self.arguments(&path, Vec::new(), arguments)?;
+                self.apply(&path, arguments, at)
+            }
+            Resolved::Std(path) => {
+                let hint = if path == "Some" { hint.argument(0) } else { hint.clone() };
+                let inner = if path == "Some" && hint != Type::Other { &hint } else { &Type::Infer };
+                let arguments =
+                    arguments.iter().map(|argument| self.expecting(argument, inner)).collect::<Evaluated<_>>()?;
+                self.standard(&path, arguments, &hint, at)
+            }
+            Resolved::Other => {
+                arguments.iter().try_for_each(|argument| self.value(argument).map(drop))?;
+                Ok(self.unlisted(unknown::UNLISTED, at))
+            }
+        }
+    }
+
+    /// Evaluates a listed function of the standard library or the runtime.
+    fn standard(&mut self, path: &str, arguments: Vec<Typed>, hint: &Type, at: &Expr) -> Evaluated {
+        let (of, name) = path.rsplit_once("::").unwrap_or(("", path));
+        let ty = Type::standard(of, Vec::new());
+        let opaque = |ty: Type| Typed::unknown(unknown::UNLISTED, at, ty);
+        Ok(match (name, &ty, arguments.as_slice()) {
+            _ if (path == "Some" || path == SOME) && arguments.len() == 1 => Typed {
+                value: arguments[0].value.clone().some(),
+                ty: Type::of(Container::Option, arguments[0].ty.clone()),
+            },
+            ("default", _, []) if of == "Default" => return self.default(hint, at),
+            ("new" | "default", _, []) => return self.default(&ty, at),
+            ("with_capacity", Type::Std(..) | Type::Text, [size]) if size.value.as_constant().is_some() => {
+                return self.default(&ty, at);
+            }
+            ("from", Type::Text, [text]) if *text.ty.peeled() == Type::Text => Typed { value: text.value.clone(), ty },
+            ("from", Type::Int(_), [number]) if number.ty.is_scalar() => {
+                Typed { value: Value::operation("as", &ty, vec![number.value.clone()]), ty }
+            }
+            ("min" | "max", _, [a, b]) if of.is_empty() => {
+                return self.listed(a.clone(), name, hint, std::slice::from_ref(b), at);
+            }
+            ("new", Type::Id(_), [_]) => opaque(ty),
+            ("ClientId", _, [_]) if of.is_empty() => opaque(Type::Id("ClientId")),
+            ("new", _, [_]) if of == "Box" => opaque(Type::Other),
+            ("Ok" | "Err" | "Max" | "Min" | "Pair" | "drop", _, _) if of.is_empty() => opaque(Type::Other),
+            _ => self.unlisted(unknown::UNLISTED, at),
+        })
+    }
+
+    /// Evaluates `Default::default()` for a type.
+    fn default(&mut self, ty: &Type, at: &Expr) -> Evaluated {
+        self.bounded(|this| {
+            let value = match ty {
+                Type::Own(name) if this.items.function(&format!("{name}::default")).is_some() => {
+                    // With a derived `Default` as well, this function is an inherent one, and the syntax decides between them.
+                    if this.items.data.get(name).is_none_or(|data| data.derives_default) {
+                        return Ok(this.unlisted(unknown::UNLISTED, at));
+                    }
+                    return this.apply(&format!("{name}::default"), Vec::new(), at);
+                }
+                Type::Own(name) if this.items.data.get(name).is_some_and(|data| data.derives_default) => {
+                    let Some((_, fields)) = this.items.constructor(name) else {
+                        return Ok(Typed::unknown(unknown::UNLISTED, at, ty.clone()));
+                    };
+                    let fields = fields.iter().map(|(field, ty)| Ok((field.clone(), this.default(ty, at)?.value)));
+                    Value::made(name, fields.collect::<Evaluated<_>>()?)
+                }
+                Type::Tuple(items) => {
+                    Value::tuple(items.iter().map(|ty| Ok(this.default(ty, at)?.value)).collect::<Evaluated<_>>()?)
+                }
+                Type::Std(Container::Option, _) => Value::made(NONE, Vec::new()),
+                Type::Std(container, _) if *container != Container::Array => Value::operation(EMPTY, ty, Vec::new()),
+                _ if ty.is_scalar() || *ty == Type::Text => Value::operation(EMPTY, ty, Vec::new()),
+                _ => return Ok(this.unlisted(unknown::UNLISTED, at)),
+            };
+            Ok(Typed { value, ty: ty.clone() })
+        })
+    }
+}
+
+impl Operand<'_> {
+    fn value(&self) -> Option<Typed> {
+        match self {
+            Operand::Value(value) => Some(value.clone()),
+            Operand::State(_) => None,
+        }
+    }
+}
+
+/// Replaces the unknown parts of a total function's result by the call itself: equal arguments give equal results.
+fn opaque(path: &str, function: &Function, arguments: Vec<Typed>, result: Typed) -> Typed {
+    fn filled(result: Value, call: &Value) -> Value {
+        match result {
+            known if known.is_known() => known,
+            Value::Tuple(items) => Value::Tuple(
+                items.into_iter().enumerate().map(|(at, item)| filled(item, &call.field(&at.to_string()))).collect(),
+            ),
+            Value::Made(name, fields) if !name.contains("::") => {
+                let field = |(name, value): (String, Value)| (name.clone(), filled(value, &call.field(&name)));
+                Value::Made(name, fields.into_iter().map(field).collect())
+            }
+            _ => call.clone(),
+        }
+    }
+    let typed = |(argument, parameter): (Typed, &Pattern)| argument.value.typed_as(parameter.ty());
+    let arguments: Vec<Value> = arguments.into_iter().zip(&function.parameters).map(typed).collect();
+    if !arguments.iter().all(Value::is_known) {
+        return result;
+    }
+    let call = Value::operation(&format!("{path}()"), &function.result, arguments);
+    Typed { value: filled(result.value, &call), ty: function.result.clone() }
+}

@@ -1,0 +1,144 @@
+//! Blocks, branches, loops and early exits.
+
+use super::{Evaluated, Evaluator, Operand, Typed};
+use crate::syntax::{Arm, Expr, Pattern, Statement};
+use crate::types::{Container, Type};
+use crate::unknown;
+use crate::value::{NONE, Value};
+use std::fmt::Display;
+
+impl Evaluator<'_> {
+    pub(super) fn block(&mut self, statements: &[Statement], tail: Option<&Expr>, hint: &Type) -> Evaluated {
+        let mut diverges = false;
+        for statement in statements {
+            match statement {
+                Statement::Expr(expr) => diverges |= self.value(expr)?.value == Value::Never,
+                Statement::Let { pattern, value, otherwise } => {
+                    let operand = match value {
+                        Some(value) => self.initializer(pattern, value)?,
+                        None => {
+                            Operand::Value(Typed::unknown(unknown::MUTABLE, "a `let` without a value", Type::Infer))
+                        }
+                    };
+                    otherwise.as_ref().map(|otherwise| self.value(otherwise)).transpose()?;
+                    self.bind(pattern, operand)?;
+                }
+            }
+        }
+        let result = tail.map_or(Ok(Typed::UNIT), |tail| self.expecting(tail, hint))?;
+        Ok(if diverges { Typed::NEVER } else { result })
+    }
+
+    /// Merges the results of two branches. rustc gives both one type, and may call `Deref` to do so.
+    pub(super) fn merge(&mut self, condition: &Value, then: Typed, otherwise: Typed, at: impl Display) -> Typed {
+        let ty = then.ty.completed(&otherwise.ty);
+        let is_borrowed = then.ty.references() + otherwise.ty.references() > 0;
+        let fits = |a: &Typed, b: &Typed| a.value == Value::Never || b.value == Value::Never || a.ty.fits(&b.ty);
+        if !(fits(&then, &otherwise) && fits(&otherwise, &then)) {
+            self.may_fail(unknown::DEREF, &at);
+            // The parts of two tuples that do fit are still known.
+            if let (false, Type::Tuple(a), Type::Tuple(b)) = (is_borrowed, &then.ty, &otherwise.ty) {
+                let part = |(index, (a, b)): (usize, (&Type, &Type))| match a.fits(b) && b.fits(a) {
+                    true => condition
+                        .select(then.value.field(&index.to_string()), otherwise.value.field(&index.to_string())),
+                    false => unknown::DEREF.at(&at).into(),
+                };
+                return Typed { value: Value::tuple(a.iter().zip(b).enumerate().map(part).collect()), ty: Type::Other };
+            }
+            return Typed::unknown(unknown::DEREF, at, Type::Other);
+        }
+        Typed { value: condition.select(then.value.typed_as(&ty), otherwise.value.typed_as(&ty)), ty }
+    }
+
+    pub(super) fn conditional(
+        &mut self,
+        condition: &Expr,
+        then: &Expr,
+        otherwise: Option<&Expr>,
+        hint: &Type,
+        at: &Expr,
+    ) -> Evaluated {
+        let (condition, then) = self.scoped(|this| {
+            let condition = this.value(condition)?.value;
+            let then = if condition.as_boolean() == Some(false) { Typed::NEVER } else { this.expecting(then, hint)? };
+            Ok((condition, then))
+        })?;
+        let otherwise = match otherwise {
+            _ if condition.as_boolean() == Some(true) => Typed::NEVER,
+            Some(otherwise) => self.expecting(otherwise, hint)?,
+            None => Typed::UNIT,
+        };
+        Ok(self.merge(&condition, then, otherwise, at))
+    }
+
+    pub(super) fn choose(&mut self, value: &Expr, arms: &[Arm], hint: &Type, at: &Expr) -> Evaluated {
+        let value = self.outside_state(value)?;
+        let mut taken = Vec::new();
+        for Arm { pattern, guard, body } in arms {
+            let (condition, result) = self.scoped(|this| {
+                let mut condition = this.bind(pattern, Operand::Value(value.clone()))?;
+                if let Some(guard) = guard {
+                    let mut holds = this.value(guard)?.value;
+                    // A guard runs again for each alternative of an or-pattern that matches.
+                    if pattern.has_overlapping_cases() {
+                        this.forget(pattern, &value)?;
+                        holds = this.value(guard).map(|_| unknown::VARIES.at(guard).into())?;
+                    }
+                    condition = condition.and(holds);
+                }
+                let is_skipped = condition.as_boolean() == Some(false);
+                Ok((condition, if is_skipped { Typed::NEVER } else { this.expecting(body, hint)? }))
+            })?;
+            let is_last = condition.as_boolean() == Some(true);
+            taken.push((condition, result));
+            if is_last {
+                break;
+            }
+        }
+        // A match is exhaustive, so the last arm that may be taken needs no condition.
+        taken.into_iter().try_rfold(Typed::NEVER, |otherwise, (condition, then)| {
+            self.bounded(|this| Ok(this.merge(&condition, then, otherwise, at)))
+        })
+    }
+
+    /// Binds the names of a pattern again, to unknown values.
+    fn forget(&mut self, pattern: &Pattern, value: &Typed) -> Evaluated<()> {
+        let unknown = Typed::unknown(unknown::VARIES, "an or-pattern with a guard", value.ty.clone());
+        self.bind(pattern, Operand::Value(unknown)).map(drop)
+    }
+
+    pub(super) fn iterate(&mut self, pattern: &Pattern, items: &Expr, body: &Expr, at: &Expr) -> Evaluated {
+        let item = super::library::item(&self.value(items)?.ty).unwrap_or_else(|| {
+            self.may_fail(unknown::MAY_NOT_END, at);
+            Type::Other
+        });
+        self.bind(pattern, Operand::Value(Typed::unknown(unknown::VARIES, at, item)))?;
+        self.value(body).map(|_| Typed::UNIT)
+    }
+
+    /// Evaluates a range. It counts as an iterator that ends only if its bounds are constant.
+    pub(super) fn range(&mut self, start: Option<&Expr>, end: Option<&Expr>, at: &Expr) -> Evaluated {
+        let bounds = start.into_iter().chain(end).map(|bound| self.value(bound)).collect::<Evaluated<Vec<_>>>()?;
+        let ty = match bounds.as_slice() {
+            [start, end]
+                if matches!(end.ty, Type::Int(_)) && bounds.iter().all(|bound| bound.value.as_constant().is_some()) =>
+            {
+                Type::of(Container::Iterator, start.ty.completed(&end.ty))
+            }
+            _ => Type::Other,
+        };
+        Ok(Typed::unknown(unknown::UNLISTED, at, ty))
+    }
+
+    /// Evaluates `operand?`.
+    pub(super) fn propagate(&mut self, operand: &Expr, at: &Expr) -> Evaluated {
+        let operand = self.value(operand)?;
+        // Of a function that returns a `Result`, no variant is ever asked for, so `None` stands for its error.
+        let none = Typed { value: Value::made(NONE, Vec::new()), ty: Type::Infer };
+        self.exits.push((unknown::EARLY_EXIT.at(at).into(), none));
+        Ok(match operand.ty.container() {
+            Some(Container::Option) => Typed { value: operand.value.if_some(), ty: operand.ty.argument(0) },
+            _ => self.unlisted(unknown::UNLISTED, at),
+        })
+    }
+}

@@ -1,0 +1,156 @@
+//! Method calls.
+
+use super::library::{self, Needs, Shape};
+use super::{Evaluated, Evaluator, Operand, Typed};
+use crate::syntax::Expr;
+use crate::types::{Container, Type};
+use crate::unknown;
+use crate::value::{NONE, Value};
+
+impl<'a> Evaluator<'a> {
+    /// Evaluates a method call. `target` is its turbofish, or else the type that the context expects.
+    pub(super) fn method(
+        &mut self,
+        receiver: &Expr,
+        name: &str,
+        target: &Type,
+        arguments: &[Expr],
+        at: &Expr,
+    ) -> Evaluated {
+        let receiver = match self.place(receiver)? {
+            Some(place) if place.is_table() => return self.table_method(place, name, arguments, at),
+            Some(place) if place.is_group() => Operand::State(place),
+            // The listed methods of numbers take them by value; any other method might borrow the number mutably.
+            Some(place) => match place.copied(receiver)? {
+                number if name == "clone" || library::find(&number.ty, name).is_some() => Operand::Value(number),
+                _ => return Err(place.misused(at)),
+            },
+            None => Operand::Value(self.value(receiver)?),
+        };
+        let ty = match &receiver {
+            Operand::Value(value) => &value.ty,
+            Operand::State(place) => place.ty(),
+        };
+        if let Some(path) = self.items.method(ty, name) {
+            let arguments = self.arguments(&path, vec![receiver], arguments)?;
+            return self.apply(&path, arguments, at);
+        }
+        let receiver = match receiver {
+            Operand::Value(value) => value,
+            Operand::State(place) => return Err(place.misused(at)),
+        };
+        match (name, receiver.ty.peeled(), arguments) {
+            ("clone" | "to_owned", ..)
+            | ("to_string" | "as_str", Type::Text, _)
+            | ("as_slice", Type::Std(Container::Vec, _), _)
+                if arguments.is_empty() =>
+            {
+                let ty = if let Type::Ref(inner) = receiver.ty { *inner } else { receiver.ty };
+                Ok(Typed { value: receiver.value, ty })
+            }
+            // Only `bool` has these methods in the standard library.
+            ("then_some" | "then", Type::Bool | Type::Other, [argument]) if !self.items.declares_method(name) => {
+                if *receiver.ty.peeled() == Type::Other {
+                    self.may_fail(unknown::UNLISTED, at);
+                }
+                let content = match (name, argument) {
+                    ("then", Expr::Closure(closure)) => self.apply_closure(closure, Vec::new())?,
+                    ("then", other) => self.value(other).map(|_| self.unlisted(unknown::UNLISTED, at))?,
+                    _ => self.value(argument)?,
+                };
+                let value = receiver.value.select(content.value.some(), Value::made(NONE, Vec::new()));
+                Ok(Typed { value, ty: Type::of(Container::Option, content.ty) })
+            }
+            _ => self.library(receiver, name, target, arguments, at),
+        }
+    }
+
+    /// Evaluates the arguments of a method that is not the program's, with the parameter types of closures if it is listed.
+    fn library(&mut self, receiver: Typed, name: &str, target: &Type, arguments: &[Expr], at: &Expr) -> Evaluated {
+        let shapes = library::find(&receiver.ty, name).map_or(&[][..], |method| method.takes);
+        let (mut free, mut found) = (Type::Infer, Vec::new());
+        for (index, argument) in arguments.iter().enumerate() {
+            let value = match (shapes.get(index), argument) {
+                (Some(Shape::Closure(takes, _)), Expr::Closure(closure)) if takes.len() == closure.parameters.len() => {
+                    let parameter = |shape: &Shape| {
+                        Operand::Value(Typed::unknown(unknown::VARIES, at, shape.of(&receiver.ty, &free)))
+                    };
+                    let ty = self.apply_closure(closure, takes.iter().map(parameter).collect())?.ty;
+                    Typed::unknown(unknown::UNLISTED, at, ty)
+                }
+                // A function that is passed by name is not followed.
+                (Some(Shape::Closure(..)), other) => {
+                    self.value(other).map(|_| self.unlisted(unknown::UNLISTED, other))?
+                }
+                _ => self.value(argument)?,
+            };
+            free = shapes.get(index).map_or(free.clone(), |shape| free.completed(&shape.free(&value.ty)));
+            found.push(value);
+        }
+        self.listed(receiver, name, target, &found, at)
+    }
+
+    /// Applies a listed method to its evaluated arguments. The argument for a closure has the type of the closure's result.
+    pub(super) fn listed(
+        &mut self,
+        receiver: Typed,
+        name: &str,
+        target: &Type,
+        arguments: &[Typed],
+        at: &Expr,
+    ) -> Evaluated {
+        let method = library::find(&receiver.ty, name).filter(|method| method.takes.len() == arguments.len());
+        let Some(method) = method else { return Ok(self.unlisted(unknown::UNLISTED, at)) };
+        let given = || method.takes.iter().zip(arguments);
+        let free = match method.needs {
+            Needs::Collection | Needs::Number => target.clone(),
+            _ => given().fold(Type::Infer, |free, (shape, argument)| free.completed(&shape.free(&argument.ty))),
+        };
+        let mut operands = vec![receiver.value];
+        for (shape, argument) in given() {
+            let is_listed = match shape {
+                Shape::Pattern => matches!(argument.ty.peeled(), Type::Text | Type::Char),
+                Shape::Items => library::item(&argument.ty).is_some(),
+                Shape::Closure(_, Shape::Items) => library::item(&argument.ty).is_some(),
+                _ => true,
+            };
+            if !is_listed {
+                return Ok(self.unlisted(unknown::UNLISTED, at));
+            }
+            operands.push(match shape {
+                Shape::Pattern | Shape::Items | Shape::Closure(..) => argument.value.clone(),
+                _ => self.coerce(argument.clone(), &shape.of(&receiver.ty, &free), at).value,
+            });
+        }
+        let item = library::item(&receiver.ty).unwrap_or_else(|| receiver.ty.clone());
+        let is_listed = match method.needs {
+            Needs::Nothing | Needs::Overflow | Needs::Positive | Needs::Constant => true,
+            Needs::Comparable => self.items.is_comparable(&item),
+            Needs::Keys => self.items.is_key(&receiver.ty.argument(0)),
+            Needs::Number => free.is_scalar() && !free.is_open(),
+            Needs::Collection => match &free {
+                Type::Text => matches!(item.peeled(), Type::Text | Type::Char),
+                Type::Std(Container::Vec | Container::VecDeque, _) => true,
+                Type::Std(Container::BTreeSet, _) => self.items.is_key(&item),
+                _ => false,
+            },
+        };
+        if !is_listed {
+            return Ok(self.unlisted(unknown::UNLISTED, at));
+        }
+        match method.needs {
+            Needs::Overflow => self.may_overflow(at),
+            Needs::Number if name == "sum" => self.may_overflow(at),
+            Needs::Positive if self.positive(&operands[1]).is_none() => self.may_fail(unknown::MAY_PANIC, at),
+            Needs::Constant if operands[1].as_constant().is_none() => self.may_fail(unknown::MAY_PANIC, at),
+            _ => {}
+        }
+        let free = if method.needs == Needs::Collection && free != Type::Text {
+            free.completed(&Type::of(free.container().unwrap_or(Container::Vec), item))
+        } else {
+            free
+        };
+        let ty = method.gives.of(&receiver.ty, &free);
+        Ok(Typed { value: Value::operation(&format!(".{name}"), &ty, operands), ty })
+    }
+}

@@ -1,0 +1,235 @@
+//! The state of a `scan`, and the few ways in which a step may mention it.
+//!
+//! Every expression is first tested for being a place in the state. Only the functions here accept one: a table is accessed at one
+//! entry, a table or struct gets another name, and a number is copied.
+
+use super::call::EMPTY;
+use super::{Evaluated, Evaluator, Operand, Typed};
+use crate::items::{Items, is_listed};
+use crate::names::Resolved;
+use crate::syntax::{Expr, Function, Pattern};
+use crate::types::Type;
+use crate::unknown::{self, Unknown};
+use crate::value::Value;
+
+/// The methods of maps and of sets that touch only the entry for their first argument.
+const OF_MAPS: &str = "contains_key entry get get_key_value get_mut insert remove remove_entry";
+const OF_SETS: &str = "contains get insert remove replace take";
+
+/// The state, or one of its fields.
+#[derive(Debug)]
+pub(crate) struct Part {
+    /// The fields that lead to it from the state, joined by dots.
+    name: String,
+    ty: Type,
+    kind: Kind,
+}
+
+#[derive(Debug)]
+enum Kind {
+    /// A map or set of the standard library that is empty at first.
+    Table,
+    /// A primitive value. It is the same in every partition as long as no step changes it.
+    Number,
+    /// A struct or tuple.
+    Group(Vec<(String, Part)>),
+    Other,
+}
+
+impl Part {
+    /// Derives the layout of a state from its initial value.
+    pub fn of(items: &Items, name: String, value: &Value, ty: &Type) -> Part {
+        let field = |field: String| {
+            let name = if name.is_empty() { field.clone() } else { format!("{name}.{field}") };
+            (field.clone(), Part::of(items, name, &value.field(&field), &items.field(ty, None, &field)))
+        };
+        let kind = match (value, ty) {
+            (Value::Operation(operation, Type::Std(made, _), _), Type::Std(container, _))
+                if operation == EMPTY && made == container && (container.is_map() || container.is_set()) =>
+            {
+                Kind::Table
+            }
+            (Value::Tuple(values), Type::Tuple(_)) => {
+                Kind::Group((0..values.len()).map(|at| field(at.to_string())).collect())
+            }
+            (Value::Made(made, fields), Type::Own(own)) if made == own => {
+                Kind::Group(fields.iter().map(|(name, _)| field(name.clone())).collect())
+            }
+            _ if ty.is_scalar() => Kind::Number,
+            _ => Kind::Other,
+        };
+        Part { name, ty: ty.clone(), kind }
+    }
+
+    pub fn has_table(&self) -> bool {
+        match &self.kind {
+            Kind::Group(fields) => fields.iter().any(|(_, part)| part.has_table()),
+            kind => matches!(kind, Kind::Table),
+        }
+    }
+
+    fn field(&self, name: &str) -> Option<&Part> {
+        let Kind::Group(fields) = &self.kind else { return None };
+        fields.iter().find(|(field, _)| field == name).map(|(_, part)| part)
+    }
+}
+
+/// A part of the state behind a number of references.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Place<'a> {
+    part: &'a Part,
+    references: usize,
+}
+
+/// An access to one entry of a table.
+#[derive(Debug)]
+pub(crate) struct Access {
+    pub table: String,
+    pub entry: Typed,
+    /// The expression, for messages.
+    pub text: String,
+}
+
+impl<'a> Place<'a> {
+    pub fn ty(&self) -> &'a Type {
+        &self.part.ty
+    }
+
+    pub fn is_table(&self) -> bool {
+        matches!(self.part.kind, Kind::Table)
+    }
+
+    pub fn is_group(&self) -> bool {
+        matches!(self.part.kind, Kind::Group(_))
+    }
+
+    /// Reads the place as a value, which is allowed only for a number that is not behind a reference.
+    pub fn copied(&self, at: &Expr) -> Evaluated {
+        match self.part.kind {
+            Kind::Number if self.references == 0 => Ok(Typed::unknown(unknown::VARIES, at, self.part.ty.clone())),
+            _ => Err(self.misused(at)),
+        }
+    }
+
+    pub fn misused(&self, at: impl std::fmt::Display) -> Unknown {
+        match self.part.kind {
+            Kind::Number => unknown::SHARED_NUMBER.at(at),
+            Kind::Table | Kind::Group(_) => unknown::WHOLE_TABLE.at(at),
+            Kind::Other => unknown::NO_TABLE.at(at),
+        }
+    }
+}
+
+impl<'a> Evaluator<'a> {
+    /// Evaluates the step of a `scan` on its state and an element.
+    pub(crate) fn step(&mut self, step: &Function, state: &'a Part, element: Typed) -> Evaluated<()> {
+        let out = Typed::unknown(unknown::MUTABLE, "out", Type::Infer);
+        let state = Operand::State(Place { part: state, references: 1 });
+        self.apply_closure(step, vec![state, Operand::Value(element), Operand::Value(out)]).map(drop)
+    }
+
+    /// Returns the place in the state that an expression names or borrows, if it does.
+    pub(super) fn place(&self, expr: &Expr) -> Evaluated<Option<Place<'a>>> {
+        let inner = match expr {
+            Expr::Path(path) => {
+                return Ok(if let Some(Operand::State(place)) = self.variable(path) { Some(*place) } else { None });
+            }
+            Expr::Field(inner, _) | Expr::Deref(inner) | Expr::Borrow { place: inner, .. } => inner,
+            _ => return Ok(None),
+        };
+        let Some(base) = self.place(inner)? else { return Ok(None) };
+        let place = match expr {
+            Expr::Field(_, name) => base.part.field(name).map(|part| Place { part, references: 0 }),
+            Expr::Deref(_) => base.references.checked_sub(1).map(|references| Place { references, ..base }),
+            _ => Some(Place { references: base.references + 1, ..base }),
+        };
+        place.map(Some).ok_or_else(|| base.misused(expr))
+    }
+
+    /// Evaluates an argument of a function of the program.
+    pub(super) fn argument(&mut self, expr: &Expr, hint: &Type) -> Evaluated<Operand<'a>> {
+        match self.place(expr)? {
+            Some(place) if place.is_table() || place.is_group() => Ok(Operand::State(place)),
+            _ => self.expecting(expr, hint).map(Operand::Value),
+        }
+    }
+
+    /// Evaluates the right side of a `let`. A number of the state is copied only into a plain name.
+    pub(super) fn initializer(&mut self, pattern: &Pattern, expr: &Expr) -> Evaluated<Operand<'a>> {
+        match self.place(expr)? {
+            Some(place) if !place.is_table() && !place.is_group() && !pattern.is_plain() => Err(place.misused(expr)),
+            _ => self.argument(expr, pattern.ty()),
+        }
+    }
+
+    pub(super) fn bind_state(&mut self, pattern: &Pattern, place: Place<'a>) -> Evaluated<()> {
+        let misused = || place.misused("a pattern for the state");
+        match pattern {
+            Pattern::Any => {}
+            Pattern::Name { name, by_reference, inner: None, .. } => {
+                let references = place.references + usize::from(*by_reference);
+                self.scope.push((name.clone(), Operand::State(Place { references, ..place })));
+            }
+            // Another type would be reached through `Deref`.
+            Pattern::Typed(inner, ty) if is_stated(&place.part.ty, ty.peeled()) => {
+                self.bind(inner, Operand::State(Place { references: ty.references(), ..place }))?;
+            }
+            Pattern::Fields(path, fields) if place.is_group() => {
+                let named = path.as_ref().map(|path| self.items.names.resolve(path));
+                if named.is_some_and(|named| named != Resolved::Own(place.part.ty.to_string())) {
+                    return Err(misused());
+                }
+                for (name, inner) in fields {
+                    let part = place.part.field(name).ok_or_else(misused)?;
+                    self.bind(inner, Operand::State(Place { part, references: place.references.min(1) }))?;
+                }
+            }
+            _ => return Err(misused()),
+        }
+        Ok(())
+    }
+
+    pub(super) fn table_method(&mut self, table: Place<'a>, name: &str, arguments: &[Expr], at: &Expr) -> Evaluated {
+        let listed = if table.ty().container().is_some_and(|container| container.is_map()) { OF_MAPS } else { OF_SETS };
+        let has_turbofish = matches!(at, Expr::Method { turbofish: Some(_), .. });
+        let (entry, others) = arguments
+            .split_first()
+            .filter(|_| is_listed(listed, name) && !has_turbofish)
+            .ok_or_else(|| table.misused(at))?;
+        others.iter().try_for_each(|argument| self.value(argument).map(drop))?;
+        let is_test = name.starts_with("contains") || (listed == OF_SETS && is_listed("insert remove", name));
+        Ok(Typed { ty: if is_test { Type::Bool } else { Type::Other }, ..self.access(table, entry, at)? })
+    }
+
+    pub(super) fn index(&mut self, base: &Expr, index: &Expr, at: &Expr) -> Evaluated {
+        match self.place(base)? {
+            Some(table) if table.is_table() => self.access(table, index, at),
+            _ => {
+                self.outside_state(base)?;
+                self.value(index)?;
+                Ok(self.unlisted(unknown::MAY_PANIC, at))
+            }
+        }
+    }
+
+    fn access(&mut self, table: Place<'a>, entry: &Expr, at: &Expr) -> Evaluated {
+        let text = match at {
+            Expr::Method { receiver, name, .. } => format!("{receiver}.{name}({entry})"),
+            other => other.to_string(),
+        };
+        let entry = self.value(entry)?;
+        self.accesses.push(Access { table: table.part.name.clone(), entry, text });
+        Ok(Typed::unknown(unknown::VARIES, at, Type::Other))
+    }
+}
+
+/// Returns whether an annotation names the type of a part, without its type arguments.
+fn is_stated(part: &Type, stated: &Type) -> bool {
+    match (part, stated) {
+        (Type::Std(a, _), Type::Std(b, _)) => a == b,
+        // No `Deref` leads from one tuple to another.
+        (Type::Tuple(a), Type::Tuple(b)) => a.len() == b.len(),
+        (Type::Own(a), Type::Own(b)) => a == b,
+        _ => false,
+    }
+}

@@ -1,0 +1,372 @@
+//! The types, constants and functions that a program declares.
+
+use crate::limits::DEPTH_MAX;
+use crate::lower::{Lowering, is_harmless, name};
+use crate::names::{Names, Resolved};
+use crate::syntax::Function;
+use crate::types::{Container, Type};
+use crate::unknown::{self, Unknown};
+use crate::value::{NONE, SOME, Value};
+use proc_macro2::{Delimiter, TokenStream, TokenTree};
+use rustc_hash::{FxHashMap, FxHashSet};
+use std::cell::OnceCell;
+use suki_ir::{Op, Program, Ty};
+
+/// Traits that make equality or order differ from those of the fields.
+const EQUALITY: &str = "PartialEq Eq PartialOrd Ord Hash";
+/// Other traits that add no method beyond [`UNIVERSAL`] and those in their `impl`.
+const BENIGN: &str = "Debug Display Default From FromStr Lattice Serialize Deserialize Copy Drop Error";
+/// Methods that traits provide for most types. Depending on references, rustc prefers them to a method of the type.
+const UNIVERSAL: &str = "as_mut as_ref borrow borrow_mut clamp clone clone_from clone_into cmp deref deref_mut eq fmt ge \
+    gt hash into le lt max min ne partial_cmp to_owned to_string try_into type_id";
+
+pub(crate) fn is_listed(list: &str, word: &str) -> bool {
+    list.split_whitespace().any(|listed| listed == word)
+}
+
+/// Fields with their types; tuple fields are called `0`, `1` and so on.
+pub(crate) type Fields = Vec<(String, Type)>;
+
+/// A struct or enum of the program.
+#[derive(Debug, Default)]
+pub(crate) struct Data {
+    /// The constructors: the name of a struct, or `Enum::Variant` for each variant.
+    pub constructors: Vec<(String, Fields)>,
+    pub derives_default: bool,
+    has_own_equality: bool,
+    /// Whether a trait may add methods that its `impl` does not show.
+    has_other_methods: bool,
+    /// The methods of its trait implementations.
+    trait_methods: FxHashSet<String>,
+}
+
+/// A function of the program, lowered when it is first called.
+#[derive(Debug)]
+struct Declared {
+    of: Option<String>,
+    signature: syn::Signature,
+    body: syn::Block,
+    is_certain: bool,
+    lowered: OnceCell<Result<Function, Unknown>>,
+}
+
+/// The items of a program.
+#[derive(Debug, Default)]
+pub(crate) struct Items {
+    pub names: Names,
+    pub data: FxHashMap<String, Data>,
+    /// The names of all structs and enums, including those outside the subset.
+    declared: FxHashSet<String>,
+    /// The names of the functions in all `impl` blocks.
+    methods: FxHashSet<String>,
+    pub aliases: FxHashMap<String, syn::Type>,
+    pub constants: FxHashMap<String, Type>,
+    /// The values of constants that are natural numbers.
+    pub numbers: FxHashMap<String, u64>,
+    /// Functions by name, and those of types as `Type::name`.
+    functions: FxHashMap<String, Declared>,
+}
+
+impl Items {
+    pub fn of(program: &Program) -> Self {
+        let files = suki_ir::check::parsed_items(program);
+        let all: Vec<&syn::Item> = files.iter().flatten().flat_map(|file| &file.items).collect();
+        let texts = texts(program);
+        let mut items = Items { names: Names::of(&all, &texts), ..Items::default() };
+        // An `impl` applies everywhere, even from inside a function, where its names may mean anything.
+        if files.iter().any(Option::is_none) || texts.iter().any(|text| has_nested_impl(text.clone(), false)) {
+            return items;
+        }
+        all.iter().for_each(|item| items.declare(item));
+        for item in &all {
+            if let syn::Item::Impl(block) = item {
+                items.read_impl(block);
+            }
+        }
+        all.iter().for_each(|item| items.define(item));
+        items.numbers = suki_ir::check::constants(&all).into_iter().collect();
+        items
+    }
+
+    fn declare(&mut self, item: &syn::Item) {
+        let (ident, generics, attributes, mut inner): (_, _, _, Vec<&syn::Attribute>) = match item {
+            syn::Item::Struct(item) => (&item.ident, &item.generics, &item.attrs, attributes(&item.fields).collect()),
+            syn::Item::Enum(item) => {
+                let inner =
+                    item.variants.iter().flat_map(|variant| variant.attrs.iter().chain(attributes(&variant.fields)));
+                (&item.ident, &item.generics, &item.attrs, inner.collect())
+            }
+            syn::Item::Type(item) if item.generics.params.is_empty() => {
+                return drop(self.aliases.insert(name(&item.ident), (*item.ty).clone()));
+            }
+            syn::Item::Fn(item) => return self.add_function(None, &item.sig, &item.block, true),
+            _ => return,
+        };
+        self.declared.insert(name(ident));
+        inner.retain(|attribute| !is_harmless(attribute));
+        let mut data = Data::default();
+        for derived in derives(attributes) {
+            match self.names.resolve(&derived) {
+                Resolved::Std(known) => data.derives_default |= known == "Default",
+                _ => {
+                    let last = derived.last().map_or("", String::as_str);
+                    data.has_own_equality |= is_listed(EQUALITY, last);
+                    data.has_other_methods |= !is_listed(BENIGN, last);
+                }
+            }
+        }
+        if generics.params.is_empty() && inner.is_empty() {
+            self.data.insert(name(ident), data);
+        }
+    }
+
+    fn read_impl(&mut self, block: &syn::ItemImpl) {
+        let written = Lowering::new(self, None).ty(&block.self_ty);
+        let last = |path: &syn::Path| match self
+            .names
+            .resolve(&path.segments.iter().map(|s| name(&s.ident)).collect::<Vec<_>>())
+        {
+            Resolved::Std(known) => known.rsplit("::").next().map(str::to_string),
+            _ => None,
+        };
+        let implemented = block.trait_.as_ref().map(|(_, path, _)| last(path).unwrap_or_default());
+        let functions = block.items.iter().filter_map(|item| match item {
+            syn::ImplItem::Fn(function) => Some(function),
+            _ => None,
+        });
+        let functions: Vec<&syn::ImplItemFn> = functions.collect();
+        let methods = functions.iter().map(|function| name(&function.sig.ident));
+        self.methods.extend(methods.clone());
+        let Type::Own(of) = written.peeled() else {
+            // A path such as `crate::Id`, or a generic alias, may name any type of the program.
+            let is_declared = matches!(&*block.self_ty, syn::Type::Path(ty) if ty.path.segments.len() == 1
+                && self.declared.contains(&name(&ty.path.segments[0].ident)));
+            if *written.peeled() == Type::Other
+                && !is_declared
+                && implemented.is_none_or(|name| !is_listed(BENIGN, &name))
+            {
+                self.data.clear();
+            }
+            return;
+        };
+        // The subset takes a clone for the value itself.
+        let has_macro = block.items.iter().any(|item| matches!(item, syn::ImplItem::Macro(_)));
+        if has_macro || methods.clone().any(|method| is_listed("clone to_owned", &method)) {
+            return drop(self.data.remove(of));
+        }
+        let Some(data) = self.data.get_mut(of) else { return };
+        if let Some(implemented) = &implemented {
+            data.has_own_equality |= is_listed(EQUALITY, implemented)
+                || methods.clone().any(|method| is_listed("eq cmp partial_cmp hash", &method));
+            data.has_other_methods |= !is_listed(EQUALITY, implemented) && !is_listed(BENIGN, implemented);
+            data.trait_methods.extend(methods);
+        }
+        if implemented.is_none_or(|implemented| implemented == "Default") && written.references() == 0 {
+            for function in functions {
+                let is_certain =
+                    block.generics.params.is_empty() && block.attrs.iter().chain(&function.attrs).all(is_harmless);
+                self.add_function(Some(of), &function.sig, &function.block, is_certain);
+            }
+        }
+    }
+
+    fn add_function(&mut self, of: Option<&String>, signature: &syn::Signature, body: &syn::Block, is_certain: bool) {
+        let path = of.map_or_else(|| name(&signature.ident), |of| format!("{of}::{}", name(&signature.ident)));
+        let is_certain = is_certain && !self.functions.contains_key(&path);
+        let (of, signature, body) = (of.cloned(), signature.clone(), body.clone());
+        self.functions.insert(path, Declared { of, signature, body, is_certain, lowered: OnceCell::new() });
+    }
+
+    /// Reads the types of fields and constants, once it is known which types are in the subset.
+    fn define(&mut self, item: &syn::Item) {
+        let fields = |of: &syn::Ident, fields: &syn::Fields| -> Fields {
+            let lowering = Lowering::new(self, Some(name(of)));
+            let field = |(index, field): (usize, &syn::Field)| {
+                (field.ident.as_ref().map_or_else(|| index.to_string(), name), lowering.ty(&field.ty))
+            };
+            fields.iter().enumerate().map(field).collect()
+        };
+        let (ident, constructors) = match item {
+            syn::Item::Struct(item) => (&item.ident, vec![(name(&item.ident), fields(&item.ident, &item.fields))]),
+            syn::Item::Enum(item) => {
+                let variant = |variant: &syn::Variant| {
+                    (format!("{}::{}", name(&item.ident), name(&variant.ident)), fields(&item.ident, &variant.fields))
+                };
+                (&item.ident, item.variants.iter().map(variant).collect())
+            }
+            syn::Item::Const(item) => {
+                let ty = Lowering::new(self, None).ty(&item.ty);
+                return drop(self.constants.insert(name(&item.ident), ty));
+            }
+            _ => return,
+        };
+        if let Some(data) = self.data.get_mut(&name(ident)) {
+            data.constructors = constructors;
+        }
+    }
+
+    /// Returns the function that a path resolves to, or the reason why it is outside the subset.
+    pub fn function(&self, path: &str) -> Option<Result<&Function, Unknown>> {
+        let declared = self.functions.get(path)?;
+        let lowered = declared.lowered.get_or_init(|| match declared.is_certain {
+            true => Lowering::new(self, declared.of.clone()).function(&declared.signature, &declared.body),
+            false => Err(unknown::ATTRIBUTE.at(format_args!("fn {path}"))),
+        });
+        Some(lowered.as_ref().map_err(Unknown::clone))
+    }
+
+    /// Returns the path of the method that rustc certainly calls for `method` on a value of type `of`.
+    pub fn method(&self, of: &Type, method: &str) -> Option<String> {
+        let Type::Own(of) = of.peeled() else { return None };
+        let (data, path) = (self.data.get(of)?, format!("{of}::{method}"));
+        let is_certain =
+            !data.has_other_methods && !data.trait_methods.contains(method) && !is_listed(UNIVERSAL, method);
+        (is_certain && self.functions.get(&path)?.signature.receiver().is_some()).then_some(path)
+    }
+
+    /// Returns whether any `impl` of the program has a function called `name`.
+    pub fn declares_method(&self, name: &str) -> bool {
+        self.methods.contains(name)
+    }
+
+    /// Returns the type that a constructor builds, and the constructor's fields.
+    pub fn constructor(&self, path: &str) -> Option<(Type, &Fields)> {
+        let of = path.split("::").next()?;
+        let (_, fields) = self.data.get(of)?.constructors.iter().find(|(name, _)| name == path)?;
+        Some((Type::Own(of.into()), fields))
+    }
+
+    /// Lists all variants of the enum that has `variant`.
+    pub fn variants(&self, variant: &str) -> Vec<&str> {
+        match variant.split("::").next().and_then(|of| self.data.get(of)) {
+            Some(data) => data.constructors.iter().map(|(name, _)| name.as_str()).collect(),
+            None => vec![SOME, NONE],
+        }
+    }
+
+    /// Returns the type of a field of a struct or tuple, or of a variant if one is named.
+    pub fn field(&self, of: &Type, variant: Option<&str>, field: &str) -> Type {
+        let declared = |constructor: &str| self.constructor(constructor)?.1.iter().find(|(name, _)| name == field);
+        let found = match (of.peeled(), variant) {
+            (option, Some(SOME)) => return option.argument(0),
+            (_, Some(variant)) => declared(variant).map(|(_, ty)| ty),
+            (Type::Own(of), None) => declared(of).map(|(_, ty)| ty),
+            (Type::Tuple(items), None) => field.parse().ok().and_then(|index: usize| items.get(index)),
+            _ => None,
+        };
+        found.cloned().unwrap_or(Type::Other)
+    }
+
+    /// Converts the inferred type of a stream.
+    pub fn inferred(&self, ty: &Ty) -> Type {
+        let all = |items: &[Ty]| items.iter().map(|item| self.inferred(item)).collect();
+        match ty {
+            Ty::Unknown => Type::Other,
+            Ty::Tuple(items) => Type::Tuple(all(items)),
+            Ty::Array(item, _) => Type::of(Container::Array, self.inferred(item)),
+            Ty::Ref(inner) => self.inferred(inner).reference(),
+            Ty::Path(name, arguments) => match self.names.resolve_inferred(name) {
+                Resolved::Own(name) if self.data.contains_key(&name) => Type::Own(name),
+                Resolved::Std(name) => Type::standard(&name, all(arguments)),
+                _ => Type::Other,
+            },
+        }
+    }
+
+    /// Returns the type of a value, for elements of type `element`.
+    pub fn type_of(&self, value: &Value, element: &Type) -> Type {
+        let inner = |value: &Value| self.type_of(value, element);
+        match value {
+            Value::Element => element.clone(),
+            Value::Field(of, name) => self.field(&inner(of), None, name),
+            Value::Payload(of, variant, name) => self.field(&inner(of), Some(variant), name),
+            Value::Is(..) => Type::Bool,
+            Value::Tuple(items) => Type::Tuple(items.iter().map(inner).collect()),
+            Value::Made(name, fields) if name == SOME || name == NONE => {
+                Type::of(Container::Option, fields.first().map_or(Type::Infer, |(_, value)| inner(value)))
+            }
+            Value::Made(name, _) => self.constructor(name).map_or(Type::Other, |(ty, _)| ty),
+            Value::Operation(_, ty, _) => ty.clone(),
+            Value::If(parts) => inner(&parts[1]).owned().completed(&inner(&parts[2]).owned()),
+            Value::Never | Value::Unknown(_) => Type::Other,
+        }
+    }
+
+    /// Returns whether values of a type are equal exactly if their encodings are.
+    pub fn is_key(&self, ty: &Type) -> bool {
+        self.is_derived(ty, false, &mut FxHashSet::default(), DEPTH_MAX)
+    }
+
+    /// Returns whether comparing values of a type runs no code of the program or of another crate.
+    pub fn is_comparable(&self, ty: &Type) -> bool {
+        self.is_derived(ty, true, &mut FxHashSet::default(), DEPTH_MAX)
+    }
+
+    fn is_derived<'a>(&'a self, ty: &'a Type, floats: bool, seen: &mut FxHashSet<&'a str>, depth: u32) -> bool {
+        let Some(depth) = depth.checked_sub(1) else { return false };
+        match ty {
+            Type::Other | Type::Infer => false,
+            Type::Std(Container::HashMap | Container::HashSet | Container::Iterator | Container::Result, _) => false,
+            Type::Float(_) => floats,
+            Type::Own(name) if !seen.insert(name) => true,
+            Type::Own(name) => self.data.get(name).is_some_and(|data| {
+                let mut fields = data.constructors.iter().flat_map(|(_, fields)| fields);
+                !data.has_own_equality && fields.all(|(_, ty)| self.is_derived(ty, floats, seen, depth))
+            }),
+            other => other.children().iter().all(|child| self.is_derived(child, floats, seen, depth)),
+        }
+    }
+}
+
+/// Collects all Rust text of a program that may declare an item or name a type. Most texts do neither, and are not tokenized.
+fn texts(program: &Program) -> Vec<TokenStream> {
+    let quoted = program.operators.iter().flat_map(|operator| {
+        let element = match &operator.op {
+            Op::Input { element, .. } | Op::Recover { element, .. } | Op::RecoverPart { element, .. } => Some(element),
+            _ => None,
+        };
+        operator.op.closures().into_iter().chain(&operator.annotation).chain(element)
+    });
+    let texts = program.items.iter().map(|item| item.text.as_str()).chain(quoted.map(|quoted| quoted.text()));
+    let is_module = |before: &str| {
+        !before
+            .rsplit(|c: char| !c.is_alphanumeric() && c != '_')
+            .next()
+            .is_some_and(|word| word.starts_with(char::is_uppercase))
+    };
+    let has_module =
+        |text: &str| text.match_indices("::").any(|(at, _)| is_module(&text[..at]) && !text[at..].starts_with("::<"));
+    let has_impl = |text: &str| text.match_indices("impl").any(|(at, _)| at > 0);
+    texts.filter(|text| has_module(text) || has_impl(text)).filter_map(|text| text.parse().ok()).collect()
+}
+
+/// Returns whether a statement inside braces begins with `impl`.
+fn has_nested_impl(tokens: TokenStream, in_braces: bool) -> bool {
+    let mut begins = in_braces;
+    tokens.into_iter().any(|token| {
+        let is_start =
+            matches!(&token, TokenTree::Group(_)) || matches!(&token, TokenTree::Punct(sign) if sign.as_char() == ';');
+        match (std::mem::replace(&mut begins, in_braces && is_start), token) {
+            (true, TokenTree::Ident(word)) => word == "impl",
+            (_, TokenTree::Group(group)) => has_nested_impl(group.stream(), group.delimiter() == Delimiter::Brace),
+            _ => false,
+        }
+    })
+}
+
+fn attributes(fields: &syn::Fields) -> impl Iterator<Item = &syn::Attribute> {
+    fields.iter().flat_map(|field| &field.attrs)
+}
+
+/// Lists the paths in `#[derive(..)]`.
+fn derives(attributes: &[syn::Attribute]) -> Vec<Vec<String>> {
+    let mut found = Vec::new();
+    for attribute in attributes.iter().filter(|attribute| attribute.path().is_ident("derive")) {
+        // rustc reports a malformed list.
+        let _ = attribute.parse_nested_meta(|meta| {
+            found.push(meta.path.segments.iter().map(|segment| name(&segment.ident)).collect());
+            Ok(())
+        });
+    }
+    found
+}

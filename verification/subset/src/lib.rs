@@ -1,0 +1,169 @@
+//! The subset of Rust in which closures are read wherever the soundness of a plan depends on what they do.
+//!
+//! **In this room**: the lowering of `syn` trees to a small core (`lower`), name resolution (`names`, `items`), and a typed symbolic
+//! evaluator (`eval`). It answers three questions about a closure: which function of the element it computes, which table entries
+//! it accesses, and whether it can panic. `book/src/closures.md` is the specification.
+//! **Not in this room**: plans, rules and heuristics. The certificate checker trusts this crate, and the optimizer consults it before
+//! it offers a key, so that both agree.
+//!
+//! The subset is a list of what is accepted. Anything else is [`Unknown`], with the expression and advice for the author.
+//!
+//! ```
+//! use suki_ir::Ty;
+//! use suki_subset::{Passed, Subset, Value};
+//!
+//! let subset = Subset::of(&suki_ir::parse("struct Order { id: u64, total: u64 }").0);
+//! let orders = subset.over(&Ty::path("Order"));
+//! let pair = orders.result("|order| (order.id, 100 / order.total)", Passed::ByValue, &Value::Element);
+//! assert_eq!(pair.field("0"), Value::Element.field("id"));
+//! let partial = orders.total("|order| 100 / order.total", Passed::ByValue).unwrap_err();
+//! assert_eq!(partial.to_string(), "`100 / order.total` may panic");
+//! ```
+
+mod eval;
+mod items;
+pub mod limits;
+mod lower;
+mod names;
+mod split;
+mod syntax;
+mod types;
+mod unknown;
+mod value;
+
+pub use split::Accesses;
+pub use types::{Container, Type};
+pub use unknown::Unknown;
+pub use value::Value;
+
+use eval::{Evaluator, Failures, Part, Typed};
+use items::Items;
+use rustc_hash::FxHashMap;
+use std::cell::RefCell;
+use std::rc::Rc;
+use suki_ir::{Closure, Program, Span, Ty};
+use syntax::{Function, Pattern};
+
+/// The way in which an operator passes an element to its closure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Passed {
+    /// By value, as `map` and `filter_map` do.
+    ByValue,
+    /// By shared reference, as `filter`, `key_by` and all keys do.
+    ByReference,
+}
+
+/// The items of one program, and its closures as far as they have been lowered.
+#[derive(Debug, Default)]
+pub struct Subset {
+    items: Items,
+    closures: RefCell<FxHashMap<String, Rc<Result<Function, Unknown>>>>,
+}
+
+impl Subset {
+    /// Reads the items of `program`.
+    pub fn of(program: &Program) -> Self {
+        Self { items: Items::of(program), closures: RefCell::default() }
+    }
+
+    /// Returns a reader of closures for a stream with elements of type `element`.
+    pub fn over(&self, element: &Ty) -> Reader<'_> {
+        Reader { subset: self, element: self.items.inferred(element) }
+    }
+
+    /// Returns whether the initial state that `init` creates contains a table.
+    pub fn has_table(&self, init: &str) -> bool {
+        self.state(init).is_ok_and(|state| state.has_table())
+    }
+
+    fn state(&self, init: &str) -> Result<Part, Unknown> {
+        let initial = self.with(init, |init| Evaluator::new(&self.items).run(init, Vec::new()))?;
+        Ok(Part::of(&self.items, String::new(), &initial.value, &initial.ty))
+    }
+
+    fn with<T>(&self, text: &str, read: impl FnOnce(&Function) -> Result<T, Unknown>) -> Result<T, Unknown> {
+        let known = self.closures.borrow().get(text).cloned();
+        let lowered = known.unwrap_or_else(|| {
+            let parsed = Closure::from_canonical(text, Span::NONE).parsed().ok_or_else(|| unknown::SYNTAX.at(text));
+            let lowered = Rc::new(parsed.and_then(|parsed| lower::Lowering::new(&self.items, None).closure(&parsed)));
+            self.closures.borrow_mut().insert(text.into(), lowered.clone());
+            lowered
+        });
+        read(lowered.as_ref().as_ref().map_err(Unknown::clone)?)
+    }
+}
+
+/// A reader of closures in which [`Value::Element`] has a fixed type.
+#[derive(Clone, Debug)]
+pub struct Reader<'a> {
+    subset: &'a Subset,
+    element: Type,
+}
+
+impl<'a> Reader<'a> {
+    fn type_of(&self, value: &Value) -> Type {
+        self.subset.items.type_of(value, &self.element)
+    }
+
+    /// Builds the argument for a parameter. An annotation supplies the types that inference left open: rustc checks that it
+    /// is exactly the type of the element.
+    fn argument(&self, value: &Value, passed: Passed, parameter: Option<&Pattern>) -> Typed {
+        let ty = if passed == Passed::ByReference { self.type_of(value).reference() } else { self.type_of(value) };
+        let stated = parameter.map(Pattern::ty).filter(|stated| ty.has_other() && ty.owned().fits(&stated.owned()));
+        Typed { value: value.clone(), ty: stated.map_or(ty.clone(), |stated| stated.completed(&ty)) }
+    }
+
+    fn evaluate(&self, closure: &str, passed: Passed, argument: &Value) -> Result<(Value, Failures), Unknown> {
+        self.subset.with(closure, |closure| {
+            let mut evaluator = Evaluator::new(&self.subset.items);
+            let result = evaluator.run(closure, vec![self.argument(argument, passed, closure.parameters.first())])?;
+            Ok((result.value, evaluator.failures))
+        })
+    }
+
+    /// Returns the result of a closure of one parameter for `argument`, wherever the closure does not panic.
+    pub fn result(&self, closure: &str, passed: Passed, argument: &Value) -> Value {
+        self.evaluate(closure, passed, argument).map_or_else(Value::from, |(value, _)| value)
+    }
+
+    /// Checks that a closure of one parameter returns a result for every element, if overflow checks are off.
+    ///
+    /// # Errors
+    /// Returns the first expression that may panic, may not end, or is not listed.
+    pub fn total(&self, closure: &str, passed: Passed) -> Result<(), Unknown> {
+        let (_, failures) = self.evaluate(closure, passed, &Value::Element)?;
+        failures.partial.map_or(Ok(()), Err)
+    }
+
+    /// Checks that a closure of one parameter returns a result for every element, even if overflow checks are on.
+    ///
+    /// # Errors
+    /// Fails like [`total`](Self::total), and for arithmetic that may overflow.
+    pub fn total_with_overflow_checks(&self, closure: &str, passed: Passed) -> Result<(), Unknown> {
+        let (_, failures) = self.evaluate(closure, passed, &Value::Element)?;
+        failures.partial.or(failures.overflow).map_or(Ok(()), Err)
+    }
+
+    /// Checks that a value is known, and that equal values of its type have equal encodings.
+    ///
+    /// # Errors
+    /// Returns the part that is unknown, or the type.
+    pub fn hashable(&self, value: &Value) -> Result<(), Unknown> {
+        value.known()?;
+        let ty = self.type_of(value);
+        if self.subset.items.is_key(&ty) { Ok(()) } else { Err(unknown::NO_KEY.at(ty)) }
+    }
+
+    /// Lists the accesses of a `scan` to the tables of its state.
+    ///
+    /// # Errors
+    /// Returns the first expression that may use the state in another way.
+    pub fn accesses(&self, init: &str, step: &str) -> Result<Accesses<'a>, Unknown> {
+        let (items, state) = (&self.subset.items, self.subset.state(init)?);
+        self.subset.with(step, |step| {
+            let mut evaluator = Evaluator::new(items);
+            evaluator.step(step, &state, self.argument(&Value::Element, Passed::ByValue, step.parameters.get(1)))?;
+            Accesses::new(items, evaluator.accesses)
+        })
+    }
+}

@@ -1,0 +1,258 @@
+//! Lowering from `syn` trees to the core language.
+//!
+//! Every accepted node is destructured without `..`, so that no field is overlooked and a new field in `syn` fails to compile. A
+//! field that the core does not represent, such as an attribute, makes the whole closure or function unknown.
+
+mod expression;
+mod macros;
+mod pattern;
+
+use crate::items::{Items, is_listed};
+use crate::limits::{DEPTH_MAX, VALUE_MAX};
+use crate::names::Resolved;
+use crate::syntax::{Expr, Function, Path, Pattern, Statement};
+use crate::types::{Container, Type};
+use crate::unknown::{self, Unknown};
+use std::cell::Cell;
+use syn::ext::IdentExt;
+use unicode_normalization::UnicodeNormalization;
+
+/// Attributes that change neither which code is compiled nor what it computes. Encodings are checked separately.
+const HARMLESS: &str = "allow cold default deny deprecated derive doc expect forbid inline must_use non_exhaustive repr \
+    rustfmt serde track_caller warn was";
+
+type Lowered<T> = Result<T, Unknown>;
+
+/// Returns an identifier as rustc compares it.
+pub(crate) fn name(ident: &syn::Ident) -> String {
+    normalized(ident.unraw().to_string())
+}
+
+fn normalized(name: String) -> String {
+    if name.is_ascii() { name } else { name.nfc().collect() }
+}
+
+pub(crate) fn is_harmless(attribute: &syn::Attribute) -> bool {
+    attribute.path().segments.first().is_some_and(|first| is_listed(HARMLESS, &name(&first.ident)))
+}
+
+fn plain(attributes: &[syn::Attribute]) -> Lowered<()> {
+    let other = attributes.iter().find(|attribute| !is_harmless(attribute));
+    let first = other.and_then(|attribute| attribute.path().segments.first());
+    first.map_or(Ok(()), |first| Err(unknown::ATTRIBUTE.at(format_args!("#[{}]", first.ident))))
+}
+
+fn member(member: &syn::Member) -> String {
+    match member {
+        syn::Member::Named(ident) => name(ident),
+        syn::Member::Unnamed(syn::Index { index, span: _ }) => index.to_string(),
+    }
+}
+
+/// The context in which one closure, function or type is lowered.
+pub(crate) struct Lowering<'a> {
+    items: &'a Items,
+    /// The type that `Self` names.
+    this: Option<String>,
+    depth: Cell<u32>,
+    /// Expansions of type aliases so far, which could otherwise double at each level.
+    expansions: Cell<usize>,
+}
+
+impl<'a> Lowering<'a> {
+    pub fn new(items: &'a Items, this: Option<String>) -> Self {
+        Self { items, this, depth: Cell::new(0), expansions: Cell::new(0) }
+    }
+
+    fn nested<T>(&self, lower: impl FnOnce() -> Lowered<T>) -> Lowered<T> {
+        if self.depth.get() == DEPTH_MAX {
+            return Err(unknown::TOO_LARGE.at("the closure"));
+        }
+        self.depth.set(self.depth.get() + 1);
+        let lowered = lower();
+        self.depth.set(self.depth.get() - 1);
+        lowered
+    }
+
+    /// Lowers a closure, except for its attributes: those of an operator's closure are hints, which the parser has checked.
+    pub fn closure(&self, closure: &syn::ExprClosure) -> Lowered<Function> {
+        let syn::ExprClosure {
+            attrs: _,
+            lifetimes: None,
+            constness: None,
+            movability: None,
+            asyncness: None,
+            capture: _,
+            or1_token: _,
+            inputs,
+            or2_token: _,
+            output,
+            body,
+        } = closure
+        else {
+            return Err(unknown::SYNTAX.at("async |..| .."));
+        };
+        let parameters = inputs.iter().map(|input| self.pattern(input)).collect::<Lowered<_>>()?;
+        Ok(Function { parameters, result: self.result(output, Type::Infer), body: self.expr(body)? })
+    }
+
+    pub fn function(&self, signature: &syn::Signature, body: &syn::Block) -> Lowered<Function> {
+        let syn::Signature {
+            constness: _,
+            asyncness: None,
+            unsafety: None,
+            abi: None,
+            fn_token: _,
+            ident,
+            generics: syn::Generics { lt_token: _, params, gt_token: _, where_clause: None },
+            paren_token: _,
+            inputs,
+            variadic: None,
+            output,
+        } = signature
+        else {
+            return Err(unknown::GENERIC.at(format_args!("fn {}", signature.ident)));
+        };
+        // A parameter of type `impl Trait` needs no check: nothing is known of its type.
+        if !params.iter().all(|parameter| matches!(parameter, syn::GenericParam::Lifetime(_))) {
+            return Err(unknown::GENERIC.at(format_args!("fn {ident}")));
+        }
+        let parameters = inputs.iter().map(|input| self.parameter(input)).collect::<Lowered<_>>()?;
+        Ok(Function { parameters, result: self.result(output, Type::UNIT), body: self.block(body)? })
+    }
+
+    fn parameter(&self, parameter: &syn::FnArg) -> Lowered<Pattern> {
+        match parameter {
+            syn::FnArg::Typed(typed) => self.typed_pattern(typed),
+            syn::FnArg::Receiver(syn::Receiver {
+                attrs,
+                reference: _,
+                mutability,
+                self_token: _,
+                colon_token: _,
+                ty,
+            }) => {
+                plain(attrs)?;
+                // Both `mut self` and `&mut self` may change the receiver.
+                let is_mutable = mutability.is_some() || is_mutable_reference(ty);
+                let this = Pattern::Name { name: "self".into(), is_mutable, by_reference: false, inner: None };
+                Ok(Pattern::Typed(Box::new(this), self.ty(ty)))
+            }
+        }
+    }
+
+    fn result(&self, output: &syn::ReturnType, default: Type) -> Type {
+        match output {
+            syn::ReturnType::Default => default,
+            syn::ReturnType::Type(_, ty) => self.ty(ty),
+        }
+    }
+
+    fn block(&self, block: &syn::Block) -> Lowered<Expr> {
+        let syn::Block { brace_token: _, stmts } = block;
+        let (mut statements, mut tail) = (Vec::new(), None);
+        for (index, statement) in stmts.iter().enumerate() {
+            let (expr, semicolon) = match statement {
+                syn::Stmt::Local(local) => {
+                    statements.push(self.local(local)?);
+                    continue;
+                }
+                syn::Stmt::Item(_) => return Err(unknown::SYNTAX.at("an item inside a block")),
+                syn::Stmt::Expr(expr, semicolon) => (self.expr(expr)?, semicolon),
+                syn::Stmt::Macro(syn::StmtMacro { attrs, mac, semi_token }) => {
+                    match plain(attrs).and(self.invocation(mac))? {
+                        // As a statement, a macro may declare variables and items.
+                        other @ Expr::Macro(_, _) => return Err(unknown::MACRO.at(other)),
+                        known => (known, semi_token),
+                    }
+                }
+            };
+            if semicolon.is_none() && index + 1 == stmts.len() {
+                tail = Some(Box::new(expr));
+            } else {
+                statements.push(Statement::Expr(expr));
+            }
+        }
+        Ok(Expr::Block(statements, tail))
+    }
+
+    fn local(&self, local: &syn::Local) -> Lowered<Statement> {
+        let syn::Local { attrs, let_token: _, pat, init, semi_token: _ } = local;
+        plain(attrs)?;
+        let (value, otherwise) = match init {
+            Some(syn::LocalInit { eq_token: _, expr, diverge }) => {
+                (Some(self.expr(expr)?), diverge.as_ref().map(|(_, block)| self.expr(block)).transpose()?)
+            }
+            None => (None, None),
+        };
+        Ok(Statement::Let { pattern: self.pattern(pat)?, value, otherwise })
+    }
+
+    /// Lowers a path. Its generic arguments are dropped: generic items of the program are outside the subset, and the listed
+    /// items of the standard library mean the same for all arguments.
+    fn path(&self, qualified: &Option<syn::QSelf>, path: &syn::Path) -> Path {
+        let syn::Path { leading_colon, segments } = path;
+        let mut names: Path = segments.iter().map(|syn::PathSegment { ident, arguments: _ }| name(ident)).collect();
+        if let (Some(this), Some(first)) = (&self.this, names.first_mut().filter(|first| *first == "Self")) {
+            first.clone_from(this);
+        }
+        let is_standard = names.first().is_some_and(|root| root == "std" || root == "core");
+        if qualified.is_some() || (leading_colon.is_some() && !is_standard) {
+            names.insert(0, "<_>".into());
+        }
+        // An alias of a type of the program names its variants and functions, too.
+        if let Some(alias) = names.first().filter(|_| names.len() > 1).and_then(|first| self.alias(first)) {
+            names[0] = alias.to_string();
+        }
+        names
+    }
+
+    fn alias(&self, name: &str) -> Option<Type> {
+        let aliased = self.items.aliases.get(name)?;
+        let is_certain = self.items.names.resolve(&[name.to_string()]) == Resolved::Own(name.to_string());
+        self.expansions.set(self.expansions.get() + 1);
+        Some(if is_certain && self.expansions.get() < VALUE_MAX { self.ty(aliased) } else { Type::Other })
+    }
+
+    /// Lowers a type. Lifetimes and mutability are dropped, and so are the lengths of arrays.
+    pub fn ty(&self, ty: &syn::Type) -> Type {
+        let lower = || match ty {
+            syn::Type::Paren(syn::TypeParen { paren_token: _, elem }) => self.ty(elem),
+            syn::Type::Infer(_) => Type::Infer,
+            syn::Type::Tuple(syn::TypeTuple { paren_token: _, elems }) => {
+                Type::Tuple(elems.iter().map(|ty| self.ty(ty)).collect())
+            }
+            syn::Type::Reference(syn::TypeReference { and_token: _, lifetime: _, mutability: _, elem }) => {
+                self.ty(elem).reference()
+            }
+            syn::Type::Slice(syn::TypeSlice { bracket_token: _, elem }) => Type::of(Container::Vec, self.ty(elem)),
+            syn::Type::Array(syn::TypeArray { bracket_token: _, elem, semi_token: _, len: _ }) => {
+                Type::of(Container::Array, self.ty(elem))
+            }
+            syn::Type::Path(syn::TypePath { qself, path }) => match self.items.names.resolve(&self.path(qself, path)) {
+                Resolved::Own(name) if self.items.data.contains_key(&name) => Type::Own(name),
+                Resolved::Own(name) => self.alias(&name).unwrap_or(Type::Other),
+                Resolved::Std(name) => match path.segments.last().map(|last| &last.arguments) {
+                    Some(syn::PathArguments::AngleBracketed(list)) => Type::standard(&name, self.arguments(list)),
+                    _ => Type::standard(&name, Vec::new()),
+                },
+                Resolved::Other => Type::Other,
+            },
+            _ => Type::Other,
+        };
+        self.nested(|| Ok(lower())).unwrap_or(Type::Other)
+    }
+
+    fn arguments(&self, list: &syn::AngleBracketedGenericArguments) -> Vec<Type> {
+        let syn::AngleBracketedGenericArguments { colon2_token: _, lt_token: _, args, gt_token: _ } = list;
+        let argument = |argument: &syn::GenericArgument| match argument {
+            syn::GenericArgument::Type(ty) => self.ty(ty),
+            _ => Type::Other,
+        };
+        args.iter().map(argument).collect()
+    }
+}
+
+fn is_mutable_reference(ty: &syn::Type) -> bool {
+    matches!(ty, syn::Type::Reference(reference) if reference.mutability.is_some())
+}

@@ -1,0 +1,72 @@
+//! Reasons why an expression is outside the subset.
+
+use std::fmt;
+
+/// An expression outside the subset, with the reason and a way to rewrite it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Unknown {
+    /// The expression, abbreviated.
+    pub expression: String,
+    /// The reason, as a predicate of the expression.
+    pub reason: &'static str,
+    /// Advice on what to write instead.
+    pub fix: &'static str,
+}
+
+impl fmt::Display for Unknown {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "`{}` {}", self.expression, self.reason)
+    }
+}
+
+/// A reason and its fix.
+#[derive(Clone, Copy)]
+pub(crate) struct Cause(&'static str, &'static str);
+
+impl Cause {
+    pub fn at(self, expression: impl fmt::Display) -> Unknown {
+        Unknown { expression: expression.to_string(), reason: self.0, fix: self.1 }
+    }
+}
+
+const KEY_FIRST: &str = "compute the key in a `map` or `key_by` before the state, and use that field";
+
+pub(crate) const SYNTAX: Cause =
+    Cause("is not part of the subset", "move it out of the closure, or into a function that gets no state");
+pub(crate) const ATTRIBUTE: Cause =
+    Cause("may change which code is compiled", "move it into a function that gets no state and computes no key");
+pub(crate) const MACRO: Cause =
+    Cause("is a macro that may do anything", "call it in a function that gets no state and computes no key");
+pub(crate) const TOO_LARGE: Cause = Cause("exceeds a limit of the subset", KEY_FIRST);
+pub(crate) const MUTABLE: Cause = Cause("may change after it is bound", "bind the key with an immutable `let`");
+pub(crate) const VARIES: Cause = Cause("is not determined by the element alone", KEY_FIRST);
+pub(crate) const UNTYPED: Cause =
+    Cause("has no type of its own", "give the literal a suffix, as in `8u32`, or annotate its `let`");
+pub(crate) const UNLISTED: Cause = Cause("is not a listed operation on a known type", KEY_FIRST);
+pub(crate) const GENERIC: Cause = Cause("is generic", "write it for concrete types and constants");
+pub(crate) const DEREF: Cause = Cause("may call an `impl Deref`", "name the field, without `*` or a coercion");
+pub(crate) const EARLY_EXIT: Cause =
+    Cause("leaves the function early", "use `if` or `match` with a value in each branch");
+pub(crate) const MAY_PANIC: Cause = Cause("may panic", "use a `checked_` method or `get`, with `unwrap_or`");
+pub(crate) const MAY_OVERFLOW: Cause = Cause("may overflow", "use a `wrapping_` or `saturating_` method");
+pub(crate) const MAY_NOT_END: Cause = Cause("may not end", "iterate over a collection or a constant range");
+pub(crate) const NO_KEY: Cause = Cause(
+    "is not a type whose equal values have equal encodings",
+    "use integers, strings, and tuples, structs or enums of them with derived equality",
+);
+pub(crate) const WHOLE_TABLE: Cause = Cause(
+    "uses the state other than through one entry of a table",
+    "use `entry`, `get`, `get_mut`, `insert`, `remove` or `contains_key`, or use `key_by` with a keyed `scan`",
+);
+pub(crate) const SHARED_NUMBER: Cause = Cause(
+    "may change a value that all keys share",
+    "store the value in each entry or in a separate `scan`; if it is constant, only copy it",
+);
+pub(crate) const NO_TABLE: Cause = Cause(
+    "is not an empty map or set of the standard library",
+    "start from `BTreeMap::new()`, or use `key_by` with a keyed `scan`",
+);
+pub(crate) const NO_COMMON_KEY: Cause = Cause(
+    "does not share its key with the other accesses of the step",
+    "start the key of every entry with the same field of the element",
+);
