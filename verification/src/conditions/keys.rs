@@ -124,12 +124,15 @@ impl<'a> Keys<'a> {
     /// Checks that `key` of the element may be hashed.
     pub fn canonical(&self, key: &Key) -> Result<(), String> {
         let hashable = self.reader.borrow().hashable(&self.of(key, &Value::Element)?);
-        hashable.map_err(|unknown| no_key(&unknown.expression))
+        hashable.map_err(|unknown| format!("`{key}` has no type for a key: {unknown}"))
     }
 
     /// Checks that equality of a type is equality of its encoding.
     pub fn canonical_type(&self, ty: &Ty) -> Result<(), String> {
-        self.subset.over(ty).hashable(&Value::Element).map_err(|_| no_key(&ty.to_string()))
+        self.subset
+            .over(ty)
+            .hashable(&Value::Element)
+            .map_err(|_| format!("`{ty}` is no type for a key: its equality may differ from equality of its encoding"))
     }
 
     /// Returns the type of the first component of a pair.
@@ -139,8 +142,4 @@ impl<'a> Keys<'a> {
             _ => Ty::Unknown,
         }
     }
-}
-
-fn no_key(ty: &str) -> String {
-    format!("`{ty}` is no type for a key: its equality may differ from equality of its encoding")
 }

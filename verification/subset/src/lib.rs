@@ -151,7 +151,11 @@ impl<'a> Reader<'a> {
     pub fn hashable(&self, value: &Value) -> Result<(), Unknown> {
         value.known()?;
         let ty = self.type_of(value);
-        if self.subset.items.is_key(&ty) { Ok(()) } else { Err(unknown::NO_KEY.at(ty)) }
+        if self.subset.items.is_key(&ty) {
+            Ok(())
+        } else {
+            Err(if ty.has_other() { unknown::FOREIGN_KEY.at("the key") } else { unknown::NO_KEY.at(ty) })
+        }
     }
 
     /// Lists the accesses of a `scan` to the tables of its state.

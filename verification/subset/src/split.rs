@@ -59,7 +59,8 @@ impl<'a> Accesses<'a> {
             self.narrow(common, (&entry.value, key), &mut Vec::new(), &mut cases)
                 .ok_or_else(|| unknown::TOO_LARGE.at(text))?;
             if common.as_ref().is_some_and(BTreeSet::is_empty) {
-                return Err(entry.value.known().err().unwrap_or_else(|| unknown::NO_COMMON_KEY.at(text)));
+                let unknown = entry.value.known().err().filter(|_| entry.value.as_constant().is_none());
+                return Err(unknown.unwrap_or_else(|| unknown::NO_COMMON_KEY.at(text)));
             }
         }
         Ok(())

@@ -54,6 +54,10 @@ pub(crate) const NO_KEY: Cause = Cause(
     "is not a type whose equal values have equal encodings",
     "use integers, strings, and tuples, structs or enums of them with derived equality",
 );
+pub(crate) const FOREIGN_KEY: Cause = Cause(
+    "has a type that is not known, is generic, comes from another crate, or has a hand-written `Clone`",
+    "use integers, strings, and tuples, structs or enums of them, and annotate the `let` of the stream",
+);
 pub(crate) const WHOLE_TABLE: Cause = Cause(
     "uses the state other than through one entry of a table",
     "use `entry`, `get`, `get_mut`, `insert`, `remove` or `contains_key`, or use `key_by` with a keyed `scan`",

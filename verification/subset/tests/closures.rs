@@ -133,7 +133,7 @@ fn an_unknown_value_names_its_expression() {
         ("around(x.a)", "`around(..)` may not end"),
         ("x.loose == x.loose", "is not a listed operation"),
         ("format!(\"{:p}\", &x.a)", "`format!(..)`"),
-        ("format!(\"{n} {}\", n = x.a)", "may change"),
+        ("format!(\"{n} {}\", n = x.a)", "`format!(..)`"),
         ("self_id()", "`self_id()` is not a listed operation"),
         (&vec!["x.a"; 300].join(" + "), "exceeds a limit"),
         (&format!("{{ let n = x.a; {} n }}", "let n = (n, n);".repeat(40)), "exceeds a limit"),

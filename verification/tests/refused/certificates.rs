@@ -100,7 +100,7 @@ fn malformed_certificates() {
                 "ready",
                 Distribution::Hash(Key::Closure(suki_ir::Quoted::from_canonical("|id| evil(id)", suki_ir::Span::NONE))),
             ),
-            "neither program contains",
+            "`evil(..)` is not a listed operation",
         ),
         (
             "another rule",
