@@ -62,7 +62,8 @@ fn main(plan: &Plan, processes: &[Process]) -> TokenStream {
     let docs = format!(" All processes of `{}`, simulated.", plan.source.name);
     let nodes = embedded_processes::nodes(processes);
     let channels = Manifest::of(plan).channels;
-    let ordered = channels.iter().map(|channel| channel.ordered);
+    let delivery = suki_ir::delivery::Delivery::of(plan.program, &plan.streams);
+    let ordered = crate::network::channels(plan).into_iter().map(|id| delivery.is_fifo(&plan.streams, id));
     let payloads = embedded_processes::payloads(plan).into_iter();
     let shown = payloads.map(|(index, ty)| (index, plan.forms.reader(&ty).0));
     let shown = shown.map(|(index, ty)| quote!(#index => suki_simulator::text::<#ty>(payload),));

@@ -88,7 +88,7 @@ impl Quoted {
     }
 
     /// Whether the closure carries `#[name]`. Those without attributes, nearly all, are not parsed for that.
-    pub(crate) fn has_attribute(&self, name: &str) -> bool {
+    pub fn has_attribute(&self, name: &str) -> bool {
         let has = |closure: &syn::ExprClosure| closure.attrs.iter().any(|attribute| attribute.path().is_ident(name));
         self.text.starts_with('#') && self.parsed().is_some_and(|closure| has(&closure))
     }

@@ -2,6 +2,7 @@
 //! messages, timers and logs. Their positions are their numbers, whoever runs the program.
 
 use crate::check::joins_that_free;
+use crate::delivery::Delivery;
 use crate::{AffinityKind, Kind, LocationId, LocationKind, Op, OperatorId, Program, Stream};
 
 /// A use of a stream: its reader, and the position of the argument.
@@ -18,7 +19,7 @@ pub struct Edge {
 pub struct Dataflow {
     /// All of them. Arguments come first, except where a result is later than its argument.
     pub order: Vec<OperatorId>,
-    /// By operator: its readers among them, in textual order.
+    /// By operator: its readers among them, in textual order, except that those that only lead to a watermark come last.
     pub edges: Vec<Vec<Edge>>,
     /// By operator: whether a join can drop a pair after it has matched.
     pub frees: Vec<bool>,
@@ -34,6 +35,10 @@ impl Dataflow {
                 edges[input.index()].push(Edge { reader, position });
             }
         }
+        let delivery = Delivery::of(program, streams);
+        for (id, edges) in program.operator_ids().zip(&mut edges) {
+            edges.sort_by_key(|edge| delivery.is_late(id, edge.reader, edge.position));
+        }
         let mut order = inputs_first(program, |op| !is_later(op));
         order.retain(|id| live[id.index()]);
         let mut frees = joins_that_free(program);
@@ -41,6 +46,13 @@ impl Dataflow {
         program.operator_ids().for_each(|id| frees[id.index()] &= streams[id.index()].clock.is_none());
         Self { order, edges, frees }
     }
+}
+
+/// The sort key by which a process handles what has arrived for one turn: recovered elements, then the items of `source_iter`,
+/// then all inputs, each in textual order.
+pub fn arrival_rank(program: &Program, id: OperatorId) -> impl Ord + use<> {
+    let op = &program.operator(id).op;
+    (op.recovers().is_none(), !matches!(op, Op::SourceIter { .. }), id)
 }
 
 /// Hops, moves and outputs in textual order.

@@ -11,6 +11,7 @@
 //! | `program`, `op`, `closure` and other files | the program as data | |
 //! | [`text`], [`json`] | syntax | data |
 //! | [`mod@check`] | analysis | data |
+//! | [`delivery`] | the order of each sender, and streams that stay in step | data |
 //! | [`dataflow`] | what is needed to run it | data, analysis |
 //! | [`state`] | what its saved states are | data, syntax |
 //! | `reading` | both, for a program with its files | syntax, analysis |
@@ -23,6 +24,7 @@ mod closure;
 pub mod compare;
 pub mod connectors;
 pub mod dataflow;
+pub mod delivery;
 mod diagnostic;
 mod explain;
 mod fact;

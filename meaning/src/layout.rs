@@ -1,14 +1,17 @@
 //! Assigns instances, channels and slots of the state to a program, before its first step.
 
+mod bundles;
 mod instances;
 mod readers;
 
 use crate::limits::CHANNELS_MAX;
 use crate::op::{Function, ResolvedOperator, keeps};
 use crate::{Bounds, EvalContext, InterpretError};
+use bundles::{Followers, share_queues};
 use instances::{instances, recover};
 use readers::{decides, is_recovered, readers};
 use rustc_hash::FxHashMap;
+use suki_ir::delivery::Delivery;
 use suki_ir::{Clause, Fact, Kind, LocationId, Op, OperatorId, Order, Program, Shape, Stream, TickId, View};
 
 /// Position in `Layout::instances`.
@@ -47,6 +50,8 @@ pub(crate) struct Channel {
     pub to: InstanceIx,
     /// The order that the queue keeps.
     pub order: Order,
+    /// Whether it keeps the order of each sender. Its items are then pairs of a lane and an element, ordered per key.
+    pub has_lanes: bool,
     /// Whether elements may be lost on it.
     pub lossy: bool,
     pub slot: SlotIx,
@@ -87,6 +92,8 @@ pub(crate) struct Layout<'p> {
     /// By location, its instances; members first.
     pub at: Vec<Vec<InstanceIx>>,
     pub readers: Vec<Vec<Reader>>,
+    pub followers: Followers,
+    pub delivery: Delivery,
     pub channels: Vec<Channel>,
     pub channel_ids: FxHashMap<(OperatorId, Option<usize>, InstanceIx, InstanceIx), ChannelIx>,
     pub slots: FxHashMap<(OperatorId, InstanceIx), SlotIx>,
@@ -105,6 +112,8 @@ pub(crate) struct Layout<'p> {
     pub recovers: Vec<bool>,
     /// The crashes so far, as positions in the bounds' list. Behind its end: members that have restarted.
     pub crashed: SlotIx,
+    /// If the program has a `source_iter`: the instances that are in their start phase.
+    pub starting: Option<SlotIx>,
     /// By operator: whether it chooses when it takes elements.
     decides: Vec<bool>,
     /// Number of slots in a state.
@@ -112,10 +121,11 @@ pub(crate) struct Layout<'p> {
 }
 
 impl<'p> Layout<'p> {
+    /// Lays out a program. At the locations named in `split`, state that is not keyed explicitly has no order between its entries.
     pub fn of(
         program: &'p Program,
         bounds: &Bounds,
-        mode: SchedulingMode,
+        (mode, split): (SchedulingMode, &[&str]),
         context: &mut EvalContext,
     ) -> Result<Self, InterpretError> {
         let (streams, diagnostics) = suki_ir::infer(program);
@@ -143,11 +153,20 @@ impl<'p> Layout<'p> {
             .map(|id| decides(&program.operator(id).op) || (is_free && (races(id) || is_recovered(id))));
         let decides: Vec<bool> = decides.collect();
         let (instances, at) = instances(program, bounds, clients)?;
+        let delivery = Delivery::without(program, &streams, |id| {
+            let at = program.location(program.family(streams[id.index()].at));
+            split.contains(&at.name.as_str()) && is_unkeyed_choice(program, &streams, id)
+        });
+        let mut readers = readers(program, &streams, (mode, &delivery), &decides);
+        let followers =
+            if is_free { share_queues(program, &streams, &delivery, &mut readers) } else { Followers::default() };
         let mut layout = Layout {
             program,
             mode,
             operators: Vec::new(),
-            readers: readers(program, &streams, mode, &decides),
+            readers,
+            followers,
+            delivery,
             ticks: (0..program.ticks.len()).map(|tick| domain(program, &streams, TickId::new(tick))).collect(),
             streams,
             recovers: (0..bounds.crashes.len()).map(|who| recover(program, &instances, who)).collect(),
@@ -163,12 +182,16 @@ impl<'p> Layout<'p> {
             inputs: FxHashMap::default(),
             outputs: Vec::new(),
             crashed: 0,
+            starting: None,
             decides,
             len: 1,
         };
         for id in program.operator_ids() {
             let operator = layout.resolve(id, context);
             layout.operators.push(operator);
+        }
+        if is_free && program.operators.iter().any(|operator| matches!(operator.op, Op::SourceIter { .. })) {
+            layout.starting = Some(layout.slot());
         }
         layout.sent = (0..clients).map(|_| layout.slot()).collect();
         for id in program.operator_ids() {
@@ -292,34 +315,45 @@ impl<'p> Layout<'p> {
                 for to in self.at[to.index()].clone() {
                     let within = op.kind() != Kind::Move || self.instances[*from].member == self.instances[to].member;
                     if within {
-                        self.channel(id, None, *from, to, self.kept_order(id))?;
+                        self.channel((id, None), (*from, to), id, true)?;
                     }
                 }
             }
         }
         for reader in self.readers[id.index()].clone().into_iter().filter(|reader| reader.waits) {
+            let is_shared = self.followers.contains_key(&(reader.id, reader.position));
+            let in_order = is_shared || self.delivery.takes_in_order[reader.id.index()];
             for instance in self.at[self.streams[id.index()].at.index()].clone() {
-                self.channel(reader.id, Some(reader.position), instance, instance, self.kept_order(id))?;
+                self.channel((reader.id, Some(reader.position)), (instance, instance), id, in_order)?;
             }
         }
         Ok(())
     }
 
+    /// Adds a queue for the elements of `stream`. With `in_order`, it keeps the order of each sender if the stream has one.
     fn channel(
         &mut self,
-        id: OperatorId,
-        position: Option<usize>,
-        from: InstanceIx,
-        to: InstanceIx,
-        order: Order,
+        (id, position): (OperatorId, Option<usize>),
+        (from, to): (InstanceIx, InstanceIx),
+        stream: OperatorId,
+        in_order: bool,
     ) -> Result<(), InterpretError> {
         if self.channels.len() >= CHANNELS_MAX {
             return Err(InterpretError::new(format!("more than {CHANNELS_MAX} channels between instances")));
         }
         let slot = self.slot();
         let lossy = position.is_none() && self.program.operator(id).facts.contains(&Fact::Lossy);
+        let is_free = self.mode == SchedulingMode::Interleaved;
+        let has_lanes = is_free && in_order && self.delivery.by_sender[stream.index()];
+        // Only a queue at the side of a bundle stands before an operator that ignores order and chooses nothing.
+        let is_side = is_free && position.is_some() && !in_order && !self.decides(id);
+        let order = match (has_lanes, is_side) {
+            (true, _) => Order::PerKey,
+            (false, true) => Order::None,
+            (false, false) => self.kept_order(stream),
+        };
         self.channel_ids.insert((id, position, from, to), self.channels.len());
-        self.channels.push(Channel { id, position, from, to, order, lossy, slot });
+        self.channels.push(Channel { id, position, from, to, order, has_lanes, lossy, slot });
         Ok(())
     }
 
@@ -336,6 +370,11 @@ impl<'p> Layout<'p> {
         };
         self.at[at.index()].iter().filter(fits).copied().collect()
     }
+}
+
+/// Whether an operator fixes an order or a tick for a stream that has no keys.
+pub(crate) fn is_unkeyed_choice(program: &Program, streams: &[Stream], id: OperatorId) -> bool {
+    matches!(program.operator(id).op, Op::ArrivalOrder | Op::Batch(_)) && streams[id.index()].shape != Shape::Keyed
 }
 
 /// The observed view of an output: that of the bounds or the workload, else a bag.

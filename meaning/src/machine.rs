@@ -4,6 +4,8 @@ mod describe;
 mod execute;
 mod observe;
 mod process;
+mod queue;
+mod start;
 
 use crate::layout::{ChannelIx, InstanceIx, Layout, SchedulingMode};
 use crate::op::{self, Evaluator};
@@ -13,7 +15,7 @@ use crate::{Bounds, EvalContext, Event, InterpretError, Store, ValueId};
 use execute::StepExecutor;
 pub(crate) use execute::{Sent, StepResult};
 pub(crate) use process::Arrived;
-use suki_ir::{Op, OperatorId, Order, Program, TickId};
+use suki_ir::{Op, OperatorId, Program, TickId};
 
 /// When an observer sees an output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -132,7 +134,18 @@ impl<'p> Machine<'p> {
         outputs: Outputs,
         context: &mut EvalContext,
     ) -> Result<Self, InterpretError> {
-        Self::with_mode(program, bounds, outputs, SchedulingMode::Interleaved, context)
+        Self::with_mode(program, bounds, outputs, (SchedulingMode::Interleaved, &[]), context)
+    }
+
+    /// Creates the machine of a source whose state is split by a plan at the locations named in `split`. Nothing is promised about
+    /// the order between the entries of such a state, and the interpreter does not know which entry an element concerns.
+    pub(crate) fn of_source(
+        program: &'p Program,
+        bounds: Bounds,
+        split: &[&str],
+        context: &mut EvalContext,
+    ) -> Result<Self, InterpretError> {
+        Self::with_mode(program, bounds, Outputs::Later, (SchedulingMode::Interleaved, split), context)
     }
 
     /// The machine of a program whose processes take turns.
@@ -141,17 +154,17 @@ impl<'p> Machine<'p> {
         bounds: Bounds,
         context: &mut EvalContext,
     ) -> Result<Self, InterpretError> {
-        Self::with_mode(program, bounds, Outputs::AtOnce, SchedulingMode::Turns, context)
+        Self::with_mode(program, bounds, Outputs::AtOnce, (SchedulingMode::Turns, &[]), context)
     }
 
     fn with_mode(
         program: &'p Program,
         bounds: Bounds,
         outputs: Outputs,
-        mode: SchedulingMode,
+        (mode, split): (SchedulingMode, &[&str]),
         context: &mut EvalContext,
     ) -> Result<Self, InterpretError> {
-        let layout = Layout::of(program, &bounds, mode, context)?;
+        let layout = Layout::of(program, &bounds, (mode, split), context)?;
         for (port, _) in bounds.inputs.iter().flatten() {
             if !layout.inputs.contains_key(port) {
                 return Err(InterpretError::new(format!("there is no input \"{port}\"")));
@@ -191,6 +204,7 @@ impl<'p> Machine<'p> {
     fn started(&self, is_logged: bool, context: &mut EvalContext) -> Result<StepResult, InterpretError> {
         let mut executor = StepExecutor::new(self, self.initial_state(context)?, context);
         executor.step_events = is_logged.then(Vec::new);
+        self.begin_start(&mut executor.state, None, &mut executor.context.store);
         executor.start_instances(|_| true)?;
         executor.finish()
     }
@@ -225,6 +239,9 @@ impl<'p> Machine<'p> {
     /// The possible steps.
     pub fn steps(&self, state: &State, context: &EvalContext) -> Vec<Step> {
         let internal = self.internal(state, context);
+        if self.reduces && self.is_starting(state) {
+            return internal.into_iter().map(|(_, step)| step).collect();
+        }
         if self.reduces
             && !self.may_crash(state, context)
             && self.restarts(state, context).next().is_none()
@@ -318,23 +335,20 @@ impl<'p> Machine<'p> {
         let mut steps = Vec::new();
         for (ix, channel) in self.layout.channels.iter().enumerate() {
             let list = state.0[channel.slot];
-            if list == Store::EMPTY {
+            if list == Store::EMPTY || !self.may_take(state, channel, &context.store) {
                 continue;
             }
             let items = context.store.items(list);
             let group = self.reachability.group_of[ix];
-            for position in next_positions(&items, channel.order, &context.store) {
+            for position in channel.next_positions(&items, &context.store) {
                 steps.push((group, Step::Take { channel: ix, position }));
             }
             if channel.lossy || (channel.position.is_none() && self.is_down(state, channel.from, context)) {
-                let lost = match channel.order {
-                    Order::None => next_positions(&items, channel.order, &context.store),
-                    Order::PerKey | Order::Total => vec![items.len() - 1],
-                };
+                let lost = channel.lost_positions(&items, &context.store);
                 steps.extend(lost.into_iter().map(|position| (group, Step::Lose { channel: ix, position })));
             }
         }
-        for (number, domain) in self.layout.ticks.iter().enumerate() {
+        for (number, domain) in self.layout.ticks.iter().enumerate().filter(|_| !self.is_starting(state)) {
             let (tick, at) = (TickId::new(number), self.layout.program.ticks[number].at);
             for instance in &self.layout.at[at.index()] {
                 let entered = |id: &OperatorId| state.0[self.layout.slots[&(*id, *instance)]] != Store::EMPTY;
@@ -358,7 +372,10 @@ impl<'p> Machine<'p> {
 
     fn timer_steps(&self, state: &State, context: &EvalContext, timer: usize) -> Vec<Step> {
         let (id, instance, slot) = self.layout.timers[timer];
-        if context.store.as_number(state.0[slot]) == 0 || self.is_down(state, instance, context) {
+        if context.store.as_number(state.0[slot]) == 0
+            || self.is_down(state, instance, context)
+            || self.is_starting(state)
+        {
             return Vec::new();
         }
         let choices = match self.layout.op(id) {
@@ -465,7 +482,7 @@ impl<'p> Machine<'p> {
     /// Whether a queue may be emptied at once: it leads to no decider, and no crash can come in between.
     fn is_eager(&self, state: &State, channel: ChannelIx, context: &EvalContext) -> bool {
         let decided = self.reachability.group_of[channel].is_some() || self.layout.channels[channel].lossy;
-        if decided || self.layout.mode == SchedulingMode::Turns {
+        if decided || self.layout.mode == SchedulingMode::Turns || self.is_starting(state) {
             return false;
         }
         let ends = [self.layout.channels[channel].from, self.layout.channels[channel].to];
@@ -474,18 +491,5 @@ impl<'p> Machine<'p> {
             crashed_by.iter().any(|who| self.may_crash(state, context) || self.is_crashed(state, *who, context))
         };
         !ends.iter().any(is_affected_now)
-    }
-}
-
-/// The elements of a queue that may be taken next, without duplicates.
-fn next_positions(items: &[ValueId], order: Order, store: &Store) -> Vec<usize> {
-    match order {
-        Order::Total => vec![0],
-        // Bags are sorted.
-        Order::None => (0..items.len()).filter(|at| *at == 0 || items[at - 1] != items[*at]).collect(),
-        Order::PerKey => {
-            let keys: Vec<ValueId> = items.iter().map(|item| store.component(*item, 0)).collect();
-            (0..items.len()).filter(|at| !keys[..*at].contains(&keys[*at])).collect()
-        }
     }
 }

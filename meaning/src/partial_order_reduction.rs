@@ -135,7 +135,7 @@ impl<'l, 'p> Walk<'l, 'p> {
     fn channel(mut self, channel: ChannelIx) -> Self {
         let channel = &self.layout.channels[channel];
         match channel.position {
-            Some(_) => self.takes(channel.id, channel.to),
+            Some(position) => self.takes_with_followers(channel.id, position, channel.to),
             None => self.emits(channel.id, channel.to),
         }
         self.run()
@@ -168,6 +168,12 @@ impl<'l, 'p> Walk<'l, 'p> {
         }
     }
 
+    /// An element reaches a reader, and all that share its queue.
+    fn takes_with_followers(&mut self, id: OperatorId, position: usize, instance: InstanceIx) {
+        let followers = self.layout.followers.get(&(id, position)).into_iter().flatten();
+        followers.map(|reader| reader.id).chain([id]).for_each(|id| self.takes(id, instance));
+    }
+
     fn takes(&mut self, id: OperatorId, instance: InstanceIx) {
         let op = self.layout.op(id);
         if self.layout.decides(id) {
@@ -197,7 +203,7 @@ impl<'l, 'p> Walk<'l, 'p> {
                 let inside = self.layout.streams[id.index()].clock;
                 let within = inside.is_some() && inside == self.layout.streams[reader.id.index()].clock;
                 if !within && (self.far || !reader.waits) {
-                    self.takes(reader.id, instance);
+                    self.takes_with_followers(reader.id, reader.position, instance);
                 }
             }
         }

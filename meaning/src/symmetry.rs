@@ -155,6 +155,10 @@ fn cluster(layout: &Layout, bounds: &Bounds, at: LocationId) -> Option<Cluster> 
         if !is_of(own) {
             continue;
         }
+        // Lanes name the instances that elements have passed.
+        if channel.has_lanes && channel.position.is_none() && is_of(channel.from) {
+            return None;
+        }
         let is_within = is_of(channel.from) && is_of(channel.to);
         if is_within && layout.instances[channel.from].member != layout.instances[channel.to].member {
             return None;

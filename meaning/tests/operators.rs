@@ -6,7 +6,7 @@ use suki_meaning::Bounds;
 use support::{numbers, outcomes};
 
 const HEAD: &str = "process a; cluster c[2]; external clients; tick t at a;\n\
-                    let x = clients.input::<u64>(\"in\").send(a);\nlet y = x.map(|x| x.1);\n";
+                    let x = clients.input::<u64>(\"in\").send(a);\nlet y = x.map(|x| x.1).unordered();\n";
 
 /// Compares all possible outputs for a client's numbers.
 #[track_caller]
@@ -57,6 +57,15 @@ fn state_outside_ticks() {
         &["1 2 6", "1 4 6"],
     );
     check(&format!("let z = y.arrival_order(); {OUT} // sequence"), &[1, 2], &["1 2", "2 1"]);
+}
+
+#[test]
+fn one_clients_elements_reach_a_state_in_order() {
+    let scan = "scan(|| 0, |sum, x, out| { *sum += x; out.push(*sum); })";
+    check(&format!("let z = x.map(|x| x.1).arrival_order().{scan}; {OUT}"), &[1, 2], &["1 3"]);
+    check(&format!("process b; let z = x.map(|x| x.1).send(b).arrival_order().{scan}; {OUT}"), &[1, 2], &["1 3"]);
+    let kept = "let z = x.map(|x| x.1).batch(t).defer_tick().all_ticks();";
+    check(&format!("{kept} {OUT}"), &[1, 2], &["", "1"]);
 }
 
 /// 2 then 6, or 4 then 6, is what the first scan makes; in another order the second one would make 6 first.

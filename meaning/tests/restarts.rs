@@ -9,7 +9,7 @@ use support::{numbers, outcomes};
 #[track_caller]
 fn check(body: &str, sent: &[u64], expect: &[&str]) {
     let text = format!(
-        "process a; external clients; let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1);\n{body}\n\
+        "process a; external clients; let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1).unordered();\n{body}\n\
          clients.output(\"out\", z.map(|x| (0, x)));"
     );
     let bounds = Bounds { crashes: vec![("a".into(), 0)], crashes_max: 1, ..numbers("in", sent) };

@@ -37,10 +37,21 @@ pub enum Condition {
     InductiveFacts,
     /// Two fault domains are merged only with the author's word.
     AuthorAllowsFusion,
+    /// The elements of one sender reach a state in order: stages on the way are spread by the sender, and paths that meet again at
+    /// a tick have no channel of their own.
+    SenderOrder,
+    /// An operator whose watermark is derived from its data stays at home, with the paths from their common stream.
+    WatermarkBehindData,
+    /// The items of a `source_iter` are not moved on their way to an operator that depends on timing.
+    ItemsFirst,
 }
 
 impl Condition {
-    /// All conditions.
+    /// The conditions that keep the delivery promises. They restrict all rules of placement alike, and lie outside the Coq model.
+    pub const DELIVERY: [Condition; 3] =
+        [Condition::SenderOrder, Condition::WatermarkBehindData, Condition::ItemsFirst];
+
+    /// All conditions of the rule table.
     pub const ALL: [Condition; 15] = [
         Condition::StateInFamily,
         Condition::OrderOnWire,

@@ -4,6 +4,8 @@
 //! lose elements: what is behind it is a function of what has arrived. Moves of a plan
 //! disappear and helpers stand for their family, so a plan encodes to the logic of its source.
 
+mod declared;
+mod delivery;
 pub(crate) mod live_fields;
 mod logs;
 mod placement_index;
@@ -12,8 +14,7 @@ mod union;
 mod wanted;
 
 use crate::condition::{Condition, Conditions};
-use crate::dependency::Fields;
-use crate::facts::{Context, Dependency, Facts, Graph, StreamFacts};
+use crate::facts::{Context, Facts, Graph};
 use crate::language::{Head, LogicalId, Node, PlaceId};
 use crate::limits::UNIONS_PASSED_MAX;
 use crate::lineage::{Known, Value};
@@ -30,9 +31,8 @@ use structure::{
     Crossing, TickOperators, home_op, is_lossy, is_made_by_entry, own_equality, recovering, shared, ticks,
 };
 use suki_ir::check::Vocabulary;
-use suki_ir::{
-    Fact, Kind, LocationId, LocationKind, Op, OperatorId, Order, Program, Retries, Shape, Stream, TickId, Ty,
-};
+use suki_ir::delivery::Delivery;
+use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Order, Program, Shape, Stream, TickId, Ty};
 
 /// A program in the e-graph.
 pub struct Encoded {
@@ -63,6 +63,9 @@ pub struct Encoded {
     passed: FxHashMap<Head, FxHashSet<Id>>,
     /// Locations that come back with their logs.
     recovering: FxHashSet<LocationId>,
+    delivery: Delivery,
+    /// Classes whose readers are not rewritten.
+    frozen: Vec<Id>,
     settled: PlacementIndex,
 }
 
@@ -172,6 +175,7 @@ pub fn encode_with(program: &Program, streams: &[Stream], conditions: Conditions
         types: FxHashSet::default(),
         variables: variables(&program, streams),
         ticks: ticks(&program, streams),
+        delivery: Delivery::of(&program, streams),
         classes: vec![None; program.operators.len()],
         definitions: Vec::new(),
         conditions,
@@ -191,7 +195,7 @@ pub fn encode_with(program: &Program, streams: &[Stream], conditions: Conditions
     encoder.define_variables();
     encoder.graph.rebuild();
     let edges = Edges::of(&encoder.program, streams, &encoder.graph.analysis.lineage, conditions);
-    Encoded {
+    let encoded = Encoded {
         written: encoder.graph.nodes().len(),
         graph: encoder.graph,
         classes: encoder.classes,
@@ -206,8 +210,11 @@ pub fn encode_with(program: &Program, streams: &[Stream], conditions: Conditions
         before: Known::default(),
         passed: FxHashMap::default(),
         recovering: recovering(&encoder.program),
+        delivery: encoder.delivery,
+        frozen: Vec::new(),
         settled: PlacementIndex::default(),
-    }
+    };
+    Encoded { frozen: encoded.frozen_classes(), ..encoded }
 }
 
 struct Encoder {
@@ -215,6 +222,7 @@ struct Encoder {
     program: Rc<Program>,
     variables: Vec<bool>,
     ticks: Vec<TickOperators>,
+    delivery: Delivery,
     classes: Vec<Option<Id>>,
     definitions: Vec<(OperatorId, Id)>,
     conditions: Conditions,
@@ -357,9 +365,10 @@ impl Encoder {
         let input = operator.inputs[0];
         let from = self.program.family(self.graph.analysis.streams[input.index()].at);
         let to = operator.op.target().map_or(from, |to| self.program.family(to));
-        // What several members send arrives in no order.
+        // The order of a member counts only where some state depends on it.
         let is_process = self.program.location(from).kind == LocationKind::Process;
-        let child = if is_process { self.class(input) } else { self.forgotten(input) };
+        let is_read = self.delivery.by_sender[id.index()] && self.conditions.hold(Condition::SenderOrder);
+        let child = if is_process || is_read { self.class(input) } else { self.forgotten(input) };
         self.add(Logical::Hop { kind, from, to }, vec![child])
     }
 
@@ -413,42 +422,6 @@ impl Encoder {
         if self.graph[class].data != Facts::Logical(facts.clone()) {
             self.graph.set_analysis_data(class, Facts::Logical(facts));
         }
-    }
-
-    fn declared(&self, id: OperatorId, facts: &mut StreamFacts) {
-        let element = facts.element.clone();
-        let path = |name: &String| self.vocabulary.field_path(&element, name);
-        let mut found = Vec::new();
-        for fact in &self.program.operator(id).facts {
-            let (determinant, dependent) = match fact {
-                Fact::Fd { determinant, dependent } => (determinant, dependent.iter().map(path).collect()),
-                Fact::Unique(fields) => (fields, vec![Some(Vec::new())]),
-                _ => continue,
-            };
-            let Some(determinant) = determinant.iter().map(path).collect::<Option<Vec<_>>>() else { continue };
-            for dependent in dependent.into_iter().flatten() {
-                found.push(Dependency { determinant: determinant.clone(), dependent });
-            }
-        }
-        for dependency in found {
-            if !facts.dependencies.contains(&dependency) {
-                facts.dependencies.push(dependency);
-            }
-        }
-        facts.dependencies.truncate(crate::limits::DEPENDENCIES_MAX);
-        facts.dependencies.sort();
-        // What is said of other streams than what clients send is not needed. Elements may come again where the author says so.
-        let from_source = |input: &OperatorId| self.program.operator(*input).op.kind() == Kind::Source;
-        let once = self.graph.analysis.streams[id.index()].retries == Retries::ExactlyOnce
-            && HopKind::of(&self.program.operator(id).op).is_some()
-            && self.program.operator(id).inputs.iter().all(from_source);
-        for fact in self.program.operator(id).facts.iter().filter(|_| once) {
-            let Fact::Unique(fields) = fact else { continue };
-            facts.keys.extend(fields.iter().map(path).collect::<Option<Fields>>());
-        }
-        facts.keys.sort();
-        facts.keys.dedup();
-        facts.keys.truncate(crate::limits::KEYS_PER_STREAM_MAX);
     }
 
     /// Builds the definition of every variable that is reached, and of those that these reach.

@@ -40,3 +40,6 @@ pub const TABLES_MAX: usize = 4;
 pub const STEP_EXPRESSIONS_MAX: usize = 20_000;
 /// Calls of the program's functions, one in the other, that are followed in a closure.
 pub const CALLS_DEPTH_MAX: usize = 4;
+
+/// Operators through which a field is traced back to the hop that tags it with the sender.
+pub const SENDER_DEPTH_MAX: usize = 64;

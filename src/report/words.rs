@@ -79,6 +79,17 @@ pub fn condition(condition: Condition) -> (&'static str, &'static str) {
         Condition::InductiveFacts => {
             ("facts of feedback are not assumed", "the fact stated on the stream that feeds back")
         }
+        Condition::SenderOrder => (
+            "each sender's elements reach a state in order",
+            "unordered() after the hop, if that order does not matter",
+        ),
+        Condition::WatermarkBehindData => {
+            ("a watermark does not overtake its data", "unordered() on the data, if late elements may be dropped")
+        }
+        Condition::ItemsFirst => (
+            "the items of source_iter come before all inputs",
+            "the items in the first state of the scan, or in a join",
+        ),
         Condition::AuthorAllowsFusion => ("fault domains are merged with the author's word only", "colocate(a, b);"),
     }
 }

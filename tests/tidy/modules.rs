@@ -4,12 +4,13 @@ use super::{root, sources};
 use std::collections::BTreeSet;
 
 /// The modules of `ir`, and which of the others each may use. All other files there are the program as data, and use none.
-const MODULES_OF_IR: [(&str, &[&str]); 8] = [
+const MODULES_OF_IR: [(&str, &[&str]); 9] = [
     ("text", &[]),
     ("json", &["text"]),
     // Messages quote expressions as they are printed.
     ("check", &["text"]),
-    ("dataflow", &["check"]),
+    ("delivery", &[]),
+    ("dataflow", &["check", "delivery"]),
     ("state", &["text"]),
     ("reading", &["text", "check"]),
     ("view", &["text", "check"]),

@@ -85,7 +85,6 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
             "verification/src/conditions/dependency.rs::before",
             "verification/src/conditions/groups.rs::of_group",
             "verification/src/encode/mod.rs::hop",
-            "verification/src/kernel/terms.rs::add",
             "verification/src/ticks/idle.rs::hands_on",
             "verification/src/ticks/mod.rs::across_all_ticks",
             "verification/src/ticks/mod.rs::check",

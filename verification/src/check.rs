@@ -2,7 +2,7 @@
 
 use crate::algebra::Sides;
 use crate::asserted_facts::{self, Same};
-use crate::conditions::{self, Votes};
+use crate::conditions::{self, Classes, Votes};
 use crate::encode::{Encoding, View, encode};
 use crate::kernel::congruence::Congruence;
 use crate::kernel::matching;
@@ -115,15 +115,15 @@ pub(crate) fn checked(
         loses_order: lost_orders((plan, certificate), &plan_streams, planned, memo)?,
     };
     let subset = Subset::of(source);
-    let votes =
+    let twins =
         check_equivalence(&source_view, &plan_view, &subset, certificate, &mut refusals).unwrap_or_else(|refusal| {
             // A program that has no terms still means the same as itself.
             if source != plan || !certificate.terms.is_empty() {
                 refusals.push(refusal);
             }
-            Votes::new()
+            Default::default()
         });
-    let placements = conditions::check((&source_view, &plan_view), &subset, votes, certificate, &mut refusals);
+    let placements = conditions::check((&source_view, &plan_view), &subset, twins, certificate, &mut refusals);
     if refusals.is_empty() {
         return Ok(Checked { instances: certificate.instances.len(), placements });
     }
@@ -144,14 +144,14 @@ fn limited(mut refusals: Vec<Refusal>) -> Vec<Refusal> {
     refusals
 }
 
-/// Whether every root of the plan is equal to that of the source; what the quorums of the plan read.
+/// Whether every root of the plan is equal to that of the source; what the quorums of the plan read, and which streams are equal.
 fn check_equivalence(
     source: &View<'_>,
     plan: &View<'_>,
     subset: &Subset,
     certificate: &Certificate,
     refusals: &mut Vec<Refusal>,
-) -> Result<Votes, Refusal> {
+) -> Result<(Votes, Classes), Refusal> {
     let mut terms = Terms::default();
     let table = table(certificate, &mut terms)?;
     let logic = encode(source, &mut terms)?;
@@ -172,9 +172,9 @@ fn check_equivalence(
     }
     refusals.extend(unused_instances(certificate, (&terms, &table), (&logic, &planned, &unseen), &mut classes));
     let mut same = Same { terms: &terms, classes, source, plan, logic: &logic, planned: &planned };
-    let votes = conditions::votes(&mut same);
+    let twins = (conditions::votes(&mut same), Classes::of(&mut same));
     refusals.extend(asserted_facts::check(same));
-    Ok(votes)
+    Ok(twins)
 }
 
 /// What several members send arrives in no order, and of some outputs no order counts: whether it was forgotten before makes

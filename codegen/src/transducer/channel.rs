@@ -82,10 +82,10 @@ impl Transducer<'_> {
         methods.collect()
     }
 
-    /// Operators whose elements do not come from other operators here, in textual order; recovered elements come first.
+    /// Operators whose elements do not come from other operators here, in the order in which a step handles them.
     pub(super) fn entries(&self) -> Vec<OperatorId> {
         let mut entries: Vec<OperatorId> = self.plan.order().filter(|id| self.is_arrival(*id)).collect();
-        entries.sort_by_key(|id| (self.plan.op(*id).recovers().is_none(), *id));
+        entries.sort_by_key(|id| suki_ir::dataflow::arrival_rank(self.plan.program, *id));
         entries
     }
 

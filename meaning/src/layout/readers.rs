@@ -1,7 +1,8 @@
 //! The readers of each stream, and before which of them elements are queued.
 
 use super::{Reader, SchedulingMode};
-use suki_ir::{Kind, Op, OperatorId, Program, Stream};
+use suki_ir::delivery::Delivery;
+use suki_ir::{Kind, Op, OperatorId, Program, Shape, Stream};
 
 /// Whether an operator chooses when it takes elements.
 pub(super) fn decides(op: &Op) -> bool {
@@ -25,7 +26,7 @@ pub(super) fn is_recovered(program: &Program, id: OperatorId) -> bool {
 pub(super) fn readers(
     program: &Program,
     streams: &[Stream],
-    mode: SchedulingMode,
+    (mode, delivery): (SchedulingMode, &Delivery),
     decides: &[bool],
 ) -> Vec<Vec<Reader>> {
     let consumers = program.consumers();
@@ -48,12 +49,18 @@ pub(super) fn readers(
                     // A write to disk may complete before the other readers see the element.
                     SchedulingMode::Interleaved if waits_for_disk(program, decides, reader) => true,
                     SchedulingMode::Interleaved => {
-                        decides[reader.index()] && !atomic && !is_direct(program, &consumers, &mut direct, id)
+                        // The keys of one sender may overtake one another, which the queue of its hop does not allow.
+                        let has_keys = delivery.by_sender[id.index()]
+                            && matches!(streams[id.index()].shape, Shape::Keyed | Shape::RunningKeyed);
+                        decides[reader.index()]
+                            && !atomic
+                            && (has_keys || !is_direct(program, &consumers, &mut direct, id))
                     }
                 };
                 own.push(Reader { id: reader, position, waits });
             }
         }
+        own.sort_by_key(|reader| delivery.is_late(id, reader.id, reader.position));
         readers.push(own);
     }
     readers

@@ -42,6 +42,8 @@ pub(super) struct StepExecutor<'m, 'w, 'c> {
     /// Elements that readers still have to take. All results of one element are handled before the next element.
     pending: Vec<(OperatorId, usize, InstanceIx, ValueId)>,
     pushes: usize,
+    /// The lane of the element that was taken from a queue last. All pending elements are made of that one.
+    lane: ValueId,
 }
 
 impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
@@ -57,12 +59,14 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
             step_events: None,
             pending,
             pushes: 0,
+            lane: Store::UNIT,
         }
     }
 
     /// Empties the queues that lead to no decider, and returns the result.
     pub fn finish(mut self) -> Result<StepResult, InterpretError> {
         self.run()?;
+        self.machine.end_start(&mut self.state, &self.context.store);
         while let Some(channel) = self.eager() {
             self.take_from(channel, 0)?;
             self.run()?;
@@ -193,27 +197,39 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
         }
         machine.initialize(&mut self.state, is_selected, self.context)?;
         self.forget_unseen(who);
+        machine.begin_start(&mut self.state, Some(who), &mut self.context.store);
         self.start_instances(is_selected)?;
         self.run()
     }
 
     pub fn lose(&mut self, channel: ChannelIx, position: usize) {
-        let slot = self.machine.layout.channels[channel].slot;
-        let (rest, element) = self.context.store.taken(self.state.0[slot], position);
-        self.state.0[slot] = rest;
+        let (_, element) = self.remove(channel, position);
         self.log_event(StepEvent::Lose { channel, element });
     }
 
     pub fn take_from(&mut self, channel: ChannelIx, position: usize) -> Result<(), InterpretError> {
-        let Channel { id, position: argument, to, slot, .. } = self.machine.layout.channels[channel];
-        let (rest, element) = self.context.store.taken(self.state.0[slot], position);
-        self.state.0[slot] = rest;
+        let layout = &self.machine.layout;
+        let Channel { id, position: argument, to, .. } = layout.channels[channel];
+        let (lane, element) = self.remove(channel, position);
+        self.lane = lane;
         self.log_event(StepEvent::Take { channel, element });
         match argument {
-            Some(argument) => self.pending.push((id, argument, to, element)),
+            Some(argument) => {
+                let followers = layout.followers.get(&(id, argument)).into_iter().flatten();
+                self.pending.push((id, argument, to, element));
+                self.pending.extend(followers.map(|reader| (reader.id, reader.position, to, element)));
+            }
             None => self.emit(id, to, element),
         }
         self.run()
+    }
+
+    /// Removes an element from a queue, and returns it with its lane.
+    fn remove(&mut self, channel: ChannelIx, position: usize) -> (ValueId, ValueId) {
+        let channel = &self.machine.layout.channels[channel];
+        let (rest, item) = self.context.store.taken(self.state.0[channel.slot], position);
+        self.state.0[channel.slot] = rest;
+        channel.opened(item, &self.context.store)
     }
 
     /// Runs a tick: every operator once in dependency order, then the outputs.
@@ -297,19 +313,24 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
         if self.machine.is_down(&self.state, channel.to, self.context) {
             return;
         }
-        let list = self.state.0[channel.slot];
-        let store = &mut self.context.store;
-        self.state.0[channel.slot] = match channel.order {
-            Order::None => store.bag_with(list, x),
-            Order::Total => store.push(list, x),
-            Order::PerKey => {
-                // A canonical form for queues that differ only in the order between keys.
-                let mut items = store.items(list).to_vec();
-                items.push(x);
-                items.sort_by_key(|item| store.component(*item, 0));
-                store.list(&items)
-            }
-        };
+        let lane = if channel.has_lanes { self.lane_on(channel, x) } else { Store::UNIT };
+        self.state.0[channel.slot] = channel.with(self.state.0[channel.slot], lane, x, &mut self.context.store);
+    }
+
+    /// The lane of an element on a queue that keeps the order of each sender.
+    fn lane_on(&mut self, channel: &Channel, x: ValueId) -> ValueId {
+        let (layout, store) = (&self.machine.layout, &mut self.context.store);
+        let input = layout.input(channel.id, channel.position.unwrap_or(0));
+        let mut lane = if layout.delivery.by_sender[input.index()] { self.lane } else { Store::UNIT };
+        if channel.position.is_none() && layout.at[layout.instances[channel.from].location.index()].len() > 1 {
+            let from = store.number(channel.from as u64);
+            lane = store.pair(lane, from);
+        }
+        let stream = if channel.position.is_some() { input } else { channel.id };
+        if matches!(layout.streams[stream.index()].shape, Shape::Keyed | Shape::RunningKeyed) {
+            lane = store.pair(lane, store.component(x, 0));
+        }
+        lane
     }
 
     pub fn run(&mut self) -> Result<(), InterpretError> {

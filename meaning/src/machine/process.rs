@@ -41,6 +41,8 @@ impl Machine<'_> {
                     executor.emit_source_items(id, *instance)?;
                     executor.run()?;
                 }
+            }
+            for id in self.layout.program.operator_ids() {
                 for one in arrived.iter().filter(|one| (one.id, one.to) == (id, *instance)) {
                     executor.enter(*one)?;
                 }

@@ -28,6 +28,7 @@ pub type Flaw = ViolationKind;
 #[deprecated(note = "renamed to `Segment`")]
 pub type Moment = Segment;
 
+use crate::layout::is_unkeyed_choice;
 use crate::{Bounds, EvalContext, InterpretError, Machine, Outputs};
 use guided_search::{GuidedResult, GuidedSearch};
 use search::SearchResult;
@@ -104,6 +105,15 @@ fn allowed(source: &Program, plan: &Program, wished: &[Vec<String>]) -> Vec<Vec<
     names(plan, AffinityKind::Fuse).into_iter().filter(within).collect()
 }
 
+/// The locations at which a plan splits a state that has no explicit key: the tables of a scan, or a tick.
+fn split_by_entry(plan: &Program) -> Vec<&str> {
+    let (streams, _) = suki_ir::infer(plan);
+    let at = |id: suki_ir::OperatorId| streams.get(id.index()).map(|stream| stream.at);
+    let choices = plan.operator_ids().filter(|id| at(*id).is_some() && is_unkeyed_choice(plan, &streams, *id));
+    let split = choices.filter_map(at).filter(|at| plan.parts(*at) > 1);
+    split.map(|at| plan.location(plan.family(at)).name.as_str()).collect()
+}
+
 /// Checks whether `plan` refines `source` under `bounds`: by a full search if the budget allows it, else by random
 /// schedules.
 ///
@@ -117,7 +127,7 @@ pub fn refines(
     context: &mut EvalContext,
 ) -> Result<Verdict, InterpretError> {
     let source_bounds = Bounds { fused: allowed(source, plan, &bounds.fused), ..bounds.clone() };
-    let mut source = Machine::new(source, source_bounds, Outputs::Later, context)?;
+    let mut source = Machine::of_source(source, source_bounds, &split_by_entry(plan), context)?;
     let plan_bounds = Bounds { views: source.views(), ..bounds.clone() };
     let mut plan = Machine::new(plan, plan_bounds, Outputs::AtOnce, context)?;
     let mut found = searched(&source, &plan, budget, context)?;

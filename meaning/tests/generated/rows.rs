@@ -123,7 +123,7 @@ pub const ROWS: &[Row] = &[
     reads("N = X.batch(T).map(|x| (x.1, x.0)).max().all_ticks();").orders(),
     passes("N = X.batch(T).filter(|x| x.1 > 0).max().all_ticks();").orders(),
     reads("N = X.batch(T).filter(|x| x.1 > 0).count().all_ticks().map(|x| (x, x));").orders(),
-    pairs("c_# = Y.key_by(|x| x.0).count(); let N = X.batch(T).join(c_#.snapshot(T).entries()).map(|x| x.1).all_ticks();"),
+    pairs("c_# = Y.unordered().key_by(|x| x.0).count(); let N = X.unordered().batch(T).join(c_#.snapshot(T).entries()).map(|x| x.1).all_ticks();"),
 ];
 
 /// The value of a number that is missing.

@@ -291,7 +291,7 @@ pub const RULES: &[Mutant] = &[
     Mutant {
         rule: "implement-arrival-order",
         wrong: "one order, decided twice",
-        common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1);
+        common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1).unordered();
             clients.output(\"out\", z.map(|x| (0, x))); clients.output(\"other\", y.map(|x| (0, x)));",
         source: "let o = x.arrival_order(); let z = o.SUM; let y = o.SUM;",
         right: "helper g of a[1]; let o = x.exchange(g, |x| x).arrival_order(); let z = o.SUM; let y = o.SUM;",
@@ -434,7 +434,8 @@ pub const RULES: &[Mutant] = &[
     Mutant {
         rule: "replicate",
         wrong: "an oracle below a replicated stream decides on each part",
-        common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
+        common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1).unordered();
+            clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.arrival_order().SUM.unique();",
         right: "helper h of a[2]; let z = x.arrival_order().SUM.replicate(h).gather(a).unique();",
         mutant: "helper h of a[2]; let z = x.replicate(h).arrival_order().SUM.gather(a).unique();",

@@ -195,6 +195,63 @@ pub const TRAPS: &[Mutant] = &[
         sent: &[&[1]],
         ..NONE
     },
+    Mutant {
+        rule: "each client's order is kept",
+        wrong: "two elements of one client pass different parts on their way to a scan",
+        common: "let x = clients.input::<u64>(\"in\").send(a); clients.output(\"out\", z.map(|x| (0, x)));",
+        source: "let z = x.map(|x| x.1).send(b).arrival_order().SUM;",
+        right: "helper h of a[2]; let z = x.exchange(h, |x| x.0).map(|x| x.1).send(b).arrival_order().SUM;",
+        mutant: "helper h of a[2]; let z = x.exchange(h, |x| x.1).map(|x| x.1).send(b).arrival_order().SUM;",
+        sent: &[&[1, 2], &[3]],
+        ..NONE
+    },
+    Mutant {
+        rule: "each member's order is kept",
+        wrong: "a member's sequence is sent by two of its parts",
+        common: "let s = m.source_iter(|| vec![1, 2]); clients.output(\"out\", z.map(|x| (0, x)));",
+        source: "let z = s.send(a).map(|x| x.1).arrival_order().SUM;",
+        right: "helper g of m[1]; let z = s.exchange(g, |x| x).send(a).map(|x| x.1).arrival_order().SUM;",
+        mutant: "helper h of m[2]; let z = s.exchange(h, |x| x).send(a).map(|x| x.1).arrival_order().SUM;",
+        sent: &[&[]],
+        ..NONE
+    },
+    Mutant {
+        rule: "paths into one tick stay in step",
+        wrong: "a read overtakes the write before it, which takes another channel",
+        common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
+        source: "tick t at a; let n = x.filter(|x| *x < 2).batch(t).persist().count();
+            let z = x.filter(|x| *x > 1).batch(t).cross_singleton(n).map(|x| x.0 * 100 + *x.1).all_ticks();",
+        right: "helper g of a[1]; tick t at g; let y = x.exchange(g, |x| x);
+            let n = y.filter(|x| *x < 2).batch(t).persist().count();
+            let z = y.filter(|x| *x > 1).batch(t).cross_singleton(n).map(|x| x.0 * 100 + *x.1).all_ticks();",
+        mutant: "helper g of a[1]; tick t at g; let n = x.filter(|x| *x < 2).exchange(g, |x| x).batch(t).persist().count();
+            let z = x.filter(|x| *x > 1).exchange(g, |x| x).batch(t).cross_singleton(n).map(|x| x.0 * 100 + *x.1).all_ticks();",
+        sent: &[&[1, 2]],
+        ..NONE
+    },
+    Mutant {
+        rule: "a watermark stays behind its data",
+        wrong: "a replicated watermark overtakes an element on its way to a part",
+        common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
+        source: "let w = x.map(|x| x + 1); let p = x.map(|x| (x, x)); let z = p.join(p).until(w, |x| *x).map(|x| x.0);",
+        right: "helper g of a[1]; let y = x.exchange(g, |x| x); let p = y.map(|x| (x, x));
+            let z = p.join(p).until(y.map(|x| x + 1), |x| *x).map(|x| x.0);",
+        mutant: "helper h of a[2]; let p = x.map(|x| (x, x)).exchange(h, |x| x.0);
+            let z = p.join(p).until(x.map(|x| x + 1).replicate(h), |x| *x).map(|x| x.0);",
+        sent: &[&[1, 2]],
+        ..NONE
+    },
+    Mutant {
+        rule: "the items of `source_iter` come first",
+        wrong: "an input reaches a helper before the items do",
+        common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
+        source: "let z = x.union(a.source_iter(|| vec![1, 2])).arrival_order().SUM;",
+        right: "helper g of a[1]; let z = x.union(a.source_iter(|| vec![1, 2])).arrival_order().exchange(g, |x| x).SUM;",
+        mutant: "helper g of a[1];
+            let z = x.exchange(g, |x| x).union(a.source_iter(|| vec![1, 2]).exchange(g, |x| x)).arrival_order().SUM;",
+        sent: &[&[3]],
+        ..NONE
+    },
 ];
 
 /// Conditions whose absence no trace shows: the error, with the file and text of the test that detects it.

@@ -89,6 +89,9 @@ impl Driver<'_> {
     }
 
     fn learn(&mut self, rule: &Rule, class: Id, derived: Derived) {
+        if !self.encoded.may_rewrite(&derived) {
+            return;
+        }
         let graph = &mut self.encoded.graph;
         let right = graph.add(derived.right.outer.clone());
         if graph.union(class, right) {

@@ -70,8 +70,10 @@ fn derive(encoded: &mut Encoded, class: Id, apply: fn(&mut Encoded, &Node) -> Ve
     for node in encoded.graph[class].nodes.clone() {
         if matches!(node.head, Head::Logical(_)) {
             for derived in apply(encoded, &node) {
-                let right = encoded.graph.add(derived.right.outer);
-                encoded.graph.union(class, right);
+                if encoded.may_rewrite(&derived) {
+                    let right = encoded.graph.add(derived.right.outer);
+                    encoded.graph.union(class, right);
+                }
             }
         }
     }

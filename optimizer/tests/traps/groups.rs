@@ -147,7 +147,7 @@ pub fn traps() -> Vec<Trap> {
             text: r#"
                 process a; external clients; tick t at a;
                 let x = clients.input::<u64>("in").send(a);
-                let many = x.count();
+                let many = clients.input::<u64>("counted").send(a).count();
                 clients.output("out", x.batch(t).cross_singleton(many.snapshot(t)).map(|((client, _), n)| (client, *n)).all_ticks());
             "#,
             conditions: &[Condition::OneOracleOneMachine, Condition::OrderOnWire],

@@ -6,6 +6,7 @@
 mod support;
 
 mod clients;
+mod delivery;
 mod families;
 mod groups;
 mod inventory;
@@ -36,6 +37,7 @@ struct Trap {
 fn all() -> Vec<Trap> {
     [
         clients::traps(),
+        delivery::traps(),
         families::traps(),
         groups::traps(),
         keys::traps(),
@@ -78,7 +80,8 @@ fn each_condition_of_a_trap_prevents_it() {
 fn every_condition_has_a_trap() {
     let traps = all();
     // Fusing is decided for whole plans: its traps are in `tests/plans`.
-    for condition in Condition::ALL.iter().filter(|condition| **condition != Condition::AuthorAllowsFusion) {
+    let conditions = Condition::ALL.iter().chain(&Condition::DELIVERY);
+    for condition in conditions.filter(|condition| **condition != Condition::AuthorAllowsFusion) {
         assert!(traps.iter().any(|trap| trap.conditions.contains(condition)), "{condition:?} has no trap");
     }
 }

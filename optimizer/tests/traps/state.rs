@@ -21,7 +21,7 @@ const VOTES: &str = r#"
     struct Vote { ballot: u64, slot: u64, value: u64 }
     let x = clients.input::<Vote>("in").send(leader);
     let votes = x.map(|(_, vote)| vote).broadcast(acceptors).send(leader);
-    let marks = x.map(|(_, vote)| vote.slot);
+    let marks = clients.input::<u64>("marks").send(leader).map(|(_, slot)| slot);
     let chosen = votes.quorum(|vote| (vote.ballot, vote.slot), 2).until(marks, |(_, slot)| *slot);
     let asked = x.map(|(client, vote)| ((vote.ballot, vote.slot), client));
     let answered_pairs = asked.join(chosen.map(|key| (key, ()))).until(marks, |(_, slot)| *slot);

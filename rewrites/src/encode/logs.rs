@@ -90,7 +90,10 @@ fn first(encoded: &Encoded, recovered: impl Iterator<Item = Id>) -> FxHashSet<Id
 }
 
 /// `from`, and all that `next` leads to.
-fn reached<T: Copy + Eq + Hash>(from: impl IntoIterator<Item = T>, next: impl Fn(T) -> Vec<T>) -> FxHashSet<T> {
+pub(super) fn reached<T: Copy + Eq + Hash>(
+    from: impl IntoIterator<Item = T>,
+    next: impl Fn(T) -> Vec<T>,
+) -> FxHashSet<T> {
     let (mut found, mut open) = (FxHashSet::default(), Vec::from_iter(from));
     while let Some(at) = open.pop() {
         if found.insert(at) {

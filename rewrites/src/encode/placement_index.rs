@@ -1,6 +1,7 @@
 //! What rules of placement ask for again and again, looked up once.
 
 use super::Encoded;
+use super::delivery::Restricted;
 use super::logs::Logs;
 use crate::Role;
 use crate::language::PlaceId;
@@ -14,6 +15,7 @@ pub(super) struct PlacementIndex {
     pub(super) definitions: FxHashSet<Id>,
     pub(super) routed: FxHashSet<Id>,
     pub(super) logs: Logs,
+    pub(super) restricted: Restricted,
     /// By tick.
     pub(super) splits: Vec<Vec<Split>>,
     /// By location of the source program.
@@ -37,6 +39,7 @@ impl Encoded {
             definitions: self.definitions.iter().map(|(_, definition)| graph.find(*definition)).collect(),
             routed: routed.difference(&fixed).copied().collect(),
             logs: Logs::of(self),
+            restricted: Restricted::of(self),
             splits: (0..self.program().ticks.len()).map(|tick| ticks::splits(self, TickId::new(tick))).collect(),
             roles: (0..self.program().locations.len()).map(|family| self.roles_of(LocationId::new(family))).collect(),
         };

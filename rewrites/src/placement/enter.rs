@@ -39,6 +39,9 @@ pub(crate) fn arrivals(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         {
             continue;
         }
+        // A member's own order is kept where some state depends on it.
+        let sent = encoded.graph[children[0]].data.stream().order;
+        let order = if encoded.keeps_senders(demand.stream) { sent } else { order };
         let senders = encoded.roles(*from).iter().filter(|(role, _)| may_send(encoded, order, *role));
         // Where state may be in any family, so may the sender.
         let anywhere = !encoded.conditions.hold(Condition::StateInFamily);

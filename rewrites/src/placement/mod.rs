@@ -37,12 +37,14 @@ use egg::Id;
 use smallvec::smallvec;
 use suki_ir::{Op, Order};
 
-/// The D-operators of the demanded stream, with their heads and children.
+/// The D-operators that may make the demanded stream at its place, with their heads and children.
 pub(crate) fn operators<'a>(
     encoded: &'a Encoded,
     demand: &Demand,
 ) -> impl Iterator<Item = (LogicalId, &'a Logical, &'a [Id])> + use<'a> {
-    encoded.graph[demand.stream].nodes.iter().filter_map(|node| match node.head {
+    let is_elsewhere = !matches!(demand.place.role, Role::Home(_)) && encoded.is_made_at_home(demand.stream);
+    let nodes = if is_elsewhere { &[] } else { encoded.graph[demand.stream].nodes.as_slice() };
+    nodes.iter().filter_map(|node| match node.head {
         Head::Logical(id) => Some((id, encoded.graph.analysis.payloads.logical(id), node.children.as_slice())),
         _ => None,
     })
@@ -88,11 +90,11 @@ pub(crate) fn beside_replicas(encoded: &Encoded, demand: &Demand, is: fn(&Logica
 }
 
 /// The demanded stream, moved from each role of the demand's family that `gives` it. Running values, lattice streams and
-/// those that a log keeps are read where they are made.
+/// those that others must not overtake are read where they are made.
 pub(crate) fn moved(encoded: &Encoded, demand: &Demand, gives: impl Fn(Role) -> bool) -> impl Iterator<Item = Offer> {
     let stays =
         encoded.graph[demand.stream].data.stream().stays && encoded.conditions.hold(Condition::OneOracleOneMachine);
-    let stays = stays || encoded.stays_with_log(demand.stream);
+    let stays = stays || encoded.stays_with_log(demand.stream) || encoded.could_be_overtaken(demand.stream);
     let roles = encoded.roles(demand.place.role.family()).iter().filter(move |(role, _)| !stays && gives(*role));
     roles
         .map(|(_, place)| Offer { means: Means::Move, needs: smallvec![Need { place: *place, stream: demand.stream }] })

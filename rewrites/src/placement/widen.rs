@@ -33,8 +33,8 @@ fn offer(need: Need) -> Offer {
 }
 
 /// By the element itself, by whose it is, so that a client speaks to one part, and by every key that something else asks
-/// the same stream for at the same role. Where each key has an order it is at one part. Of offers that cost the same the
-/// first is taken.
+/// the same stream for at the same role. Where each key or each sender has an order it is at one part. Of offers that cost
+/// the same the first is taken.
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     if demand.place.distribution != Distribution::Any {
         return Vec::new();
@@ -48,6 +48,9 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         }
     }
     let by = |key| encoded.need(role, Distribution::Hash(key), stream);
+    if encoded.keeps_senders(stream) {
+        return encoded.sender_keys(stream).into_iter().map(|key| offer(by(key))).collect();
+    }
     let whole = keys::is_key(encoded, &encoded.graph[stream].data.stream().element).then(|| by(Key::whole()));
     let client = encoded.client_key(stream).map(by);
     let asked = encoded.asked_by_key(role, stream).iter().map(|place| Need { place: *place, stream });

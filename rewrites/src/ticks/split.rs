@@ -36,6 +36,7 @@ pub fn splits(encoded: &Encoded, tick: TickId) -> Vec<Split> {
     let Some(anchor) = group.inside.iter().copied().find(|id| group.has_group_key(*id)) else { return Vec::new() };
     let candidates = group.paths(&encoded.streams()[anchor.index()].element);
     let splits = candidates.into_iter().filter_map(|key| group.spread(anchor, key));
+    let splits = splits.filter(|split| group.stays_in_step(split));
     splits.take(SPLITS_PER_TICK_MAX).collect()
 }
 
@@ -90,6 +91,26 @@ impl Group<'_> {
         let read = self.encoded.program().operator(id).inputs[0];
         let stream = &self.encoded.streams()[read.index()];
         stream.shape == Shape::RunningKeyed && stream.atomic.is_none()
+    }
+
+    /// Whether entries that are fed by one stream want it by one key: else it would reach them on several channels.
+    fn stays_in_step(&self, split: &Split) -> bool {
+        let (encoded, program) = (self.encoded, self.encoded.program());
+        encoded.bundles().filter(|bundle| bundle.ends.iter().any(|end| self.inside.contains(end))).all(|bundle| {
+            let at_root = |end: &OperatorId| {
+                let mut key = split.key(encoded, encoded.classes[end.index()]?)?.clone();
+                let mut id = program.operator(*end).inputs[0];
+                while !bundle.roots.contains(&id) {
+                    if self.op(id).kind() == Kind::Stateless {
+                        key = encoded.graph.analysis.lineage.pull_back(&key, std::slice::from_ref(self.op(id)))?;
+                    }
+                    id = program.operator(id).inputs[0];
+                }
+                Some(key)
+            };
+            let keys: Vec<Option<Key>> = bundle.ends.iter().map(at_root).collect();
+            keys.iter().all(|key| key.is_some() && *key == keys[0])
+        })
     }
 
     fn has_group_key(&self, id: OperatorId) -> bool {

@@ -141,8 +141,7 @@ impl<'g> Builder<'g> {
                 connect(site);
             });
         }
-        // What has been recovered comes first.
-        self.entries.sort_by_key(|(id, _)| (graph.op(*id).recovers().is_none(), *id));
+        self.entries.sort_by_key(|(id, _)| suki_ir::dataflow::arrival_rank(&graph.program, *id));
         for ((tick, _), leave) in std::mem::take(&mut self.leaving) {
             self.tick(tick).leaving.push(leave);
         }

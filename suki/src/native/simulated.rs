@@ -3,7 +3,8 @@
 use super::Executable;
 use super::graph::Graph;
 use super::pick::Picks;
-use suki_ir::{Fact, OperatorId, Order};
+use suki_ir::delivery::Delivery;
+use suki_ir::{Fact, OperatorId};
 use suki_simulator::{Claim, SimulatedProgram, hexadecimal};
 
 /// What a fact says of the elements of a channel.
@@ -20,7 +21,8 @@ impl Executable {
     /// The program as the simulator takes it.
     pub fn simulated(&self) -> SimulatedProgram {
         let graph = self.graph();
-        let ordered = self.channels().iter().map(|id| graph.streams[id.index()].order != Order::None).collect();
+        let delivery = Delivery::of(&graph.program, &graph.streams);
+        let ordered = self.channels().iter().map(|id| delivery.is_fifo(&graph.streams, *id)).collect();
         let said: Vec<Vec<Said>> = self.channels().iter().map(|id| said(graph, *id)).collect();
         let claimed = said.iter().map(|said| !said.is_empty()).collect();
         let (nodes, shown, claims) = (self.clone(), self.clone(), self.clone());

@@ -3,6 +3,7 @@
 //! What is at a location with one part is at one instance, whatever a certificate calls it. Everything else here is
 //! about helpers with several parts, and about edges into, out of and between them.
 
+mod delivery;
 mod dependency;
 mod edges;
 mod groups;
@@ -15,6 +16,7 @@ use crate::encode::View;
 use crate::operators::{TermKind, properties};
 use crate::refusal::{Refusal, Side, Site};
 use crate::ticks::idle_ticks;
+pub use delivery::Classes;
 use dependency::Dependencies;
 pub use dependency::{Votes, votes};
 use keys::Keys;
@@ -44,7 +46,7 @@ pub(crate) struct Placing<'a> {
 pub fn check(
     (logic, view): (&View<'_>, &View<'_>),
     subset: &Subset,
-    votes: Votes,
+    (votes, classes): (Votes, Classes),
     certificate: &Certificate,
     refusals: &mut Vec<Refusal>,
 ) -> usize {
@@ -87,6 +89,10 @@ pub fn check(
         if let Err(reason) = placing.operator(id, &certificate.placements[id.index()].rule) {
             refuse(refusals, id, reason);
         }
+    }
+    // Elements are followed through the plan only where all claims about their places hold.
+    if refusals.is_empty() {
+        placing.broken_promises(logic, &classes).into_iter().for_each(|(id, reason)| refuse(refusals, id, reason));
     }
     plan.operators.len().saturating_sub(refusals.len() - before)
 }

@@ -93,7 +93,12 @@ impl Placing<'_> {
             Distribution::Any | Distribution::One => return self.scattered(input),
         };
         let before = self.keys.of(self.hash(input)?, &Value::Element)?;
-        let result = match self.op(id) {
+        self.keys.pulled_back(key, &self.yielded(id)?, &before)
+    }
+
+    /// The result of a stateless operator, as a function of its element.
+    pub(super) fn yielded(&self, id: OperatorId) -> Result<Value, String> {
+        Ok(match self.op(id) {
             Op::Filter(_) | Op::Entries | Op::Unordered => Value::Element,
             Op::Map(f) => self.keys.consumed(f.text()),
             Op::FilterMap(f) => self.keys.consumed(f.text()).if_some(),
@@ -101,8 +106,7 @@ impl Placing<'_> {
             Op::Keys => Value::Element.field("0"),
             Op::Values => Value::Element.field("1"),
             _ => return Err("nothing is known of the keys of what it yields".into()),
-        };
-        self.keys.pulled_back(key, &result, &before)
+        })
     }
 
     fn union(&self, id: OperatorId) -> Result<(), String> {

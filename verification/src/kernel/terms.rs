@@ -3,7 +3,6 @@
 use crate::limits;
 use crate::refusal::Refusal;
 use rustc_hash::FxHashMap;
-use suki_ir::Op;
 use suki_rewrites::Logical;
 
 /// A term: a position in a [`Terms`].
@@ -35,20 +34,13 @@ pub struct Terms {
 }
 
 impl Terms {
-    /// The term of `head` over `children`, normalised by three axioms: a union of unions is one union, a forgotten
-    /// order cannot be forgotten again, and a watermark is read as a running maximum, so its order never counts.
+    /// The term of `head` over `children`, normalised by two axioms: a union of unions is one union, and a forgotten
+    /// order cannot be forgotten again.
     pub fn add(&mut self, head: Logical, mut children: Vec<TermId>) -> Result<TermId, Refusal> {
         match &head {
             Logical::Union => children = self.flattened(&children)?,
             Logical::Forget if children.len() == 1 && *self.head(children[0]) == Logical::Forget => {
                 return Ok(children[0]);
-            }
-            Logical::Keyed(Op::Join { until: Some(_) } | Op::Quorum { until: Some(_), .. }) => {
-                if let Some(watermark) = children.last_mut()
-                    && let (Logical::Forget, [ordered]) = (self.head(*watermark), self.children(*watermark))
-                {
-                    *watermark = *ordered;
-                }
             }
             _ => {}
         }

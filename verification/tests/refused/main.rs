@@ -10,6 +10,7 @@ mod algebra;
 mod certificates;
 mod choices;
 mod declarations;
+mod delivery;
 mod dependencies;
 mod edges;
 mod instances;

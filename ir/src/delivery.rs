@@ -1,0 +1,173 @@
+//! Delivery order that a program relies on beyond the [`Order`] of its streams.
+//!
+//! A stream that several senders feed has no order as a whole, but the elements of each sender are still in order. And two
+//! streams that are derived from one stay in step, although no type says so. [`Delivery::of`] finds both. The optimizer, the
+//! reference interpreter and the simulator read it; the certificate checker has an analysis of its own.
+
+mod bundle;
+
+use crate::op::{Matters, ResultOrder};
+use crate::{Kind, LocationKind, Op, OperatorId, Order, Program, Stream};
+pub use bundle::Bundle;
+use std::collections::BTreeSet;
+
+/// The delivery guarantees that the operators of a program depend on.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Delivery {
+    /// By operator: whether its stream keeps the order of each sender for some state downstream, and has no stronger order.
+    pub by_sender: Vec<bool>,
+    /// By operator: whether it must get such a stream in that order.
+    pub takes_in_order: Vec<bool>,
+    /// Paths that fork from one stream and meet again at a tick or at an operator with `until`.
+    pub bundles: Vec<Bundle>,
+}
+
+impl Delivery {
+    /// Analyzes a program or plan without errors, whose operators yield `streams`.
+    ///
+    /// ```
+    /// let (program, _) = suki_ir::parse(
+    ///     r#"process server; external clients;
+    ///     let writes = clients.input::<u64>("writes").send(server);
+    ///     let reads = clients.input::<u64>("reads").send(server);
+    ///     clients.output("numbered", writes.arrival_order().enumerate().map(|(n, (client, _))| (client, n)));
+    ///     clients.output("echoes", reads);"#,
+    /// );
+    /// let delivery = suki_ir::delivery::Delivery::of(&program, &suki_ir::infer(&program).0);
+    /// let keeps = |name| program.operators.iter().zip(&delivery.by_sender).any(|(operator, keeps)| {
+    ///     *keeps && operator.name.as_deref() == Some(name)
+    /// });
+    /// assert!(keeps("writes") && !keeps("reads"));
+    /// ```
+    pub fn of(program: &Program, streams: &[Stream]) -> Self {
+        Self::without(program, streams, |_| false)
+    }
+
+    /// Analyzes a program in which the `waived` operators do not depend on the order of each sender.
+    pub fn without(program: &Program, streams: &[Stream], waived: impl Fn(OperatorId) -> bool) -> Self {
+        let graph = Graph { program, streams, readers: program.consumers() };
+        let mut by_sender = graph.senders_in_order();
+        let bundles = bundle::bundles(&graph, &by_sender);
+        let read = program.operator_ids().filter(|id| graph.reads_order(*id) && !waived(*id));
+        let read = read.filter_map(|id| graph.first(id));
+        let forks = bundles.iter().flat_map(|bundle| bundle.roots.iter().copied());
+        let (mut needed, mut open) = (vec![false; streams.len()], read.chain(forks).collect::<Vec<_>>());
+        while let Some(id) = open.pop() {
+            if !std::mem::replace(&mut needed[id.index()], true) && !waived(id) {
+                open.extend(graph.order_source(id));
+            }
+        }
+        by_sender.iter_mut().zip(&needed).for_each(|(keeps, needed)| *keeps &= needed);
+        let takes = |id: OperatorId| {
+            let depends = || graph.reads_order(id) || needed[id.index()] && graph.order_source(id).is_some();
+            graph.first(id).is_some_and(|input| by_sender[input.index()]) && !waived(id) && depends()
+        };
+        Self { takes_in_order: program.operator_ids().map(takes).collect(), by_sender, bundles }
+    }
+
+    /// Returns whether the channel of a hop, move or output delivers the elements of each sending instance in order.
+    pub fn is_fifo(&self, streams: &[Stream], channel: OperatorId) -> bool {
+        streams[channel.index()].order != Order::None || self.by_sender[channel.index()]
+    }
+
+    /// Returns whether a reader of `stream` leads only to a watermark. It gets each element after the other readers, so that a
+    /// watermark does not overtake the element that it is made of.
+    pub fn is_late(&self, stream: OperatorId, reader: OperatorId, position: usize) -> bool {
+        self.bundles.iter().any(|bundle| bundle.late.contains(&(stream, reader, position)))
+    }
+}
+
+struct Graph<'a> {
+    program: &'a Program,
+    streams: &'a [Stream],
+    readers: Vec<Vec<OperatorId>>,
+}
+
+impl Graph<'_> {
+    fn op(&self, id: OperatorId) -> &Op {
+        &self.program.operator(id).op
+    }
+
+    fn inputs(&self, id: OperatorId) -> &[OperatorId] {
+        &self.program.operator(id).inputs
+    }
+
+    fn first(&self, id: OperatorId) -> Option<OperatorId> {
+        self.inputs(id).first().copied()
+    }
+
+    fn is_ordered(&self, id: OperatorId) -> bool {
+        let stream = &self.streams[id.index()];
+        stream.order != Order::None && !stream.shape.is_running()
+    }
+
+    /// Whether an operator outside ticks handles the elements of its only input one by one, and keeps their order.
+    fn keeps_order(&self, id: OperatorId) -> bool {
+        let known = self.op(id).properties();
+        self.streams[id.index()].group().is_none()
+            && match known.kind {
+                Kind::Stateless => known.order != ResultOrder::None,
+                Kind::Effect | Kind::Hop | Kind::Move | Kind::Aggregate => true,
+                Kind::Source | Kind::Sink | Kind::Keyed | Kind::Ordered | Kind::Boundary | Kind::InTick => false,
+            }
+    }
+
+    /// By operator: whether its stream has no order, but comes from senders that each have one.
+    fn senders_in_order(&self) -> Vec<bool> {
+        let is_first = |id: &OperatorId| {
+            let from_cluster = |input: OperatorId| {
+                let family = self.program.family(self.streams[input.index()].at);
+                matches!(self.program.location(family).kind, LocationKind::Cluster { .. }) && self.is_ordered(input)
+            };
+            matches!(self.op(*id), Op::Input { .. })
+                || self.op(*id).kind() == Kind::Hop && self.first(*id).is_some_and(from_cluster)
+        };
+        let mut found = vec![false; self.streams.len()];
+        let mut open: Vec<OperatorId> = self.program.operator_ids().filter(is_first).collect();
+        while let Some(id) = open.pop() {
+            if !std::mem::replace(&mut found[id.index()], true) {
+                open.extend(self.readers[id.index()].iter().filter(|reader| self.keeps_order(**reader)));
+            }
+        }
+        found
+    }
+
+    /// Whether the order of an operator's first input can change what the operator does.
+    fn reads_order(&self, id: OperatorId) -> bool {
+        let op = self.op(id);
+        let has_order = self.first(id).is_some_and(|input| self.is_ordered(input));
+        match op {
+            Op::Batch(_) | Op::Snapshot(_) => true,
+            Op::Inspect(_) => has_order,
+            Op::Output { .. } => has_order && self.program.shows_order(op),
+            Op::Fold { step, .. } | Op::Reduce(step) => !step.has_attribute("commutative"),
+            _ => op.properties().needs_order != Matters::Never,
+        }
+    }
+
+    /// The stream that an operator's result has its order from.
+    fn order_source(&self, id: OperatorId) -> Option<OperatorId> {
+        if let Some((log, at)) = self.op(id).recovers() {
+            let writes = |writer: &OperatorId| {
+                matches!(self.op(*writer), Op::PersistTo { log: written } if written == log)
+                    && self.streams[writer.index()].at == at
+            };
+            return self.program.operator_ids().find(writes);
+        }
+        self.first(id).filter(|_| self.keeps_order(id) || *self.op(id) == Op::ArrivalOrder)
+    }
+}
+
+/// Returns `from` and all operators that `next` leads to.
+fn reached<I: IntoIterator<Item = OperatorId>>(
+    from: impl IntoIterator<Item = OperatorId>,
+    next: impl Fn(OperatorId) -> I,
+) -> BTreeSet<OperatorId> {
+    let (mut found, mut open) = (BTreeSet::new(), Vec::from_iter(from));
+    while let Some(id) = open.pop() {
+        if found.insert(id) {
+            open.extend(next(id));
+        }
+    }
+    found
+}

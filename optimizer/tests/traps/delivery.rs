@@ -1,0 +1,128 @@
+//! The delivery promises: each sender's order, watermarks behind their data, and `source_iter` before inputs.
+
+use super::Trap;
+use crate::support::world::{World, by, home, split};
+use suki_rewrites::condition::Condition;
+use suki_rewrites::rule::Means;
+
+/// Numbers the writes of all clients. The stage before may be spread.
+const WRITES: &str = r#"
+    process front; process store; external clients;
+    struct Write { to: ClientId, text: u64 }
+    let writes = clients.input::<Write>("in").send(front);
+    let staged = writes.map(|(client, write)| (write.to, client, write.text));
+    let relayed = staged.send(store);
+    let checked = relayed.map(|(to, client, text)| (to, client, text + 1));
+    clients.output("out", checked.arrival_order().enumerate().map(|(n, (_, client, _))| (client, n)));
+"#;
+
+/// Each member numbers its reports, and the leader relies on that order.
+const REPORTS: &str = r#"
+    process leader; cluster members[2]; external clients;
+    let numbered = clients.input::<u64>("in").broadcast(members).arrival_order().enumerate();
+    let reports = numbered.map(|(n, (client, _))| (client, n));
+    let heard = reports.send(leader).arrival_order().enumerate();
+    clients.output("out", heard.map(|(n, (_, (client, _)))| (client, n)));
+"#;
+
+/// Puts and gets of one input enter a tick on two paths.
+const REGISTERS: &str = r#"
+    process store; external clients; tick t at store;
+    struct Request { key: u64, value: u64 }
+    let requests = clients.input::<Request>("in").send(store);
+    let puts = requests.filter(|(_, request)| request.value > 0).map(|(_, request)| (request.key, request.value));
+    let gets = requests.map(|(client, request)| (request.key, client));
+    let found = gets.batch(t).join(puts.batch(t).persist()).all_ticks();
+    clients.output("out", found.map(|(_, pair)| pair));
+"#;
+
+const WINDOW: &str = r#"
+    process sequencer; process joiner; external clients;
+    let events = clients.input::<u64>("in").send(sequencer).arrival_order().enumerate().send(joiner);
+    let views = events.map(|(time, (client, _))| (time, client));
+    let clicks = events.map(|(time, (_, ad))| (time, ad));
+    let marks = events.map(|(time, _)| time);
+    let pairs = views.join(clicks).until(marks, |time| *time);
+    clients.output("out", pairs.map(|(_, pair)| pair));
+"#;
+
+const SEEDED: &str = r#"
+    process server; external clients;
+    let list: (u64, Option<ClientId>) = server.source_iter(|| vec![(1u64, None)]);
+    let asks: (u64, Option<ClientId>) =
+        clients.input::<u64>("in").send(server).map(|(client, item)| (item, Some(client)));
+    let counted = list.union(asks).key_by(|(item, _)| *item).arrival_order().enumerate();
+    clients.output("out", counted.values().filter_map(|(n, (_, client))| Some((client?, n))));
+"#;
+
+/// Whether the stream may be at whichever part because it is spread by a field that `fits`.
+fn is_widened(world: &World, name: &str, fits: impl Fn(&suki_rewrites::Distribution) -> bool) -> bool {
+    let widened = world.choices_of(name).into_iter().filter(|(_, choice)| choice.means == Means::Widen);
+    widened.flat_map(|(_, choice)| world.needs(choice)).any(|need| fits(&need.place.distribution))
+}
+
+fn is_moved(world: &World, name: &str) -> bool {
+    world.choices_of(name).iter().any(|(_, choice)| choice.means == Means::Move)
+}
+
+pub fn traps() -> Vec<Trap> {
+    vec![
+        Trap {
+            name: "two writes of one client pass different parts, and are swapped before the state",
+            text: WRITES,
+            conditions: &[Condition::SenderOrder],
+            wrong: |world| is_widened(world, "writes", |spread| *spread != by("0")),
+        },
+        Trap {
+            name: "behind a second hop, writes are spread by a client who is not their sender",
+            text: WRITES,
+            conditions: &[Condition::SenderOrder],
+            wrong: |world| is_widened(world, "relayed", |spread| *spread == by("0")),
+        },
+        Trap {
+            name: "a member's sequence is sent by several of its parts",
+            text: REPORTS,
+            conditions: &[Condition::SenderOrder],
+            wrong: |world| {
+                let members = world.location("members");
+                let mut hops = world.choices().filter(|(_, choice)| matches!(choice.means, Means::Enter(_)));
+                hops.any(|(_, hop)| world.needs(hop).any(|from| split(from) && world.family(from) == members))
+            },
+        },
+        Trap {
+            name: "a get overtakes the put before it, which takes another channel to their tick",
+            text: REGISTERS,
+            conditions: &[Condition::SenderOrder],
+            wrong: |world| is_moved(world, "puts") || is_moved(world, "gets"),
+        },
+        Trap {
+            name: "the watermark of one part overtakes the events of another",
+            text: WINDOW,
+            conditions: &[Condition::WatermarkBehindData],
+            wrong: |world| world.runs("pairs", |site| !home(site)),
+        },
+        Trap {
+            name: "the watermark is computed at the sender, and overtakes the events on a hop of its own",
+            text: WINDOW,
+            conditions: &[Condition::WatermarkBehindData],
+            wrong: |world| world.choices_of("marks").iter().any(|(_, choice)| matches!(choice.means, Means::Enter(_))),
+        },
+        Trap {
+            name: "a request reaches a part before the items of source_iter do",
+            text: SEEDED,
+            conditions: &[Condition::ItemsFirst],
+            wrong: |world| world.runs("counted", split) || is_moved(world, "list"),
+        },
+    ]
+}
+
+/// The promises leave the rewrites that keep them.
+#[test]
+fn stages_are_spread_by_their_sender_and_ticks_by_one_key() {
+    let writes = World::of(WRITES, &[]);
+    assert!(is_widened(&writes, "writes", |spread| *spread == by("0")));
+    assert!(is_widened(&writes, "relayed", |spread| *spread == by("1")));
+    assert!(World::of(REGISTERS, &[]).runs("found", split));
+    let given_up = WINDOW.replace("views.join(clicks)", "views.unordered().join(clicks.unordered())");
+    assert!(World::of(&given_up, &[]).runs("pairs", split));
+}

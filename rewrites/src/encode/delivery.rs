@@ -1,0 +1,221 @@
+//! Classes that the delivery promises restrict: sender order, watermarks behind their data, and `source_iter` before inputs.
+
+use super::Encoded;
+use super::logs::reached;
+use crate::condition::Condition;
+use crate::language::Node;
+use crate::limits::SENDER_DEPTH_MAX;
+use crate::placement::keys;
+use crate::rule::{Derived, Side};
+use crate::{HopKind, Key, Logical};
+use egg::Id;
+use rustc_hash::FxHashSet;
+use suki_ir::delivery::Bundle;
+use suki_ir::{Kind, LocationKind, Op, OperatorId, Order, Ty};
+
+/// The restricted classes of an e-graph whose algebra is complete.
+#[derive(Default)]
+pub(super) struct Restricted {
+    /// Streams that keep the order of each sender. Spread over any parts, they have each sender at one part.
+    by_sender: FxHashSet<Id>,
+    /// Streams that are made at the home of their location only.
+    at_home: FxHashSet<Id>,
+    /// Streams that are read where they are made.
+    unmoved: FxHashSet<Id>,
+}
+
+impl Restricted {
+    pub(super) fn of(encoded: &Encoded) -> Self {
+        let mut found = Self { by_sender: by_sender(encoded), unmoved: first_items(encoded), ..Self::default() };
+        for bundle in encoded.bundles() {
+            if encoded.has_watermark(bundle) {
+                let streams = bundle.local.iter().chain(&bundle.ends).flat_map(|id| encoded.classes_of(*id));
+                found.at_home.extend(streams.flat_map(|class| encoded.with_forgotten(class)));
+            } else {
+                found.unmoved.extend(bundle.local.difference(&bundle.roots).flat_map(|id| encoded.classes_of(*id)));
+            }
+        }
+        found
+    }
+}
+
+impl Encoded {
+    /// Returns whether an equality may be used. The paths of a [`Bundle`] stay as they are written: a stage that moved before
+    /// their common hop would travel on a channel of its own.
+    pub fn may_rewrite(&self, derived: &Derived) -> bool {
+        let Side { outer, .. } = &derived.left;
+        let is_read = |class: Id| {
+            let mut children = derived.left.below().into_iter().chain([outer]).flat_map(|node| &node.children);
+            children.any(|child| self.graph.find(*child) == self.graph.find(class))
+        };
+        !self.frozen.iter().copied().any(is_read)
+    }
+
+    /// The classes whose readers [`Self::may_rewrite`] leaves alone.
+    pub(super) fn frozen_classes(&self) -> Vec<Id> {
+        let streams = self.bundles().flat_map(|bundle| &bundle.streams).flat_map(|id| self.classes_of(*id));
+        streams.flat_map(|class| self.with_forgotten(class)).collect()
+    }
+
+    /// The bundles that some output needs, and whose condition is in force.
+    pub(crate) fn bundles(&self) -> impl Iterator<Item = &Bundle> {
+        self.delivery.bundles.iter().filter(|bundle| {
+            let condition =
+                if self.has_watermark(bundle) { Condition::WatermarkBehindData } else { Condition::SenderOrder };
+            self.conditions.hold(condition) && bundle.ends.iter().any(|end| self.is_needed(*end))
+        })
+    }
+
+    /// Whether the stream must keep the order of each sender.
+    pub(crate) fn keeps_senders(&self, stream: Id) -> bool {
+        self.settled.restricted.by_sender.contains(&stream)
+    }
+
+    /// Whether the stream is made at home only. Helpers get it from there.
+    pub(crate) fn is_made_at_home(&self, stream: Id) -> bool {
+        self.settled.restricted.at_home.contains(&stream)
+    }
+
+    /// Whether other elements could overtake those of the stream if it were moved.
+    pub(crate) fn could_be_overtaken(&self, stream: Id) -> bool {
+        self.settled.restricted.unmoved.contains(&stream)
+    }
+
+    /// The fields of a stream's elements that name their sender: the first two levels are searched.
+    pub(crate) fn sender_keys(&self, stream: Id) -> Vec<Key> {
+        let mut fields = Vec::new();
+        for (name, ty) in keys::fields(self, &self.graph[stream].data.stream().element) {
+            fields.extend(keys::fields(self, &ty).into_iter().map(|(inner, ty)| (vec![name.clone(), inner], ty)));
+            fields.push((vec![name], ty));
+        }
+        let is_id = |ty: &Ty| matches!(ty, Ty::Path(name, _) if name == "ClientId" || name == "MemberId");
+        let senders = fields.into_iter().filter(|(path, ty)| is_id(ty) && self.is_sender(stream, path.clone()));
+        senders.map(|(path, _)| Key::Path(path)).collect()
+    }
+
+    /// Whether a field holds the id that a hop has tagged the element with. A field of that type may also name somebody else.
+    fn is_sender(&self, mut stream: Id, mut path: Vec<String>) -> bool {
+        for _ in 0..SENDER_DEPTH_MAX {
+            let Some(node) = self.graph[stream].nodes.iter().find(|node| self.passes_on(node)) else { return false };
+            match self.logical(node) {
+                Some(Logical::Stateless(stages)) => {
+                    let before = self.graph.analysis.lineage.pull_back(&Key::Path(path), stages);
+                    let Some(Key::Path(before)) = before else { return false };
+                    path = before;
+                }
+                Some(Logical::Hop { kind, from, .. }) => {
+                    if self.program().location(*from).kind != LocationKind::Process {
+                        match path.first().map(String::as_str) {
+                            Some("0") => return true,
+                            Some(_) => path.remove(0),
+                            None => return false,
+                        };
+                    }
+                    if *kind == HopKind::Demux {
+                        path.insert(0, String::from("1"));
+                    }
+                }
+                Some(Logical::Effect { .. } | Logical::Variable { .. }) => {}
+                _ => return false,
+            }
+            let Some(before) = self.passed(node) else { return false };
+            stream = before;
+        }
+        false
+    }
+
+    /// Whether the node hands on the order of each sender.
+    fn passes_on(&self, node: &Node) -> bool {
+        self.passed(node).is_some()
+    }
+
+    /// The stream whose order of each sender the node hands on.
+    fn passed(&self, node: &Node) -> Option<Id> {
+        let input = match self.logical(node)? {
+            Logical::Stateless(_) | Logical::Hop { .. } | Logical::Effect { .. } => node.children[0],
+            Logical::Whole(op) if op.kind() == Kind::Aggregate => node.children[0],
+            Logical::Variable { origin } => self.definition(*origin)?,
+            _ => return None,
+        };
+        Some(self.graph.find(input))
+    }
+
+    fn has_watermark(&self, bundle: &Bundle) -> bool {
+        bundle.ends.iter().any(|end| self.program().operator(*end).op.kind() == Kind::Keyed)
+    }
+
+    /// The class of an operator's stream, and for a feedback variable also that of its definition.
+    fn classes_of(&self, id: OperatorId) -> impl Iterator<Item = Id> {
+        self.classes[id.index()].into_iter().chain(self.definition(id)).map(|class| self.graph.find(class))
+    }
+
+    /// A class, and the class of the same elements without their order.
+    fn with_forgotten(&self, class: Id) -> impl Iterator<Item = Id> {
+        let forgets = move |reader: &Id| {
+            let is_it = |node: &Node| {
+                self.logical(node) == Some(&Logical::Forget) && self.graph.find(node.children[0]) == class
+            };
+            self.graph[*reader].nodes.iter().any(is_it)
+        };
+        self.graph[class].parents().map(|parent| self.graph.find(parent)).filter(forgets).chain([class])
+    }
+}
+
+/// The streams that carry each sender's order to some state, including those that the algebra has derived.
+fn by_sender(encoded: &Encoded) -> FxHashSet<Id> {
+    if !encoded.conditions.hold(Condition::SenderOrder) {
+        return FxHashSet::default();
+    }
+    let (graph, program) = (&encoded.graph, encoded.program());
+    let keeps = |id: &OperatorId| encoded.delivery.by_sender[id.index()];
+    let mut streams: Vec<Id> = program.operator_ids().filter(keeps).flat_map(|id| encoded.classes_of(id)).collect();
+    // Stages that have left a tick stand between a stream of the program and its entry.
+    for node in graph.classes().filter(|_| !program.ticks.is_empty()).flat_map(|class| &class.nodes) {
+        if let Some(Logical::Trigger { batch }) = encoded.logical(node)
+            && program.operator(*batch).inputs.iter().all(keeps)
+        {
+            streams.push(graph.find(node.children[0]));
+        }
+    }
+    reached(streams, |class| {
+        let inputs = graph[class].nodes.iter().filter_map(|node| encoded.passed(node));
+        inputs.filter(|input| graph[*input].data.stream().order == Order::None).collect()
+    })
+}
+
+/// The streams that carry the items of a `source_iter` to an operator of the same location that depends on timing.
+fn first_items(encoded: &Encoded) -> FxHashSet<Id> {
+    let (graph, program) = (&encoded.graph, encoded.program());
+    let is_source = |id: &OperatorId| matches!(program.operator(*id).op, Op::SourceIter { .. });
+    let sources = program.operator_ids().filter(is_source).filter(|_| encoded.conditions.hold(Condition::ItemsFirst));
+    let mut open: Vec<Id> = sources.flat_map(|id| encoded.classes_of(id)).collect();
+    let (mut carrying, mut read) = (FxHashSet::default(), Vec::new());
+    while let Some(class) = open.pop() {
+        if !carrying.insert(class) {
+            continue;
+        }
+        for reader in graph[class].parents().map(|parent| graph.find(parent)) {
+            let reads = |node: &&Node| node.children.iter().any(|child| graph.find(*child) == class);
+            for node in graph[reader].nodes.iter().filter(reads) {
+                let Some(logical) = encoded.logical(node) else { continue };
+                let (waits, goes_on) = match logical {
+                    Logical::Trigger { .. } => (true, false),
+                    Logical::Hop { .. } | Logical::Argument { .. } | Logical::Sink { .. } => (false, false),
+                    Logical::ArrivalOrder { .. } | Logical::Keyed(Op::Quorum { until: Some(_), .. }) => (true, true),
+                    // A pair exists at the start only if both of its halves do.
+                    Logical::Keyed(Op::Join { .. }) | Logical::Whole(Op::CrossProduct) => {
+                        let both = node.children[..2].iter().all(|side| carrying.contains(&graph.find(*side)));
+                        (node.children.len() > 2, both)
+                    }
+                    _ => (false, true),
+                };
+                read.extend(waits.then_some(class));
+                open.extend(goes_on.then_some(reader));
+            }
+        }
+    }
+    reached(read, |class| {
+        let inputs = graph[class].nodes.iter().flat_map(|node| &node.children).map(|child| graph.find(*child));
+        inputs.filter(|input| carrying.contains(input)).collect()
+    })
+}

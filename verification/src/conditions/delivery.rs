@@ -1,0 +1,212 @@
+//! The delivery promises: each sender's order is kept, watermarks stay behind their data, and `source_iter` comes first.
+//!
+//! Equal terms do not show any of these, because a term has no order between senders and none between two streams. So the checker
+//! finds in the source what relies on them, and follows the same elements through the plan.
+
+mod bundles;
+mod items;
+mod senders;
+
+use super::Placing;
+use crate::asserted_facts::Same;
+use crate::encode::View;
+use crate::kernel::terms::TermId;
+use std::collections::BTreeSet;
+use suki_ir::{Op, OperatorId, Order};
+
+/// The class of each operator's term, in the source and in the plan. Empty if the programs have no terms.
+#[derive(Default)]
+pub struct Classes {
+    source: Vec<TermId>,
+    plan: Vec<TermId>,
+}
+
+impl Classes {
+    /// Looks up the classes under the equalities that the certificate proves.
+    pub fn of(same: &mut Same<'_>) -> Self {
+        let [source, plan] =
+            [same.logic, same.planned].map(|side| side.terms.iter().map(|term| same.classes.class(*term)).collect());
+        Self { source, plan }
+    }
+
+    fn are_equal(&self, written: OperatorId, planned: OperatorId) -> bool {
+        self.source.get(written.index()).is_some_and(|class| self.plan.get(planned.index()) == Some(class))
+    }
+}
+
+/// An operator of the plan that breaks a promise, with the reason.
+type Broken = (OperatorId, String);
+
+/// The effect of an operator on the order and the timing of elements.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Flow {
+    /// Elements of clients, in the order of each.
+    Input,
+    /// The items of a `source_iter`.
+    Items,
+    /// The records of a log, in the order in which they were written.
+    Recover,
+    /// Handles each element by itself, and keeps the order.
+    Each,
+    /// Like `Each`, and shows the elements to people.
+    Inspect,
+    /// Like `Each`, after a wait for the disk.
+    Log,
+    /// A running value, whose snapshots show which elements it has seen.
+    Running,
+    /// A hop.
+    Hop,
+    /// A move.
+    Move,
+    /// `arrival_order`.
+    Choice,
+    /// `scan`.
+    Scan,
+    /// Any other operator whose result depends on the order of its input.
+    Sequence,
+    /// `batch` or `snapshot`.
+    Entry,
+    /// An output.
+    Output,
+    /// `unordered`.
+    Unordered,
+    /// `union`.
+    Union,
+    /// Pairs of two inputs.
+    Pairs,
+    /// Pairs of two inputs, and a watermark.
+    PairsUntil,
+    /// Votes, and a watermark.
+    VotesUntil,
+    /// Neither keeps an order outside ticks nor depends on timing.
+    Other,
+}
+
+fn flow(op: &Op) -> Flow {
+    match op {
+        Op::Input { .. } => Flow::Input,
+        Op::SourceIter { .. } => Flow::Items,
+        Op::Recover { .. } | Op::RecoverPart { .. } => Flow::Recover,
+        Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::FlatMap(_) | Op::KeyBy(_) => Flow::Each,
+        Op::Inspect(_) => Flow::Inspect,
+        Op::PersistTo { .. } => Flow::Log,
+        Op::Fold { .. } | Op::Reduce(_) | Op::Count | Op::Max | Op::Min => Flow::Running,
+        Op::Send { .. } | Op::Broadcast { .. } | Op::Demux { .. } => Flow::Hop,
+        Op::Exchange { .. } | Op::Gather { .. } | Op::Replicate { .. } => Flow::Move,
+        Op::ArrivalOrder => Flow::Choice,
+        Op::Scan { .. } => Flow::Scan,
+        Op::Deal { .. } | Op::Enumerate | Op::First | Op::Last => Flow::Sequence,
+        Op::Batch(_) | Op::Snapshot(_) => Flow::Entry,
+        Op::Output { .. } => Flow::Output,
+        Op::Unordered => Flow::Unordered,
+        Op::Union => Flow::Union,
+        Op::Join { until: None } | Op::CrossProduct => Flow::Pairs,
+        Op::Join { until: Some(_) } => Flow::PairsUntil,
+        Op::Quorum { until: Some(_), .. } => Flow::VotesUntil,
+        Op::Interval { .. } | Op::Random { .. } | Op::Values | Op::Keys | Op::Entries => Flow::Other,
+        Op::Quorum { until: None, .. } | Op::Unique | Op::Merge => Flow::Other,
+        Op::AllTicks | Op::AllTicksAtomic | Op::EndAtomic | Op::FirstTick(_) | Op::Persist | Op::Sort => Flow::Other,
+        Op::Delta | Op::AntiJoin | Op::UnwrapOr | Op::DeferTick { .. } | Op::CrossSingleton => Flow::Other,
+        Op::FilterIfSome | Op::FilterIfNone => Flow::Other,
+    }
+}
+
+impl Flow {
+    fn has_watermark(self) -> bool {
+        matches!(self, Flow::PairsUntil | Flow::VotesUntil)
+    }
+
+    fn is_channel(self) -> bool {
+        matches!(self, Flow::Hop | Flow::Move)
+    }
+}
+
+/// A program with the readers of each stream.
+struct Graph<'a> {
+    view: &'a View<'a>,
+    readers: Vec<Vec<OperatorId>>,
+}
+
+impl<'a> Graph<'a> {
+    fn of(view: &'a View<'a>) -> Self {
+        Self { view, readers: view.program.consumers() }
+    }
+
+    fn ids(&self) -> impl Iterator<Item = OperatorId> + use<'a> {
+        self.view.program.operator_ids()
+    }
+
+    fn op(&self, id: OperatorId) -> &'a Op {
+        &self.view.program.operator(id).op
+    }
+
+    fn flow(&self, id: OperatorId) -> Flow {
+        flow(self.op(id))
+    }
+
+    fn inputs(&self, id: OperatorId) -> &'a [OperatorId] {
+        &self.view.program.operator(id).inputs
+    }
+
+    fn is_outside_ticks(&self, id: OperatorId) -> bool {
+        self.view.streams[id.index()].group().is_none()
+    }
+
+    fn is_ordered(&self, id: OperatorId) -> bool {
+        let stream = &self.view.streams[id.index()];
+        stream.order != Order::None && !stream.shape.is_running()
+    }
+
+    /// Whether the result has the order of the only input.
+    fn keeps_order(&self, id: OperatorId) -> bool {
+        let flow = self.flow(id);
+        let keeps = matches!(flow, Flow::Each | Flow::Inspect | Flow::Log | Flow::Running) || flow.is_channel();
+        keeps && self.is_outside_ticks(id)
+    }
+}
+
+/// Returns `from` and all operators that `next` leads to.
+fn reached<I: IntoIterator<Item = OperatorId>>(
+    from: impl IntoIterator<Item = OperatorId>,
+    next: impl Fn(OperatorId) -> I,
+) -> BTreeSet<OperatorId> {
+    let (mut found, mut open) = (BTreeSet::new(), Vec::from_iter(from));
+    while let Some(id) = open.pop() {
+        if found.insert(id) {
+            open.extend(next(id));
+        }
+    }
+    found
+}
+
+impl Placing<'_> {
+    /// Returns the operators of the plan that break a delivery promise of the source.
+    pub(super) fn broken_promises(&self, logic: &View<'_>, classes: &Classes) -> Vec<Broken> {
+        if logic.program == self.view.program {
+            return Vec::new();
+        }
+        let (source, plan) = (Graph::of(logic), Graph::of(self.view));
+        let senders = senders::in_order(&source);
+        let mut broken = items::overtaken(&plan);
+        let mut forks = Vec::new();
+        for bundle in bundles::of(&source, &senders) {
+            for ends in bundle.ends_in(&plan, classes) {
+                match bundle.follow((&source, &plan), classes, ends) {
+                    Ok(roots) => forks.extend(roots),
+                    Err(found) => broken.push(found),
+                }
+            }
+        }
+        let read = senders::read(&source, forks.iter().map(|(written, _)| *written));
+        let chosen = plan.ids().filter(|id| matches!(plan.flow(*id), Flow::Choice | Flow::Entry)).filter_map(|id| {
+            let origin = self.view.origins[id.index()]
+                .filter(|origin| source.flow(*origin) == Flow::Entry || read.contains(origin))?;
+            Some((*source.inputs(origin).first()?, *plan.inputs(id).first()?))
+        });
+        let streams = chosen.chain(forks).filter(|(written, _)| senders.contains(written));
+        broken.extend(streams.filter_map(|(_, planned)| self.keeps_senders(&plan, planned).err()));
+        broken.sort();
+        broken.dedup();
+        broken
+    }
+}

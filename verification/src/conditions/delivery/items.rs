@@ -1,0 +1,28 @@
+//! The items of a `source_iter` are handled before any input of their location.
+
+use super::{Broken, Flow, Graph, reached};
+use std::collections::BTreeSet;
+use suki_ir::OperatorId;
+
+/// Returns the operators that depend on timing, and that items reach through a move.
+pub(super) fn overtaken(plan: &Graph<'_>) -> Vec<Broken> {
+    let mut carrying = BTreeSet::new();
+    let mut open: Vec<OperatorId> = plan.ids().filter(|id| plan.flow(*id) == Flow::Items).collect();
+    while let Some(id) = open.pop() {
+        if carrying.insert(id) {
+            open.extend(plan.readers[id.index()].iter().filter(|reader| match plan.flow(**reader) {
+                Flow::Hop | Flow::Entry => false,
+                // A pair exists at the start only if both of its halves do.
+                Flow::Pairs | Flow::PairsUntil => plan.inputs(**reader)[..2].iter().all(|side| carrying.contains(side)),
+                _ => true,
+            }));
+        }
+    }
+    let readers = |id: OperatorId| plan.readers[id.index()].iter().copied();
+    let moves = carrying.iter().copied().filter(|id| plan.flow(*id) == Flow::Move);
+    let late = reached(moves, |id| readers(id).filter(|reader| carrying.contains(reader)));
+    let waits =
+        |id: &OperatorId| matches!(plan.flow(*id), Flow::Choice | Flow::Entry) || plan.flow(*id).has_watermark();
+    let reason = "the items of a source_iter are moved, so that inputs may overtake them";
+    late.into_iter().flat_map(readers).filter(waits).map(|id| (id, reason.into())).collect()
+}
