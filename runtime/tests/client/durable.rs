@@ -274,6 +274,8 @@ impl Drop for Pair {
 fn spawn(test: &str, process: usize, folder: &Path, is_later: bool) -> Child {
     let mut command = Command::new(std::env::current_exe().expect("it is this program"));
     command.args(["--exact", test, "--nocapture"]).env(VARIABLE, format!("{process} {}", folder.display()));
+    // Otherwise glibc keeps about 64 MiB of freed memory after long values, which would look like a leak.
+    command.env("MALLOC_MMAP_THRESHOLD_", "1048576");
     if is_later {
         command.env(IS_LATER, "yes");
     }

@@ -4,6 +4,7 @@ mod application;
 #[path = "../processes/authority.rs"]
 #[allow(dead_code, reason = "other tests use the rest")]
 mod authority;
+mod campaign;
 mod durable;
 mod notebook;
 mod redirects;
