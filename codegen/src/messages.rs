@@ -7,6 +7,7 @@ use crate::program_items::{derives, items};
 use crate::types::{SCALARS, arguments};
 use quote::{ToTokens, quote};
 use std::collections::{BTreeMap, BTreeSet};
+use suki_ir::check::transparency;
 use suki_ir::{LocationKind, Program, Span};
 use syn::visit_mut::VisitMut;
 
@@ -75,7 +76,22 @@ pub(crate) fn probe_items(program: &Program) -> Vec<(String, Span)> {
         spans.extend(std::iter::repeat_n(item.span, parsed));
     }
     let items = with_derives(program, false);
-    items.into_iter().map(|item| item.to_token_stream().to_string()).zip(spans).collect()
+    let items = items.into_iter().zip(spans).filter(|(item, _)| !needs_serde(item));
+    items.map(|(item, span)| (item.to_token_stream().to_string(), span)).collect()
+}
+
+/// Returns whether an item is a codec, or an import for one. The probe has no serde, and encodes nothing.
+fn needs_serde(item: &syn::Item) -> bool {
+    let signature = match item {
+        syn::Item::Use(item) => item.tree.to_token_stream(),
+        syn::Item::Impl(item) => item.trait_.as_ref().map(|(_, path, _)| path).to_token_stream(),
+        syn::Item::Fn(item) => item.sig.generics.params.to_token_stream(),
+        _ => return false,
+    };
+    let words = ["serde", "Serialize", "Deserialize", "Serializer", "Deserializer"];
+    let is_bound_by_data = |word: &str| matches!(item, syn::Item::Fn(_)) && !word.ends_with("izer");
+    let text = signature.to_string();
+    text.split([' ', '{', '}', ',']).any(|word| words.contains(&word) && !is_bound_by_data(word))
 }
 
 /// All items, public and with derives; `wire` adds those for messages.
@@ -84,6 +100,13 @@ fn with_derives(program: &Program, wire: bool) -> Vec<syn::Item> {
     let forbidden = forbidden(&items);
     let implemented = implemented(&items);
     for item in &mut items {
+        if let syn::Item::Use(syn::ItemUse { attrs, .. })
+        | syn::Item::Type(syn::ItemType { attrs, .. })
+        | syn::Item::Struct(syn::ItemStruct { attrs, .. })
+        | syn::Item::Enum(syn::ItemEnum { attrs, .. }) = item
+        {
+            attrs.retain(|attribute| !attribute.path().is_ident(transparency::ATTRIBUTE));
+        }
         let (name, attributes) = match item {
             syn::Item::ExternCrate(item) => {
                 // Its version is in the manifest.

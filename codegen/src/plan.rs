@@ -7,8 +7,11 @@ use crate::shadow::is_shadowed;
 use crate::source::Source;
 use crate::state::{Hop, hops};
 use crate::types::Types;
+use proc_macro2::TokenStream;
+use quote::quote;
 use std::cell::OnceCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use suki_ir::check::transparency;
 use suki_ir::dataflow::Dataflow;
 pub(crate) use suki_ir::dataflow::Edge;
 use suki_ir::{Kind, LocationId, LocationKind, Op, Operator, OperatorId, Program, Shape, Stream, TickId};
@@ -34,6 +37,8 @@ pub(crate) struct Plan<'a> {
     pub frees: Vec<bool>,
     /// Whether processes count the elements of named streams.
     pub counts: bool,
+    /// The channels whose elements are transparent by a declaration, with the declared types.
+    declared_channels: BTreeMap<OperatorId, BTreeSet<String>>,
     hops: OnceCell<Vec<Hop>>,
 }
 
@@ -45,6 +50,7 @@ impl<'a> Plan<'a> {
         let Declared { own: declared, functions, .. } = Declared::of(program);
         let (names, forms) = (Names::of(program), Forms::of(&items(program)));
         Self {
+            declared_channels: transparency::declared_channels(program, &streams),
             program,
             types,
             source,
@@ -60,6 +66,14 @@ impl<'a> Plan<'a> {
             counts: false,
             hops: OnceCell::new(),
         }
+    }
+
+    /// Returns a statement that checks the declarations of a channel's type on `element`, which is about to be sent.
+    pub fn round_trip(&self, id: OperatorId, element: &TokenStream) -> Option<TokenStream> {
+        let declared = transparency::listed(self.declared_channels.get(&id)?);
+        let ty = crate::closures::payload(self, id);
+        let (read, written) = (self.forms.reader(&ty).0, self.forms.written(&ty, element));
+        Some(quote!(suki_runtime::wire::check_round_trip::<#read>(&#element, #written, #declared);))
     }
 
     /// The same plan with processes that count.

@@ -348,7 +348,12 @@ impl Glue<'_> {
         let plan = self.plan;
         let (op, outputs) = (plan.op(id), self.role(at).outputs);
         let field = print::ident(&network::channel_name(plan, id));
-        let drain = quote!(self.#outputs.#field.drain(..));
+        let mut drain = quote!(self.#outputs.#field.drain(..));
+        if let Some(check) = plan.round_trip(id, &quote!(*x)) {
+            let is_addressed = !op.closures().is_empty() || matches!(op, Op::Demux { .. });
+            let sent = if is_addressed { quote!((.., x)) } else { quote!(x) };
+            drain = quote!(#drain.inspect(|#sent| { #check }));
+        }
         let number = Literal::u16_unsuffixed(channel(plan, id));
         let to = target(plan, id);
         let to_role = Literal::u16_unsuffixed(role(to));

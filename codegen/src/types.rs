@@ -33,6 +33,16 @@ impl Types {
         Some(types)
     }
 
+    /// Compares the types of an operator with those of an operator of another program, and returns the first pair that differs.
+    ///
+    /// Both must be [`inferred`](Self::inferred), or both probed: the probe prints paths.
+    pub fn difference(&self, id: OperatorId, other: &Types, other_id: OperatorId) -> Option<[String; 2]> {
+        let pairs = [(&self.elements, &other.elements), (&self.states, &other.states)].into_iter();
+        let mut pairs = pairs.filter_map(|(own, others)| Some([own.get(&id)?, others.get(&other_id)?]));
+        let pair = pairs.find(|[own, other]| own != other)?;
+        Some(pair.map(|ty| suki_ir::text::tokens(ty.to_token_stream())))
+    }
+
     /// As much as a program says of the types in it, for its manifest: the rest only its own crate knows.
     pub(crate) fn said(program: &Program) -> Self {
         let (mut types, streams) = (Self::empty(program), suki_ir::infer(program).0);

@@ -10,6 +10,17 @@ const KNOWN: [&str; 3] = ["serde", "default", "was"];
 
 /// Removes these attributes, for code without serde.
 pub(crate) fn strip(items: &mut [Item]) {
+    let strip = |attributes: &mut Vec<Attribute>| attributes.retain(|attribute| !attribute.path().is_ident("serde"));
+    for item in items.iter_mut() {
+        match item {
+            Item::Struct(item) => strip(&mut item.attrs),
+            Item::Enum(item) => {
+                strip(&mut item.attrs);
+                item.variants.iter_mut().for_each(|variant| strip(&mut variant.attrs));
+            }
+            _ => {}
+        }
+    }
     each_field(items, &mut |_, field| {
         field.attrs.retain(|attribute| !KNOWN.iter().any(|known| attribute.path().is_ident(known)));
     });

@@ -24,6 +24,9 @@ const DYNAMIC: &str = "\n[features]\n# The closures as functions of values, for 
 /// Settings of every workspace: no lints for the embedded runtime, and short build times without losing much speed.
 const WORKSPACE: &str = "\n[workspace.lints]\n\n[profile.release]\ncodegen-units = 4\npanic = \"abort\"\n\n\
     [profile.dev]\ndebug = false\n\n\
+    # A plan may compute a closure earlier than its program does, so arithmetic wraps in every profile.\n\
+    [profile.dev.package.closures]\noverflow-checks = false\n\n\
+    [profile.dev.package.messages]\noverflow-checks = false\n\n\
     # What is measured: the fastest code, built at leisure.\n\
     [profile.measure]\ninherits = \"release\"\nlto = \"fat\"\ncodegen-units = 1\n";
 

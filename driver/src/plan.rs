@@ -2,7 +2,7 @@
 
 use crate::{Options, PlanError, Request};
 use suki_cost_model::Estimate;
-use suki_ir::Program;
+use suki_ir::{OperatorId, Program};
 use suki_optimizer::{Goal, Outcome, RefusedCandidate};
 use suki_rewrites::Certificate;
 use suki_verification::Checked;
@@ -49,6 +49,13 @@ impl CheckedPlan {
     /// Why both mean the same.
     pub fn certificate(&self) -> &Certificate {
         &self.outcome.certificate
+    }
+
+    /// Returns the streams that the certificate equates, as pairs of an operator of the plan and one of the source.
+    pub fn equated(&self) -> Vec<(OperatorId, OperatorId)> {
+        // The checker has accepted this certificate before.
+        let permissions = self.request.permissions();
+        suki_verification::equated(self.source(), self.program(), self.certificate(), permissions).unwrap_or_default()
     }
 
     /// The certificate as JSON, as `suki-opt verify` reads it.

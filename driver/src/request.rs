@@ -53,6 +53,10 @@ impl Request {
         &self.regions
     }
 
+    pub(crate) fn permissions(&self) -> &Permissions {
+        &self.permissions
+    }
+
     /// The program, without the placement that it may have had, and with the [regions](Self::regions) that were chosen.
     pub fn program(&self) -> &Program {
         &self.program

@@ -1,13 +1,17 @@
 //! Quoted Rust: closures and types, kept as canonical token text.
 
-use crate::Span;
 use crate::limits::CLOSURES_PARSED_MAX;
+use crate::{OperatorId, Span};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::cell::RefCell;
 use std::collections::HashMap;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::rc::Rc;
+
+/// The comment around the number of an operator, in [`Quoted::with_origin`].
+const ORIGIN_START: &str = " /* ";
+const ORIGIN_END: &str = " */";
 
 thread_local! {
     /// The closures that this thread has parsed, by their text: syntax trees cannot be sent to other threads.
@@ -128,6 +132,27 @@ impl Quoted {
             None => text.push_str(&self.text),
         }
         Self { text, span: self.span }
+    }
+
+    /// Marks the closure as that of the operator `origin`, so that it equals no closure of another operator.
+    ///
+    /// Rust infers types from the context, so equal text may denote different functions. The mark is a comment: it changes
+    /// the identity of the closure and not its syntax tree. Marks occur in terms and certificates, never in programs.
+    ///
+    /// ```
+    /// let closure = suki_ir::Closure::from_canonical("|x| x.into()", suki_ir::Span::NONE);
+    /// let marked = closure.with_origin(suki_ir::OperatorId(7));
+    /// assert!(marked != closure && marked.parsed() == closure.parsed());
+    /// assert_eq!(marked.without_origin(), Some((closure, suki_ir::OperatorId(7))));
+    /// ```
+    pub fn with_origin(&self, origin: OperatorId) -> Self {
+        Self { text: format!("{}{ORIGIN_START}{}{ORIGIN_END}", self.text, origin.0), span: self.span }
+    }
+
+    /// Splits off the mark of [`with_origin`](Self::with_origin), if there is one.
+    pub fn without_origin(&self) -> Option<(Self, OperatorId)> {
+        let (text, origin) = self.text.strip_suffix(ORIGIN_END)?.rsplit_once(ORIGIN_START)?;
+        Some((Self::from_canonical(text, self.span), OperatorId(origin.parse().ok()?)))
     }
 
     /// The type's syntax tree.

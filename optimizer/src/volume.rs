@@ -58,7 +58,8 @@ impl Volumes {
     /// Fills in streams next to known ones, and where nothing else is known supposes that operators drop nothing; whether
     /// any was.
     fn spread(&mut self, encoded: &Encoded) -> bool {
-        let (mut found, mut whole, mut supposed) = (Vec::new(), Vec::new(), Vec::new());
+        // By how sure they are: what must hold, then the input and the result of maps, then those of other stages.
+        let (mut found, mut guessed) = (Vec::new(), [const { Vec::new() }; 4]);
         for class in encoded.graph.classes() {
             for node in &class.nodes {
                 match encoded.logical(node) {
@@ -69,13 +70,20 @@ impl Volumes {
                         let senders = encoded.program().members(*from).max(1);
                         found.extend(self.sent(encoded, (class.id, node), copies, senders));
                     }
-                    Some(Logical::Forget | Logical::Stateless(_)) => {
+                    Some(head @ (Logical::Forget | Logical::Stateless(_))) => {
                         let (child, below) = self.known(encoded, node.children[0]);
-                        match (self.0.get(&class.id), below) {
-                            (None, Some(volume)) => supposed.push((class.id, sized(encoded, volume, child, class.id))),
-                            (Some(volume), None) => whole.push((child, sized(encoded, *volume, class.id, child))),
-                            _ => {}
-                        }
+                        let (stream, volume) = match (self.0.get(&class.id), below) {
+                            (None, Some(volume)) => (class.id, sized(encoded, volume, child, class.id)),
+                            (Some(volume), None) => (child, sized(encoded, *volume, class.id, child)),
+                            _ => continue,
+                        };
+                        let Logical::Stateless(stages) = head else {
+                            found.push((stream, volume));
+                            continue;
+                        };
+                        let selects = |stage: &Op| matches!(stage, Op::Filter(_) | Op::FilterMap(_) | Op::FlatMap(_));
+                        let rank = 2 * usize::from(stages.iter().any(selects)) + usize::from(stream != child);
+                        guessed[rank].push((stream, volume));
                     }
                     Some(Logical::Argument { .. }) => {
                         let (child, below) = self.known(encoded, node.children[0]);
@@ -94,7 +102,7 @@ impl Volumes {
             }
         }
         // An operator may also make many of one: what is known of its input otherwise comes first.
-        let mut found = [found, whole, supposed].into_iter().find(|found| !found.is_empty()).unwrap_or_default();
+        let mut found = std::iter::once(found).chain(guessed).find(|found| !found.is_empty()).unwrap_or_default();
         found.sort_by_key(|(stream, _)| *stream);
         let before = self.0.len();
         for (stream, volume) in found {

@@ -30,7 +30,8 @@ pub struct Certificate {
     /// The hops of the source that are feedback variables, ascending.
     pub variables: Vec<OperatorId>,
     /// Which operator of the source an operator of the plan is, ascending by the plan's. Listed: sources, sinks,
-    /// `arrival_order`, `persist_to`, `batch`, `all_ticks`, `defer_tick`, and hops on cycles.
+    /// `arrival_order`, `persist_to`, `batch`, `all_ticks`, `defer_tick`, hops on cycles, and operators with the text of another
+    /// whose types rustc may infer differently. In terms, the first closure of the latter ends with its origin in a comment.
     pub origins: Vec<Origin>,
     /// One for each operator of the plan, in its order.
     pub placements: Vec<Placement>,

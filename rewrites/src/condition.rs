@@ -37,6 +37,14 @@ pub enum Condition {
     InductiveFacts,
     /// Two fault domains are merged only with the author's word.
     AuthorAllowsFusion,
+    /// An operator whose type rustc infers from its readers is not merged, copied or rewritten, and neither are these readers.
+    ClosedTypes,
+    /// A plan adds, crosses and routes channels only for types whose encoding loses nothing.
+    TransparentTypes,
+    /// A plan keeps no elements that the program frees or never keeps.
+    StateIsFreed,
+    /// A closure that may panic runs only on the elements, and in the fault domain, where the program runs it.
+    TotalClosures,
     /// The elements of one sender reach a state in order: stages on the way are spread by the sender, and paths that meet again at
     /// a tick have no channel of their own.
     SenderOrder,
@@ -52,7 +60,7 @@ impl Condition {
         [Condition::SenderOrder, Condition::WatermarkBehindData, Condition::ItemsFirst];
 
     /// All conditions of the rule table.
-    pub const ALL: [Condition; 15] = [
+    pub const ALL: [Condition; 19] = [
         Condition::StateInFamily,
         Condition::OrderOnWire,
         Condition::KeyDetermined,
@@ -68,6 +76,10 @@ impl Condition {
         Condition::OwnIdStays,
         Condition::InductiveFacts,
         Condition::AuthorAllowsFusion,
+        Condition::ClosedTypes,
+        Condition::TransparentTypes,
+        Condition::StateIsFreed,
+        Condition::TotalClosures,
     ];
 }
 

@@ -4,6 +4,7 @@
 //! lose elements: what is behind it is a function of what has arrived. Moves of a plan
 //! disappear and helpers stand for their family, so a plan encodes to the logic of its source.
 
+mod constraints;
 mod declared;
 mod delivery;
 pub(crate) mod live_fields;
@@ -20,6 +21,7 @@ use crate::limits::UNIONS_PASSED_MAX;
 use crate::lineage::{Known, Value};
 use crate::ticks::{Edges, Split};
 use crate::{HopKind, Key, Logical, Role};
+pub use constraints::{Constraints, opaque_hops, twins};
 use egg::Id;
 use placement_index::PlacementIndex;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -30,7 +32,7 @@ pub use structure::variables;
 use structure::{
     Crossing, TickOperators, home_op, is_lossy, is_made_by_entry, own_equality, recovering, shared, ticks,
 };
-use suki_ir::check::Vocabulary;
+use suki_ir::check::{Closedness, Transparency, Vocabulary};
 use suki_ir::delivery::Delivery;
 use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Order, Program, Shape, Stream, TickId, Ty};
 
@@ -42,7 +44,8 @@ pub struct Encoded {
     pub written: usize,
     /// The class of each operator's stream; none for operators that no output needs.
     pub classes: Vec<Option<Id>>,
-    /// The classes of all sinks, in order of the operators, and of logs and inspections that nothing reads.
+    /// The classes of all sinks, in order of the operators, and of logs and inspections that nothing reads; then of
+    /// unneeded operators that may decide the type of an open stream.
     pub sinks: Vec<Id>,
     /// Each feedback variable with the class of its definition, ascending.
     pub definitions: Vec<(OperatorId, Id)>,
@@ -67,10 +70,16 @@ pub struct Encoded {
     /// Classes whose readers are not rewritten.
     frozen: Vec<Id>,
     settled: PlacementIndex,
+    /// The operators whose closures do not decide their result types.
+    undecided: FxHashMap<Op, Closedness>,
+    transparency: Transparency,
+    transparent: Known<Rc<Ty>, bool>,
+    /// By stages and input type: whether they cannot panic.
+    total: Known<(Vec<Op>, Rc<Ty>), bool>,
 }
 
 impl Encoded {
-    /// The source program.
+    /// The source program, with the closures of [`twins`] marked.
     pub fn program(&self) -> &Program {
         &self.graph.analysis.program
     }
@@ -167,8 +176,11 @@ pub fn encode(program: &Program, streams: &[Stream]) -> Encoded {
 
 /// Encodes with some conditions dropped: for tests that show what they are for.
 pub fn encode_with(program: &Program, streams: &[Stream], conditions: Conditions) -> Encoded {
-    let program = Rc::new(program.clone());
-    let vocabulary = Vocabulary::of(&program);
+    let vocabulary = Vocabulary::of(program);
+    let constraints = constraints::constraints(program, &vocabulary, conditions);
+    let mut program = program.clone();
+    let undecided = constraints::mark_twins(&mut program, &constraints);
+    let program = Rc::new(program);
     let mut encoder = Encoder {
         graph: Graph::new(Context::new(program.clone(), streams)),
         kept: live_fields::live_fields(&program, streams, &vocabulary),
@@ -178,6 +190,7 @@ pub fn encode_with(program: &Program, streams: &[Stream], conditions: Conditions
         delivery: Delivery::of(&program, streams),
         classes: vec![None; program.operators.len()],
         definitions: Vec::new(),
+        constraints,
         conditions,
         vocabulary,
         program,
@@ -193,8 +206,15 @@ pub fn encode_with(program: &Program, streams: &[Stream], conditions: Conditions
         }
     }
     encoder.define_variables();
+    while let Some(id) = constraints::unneeded_reader(&encoder.program, streams, &encoder.constraints, &encoder.classes)
+    {
+        sinks.push(encoder.build(id));
+        encoder.define_variables();
+    }
     encoder.graph.rebuild();
-    let edges = Edges::of(&encoder.program, streams, &encoder.graph.analysis.lineage, conditions);
+    encoder.graph.analysis.vocabulary = Some(Rc::new(encoder.vocabulary.clone()));
+    let lineage = &encoder.graph.analysis.lineage;
+    let edges = Edges::of(&encoder.program, streams, lineage, &encoder.constraints, conditions);
     let encoded = Encoded {
         written: encoder.graph.nodes().len(),
         graph: encoder.graph,
@@ -204,6 +224,10 @@ pub fn encode_with(program: &Program, streams: &[Stream], conditions: Conditions
         conditions,
         keeps_closures: false,
         own_equality: own_equality(&encoder.program),
+        transparency: Transparency::of(&encoder.program, &encoder.vocabulary),
+        transparent: Known::default(),
+        total: Known::default(),
+        undecided,
         vocabulary: encoder.vocabulary,
         edges,
         asked: FxHashMap::default(),
@@ -225,6 +249,7 @@ struct Encoder {
     delivery: Delivery,
     classes: Vec<Option<Id>>,
     definitions: Vec<(OperatorId, Id)>,
+    constraints: Vec<Constraints>,
     conditions: Conditions,
     vocabulary: Vocabulary,
     /// What is read of each operator's elements, where that is worth to be sent alone.
@@ -415,6 +440,8 @@ impl Encoder {
         if *facts.element != stream.element {
             facts.element = shared(&mut self.types, facts.element.merged(&stream.element));
         }
+        facts.inferred = facts.element.clone();
+        facts.constraints = facts.constraints.and(self.constraints[id.index()]);
         if facts.kept.is_none() {
             facts.kept.clone_from(&self.kept[id.index()]);
         }
@@ -427,7 +454,7 @@ impl Encoder {
     /// Builds the definition of every variable that is reached, and of those that these reach.
     fn define_variables(&mut self) {
         let variables: Vec<OperatorId> = self.program.operator_ids().filter(|id| self.variables[id.index()]).collect();
-        let mut defined: FxHashSet<OperatorId> = FxHashSet::default();
+        let mut defined: FxHashSet<OperatorId> = self.definitions.iter().map(|(variable, _)| *variable).collect();
         loop {
             let reached = |id: &&OperatorId| self.classes[id.index()].is_some() && !defined.contains(*id);
             let open: Vec<OperatorId> = variables.iter().filter(reached).copied().collect();

@@ -1,11 +1,13 @@
 //! The e-graph's analysis: facts about classes. Every fact is about histories, so equal terms share all of them.
 
 use crate::dependency::{Fields, confirmed_image, keys_image};
+use crate::encode::Constraints;
 use crate::language::{Head, Node, Payloads, PlaceId};
-use crate::lineage::{Memo, Value};
+use crate::lineage::{Known, Memo, Value};
 use crate::{HopKind, Logical};
 use egg::{Analysis, DidMerge, EGraph, Id};
 use std::rc::Rc;
+use suki_ir::check::{Vocabulary, stage_type};
 use suki_ir::op::{ResultOrder, Timing};
 use suki_ir::{LocationId, LocationKind, Op, OperatorId, Order, Program, Stream, TickId, Ty};
 
@@ -27,6 +29,10 @@ pub struct Context {
     pub unknown: Rc<Ty>,
     /// Classes that are new or have changed, until somebody takes them: whoever applies rules looks at these again.
     pub learnt: Vec<Id>,
+    /// The items by which derived streams are typed; none while the program itself is encoded, whose types are known.
+    pub(crate) vocabulary: Option<Rc<Vocabulary>>,
+    /// Result types of stateless operators, by operator and input type.
+    stage_types: Known<(Op, Rc<Ty>), Rc<Ty>>,
 }
 
 impl Context {
@@ -39,6 +45,8 @@ impl Context {
             streams: Rc::new(streams.to_vec()),
             unknown: Rc::new(Ty::Unknown),
             learnt: Vec::new(),
+            vocabulary: None,
+            stage_types: Known::default(),
         }
     }
 }
@@ -67,6 +75,11 @@ pub struct StreamFacts {
     pub timed: bool,
     /// The element type as far as it is known.
     pub element: Rc<Ty>,
+    /// The element type that inference would find in a plan. Unlike `element`, it is known of derived streams, too; it decides
+    /// whether they can be sent, and affects no estimate.
+    pub inferred: Rc<Ty>,
+    /// What rules must preserve besides the meaning.
+    pub constraints: Constraints,
     /// Functional dependencies between fields, at most [`crate::limits::DEPENDENCIES_MAX`].
     pub dependencies: Vec<Dependency>,
     /// Sets of fields on which no two elements agree, at most [`crate::limits::KEYS_PER_STREAM_MAX`]. Then no element
@@ -117,7 +130,10 @@ impl Analysis<Node> for Context {
                 let arrives = matches!(logical, Logical::Hop { .. }) || (passed_on && facts.arrives);
                 let keys = keys(graph, logical, &node.children);
                 let pared = is_pared(graph, logical, &node.children);
-                Facts::Logical(StreamFacts { keys, kept: None, arrives, pared, ..facts })
+                let inferred = inferred(graph, logical, &node.children);
+                // A stream without its order is yielded by the same operator of a plan.
+                let constraints = if *logical == Logical::Forget { facts.constraints } else { Constraints::default() };
+                Facts::Logical(StreamFacts { keys, kept: None, arrives, pared, inferred, constraints, ..facts })
             }
             Head::At(place) => Facts::Located(place, Some(graph.find(node.children[0]))),
             // The demand that names the class says which stream it is.
@@ -163,6 +179,10 @@ fn merge_streams(a: &mut StreamFacts, b: StreamFacts) -> DidMerge {
     if a.element != b.element {
         a.element = Rc::new(a.element.merged(&b.element));
     }
+    if a.inferred != b.inferred {
+        a.inferred = Rc::new(a.inferred.merged(&b.inferred));
+    }
+    a.constraints = a.constraints.and(b.constraints);
     for dependency in &b.dependencies {
         if !a.dependencies.contains(dependency) && a.dependencies.len() < crate::limits::DEPENDENCIES_MAX {
             a.dependencies.push(dependency.clone());
@@ -193,6 +213,8 @@ fn logical_facts(graph: &Graph, logical: &Logical, children: &[Id]) -> StreamFac
         stays: false,
         timed: false,
         element: graph.analysis.unknown.clone(),
+        inferred: graph.analysis.unknown.clone(),
+        constraints: Constraints::default(),
         dependencies: Vec::new(),
         keys: Vec::new(),
         kept: None,
@@ -264,6 +286,30 @@ fn logical_facts(graph: &Graph, logical: &Logical, children: &[Id]) -> StreamFac
         // What order it has is known of the source's operators only.
         Logical::InTick(_) => make(child(0).family, child(0).clock, Order::None),
         Logical::Sink { .. } => child(0).clone(),
+    }
+}
+
+/// The element type of a node that a rule may derive.
+pub(crate) fn inferred(graph: &Graph, logical: &Logical, children: &[Id]) -> Rc<Ty> {
+    let context = &graph.analysis;
+    let child = |index: usize| graph[children[index]].data.stream().inferred.clone();
+    match (logical, &context.vocabulary) {
+        (Logical::Forget, _) => child(0),
+        (Logical::Union | Logical::Project { .. }, Some(_)) => child(0),
+        (Logical::Keyed(Op::Unique) | Logical::Whole(Op::Merge), Some(_)) => child(0),
+        (Logical::Stateless(stages), Some(vocabulary)) => stages.iter().fold(child(0), |input, stage| {
+            context.stage_types.get(&(stage.clone(), input.clone()), || Rc::new(stage_type(vocabulary, stage, &input)))
+        }),
+        (Logical::Hop { kind: HopKind::Send | HopKind::Broadcast, from, .. }, Some(_)) => {
+            let from = context.program.location(*from);
+            let sender = match from.kind {
+                LocationKind::Cluster { .. } => Ty::Path("MemberId".into(), vec![Ty::path(&from.name)]),
+                LocationKind::External => Ty::path("ClientId"),
+                LocationKind::Process | LocationKind::Helper { .. } => return child(0),
+            };
+            Rc::new(Ty::Tuple(vec![sender, (*child(0)).clone()]))
+        }
+        _ => context.unknown.clone(),
     }
 }
 

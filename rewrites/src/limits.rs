@@ -2,6 +2,10 @@
 
 /// Functional dependencies kept per stream.
 pub const DEPENDENCIES_MAX: usize = 16;
+/// Facts before joins that are tested for being implied by others. The rest stay on their streams, which no rule bypasses.
+pub const IMPLIED_FACTS_MAX: usize = 8;
+/// Equal hops of one stream, beyond which no more operators are pushed across them.
+pub const HOPS_PER_STREAM_MAX: usize = 32;
 /// Sets of fields kept per stream on which no two of its elements agree.
 pub const KEYS_PER_STREAM_MAX: usize = 4;
 /// Operators through which the keys of a stream are followed back.

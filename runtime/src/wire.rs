@@ -11,12 +11,14 @@ pub mod hello;
 pub(crate) mod message;
 pub mod optional;
 mod postcard;
+mod round_trip;
 #[cfg(test)]
 mod tests;
 
 pub use bincode::Bincode;
 pub use codec::{Codec, WireError};
 pub use postcard::Postcard;
+pub use round_trip::check_round_trip;
 
 /// The codec that this build uses for messages.
 #[cfg(not(feature = "postcard"))]

@@ -127,6 +127,40 @@ fn types(program: &Program, source: &Text, cache: &Path, ui: &Ui) -> Result<Type
     })
 }
 
+/// Checks that the streams of `plan`, which was printed as `text`, have the types of the streams of `source` that they are
+/// `equated` with.
+///
+/// The checker has shown this from its own inference. Here rustc confirms it, wherever that inference leaves a type open.
+pub fn confirm_types(
+    (source, plan): (&Program, &Program),
+    equated: &[(OperatorId, OperatorId)],
+    text: &Text,
+    cache: &Path,
+    ui: &Ui,
+) -> Result<(), Problem> {
+    let origin = text.planned_from.as_deref().unwrap_or(text);
+    let (written, planned) = match (Types::inferred(source), Types::inferred(plan)) {
+        _ if source == plan => return Ok(()),
+        (Some(written), Some(planned)) => (written, planned),
+        _ => {
+            let written = mirrored(source, origin, cache).map_err(|untyped| untyped.told(origin, ui))?;
+            (written, mirrored(plan, text, cache).map_err(|untyped| untyped.told(text, ui))?)
+        }
+    };
+    let differs =
+        |(id, original): &(OperatorId, OperatorId)| Some((*original, planned.difference(*id, &written, *original)?));
+    let Some((original, [planned, written])) = equated.iter().find_map(differs) else { return Ok(()) };
+    let operator = source.operator(original);
+    let stream =
+        operator.name.as_ref().map_or_else(|| format!("a `{}`", operator.op.name()), |name| format!("`{name}`"));
+    let message = format!(
+        "cannot generate code for {}: the plan changes the type of {stream} from `{written}` to `{planned}`",
+        origin.name
+    );
+    Err(Problem::failed(message)
+        .help("annotate its `let` with the type, or use `--plan source`; this is a defect of suki-opt"))
+}
+
 fn typed(program: &Program, source: &Text, cache: &Path) -> Result<Types, Untyped> {
     match Types::inferred(program) {
         Some(types) => Ok(types),
@@ -228,4 +262,37 @@ fn run_with_crates(probe: &TypeProbe, crates: &[String], source: &Text, cache: &
     let problem = dependencies::explained(&said, &[source]);
     let other = || Problem::could_not_run("cargo could not build the crates that the program uses").notes(said.clone());
     Err(Untyped::Unasked(problem.unwrap_or_else(other)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::args::MessageFormat;
+
+    /// Only rustc knows that the filter's parameter makes `n` a `u8`.
+    #[test]
+    fn a_plan_that_changes_an_inferred_type_is_not_built() {
+        let text = |filter: &str| {
+            let statements = format!("let n = c.input::<u64>(\"in\").send(p).map(|_| 3); let _m = n.filter({filter});");
+            Text::new("a.ir", format!("process p; external c; {statements}"))
+        };
+        let (source, plan) = (text("|n: &u8| *n > 0"), text("|n| *n > 0"));
+        let [source, program] = [&source, &plan].map(|text| suki_ir::parse(&text.text).0);
+        let equated: Vec<_> = program.operator_ids().map(|id| (id, id)).collect();
+        let cache = std::env::temp_dir().join(format!("suki-confirm-types-{}", std::process::id()));
+        let confirmed = confirm_types(
+            (&source, &program),
+            &equated,
+            &plan,
+            &cache,
+            &Ui::new(MessageFormat::Json, clap::ColorChoice::Never),
+        );
+        let _ = std::fs::remove_dir_all(&cache);
+        let problem = confirmed.expect_err("the types differ");
+        assert!(
+            problem.message.ends_with("the plan changes the type of `n` from `u8` to `i32`"),
+            "{}",
+            problem.message
+        );
+    }
 }

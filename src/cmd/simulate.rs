@@ -253,19 +253,36 @@ fn compile(args: &Args, plans: &[Plan<'_>], folder: &Folder, asked: &Asked, ui: 
     let files = &args.files;
     let there = cache::folder(&files[0], if files.len() == 1 { "simulation" } else { "simulations" }, None);
     let building = Building::start(there, false, asked, |cache| {
-        let mut folders = Vec::new();
+        let (mut folders, mut profiles) = (Vec::new(), String::new());
         for Plan { file, name, key, program, text, .. } in plans {
             let folder = cache::folder(file, &format!("{name}-simulation"), None);
             let mut files = cache::share(cache, generate::simulated(program, text, cache, ui)?)?;
             cache::mark(&folder, &mut files);
+            profiles.push_str(&overflow_checks(&files, *name == "source"));
             workspace::write(&folder, &files)?;
             folders.push((key.as_str(), folder));
         }
         let folders: Vec<(&str, &Path)> = folders.iter().map(|(name, folder)| (*name, folder.as_path())).collect();
-        Ok(suki_codegen::simulations(&folders))
+        let mut files = suki_codegen::simulations(&folders);
+        files.entry("Cargo.toml".into()).or_default().push_str(&profiles);
+        Ok(files)
     })?;
     let texts: Vec<&Text> = plans.iter().map(|plan| &plan.text).collect();
     folder.take(&building.build(&texts, args.build, "", asked, ui)?, &[SIMULATION.to_string()])
+}
+
+/// Returns the profile settings that turn overflow checks on or off in the crates with the author's code.
+///
+/// In the source they find the author's bugs. A plan may compute a closure on elements that the source drops, so it has none.
+fn overflow_checks(files: &suki_codegen::Files, are_on: bool) -> String {
+    let settings = ["closures", "messages"].into_iter().filter_map(|name| {
+        let manifest = files.get(&format!("{name}/Cargo.toml"))?;
+        let version = manifest.lines().find_map(|line| line.strip_prefix("version = "))?.trim_matches('"');
+        let setting =
+            |profile| format!("\n[profile.{profile}.package.\"{name}@{version}\"]\noverflow-checks = {are_on}\n");
+        Some(["dev", "release"].map(setting).concat())
+    });
+    settings.collect()
 }
 
 fn simulate(args: &Args, plan: &str, survives: &[&String], folder: &Folder, asked: &Asked) -> Result<Shown, Problem> {

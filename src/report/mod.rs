@@ -4,6 +4,7 @@
 
 mod explanation;
 mod front;
+mod obstacles;
 mod plan;
 mod suggestion;
 pub mod words;

@@ -1,11 +1,12 @@
 //! Changes that would allow more, with what to write or to say for each.
 
-use super::words;
+use super::{obstacles, words};
 use serde::Serialize;
 use suki_driver::CheckedPlan;
 use suki_ir::connectors::written_name;
 use suki_ir::{Op, OperatorId, Program};
 use suki_optimizer::alternatives::{Alternative, Change};
+use suki_rewrites::condition::Condition;
 
 /// A change with what it would bring.
 #[derive(Debug, Serialize)]
@@ -57,7 +58,14 @@ fn in_words(plan: &CheckedPlan, change: &Change) -> (String, String) {
         }
         Change::Without { condition } => {
             let (words, how) = words::condition_in(plan.source(), *condition);
-            (words.to_string(), how.to_string())
+            let (program, general) = (plan.source(), (words.to_string(), how.to_string()));
+            match condition {
+                Condition::ClosedTypes => obstacles::annotations(program).map(|how| (words.to_string(), how)),
+                Condition::TransparentTypes => obstacles::opaque_types(program, plan.goal().keeps_closures)
+                    .map(|(causes, how)| (format!("{words}: {causes}"), how)),
+                _ => None,
+            }
+            .unwrap_or(general)
         }
     }
 }

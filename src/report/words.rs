@@ -91,6 +91,20 @@ pub fn condition(condition: Condition) -> (&'static str, &'static str) {
             "the items in the first state of the scan, or in a join",
         ),
         Condition::AuthorAllowsFusion => ("fault domains are merged with the author's word only", "colocate(a, b);"),
+        Condition::ClosedTypes => {
+            ("operators whose types are inferred from their readers stay as written", "a type annotation at the `let`")
+        }
+        Condition::TransparentTypes => (
+            "only types whose encoding loses nothing are sent or routed",
+            "#[transparent] on the type, if every value survives encoding",
+        ),
+        Condition::TotalClosures => (
+            "a closure that may panic stays where it is written",
+            "no unwrap, index or division by a variable in it; or the operator before the hop or join",
+        ),
+        Condition::StateIsFreed => {
+            ("a plan keeps nothing that the program frees", "the filter before the join, on both of its sides")
+        }
     }
 }
 

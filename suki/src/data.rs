@@ -16,6 +16,26 @@ pub trait Data: Clone + Debug + Serialize + DeserializeOwned + 'static {}
 #[diagnostic::do_not_recommend]
 impl<T: Clone + Debug + Serialize + DeserializeOwned + 'static> Data for T {}
 
+/// Declares that every value of these types is the same after encoding and decoding.
+///
+/// A plan sends and routes only such types. Types with [`#[suki::data]`](macro@crate::data) need no declaration, unless a `serde`
+/// attribute or a field of another crate's type may lose something. The declaration of a generic type holds for all transparent
+/// arguments. A false declaration makes plans wrong; [`simulate`](crate::simulate()) checks each value that is sent.
+///
+/// ```
+/// #[derive(Clone, Debug, suki::serde::Serialize, suki::serde::Deserialize)]
+/// #[serde(crate = "suki::serde")]
+/// struct Cents(u64);
+///
+/// suki::transparent!(Cents);
+/// ```
+#[macro_export]
+macro_rules! transparent {
+    ($($ty:ty),+ $(,)?) => {
+        $($crate::inventory::submit! { $crate::text::Transparent(::core::any::type_name::<$ty>) })+
+    };
+}
+
 /// What elements are found by.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot be a key",

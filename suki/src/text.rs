@@ -38,12 +38,19 @@ pub struct Definition {
     pub path: fn() -> &'static str,
     /// Whether its equality, order and hash are the author's affair.
     pub is_partial: bool,
+    /// The attributes of the type, its variants and its fields, without documentation.
+    pub attributes: &'static str,
     /// The definition as it is written.
     pub text: &'static str,
     /// What rustc calls the types of its fields.
     pub fields: fn() -> Vec<&'static str>,
 }
 inventory::collect!(Definition);
+
+/// The name of a type that [`transparent!`](crate::transparent) declares, as rustc prints it.
+#[derive(Debug)]
+pub struct Transparent(pub fn() -> &'static str);
+inventory::collect!(Transparent);
 
 /// What a location is, from its attribute.
 #[derive(Clone, Debug)]

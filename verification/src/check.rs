@@ -9,6 +9,7 @@ use crate::kernel::matching;
 use crate::kernel::structure::{Correspondence, correspond, is_root};
 use crate::kernel::terms::{TermId, Terms};
 use crate::limits;
+use crate::promises::Compared;
 use crate::refusal::{Refusal, Side, Site};
 use crate::{ticks, well_formed};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -49,6 +50,19 @@ pub fn check_with(
     on_own_stack(|| checked(source, plan, certificate, permissions))
 }
 
+/// Returns the streams that a certificate proves to have the same elements, as pairs of an operator of the plan and one of the source.
+///
+/// # Errors
+/// Fails as [`check_with`] does.
+pub fn equated(
+    source: &Program,
+    plan: &Program,
+    certificate: &Certificate,
+    permissions: &Permissions,
+) -> Result<Vec<(OperatorId, OperatorId)>, Vec<Refusal>> {
+    on_own_stack(|| verdict(source, plan, certificate, permissions)).map(|(_, equated)| equated)
+}
+
 /// Closures may nest as deep as the language allows: a thread of its own has a stack of known size for them.
 pub(crate) fn on_own_stack<T: Send>(work: impl Fn() -> T + Sync) -> T {
     std::thread::scope(|scope| {
@@ -67,6 +81,18 @@ pub(crate) fn checked(
     certificate: &Certificate,
     permissions: &Permissions,
 ) -> Result<Checked, Vec<Refusal>> {
+    verdict(source, plan, certificate, permissions).map(|(checked, _)| checked)
+}
+
+/// Pairs of an operator of the plan and one of the source.
+type Equated = Vec<(OperatorId, OperatorId)>;
+
+fn verdict(
+    source: &Program,
+    plan: &Program,
+    certificate: &Certificate,
+    permissions: &Permissions,
+) -> Result<(Checked, Equated), Vec<Refusal>> {
     if certificate.version != FORMAT_VERSION {
         return Err(vec![Refusal::Version { found: certificate.version }]);
     }
@@ -92,6 +118,8 @@ pub(crate) fn checked(
     let own: Vec<Option<OperatorId>> = source.operator_ids().map(Some).collect();
     let own_locations: Vec<LocationId> = source.location_ids().collect();
     let own_ticks: Vec<TickId> = (0..source.ticks.len()).map(TickId::new).collect();
+    let mut is_origin = vec![false; source.operators.len()];
+    origins.iter().flatten().for_each(|origin| is_origin[origin.index()] = true);
     let source_view = View {
         side: Side::Source,
         program: source,
@@ -101,6 +129,7 @@ pub(crate) fn checked(
         ticks: &own_ticks,
         origins: &own,
         variables: &variables,
+        is_origin: &is_origin,
         loses_order: vec![false; source.operators.len()],
     };
     let plan_view = View {
@@ -112,11 +141,12 @@ pub(crate) fn checked(
         ticks: &ticks,
         origins: &origins,
         variables: &variables,
+        is_origin: &is_origin,
         loses_order: lost_orders((plan, certificate), &plan_streams, planned, memo)?,
     };
     let subset = Subset::of(source);
-    let twins =
-        check_equivalence(&source_view, &plan_view, &subset, certificate, &mut refusals).unwrap_or_else(|refusal| {
+    let (twins, equated) = check_equivalence(&source_view, &plan_view, &subset, certificate, &mut refusals)
+        .unwrap_or_else(|refusal| {
             // A program that has no terms still means the same as itself.
             if source != plan || !certificate.terms.is_empty() {
                 refusals.push(refusal);
@@ -125,7 +155,7 @@ pub(crate) fn checked(
         });
     let placements = conditions::check((&source_view, &plan_view), &subset, twins, certificate, &mut refusals);
     if refusals.is_empty() {
-        return Ok(Checked { instances: certificate.instances.len(), placements });
+        return Ok((Checked { instances: certificate.instances.len(), placements }, equated));
     }
     Err(limited(refusals))
 }
@@ -151,7 +181,7 @@ fn check_equivalence(
     subset: &Subset,
     certificate: &Certificate,
     refusals: &mut Vec<Refusal>,
-) -> Result<(Votes, Classes), Refusal> {
+) -> Result<((Votes, Classes), Equated), Refusal> {
     let mut terms = Terms::default();
     let table = table(certificate, &mut terms)?;
     let logic = encode(source, &mut terms)?;
@@ -174,7 +204,13 @@ fn check_equivalence(
     let mut same = Same { terms: &terms, classes, source, plan, logic: &logic, planned: &planned };
     let twins = (conditions::votes(&mut same), Classes::of(&mut same));
     refusals.extend(asserted_facts::check(same));
-    Ok(twins)
+    let compared = Compared::new((source, &logic), (plan, &planned), (&terms, &table), certificate, &equalities)?;
+    refusals.extend(compared.check());
+    // Totality depends on types, which mean nothing for the terms of a refused certificate.
+    if refusals.is_empty() {
+        refusals.extend(compared.check_panics(subset));
+    }
+    Ok((twins, compared.equated()))
 }
 
 /// What several members send arrives in no order, and of some outputs no order counts: whether it was forgotten before makes

@@ -2,7 +2,7 @@
 //!
 //! **In this room**: [`check`] with its own encoder (`encode`), its own kernel (`kernel`: correspondence, instances,
 //! congruence closure), its own reading of what closures compute (`algebra`), instances about ticks (`ticks`) and its own conditions of placement
-//! (`conditions`). It reads keys and states through `suki-subset`.
+//! (`conditions`), and the promises about types, encodings, panics and memory (`promises`). It reads keys and states through `suki-subset`.
 //! **Not in this room**: rules that search, e-graphs, costs. From `suki-rewrites` come data types alone: a mistake
 //! there must not be repeated here. Nothing here does I/O, and no certificate makes it panic or hang.
 //!
@@ -19,11 +19,12 @@ mod encode;
 mod kernel;
 pub mod limits;
 mod operators;
+mod promises;
 mod refusal;
 mod slice;
 mod ticks;
 mod well_formed;
 
-pub use check::{Checked, Permissions, check, check_with};
+pub use check::{Checked, Permissions, check, check_with, equated};
 pub use refusal::{Refusal, Side, Site};
 pub use slice::{slice, slice_checked};

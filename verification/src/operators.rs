@@ -4,6 +4,13 @@
 
 use suki_ir::Op;
 
+/// Returns whether a closure decides the operator's result type. A certificate may then give its origin, to tell it from another
+/// operator with the same text.
+pub fn decides_type(op: &Op) -> bool {
+    matches!(op, Op::Map(_) | Op::FilterMap(_) | Op::FlatMap(_) | Op::KeyBy(_))
+        || matches!(op, Op::Scan { .. } | Op::Fold { .. } | Op::Quorum { .. })
+}
+
 /// One row of the table.
 pub struct Properties {
     /// How many inputs it has.

@@ -133,7 +133,9 @@ fn sent(plan: &Plan, id: OperatorId, to: LocationId, key: Option<&Closure>, memb
     let route = closures::name(plan, id, "route");
     let parts = Literal::u32_unsuffixed(plan.program.parts(to));
     let element = written(quote!(arrived.1));
+    let check = plan.round_trip(id, &quote!(element));
     quote! {
+        #check
         let arrived = (client, element);
         let part = suki_runtime::route::part_of(&closures::#route(&arrived), #parts);
         out.send(#channel, Instance::new(#role, #member, part), #element);

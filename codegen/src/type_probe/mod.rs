@@ -4,6 +4,7 @@
 //! so that errors of rustc can be mapped to the program.
 
 mod read;
+mod standard;
 mod statement;
 
 use crate::{connectors, messages};

@@ -8,32 +8,6 @@ use std::collections::BTreeSet;
 use suki_ir::{Code, Diagnostic, OperatorId, Program, Span};
 use syn::visit_mut::VisitMut;
 
-/// Types of the standard library: the path that `type_name` prints, and a path that can be imported.
-const STANDARD: &[(&str, &str)] = &[
-    ("alloc::vec::Vec", "Vec"),
-    ("alloc::string::String", "String"),
-    ("alloc::boxed::Box", "Box"),
-    ("alloc::rc::Rc", "std::rc::Rc"),
-    ("alloc::sync::Arc", "std::sync::Arc"),
-    ("core::option::Option", "Option"),
-    ("core::result::Result", "Result"),
-    ("core::cmp::Reverse", "std::cmp::Reverse"),
-    ("core::cmp::Ordering", "std::cmp::Ordering"),
-    ("core::time::Duration", "std::time::Duration"),
-    ("core::marker::PhantomData", "std::marker::PhantomData"),
-    ("core::num::nonzero::NonZero", "std::num::NonZero"),
-    ("core::num::wrapping::Wrapping", "std::num::Wrapping"),
-    ("core::ops::range::Range", "std::ops::Range"),
-    ("core::ops::range::RangeInclusive", "std::ops::RangeInclusive"),
-    ("alloc::collections::btree::map::BTreeMap", "std::collections::BTreeMap"),
-    ("alloc::collections::btree::set::BTreeSet", "std::collections::BTreeSet"),
-    ("alloc::collections::vec_deque::VecDeque", "std::collections::VecDeque"),
-    ("alloc::collections::binary_heap::BinaryHeap", "std::collections::BinaryHeap"),
-    ("alloc::collections::linked_list::LinkedList", "std::collections::LinkedList"),
-    ("std::collections::hash::map::HashMap", "suki_runtime::hashed::HashMap"),
-    ("std::collections::hash::set::HashSet", "suki_runtime::hashed::HashSet"),
-];
-
 impl TypeProbe {
     /// Parses the types that the probe of `program` has printed.
     ///
@@ -150,12 +124,7 @@ impl VisitMut for Renamed<'_> {
                 let name = names.last().cloned().unwrap_or_default();
                 if is_shadowed(&name) { format!("messages::{name}") } else { name }
             }
-            "alloc" | "core" | "std" => {
-                let printed = names.join("::");
-                let standard = STANDARD.iter().find(|(path, _)| *path == printed);
-                let guess = || printed.replacen("alloc::", "std::", 1).replacen("core::", "std::", 1);
-                standard.map_or_else(guess, |(_, public)| public.to_string())
-            }
+            "alloc" | "core" | "std" => super::standard::public_path(&names),
             // A type of another crate may be in a private module, from which the crate exports it.
             _ => names.last().filter(|last| self.0.contains(*last)).cloned().unwrap_or_else(|| names.join("::")),
         };

@@ -26,7 +26,18 @@ pub(super) fn elements(
     places: &[Place],
     broken: &[bool],
 ) -> (Vec<Ty>, HashMap<OperatorId, Vec<Diagnostic>>) {
-    let mut pass = Pass { graph, vocabulary, places, broken, memo, errors: Vec::new() };
+    let mut pass = Pass::new(graph, vocabulary, memo, places, broken);
+    let (mut types, found) = forward(&mut pass, &|_| true);
+    told_by_readers(graph, places, &mut types);
+    (types, found)
+}
+
+/// Infers types from sources to sinks, with the annotations of the operators that `is_heeded` selects.
+pub(super) fn forward(
+    pass: &mut Pass,
+    is_heeded: &dyn Fn(OperatorId) -> bool,
+) -> (Vec<Ty>, HashMap<OperatorId, Vec<Diagnostic>>) {
+    let (graph, places) = (pass.graph, pass.places);
     let mut types = vec![Ty::Unknown; places.len()];
     let mut found: HashMap<OperatorId, Vec<Diagnostic>> = HashMap::new();
     let mut refinements = vec![0u8; places.len()];
@@ -34,7 +45,7 @@ pub(super) fn elements(
     let mut queued = vec![true; places.len()];
     while let Some(id) = queue.pop_front() {
         queued[id.index()] = false;
-        let ty = bounded(pass.derived(&types, id));
+        let ty = bounded(if is_heeded(id) { pass.derived(&types, id) } else { pass.result(&types, id) });
         let errors = std::mem::take(&mut pass.errors);
         if !errors.is_empty() {
             found.insert(id, errors);
@@ -57,7 +68,6 @@ pub(super) fn elements(
             }
         }
     }
-    told_by_readers(graph, places, &mut types);
     (types, found)
 }
 
@@ -99,6 +109,16 @@ pub(super) struct Pass<'a> {
 }
 
 impl<'a> Pass<'a> {
+    pub(super) fn new(
+        graph: &'a Graph<'a>,
+        vocabulary: &'a Vocabulary,
+        memo: &'a mut Memo,
+        places: &'a [Place],
+        broken: &'a [bool],
+    ) -> Self {
+        Self { graph, vocabulary, places, broken, memo, errors: Vec::new() }
+    }
+
     /// The type of an operator's result, its annotation included.
     fn derived(&mut self, types: &[Ty], id: OperatorId) -> Ty {
         let operator = self.graph.op(id);
@@ -111,7 +131,8 @@ impl<'a> Pass<'a> {
         if annotated.agrees(&ty) { annotated.merged(&ty) } else { annotated }
     }
 
-    fn result(&mut self, types: &[Ty], id: OperatorId) -> Ty {
+    /// The type of an operator's result, without its annotation.
+    pub(super) fn result(&mut self, types: &[Ty], id: OperatorId) -> Ty {
         let graph = self.graph;
         let input = |position| graph.input(id, position).map(|input| &types[input.index()]);
         if let (Op::Map(f), Some(element)) = (&self.graph.op(id).op, input(0)) {

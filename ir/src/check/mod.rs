@@ -7,6 +7,7 @@
 //! **Not in this room**: the text, and facts about keys that only the optimizer needs.
 mod affinity;
 mod bound;
+mod closed;
 mod closure;
 mod connector;
 mod constant;
@@ -42,6 +43,7 @@ mod shape;
 mod signature;
 mod timer;
 mod transfer;
+pub mod transparency;
 mod type_error;
 mod unused;
 pub mod vocabulary;
@@ -49,12 +51,14 @@ mod workload;
 
 use crate::{Diagnostic, Program};
 pub use bound::{joins_that_free, keeps_all};
-pub use closure::result_type;
+pub use closed::{Closedness, closedness, is_determined};
+pub use closure::{result_type, stage_type};
 pub use constant::constants;
 pub use dependency::{Dependency, dependencies};
 pub(crate) use infer::infer_whole;
 pub use infer::{infer, infer_by};
 pub use memo::Memo;
+pub use transparency::Transparency;
 pub use vocabulary::{Vocabulary, items, parsed_items};
 
 /// Everything that is wrong or doubtful about `program`, in textual order.

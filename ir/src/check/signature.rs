@@ -96,7 +96,7 @@ pub(super) fn erased(ty: Ty, parameters: &BTreeSet<String>) -> Ty {
     replaced(ty, &|name| parameters.contains(name).then_some(Ty::Unknown))
 }
 
-fn replaced(ty: Ty, by: &dyn Fn(&str) -> Option<Ty>) -> Ty {
+pub(super) fn replaced(ty: Ty, by: &dyn Fn(&str) -> Option<Ty>) -> Ty {
     let all = |items: Vec<Ty>| items.into_iter().map(|item| replaced(item, by)).collect();
     match ty {
         Ty::Path(name, arguments) => by(&name).unwrap_or_else(|| Ty::Path(name, all(arguments))),

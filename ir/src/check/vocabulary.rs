@@ -44,6 +44,8 @@ pub struct Vocabulary {
     pub(super) imported: BTreeSet<String>,
     /// Whether other names may be declared elsewhere: by a `use ..::*`, say.
     pub(super) is_open: bool,
+    /// Whether inference is restricted by [`Vocabulary::basic`].
+    pub(super) is_basic: bool,
     /// What `type` items and `use .. as ..` rename.
     aliases: BTreeMap<String, Ty>,
 }
@@ -103,9 +105,27 @@ impl Vocabulary {
         vocabulary
     }
 
+    /// Returns whether merging points of a lattice type calls a `merge` or a comparison that the program implements.
+    pub fn has_own_merge(&self, point: &Ty) -> bool {
+        match point {
+            Ty::Path(name, _) if self.lattices.contains(name) || self.own_equality.contains(name) => true,
+            Ty::Path(_, items) | Ty::Tuple(items) => items.iter().any(|item| self.has_own_merge(item)),
+            Ty::Array(item, _) | Ty::Ref(item) => self.has_own_merge(item),
+            Ty::Unknown => false,
+        }
+    }
+
     /// The items may name what is declared elsewhere.
     pub fn open(self) -> Self {
         Self { is_open: true, ..self }
+    }
+
+    /// Restricts inference to a fixed set of functions, which excludes `ClientId::new` and the `map` of arrays.
+    ///
+    /// The text of a program in Rust annotates the types that this set leaves unknown. A stored plan fits only the same text, so the
+    /// set must not grow.
+    pub fn basic(self) -> Self {
+        Self { is_basic: true, ..self }
     }
 
     /// A type as written, with aliases replaced.

@@ -11,7 +11,7 @@ pub fn items(program: &Program) -> Vec<syn::Item> {
     parsed.flat_map(|file| file.items).collect()
 }
 
-/// The types and constants of a program with their names, without comments.
+/// The types and constants of a program with their names, without comments and `#[transparent]`.
 pub fn types_and_constants(program: &Program) -> impl Iterator<Item = (syn::Ident, syn::Item)> {
     items(program).into_iter().filter_map(|mut item| {
         let (name, attributes) = match &mut item {
@@ -21,7 +21,7 @@ pub fn types_and_constants(program: &Program) -> impl Iterator<Item = (syn::Iden
             syn::Item::Const(item) => (item.ident.clone(), &mut item.attrs),
             _ => return None,
         };
-        attributes.retain(|attribute| !attribute.path().is_ident("doc"));
+        attributes.retain(|attribute| !["doc", "transparent"].iter().any(|name| attribute.path().is_ident(name)));
         Some((name, item))
     })
 }

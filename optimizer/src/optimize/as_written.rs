@@ -7,7 +7,9 @@ use suki_rewrites::{Certificate, Distribution, FORMAT_VERSION, Origin, Placement
 pub fn certificate_as_written(program: &Program, streams: &[Stream]) -> Certificate {
     let is_variable = encode::variables(program, streams);
     let variables: Vec<OperatorId> = program.operator_ids().filter(|id| is_variable[id.index()]).collect();
-    let is_listed = |id: &OperatorId| names_its_origin(&program.operator(*id).op) || variables.contains(id);
+    let twins = encode::twins(program);
+    let is_listed =
+        |id: &OperatorId| names_its_origin(&program.operator(*id).op) || variables.contains(id) || twins.contains(id);
     let placement = |id| Placement { rule: rule(program, streams, id).into(), distribution: Distribution::One };
     Certificate {
         version: FORMAT_VERSION,

@@ -1,6 +1,6 @@
 //! One search for a plan: from choices to a program with its certificate.
 
-use super::report::{SAME, assumptions, gap, unrounded, uses};
+use super::report::{SAME, assumptions, declarations, gap, unrounded, uses};
 use super::{Best, Choice, Failure, Objection, certificate_as_written};
 use crate::goal::{ConstraintViolation, Constraints, Goal, Objective};
 use crate::limits::CONSTRAINT_ROUNDS_MAX;
@@ -99,7 +99,7 @@ impl Written {
             rules: uses(&certificate, fused),
             egraph,
             extraction,
-            assumptions: assumptions(before, &after),
+            assumptions: declarations(&plan, &streams).into_iter().chain(assumptions(before, &after)).collect(),
             objective,
             plan,
             streams,

@@ -5,6 +5,7 @@ use crate::goal::Goal;
 use crate::limits::FUSIONS_MAX;
 use suki_ir::{AffinityKind, LocationId, LocationKind, Program};
 use suki_rewrites::condition::{Condition, Conditions};
+use suki_rewrites::encode::opaque_hops;
 
 /// The ways of fusing locations that the author or the goal allows: each allowed group merged or not.
 ///
@@ -35,6 +36,13 @@ pub fn fusions(program: &Program, goal: &Goal, conditions: Conditions) -> Result
         let far = regions.next().is_some_and(|first| regions.any(|other| other != first));
         group.len() > 1 && !far && !separated.iter().any(forbidden)
     });
+    if !allowed.is_empty() {
+        let opaque = opaque_hops(program, conditions);
+        let joins = |group: &[LocationId], [from, to]: &[LocationId; 2]| {
+            from != to && group.contains(from) && group.contains(to)
+        };
+        allowed.retain(|group| !opaque.iter().any(|ends| joins(group, ends)));
+    }
     allowed.dedup();
     let disjoint = |chosen: &[Vec<LocationId>]| {
         let all: Vec<LocationId> = chosen.iter().flatten().copied().collect();

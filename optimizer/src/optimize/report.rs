@@ -4,7 +4,10 @@ use crate::extract::Extracted;
 use crate::goal::Objective;
 use crate::outcome::RuleUse;
 use rustc_hash::FxHashSet;
+use std::collections::BTreeSet;
 use suki_cost_model::{Assumption, Estimate};
+use suki_ir::check::transparency;
+use suki_ir::{Program, Stream};
 use suki_rewrites::{Certificate, rules};
 
 /// What counts as the same figure.
@@ -38,6 +41,14 @@ pub(crate) fn uses(certificate: &Certificate, fused: usize) -> Vec<RuleUse> {
         .iter()
         .map(|rule| RuleUse { name: rule.name, times: used.iter().filter(|name| **name == rule.name).count() });
     counts.filter(|rule| rule.times > 0).collect()
+}
+
+/// The types that a plan takes to be transparent because the author declares them.
+pub(super) fn declarations(plan: &Program, streams: &[Stream]) -> Option<Assumption> {
+    let channels = transparency::declared_channels(plan, streams);
+    let names = transparency::listed(channels.values().flatten().collect::<BTreeSet<_>>());
+    let sentence = format!("values of {names} survive encoding, as #[transparent] declares; `simulate` checks it");
+    Some(Assumption { operator: *channels.keys().next()?, sentence })
 }
 
 /// What both estimates assume, each in its words once.

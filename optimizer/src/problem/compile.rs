@@ -64,7 +64,8 @@ impl Problem {
                 let once = |logical: &Logical| {
                     logical.is_linear() || (sends_once && duplicate_sends::may_lose(encoded.program(), logical))
                 };
-                let is_single = nodes.iter().filter_map(|node| encoded.logical(node)).any(once);
+                let is_single = nodes.iter().filter_map(|node| encoded.logical(node)).any(once)
+                    || encoded.constraints(site.stream).is_single;
                 let passes = |logical: &Logical| {
                     matches!(logical, Logical::Stateless(_) | Logical::Forget | Logical::Trigger { .. })
                 };

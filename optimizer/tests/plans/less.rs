@@ -108,3 +108,19 @@ fn a_filter_of_one_side_is_before_the_join() {
     let store = outcome.plan.location_named("store").expect("a process");
     assert_eq!(cheap.map(|id| outcome.streams[id.index()].at), Some(store), "{}", outcome.plan);
 }
+
+/// Projecting `(id, ())` to `(id, ())` changes nothing, and could be pushed across the hop again and again.
+#[test]
+fn a_projection_that_changes_nothing_crosses_a_hop_once() {
+    let text = r#"
+        struct Order { id: u64, items: Vec<u64> }
+        process shop; process auditor; external clients;
+        #[unique(id)] let orders = clients.input::<Order>("orders").send(shop);
+        let checked = orders.map(|(_, order)| order).send(auditor).filter(|order| !order.items.is_empty());
+        let approved = checked.map(|order| (order.id, ())).send(shop);
+        let pairs = approved.join(orders.map(|(client, order)| (order.id, (client, order))));
+        clients.output("approved", pairs.map(|(id, ((), (client, _)))| (client, id)));
+    "#;
+    let egraph = plan(text, 4).egraph;
+    assert!(egraph.stop == suki_optimizer::Stop::Saturated && egraph.nodes < 20_000, "{egraph:?}");
+}

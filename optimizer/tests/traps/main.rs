@@ -13,6 +13,7 @@ mod inventory;
 mod keys;
 mod logs;
 mod order;
+mod promises;
 mod senders;
 mod state;
 mod ticks;
@@ -42,6 +43,7 @@ fn all() -> Vec<Trap> {
         groups::traps(),
         keys::traps(),
         order::traps(),
+        promises::traps(),
         senders::traps(),
         state::traps(),
         ticks::traps(),

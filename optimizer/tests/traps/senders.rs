@@ -64,7 +64,7 @@ pub fn traps() -> Vec<Trap> {
                 let signed = x.broadcast(m).map(|(client, n)| (client, n + self_id().index() as u64));
                 clients.output("out", signed);
             "#,
-            conditions: &[Condition::OwnIdStays],
+            conditions: &[Condition::OwnIdStays, Condition::TotalClosures],
             wrong: |world| {
                 runs_at(world, "a", |op| op.closures().iter().any(|closure| closure.text().contains("self_id")))
             },
@@ -88,7 +88,7 @@ pub fn traps() -> Vec<Trap> {
                 let own = x.broadcast(o).filter(|(_, (_, n))| *n == u64::from(self_id().index()));
                 clients.output("out", own.map(|(_, x)| x));
             "#,
-            conditions: &[Condition::OwnIdStays],
+            conditions: &[Condition::OwnIdStays, Condition::TotalClosures],
             wrong: |world| {
                 runs_at(world, "m", |op| op.closures().iter().any(|closure| closure.text().contains("self_id")))
             },

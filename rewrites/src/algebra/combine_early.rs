@@ -1,5 +1,6 @@
 //! What is combined in the end is combined before it is sent as well.
 
+use crate::condition::Condition;
 use crate::encode::Encoded;
 use crate::language::{Head, Node};
 use crate::limits::COMBINED_DEPTH_MAX;
@@ -15,12 +16,12 @@ pub(crate) const RULE: Rule = Rule {
     name: "combine-early",
     strength: Strength::Equal,
     statement: "combine(p(hop(x))) = combine(p(hop(combine(x))))",
-    condition: "combine is unique; or it is merge, and p does no more than drop the sender's id; the hop is send or \
-                broadcast, not from clients, and neither end recovers",
+    condition: "combine is unique or merge, and p does no more than drop the sender's id; the hop is send or broadcast, \
+                not from clients, of a transparent type, and neither end recovers",
     reason: "A receiver that removes copies, or merges all points, gets the same result if the senders did so before.",
     counter_example: "merge of how many are in a set: each of two sets of one has one, and their union has two.",
     theorem: "combine_early",
-    conditions: &[],
+    conditions: &[Condition::TransparentTypes, Condition::StateIsFreed],
     armed_by: &[Sort::Keyed, Sort::Whole],
     apply: Apply::Algebra(apply),
 };
@@ -31,7 +32,7 @@ fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
         Some(Logical::Keyed(Op::Unique)) if encoded.graph[node.children[0]].data.stream().arrives => {
             once(encoded, node.head, node.children[0], COMBINED_DEPTH_MAX)
         }
-        Some(Logical::Whole(Op::Merge)) if !join_may_grow(encoded, node) => {
+        Some(Logical::Whole(Op::Merge)) if !join_may_grow(encoded, node) && !may_panic(encoded, node) => {
             merged(encoded, node.head, node.children[0])
         }
         _ => None,
@@ -46,12 +47,15 @@ fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
 /// A run of stateless operators on what members send, and the same with each member's copies removed.
 fn once(encoded: &mut Encoded, unique: Head, stream: Id, depth: usize) -> Option<(Side, Side)> {
     let depth = depth.checked_sub(1)?;
+    // After any other stage the receiver may keep few elements of many, and the senders would keep them all.
+    let is_free = !encoded.conditions.hold(Condition::StateIsFreed);
+    let keeps_as_many = |stage: &Op| is_free || depth + 1 == COMBINED_DEPTH_MAX && drops_sender(stage);
     algebra::nodes(encoded, stream).into_iter().find_map(|(node, head)| match &*head {
         Logical::Hop { from, .. } if is_cluster(encoded, *from) => {
             let has_copies = encoded.graph[node.children[0]].data.stream().keys.is_empty();
             if has_copies { combined(encoded, unique, node, &head) } else { None }
         }
-        Logical::Stateless(stages) if stages.len() == 1 => {
+        Logical::Stateless(stages) if stages.len() == 1 && keeps_as_many(&stages[0]) => {
             let (left, right) = once(encoded, unique, node.children[0], depth)?;
             let outer = Node { head: node.head, children: smallvec![encoded.graph.add(right.outer.clone())] };
             Some((Side::over(node, left), Side::over(outer, right)))
@@ -65,11 +69,10 @@ fn merged(encoded: &mut Encoded, merge: Head, stream: Id) -> Option<(Side, Side)
     algebra::nodes(encoded, stream).into_iter().find_map(|(node, head)| match &*head {
         Logical::Hop { from, .. } if !is_cluster(encoded, *from) => combined(encoded, merge, node, &head),
         Logical::Stateless(stages) => {
-            let [Op::Map(f)] = stages.as_slice() else { return None };
-            let value = Value::argument().field("1");
-            if picks(&plain(f)) != Some(value.clone()) {
+            if !matches!(stages.as_slice(), [stage] if drops_sender(stage)) {
                 return None;
             }
+            let value = Value::argument().field("1");
             let hops = algebra::nodes(encoded, node.children[0]);
             let (left, right) = hops.into_iter().find_map(|(hop, head)| match &*head {
                 Logical::Hop { from, .. } if is_cluster(encoded, *from) => combined(encoded, merge, hop, &head),
@@ -83,6 +86,11 @@ fn merged(encoded: &mut Encoded, merge: Head, stream: Id) -> Option<(Side, Side)
         }
         _ => None,
     })
+}
+
+/// Returns whether a stage maps `(MemberId, T)` to `T`.
+fn drops_sender(stage: &Op) -> bool {
+    matches!(stage, Op::Map(f) if picks(&plain(f)) == Some(Value::argument().field("1")))
 }
 
 const MONOTONE: &str = "#[monotone] ";
@@ -99,7 +107,8 @@ fn combined(encoded: &mut Encoded, combine: Head, hop: Node, head: &Logical) -> 
     let from_clients = encoded.program().location(*from).kind == LocationKind::External;
     let recovers = [from, to].iter().any(|end| encoded.recovers(**end));
     let is_combined = encoded.graph[hop.children[0]].nodes.iter().any(|node| node.head == combine);
-    if from_clients || recovers || is_combined || sent.order != Order::None {
+    if from_clients || recovers || is_combined || sent.order != Order::None || !encoded.is_transparent(hop.children[0])
+    {
         return None;
     }
     let inner = Node { head: combine, children: hop.children.clone() };
@@ -119,6 +128,12 @@ fn join_may_grow(encoded: &Encoded, merge: &Node) -> bool {
     }
     let class = encoded.graph.lookup(merge.clone());
     class.is_none_or(|class| grows(encoded, &encoded.graph[class].data.stream().element))
+}
+
+/// Returns whether merging calls code of the author, which may panic at the sender.
+fn may_panic(encoded: &Encoded, merge: &Node) -> bool {
+    let point = &encoded.graph[merge.children[0]].data.stream().inferred;
+    encoded.conditions.hold(Condition::TotalClosures) && encoded.vocabulary.has_own_merge(point)
 }
 
 fn is_cluster(encoded: &Encoded, location: LocationId) -> bool {

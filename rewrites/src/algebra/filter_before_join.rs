@@ -1,5 +1,6 @@
 //! What a filter drops need not be joined.
 
+use crate::condition::Condition;
 use crate::encode::Encoded;
 use crate::language::Node;
 use crate::lineage::Value;
@@ -13,17 +14,26 @@ pub(crate) const RULE: Rule = Rule {
     name: "filter-before-join",
     strength: Strength::Equal,
     statement: "filter(p, join(x, y)) = join(filter(q, x), y), and the same for y",
-    condition: "p looks at the key and at one side's value only, as q does",
+    condition: "p looks at the key and at one side's value only, as q does, and cannot panic; the join does not free its pairs",
     reason: "An element that p drops with one partner it drops with all of them.",
     counter_example: "filter(|(_, (bid, ask))| bid >= ask): whether a bid is kept depends on its partner.",
     theorem: "filter_before_join",
-    conditions: &[],
+    conditions: &[Condition::ClosedTypes, Condition::StateIsFreed, Condition::TotalClosures],
     armed_by: &[Sort::Stateless],
     apply: Apply::Algebra(apply),
 };
 
 fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
-    let Some([Op::Filter(f)]) = algebra::stages(encoded, node) else { return Vec::new() };
+    let Some(stages @ [Op::Filter(f)]) = algebra::stages(encoded, node) else { return Vec::new() };
+    // The partners of dropped elements would stay forever.
+    if encoded.constraints(node.children[0]).frees_pairs {
+        return Vec::new();
+    }
+    // Before the join, the filter also sees elements that have no partner.
+    let is_join = |head: &Logical| matches!(head, Logical::Keyed(Op::Join { .. }));
+    if !algebra::has(encoded, node.children[0], is_join) || !encoded.are_total(stages, node.children[0]) {
+        return Vec::new();
+    }
     let f = f.clone();
     let mut derived = Vec::new();
     for (join, head) in algebra::nodes(encoded, node.children[0]) {

@@ -23,8 +23,12 @@ fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
     if encoded.logical(node) != Some(&Logical::Forget) {
         return Vec::new();
     }
+    // No operator of a plan changes, but a plan could compute the stream both with and without its order.
+    if encoded.constraints(node.children[0]).is_single {
+        return Vec::new();
+    }
     let mut derived = Vec::new();
-    for (child, head) in algebra::nodes(encoded, node.children[0]) {
+    for (child, head) in algebra::all_nodes(encoded, node.children[0]) {
         // A pair of stages is passed one after the other.
         if !matches!(&*head, Logical::Stateless(stages) if stages.len() == 1) {
             continue;

@@ -14,14 +14,21 @@ pub mod unique_elimination;
 
 use crate::Logical;
 use crate::encode::Encoded;
-use crate::facts::{Facts, StreamFacts};
+use crate::facts::{Facts, StreamFacts, inferred};
 use crate::language::{Head, Node};
 use egg::Id;
 use std::rc::Rc;
 use suki_ir::Op;
 
-/// The D-nodes of a class with their heads.
+/// The D-nodes of a class that a rule may replace together with their reader, with their heads.
 pub(crate) fn nodes(encoded: &Encoded, class: Id) -> Vec<(Node, Rc<Logical>)> {
+    let mut nodes = if encoded.may_bypass(class) { all_nodes(encoded, class) } else { Vec::new() };
+    nodes.retain(|(node, _)| encoded.is_closed(node));
+    nodes
+}
+
+/// The D-nodes of a class with their heads.
+pub(crate) fn all_nodes(encoded: &Encoded, class: Id) -> Vec<(Node, Rc<Logical>)> {
     let payloads = &encoded.graph.analysis.payloads;
     let nodes = encoded.graph[class].nodes.iter().filter_map(|node| match node.head {
         Head::Logical(id) => Some((node.clone(), payloads.shared_logical(id))),
@@ -35,10 +42,10 @@ pub(crate) fn has(encoded: &Encoded, class: Id, is: impl Fn(&Logical) -> bool) -
     encoded.graph[class].nodes.iter().any(|node| encoded.logical(node).is_some_and(&is))
 }
 
-/// The stages of a stateless head.
+/// The stages of a stateless head that may be rewritten.
 pub(crate) fn stages<'a>(encoded: &'a Encoded, node: &Node) -> Option<&'a [Op]> {
     match encoded.logical(node)? {
-        Logical::Stateless(stages) => Some(stages),
+        Logical::Stateless(stages) if encoded.is_closed(node) => Some(stages),
         _ => None,
     }
 }
@@ -52,10 +59,24 @@ pub(crate) fn is_pared(encoded: &Encoded, stream: Id) -> bool {
 pub(crate) fn add(encoded: &mut Encoded, node: Node, pared: bool) -> Id {
     let class = encoded.graph.add(node);
     if pared && !is_pared(encoded, class) {
-        let facts = StreamFacts { pared, ..encoded.graph[class].data.stream().clone() };
-        encoded.graph.set_analysis_data(class, Facts::Logical(facts));
+        update(encoded, class, |facts| facts.pared = true);
     }
     class
+}
+
+/// Changes the facts of a class.
+pub(crate) fn update(encoded: &mut Encoded, class: Id, change: impl FnOnce(&mut StreamFacts)) {
+    let mut facts = encoded.graph[class].data.stream().clone();
+    change(&mut facts);
+    if facts != *encoded.graph[class].data.stream() {
+        encoded.graph.set_analysis_data(class, Facts::Logical(facts));
+    }
+}
+
+/// Returns whether the result of a stateless node can be sent in place of its input, which arrives by a hop.
+pub(crate) fn is_transparent(encoded: &Encoded, node: &Node) -> bool {
+    let result = encoded.logical(node).map(|head| inferred(&encoded.graph, head, &node.children));
+    encoded.is_transparent(node.children[0]) && result.is_some_and(|ty| encoded.is_transparent_type(&ty))
 }
 
 /// Whether fewer elements leave the stage than come in from `input`, or less of each: else it can stay behind the hop as

@@ -2,7 +2,7 @@
 
 use super::filter_before_join::element;
 use super::project_early::project;
-use crate::encode::Encoded;
+use crate::encode::{Constraints, Encoded};
 use crate::language::Node;
 use crate::lineage::Value;
 use crate::lineage::remaining::within;
@@ -41,6 +41,10 @@ fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
                 outer.children[side] = *class;
             }
             inner.push(projected.map(|(node, _)| Side::leaf(node)));
+        }
+        if encoded.constraints(node.children[0]).frees_pairs {
+            let projected = encoded.graph.add(outer.clone());
+            encoded.constrain(projected, Constraints { frees_pairs: true, ..Constraints::default() });
         }
         derived.push(Derived { left: Side::over(node.clone(), Side::leaf(join)), right: Side { outer, inner } });
     }

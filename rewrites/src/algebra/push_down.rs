@@ -1,11 +1,13 @@
 //! Stateless operators cross a hop, so that less is sent.
 
 use crate::condition::Condition;
-use crate::encode::Encoded;
+use crate::encode::{Constraints, Encoded};
 use crate::language::Node;
+use crate::limits::HOPS_PER_STREAM_MAX;
 use crate::rule::{Apply, Derived, Rule, Side, Strength};
 use crate::{HopKind, Logical, Sort, algebra};
 use smallvec::smallvec;
+use suki_ir::check::Closedness;
 use suki_ir::{LocationKind, Op};
 
 pub(crate) const RULE: Rule = Rule {
@@ -13,25 +15,45 @@ pub(crate) const RULE: Rule = Rule {
     strength: Strength::Equal,
     statement: "stateless(p, hop(x)) = hop(stateless(p, x))",
     condition: "the sender is a process, the hop is send or broadcast, every stage emits at most one element per \
-                input, and no closure asks for its member's id",
+                input, no closure may panic or asks for its member's id, and the types before and after p are transparent",
     reason: "A process sends its elements unchanged, and entering a fault domain commutes with operators that emit \
              at most one element per input: what arrived before the crash is a prefix either way.",
     counter_example: "flat_map(x -> [x, x]) moved to the sender: the receiver crashes between the two copies and \
                       shows one, which the source never does.",
     theorem: "push_down",
-    conditions: &[Condition::OneOutputPerInput, Condition::OwnIdStays],
+    conditions: &[
+        Condition::OneOutputPerInput,
+        Condition::OwnIdStays,
+        Condition::TransparentTypes,
+        Condition::TotalClosures,
+    ],
     armed_by: &[Sort::Stateless],
     apply: Apply::Algebra(apply),
 };
 
 fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
     // A run crosses one by one, the first first.
-    let Some([stage]) = algebra::stages(encoded, node) else { return Vec::new() };
+    let Some(Logical::Stateless(stages)) = encoded.logical(node) else { return Vec::new() };
+    let [stage] = stages.as_slice() else { return Vec::new() };
+    // A process sends elements as they are, so an annotation decides the type from behind the hop, too.
+    let closedness = encoded.closedness(stage);
     if !algebra::has(encoded, node.children[0], |head| matches!(head, Logical::Hop { .. })) || !crosses(encoded, stage)
     {
         return Vec::new();
     }
-    let pared = encoded.graph.lookup(node.clone()).is_some_and(|class| algebra::is_pared(encoded, class));
+    if repeats(encoded, node) {
+        return Vec::new();
+    }
+    let class = encoded.graph.lookup(node.clone());
+    let annotated = class.filter(|_| closedness == Closedness::Annotated);
+    let is_transparent = match annotated {
+        Some(class) => encoded.is_transparent(class) && encoded.is_transparent(node.children[0]),
+        None => closedness == Closedness::Closed && algebra::is_transparent(encoded, node),
+    };
+    if !is_transparent || encoded.reads_open(node) || !encoded.are_total(stages, node.children[0]) {
+        return Vec::new();
+    }
+    let pared = class.is_some_and(|class| algebra::is_pared(encoded, class));
     let mut derived = Vec::new();
     for (hop, head) in algebra::nodes(encoded, node.children[0]) {
         let Logical::Hop { kind: HopKind::Send | HopKind::Broadcast, from, .. } = *head else { continue };
@@ -40,6 +62,11 @@ fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
         }
         let inner = Node { head: node.head, children: hop.children.clone() };
         let sent = algebra::add(encoded, inner.clone(), pared);
+        if let Some(class) = annotated {
+            let element = encoded.graph[class].data.stream().element.clone();
+            algebra::update(encoded, sent, |facts| facts.element = element);
+            encoded.constrain(sent, Constraints { closedness: Closedness::Open, ..Constraints::default() });
+        }
         let outer = Node { head: hop.head, children: smallvec![sent] };
         derived.push(Derived {
             left: Side::over(node.clone(), Side::leaf(hop)),
@@ -47,6 +74,16 @@ fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
         });
     }
     derived
+}
+
+/// Returns whether the node's input is known to be its own result, or is sent in too many ways already.
+///
+/// If `f(x) = x` behind a hop, then `x` is also the hop of `f(y)`, of `f(f(y))`, and so on without end.
+fn repeats(encoded: &Encoded, node: &Node) -> bool {
+    let (graph, input) = (&encoded.graph, encoded.graph.find(node.children[0]));
+    let is_same = |other: &Node| other.head == node.head && graph.find(other.children[0]) == input;
+    let is_hop = |other: &&Node| matches!(encoded.logical(other), Some(Logical::Hop { .. }));
+    graph[input].nodes.iter().any(is_same) || graph[input].nodes.iter().filter(is_hop).count() > HOPS_PER_STREAM_MAX
 }
 
 /// Whether a stage may be executed on either side of a hop.

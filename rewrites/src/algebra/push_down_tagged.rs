@@ -20,7 +20,12 @@ pub(crate) const RULE: Rule = Rule {
     reason: "A member's elements arrive under its id whatever they are, and each of them by itself.",
     counter_example: "filter(|(from, n)| from.index() < n): the sender does not look at its own id.",
     theorem: "push_down_tagged",
-    conditions: &[Condition::OneOutputPerInput, Condition::OwnIdStays],
+    conditions: &[
+        Condition::OneOutputPerInput,
+        Condition::OwnIdStays,
+        Condition::TransparentTypes,
+        Condition::TotalClosures,
+    ],
     armed_by: &[Sort::Stateless],
     apply: Apply::Algebra(apply),
 };
@@ -28,6 +33,9 @@ pub(crate) const RULE: Rule = Rule {
 fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
     let Some(stages) = algebra::stages(encoded, node) else { return Vec::new() };
     if !algebra::has(encoded, node.children[0], |head| matches!(head, Logical::Hop { .. })) {
+        return Vec::new();
+    }
+    if !algebra::is_transparent(encoded, node) || !encoded.are_total(stages, node.children[0]) {
         return Vec::new();
     }
     let stages = stages.to_vec();

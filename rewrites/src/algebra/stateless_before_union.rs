@@ -1,5 +1,6 @@
 //! Stateless operators look at what comes together before it does, where that is before a hop.
 
+use crate::condition::Condition;
 use crate::encode::Encoded;
 use crate::language::Node;
 use crate::limits::UNION_INPUTS_MAX;
@@ -11,11 +12,11 @@ pub(crate) const RULE: Rule = Rule {
     name: "stateless-before-union",
     strength: Strength::Equal,
     statement: "stateless(p, union(x, y)) = union(stateless(p, x), stateless(p, y))",
-    condition: "none",
+    condition: "p, x and y are closed",
     reason: "A stateless operator looks at one element at a time, wherever it comes from.",
     counter_example: "None for stateless operators; a unique before a union lets one copy through from each side.",
     theorem: "stateless_before_union",
-    conditions: &[],
+    conditions: &[Condition::ClosedTypes],
     armed_by: &[Sort::Stateless],
     apply: Apply::Algebra(apply),
 };

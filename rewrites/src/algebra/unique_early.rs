@@ -1,5 +1,6 @@
 //! What is there twice is sent once.
 
+use crate::condition::Condition;
 use crate::encode::Encoded;
 use crate::language::Node;
 use crate::rule::{Apply, Derived, Rule, Side, Strength};
@@ -11,11 +12,11 @@ pub(crate) const RULE: Rule = Rule {
     name: "unique-early",
     strength: Strength::Equal,
     statement: "unique(hop(x)) = hop(unique(x))",
-    condition: "the hop is send or broadcast, not from clients, and neither end recovers",
+    condition: "the hop is send or broadcast, not from clients, of a transparent type, and neither end recovers",
     reason: "What one sender sends arrives under one name, so copies of it are copies at either end.",
     counter_example: "A request that is asked again, since its receiver has crashed, is a copy to the sender only.",
     theorem: "unique_early",
-    conditions: &[],
+    conditions: &[Condition::TransparentTypes],
     armed_by: &[Sort::Keyed],
     apply: Apply::Algebra(apply),
 };
@@ -25,7 +26,7 @@ fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
         return Vec::new();
     }
     // What arrives without copies was sent without.
-    if !encoded.graph[node.children[0]].data.stream().keys.is_empty() {
+    if !encoded.graph[node.children[0]].data.stream().keys.is_empty() || !encoded.is_transparent(node.children[0]) {
         return Vec::new();
     }
     let mut derived = Vec::new();

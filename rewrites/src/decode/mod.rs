@@ -426,6 +426,14 @@ impl Decoder<'_> {
             }
         }
         self.name_copies();
+        for (position, operator) in self.plan.operators.iter_mut().enumerate() {
+            for closure in operator.op.closures_mut() {
+                if let Some((bare, source)) = closure.without_origin() {
+                    *closure = bare;
+                    self.origins.push(Origin { plan: OperatorId::new(position), source });
+                }
+            }
+        }
         let mut program = suki_ir::canonicalize(self.plan);
         let old: Vec<usize> = program.operators.iter().map(|operator| operator.span.start as usize).collect();
         let mut new = vec![OperatorId(0); old.len()];

@@ -4,6 +4,7 @@ use crate::Logical;
 use crate::encode::Encoded;
 use egg::Id;
 use rustc_hash::{FxHashMap, FxHashSet};
+use suki_ir::check::Closedness;
 use suki_ir::{Fact, Op, Operator, OperatorId};
 
 /// Which source operators yield each class, and which of their names are taken.
@@ -76,7 +77,9 @@ impl Names {
         };
         operator.facts = source.facts.iter().filter(kept).cloned().collect();
         if !moved {
-            operator.annotation = source.annotation.clone();
+            let is_needed = encoded.constraints(stream).closedness != Closedness::Closed;
+            let of_any = || sources.iter().find_map(|id| encoded.program().operator(*id).annotation.clone());
+            operator.annotation = source.annotation.clone().or_else(|| of_any().filter(|_| is_needed));
         }
         let name = source.name.clone()?;
         if moved || !self.taken.insert(name.clone()) {

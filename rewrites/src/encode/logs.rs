@@ -32,7 +32,8 @@ impl Logs {
         let writers = recovers.iter().filter_map(|recover| {
             let writer = dataflow::writer(program, streams, *recover)?;
             let splits = !behind.contains(&NodeIndex::new(writer.index())) && !is_known(encoded, &readers, writer);
-            splits.then_some((*recover, class(writer)?))
+            let written = class(writer)?;
+            (splits && encoded.is_transparent(written)).then_some((*recover, written))
         });
         Self { writers: writers.collect(), first: first(encoded, recovers.iter().filter_map(|id| class(*id))) }
     }

@@ -5,13 +5,15 @@ use crate::Logical;
 use crate::language::{Head, Node};
 use egg::Id;
 use suki_ir::OperatorId;
+use suki_ir::check::Closedness;
 
 impl Encoder {
     pub(super) fn union(&mut self, inputs: &[OperatorId]) -> Id {
         let mut children = Vec::new();
         for class in self.all_forgotten(inputs) {
             let nested = self.graph[class].nodes.iter().find(|node| self.is_union(node)).cloned();
-            match nested {
+            // The annotation of an inner union may decide the type of its inputs.
+            match nested.filter(|_| self.graph[class].data.stream().constraints.closedness != Closedness::Annotated) {
                 Some(node) => children.extend(node.children),
                 None => children.push(class),
             }

@@ -43,6 +43,9 @@ pub(crate) fn arrivals(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         let sent = encoded.graph[children[0]].data.stream().order;
         let order = if encoded.keeps_senders(demand.stream) { sent } else { order };
         let senders = encoded.roles(*from).iter().filter(|(role, _)| may_send(encoded, order, *role));
+        // What an instance sends to itself is not encoded, unless a helper is involved.
+        let stays_home = *from == demand.place.role.family() && !encoded.is_transparent(demand.stream);
+        let senders = senders.filter(|(role, _)| !stays_home || [*role, demand.place.role] == [Role::Home(*from); 2]);
         // Where state may be in any family, so may the sender.
         let anywhere = !encoded.conditions.hold(Condition::StateInFamily);
         let own = encoded.roles(demand.place.role.family()).iter();

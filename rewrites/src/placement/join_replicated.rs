@@ -1,5 +1,6 @@
 //! A join with a side that every part has.
 
+use crate::condition::Condition;
 use crate::encode::Encoded;
 use crate::placement::beside_replicas;
 use crate::rule::{Apply, Demand, Offer, Rule, Strength};
@@ -10,16 +11,20 @@ pub(crate) const RULE: Rule = Rule {
     name: "implement-join-replicated",
     strength: Strength::Equal,
     statement: "at(L, any, join(x, y)) = join at L of at(L, any, x), at(L, replicated, y)",
-    condition: "one side is spread",
+    condition: "one side is spread; the join does not free its pairs",
     reason: "Each left element is at one part and finds all its partners there.",
     counter_example: "Both sides replicated: every pair once for each part. Neither: pairs that never meet.",
     theorem: "implement_join_replicated",
-    conditions: &[],
+    conditions: &[Condition::StateIsFreed],
     armed_by: &[Sort::Keyed],
     apply: Apply::Placement(apply),
 };
 
 /// Not where keys are forgotten at a watermark: each part would have to forget them at the same time.
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
+    // A replicated element meets its partner at one part, and the others would keep it forever.
+    if encoded.constraints(demand.stream).frees_pairs {
+        return Vec::new();
+    }
     beside_replicas(encoded, demand, |logical| matches!(logical, Logical::Keyed(Op::Join { until: None })))
 }

@@ -95,6 +95,7 @@ pub(crate) fn moved(encoded: &Encoded, demand: &Demand, gives: impl Fn(Role) -> 
     let stays =
         encoded.graph[demand.stream].data.stream().stays && encoded.conditions.hold(Condition::OneOracleOneMachine);
     let stays = stays || encoded.stays_with_log(demand.stream) || encoded.could_be_overtaken(demand.stream);
+    let stays = stays || !encoded.is_transparent(demand.stream);
     let roles = encoded.roles(demand.place.role.family()).iter().filter(move |(role, _)| !stays && gives(*role));
     roles
         .map(|(_, place)| Offer { means: Means::Move, needs: smallvec![Need { place: *place, stream: demand.stream }] })

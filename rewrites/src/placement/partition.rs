@@ -22,6 +22,7 @@ pub(crate) const RULE: Rule = Rule {
         Condition::StateInFamily,
         Condition::ClientsDoNotChange,
         Condition::CanonicalKey,
+        Condition::TransparentTypes,
     ],
     armed_by: &[],
     apply: Apply::Placement(apply),
@@ -31,6 +32,10 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let Distribution::Hash(key) = &demand.place.distribution else { return Vec::new() };
     let facts = encoded.graph[demand.stream].data.stream();
     if !demand.place.role.is_split() || !keys::spreads(encoded, &facts.element, key) {
+        return Vec::new();
+    }
+    // The sender computes the key before encoding, and the part needs the key of the decoded element.
+    if !encoded.is_transparent(demand.stream) {
         return Vec::new();
     }
     let mut offers = arrivals(encoded, demand);

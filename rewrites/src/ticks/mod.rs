@@ -14,7 +14,7 @@ pub mod stateless_across_all_ticks;
 pub use split::{Split, splits};
 
 use crate::condition::{Condition, Conditions};
-use crate::encode::Encoded;
+use crate::encode::{Constraints, Encoded};
 use crate::language::{Head, Node};
 use crate::lineage::Memo;
 use crate::rule::{Derived, Side};
@@ -22,6 +22,7 @@ use crate::{Logical, algebra};
 use egg::Id;
 use rustc_hash::{FxHashMap, FxHashSet};
 use smallvec::smallvec;
+use suki_ir::check::Closedness;
 use suki_ir::{Op, OperatorId, Program, Shape, Stream, TickId, Ty};
 
 /// For each `batch` and `all_ticks`, the stateless operators beside it that nothing else in the tick reads; the one
@@ -34,10 +35,21 @@ pub struct Edges {
 
 impl Edges {
     /// Those of a program.
-    pub(crate) fn of(program: &Program, streams: &[Stream], lineage: &Memo, conditions: Conditions) -> Self {
+    pub(crate) fn of(
+        program: &Program,
+        streams: &[Stream],
+        lineage: &Memo,
+        constraints: &[Constraints],
+        conditions: Conditions,
+    ) -> Self {
         let consumers = program.consumers();
         let mut edges = Self::default();
         let is_collection = |id: OperatorId| streams[id.index()].shape == Shape::Collection;
+        // An operator that crosses the boundary loses its annotation and its facts.
+        let may_cross = |id: OperatorId| {
+            let (own, input) = (constraints[id.index()], constraints[program.operator(id).inputs[0].index()]);
+            own.closedness == Closedness::Closed && !own.has_needed_fact && input.closedness != Closedness::Open
+        };
         let sole_reader = |id: OperatorId| match consumers[id.index()].as_slice() {
             [reader] => Some(*reader),
             _ => None,
@@ -54,7 +66,8 @@ impl Edges {
                 _ => false,
             };
             let next = |id: &OperatorId| {
-                let reader = sole_reader(*id).filter(|_| is_collection(*id));
+                let reader =
+                    sole_reader(*id).filter(|reader| is_collection(*id) && may_cross(*id) && may_cross(*reader));
                 reader.filter(|reader| enters_later(&program.operator(*reader).op) && is_collection(*reader))
             };
             edges.add(batch, std::iter::successors(next(&batch), next).collect());
@@ -66,7 +79,8 @@ impl Edges {
                     program.operator(before).op,
                     Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::FlatMap(_)
                 );
-                let leaves = stage && !edges.all.contains(&before) && sole_reader(before) == Some(*id);
+                let leaves =
+                    stage && may_cross(before) && !edges.all.contains(&before) && sole_reader(before) == Some(*id);
                 let core = program.operator(before).inputs.first().filter(|_| leaves)?;
                 (is_collection(*core) && is_owned(&streams[core.index()].element)).then_some(before)
             };

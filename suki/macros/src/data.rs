@@ -101,6 +101,13 @@ fn requests(item: &Item) -> TokenStream {
 /// The entry in the table of all types.
 fn definition(name: &Ident, generics: &Generics, item: &Item, is_partial: bool) -> TokenStream {
     let mut shown = item.clone();
+    let mut all = attributes(&mut shown).clone();
+    all.extend(fields(&mut shown).into_iter().flat_map(|field| field.attrs.clone()));
+    if let Item::Enum(item) = item {
+        all.extend(item.variants.iter().flat_map(|variant| variant.attrs.clone()));
+    }
+    all.retain(|attribute| !attribute.path().is_ident("doc"));
+    let all = quote!(#(#all)*).to_string();
     attributes(&mut shown).retain(|attribute| attribute.path().is_ident("derive"));
     match &mut shown {
         Item::Struct(item) => item.vis = Visibility::Inherited,
@@ -136,6 +143,7 @@ fn definition(name: &Ident, generics: &Generics, item: &Item, is_partial: bool) 
             ::suki::text::Definition {
                 path: #path,
                 is_partial: #is_partial,
+                attributes: #all,
                 text: #text,
                 fields: || ::std::vec![#(::core::any::type_name::<#types>()),*],
             }

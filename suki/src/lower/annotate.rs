@@ -7,7 +7,7 @@ use suki_ir::{Diagnostic, Program, Quoted, Span};
 
 /// Annotates as few operators as possible, and gives what the checks say of the program. `elements` are all types.
 pub(super) fn annotate(program: &mut Program, elements: &[Option<String>]) -> Vec<Diagnostic> {
-    let vocabulary = Vocabulary::of(program).open();
+    let vocabulary = Vocabulary::of(program).open().basic();
     let mut memo = Memo::default();
     let said = said(program);
     loop {

@@ -2,6 +2,7 @@
 
 use super::build::Part;
 use super::closure::{Naming, printed};
+use super::encoding;
 use super::instances::{LIBRARY, is_generic};
 use super::places::Places;
 use super::types::Types;
@@ -27,7 +28,11 @@ pub(super) fn add(
     for definition in definitions(program, parts, &naming.types) {
         let path = (definition.path)();
         let name = naming.types.text(path).unwrap_or_default();
-        let _ = writeln!(types, "{}", defined(definition, &mut naming.types));
+        let declaration = if encoding::is_declared(path) { encoding::DECLARATION } else { "" };
+        let _ = writeln!(types, "{declaration}{}", defined(definition, &mut naming.types));
+        if encoding::may_lose(definition) {
+            types.push_str(&encoding::custom(&name));
+        }
         if definition.is_partial {
             // So that nobody takes its equality for that of its fields.
             let _ = writeln!(types, "impl PartialEq for {name} {{}}");
@@ -50,7 +55,13 @@ pub(super) fn add(
     declared.extend(naming.constants.iter().map(|(name, ..)| name.to_string()));
     let types_of_places = &naming.types;
     let is_elsewhere = |name: &&String| !declared.contains(*name) && !types_of_places.is_place(name);
-    text.push_str(&imports(naming.imported.iter().filter(is_elsewhere)));
+    text.push_str(&imports(naming.imported.iter().filter(is_elsewhere), &naming.types));
+    for (path, name) in naming.types.names.iter().filter(|(_, name)| is_standard(name) && is_elsewhere(name)) {
+        // The text cannot tell it from the standard type of this name.
+        if !suki_ir::check::transparency::is_known_path(path) && !encoding::is_declared(path) {
+            types.push_str(&encoding::custom(name));
+        }
+    }
     for (name, ty, value) in &naming.constants {
         let _ = writeln!(text, "const {name}: {ty} = {value};");
     }
@@ -128,7 +139,7 @@ pub(super) fn is_standard(name: &str) -> bool {
 }
 
 /// `use` items for names that are declared elsewhere: in the standard library, or in the author's crate.
-fn imports<'a>(names: impl Iterator<Item = &'a String>) -> String {
+fn imports<'a>(names: impl Iterator<Item = &'a String>, types: &Types) -> String {
     let names: Vec<&String> = names.filter(|name| !EVERYWHERE.contains(&name.as_str())).collect();
     let mut text = String::new();
     for (module, known) in STANDARD {
@@ -140,7 +151,8 @@ fn imports<'a>(names: impl Iterator<Item = &'a String>) -> String {
         }
     }
     for name in names.into_iter().filter(|name| !is_standard(name)) {
-        let _ = writeln!(text, "use crate::{name};");
+        let declaration = if encoding::is_transparent(name, types) { encoding::DECLARATION } else { "" };
+        let _ = writeln!(text, "{declaration}use crate::{name};");
     }
     text
 }

@@ -4,6 +4,7 @@ mod annotate;
 mod build;
 mod closure;
 mod connector;
+mod encoding;
 mod instances;
 mod items;
 mod names;

@@ -24,6 +24,8 @@ pub(super) struct Types {
     ticks: BTreeMap<(&'static str, Option<usize>), TickId>,
     /// By path: the name of a type in the text.
     pub(super) names: BTreeMap<String, String>,
+    /// By name: the path of a type of the standard library.
+    pub(super) standard: BTreeMap<String, String>,
     pub(super) instances: Instances,
 }
 
@@ -56,6 +58,7 @@ impl Types {
         let last = path.rsplit("::").next().unwrap_or(path).to_string();
         let is_everywhere = !path.contains("::") || EVERYWHERE.iter().any(|root| path.split("::").next() == Some(root));
         if is_everywhere {
+            self.standard.insert(last.clone(), path.to_string());
             return last;
         }
         if let Some(name) = self.names.get(path) {

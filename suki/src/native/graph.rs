@@ -1,5 +1,7 @@
 //! A checked program with what all of its processes need to know of it.
 
+use std::collections::{BTreeMap, BTreeSet};
+use suki_ir::check::transparency::declared_channels;
 pub(super) use suki_ir::dataflow::Edge;
 use suki_ir::dataflow::{self, Dataflow};
 use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Program, Shape, Stream, TickId, Ty};
@@ -13,6 +15,8 @@ pub(super) struct Graph {
     pub order: Vec<OperatorId>,
     /// By operator: whether a join may forget a pair after it has matched.
     pub frees: Vec<bool>,
+    /// The channels whose elements are transparent by a declaration, with the declared types.
+    pub declared: BTreeMap<OperatorId, BTreeSet<String>>,
     /// Hops, moves and outputs: the position is the channel's number.
     pub channels: Vec<OperatorId>,
     /// Intervals and random sources, by number.
@@ -35,7 +39,9 @@ impl Graph {
         let logs = dataflow::logs(program, operators());
         let (program, no) = (program.clone(), vec![false; program.operators.len()]);
         let (grows, reads_all) = (no.clone(), no);
-        let mut graph = Graph { program, streams, edges, order, frees, channels, timers, logs, grows, reads_all };
+        let declared = declared_channels(&program, &streams);
+        let mut graph =
+            Graph { program, streams, edges, order, frees, declared, channels, timers, logs, grows, reads_all };
         for id in graph.order.clone() {
             let op = graph.op(id);
             let passes = op.kind() == Kind::Stateless || matches!(op, Op::Unique) || is_join_like(op);

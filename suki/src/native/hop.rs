@@ -151,6 +151,8 @@ struct Way {
     sender: Sender,
     /// Whether this process itself may get elements, which are not sent then.
     is_here: bool,
+    /// The types in the elements that are declared transparent, for a simulation to check.
+    declared: Option<String>,
 }
 
 impl Way {
@@ -179,11 +181,16 @@ impl Way {
         };
         let to = if key.is_some() { (0..parts).map(receivers).collect() } else { vec![receivers(0)] };
         let sender = Sender::Peer(Instance::new(from.index() as u16, me, place.part));
-        Some(Way { channel: graph.channel(site.id), role, key, parts, to, me, sender, is_here })
+        let declared = graph.declared.get(&site.id).map(suki_ir::check::transparency::listed);
+        Some(Way { channel: graph.channel(site.id), role, key, parts, to, me, sender, is_here, declared })
     }
 
+    /// Returns the part that gets an element which is about to be sent.
     #[inline]
-    fn part<T: Serialize>(&self, element: &T) -> u32 {
+    fn part<T: Element>(&self, element: &T) -> u32 {
+        if let Some(declared) = &self.declared {
+            suki_runtime::wire::check_round_trip::<T>(element, element, declared);
+        }
         self.key.as_ref().map_or(0, |key| key.part(element, self.parts))
     }
 

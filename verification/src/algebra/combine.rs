@@ -7,7 +7,7 @@ use suki_rewrites::Logical;
 
 impl Sides<'_> {
     /// `Combine(p(Hop(x))) = Combine(p(Hop(Combine(x))))`, for what keeps each element once, and for the join of all, when p
-    /// leaves the points as they are.
+    /// only drops the sender's id.
     pub(super) fn combine_early(&self, left: TermId, right: TermId) -> Verdict {
         let (combine, mut late) = self.only_child(left)?;
         let (again, mut early) = self.only_child(right)?;
@@ -16,10 +16,12 @@ impl Sides<'_> {
         }
         match combine {
             Logical::Keyed(Op::Unique) => {
-                while let (Ok((p, x)), Ok((q, y))) = (self.stateless(late), self.stateless(early)) {
+                if let (Ok((p, x)), Ok((q, y))) = (self.stateless(late), self.stateless(early)) {
                     if p != q {
                         return Err("the sides are not the same stateless operators");
                     }
+                    // The senders keep all distinct elements, of which the receiver might keep a bounded image.
+                    self.points(late).map_err(|_| "the senders would keep elements that the source does not")?;
                     (late, early) = (x, y);
                 }
             }

@@ -9,7 +9,7 @@ mod view;
 
 use crate::kernel::structure::translated;
 use crate::kernel::terms::{TermId, Terms};
-use crate::operators::{TermKind, properties};
+use crate::operators::{TermKind, decides_type, properties};
 use crate::refusal::{Refusal, Side, Site};
 pub use feedback::{is_lossy, variables};
 pub use order::children_first;
@@ -101,7 +101,11 @@ impl Encoder<'_> {
         }
         let id = OperatorId::new(node);
         let operator = self.view.program.operator(id);
-        let op = translated(&operator.op, self.view.families, self.view.ticks);
+        let mut op = translated(&operator.op, self.view.families, self.view.ticks);
+        let twin = self.view.origins[node].filter(|origin| self.view.is_origin[origin.index()] && decides_type(&op));
+        if let (Some(origin), Some(closure)) = (twin, op.closures_mut().into_iter().next()) {
+            *closure = closure.with_origin(origin);
+        }
         if let Some(origin) = self.view.variable(id) {
             let variable = terms.add(Logical::Variable { origin }, Vec::new())?;
             return self.without_lost_order(id, variable, terms);

@@ -23,6 +23,8 @@ pub struct View<'a> {
     pub origins: &'a [Option<OperatorId>],
     /// Whether each operator of the source is a feedback variable.
     pub variables: &'a [bool],
+    /// Whether the certificate gives each operator of the source as an origin.
+    pub is_origin: &'a [bool],
     /// Operators at which the plan loses an order that its logic keeps.
     pub loses_order: Vec<bool>,
 }

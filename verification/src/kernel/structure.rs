@@ -3,7 +3,7 @@
 use super::affinity::affinities;
 use crate::Permissions;
 use crate::encode;
-use crate::operators::{TermKind, properties};
+use crate::operators::{TermKind, decides_type, properties};
 use crate::refusal::{Refusal, Side, Site};
 use suki_ir::{
     AffinityKind, Kind, Location, LocationId, LocationKind, Op, OperatorId, Program, Stream, TickId, Wishes,
@@ -188,12 +188,12 @@ fn origins(
             refuse("not in ascending order");
         }
         let is_hop = operator.op.kind() == Kind::Hop;
-        if !is_hop && !is_linear(&operator.op) {
+        if !is_hop && !is_linear(&operator.op) && !decides_type(&original.op) {
             refuse("an origin where none is due");
         } else if translated(&operator.op, families, ticks) != original.op {
             refuse("the operator is not like its origin");
         }
-        copies[origin.source.index()] += usize::from(!is_hop);
+        copies[origin.source.index()] += usize::from(is_linear(&operator.op));
         origins[origin.plan.index()] = Some(origin.source);
     }
     for (id, origin) in plan.operator_ids().zip(&origins) {

@@ -132,14 +132,14 @@ fn instances_that_hold() {
         "combine-early",
         |case| {
             let arrived = hop(case, Send, "members", X);
-            let ids = run(case, Op::FlatMap, "|(_, vote)| vote.ids", arrived);
-            unique(case, ids)
+            let votes = map(case, "|(_, vote)| vote", arrived);
+            unique(case, votes)
         },
         |case| {
             let once = unique(case, X);
             let arrived = hop(case, Send, "members", once);
-            let ids = run(case, Op::FlatMap, "|(_, vote)| vote.ids", arrived);
-            unique(case, ids)
+            let votes = map(case, "|(_, vote)| vote", arrived);
+            unique(case, votes)
         },
     );
     holds(
@@ -312,6 +312,24 @@ fn instances_that_do_not() {
                 },
             ),
             "a merge of what is made of points is another",
+        ),
+        (
+            "senders keep every vote, and the receiver 16 numbers",
+            instance(
+                "combine-early",
+                |case| {
+                    let arrived = hop(case, Send, "members", X);
+                    let levels = map(case, "|(_, vote)| vote % 16", arrived);
+                    unique(case, levels)
+                },
+                |case| {
+                    let once = unique(case, X);
+                    let arrived = hop(case, Send, "members", once);
+                    let levels = map(case, "|(_, vote)| vote % 16", arrived);
+                    unique(case, levels)
+                },
+            ),
+            "the senders would keep elements",
         ),
         (
             "a count of counts",

@@ -100,6 +100,8 @@ fn types() {
         Case::new(&text(source), &text(plan), &[])
     };
     typed(": Ask", ": Ask").accepted();
-    typed(": Ask", "").accepted();
-    all_refused(vec![("another type", typed(": Ask", ": Vote"), "another type than the source gives")]);
+    all_refused(vec![
+        ("another type", typed(": Ask", ": Vote"), "another type than the source gives"),
+        ("no type", typed(": Ask", ""), "yields `_`, but `Ask` in the source"),
+    ]);
 }

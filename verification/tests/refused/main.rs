@@ -16,6 +16,7 @@ mod edges;
 mod instances;
 mod meaning;
 mod order_and_keys;
+mod promises;
 mod rows;
 mod ticks;
 mod wholes;

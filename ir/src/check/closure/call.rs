@@ -92,6 +92,7 @@ impl Reader<'_> {
     fn made(&self, owner: &str, name: &str, written: Option<Vec<Ty>>) -> Ty {
         let collection = COLLECTIONS.iter().find(|(collection, _)| *collection == owner);
         match (owner, name, collection) {
+            ("ClientId", "new", _) if !self.vocabulary.is_basic => Ty::path(owner),
             ("MemberId", "new", _) => Ty::Path(owner.into(), written.unwrap_or(vec![Ty::Unknown])),
             (_, "new" | "default" | "with_capacity", Some((_, arity))) => {
                 Ty::Path(owner.into(), written.unwrap_or(vec![Ty::Unknown; *arity]))
@@ -173,6 +174,9 @@ impl Reader<'_> {
     /// Methods of options, booleans and iterators that take a closure.
     fn higher_order(&mut self, receiver: &Ty, name: &str, call: &syn::ExprMethodCall) -> Option<Ty> {
         let Some(Expr::Closure(closure)) = call.args.first() else { return None };
+        if let (Ty::Array(item, length), "map", false) = (receiver, name, self.vocabulary.is_basic) {
+            return Some(Ty::Array(Box::new(self.call(closure, std::slice::from_ref(&**item))), *length));
+        }
         let (parameters, wrap) = callback(receiver, name).filter(|_| call.args.len() == 1)?;
         let result = self.call(closure, &parameters);
         Some(wrap.around(receiver, result))

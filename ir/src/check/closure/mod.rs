@@ -17,7 +17,8 @@ mod reader;
 
 use super::Vocabulary;
 use super::resolve::Missing;
-use crate::{Closure, Ty};
+use super::transfer::component;
+use crate::{Closure, Op, Ty};
 pub(super) use operand::{bounded, item_of};
 pub(super) use pattern::same_but_references;
 pub(super) use reader::Reader;
@@ -28,6 +29,23 @@ pub fn result_type(vocabulary: &Vocabulary, closure: &Closure, argument: &Ty) ->
     let reference = Ty::Ref(Box::new(argument.clone()));
     let result = |closure: &syn::ExprClosure| Reader::new(vocabulary, Ty::Unknown).call(closure, &[reference]);
     closure.parsed().map_or(Ty::Unknown, |closure| result(&closure).peeled().clone())
+}
+
+/// The element type that a stateless operator with one input yields for elements of type `input`, as far as it is known.
+pub fn stage_type(vocabulary: &Vocabulary, stage: &Op, input: &Ty) -> Ty {
+    let call = |f: &Closure| {
+        let result = |f: &syn::ExprClosure| Reader::new(vocabulary, Ty::Unknown).call(f, std::slice::from_ref(input));
+        f.parsed().map_or(Ty::Unknown, |f| result(&f))
+    };
+    match stage {
+        Op::Map(f) => call(f),
+        Op::FilterMap(f) | Op::FlatMap(f) => item_of(&call(f)),
+        Op::KeyBy(f) => Ty::Tuple(vec![result_type(vocabulary, f, input), input.clone()]),
+        Op::Keys => component(input, 0),
+        Op::Values => component(input, 1),
+        Op::Filter(_) | Op::Entries | Op::Unordered => input.clone(),
+        _ => Ty::Unknown,
+    }
 }
 
 /// What a closure says that cannot be, given its arguments.

@@ -66,6 +66,12 @@ pub(super) fn binary_type(op: &BinOp, left: &Ty, right: &Ty) -> Ty {
         BinOp::Eq(_) | BinOp::Ne(_) | BinOp::Lt(_) | BinOp::Le(_) | BinOp::Gt(_) | BinOp::Ge(_) => Ty::path("bool"),
         BinOp::And(_) | BinOp::Or(_) => Ty::path("bool"),
         BinOp::Shl(_) | BinOp::Shr(_) => number(left).unwrap_or(Ty::Unknown),
+        // `Duration * u32` is not a number.
+        BinOp::Add(_) | BinOp::Sub(_) | BinOp::Mul(_) | BinOp::Div(_) | BinOp::Rem(_)
+            if [left, right].iter().any(|side| number(side).is_none() && *side.peeled() != Ty::Unknown) =>
+        {
+            Ty::Unknown
+        }
         BinOp::Add(_) | BinOp::Sub(_) | BinOp::Mul(_) | BinOp::Div(_) | BinOp::Rem(_) => {
             number(left).or_else(|| number(right)).unwrap_or(Ty::Unknown)
         }

@@ -19,7 +19,7 @@ use unicode_normalization::UnicodeNormalization;
 
 /// Attributes that change neither which code is compiled nor what it computes. Encodings are checked separately.
 const HARMLESS: &str = "allow cold default deny deprecated derive doc expect forbid inline must_use non_exhaustive repr \
-    rustfmt serde track_caller warn was";
+    rustfmt serde track_caller transparent warn was";
 
 type Lowered<T> = Result<T, Unknown>;
 

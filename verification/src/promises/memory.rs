@@ -1,0 +1,74 @@
+//! A join that frees its pairs in the source frees them in the plan.
+//!
+//! Such a join drops both elements when they meet, since their key is unique on both sides. An element whose partner is filtered
+//! out, or is at another part, stays forever.
+
+use super::Compared;
+use crate::kernel::terms::TermId;
+use crate::refusal::Refusal;
+use rustc_hash::{FxHashMap, FxHashSet};
+use suki_ir::Op;
+use suki_ir::check::joins_that_free;
+use suki_rewrites::{Distribution, Logical};
+
+impl Compared<'_> {
+    pub(super) fn check_memory(&self) -> Vec<Refusal> {
+        let freeing = self.freeing_joins();
+        if freeing.is_empty() {
+            return Vec::new();
+        }
+        let mut refusals = Vec::new();
+        for instance in self.instances.iter().filter(|instance| instance.rule == "filter-before-join") {
+            if instance.sides.iter().filter_map(|side| self.join(*side)).any(|join| freeing.contains(&join)) {
+                refusals.push(instance.refusal("the join would keep the partners of dropped elements forever"));
+            }
+        }
+        let plan = self.plan.view.program;
+        let frees = joins_that_free(plan);
+        for id in plan.operator_ids().filter(|id| freeing.contains(&self.plan.classes[id.index()])) {
+            let operator = plan.operator(id);
+            let is_replicated = |input: &suki_ir::OperatorId| {
+                let claim = self.certificate.placements.get(input.index()).map(|placed| &placed.distribution);
+                claim == Some(&Distribution::Replicated)
+            };
+            if !matches!(operator.op, Op::Join { .. }) {
+                continue;
+            } else if operator.inputs.iter().take(2).any(is_replicated) {
+                refusals.push(self.misplaced(id, "parts would keep replicated elements that the source frees".into()));
+            } else if !frees[id.index()] {
+                refusals.push(self.plan.refusal(id, "lacks the facts by which the source's join frees its pairs"));
+            }
+        }
+        refusals
+    }
+
+    /// Returns the classes of the source's joins that free their pairs, and of the projections of these joins.
+    fn freeing_joins(&self) -> FxHashSet<TermId> {
+        let source = self.source.view.program;
+        if !source.operators.iter().any(|operator| matches!(operator.op, Op::Join { .. })) {
+            return FxHashSet::default();
+        }
+        let mut related: FxHashMap<TermId, Vec<TermId>> = FxHashMap::default();
+        for instance in self.instances.iter().filter(|instance| instance.rule == "project-before-join") {
+            if let [Some(left), Some(right)] = instance.sides.map(|side| self.join(side)) {
+                related.entry(left).or_default().push(right);
+                related.entry(right).or_default().push(left);
+            }
+        }
+        let frees = joins_that_free(source).into_iter().zip(&self.source.classes);
+        let mut open: Vec<TermId> = frees.filter_map(|(frees, class)| frees.then_some(*class)).collect();
+        let mut found = FxHashSet::default();
+        while let Some(class) = open.pop() {
+            if found.insert(class) {
+                open.extend(related.get(&class).into_iter().flatten());
+            }
+        }
+        found
+    }
+
+    /// Returns the class of the join that a side of an instance is, or is applied to.
+    fn join(&self, side: TermId) -> Option<TermId> {
+        let is_join = |term: &TermId| matches!(self.terms.head(*term), Logical::Keyed(Op::Join { .. }));
+        self.spine(side).take(2).find(is_join).map(|join| self.class(join))
+    }
+}

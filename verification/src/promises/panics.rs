@@ -1,0 +1,100 @@
+//! A plan panics only where its source would.
+//!
+//! A closure that crosses a hop runs in another fault domain, and one that crosses a join sees more elements. Both must be total. The
+//! other rules apply each closure to the same elements in the same fault domain.
+
+use super::{Compared, Instance};
+use crate::kernel::terms::TermId;
+use crate::refusal::Refusal;
+use rustc_hash::FxHashMap;
+use std::cell::LazyCell;
+use suki_ir::check::{is_determined, stage_type};
+use suki_ir::{LocationKind, Op, Ty};
+use suki_rewrites::{HopKind, Logical};
+use suki_subset::{Passed, Subset};
+
+/// The largest number of passes that carry types from one term of a class to the readers of another.
+const PASSES_MAX: usize = 16;
+
+impl Compared<'_> {
+    /// Returns the instances that move a closure which may panic.
+    pub fn check_panics(&self, subset: &Subset) -> Vec<Refusal> {
+        let types = LazyCell::new(|| self.types());
+        let element = |term: TermId| types.get(&self.class(term)).cloned().unwrap_or(Ty::Unknown);
+        let vocabulary = self.source.view.vocabulary;
+        let check = |instance: &Instance<'_>| -> Result<(), String> {
+            if instance.rule == "combine-early" && *self.terms.head(instance.sides[0]) == Logical::Whole(Op::Merge) {
+                let is_own = vocabulary.has_own_merge(&element(instance.sides[0]));
+                return if is_own { Err("the program's own `merge` may panic".into()) } else { Ok(()) };
+            }
+            if !["push-down", "push-down-tagged", "filter-before-join"].contains(&instance.rule) {
+                return Ok(());
+            }
+            // The side with the stages behind the hop or join. The other side computes the same function, and may end with a
+            // projection.
+            for side in instance.sides {
+                let (Logical::Stateless(stages), [input]) = (self.terms.head(side), self.terms.children(side)) else {
+                    continue;
+                };
+                stages.iter().try_fold(element(*input), |ty, stage| {
+                    let is_lent = matches!(stage, Op::Filter(_) | Op::KeyBy(_));
+                    let passed = if is_lent { Passed::ByReference } else { Passed::ByValue };
+                    let total = stage.closures().iter().try_for_each(|f| subset.over(&ty).total(f.text(), passed));
+                    total.map(|()| stage_type(vocabulary, stage, &ty)).map_err(|unknown| unknown.to_string())
+                })?;
+            }
+            Ok(())
+        };
+        let refused = |instance: &Instance<'_>| {
+            Some(instance.refusal(format!("the operator cannot move: {}", check(instance).err()?)))
+        };
+        self.instances.iter().filter_map(refused).collect()
+    }
+
+    /// Returns the element type of each class: that of its streams in either program, or else the one that follows from a term.
+    fn types(&self) -> FxHashMap<TermId, Ty> {
+        let mut types: FxHashMap<TermId, Ty> = FxHashMap::default();
+        for side in [&self.source, &self.plan] {
+            for (class, stream) in side.classes.iter().zip(side.view.streams) {
+                types.entry(*class).or_insert_with(|| stream.element.clone());
+            }
+        }
+        for _ in 0..PASSES_MAX {
+            let known = types.len();
+            for term in self.terms.ids() {
+                if !types.contains_key(&self.class(term)) {
+                    let input = self.terms.children(term).first().and_then(|child| types.get(&self.class(*child)));
+                    let ty = input.and_then(|input| self.result(self.terms.head(term), input)).filter(is_determined);
+                    types.extend(ty.map(|ty| (self.class(term), ty)));
+                }
+            }
+            if types.len() == known {
+                break;
+            }
+        }
+        types
+    }
+
+    /// Returns the result type of a head that rules derive, from the type of its first child.
+    fn result(&self, head: &Logical, input: &Ty) -> Option<Ty> {
+        let source = self.source.view;
+        match head {
+            Logical::Stateless(stages) => {
+                Some(stages.iter().fold(input.clone(), |ty, stage| stage_type(source.vocabulary, stage, &ty)))
+            }
+            Logical::Hop { kind: HopKind::Send | HopKind::Broadcast, from, .. } => {
+                let from = source.program.locations.get(from.index())?;
+                let sender = match from.kind {
+                    LocationKind::Cluster { .. } => Ty::Path("MemberId".into(), vec![Ty::path(&from.name)]),
+                    LocationKind::External => Ty::path("ClientId"),
+                    LocationKind::Process | LocationKind::Helper { .. } => return Some(input.clone()),
+                };
+                Some(Ty::Tuple(vec![sender, input.clone()]))
+            }
+            Logical::Union | Logical::Project { .. } | Logical::Keyed(Op::Unique) | Logical::Whole(Op::Merge) => {
+                Some(input.clone())
+            }
+            _ => None,
+        }
+    }
+}
