@@ -22,6 +22,7 @@ mod log_writer;
 mod names;
 #[cfg(feature = "durable")]
 mod programs;
+pub(crate) mod quarantine;
 mod replay;
 #[cfg(feature = "durable")]
 mod sections;
@@ -64,7 +65,7 @@ use unsettled::{Settling, snapshot};
 
 use crate::block_file::{BLOCK_HEADER_BYTES, BlockFile, advice};
 use crate::limits::UNLOGGED_BYTES_MAX;
-use crate::log::{Level, Logger};
+use crate::log::Logger;
 use crate::net::Net;
 use crate::{Node, Plan, answers};
 use std::fs::File;
@@ -184,19 +185,25 @@ impl TurnLog {
 
     /// Has a snapshot made of all turns, and waits for it. Another version of the program can go on with it, since it need
     /// not do again what this one has done.
-    pub fn settle_last(&mut self, plan: &Plan, log: &Logger) {
-        let (Some(shared), Some(settling)) = (self.shared(), &mut self.settling) else { return };
+    ///
+    /// # Errors
+    /// There is no such snapshot, although the state can be saved.
+    pub fn settle_last(&mut self, plan: &Plan, log: &Logger) -> Result<(), String> {
+        let (Some(shared), Some(settling)) = (self.shared(), &mut self.settling) else { return Ok(()) };
         let mut tail = shared.lock_at_rest();
         shared.write(&mut tail);
-        let Tail { file: Some(file), error: None, .. } = &mut *tail else { return };
+        if let Some(error) = &tail.error {
+            return Err(unwritten(error));
+        }
+        let file = tail.file.as_mut().ok_or("the log is still being written")?;
         settling.wait(log);
-        if settling.is_empty(file.length()) {
-            return;
+        if !settling.is_empty(file.length()) {
+            go_on_in_next(file, settling, plan, log)?;
+        } else if !settling.has_snapshot() {
+            settling.start(log);
         }
-        match go_on_in_next(file, settling, plan, log) {
-            Ok(()) => settling.wait(log),
-            Err(why) => log.line(Level::Warn, "no_snapshot", &[("why", &why)]),
-        }
+        settling.wait(log);
+        settling.has_snapshot().then_some(()).ok_or_else(|| "the final snapshot has failed: see `no_snapshot`".into())
     }
 }
 

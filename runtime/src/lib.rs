@@ -68,5 +68,5 @@ pub use net::Net;
 pub use node::Node;
 pub use options::{Flush, Options, Stop};
 pub use plan::{Channel, Hop, Log, Place, Plan, Process, Reach, Role, Timer};
-pub use serve::{run, serve, serve_compiled};
+pub use serve::{install_panic_hook, run, serve, serve_compiled};
 pub use transport::{Address, AddressError, Reading, Writing, bind_tcp, clients_max, connect, raise_descriptors};

@@ -113,6 +113,12 @@ pub const ADMIN_CONNECTIONS_MAX: usize = 16;
 pub const CHECKPOINT_JOURNAL_BYTES_MIN: usize = 4 << 10;
 /// Lifetime of the checkpoint of a guarded state, as a multiple of the time that it took to encode.
 pub const CHECKPOINT_AGE_FACTOR: u32 = 50;
+/// How long a durable process gives each message a turn of its own after a crash, to find the one that causes it.
+pub const SCREENING_MS: u64 = 60_000;
+/// Bytes of a message that are saved in the quarantine.
+pub const QUARANTINE_BYTES_MAX: usize = 64 << 10;
+/// Records of skipped messages that a process keeps.
+pub const QUARANTINE_SKIPPED_MAX: usize = 1_000;
 /// Instances of a program, and so peers of a process.
 pub const INSTANCES_MAX: usize = 100_000;
 /// Bytes of a membership file.

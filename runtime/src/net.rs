@@ -29,6 +29,7 @@ pub(crate) use send_queue::{Connection, SendQueue};
 
 use crate::counters::Counters;
 use crate::durable::TurnLog;
+use crate::durable::quarantine::Screening;
 use crate::journal::Journal;
 use crate::limits::{MESSAGE_BYTES, QUEUE_BYTES_MAX, READ_BYTES_MAX, REFUSAL_LINES_PER_ROUND_MAX};
 use crate::log::{Level, Logger};
@@ -66,6 +67,7 @@ pub struct Net {
     /// The size limit of requests and replies. `None` while turns of an earlier release are replayed: these logs record no limit,
     /// and their turns dropped clients and peers with long queues.
     pub(crate) message_limit: Option<usize>,
+    pub(crate) screening: Screening,
     /// Clients with sessions that have sent something in this turn.
     heard: Vec<usize>,
     has_lossy: bool,
@@ -112,6 +114,7 @@ impl Net {
             journal,
             durable: None,
             message_limit: Some(MESSAGE_BYTES),
+            screening: Screening::Off,
             heard: Vec::new(),
             has_lossy: plan.channels.iter().any(|channel| channel.lossy),
             counters: Counters::new(plan.channels.len()),

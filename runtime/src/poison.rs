@@ -38,6 +38,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 thread_local! {
     /// Whether a panic on this thread would be caught by a guard.
     static IS_GUARDED: Cell<bool> = const { Cell::new(false) };
+    /// Whether an external program or file is being used.
+    static IS_EXTERNAL: Cell<bool> = const { Cell::new(false) };
     /// The number of calls to external programs and files so far.
     static EXTERNAL_CALLS: Cell<u64> = const { Cell::new(0) };
     /// Failed requests that have not been reported yet.
@@ -124,11 +126,18 @@ pub(crate) fn catches_panic() -> bool {
     cfg!(panic = "unwind") && IS_GUARDED.get()
 }
 
+/// Whether a panic that begins now comes from an external program or file.
+pub(crate) fn is_external() -> bool {
+    IS_EXTERNAL.get()
+}
+
 /// Calls an external program or reads a file. No guard catches a panic in `call`, since the request is not its cause.
 pub(crate) fn external<T>(call: impl FnOnce() -> T) -> T {
     EXTERNAL_CALLS.set(EXTERNAL_CALLS.get() + 1);
     let was_guarded = IS_GUARDED.replace(false);
+    IS_EXTERNAL.set(true);
     let result = call();
+    IS_EXTERNAL.set(false);
     IS_GUARDED.set(was_guarded);
     result
 }

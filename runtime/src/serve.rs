@@ -30,6 +30,7 @@ use crate::tls::{Tls, instance_name};
 use crate::transport::Listener;
 use crate::{Address, ExitReason, JournalError, Node, Options, Place, Plan, ServeError, durable, flags};
 use pacing::Pacing;
+pub use panics::install_panic_hook;
 use pending::Pending;
 use std::cell::{Cell, RefCell};
 use std::path::Path;
@@ -88,7 +89,8 @@ fn serve_boxed(plan: &'static Plan, process: u16, text: Option<&str>, node: Make
     let settles = arguments.next_if(|first| first == SETTLE).is_some();
     #[cfg(feature = "durable")]
     if arguments.next_if(|first| first == taking_over::INSPECT).is_some() {
-        return taking_over::inspect(plan, &taking_over::origin(&mut arguments, text));
+        let forms = node(Place { process, member: 0, part: 0 }).forms();
+        return taking_over::inspect(plan, forms, &taking_over::origin(&mut arguments, text));
     }
     #[cfg(feature = "durable")]
     let from =
@@ -101,7 +103,7 @@ fn serve_boxed(plan: &'static Plan, process: u16, text: Option<&str>, node: Make
         }
     };
     let place = Place { process, member: options.member, part: options.part };
-    panics::install_hook(plan.name(place));
+    install_panic_hook(plan.name(place));
     if settles {
         return settle(plan, process, &options, node(place));
     }
@@ -274,8 +276,11 @@ async fn start(
     end.notified().await;
     let mut net = core.net.borrow_mut();
     let ended = net.ended.take().unwrap_or(ExitReason::Stopped);
-    if ended == ExitReason::Stopped {
-        net.settle_last();
+    if ended == ExitReason::Stopped
+        && let Err(why) = net.settle_last()
+    {
+        net.log.line(Level::Warn, "ending", &[("why", &why)]);
+        return Ok(ExitReason::Failed(why));
     }
     Ok(ended)
 }

@@ -27,6 +27,7 @@ pub mod pareto;
 pub mod plan;
 mod pod;
 mod profile;
+mod quarantine;
 pub mod read;
 mod refused;
 mod request;
@@ -85,6 +86,7 @@ verbs! {
     pareto: Pareto,
     pod: Pod,
     profile: Profile,
+    quarantine: Quarantine,
     rules: Rules,
     run: Run,
     simulate: Simulate,

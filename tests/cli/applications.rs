@@ -256,7 +256,7 @@ fn a_closure_that_panics_again_and_again_is_named() {
     stream.write_all((head + "{\"by\": 0}").as_bytes()).expect("it reads");
     let mut said = String::new();
     served.run.stderr.take().expect("it is piped").read_to_string(&mut said).expect("it ends");
-    assert!(said.contains("store/0/0 was ended by signal 6") && said.contains("attempt to divide by zero"), "{said}");
+    assert!(said.contains("store/0/0 ended with exit code 6") && said.contains("attempt to divide by zero"), "{said}");
     assert_eq!(served.run.wait().expect("it ends").code(), Some(2));
 }
 

@@ -33,6 +33,8 @@ pub enum Entry<'a> {
     Limit { message_bytes: u32 },
     /// A peer was given up, since too much waited for it.
     GivenUp { index: u32 },
+    /// The next element is in quarantine: it is acknowledged, but not delivered.
+    Skip,
 }
 
 impl<'a> Entry<'a> {
@@ -66,6 +68,7 @@ impl<'a> Entry<'a> {
             Entry::Stage { stage } => put(9, &[&[stage as u8]]),
             Entry::Limit { message_bytes } => put(16, &[&message_bytes.to_le_bytes()]),
             Entry::GivenUp { index } => put(17, &[&index.to_le_bytes()]),
+            Entry::Skip => put(32, &[]),
         }
     }
 
@@ -89,6 +92,7 @@ impl<'a> Entry<'a> {
             9 => Entry::Stage { stage: Stage::ALL.get(usize::from(rest.take::<1>()?[0]))?.0 },
             16 => Entry::Limit { message_bytes: rest.u32()? },
             17 => Entry::GivenUp { index: rest.u32()? },
+            32 => Entry::Skip,
             _ => return None,
         };
         *bytes = rest.0;
@@ -116,6 +120,7 @@ mod tests {
             Entry::Stage { stage: Stage::Returned },
             Entry::Limit { message_bytes: 1 << 20 },
             Entry::GivenUp { index: 3 },
+            Entry::Skip,
         ];
         let mut bytes = Vec::new();
         all.iter().for_each(|entry| entry.append(&mut bytes));

@@ -4,7 +4,7 @@ use super::folder::Folder;
 use super::programs::program;
 use super::replay::MAGIC;
 use super::sections::Saved;
-use super::snapshot::{self, DETOUR, HEAD, NAMES, NETWORK};
+use super::snapshot::{self, DETOUR, FORMS, HEAD, NAMES, NETWORK};
 use super::{Head, Names};
 use crate::ServeError;
 use crate::block_file::{self, BlockError};
@@ -31,6 +31,14 @@ pub struct Member {
     folder: Folder,
     #[serde(skip)]
     snapshot: Option<u64>,
+}
+
+impl Member {
+    /// Reads the forms of the channels from its last snapshot, if it has one. They are empty if it does not state them.
+    pub fn forms(&self) -> Option<Vec<u64>> {
+        let saved = snapshot::open_saved(&self.folder.state(self.snapshot?));
+        Some(saved.ok().and_then(|mut saved| saved.value(FORMS).ok()).unwrap_or_default())
+    }
 }
 
 /// The processes that have their states in `data`, by name: those of `family`, or all if that is empty.

@@ -62,6 +62,11 @@ impl Folder {
         Ok(all)
     }
 
+    /// Returns its path.
+    pub fn path(&self) -> &Path {
+        &self.0
+    }
+
     /// Locked by the process while it runs.
     pub fn lock(&self) -> PathBuf {
         self.0.join("lock")

@@ -1,6 +1,7 @@
 //! Computes the state of a process again from its files.
 
 use super::folder::Folder;
+use super::quarantine::Screening;
 use super::{Entry, Head, SAID_BYTES, snapshot, step};
 use crate::block_file::{self, BlockError};
 use crate::host::choose_random;
@@ -179,6 +180,7 @@ fn happen(node: &mut dyn Node, net: &mut Net, entry: Entry<'_>) -> Result<(), St
         Entry::Stage { stage } => net.detour.next = Some(stage),
         Entry::Limit { message_bytes } => net.message_limit = Some(message_bytes as usize),
         Entry::GivenUp { index } => net.give_up(peer(net, index)?, "its queue is full"),
+        Entry::Skip => net.screening = Screening::SkipNext,
         // It is no event, but stands between them.
         Entry::Turn => {}
     }

@@ -94,6 +94,11 @@ impl Settling {
         first_block(&self.head).is_ok_and(|block| file_bytes <= (FILE_HEADER_BYTES + block.len()) as u64)
     }
 
+    /// Whether all turns before the current file are in a snapshot.
+    pub fn has_snapshot(&self) -> bool {
+        self.number == 0 || self.folder.state(self.number).exists()
+    }
+
     /// Waits until the second process is done.
     pub fn wait(&mut self, log: &Logger) {
         if let Some((child, _)) = &mut self.running {

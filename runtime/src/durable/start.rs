@@ -2,7 +2,7 @@
 
 use super::folder::Folder;
 use super::replay::{MAGIC, Replay, refused};
-use super::{Head, LogWriter, Settling, TurnLog, go_on_in_next};
+use super::{Head, LogWriter, Settling, TurnLog, go_on_in_next, quarantine};
 use crate::block_file::{self, BLOCK_HEADER_BYTES, BlockFile};
 use crate::keep::{KeepError, Parts};
 use crate::log::Level;
@@ -75,6 +75,7 @@ pub(crate) fn open(
         net.log.line(Level::Info, "state_is_back", &[("turns", &turns), ("took_ms", &took_ms)]);
     }
     net.journal.cuts.extend(cut);
+    quarantine::open(&folder, net).map_err(|error| refused(folder.path(), error.into()))?;
     let mut settling = match (savable, options.settle, head) {
         (Ok(()), Some(start), Some(head)) => Settling::new(folder, extent, head, start, options.log_bytes),
         (savable, ..) => {

@@ -30,6 +30,16 @@ pub struct Inspected {
     pub restless: Vec<String>,
     /// Why the program cannot go on with it at all.
     pub refused: Vec<String>,
+    /// Whether a snapshot shows that messages in flight have other forms than the program's.
+    pub has_other_messages: bool,
+}
+
+impl Inspected {
+    /// Compares the snapshots with the `forms` of the program's channels.
+    pub fn compared_with(self, forms: &[u64]) -> Self {
+        let differs = |one: &Member| one.forms().is_some_and(|old| old.is_empty() || old != forms);
+        Inspected { has_other_messages: !self.is_own && self.processes.iter().any(differs), ..self }
+    }
 }
 
 /// Looks what is in a folder, without changing it.
@@ -54,7 +64,7 @@ pub fn inspect(plan: &Plan, from: &Origin) -> Result<Inspected, ServeError> {
             refused = all.first().map_or_else(Vec::new, |one| other_members(&one.names, &Names::of(plan)));
         }
     }
-    Ok(Inspected { processes, is_own, restless, refused })
+    Ok(Inspected { processes, is_own, restless, refused, has_other_messages: false })
 }
 
 /// A cluster of another size is another program: a new member knows nothing of what the others have promised.

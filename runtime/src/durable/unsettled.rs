@@ -25,6 +25,10 @@ impl Settling {
         match *self {}
     }
 
+    pub fn has_snapshot(&self) -> bool {
+        match *self {}
+    }
+
     pub fn next_file(&mut self, _: &Plan) -> io::Result<BlockFile> {
         match *self {}
     }

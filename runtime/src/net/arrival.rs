@@ -2,6 +2,7 @@
 
 use super::{Net, Target};
 use crate::counters::Traffic;
+use crate::durable::quarantine::Screening;
 use crate::wire::envelope::{self, Envelope};
 use crate::wire::frame::{self, Frame};
 use crate::wire::{WireError, frame::CONTROL, message};
@@ -114,6 +115,9 @@ impl Net {
 
     #[inline]
     fn data(&mut self, node: &mut dyn Node, source: Source, frame: Frame<'_>) -> Result<(), WireError> {
+        if !matches!(self.screening, Screening::Off) && self.is_skipped(frame) {
+            return Ok(());
+        }
         let inlet = self.inlets.get(frame.channel as usize).filter(|inlet| inlet.here);
         let sender = match (source, inlet) {
             (Source::Peer(peer), Some(inlet)) if inlet.process == Some(peer.process) => {

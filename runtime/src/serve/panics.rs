@@ -1,5 +1,6 @@
 //! The panic hook of a process.
 
+use crate::durable::quarantine;
 use crate::log::{Level, Logger};
 use crate::poison;
 use std::backtrace::{Backtrace, BacktraceStatus};
@@ -8,7 +9,10 @@ use std::panic::PanicHookInfo;
 
 /// Logs panics as JSON lines of the process called `name`. A panic that no guard catches ends the process, also where panics
 /// unwind: without its event loop the process would only seem to live.
-pub fn install_hook(name: String) {
+///
+/// A durable process first saves the message that has caused the panic, if it knows it, and then exits with code 6.
+/// [`serve`](crate::serve) installs this hook; callers of [`run`](crate::run) do so themselves.
+pub fn install_panic_hook(name: String) {
     std::panic::set_hook(Box::new(move |panic| {
         let log = Logger::new(name.clone(), 0);
         let (why, at) = (message(panic), panic.location().map(ToString::to_string).unwrap_or_default());
@@ -25,6 +29,14 @@ pub fn install_hook(name: String) {
             fields.push(("backtrace", &backtrace));
         }
         log.line(Level::Warn, "panic", &fields);
+        // A missing program or a full disk is not the fault of a message.
+        let is_to_blame = !poison::is_external();
+        if let Some((id, is_skipped)) = quarantine::blame(why, &at, is_to_blame).filter(|_| is_to_blame) {
+            let fate = if is_skipped { "is skipped" } else { "is held until the program is fixed or it is skipped" };
+            let why = format!("message {id} causes a panic at {at}, and {fate}: {why}");
+            log.line(Level::Warn, "quarantined", &[("id", &id), ("why", &why)]);
+            std::process::exit(quarantine::EXIT_CODE);
+        }
         std::process::abort();
     }));
 }

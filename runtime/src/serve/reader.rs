@@ -1,6 +1,7 @@
 //! Reads a connection until it ends. Each read takes as much as is there, and frames are decoded in place.
 
 use super::{Core, requests};
+use crate::durable::quarantine;
 use crate::net::{Admission, Connection, Target};
 use crate::read_buffer::ReadBuffer;
 use crate::transport::Reading;
@@ -70,7 +71,7 @@ fn arrived(core: &Core, index: usize, connection: &Rc<Connection>, buffer: &mut 
     if !net.queue(target).is_some_and(|queue| queue.uses(connection)) {
         return false;
     }
-    let (taken, result) = net.arrived(&mut **node, target, buffer.bytes());
+    let (taken, result) = quarantine::from_peer(&mut **node, &mut net, index, buffer.bytes());
     buffer.consume(taken);
     let Err(error) = result else { return true };
     net.counters.bad_frames += 1;

@@ -2,6 +2,7 @@
 
 use super::Core;
 use super::reader::{admitted, filled};
+use crate::durable::quarantine;
 use crate::limits::{FRAME_BYTES_MAX, READ_AHEAD_BYTES_MAX, READ_BYTES_MAX};
 use crate::net::{Connection, Gate, Target};
 use crate::read_buffer::ReadBuffer;
@@ -61,8 +62,13 @@ pub async fn read(core: &Core, at: usize, connection: &Rc<Connection>, mut readi
         let gate = if is_control { Gate::Open(0) } else { core.net.borrow_mut().gate(at, reads_ahead) };
         match gate {
             Gate::Open(count) => {
-                let (taken, result) =
-                    core.net.borrow_mut().client_arrivals(&mut **core.node.borrow_mut(), at, buffer.bytes(), count);
+                let (taken, result) = quarantine::from_client(
+                    &mut **core.node.borrow_mut(),
+                    &mut core.net.borrow_mut(),
+                    at,
+                    buffer.bytes(),
+                    count,
+                );
                 buffer.consume(taken);
                 searched_bytes -= taken.min(searched_bytes);
                 core.turn.notify_one();

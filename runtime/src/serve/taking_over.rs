@@ -30,8 +30,8 @@ pub fn origin(arguments: &mut Peekable<impl Iterator<Item = String>>, text: Opti
 }
 
 /// Says what is in a folder.
-pub fn inspect(plan: &Plan, from: &Origin) -> ExitCode {
-    answer(durable::inspect(plan, from))
+pub fn inspect(plan: &Plan, forms: &[u64], from: &Origin) -> ExitCode {
+    answer(durable::inspect(plan, from).map(|found| found.compared_with(forms)))
 }
 
 /// Takes over what is in a folder, and says what that was.

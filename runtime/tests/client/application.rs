@@ -14,7 +14,7 @@ fn number(request: &Request, call: &Call) -> Request {
     (call.i, request.1, request.2)
 }
 
-async fn connect(plan: &'static Plan, options: impl Into<Options>) -> Result<Registered, Error> {
+pub async fn connect(plan: &'static Plan, options: impl Into<Options>) -> Result<Registered, Error> {
     Client::connect(Clients(plan), number, options).await
 }
 

@@ -83,6 +83,7 @@ impl Node for Server {
 
     fn turn(&mut self, net: &mut Net) {
         let store = Instance::new(STORE, 0, 0);
+        assert!(self.requests.iter().all(|(_, (.., put))| *put != Some(POISONS_SERVER)), "the server is poisoned");
         self.requests.drain(..).for_each(|request| net.send(2, store, &request));
         self.noise.drain(..).for_each(|number| net.send(4, store, &number));
         self.replies.drain(..).for_each(|(client, reply)| net.reply(1, client, &reply));
@@ -100,6 +101,7 @@ impl Node for Server {
 /// Logs each request before it handles it, and then sends it to itself.
 #[derive(Default)]
 struct Store {
+    is_fixed: bool,
     values: HashMap<u64, u64>,
     asked: Vec<(ClientId, Request)>,
     waiting: Vec<(ClientId, Request)>,
@@ -127,6 +129,10 @@ impl Node for Store {
     fn turn(&mut self, net: &mut Net) {
         for (client, (seq, key, put)) in self.again.drain(..) {
             let value = self.values.entry(key).or_insert(0);
+            assert!(put != Some(POISONS_STORE) || self.is_fixed, "the store is poisoned");
+            if put == Some(ABORTS_STORE) {
+                std::process::abort();
+            }
             net.send(3, Instance::new(SERVER, 0, 0), &(client, (seq, *value)));
             *value = put.unwrap_or(*value);
         }
@@ -151,6 +157,13 @@ impl Node for Store {
     }
 }
 
+/// Values whose put crashes a process. The store crashes two turns after the request has arrived.
+pub const POISONS_SERVER: u64 = u64::MAX;
+pub const POISONS_STORE: u64 = u64::MAX - 1;
+pub const ABORTS_STORE: u64 = u64::MAX - 2;
+/// The file that makes the store start as a version that does not panic.
+pub const FIXED: &str = "fixed";
+
 const VARIABLE: &str = "SUKI_TEST_PROCESS";
 const SETTLES: &str = "SUKI_TEST_SETTLES";
 const IS_LATER: &str = "SUKI_TEST_LATER";
@@ -168,7 +181,10 @@ fn settle_command() -> Command {
 #[test]
 fn process() {
     let plan = if std::env::var_os(IS_LATER).is_some() { &LATER } else { &PLAN };
-    serve_as(plan, |process, _, _| if process == 0 { Box::new(Server::default()) } else { Box::new(Store::default()) });
+    serve_as(plan, |process, folder, _| match process {
+        0 => Box::new(Server::default()),
+        _ => Box::new(Store { is_fixed: folder.join(FIXED).exists(), ..Store::default() }),
+    });
 }
 
 /// Runs the process of `plan` that the variable names, if any. `node` gets its number, its folder and its options.
@@ -183,6 +199,7 @@ pub fn serve_as(plan: &'static Plan, node: impl FnOnce(u16, &Path, &mut Options)
     options.log_bytes = LOG_BYTES;
     options.settle = Some(settle_command);
     let node = node(process, folder, &mut options);
+    suki_runtime::install_panic_hook(plan.processes[process as usize].name.into());
     let is_settling = std::env::var_os(SETTLES).is_some();
     let ended = match is_settling {
         true => settle(plan, process, &options, node).map(|()| ExitReason::Stopped),
@@ -226,6 +243,10 @@ impl Pair {
         self.children[process].kill().expect("it runs");
         let status = self.children[process].wait().expect("it is ours");
         assert_eq!(status.code(), None, "it has run until now");
+    }
+
+    pub fn ended(&mut self, process: usize) -> Option<std::process::ExitStatus> {
+        self.children[process].try_wait().expect("it is ours")
     }
 
     /// Asks a process to stop, and waits for its end.

@@ -7,6 +7,7 @@ mod authority;
 mod campaign;
 mod durable;
 mod notebook;
+mod quarantine;
 mod redirects;
 mod register;
 mod sessions;

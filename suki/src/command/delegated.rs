@@ -1,5 +1,5 @@
 //! Commands that `suki-opt` carries out with this very program, which is all of its processes: `deploy`, `status` and `undeploy` on a
-//! cluster, `upgrade` and `migrate` of a state, and `run` with one.
+//! cluster, `upgrade`, `migrate` and `quarantine` of a state, and `run` with one.
 
 use super::kept::Kept;
 use super::{Failure, chosen, plan};
@@ -29,6 +29,7 @@ pub(super) fn call(flow: &Flow, verb: &str, flags: &[String]) -> Failure {
         }
         "upgrade" if flags.iter().any(|flag| flag == "--back") => optimizer.args(flags),
         "upgrade" => optimizer.args(before).arg(own).args(after),
+        "quarantine" => optimizer.args(flags),
         "migrate" => optimizer.args(flags).arg("--to").arg(own),
         _ => optimizer.args(named.is_none().then_some(&flow.name)).args(flags),
     };

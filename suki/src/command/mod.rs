@@ -31,6 +31,7 @@ cargo run -- run --serve DIR    runs them for applications until Ctrl-C, their a
 cargo run -- run --http PORT    the same for callers in any language: HTTP and JSON; `--data DIR` keeps the state
 cargo run -- upgrade DIR        takes over the state of another version or plan; `--dry-run` says what would become of it
 cargo run -- migrate DIR --live the same for a service that runs, which changes over to this program
+cargo run -- quarantine list DIR  messages that crash durable processes; `quarantine skip DIR ID` drops one
 cargo run -- gateway [FLAGS]    serves HTTP and JSON for processes that run elsewhere
 cargo run -- simulate [FLAGS]   runs them under simulated faults, seed after seed
 cargo run -- bench [FLAGS]      runs the program as written and as planned
@@ -115,7 +116,9 @@ fn start(built: Result<Flow, Problems>) -> ExitCode {
             chosen(&flow, &mut arguments).and_then(|(one, is_planned)| simulate(&flow, &one, is_planned, arguments))
         }
         "bench" => measure::bench(&flow, &arguments),
-        "deploy" | "status" | "undeploy" | "upgrade" | "migrate" => Err(delegated::call(&flow, &verb, &arguments)),
+        "deploy" | "status" | "undeploy" | "upgrade" | "migrate" | "quarantine" => {
+            Err(delegated::call(&flow, &verb, &arguments))
+        }
         "describe" => delegated::describe(&flow, arguments),
         "" | "help" | "--help" | "-h" => {
             log::product(USAGE);

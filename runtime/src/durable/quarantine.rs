@@ -1,0 +1,292 @@
+//! Quarantine of messages that crash a durable process.
+//!
+//! A turn is logged after it has run, so such a message comes back by retransmission, not by replay. A panic leaves the marker file
+//! `quarantine`. A process that finds it *screens* its input for a while: each message gets a turn of its own, so the next crash
+//! has one suspect. The suspect is saved in `quarantine.ID.held` or `quarantine.ID.skipped`, and the process exits.
+//!
+//! A skipped message is acknowledged and logged, but not delivered. A client's request is skipped at once, because to the program
+//! that is a request that was never sent. A message from another process is only held, because dropping it can break a protocol:
+//! every start tries it again, until the program is fixed or the operator renames the file with `suki-opt quarantine skip`.
+//!
+//! A stack overflow or a failed allocation runs no panic hook. Therefore the marker names the suspect while its turn runs, and the
+//! next start holds what it finds there. That is never skipped automatically: the process may simply have been killed.
+
+use super::{Entry, Folder, settle_turns, turn};
+use crate::Node;
+use crate::block_file::sync_folder;
+use crate::limits::{QUARANTINE_BYTES_MAX, QUARANTINE_SKIPPED_MAX, SCREENING_MS};
+use crate::log::Level;
+use crate::net::{Net, Target};
+use crate::wire::WireError;
+use crate::wire::frame::{self, Frame};
+use serde::{Deserialize, Serialize};
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::io::{self, Write};
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+use twox_hash::XxHash3_64;
+
+/// The exit code of a process that has saved the message that makes it panic.
+pub const EXIT_CODE: i32 = 6;
+
+const MARKER: &str = "quarantine";
+const HELD: &str = "held";
+const SKIPPED: &str = "skipped";
+/// The version of [`Record`].
+const FORMAT: u32 = 1;
+
+thread_local! {
+    /// The folder of the durable process on this thread, once it has replayed its log.
+    static FOLDER: RefCell<Option<PathBuf>> = const { RefCell::new(None) };
+    /// The only message of the current turn, with the start of its payload.
+    static SUSPECT: RefCell<Option<(Record, Vec<u8>)>> = const { RefCell::new(None) };
+}
+
+/// A saved message, as JSON.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+struct Record {
+    format: u32,
+    /// A hash of the sender, the position in its session and the content, which a retransmission has too.
+    id: String,
+    process: String,
+    from: String,
+    is_from_client: bool,
+    channel: String,
+    bytes: usize,
+    /// The start of the encoded element, in hexadecimal.
+    payload: String,
+    why: String,
+    at: String,
+}
+
+/// The treatment of arriving messages.
+#[derive(Debug, Default)]
+pub enum Screening {
+    /// All are delivered.
+    #[default]
+    Off,
+    /// The log that is being replayed says that the next one was skipped.
+    SkipNext,
+    /// Each gets a turn of its own.
+    On(Box<Screen>),
+}
+
+/// The state of a process that screens its input.
+#[derive(Debug)]
+pub struct Screen {
+    folder: PathBuf,
+    marker: File,
+    held: BTreeSet<String>,
+    skipped: BTreeSet<String>,
+    until: Instant,
+    /// The sender of the frame that is arriving, and the position of the frame in its session.
+    origin: Option<(Target, u64)>,
+}
+
+/// Starts to watch for panics of the process that has this folder, and screens its input if it has crashed before.
+///
+/// # Errors
+/// The folder cannot be read.
+pub fn open(folder: &Folder, net: &mut Net) -> io::Result<()> {
+    let folder = folder.path().to_path_buf();
+    FOLDER.set(Some(folder.clone()));
+    let marker = match File::options().read(true).write(true).open(folder.join(MARKER)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        opened => opened?,
+    };
+    let (mut held, skipped) = (list(&folder, HELD)?, list(&folder, SKIPPED)?);
+    let named = std::fs::read(folder.join(MARKER))?;
+    let first_line = named.split(|byte| *byte == b'\n').next().unwrap_or_default();
+    if let Ok(record) = serde_json::from_slice::<Record>(first_line)
+        && !skipped.contains(&record.id)
+        && held.insert(record.id.clone())
+    {
+        let why = "the process has ended without a panic while it handled this message".into();
+        // Without space on the disk, the next start tries again.
+        let _ = save(&folder, &Record { why, ..record }, HELD);
+    }
+    // The operator may have skipped a message while the process was about to hold it once more.
+    held.intersection(&skipped).for_each(|id| drop(std::fs::remove_file(path(&folder, id, HELD))));
+    net.log.line(Level::Info, "screening", &[("held", &held.difference(&skipped).count())]);
+    let until = Instant::now() + Duration::from_millis(SCREENING_MS);
+    net.screening = Screening::On(Box::new(Screen { folder, marker, held, skipped, until, origin: None }));
+    Ok(())
+}
+
+/// The number of bytes that were taken, and the error that has stopped that.
+type Taken = (usize, Result<(), WireError>);
+
+/// Handles the complete frames of a peer like [`Net::arrived`], but with a turn for each while the process screens its input.
+pub fn from_peer(node: &mut dyn Node, net: &mut Net, index: usize, bytes: &[u8]) -> Taken {
+    let (from, mut taken) = (Target::Peer(index), 0);
+    while is_screening(net)
+        && let Ok(Some(frame)) = frame::first(&bytes[taken..])
+    {
+        let one = &bytes[taken..taken + frame.bytes()];
+        if let (_, Err(error)) = alone(node, net, from, |node, net| net.arrived(node, from, one)) {
+            return (taken, Err(error));
+        }
+        taken += one.len();
+    }
+    let (more, result) = net.arrived(node, from, &bytes[taken..]);
+    (taken + more, result)
+}
+
+/// Takes up to `count` requests like [`Net::client_arrivals`], but only one, with its turn, while the process screens its input.
+pub fn from_client(node: &mut dyn Node, net: &mut Net, at: usize, bytes: &[u8], count: usize) -> Taken {
+    if !is_screening(net) {
+        return net.client_arrivals(node, at, bytes, count);
+    }
+    alone(node, net, Target::Client(at), |node, net| net.client_arrivals(node, at, bytes, count.min(1)))
+}
+
+/// Whether the process screens its input. Ends that when its time is over.
+#[inline]
+fn is_screening(net: &mut Net) -> bool {
+    let Screening::On(screen) = &net.screening else { return false };
+    if Instant::now() < screen.until {
+        return true;
+    }
+    // If the marker stays, the next start screens once more.
+    let _ = std::fs::remove_file(screen.folder.join(MARKER));
+    net.screening = Screening::Off;
+    false
+}
+
+/// Lets one element `arrive`, and runs its turn.
+fn alone(
+    node: &mut dyn Node,
+    net: &mut Net,
+    from: Target,
+    arrive: impl FnOnce(&mut dyn Node, &mut Net) -> Taken,
+) -> Taken {
+    // Timers and earlier messages must not cast suspicion on this one.
+    run_turns(node, net);
+    net.set_origin(Some(from));
+    let taken = arrive(node, net);
+    net.set_origin(None);
+    run_turns(node, net);
+    net.acquit();
+    taken
+}
+
+/// Runs the turns that are due, and waits for the disk if they have to.
+fn run_turns(node: &mut dyn Node, net: &mut Net) {
+    turn(node, net);
+    if net.durable.as_ref().is_some_and(|log| log.is_due) {
+        settle_turns(node, net);
+    }
+}
+
+impl Net {
+    fn set_origin(&mut self, from: Option<Target>) {
+        let origin = from.map(|from| match from {
+            Target::Peer(index) => (from, self.peers.all[index].inbox.received()),
+            Target::Client(at) => {
+                let session = self.clients.get(at).and_then(|client| client.session.as_ref());
+                (from, session.map_or(0, |session| session.inbox.received()))
+            }
+        });
+        if let Screening::On(screen) = &mut self.screening {
+            screen.origin = origin;
+        }
+    }
+
+    /// Decides whether a whole element that has arrived is skipped. Otherwise it becomes the suspect.
+    #[cold]
+    pub(crate) fn is_skipped(&mut self, element: Frame<'_>) -> bool {
+        let Screening::On(screen) = &mut self.screening else {
+            return matches!(std::mem::take(&mut self.screening), Screening::SkipNext);
+        };
+        // Messages of the process to itself have no origin.
+        let Some((target, position)) = screen.origin.take() else { return false };
+        let from = match target {
+            Target::Peer(index) => self.plan.name(self.peers.all[index].place),
+            Target::Client(at) => format!("client {}", self.clients.get(at).map_or(0, |client| client.id.number())),
+        };
+        let seed = XxHash3_64::oneshot(format!("{from} {position} {}", element.channel).as_bytes());
+        let id = format!("{:016x}", XxHash3_64::oneshot_with_seed(seed, element.payload));
+        if screen.skipped.contains(&id) {
+            self.log.line(Level::Warn, "skipped", &[("id", &id), ("from", &from)]);
+            self.note(Entry::Skip, false);
+            return true;
+        }
+        let record = Record {
+            format: FORMAT,
+            id,
+            process: self.plan.name(self.me),
+            from,
+            is_from_client: matches!(target, Target::Client(_)),
+            channel: self.plan.channels.get(element.channel as usize).map_or("rerouted", |it| it.name).into(),
+            bytes: element.payload.len(),
+            ..Record::default()
+        };
+        // The marker only helps where no panic hook runs, so the process continues without it.
+        let _ = screen.marker.write_all_at(&line(&record), 0);
+        SUSPECT.set(Some((record, element.payload[..element.payload.len().min(QUARANTINE_BYTES_MAX)].to_vec())));
+        false
+    }
+
+    /// Clears the suspect, whose turn has ended, and forgets that it was held.
+    fn acquit(&mut self) {
+        if let (Some((record, _)), Screening::On(screen)) = (SUSPECT.take(), &mut self.screening) {
+            let _ = screen.marker.write_all_at(b"\n", 0);
+            if screen.held.remove(&record.id) {
+                let _ = std::fs::remove_file(path(&screen.folder, &record.id, HELD));
+            }
+        }
+    }
+}
+
+/// Handles a panic that ends the process: leaves the marker, and saves the suspect if there is one. Returns its ID, and whether
+/// it is skipped. Unless the message `is_to_blame` for certain, it is only held.
+pub fn blame(why: &str, at: &str, is_to_blame: bool) -> Option<(String, bool)> {
+    let folder = FOLDER.take()?;
+    File::create(folder.join(MARKER)).ok()?;
+    let (record, payload) = SUSPECT.take()?;
+    let payload = payload.iter().map(|byte| format!("{byte:02x}")).collect();
+    let record = Record { payload, why: why.into(), at: at.into(), ..record };
+    let is_skipped = record.is_from_client && is_to_blame;
+    save(&folder, &record, if is_skipped { SKIPPED } else { HELD }).ok()?;
+    Some((record.id, is_skipped))
+}
+
+fn path(folder: &Path, id: &str, status: &str) -> PathBuf {
+    folder.join(format!("{MARKER}.{id}.{status}"))
+}
+
+fn line(record: &Record) -> Vec<u8> {
+    let mut line = serde_json::to_vec(record).unwrap_or_default();
+    line.push(b'\n');
+    line
+}
+
+/// Writes a record, whole or not at all.
+fn save(folder: &Path, record: &Record, status: &str) -> io::Result<()> {
+    let beside = folder.join(format!("{MARKER}.new"));
+    let mut file = File::create(&beside)?;
+    file.write_all(&line(record))?;
+    file.sync_all()?;
+    std::fs::rename(beside, path(folder, &record.id, status))?;
+    sync_folder(folder)
+}
+
+/// Returns the IDs of the records with a status, and removes the oldest of them beyond the limit.
+fn list(folder: &Path, status: &str) -> io::Result<BTreeSet<String>> {
+    let mut found = Vec::new();
+    for entry in std::fs::read_dir(folder)? {
+        let entry = entry?;
+        if let [MARKER, id, last] = entry.file_name().to_string_lossy().split('.').collect::<Vec<_>>()[..]
+            && last == status
+        {
+            found.push((entry.metadata().and_then(|found| found.modified()).ok(), id.to_string()));
+        }
+    }
+    found.sort_unstable();
+    let excess = found.len().saturating_sub(QUARANTINE_SKIPPED_MAX);
+    found.drain(..excess).for_each(|(_, id)| drop(std::fs::remove_file(path(folder, &id, status))));
+    Ok(found.into_iter().map(|(_, id)| id).collect())
+}
