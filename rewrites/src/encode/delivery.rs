@@ -99,7 +99,8 @@ impl Encoded {
             let Some(node) = self.graph[stream].nodes.iter().find(|node| self.passes_on(node)) else { return false };
             match self.logical(node) {
                 Some(Logical::Stateless(stages)) => {
-                    let before = self.graph.analysis.lineage.pull_back(&Key::Path(path), stages);
+                    let element = &self.graph[node.children[0]].data.stream().element;
+                    let before = self.graph.analysis.lineage.pull_back_confirmed(&Key::Path(path), stages, element);
                     let Some(Key::Path(before)) = before else { return false };
                     path = before;
                 }
