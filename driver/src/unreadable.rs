@@ -34,11 +34,11 @@ pub fn unreadable(plan: &CheckedPlan) -> Vec<Unreadable> {
         let operator = program.operator(id);
         let input = &source.streams[operator.inputs.first()?.index()];
         let unknown = match &operator.op {
-            _ if is_split(id) => None,
-            Op::Scan { init, step } if input.shape != suki_ir::Shape::Keyed => {
+            Op::Scan { init, step } if input.shape != suki_ir::Shape::Keyed && !is_split(id) => {
                 memo.why_whole(init, step, &input.element, plan.goal().keeps_closures)
             }
-            Op::KeyBy(key) => memo.why_not_routed(key, &input.element),
+            // Programs in Rust route by no closure.
+            Op::KeyBy(key) if !plan.goal().keeps_closures => memo.why_not_routed(key, &input.element),
             _ => None,
         }?;
         let statement = picture.cards[picture.card_of[id.index()]].title.clone();

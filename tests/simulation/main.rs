@@ -6,6 +6,7 @@
 mod examples;
 mod mutants;
 mod rules;
+mod soundness;
 #[path = "../cli/support.rs"]
 #[allow(dead_code)]
 mod support;

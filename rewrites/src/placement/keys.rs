@@ -32,7 +32,8 @@ pub(crate) fn candidates(encoded: &Encoded, element: &Ty, path: &[&str]) -> Vec<
 /// Whether elements of type `element` can be spread by `key`: the checker can read it, it cannot panic, and equal keys are hashed alike.
 pub(crate) fn spreads(encoded: &Encoded, element: &Ty, key: &Key) -> bool {
     if !encoded.conditions.hold(Condition::CanonicalKey) {
-        return true;
+        let reader = encoded.graph.analysis.lineage.subset().over(element);
+        return !matches!(key, Key::Closure(key) if reader.total(key.text(), suki_subset::Passed::ByReference).is_err());
     }
     let is_allowed = !encoded.keeps_closures || crate::lineage::fields(key).is_some();
     is_allowed && encoded.graph.analysis.lineage.can_route(key, element)

@@ -29,7 +29,7 @@ impl Cause {
     }
 }
 
-const KEY_FIRST: &str = "compute the key in a `map` or `key_by` before the state, and use that field";
+const KEY_FIRST: &str = "use fields, operators and listed methods, or compute the value in an earlier `map`";
 
 pub(crate) const SYNTAX: Cause =
     Cause("is not part of the subset", "move it out of the closure, or into a function that gets no state");
