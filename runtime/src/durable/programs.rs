@@ -20,15 +20,15 @@ pub(super) fn program(data: &Path, kind: &str, plan: u64) -> PathBuf {
 
 /// Keeps this program beside the state that it writes.
 ///
-/// A program in Rust comes with the `text` of its plan file. Its functions may change while its plan stays the same, so it replaces
-/// another copy, unless that is still needed for the log of this process.
+/// A program in Rust comes with the `text` of its plan file. The code of one plan changes with the program's functions and with the
+/// version of the runtime, so this program replaces another copy, unless that is still needed for the log of this process.
 ///
 /// # Errors
 /// It cannot be copied.
 pub fn keep_program(plan: &Plan, me: Place, data: &Path, text: Option<&str>) -> io::Result<()> {
     let path = program(data, plan.processes.get(me.process as usize).map_or("?", |process| process.name), plan.hash);
     let has_log = || fleet::members(data, &[plan.name(me)]).is_ok_and(|own| own.iter().any(|one| !one.is_settled));
-    if path.exists() && (text.is_none() || is_this(&path) || has_log()) {
+    if path.exists() && (is_this(&path) || has_log()) {
         return Ok(());
     }
     if let Some(text) = text {

@@ -308,6 +308,11 @@ fn programs_are_kept_once_and_nothing_else() {
     keep_program(&PLAN, Place { process: 0, member: 0, part: 0 }, &folder.0.join("data"), None).expect("there is room");
     let files = std::fs::read_dir(&programs).expect("it is there").flatten().map(|entry| entry.file_name());
     assert_eq!(files.collect::<Vec<_>>(), ["adder-0000000000000005"]);
+    // The copy of an earlier version could not replay the entries that this one writes.
+    let kept = programs.join("adder-0000000000000005");
+    std::fs::write(&kept, "earlier").expect("it can be written");
+    keep_program(&PLAN, Place { process: 0, member: 0, part: 0 }, &folder.0.join("data"), None).expect("there is room");
+    assert!(std::fs::metadata(&kept).expect("it is there").len() > 1_000);
 }
 
 /// A folder with the files 0 and 1, the latter without turns.
