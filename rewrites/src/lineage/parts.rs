@@ -72,6 +72,7 @@ pub(crate) fn names(closure: &syn::ExprClosure) -> Option<Vec<String>> {
 /// The names of the only parameter, where nothing else is said of the closure.
 fn parameter(closure: &syn::ExprClosure) -> Option<Vec<(String, Path)>> {
     let plain = closure.attrs.is_empty() && closure.asyncness.is_none() && closure.output == syn::ReturnType::Default;
+    let plain = plain && suki_subset::has_plain_names(quote::ToTokens::to_token_stream(closure));
     let only = closure.inputs.first().filter(|_| plain && closure.inputs.len() == 1)?;
     let mut names = Vec::new();
     bind(only, Path::new(), &mut names).then_some(names)

@@ -138,7 +138,7 @@ fn made(expression: Expr) -> Made {
 fn applied(closure: &Closure, by_reference: bool, argument: &Made) -> Option<Expr> {
     let text = Some(closure.text()).filter(|text| text.len() <= UNFOLDED_MAX)?;
     let Ok(Expr::Closure(closure)) = syn::parse_str::<Expr>(text) else { return None };
-    if closure.to_token_stream().to_string().contains(ELEMENT) {
+    if text.contains(ELEMENT) || !suki_subset::has_plain_names(closure.to_token_stream()) {
         return None;
     }
     // That it is monotone is a promise about what it computes, and changes nothing of it.
@@ -358,6 +358,8 @@ mod tests {
             "map |(a, b)| format!(\"{a}\")",
             "map |(a, b)| matches!(a, b)",
             "map |mut x| x",
+            "map |(a, b)| { let r#a = b; a }",
+            "map |(caf\u{e9}, b)| cafe\u{301}",
             "map |(.., b)| b",
             "map #[inline] |x| x",
             "map |x| -> u64 { x }",

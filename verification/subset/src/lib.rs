@@ -31,6 +31,7 @@ mod types;
 mod unknown;
 mod value;
 
+pub use lower::has_plain_names;
 pub use split::Accesses;
 pub use types::{Container, Type};
 pub use unknown::Unknown;

@@ -126,7 +126,7 @@ fn captures(tokens: TokenStream) -> Vec<String> {
     words
 }
 
-fn each_token(tokens: TokenStream, visit: &mut dyn FnMut(TokenTree)) {
+pub(super) fn each_token(tokens: TokenStream, visit: &mut dyn FnMut(TokenTree)) {
     for token in tokens {
         match token {
             TokenTree::Group(group) => each_token(group.stream(), visit),

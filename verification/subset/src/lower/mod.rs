@@ -28,6 +28,21 @@ pub(crate) fn name(ident: &syn::Ident) -> String {
     normalized(ident.unraw().to_string())
 }
 
+/// Returns whether every identifier in `tokens` has its usual spelling, so that names may be compared and replaced as text.
+///
+/// rustc takes `r#id` for `id`, and equates the Unicode forms of one letter.
+pub fn has_plain_names(tokens: proc_macro2::TokenStream) -> bool {
+    let mut is_plain = true;
+    macros::each_token(tokens, &mut |token| {
+        if let proc_macro2::TokenTree::Ident(ident) = token {
+            // A keyword has only the raw spelling.
+            is_plain &= ident == name(&ident)
+                || (name(&ident).is_ascii() && syn::parse_str::<syn::Ident>(&name(&ident)).is_err());
+        }
+    });
+    is_plain
+}
+
 fn normalized(name: String) -> String {
     if name.is_ascii() { name } else { name.nfc().collect() }
 }
