@@ -7,3 +7,6 @@ pub const WORD_MEMBERS_MAX: u32 = 64;
 
 /// Unions in a row whose code is repeated for each of their arguments.
 pub const UNIONS_REPEATED_MAX: usize = 8;
+
+/// Operators that the search for the route of a guarded key visits. Beyond it the key is not checked.
+pub const ROUTE_VISITS_MAX: usize = 500;

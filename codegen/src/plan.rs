@@ -5,7 +5,7 @@ use crate::names::Names;
 use crate::program_items::{Declared, items};
 use crate::shadow::is_shadowed;
 use crate::source::Source;
-use crate::state::{Hop, hops};
+use crate::state::{Guarded, Hop, guards, hops};
 use crate::types::Types;
 use proc_macro2::TokenStream;
 use quote::quote;
@@ -33,13 +33,14 @@ pub(crate) struct Plan<'a> {
     order: Vec<OperatorId>,
     /// By operator: how many unions and the like follow it in a row.
     unions_after: Vec<usize>,
-    /// By operator: whether a join can drop a pair after it has matched.
+    /// By operator: whether a join can drop a pair after it has matched, or a quorum a completed key.
     pub frees: Vec<bool>,
     /// Whether processes count the elements of named streams.
     pub counts: bool,
     /// The channels whose elements are transparent by a declaration, with the declared types.
     declared_channels: BTreeMap<OperatorId, BTreeSet<String>>,
     hops: OnceCell<Vec<Hop>>,
+    guards: OnceCell<BTreeMap<OperatorId, Guarded>>,
 }
 
 impl<'a> Plan<'a> {
@@ -65,6 +66,7 @@ impl<'a> Plan<'a> {
             frees,
             counts: false,
             hops: OnceCell::new(),
+            guards: OnceCell::new(),
         }
     }
 
@@ -84,6 +86,16 @@ impl<'a> Plan<'a> {
     /// By channel: what other plans know it by.
     pub fn hops(&self) -> &[Hop] {
         self.hops.get_or_init(|| hops(self))
+    }
+
+    /// The split operators that have a run-time guard.
+    pub fn guards(&self) -> &BTreeMap<OperatorId, Guarded> {
+        self.guards.get_or_init(|| guards(self))
+    }
+
+    /// The guarded operators of a location.
+    pub fn guarded_at(&self, at: LocationId) -> impl Iterator<Item = OperatorId> + '_ {
+        self.guards().keys().copied().filter(move |id| self.at(*id) == at)
     }
 
     pub fn operator(&self, id: OperatorId) -> &'a Operator {

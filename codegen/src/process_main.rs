@@ -47,9 +47,10 @@ impl Glue<'_> {
         let fields = roles.iter().map(|Role { krate, state, inputs, outputs, .. }| {
             quote!(#state: ::#krate::State, #inputs: ::#krate::Inputs, #outputs: ::#krate::Outputs)
         });
-        let made = roles.iter().map(|Role { krate, state, inputs, outputs, family, .. }| {
+        let made = roles.iter().zip(&self.ports).map(|(Role { krate, state, inputs, outputs, family }, (at, _))| {
+            let guarded = self.plan.guarded_at(*at).next().map(|_| quote!(.guarded_as_part(me.part)));
             quote! {
-                #state: ::#krate::State::new(MemberId::<messages::#family>::new(me.member)),
+                #state: ::#krate::State::new(MemberId::<messages::#family>::new(me.member)) #guarded,
                 #inputs: ::#krate::Inputs::default(),
                 #outputs: ::#krate::Outputs::default()
             }

@@ -3,6 +3,7 @@
 
 mod compiled;
 mod forms;
+mod guards;
 mod history;
 mod hops;
 mod log_types;
@@ -11,9 +12,10 @@ mod share;
 
 pub(crate) use compiled::annex;
 pub(crate) use forms::{all_forms, clients, forms};
+pub(crate) use guards::{Guarded, guards};
 pub(crate) use hops::{Hop, Variant, hops};
 pub(crate) use log_types::log_types;
 pub(crate) use route::Routes;
-pub(crate) use share::Share;
+pub(crate) use share::{Share, reference};
 
 pub(crate) use suki_ir::{HASH_START, hash_text};

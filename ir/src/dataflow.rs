@@ -1,7 +1,7 @@
 //! What is needed to run a program: the operators whose results are used, in an order in which they can run, and its processes,
 //! messages, timers and logs. Their positions are their numbers, whoever runs the program.
 
-use crate::check::joins_that_free;
+use crate::check::{joins_that_free, quorums_that_free};
 use crate::delivery::Delivery;
 use crate::{AffinityKind, Kind, LocationId, LocationKind, Op, OperatorId, Program, Stream};
 
@@ -21,7 +21,7 @@ pub struct Dataflow {
     pub order: Vec<OperatorId>,
     /// By operator: its readers among them, in textual order, except that those that only lead to a watermark come last.
     pub edges: Vec<Vec<Edge>>,
-    /// By operator: whether a join can drop a pair after it has matched.
+    /// By operator: whether a join can drop a pair after it has matched, or a quorum a key after all members have voted.
     pub frees: Vec<bool>,
 }
 
@@ -44,6 +44,9 @@ impl Dataflow {
         let mut frees = joins_that_free(program);
         // Elements that are unique in a tick may be repeated in the next.
         program.operator_ids().for_each(|id| frees[id.index()] &= streams[id.index()].clock.is_none());
+        if program.operators.iter().any(|operator| matches!(operator.op, Op::Quorum { .. })) {
+            frees.iter_mut().zip(quorums_that_free(program)).for_each(|(frees, quorum)| *frees |= quorum);
+        }
         Self { order, edges, frees }
     }
 }

@@ -6,9 +6,11 @@ mod copies;
 mod items;
 mod meaning;
 mod names;
+mod plan_file;
 
-pub use annex::{Annex, Route};
-pub use copies::copied_side;
+pub use annex::{Annex, Guarded, Route};
+pub use copies::{copied_side, copied_state, is_spread};
 pub use items::{Items, hash_tokens, items, types_and_constants};
 pub use meaning::{Meanings, key_text, own_meaning, unmoved};
 pub use names::names;
+pub use plan_file::{CHECKER_VERSION, Stamp, plan_file, split_plan_file};

@@ -8,6 +8,8 @@ mod fields;
 #[cfg(feature = "durable")]
 mod image;
 #[cfg(feature = "durable")]
+mod merge;
+#[cfg(feature = "durable")]
 mod table;
 
 #[cfg(feature = "durable")]
@@ -25,7 +27,10 @@ pub use table::{Entries, Share, Table};
 /// The name of the section that [`Parts::clients`] writes.
 pub(crate) const CLIENTS_FORM: &str = "what clients depend on";
 
-/// The same for [`Parts::form`]; a number follows.
+/// The name of the section that marks a snapshot whose numbers were watched by [guards](crate::guard). Its value is a version.
+pub(crate) const GUARDED: &str = "guards";
+
+/// The name of the section that [`Parts::form`] writes; a number follows.
 pub(crate) const FORM: &str = "the form of location";
 /// Why a snapshot without streams is refused.
 const NAMELESS: &str = "it does not name its streams: only the program that has written it can go on with it";
@@ -61,7 +66,8 @@ pub struct Stream {
     pub key: &'static str,
     /// The type of its entries.
     pub entry: &'static str,
-    /// Of a join: the side of which each part of the location has a copy, 0 for the left one.
+    /// Of a join: the side of which each part of the location has a copy, 0 for the left one. Of another operator: 0 if
+    /// each part has a copy of the whole state.
     pub copied: Option<u8>,
 }
 
@@ -239,7 +245,10 @@ impl<'a> Parts<'a> {
                 to.end()?;
             }
             Mode::Load(from) => {
-                let own = from.part;
+                // The entries of other operators are sets or bags, and merging them loses nothing.
+                let has_values = ["scan", "fold", "reduce", "count", "max", "min"].contains(&title.op.as_str());
+                let (own, is_checked) = (from.part, has_values && from.was_split(&title));
+                let mut duplicates = merge::Duplicates::default();
                 from.each(&title, false, &mut |entry: T::Entry, repeated| {
                     let Some(entry) = T::without(entry, repeated) else { return true };
                     let own = match own.map(|own| (own, share(T::key(&entry)))) {
@@ -250,10 +259,14 @@ impl<'a> Parts<'a> {
                         Some(_) | None => Some(entry),
                     };
                     if let Some(entry) = own {
+                        if is_checked && let Some(key) = table.duplicate(&entry) {
+                            duplicates.add(key);
+                        }
                         table.add(entry);
                     }
                     true
                 })?;
+                from.refuse_merge(&title, duplicates.conflict("").as_slice());
             }
             Mode::LoadFirst(_) => return Err(KeepError::new(NAMELESS)),
         }
@@ -261,7 +274,7 @@ impl<'a> Parts<'a> {
     }
 
     /// The same for a state that has several tables, saved as a whole. `take` moves the entries of a saved one into it for which it
-    /// is told that they belong to this part.
+    /// is told that they belong to this part. Numbers outside the tables keep their saved values.
     ///
     /// # Errors
     /// It cannot be written, or what was saved is no `T`.
@@ -277,9 +290,9 @@ impl<'a> Parts<'a> {
         }
         let title = self.title(name);
         let Mode::Load(from) = &mut self.mode else { return Ok(()) };
-        let own = from.part;
+        let (own, mut merge) = (from.part, merge::Merge::new(state, from.was_split(&title)));
         from.each(&title, true, &mut |saved: T, _| {
-            let mut is_known = true;
+            let mut is_known = merge.add(state, &saved);
             take(state, saved, &mut |share| match share {
                 Share::Part(part) => Some(part) == own,
                 Share::All => true,
@@ -289,7 +302,18 @@ impl<'a> Parts<'a> {
                 }
             });
             is_known
-        })
+        })?;
+        from.refuse_merge(&title, &merge.conflicts(state, from.expects_initial_numbers(&title)));
+        Ok(())
+    }
+
+    /// Whether the next stream continues a single saved state. A location of one part then loads it whole, with [`Parts::part`].
+    #[cfg(feature = "durable")]
+    pub fn has_one_state(&self) -> bool {
+        match (&self.mode, self.stream) {
+            (Mode::Load(from), Some(stream)) => from.saved_states(&stream.into()) <= 1,
+            _ => true,
+        }
     }
 
     /// Says what clients depend on: their ports, and how these are reached. Where it is the same, clients of another version of
@@ -300,7 +324,7 @@ impl<'a> Parts<'a> {
     pub fn clients(&mut self, form: u64) -> Result<(), KeepError> {
         #[cfg(feature = "durable")]
         match &mut self.mode {
-            Mode::Save(to) => return to.value(CLIENTS_FORM, &form),
+            Mode::Save(to) => return to.value(CLIENTS_FORM, &form).and_then(|()| to.value(GUARDED, &1_u32)),
             Mode::Load(from) if from.is_nameless() => return Err(KeepError::new(NAMELESS)),
             Mode::Load(from) => from.clients_form = Some(form),
             Mode::Check(_) | Mode::LoadFirst(_) => {}

@@ -4,7 +4,7 @@
 //! through [`Net`]); `session` exactly-once delivery across reconnections; `wire` frames, codecs, handshake;
 //! `transport` TCP and Unix sockets, read into a `read_buffer`; `tls` who may connect; `membership` addresses; `client` the load driver, and what
 //! applications call a program with; `journal` logs on disk, `durable` processes that survive crashes, both in
-//! `block_file`s; `stage` how running processes change to another plan; `answers` what programs and files say to closures; `keep` what snapshots save, `msgpack` in which form; `op`, `lattice` the state of operators; `value` untyped values; `counters`,
+//! `block_file`s; `stage` how running processes change to another plan; `answers` what programs and files say to closures; `keep` what snapshots save, `msgpack` in which form; `op`, `lattice` the state of operators; `guard` run-time checks of split states; `value` untyped values; `counters`,
 //! `metrics`, `log` monitoring; `poison` rollback of requests that panic; `limits`.
 //! **Not in this room**: programs, plans, rules. This crate depends on none of ours: generated code is the only
 //! connection.
@@ -22,6 +22,7 @@ mod cpu_throttle;
 mod durable;
 mod exit;
 mod flags;
+pub mod guard;
 pub mod handed;
 pub mod hashed;
 pub mod host;

@@ -151,3 +151,9 @@ pub const STALLED_BEATS_MAX: u32 = STALLED_ROUNDS_MAX;
 /// The former name of [`REFUSAL_LINES_PER_ROUND_MAX`].
 #[deprecated(note = "renamed to `REFUSAL_LINES_PER_ROUND_MAX`")]
 pub const REFUSAL_LINES_PER_BEAT_MAX: u32 = REFUSAL_LINES_PER_ROUND_MAX;
+/// Steps after the start during which the tables of a split `scan` are checked after each step, while they are small.
+pub const GUARD_EAGER_STEPS: u64 = 256;
+/// Entries up to which these tables count as small.
+pub const GUARD_EAGER_ENTRIES_MAX: u64 = 128;
+/// Steps between two later checks, for each entry.
+pub const GUARD_STEPS_PER_ENTRY_MAX: u64 = 64;

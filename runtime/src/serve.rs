@@ -7,6 +7,7 @@ mod admin;
 mod alone;
 mod change;
 mod dial;
+mod earlier_log;
 mod maintenance;
 mod pacing;
 mod panics;
@@ -104,6 +105,8 @@ fn serve_boxed(plan: &'static Plan, process: u16, text: Option<&str>, node: Make
     };
     let place = Place { process, member: options.member, part: options.part };
     install_panic_hook(plan.name(place));
+    earlier_log::prepare();
+    crate::guard::suspend_if_offline(settles);
     if settles {
         return settle(plan, process, &options, node(place));
     }
@@ -126,6 +129,7 @@ fn serve_boxed(plan: &'static Plan, process: u16, text: Option<&str>, node: Make
     match run(plan, process, options, node(place)) {
         Ok(ended) => ExitCode::from(ended.code()),
         Err(error) => {
+            earlier_log::retry(&error);
             crate::log::plain(&format!("{}: {error}", plan.name(place)));
             ExitCode::FAILURE
         }
@@ -137,12 +141,17 @@ const SETTLE: &str = "--settle";
 
 /// This program with the same arguments.
 fn settle_command() -> Command {
+    let mut command = own_program();
+    command.arg(SETTLE).args(std::env::args_os().skip(1)).env_remove(earlier_log::SECOND_ATTEMPT);
+    command
+}
+
+/// This program, without arguments.
+fn own_program() -> Command {
     // On Linux this is the file that was started, even if there is another one in its place by now.
     let own = Path::new("/proc/self/exe");
     let program = if own.exists() { own.into() } else { std::env::current_exe().unwrap_or_default() };
-    let mut command = Command::new(program);
-    command.arg(SETTLE).args(std::env::args_os().skip(1));
-    command
+    Command::new(program)
 }
 
 #[cfg(not(feature = "durable"))]
@@ -156,6 +165,7 @@ fn settle(plan: &'static Plan, process: u16, options: &Options, node: Box<dyn No
     match durable::settle(plan, process, options, node) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
+            earlier_log::retry(&error);
             crate::log::plain(&format!("{}: {error}", plan.name(place)));
             ExitCode::FAILURE
         }

@@ -2,6 +2,7 @@
 //! tell it which, and where its plan is.
 
 use super::read::reason;
+use super::recheck::{self, Unproved};
 use super::run::folder::{self, Folder};
 use super::run::serve;
 use crate::problem::Problem;
@@ -11,6 +12,7 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use suki_codegen::{Manifest, Source, compiled_annex, compiled_manifest};
+use suki_ir::state::CHECKER_VERSION;
 use suki_ir::{Diagnostic, Program};
 
 /// How files begin that Linux can run.
@@ -34,6 +36,9 @@ pub struct Described {
     pub optimised: bool,
     /// Whether it runs as its plan says.
     pub planned: bool,
+    /// The version of the checker that accepted its plan; 0 if the plan has no valid stamp.
+    #[serde(default)]
+    checker: u32,
 }
 
 /// A program in Rust.
@@ -74,6 +79,9 @@ impl Compiled {
         if found.iter().any(Diagnostic::is_error) {
             return Err(unknown(&path));
         }
+        if described.planned && described.checker < CHECKER_VERSION {
+            check_again(&described)?;
+        }
         let source = Source { name: &name, text: &described.program };
         let (hash, forms) = (described.hash.clone(), described.forms.clone());
         let mut manifest = Manifest { hash, forms, ..compiled_manifest(&program, source) };
@@ -100,6 +108,16 @@ impl Compiled {
             Problem::could_not_run(format!("could not copy {}: {}", self.path.display(), reason(&error)))
         })
     }
+}
+
+/// Checks a plan that the current checker has not stamped. Only the program itself can store another one.
+fn check_again(described: &Described) -> Result<(), Problem> {
+    let name = format!("{}.plan", described.name);
+    let (source, stored) = recheck::programs(&name, &described.plan)?;
+    recheck::recheck(&name, &source, &stored)?.map_or(Ok(()), |Unproved { why, .. }| {
+        Err(Problem::failed(format!("cannot use {name}: {why}"))
+            .help("`cargo run -- plan` makes a new plan; `--plan source` runs the program without one"))
+    })
 }
 
 fn describe(path: &Path, as_written: bool) -> Result<Described, Problem> {

@@ -29,6 +29,7 @@ mod pod;
 mod profile;
 mod quarantine;
 pub mod read;
+mod recheck;
 mod refused;
 mod request;
 mod rules;
@@ -87,6 +88,7 @@ verbs! {
     pod: Pod,
     profile: Profile,
     quarantine: Quarantine,
+    recheck: Recheck,
     rules: Rules,
     run: Run,
     simulate: Simulate,

@@ -2,7 +2,7 @@
 
 use super::read::{self, Text};
 use super::request::FileRequest;
-use super::{cache, deliver, generate, terraform, watch};
+use super::{cache, deliver, generate, recheck, terraform, watch};
 use crate::args::{Emit, Form, Product, Search, When};
 use crate::problem::Problem;
 use crate::report::{Report, Suggestion};
@@ -90,6 +90,9 @@ fn product(kind: Product, plan: &CheckedPlan, file: &FileRequest, form: Form, ui
         Product::Plan => {
             let next = if ui.is_short() { None } else { next(plan, ui) };
             ui.render(&PlanPage { plan, report: &Report::of(plan, file.name(), next) })
+        }
+        Product::Ir if plan.goal().keeps_closures => {
+            recheck::stamped(&read::program(&file.source()).program, plan.program())
         }
         Product::Ir => plan.program().to_string(),
         Product::Json => suki_ir::json::write(plan.program()),

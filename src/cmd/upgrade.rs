@@ -77,7 +77,7 @@ pub struct NewProgram {
 #[derive(Clone, Debug, Default, clap::Args, Serialize, Deserialize)]
 #[group(id = "missing_streams")]
 pub struct MissingStreams {
-    /// A stream that the program has no more, whose state is to be forgotten; may be repeated
+    /// A stream whose state is to be forgotten: the program has it no more, or a wrong plan wrote it; may be repeated
     #[arg(long, value_name = "NAME")]
     #[serde(rename = "drops")]
     pub drop: Vec<String>,

@@ -3,6 +3,7 @@
 mod compiled;
 mod families;
 mod service;
+mod wrong_plans;
 
 use crate::run::{cache, left, remaining, runner, runs};
 use crate::support::{Run, command, root, run, scratch};

@@ -4,6 +4,7 @@
 //! book anew. A long campaign: `SUKI_SEEDS=1000000 cargo test --release --test simulation -- --ignored`.
 
 mod examples;
+mod guards;
 mod mutants;
 mod rules;
 mod soundness;
@@ -73,9 +74,14 @@ fn built(files: &[PathBuf], name: &str) -> Vec<Simulation> {
 
 /// The same of the plans that are found with the flags `more`.
 fn built_as(plan: &str, more: &[&str], files: &[PathBuf], name: &str) -> Vec<Simulation> {
+    built_ending_with(0, plan, more, files, name)
+}
+
+/// Builds simulations whose first seed ends with this exit `code`.
+fn built_ending_with(code: i32, plan: &str, more: &[&str], files: &[PathBuf], name: &str) -> Vec<Simulation> {
     let _turn = BUILDS.lock().unwrap_or_else(PoisonError::into_inner);
     let built = run(&mut simulate(files, &[&["--plan", plan, "--seeds", "1", "--faults", "none"], more].concat()));
-    assert_eq!(built.code, 0, "{name}: {built:?}");
+    assert_eq!(built.code, code, "{name}: {built:?}");
     let binary = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}-simulation"));
     let _ = std::fs::remove_file(&binary);
     std::fs::copy(cache().join("target/debug/simulation"), &binary).expect("it has been built");

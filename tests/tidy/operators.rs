@@ -22,6 +22,7 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
     (
         "They ask for an operator by its name, for its own parameters.",
         &[
+            "ir/src/check/bound.rs::quorum_frees",
             "ir/src/check/element.rs::result",
             "ir/src/check/expect.rs::clock",
             "ir/src/check/expect.rs::first_value",
@@ -30,6 +31,7 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
             "ir/src/check/expect.rs::monotone",
             "ir/src/check/fact.rs::at_least_once",
             "ir/src/check/hint.rs::step_has_attribute",
+            "ir/src/check/key.rs::from",
             "ir/src/check/log.rs::check",
             "ir/src/check/observation.rs::check",
             "ir/src/check/order.rs::keyed_hop",
@@ -53,6 +55,7 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
     (
         "They choose the words of a message, or warn.",
         &[
+            "ir/src/check/bound.rs::ignores_copies",
             "ir/src/check/bound.rs::joins_that_free",
             "ir/src/check/bound.rs::keeps_all",
             "ir/src/check/bound.rs::unbounded",

@@ -3,7 +3,7 @@
 use super::{Routes, Share};
 use crate::network;
 use crate::plan::Plan;
-use suki_ir::state::{Annex, Route};
+use suki_ir::state::{Annex, Guarded, Route};
 use suki_ir::{Kind, Op, OperatorId};
 
 /// The routes of all operators that may keep entries, and the hops.
@@ -27,5 +27,14 @@ pub(crate) fn annex(plan: &Plan) -> Annex {
         let is_known = !plan.streams[plan.input(id, 0).index()].element.has_unknown();
         (hop.signature.filter(|_| is_known).unwrap_or(0), hop.is_ordered)
     });
-    Annex { routes: plan.order().filter_map(route).collect(), hops: hops.collect() }
+    let guards = plan.guards().iter().map(|(id, guarded)| {
+        let keys = guarded.keys.iter().map(|key| key.as_ref().map(|key| key.to_closure_text())).collect();
+        (id.0, Guarded { keys, tables: guarded.tables.clone() })
+    });
+    Annex {
+        routes: plan.order().filter_map(route).collect(),
+        hops: hops.collect(),
+        guards: guards.collect(),
+        stamp: None,
+    }
 }

@@ -2,9 +2,10 @@
 //! another key; that one is read from the key of the state here.
 
 use super::Share;
+use crate::limits::ROUTE_VISITS_MAX;
 use crate::plan::Plan;
 use crate::program_items::items;
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use suki_ir::state::copied_side;
 use suki_ir::{Closure, Op, OperatorId};
@@ -18,6 +19,10 @@ pub(crate) struct Routes<'a> {
     /// The structs of the program: of others no field can be read.
     structs: BTreeSet<String>,
     seen: RefCell<BTreeSet<OperatorId>>,
+    /// Whether a route must hold for every element. Otherwise the plan is assumed to be correct, and one path shows the route.
+    is_exact: bool,
+    /// Operators that the current search has visited.
+    visits: Cell<usize>,
 }
 
 /// What the key of a state is, as a function of an element on its way here.
@@ -35,7 +40,18 @@ impl<'a> Routes<'a> {
             syn::Item::Struct(item) => Some(item.ident.to_string()),
             _ => None,
         });
-        Self { plan, memo: Memo::of(plan.program), structs: structs.collect(), seen: RefCell::default() }
+        let (seen, visits) = Default::default();
+        Self { plan, memo: Memo::of(plan.program), structs: structs.collect(), seen, is_exact: false, visits }
+    }
+
+    /// Finds only routes that hold for every element, as guards need them.
+    pub fn exact(plan: &'a Plan<'a>) -> Self {
+        Self { is_exact: true, ..Self::new(plan) }
+    }
+
+    /// The share of the keys that a join gets from its input at `position`.
+    pub fn of_side(&self, id: OperatorId, position: usize) -> Share {
+        self.share(id, self.plan.input(id, position), &Key::Path(vec!["0".into()]))
     }
 
     /// The share of the main state of an operator that saves it entry by entry.
@@ -93,6 +109,7 @@ impl<'a> Routes<'a> {
         }
         let found = keys.find_map(|key| {
             self.seen.borrow_mut().clear();
+            self.visits.set(0);
             self.behind(input, &key)
         });
         match found {
@@ -104,7 +121,11 @@ impl<'a> Routes<'a> {
 
     /// How elements of `id` have come here, as a function of their `key`.
     fn behind(&self, id: OperatorId, key: &Known) -> Option<Found> {
-        if !self.seen.borrow_mut().insert(id) {
+        self.visits.set(self.visits.get() + 1);
+        // An exact search follows each path of a diamond.
+        let is_open =
+            if self.is_exact { self.visits.get() <= ROUTE_VISITS_MAX } else { self.seen.borrow_mut().insert(id) };
+        if !is_open {
             return None;
         }
         let op = self.plan.op(id);
@@ -116,6 +137,10 @@ impl<'a> Routes<'a> {
             | Op::RecoverPart { key: route, .. }
             | Op::Exchange { key: route, .. } => self.within(key, &key_of(route)).map(Found::Route),
             Op::Replicate { .. } => Some(Found::Copies),
+            Op::Union if self.is_exact => {
+                let mut found = self.plan.operator(id).inputs.iter().map(|input| self.behind(*input, key));
+                found.next()?.filter(|first| found.all(|other| other.as_ref() == Some(first)))
+            }
             Op::Union => {
                 let found: Vec<Found> =
                     self.plan.operator(id).inputs.iter().filter_map(|input| self.behind(*input, key)).collect();
@@ -133,6 +158,12 @@ impl<'a> Routes<'a> {
             | Op::FilterIfSome
             | Op::FilterIfNone
             | Op::PersistTo { .. } => before(key),
+            // Without keys, a result need not begin with the key of its argument.
+            Op::Scan { .. } | Op::Fold { .. } | Op::Reduce(_) | Op::Count | Op::Max | Op::Min
+                if self.is_exact && !self.plan.is_keyed(id) =>
+            {
+                None
+            }
             // Their results have the keys of their arguments.
             Op::Join { .. } | Op::Scan { .. } | Op::Fold { .. } | Op::Reduce(_) | Op::Count | Op::Max | Op::Min => {
                 key.reads_first().then(|| before(key)).flatten()
@@ -200,6 +231,7 @@ impl Known {
     }
 }
 
+#[derive(PartialEq)]
 enum Found {
     /// Each part has all of them.
     Copies,

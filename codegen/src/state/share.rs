@@ -48,7 +48,7 @@ impl ToTokens for Share {
 }
 
 /// A reference to fields of the variable `key`.
-fn reference(fields: &Key) -> TokenStream {
+pub(crate) fn reference(fields: &Key) -> TokenStream {
     match fields {
         Key::Path(path) if path.is_empty() => quote!(key),
         Key::Path(path) => {

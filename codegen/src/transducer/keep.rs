@@ -6,7 +6,7 @@ use crate::state::{HASH_START, Routes, Share};
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::{ToTokens, quote};
 use std::collections::BTreeMap;
-use suki_ir::state::{Meanings, copied_side, hash_tokens, key_text, types_and_constants};
+use suki_ir::state::{Meanings, copied_state, hash_tokens, key_text, types_and_constants};
 use suki_ir::{Kind, Op, OperatorId};
 
 /// The states that an operator has besides the main one.
@@ -79,7 +79,7 @@ impl Transducer<'_> {
         let (op_name, location) = (op.name(), self.plan.location_name(self.plan.program.family(self.at)));
         let (program, streams) = (self.plan.program, &self.plan.streams);
         let (meaning, key) = (Literal::u64_unsuffixed(meanings.get(id)), key_text(program, streams, id));
-        let copied = copied_side(program, streams, id).map(Literal::u8_unsuffixed);
+        let copied = copied_state(program, streams, id).map(Literal::u8_unsuffixed);
         let copied = copied.map_or_else(|| quote!(None), |side| quote!(Some(#side)));
         let (entry, kept) = self.saved_entries(field, id, routes);
         let entry = suki_ir::text::tokens(entry);
@@ -168,7 +168,14 @@ impl Transducer<'_> {
                 |into: &mut #ty, from: #ty, is_own: &mut dyn FnMut(suki_runtime::keep::Share) -> bool| { #(#taken)* }
             );
         };
-        Some((quote!(#ty), kept))
+        if self.plan.program.parts(self.at) > 1 {
+            return Some((quote!(#ty), kept));
+        }
+        // Between two plans that leave the state whole, nothing depends on how its step is read.
+        Some((
+            quote!(#ty),
+            quote!(if parts.has_one_state() { suki_runtime::keep!(parts, self, #name); } else { #kept }),
+        ))
     }
 
     /// The hash of everything that a saved state depends on: its fields, what may wait for the next step, the types of the

@@ -7,6 +7,7 @@ mod channel;
 mod count;
 mod demand;
 mod element;
+mod guard;
 mod keep;
 mod logs;
 mod pipeline;
@@ -102,6 +103,7 @@ impl<'a> Transducer<'a> {
         let (methods, log_parts) = (self.methods(), self.log_parts());
         let tick_methods = ticks.iter().map(|tick| &tick.method);
         let (inputs, outputs, keep) = (self.inputs(), self.outputs(), self.keep());
+        let [guards, guards_made, guarded] = self.guards();
         let home = self.plan.program.family(self.at);
         let (family, imports) = (self.plan.marker(home), self.plan.imports());
         let fields = self.fields.borrow();
@@ -123,15 +125,16 @@ impl<'a> Transducer<'a> {
 
             #[doc = " The state between two steps."]
             #[derive(Clone, Debug)]
-            pub struct State { #me_field #(#declared,)* }
+            pub struct State { #me_field #(#declared,)* #guards }
 
             impl State {
                 #[doc = #member]
                 #[allow(clippy::new_without_default)]
                 pub fn new(#me_name: MemberId<#family>) -> Self {
-                    State { #me_made #(#made,)* }
+                    State { #me_made #(#made,)* #guards_made }
                 }
 
+                #guarded
                 #step
                 #(#tick_methods)*
                 #methods

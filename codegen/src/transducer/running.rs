@@ -69,6 +69,9 @@ impl Transducer<'_> {
     fn accumulate_keyed(&self, id: OperatorId, place: &TokenStream, element: &Element, ty: &Type) -> TokenStream {
         let (bind, key, value) = self.split(element, ty);
         let (key_type, value_type) = pair(ty);
+        let variable = &key.variable;
+        let lent = if key.hold == Hold::Borrowed { quote!(#variable) } else { quote!(&#variable) };
+        let check = self.check_new_key(id, 0, &self.ident(id), &lent);
         let (key, value) = (self.take_part(&key, &key_type), self.take_part(&value, &value_type));
         let update = match self.plan.op(id) {
             Op::Fold { init, step } => {
@@ -90,7 +93,7 @@ impl Transducer<'_> {
         } else {
             bind
         };
-        quote!(#bind #update)
+        quote!(#bind #check #update)
     }
 
     /// A function that creates the state of a new key.

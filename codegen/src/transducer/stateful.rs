@@ -17,7 +17,8 @@ impl Transducer<'_> {
             quote!(suki_runtime::op::Unique::new()),
         );
         let (lent, next) = (self.lend(element, ty), self.emit(id, element));
-        quote!(if self.#field.insert(#lent) { #next })
+        let check = self.check_key(id, 0, &lent);
+        quote!(if self.#field.insert(#lent) { #check #next })
     }
 
     pub(super) fn join(&self, id: OperatorId, position: usize, element: &Element, ty: &Type) -> TokenStream {
@@ -35,6 +36,10 @@ impl Transducer<'_> {
         }
         let side = if position == 0 { quote!(left) } else { quote!(right) };
         let (bind, key_part, value) = self.split(element, ty);
+        let variable = &key_part.variable;
+        let lent = if key_part.hold == Hold::Borrowed { quote!(#variable) } else { quote!(&#variable) };
+        let check = self.check_new_key(id, position, &field, &lent);
+        let bind = quote!(#bind #check);
         let (key, value) = (self.take_part(&key_part, &key), self.take_part(&value, [&left, &right][position]));
         let joined = self.ident(id);
         let next = self.emit(id, &Element::owned(&joined));
@@ -46,8 +51,6 @@ impl Transducer<'_> {
                 quote!(#bind self.#field.#side(#key, #value); while let Some(#joined) = self.#field.pop() { #next })
             };
         };
-        let variable = &key_part.variable;
-        let lent = if key_part.hold == Hold::Borrowed { quote!(#variable) } else { quote!(&#variable) };
         let mark = self.call(id, "until", until, &[lent]);
         let low = self.watermark(id, 2);
         if frees {
@@ -82,15 +85,17 @@ impl Transducer<'_> {
         let call = self.call(id, "", key, &[quote!(vote)]);
         let name = self.ident(id);
         let next = self.emit(id, &Element::owned(&name));
-        let bind = quote!(let (member, vote) = #lent; let key = #call;);
+        let count = if self.plan.frees[id.index()] { quote!(vote_and_free) } else { quote!(vote) };
+        let check = self.check_new_key(id, 0, &field, &quote!(&key));
+        let bind = quote!(let (member, vote) = #lent; let key = #call; #check);
         let Some(until) = until else {
-            return quote!(#bind if let Some(#name) = self.#field.vote(key, member.index()) { #next });
+            return quote!(#bind if let Some(#name) = self.#field.#count(key, member.index()) { #next });
         };
         let mark = self.call(id, "until", until, &[quote!(&key)]);
         let low = self.watermark(id, 1);
         quote! {
             #bind
-            if self.#low.passes(&#mark) && let Some(#name) = self.#field.vote(key, member.index()) { #next }
+            if self.#low.passes(&#mark) && let Some(#name) = self.#field.#count(key, member.index()) { #next }
         }
     }
 
@@ -139,7 +144,7 @@ impl Transducer<'_> {
         let keyed = self.plan.shape(id) == Shape::Keyed;
         let out_type = if keyed { pair(self.element_type(id)).1 } else { self.element_type(id).clone() };
         let out = self.buffer(&self.plan.names.part(id, "out"), &out_type);
-        let (bind, state, argument, made) = if keyed {
+        let (bind, state, argument, made, after) = if keyed {
             let key_type = pair(ty).0;
             let field = self.field(
                 name,
@@ -151,20 +156,23 @@ impl Transducer<'_> {
             let variable = &key.variable;
             let lent = if key.hold == Hold::Borrowed { quote!(#variable) } else { quote!(&#variable) };
             let init_name = crate::closures::name(self.plan, id, "init");
-            let (me, init) = if crate::closures::uses_self_id(init) {
-                let me = self.me();
-                (Some(quote!(let me = #me;)), quote!(|| closures::#init_name(me)))
-            } else {
-                (None, quote!(closures::#init_name))
+            let me = crate::closures::uses_self_id(init).then(|| self.me()).map(|me| quote!(let me = #me;));
+            let first = if me.is_some() { quote!(closures::#init_name(me)) } else { quote!(closures::#init_name()) };
+            // Only a new key is initialized, so the guard costs the others nothing.
+            let init = match self.check_key(id, 0, &lent) {
+                Some(check) => quote!(|| { #check #first }),
+                None if me.is_some() => quote!(|| #first),
+                None => quote!(closures::#init_name),
             };
             let key =
                 Part { variable: key.variable, hold: if key.hold == Hold::Owned { Hold::Shared } else { key.hold } };
             let made = Element::Pair(key, Part { variable: quote!(#item), hold: Hold::Owned });
-            (quote!(#bind #me), quote!(self.#field.state(#lent, #init)), argument, made)
+            (quote!(#bind #me), quote!(self.#field.state(#lent, #init)), argument, made, TokenStream::new())
         } else {
             let first = self.first(id, init);
             let field = self.field(name, quote!(#state), first);
-            (TokenStream::new(), quote!(&mut self.#field), self.take(element, ty), Element::owned(&item))
+            let [before, after] = self.check_step(id, &field);
+            (before, quote!(&mut self.#field), self.take(element, ty), Element::owned(&item), after)
         };
         let call = self.call(id, "", step, &[state, argument, quote!(&mut out)]);
         let next = self.emit(id, &made);
@@ -172,6 +180,7 @@ impl Transducer<'_> {
             #bind
             let mut out = std::mem::take(&mut self.#out);
             #call;
+            #after
             for #item in out.drain(..) { #next }
             self.#out = out;
         }

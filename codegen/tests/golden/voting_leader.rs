@@ -71,7 +71,7 @@ impl State {
         // voting.ir:18 .quorum(|vote| vote.id, N)
         let (member, vote) = &votes;
         let key = closures::ready(vote);
-        if let Some(ready) = self.ready.vote(key, member.index()) {
+        if let Some(ready) = self.ready.vote_and_free(key, member.index()) {
             // voting.ir:20 .map(|id| (id, ()))
             let replies_map = closures::replies_map(ready);
             // voting.ir:20 .join(ready.map(|id| (id, ())))

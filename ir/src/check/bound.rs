@@ -7,23 +7,48 @@ use super::memo::Memo;
 use super::place::{Clock, Place};
 use super::vocabulary::Vocabulary;
 use super::{element, place};
-use crate::{Code, Diagnostic, LocationKind, Op, OperatorId, Program, Ty};
+use crate::{Code, Diagnostic, Kind, LocationKind, Op, OperatorId, Program, Ty};
+use std::cell::OnceCell;
 use std::collections::HashSet;
 
 /// Operators that the search for a cycle looks at.
 const COME_BACK_STEPS_MAX: usize = 1_000;
 
-/// Warns of operators without `until` that grow for ever.
-pub(super) fn check(graph: &Graph, places: &[Place], keys: &Keys, types: &[Ty], broken: &[bool]) -> Vec<Diagnostic> {
-    let sound = graph.program.operator_ids().filter(|id| !broken[id.index()]);
-    sound.filter_map(|id| unbounded(graph, places, keys, types, id)).collect()
+/// The results of earlier passes.
+pub(super) struct Known<'a> {
+    graph: &'a Graph<'a>,
+    vocabulary: &'a Vocabulary,
+    places: &'a [Place],
+    types: &'a [Ty],
+    keys: &'a Keys,
+    /// The keys that rule out copies, computed for the first quorum that needs them.
+    exact_keys: OnceCell<Keys>,
 }
 
-fn unbounded(graph: &Graph, places: &[Place], keys: &Keys, types: &[Ty], id: OperatorId) -> Option<Diagnostic> {
+impl<'a> Known<'a> {
+    pub fn new(
+        graph: &'a Graph,
+        vocabulary: &'a Vocabulary,
+        places: &'a [Place],
+        types: &'a [Ty],
+        keys: &'a Keys,
+    ) -> Self {
+        Known { graph, vocabulary, places, types, keys, exact_keys: OnceCell::new() }
+    }
+}
+
+/// Warns of operators without `until` that grow for ever, unless the name of their `let` begins with `_`.
+pub(super) fn check(known: &Known, broken: &[bool]) -> Vec<Diagnostic> {
+    let sound = known.graph.program.operator_ids().filter(|id| !broken[id.index()]);
+    sound.filter_map(|id| unbounded(known, id).filter(|_| !known.graph.is_meant(id))).collect()
+}
+
+fn unbounded(known: &Known, id: OperatorId) -> Option<Diagnostic> {
+    let Known { graph, places, keys, types, .. } = known;
     match &graph.op(id).op {
         Op::Join { until: None } if !is_inside(places, id) => join(graph, keys, id),
         Op::CrossProduct if !is_inside(places, id) => Some(cross_product(graph, id)),
-        Op::Quorum { until: None, members, .. } => quorum(graph, types, id, *members),
+        Op::Quorum { until: None, members, .. } => quorum(known, id, *members),
         Op::Unique if !is_inside(places, id) => unique(graph, keys, types, id),
         _ => None,
     }
@@ -59,12 +84,60 @@ fn cross_product(graph: &Graph, id: OperatorId) -> Diagnostic {
         .help("pair them in a tick, or `join` them by a key")
 }
 
-/// A quorum of all members frees a key when it is counted; of fewer, more votes may come.
-fn quorum(graph: &Graph, types: &[Ty], id: OperatorId, wanted: u32) -> Option<Diagnostic> {
-    let votes = graph.input(id, 0)?;
-    let (name, LocationKind::Cluster { members, .. }) = graph.sender(&types[votes.index()])? else { return None };
+/// Whether the operator is a quorum that may free a key once all members have voted for it. A second round of votes would emit
+/// the key again, so there must be none, or no reader may notice it.
+fn quorum_frees(known: &Known, id: OperatorId) -> bool {
+    let Known { graph, vocabulary, places, types, .. } = known;
+    let Op::Quorum { key, members: wanted, .. } = &graph.op(id).op else { return false };
+    let Some(votes) = graph.input(id, 0) else { return false };
+    let Some((_, LocationKind::Cluster { members, .. })) = graph.sender(&types[votes.index()]) else { return false };
+    let exact = || known.exact_keys.get_or_init(|| Keys::without_copies(graph, vocabulary, places, types));
+    wanted >= members && (exact().votes_once(vocabulary, types, votes, key) || ignores_copies(known, exact(), id))
+}
+
+/// Whether all elements of a stream end in joins that free their pairs: a copy finds its partner gone.
+fn ignores_copies(Known { graph, places, .. }: &Known, keys: &Keys, id: OperatorId) -> bool {
+    let passes = |id: OperatorId| {
+        let op = &graph.op(id).op;
+        matches!(op.kind(), Kind::Stateless | Kind::Move) && *op != Op::Union
+    };
+    // A partner that comes from a quorum as well may come twice itself.
+    let is_single = |side: OperatorId| {
+        let before = std::iter::successors(Some(side), |id| graph.input(*id, 0).filter(|_| passes(*id)));
+        let first = before.take(COME_BACK_STEPS_MAX).last();
+        first.is_some_and(|first| !passes(first) && !matches!(graph.op(first).op, Op::Quorum { .. }))
+    };
+    let absorbs = |stream: OperatorId, join: OperatorId| {
+        let sides: Vec<OperatorId> = graph.inputs(join).collect();
+        matches!(graph.op(join).op, Op::Join { .. })
+            && !is_inside(places, join)
+            && sides.get(2) != Some(&stream)
+            && sides.iter().take(2).all(|side| keys.are_unique(*side, "0"))
+            && sides.iter().take(2).any(|side| is_single(*side))
+    };
+    let (mut open, mut seen) = (vec![id], HashSet::new());
+    while let Some(stream) = open.pop() {
+        for reader in graph.consumers(stream) {
+            if !passes(*reader) && !absorbs(stream, *reader) {
+                return false;
+            }
+            open.extend(Some(*reader).filter(|reader| passes(*reader) && seen.insert(*reader)));
+        }
+    }
+    true
+}
+
+/// A quorum retains a key as long as more votes for it may come.
+fn quorum(known: &Known, id: OperatorId, wanted: u32) -> Option<Diagnostic> {
+    let (graph, votes) = (known.graph, known.graph.input(id, 0)?);
+    let (name, LocationKind::Cluster { members, .. }) = graph.sender(&known.types[votes.index()])? else { return None };
     if wanted >= *members {
-        return None;
+        let message = format!("`quorum` grows without bound: a member of `{name}` may vote for a key again");
+        return (wanted == *members && !quorum_frees(known, id)).then(|| {
+            Diagnostic::new(Code::Unbounded, graph.span(id), message)
+                .label("every key is remembered")
+                .help("state `#[unique(..)]` where the key comes from, or add `.until(watermark, |key| ..)`")
+        });
     }
     let message = format!(
         "`quorum` grows without bound: {wanted} of {members} are counted, and the others of `{name}` vote later"
@@ -81,7 +154,7 @@ fn quorum(graph: &Graph, types: &[Ty], id: OperatorId, wanted: u32) -> Option<Di
 fn unique(graph: &Graph, keys: &Keys, types: &[Ty], id: OperatorId) -> Option<Diagnostic> {
     let input = graph.input(id, 0)?;
     let names_request = keys.are_different(input) || names_client(&types[input.index()]);
-    if !names_request || graph.is_meant(id) || comes_back(graph, id) {
+    if !names_request || comes_back(graph, id) {
         return None;
     }
     let stream = graph.describe(input);
@@ -120,26 +193,32 @@ fn comes_back(graph: &Graph, id: OperatorId) -> bool {
 
 /// By operator: whether it is a join that frees a pair when it matches, since no other can come with its key.
 pub fn joins_that_free(program: &Program) -> Vec<bool> {
-    by_operator(program, |graph, _, keys, _, id| {
+    by_operator(program, |Known { graph, keys, .. }, id| {
         matches!(graph.op(id).op, Op::Join { .. }) && graph.inputs(id).take(2).all(|side| keys.are_unique(side, "0"))
     })
+}
+
+/// By operator: whether it is a quorum that frees a key once all members have voted for it.
+pub fn quorums_that_free(program: &Program) -> Vec<bool> {
+    by_operator(program, quorum_frees)
 }
 
 /// By operator: whether it remembers all that comes, or all keys, for ever. That of `unique` is what it is for; of others there
 /// is a warning.
 pub fn keeps_all(program: &Program) -> Vec<bool> {
-    by_operator(program, |graph, places, keys, types, id| {
-        let is_unique = graph.op(id).op == Op::Unique && !is_inside(places, id);
-        is_unique || unbounded(graph, places, keys, types, id).is_some()
+    by_operator(program, |known, id| {
+        let is_unique = known.graph.op(id).op == Op::Unique && !is_inside(known.places, id);
+        is_unique || unbounded(known, id).is_some()
     })
 }
 
-fn by_operator(program: &Program, is: impl Fn(&Graph, &[Place], &Keys, &[Ty], OperatorId) -> bool) -> Vec<bool> {
+fn by_operator(program: &Program, is: impl Fn(&Known, OperatorId) -> bool) -> Vec<bool> {
     let graph = Graph::of(program);
     let vocabulary = Vocabulary::of(program);
     let places = place::places(&graph);
     let broken = vec![false; places.len()];
     let (types, _) = element::elements(&graph, &vocabulary, &mut Memo::default(), &places, &broken);
     let keys = Keys::of(&graph, &vocabulary, &places, &types);
-    program.operator_ids().map(|id| is(&graph, &places, &keys, &types, id)).collect()
+    let known = Known::new(&graph, &vocabulary, &places, &types, &keys);
+    program.operator_ids().map(|id| is(&known, id)).collect()
 }

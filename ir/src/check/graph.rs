@@ -142,7 +142,7 @@ impl<'a> Graph<'a> {
     /// Whether the `let` that the operator stands in begins with `_`: its author knows what a warning would say.
     pub fn is_meant(&self, id: OperatorId) -> bool {
         let mut here = id;
-        for _ in 0..DESCRIBE_STEPS_MAX {
+        for _ in 0..self.program.operators.len() {
             match (&self.op(here).name, self.consumers(here)) {
                 (Some(name), _) => return name.starts_with('_'),
                 (None, [next]) => here = *next,

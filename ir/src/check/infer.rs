@@ -75,7 +75,7 @@ pub fn infer_by(program: &Program, vocabulary: &Vocabulary, memo: &mut Memo) -> 
         diagnostics.extend(dead::check(&graph));
     }
     let keys = Keys::of(&graph, vocabulary, &places, &types);
-    diagnostics.extend(bound::check(&graph, &places, &keys, &types, &broken));
+    diagnostics.extend(bound::check(&bound::Known::new(&graph, vocabulary, &places, &types, &keys), &broken));
     if !diagnostics.iter().any(Diagnostic::is_error) {
         diagnostics.extend(key_type::unknown(&graph, &types));
         diagnostics.extend(replica::check(&graph, &places));

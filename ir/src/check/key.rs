@@ -22,13 +22,35 @@ type Key = Vec<Path>;
 /// The keys of every stream.
 pub(super) struct Keys(Vec<Vec<Key>>);
 
+/// The evidence that a key is derived from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Evidence {
+    /// All facts and operators.
+    Any,
+    /// Only what rules out a copy of an element: neither `#[fd]` nor a `unique` within a tick does.
+    NoCopies,
+}
+
 impl Keys {
     /// Reads the facts of a program and follows them.
     pub fn of(graph: &Graph, vocabulary: &Vocabulary, places: &[Place], types: &[Ty]) -> Self {
+        Self::from(Evidence::Any, graph, vocabulary, places, types)
+    }
+
+    /// Finds the keys that also rule out copies of an element.
+    pub fn without_copies(graph: &Graph, vocabulary: &Vocabulary, places: &[Place], types: &[Ty]) -> Self {
+        Self::from(Evidence::NoCopies, graph, vocabulary, places, types)
+    }
+
+    fn from(evidence: Evidence, graph: &Graph, vocabulary: &Vocabulary, places: &[Place], types: &[Ty]) -> Self {
         let mut keys = Keys(vec![Vec::new(); places.len()]);
         for id in &graph.order {
-            let mut found = keys.stated(graph, vocabulary, types, *id);
-            found.extend(keys.derived(graph, vocabulary, places, types, *id));
+            let mut found = keys.stated(evidence, graph, vocabulary, types, *id);
+            let is_per_tick = graph.op(*id).op == Op::Unique && matches!(places[id.index()].clock, Clock::Inside(_));
+            match graph.input(*id, 0).filter(|_| is_per_tick && evidence == Evidence::NoCopies) {
+                Some(input) => found.extend(keys.0[input.index()].clone()),
+                None => found.extend(keys.derived(graph, vocabulary, places, types, *id)),
+            }
             found.retain(|key| key.len() <= FIELDS_MAX);
             found.truncate(KEYS_MAX);
             keys.0[id.index()] = found;
@@ -46,10 +68,25 @@ impl Keys {
         !self.0[id.index()].is_empty()
     }
 
+    /// Whether no member sends two of the `votes` for which `quorum_key` gives the same result.
+    pub fn votes_once(&self, vocabulary: &Vocabulary, types: &[Ty], votes: OperatorId, quorum_key: &Closure) -> bool {
+        let copies = quorum_key.parsed().map_or(Vec::new(), |closure| lineage::copies(&closure, false));
+        let vote = field_type(vocabulary, &types[votes.index()], "1");
+        self.0[votes.index()].iter().any(|key| followed(vocabulary, &vote, &for_one_member(key), &copies).is_some())
+    }
+
     /// What the author says of the operator's result.
-    fn stated(&self, graph: &Graph, vocabulary: &Vocabulary, types: &[Ty], id: OperatorId) -> Vec<Key> {
+    fn stated(
+        &self,
+        evidence: Evidence,
+        graph: &Graph,
+        vocabulary: &Vocabulary,
+        types: &[Ty],
+        id: OperatorId,
+    ) -> Vec<Key> {
         let path = |name: &String| vocabulary.field_path(&types[id.index()], name);
         let key = |fact: &Fact| match fact {
+            Fact::Fd { .. } if evidence == Evidence::NoCopies => None,
             Fact::Unique(names) | Fact::Fd { determinant: names, .. } => names.iter().map(path).collect(),
             _ => None,
         };

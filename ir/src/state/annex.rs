@@ -1,6 +1,9 @@
-//! What a program in Rust needs to change its plan, and cannot find out itself: that takes the lineage of keys. `suki-opt` appends
-//! it to the plan file that it starts processes with.
+//! Plan metadata for the migrations and guards of programs in Rust.
+//!
+//! Both need the partitioning key of each operator's state, which comes from key lineage analysis. Programs in Rust do not link
+//! that, so `suki-opt` appends the results to the plan file as a JSON comment. See [`Annex::split`].
 
+use super::Stamp;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -14,6 +17,21 @@ pub struct Annex {
     pub routes: BTreeMap<u32, Route>,
     /// By channel: what other plans know it by, or 0; and whether clients may rely on its order.
     pub hops: Vec<(u64, bool)>,
+    /// By the number of a split operator: the keys that its run-time guard checks.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub guards: BTreeMap<u32, Guarded>,
+    /// The record that the checker accepted the plan.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stamp: Option<Stamp>,
+}
+
+/// The keys that the run-time guard of a split operator checks.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Guarded {
+    /// By input: the closure that picks the routing key from a key of the state, if it is certain.
+    pub keys: Vec<Option<String>>,
+    /// The tables of a `scan` without keys, as in [`Route::tables`].
+    pub tables: Vec<(Vec<String>, Vec<String>)>,
 }
 
 /// How the entries of one state are divided.

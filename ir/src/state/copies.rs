@@ -1,6 +1,7 @@
-//! Joins and products with a side of which each part of a location has a copy.
+//! States of which each part of a location has a copy: sides of joins and products, and whole operators.
 
 use crate::{Kind, Op, OperatorId, Program, Stream};
+use std::collections::BTreeSet;
 
 /// The side of a join or product that all parts of its location have: 0 for the left one.
 pub fn copied_side(program: &Program, streams: &[Stream], id: OperatorId) -> Option<u8> {
@@ -19,6 +20,32 @@ pub fn copied_side(program: &Program, streams: &[Stream], id: OperatorId) -> Opt
         source.is_some_and(|source| matches!(program.operator(source).op, Op::Replicate { .. }))
     };
     [1, 0].into_iter().find(is_copied)
+}
+
+/// Whether the parts of a location get different elements of a stream, as opposed to one part, or a copy each.
+pub fn is_spread(program: &Program, streams: &[Stream], id: OperatorId) -> bool {
+    if program.parts(streams[id.index()].at) <= 1 {
+        return false;
+    }
+    let (mut open, mut seen) = (vec![id], BTreeSet::from([id]));
+    while let Some(operator) = open.pop().map(|id| program.operator(id)) {
+        match &operator.op {
+            Op::Replicate { .. } => {}
+            op if matches!(op.kind(), Kind::Hop | Kind::Move) || matches!(op, Op::RecoverPart { .. }) => return true,
+            _ => open.extend(operator.inputs.iter().filter(|input| seen.insert(**input))),
+        }
+    }
+    false
+}
+
+/// Returns what snapshots record as copied: the [`copied_side`] of a join, or 0 if each part has the whole state of a `scan` or
+/// aggregate.
+pub fn copied_state(program: &Program, streams: &[Stream], id: OperatorId) -> Option<u8> {
+    let op = &program.operator(id).op;
+    if matches!(op, Op::Scan { .. }) || op.kind() == Kind::Aggregate {
+        return (program.parts(streams[id.index()].at) > 1 && !is_spread(program, streams, id)).then_some(0);
+    }
+    copied_side(program, streams, id)
 }
 
 #[cfg(test)]

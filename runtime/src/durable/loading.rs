@@ -2,7 +2,7 @@
 //! another plan.
 
 use super::sections::Saved;
-use crate::keep::{CLIENTS_FORM, FORM, KeepError, Stream, Title};
+use crate::keep::{CLIENTS_FORM, FORM, GUARDED, KeepError, Stream, Title};
 use crate::msgpack;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -34,6 +34,8 @@ pub enum Outcome {
     Changed,
     /// There was none.
     New,
+    /// It starts empty, because the user has dropped the saved state.
+    Dropped,
     /// It does not fit.
     Refused,
 }
@@ -48,6 +50,8 @@ pub struct Taken {
     pub why: String,
     /// How many entries this process has taken.
     pub entries: u64,
+    /// Whether it is refused because a wrong plan wrote it.
+    pub has_conflicts: bool,
 }
 
 impl Loading {
@@ -71,7 +75,7 @@ impl Loading {
                 Some(before) if before.meaning == stream.meaning => Outcome::Same,
                 Some(_) => Outcome::Changed,
             };
-            Taken { stream: **stream, before, outcome, why: String::new(), entries: 0 }
+            Taken { stream: **stream, before, outcome, why: String::new(), entries: 0, has_conflicts: false }
         });
         let taken = taken.collect();
         Loading { files, part: Some(part), is_take_over: true, taken, clients_form: None }
@@ -99,6 +103,49 @@ impl Loading {
             taken.why = "it was divided over several parts, and the new closure does not show how to put it together: change the \
                          plan to one part first"
                 .into();
+        }
+    }
+
+    /// Starts the streams with these names empty.
+    pub fn drop_streams(&mut self, names: &[String]) {
+        let named = self.taken.iter_mut().filter(|taken| names.iter().any(|name| name == taken.stream.name));
+        named.for_each(|taken| taken.outcome = Outcome::Dropped);
+    }
+
+    fn taken(&self, title: &Title) -> Option<&Taken> {
+        self.taken.iter().find(|taken| title.is_stream() && is_of(title, &taken.stream))
+    }
+
+    /// Returns the number of processes that have saved the state which `title` continues.
+    pub fn saved_states(&self, title: &Title) -> usize {
+        let Some(old) = self.taken(title).and_then(|taken| taken.before.as_ref()) else { return 0 };
+        self.files.iter().filter(|file| file.find(|saved| is_same(saved, old)).is_some()).count()
+    }
+
+    /// Whether several parts each had a share of that state, and not a copy.
+    pub fn was_split(&self, title: &Title) -> bool {
+        let was_copied = self.taken(title).and_then(|taken| taken.before.as_ref()?.copied).is_some();
+        self.saved_states(title) > 1 && !was_copied && title.copied.is_none()
+    }
+
+    /// Whether a saved number that differs from its initial value shows a wrong plan.
+    ///
+    /// It does not if the closures have changed, or if guards ruled out writes: then it is the initial value of an earlier version.
+    pub fn expects_initial_numbers(&self, title: &Title) -> bool {
+        self.taken(title).is_some_and(|taken| taken.outcome == Outcome::Same)
+            && self.files.iter().any(|file| file.find(|title| !title.is_stream() && title.name == GUARDED).is_none())
+    }
+
+    /// Refuses a state if its parts have `conflicts`.
+    pub fn refuse_merge(&mut self, title: &Title, conflicts: &[String]) {
+        let found = self.taken.iter_mut().find(|taken| is_of(title, &taken.stream));
+        if let Some(taken) = found.filter(|taken| !conflicts.is_empty() && taken.outcome != Outcome::Refused) {
+            (taken.outcome, taken.has_conflicts) = (Outcome::Refused, true);
+            taken.why = format!(
+                "a wrong plan split it, and its parts cannot be merged: {}. `suki-opt upgrade` with `--drop {}` starts it empty",
+                conflicts.join("; "),
+                taken.stream.name
+            );
         }
     }
 
@@ -145,6 +192,7 @@ impl Loading {
     fn read(&mut self, title: &Title, is_needed: bool, add: Add<'_>) -> Result<(), KeepError> {
         let taken = self.taken.iter_mut().find(|taken| title.is_stream() && is_of(title, &taken.stream));
         let old = match &taken {
+            Some(taken) if taken.outcome == Outcome::Dropped => return Ok(()),
             Some(taken) => match &taken.before {
                 Some(before) => before.clone(),
                 None => return Ok(()),

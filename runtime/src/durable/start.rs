@@ -67,6 +67,7 @@ pub(crate) fn open(
         }
     }
     let Replay { head, turns, plan, .. } = replay;
+    let was_earlier_release = crate::op::FORGETS_ALWAYS.replace(false);
     if turns == 0 {
         net.again();
     }
@@ -86,7 +87,7 @@ pub(crate) fn open(
         }
     };
     if let Some(settling) = &mut settling {
-        if plan.is_some_and(|plan| plan != net.plan.hash) {
+        if was_earlier_release || plan.is_some_and(|plan| plan != net.plan.hash) {
             // Each file is one program's: another one might not do again what this one does.
             let begun = go_on_in_next(&mut file, settling, net.plan, &net.log);
             begun.map_err(|why| ServeError::State { path: path.clone(), why })?;

@@ -95,6 +95,8 @@ pub struct Origin {
     pub folder: PathBuf,
     /// Streams by their old names and their new ones.
     pub renamed: Vec<(String, String)>,
+    /// Streams that start empty, although there is a saved state for them.
+    pub dropped: Vec<String>,
     /// The processes of one family, while the others go on; empty for all.
     pub family: Vec<String>,
     /// The plan file of the program that takes over, if that is one in Rust.
@@ -146,6 +148,7 @@ pub fn take_over(
     });
     let before = before.collect();
     let mut loading = Loading::take_over(files, me.part, &streams);
+    loading.drop_streams(&from.dropped);
     node.keep(&mut Parts::load(&mut loading)).map_err(|error| failed(error.into()))?;
     callers::take_over(&callers, loading.clients_form, &mut net).map_err(|why| failed(BlockError::Refused(why)))?;
     // New clients are told that others have used the state.

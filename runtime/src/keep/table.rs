@@ -44,6 +44,11 @@ pub trait Table {
     /// Adds an entry.
     fn add(&mut self, entry: Self::Entry);
 
+    /// Returns the key of `entry` as text, if adding the entry would replace another one.
+    fn duplicate(&self, _entry: &Self::Entry) -> Option<String> {
+        None
+    }
+
     /// An entry of a join without the elements of one `side`, 0 for the left one; none if nothing remains.
     fn without(entry: Self::Entry, _side: Option<u8>) -> Option<Self::Entry> {
         Some(entry)

@@ -39,6 +39,12 @@ impl<K: Hash + Eq + Clone, L: Clone, R: Clone> Join<K, L, R> {
         Self::default()
     }
 
+    /// Whether either side has `key`.
+    #[inline]
+    pub fn contains(&self, key: &K) -> bool {
+        self.sides.contains_key(key)
+    }
+
     /// Adds an element to the left side. [`Join::pop`] returns its pairs.
     #[inline]
     pub fn left(&mut self, key: K, left: L) {

@@ -20,6 +20,7 @@ pub use delta::Delta;
 pub use groups::Groups;
 pub use join::Join;
 pub use keyed::Keyed;
+pub(crate) use quorum::{FORGETS_ALWAYS, IGNORED_A_REPEAT};
 pub use quorum::{Many, Quorum, Voters};
 pub use side::Side;
 pub use unique::Unique;

@@ -2,7 +2,16 @@
 
 use super::Forget;
 use rustc_hash::FxHashMap;
+use std::cell::Cell;
 use std::hash::Hash;
+
+thread_local! {
+    /// Whether quorums of all members forget completed keys, as all of them did in earlier releases. Set only to replay a log
+    /// that such a release wrote.
+    pub(crate) static FORGETS_ALWAYS: Cell<bool> = const { Cell::new(false) };
+    /// Whether a quorum has ignored a vote that an earlier release would have counted.
+    pub(crate) static IGNORED_A_REPEAT: Cell<bool> = const { Cell::new(false) };
+}
 
 /// A set of members.
 pub trait Voters: Default {
@@ -51,8 +60,7 @@ impl Voters for Many {
     }
 }
 
-/// The votes for each key. A key is kept after its quorum is reached, so that late votes are ignored. If the quorum
-/// needs all members it is removed, since no vote can follow.
+/// The votes for each key. A key is retained after its quorum is reached, so that late and repeated votes are ignored.
 ///
 /// ```
 /// let mut quorum: suki_runtime::op::Quorum<&str> = suki_runtime::op::Quorum::new(2, 3);
@@ -79,10 +87,29 @@ impl<K: Hash + Eq + Clone, V: Voters> Quorum<K, V> {
         Self { votes: FxHashMap::default(), wanted, members }
     }
 
+    /// Whether `key` has votes.
+    #[inline]
+    pub fn contains(&self, key: &K) -> bool {
+        self.votes.contains_key(key)
+    }
+
     /// Counts the vote of a member; returns the key if this vote completes the quorum.
     #[inline]
     pub fn vote(&mut self, key: K, member: u32) -> Option<K> {
-        if self.wanted <= 1 && self.members <= 1 {
+        self.count(key, member, FORGETS_ALWAYS.get())
+    }
+
+    /// Counts a vote like [`Quorum::vote`], but frees the key once all members have voted for it.
+    ///
+    /// Another full round of votes returns the key again. The caller must know that none follows, or that it has no effect.
+    #[inline]
+    pub fn vote_and_free(&mut self, key: K, member: u32) -> Option<K> {
+        self.count(key, member, true)
+    }
+
+    #[inline]
+    fn count(&mut self, key: K, member: u32, frees: bool) -> Option<K> {
+        if frees && self.wanted <= 1 && self.members <= 1 {
             return Some(key);
         }
         match self.votes.get_mut(&key) {
@@ -95,10 +122,13 @@ impl<K: Hash + Eq + Clone, V: Voters> Quorum<K, V> {
                 result
             }
             Some(voters) => {
+                if self.wanted >= self.members && voters.count() >= self.wanted {
+                    IGNORED_A_REPEAT.set(true);
+                }
                 if !voters.add(member) || voters.count() != self.wanted {
                     return None;
                 }
-                if self.wanted >= self.members {
+                if frees && self.wanted >= self.members {
                     self.votes.remove(&key);
                 }
                 Some(key)
@@ -124,14 +154,23 @@ mod tests {
     #[test]
     fn a_quorum_of_all_is_freed() {
         let mut quorum = Quorum::<u64>::new(3, 3);
-        assert_eq!([0, 1, 2].map(|member| quorum.vote(7, member)), [None, None, Some(7)]);
+        assert_eq!([0, 1, 2].map(|member| quorum.vote_and_free(7, member)), [None, None, Some(7)]);
         assert_eq!(quorum.keys(), 0);
+    }
+
+    #[test]
+    fn a_second_round_of_votes_is_ignored() {
+        let mut quorum = Quorum::<u64>::new(2, 2);
+        assert_eq!([0, 1, 0, 1].map(|member| quorum.vote(7, member)), [None, Some(7), None, None]);
+        // `unique().until(..)` is a quorum of one.
+        let mut unique = Quorum::<u64>::new(1, 1);
+        assert_eq!([7, 7].map(|key| unique.vote(key, 0)), [Some(7), None]);
     }
 
     #[test]
     fn late_votes_do_not_count_anew() {
         let mut quorum = Quorum::<u64>::new(2, 4);
-        assert_eq!([0, 1, 2, 3].map(|member| quorum.vote(7, member)), [None, Some(7), None, None]);
+        assert_eq!([0, 1, 2, 3].map(|member| quorum.vote_and_free(7, member)), [None, Some(7), None, None]);
     }
 
     #[test]

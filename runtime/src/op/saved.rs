@@ -3,6 +3,7 @@
 
 use super::{Delta, Groups, Join, Keyed, Many, Quorum, Side, Unique, UniqueJoin, Until, unique_join};
 use crate::keep::{Entries, KeepError, Table};
+use crate::value::Shown;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
@@ -50,6 +51,10 @@ impl<K: Ord + Data, V: Data> Table for BTreeMap<K, V> {
     fn add(&mut self, (key, value): (K, V)) {
         self.insert(key, value);
     }
+
+    fn duplicate(&self, (key, _): &(K, V)) -> Option<String> {
+        self.contains_key(key).then(|| Shown::text(key))
+    }
 }
 
 impl<K: Name, V: Data, S: BuildHasher> Table for HashMap<K, V, S> {
@@ -66,6 +71,10 @@ impl<K: Name, V: Data, S: BuildHasher> Table for HashMap<K, V, S> {
 
     fn add(&mut self, (key, value): (K, V)) {
         self.insert(key, value);
+    }
+
+    fn duplicate(&self, (key, _): &(K, V)) -> Option<String> {
+        self.contains_key(key).then(|| Shown::text(key))
     }
 }
 
@@ -152,6 +161,10 @@ impl<K: Name, S: Data> Table for Keyed<K, S> {
     fn add(&mut self, (key, state): Self::Entry) {
         self.states.insert(key, state);
     }
+
+    fn duplicate(&self, (key, _): &Self::Entry) -> Option<String> {
+        self.states.contains_key(key).then(|| Shown::text(key))
+    }
 }
 
 impl<K: Name, A: Data> Table for Groups<K, A> {
@@ -169,6 +182,10 @@ impl<K: Name, A: Data> Table for Groups<K, A> {
     fn add(&mut self, (key, accumulator): Self::Entry) {
         self.positions.insert(key.clone(), self.entries.len());
         self.entries.push((key, accumulator));
+    }
+
+    fn duplicate(&self, (key, _): &Self::Entry) -> Option<String> {
+        self.contains(key).then(|| Shown::text(key))
     }
 }
 

@@ -44,6 +44,12 @@ impl<K: Hash + Eq, L, R> UniqueJoin<K, L, R> {
         Self::default()
     }
 
+    /// Whether an element with `key` waits for its partner.
+    #[inline]
+    pub fn contains(&self, key: &K) -> bool {
+        self.open.contains_key(key)
+    }
+
     /// Adds an element to the left side; returns the pair if the right side has the key. Of repeated keys the first
     /// counts.
     #[inline]

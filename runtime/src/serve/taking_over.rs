@@ -12,16 +12,20 @@ pub const INSPECT: &str = "--inspect";
 pub const TAKE_OVER: &str = "--take-over";
 /// After the folder: `OLD=NEW` for a stream that is called otherwise now.
 const RENAMED: &str = "--renamed";
+/// After the folder: the name of a stream that starts empty.
+const DROPPED: &str = "--dropped";
 /// After the folder: the name of a process of the one family that is meant.
 const FAMILY: &str = "--family";
 
 /// Reads what follows [`INSPECT`] and [`TAKE_OVER`]. `text` is the plan file of a program in Rust.
 pub fn origin(arguments: &mut Peekable<impl Iterator<Item = String>>, text: Option<&str>) -> Origin {
     let folder = arguments.next().unwrap_or_default().into();
-    let mut origin = Origin { folder, renamed: Vec::new(), family: Vec::new(), text: text.map(Into::into) };
-    while let Some(flag) = arguments.next_if(|flag| flag == RENAMED || flag == FAMILY) {
+    let mut origin =
+        Origin { folder, renamed: Vec::new(), dropped: Vec::new(), family: Vec::new(), text: text.map(Into::into) };
+    while let Some(flag) = arguments.next_if(|flag| [RENAMED, DROPPED, FAMILY].contains(&flag.as_str())) {
         let value = arguments.next().unwrap_or_default();
         match flag.as_str() {
+            DROPPED => origin.dropped.push(value),
             FAMILY => origin.family.push(value),
             _ => origin.renamed.extend(value.split_once('=').map(|(old, new)| (old.into(), new.into()))),
         }

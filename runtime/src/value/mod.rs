@@ -9,6 +9,7 @@ mod pipes;
 mod processes;
 mod read;
 mod serve;
+mod show;
 mod write;
 
 use std::fmt;
@@ -17,6 +18,7 @@ pub use pipes::serve_pipes;
 pub use processes::Processes;
 pub use read::from_value;
 pub use serve::serve;
+pub use show::Shown;
 pub use write::to_value;
 
 /// A value as serde serializes it.

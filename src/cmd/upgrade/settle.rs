@@ -76,7 +76,8 @@ fn started(
     let mut place = name.split('/').skip(1);
     let admin = folder.path().join(format!("b{number}"));
     let mut command = compiled::process(program, old.kind());
-    command.args(["--durable", "yes"]);
+    // A message in flight may violate a guard. The migration examines the state afterwards.
+    command.args(["--durable", "yes"]).env("SUKI_DRAINING", "1");
     command.args(["--member", place.next().unwrap_or("0"), "--part", place.next().unwrap_or("0")]);
     command.arg("--listen").arg(format!("unix:{}/t{number}", folder.path().display()));
     command.arg("--admin").arg(format!("unix:{}", admin.display()));

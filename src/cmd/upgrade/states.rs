@@ -77,6 +77,9 @@ struct Taken {
     before: Option<Title>,
     outcome: String,
     why: String,
+    /// Whether a wrong plan wrote the state. Programs of earlier releases do not report it.
+    #[serde(default)]
+    has_conflicts: bool,
 }
 
 /// What a state belongs to.
@@ -231,6 +234,29 @@ impl Successor<'_> {
         missing: &MissingStreams,
         family: Option<(&str, &[String])>,
     ) -> Result<Vec<Report>, Problem> {
+        let reports = self.all_take_over_without(&[], data, out, missing, family)?;
+        // `--drop` applies to a stream that the new program still has only if its state cannot be merged.
+        let conflicting = || reports.iter().flat_map(|report| &report.taken).filter(|taken| taken.has_conflicts);
+        let dropped: Vec<&String> =
+            missing.drop.iter().filter(|name| conflicting().any(|taken| taken.stream.name == **name)).collect();
+        if dropped.is_empty() {
+            return Ok(reports);
+        }
+        std::fs::remove_dir_all(out).map_err(|error| {
+            Problem::could_not_run(format!("could not remove {}: {}", out.display(), reason(&error)))
+        })?;
+        self.all_take_over_without(&dropped, data, out, missing, family)
+    }
+
+    /// Runs the migration of each new process. The `dropped` streams start empty.
+    fn all_take_over_without(
+        &self,
+        dropped: &[&String],
+        data: &Path,
+        out: &Path,
+        missing: &MissingStreams,
+        family: Option<(&str, &[String])>,
+    ) -> Result<Vec<Report>, Problem> {
         let mut commands = Vec::new();
         for instance in self.manifest.instances() {
             if family.is_some_and(|(home, _)| self.manifest.home_of(&instance) != home) {
@@ -240,6 +266,7 @@ impl Successor<'_> {
             let mut command = compiled::process(&self.folder.program(&instance.kind.name), &instance.kind.name);
             command.arg("--take-over").arg(data).args(family_flags(family.unwrap_or_default().1));
             command.args(missing.rename.iter().flat_map(|names| ["--renamed", names]));
+            command.args(dropped.iter().flat_map(|name| ["--dropped", name]));
             command.arg("--data").arg(out).arg("--membership").arg(self.folder.path());
             command.args(["--durable", "yes", "--member", &member, "--part", &part]);
             commands.push(command);
@@ -328,7 +355,7 @@ fn rows(reports: &[Report], missing: &MissingStreams) -> Vec<Row> {
     let entries = |title: &Title| before.get(&title.identity()).map_or(0, |before| before.members.values().sum());
     let mut rows: Vec<Row> = Vec::new();
     let all = || reports.iter().flat_map(|report| &report.taken);
-    for Taken { stream, before, outcome, why } in all() {
+    for Taken { stream, before, outcome, why, .. } in all() {
         let found = rows.iter().position(|row| row.name == stream.name && row.location == stream.location);
         let at = found.unwrap_or_else(|| {
             rows.push(Row::new(&stream.name, &stream.location, &stream.op, &stream.place));

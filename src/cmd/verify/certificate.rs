@@ -42,5 +42,8 @@ fn refused(file: &Text, refusals: &[Refusal]) -> Problem {
     let reasons = counted(refusals.len(), "reason");
     Problem::failed(format!("{} proves nothing of this plan and this source: {reasons}", file.name))
         .notes(refusals.iter().map(ToString::to_string).collect())
-        .help("a certificate holds for the very source and plan that it was written with")
+        .help(
+            "a certificate holds for the very source and plan that it was written with. If these are the ones, an earlier \
+             checker accepted a plan that may be wrong: plan the source again, and do not run this plan",
+        )
 }

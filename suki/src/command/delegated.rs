@@ -2,7 +2,7 @@
 //! cluster, `upgrade`, `migrate` and `quarantine` of a state, and `run` with one.
 
 use super::kept::Kept;
-use super::{Failure, chosen, plan};
+use super::{Failure, chosen_by, plan};
 use crate::Flow;
 use std::ffi::OsString;
 use std::os::unix::process::CommandExt;
@@ -33,18 +33,26 @@ pub(super) fn call(flow: &Flow, verb: &str, flags: &[String]) -> Failure {
         "migrate" => optimizer.args(flags).arg("--to").arg(own),
         _ => optimizer.args(named.is_none().then_some(&flow.name)).args(flags),
     };
+    let is_unplanned = |flag: &String| ["source", "--plan=source", "--back", "--help", "-h"].contains(&flag.as_str());
+    if ["deploy", "upgrade", "migrate"].contains(&verb)
+        && !flags.iter().any(is_unplanned)
+        && let Err(failure) = Kept::read_checked(flow)
+    {
+        return failure;
+    }
     let error = optimizer.exec();
     plan::missing(&optimizer, &error)
 }
 
 /// Tells `suki-opt` which program this is.
 pub(super) fn describe(flow: &Flow, mut arguments: Vec<String>) -> Result<(), Failure> {
-    let (one, is_planned) = chosen(flow, &mut arguments)?;
+    let (one, is_planned) = chosen_by(Kept::read, flow, &mut arguments)?;
     let program = one.program().to_string();
     let forms = one.forms().iter().fold(HASH_START, |hash, form| hash_text(hash, &form.to_string()));
     let described = serde_json::json!({
         "name": flow.name, "plan": Kept::text(flow, &program), "program": program, "planned": is_planned,
         "hash": format!("{:016x}", one.plan().hash), "forms": format!("{forms:016x}"),
+        "checker": one.annex().and_then(|annex| annex.stamp.as_ref()).map_or(0, |stamp| stamp.checker),
         "tls": cfg!(feature = "tls"), "optimised": !cfg!(debug_assertions),
     });
     log::product(&described.to_string());

@@ -37,11 +37,7 @@ pub(super) fn role() -> Option<String> {
 pub(super) fn serve(flow: &Flow, role: &str) -> Result<ExitCode, Failure> {
     let kept = if std::env::var_os(PLAN).is_some() { Kept::read(flow)? } else { None };
     let executable = kept.as_ref().map_or_else(|| super::as_written(flow), |kept| kept.executable(flow))?;
-    let mut text = Kept::text(flow, &executable.program().to_string());
-    if let Some(annex) = kept.and_then(|kept| kept.annex) {
-        executable.set_annex(&annex);
-        text = annex.appended_to(&text);
-    }
+    let text = Kept::text_of(flow, &executable);
     let plan = executable.plan();
     let Some(process) = plan.processes.iter().position(|process| process.name == role) else {
         let names: Vec<&str> = plan.processes.iter().map(|process| process.name).collect();
@@ -109,7 +105,7 @@ impl Fleet {
             made.map_err(|error| failed(&format!("could not make the folder {}", part.display()), &error))?;
         }
         let plan = addresses.join(source::name(flow));
-        let written = std::fs::write(&plan, Kept::text(flow, &executable.program().to_string()));
+        let written = std::fs::write(&plan, Kept::text_of(flow, executable));
         written.map_err(|error| failed(&format!("could not write {}", plan.display()), &error))?;
         let is_durable = setting.data.is_some();
         let mut fleet = Self { processes: Vec::new(), folder, addresses, plan, is_durable };

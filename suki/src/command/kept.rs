@@ -1,33 +1,64 @@
 //! The plan that is kept beside the source, like a lock file: the program that was planned, and its plan.
 
-use super::{Failure, source};
+use super::{Failure, plan, source};
 use crate::Flow;
 use crate::native::{Executable, Unbound};
 use std::path::Path;
-use suki_ir::Program;
 use suki_ir::compare::compare;
-use suki_ir::state::Annex;
+use suki_ir::state::{Annex, CHECKER_VERSION, plan_file, split_plan_file};
+use suki_ir::{Fact, Program};
+use suki_runtime::log;
 
-/// What stands between the two programs.
-const BETWEEN: &str = "// ---- The plan.\n";
 /// How many differences are told.
 const DIFFERENCES_MAX: usize = 8;
 
 /// A plan that fits the program.
 pub(super) struct Kept {
     pub plan: Program,
-    /// What `suki-opt` has appended, if it has started this process.
+    /// The metadata that `suki-opt` has appended. Files of earlier releases have none.
     pub annex: Option<Annex>,
 }
 
 /// Plan again, since that is what helps.
-const AGAIN: &str = "`cargo run -- plan` makes a plan for the program as it is now; `--as-written` runs it without one";
+pub(super) const AGAIN: &str =
+    "`cargo run -- plan` makes a plan for the program as it is now; `--as-written` runs it without one";
 
 impl Kept {
     /// The text of the file.
     pub fn text(flow: &Flow, plan: &str) -> String {
-        let about = format!("// How `{}` is spread over machines. `cargo run -- plan` has written this.", flow.name);
-        format!("{about}\n// Keep it with the source.\n\n{}\n{BETWEEN}\n{plan}", flow.program)
+        plan_file(&flow.name, &flow.program, plan)
+    }
+
+    /// Returns the plan file for the processes of `executable`, with its metadata.
+    pub fn text_of(flow: &Flow, executable: &Executable) -> String {
+        let text = Self::text(flow, &executable.program().to_string());
+        executable.annex().map_or_else(|| text.clone(), |annex| annex.appended_to(&text))
+    }
+
+    /// Reads the plan like [`Kept::read`], and has `suki-opt` check it again unless its stamp is current.
+    ///
+    /// Stores the result: the same plan with a new stamp, or a new plan. Without `suki-opt` the plan is used unchecked, with a
+    /// warning.
+    pub fn read_checked(flow: &Flow) -> Result<Option<Self>, Failure> {
+        let path = source::plan(flow);
+        let Some((planned, kept)) = Self::parse_file(&path)? else { return Ok(None) };
+        let stamp = kept.annex.as_ref().and_then(|annex| annex.stamp.as_ref());
+        // A release may have added facts to a protocol of the library since the plan was made.
+        let is_corrected = stamp.is_none() && without_unique(&planned) == without_unique(&flow.program);
+        if (planned == flow.program || is_corrected)
+            && stamp.is_none_or(|stamp| stamp.checker < CHECKER_VERSION)
+            && let Some(checked) = plan::recheck(&path, &Self::text(flow, &kept.plan.to_string()))?
+        {
+            let text = Self::text(flow, &checked);
+            if let Err(error) = plan::store(&path, &text) {
+                log::plain(&format!(
+                    "warning: could not write {}: {error}; it is checked at each start",
+                    path.display()
+                ));
+            }
+            return Self::parse(&path, &text).map(|(_, kept)| Some(kept));
+        }
+        kept.fitting(flow, &path, &planned).map(Some)
     }
 
     /// The plan of a program; none if it has none.
@@ -40,32 +71,56 @@ impl Kept {
 
     /// The same from this file.
     pub fn read_from(flow: &Flow, path: &Path) -> Result<Option<Self>, Failure> {
-        let text = match std::fs::read_to_string(path) {
-            Ok(text) => text,
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
-            Err(error) => return Err(Failure::new(format!("could not read {}: {error}", path.display()), "")),
-        };
+        Self::parse_file(path)?.map(|(planned, kept)| kept.fitting(flow, path, &planned)).transpose()
+    }
+
+    /// Returns the program that was planned, and its plan; none if there is no file.
+    fn parse_file(path: &Path) -> Result<Option<(Program, Self)>, Failure> {
+        match std::fs::read_to_string(path) {
+            Ok(text) => Self::parse(path, &text).map(Some),
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(Failure::new(format!("could not read {}: {error}", path.display()), "")),
+        }
+    }
+
+    fn parse(path: &Path, text: &str) -> Result<(Program, Self), Failure> {
         let name = path.display();
-        let (text, annex) = Annex::split(&text);
-        let parts = text.split_once("\n\n").and_then(|(_, rest)| rest.split_once(BETWEEN));
-        let Some((planned, plan)) = parts else {
+        let (text, annex) = Annex::split(text);
+        let Some(texts) = split_plan_file(text) else {
             return Err(Failure::new(format!("{name} is no plan that this program has written"), AGAIN));
         };
-        let [planned, plan] = [planned, plan].map(|text| suki_ir::parse(text.trim_start()));
+        let [planned, plan] = texts.map(suki_ir::parse);
         if [&planned, &plan].iter().any(|(_, found)| found.iter().any(suki_ir::Diagnostic::is_error)) {
             return Err(Failure::new(format!("{name} has been changed, and is no program any more"), AGAIN));
         }
-        if planned.0 != flow.program {
-            let differences = differences(&planned.0, &flow.program);
-            return Err(Failure::new(format!("{name} is for another program than this one:\n{differences}"), AGAIN));
+        // After an edit, the metadata may describe other operators.
+        let annex = annex.filter(|annex| annex.stamp.as_ref().is_none_or(|stamp| stamp.is_of(&planned.0, &plan.0)));
+        Ok((planned.0, Self { plan: plan.0, annex }))
+    }
+
+    /// Returns the plan if the `planned` program is that of `flow`.
+    fn fitting(self, flow: &Flow, path: &Path, planned: &Program) -> Result<Self, Failure> {
+        if *planned == flow.program {
+            return Ok(self);
         }
-        Ok(Some(Self { plan: plan.0, annex }))
+        let (name, differences) = (path.display(), differences(planned, &flow.program));
+        Err(Failure::new(format!("{name} is for another program than this one:\n{differences}"), AGAIN))
     }
 
     /// The program as planned.
     pub fn executable(&self, flow: &Flow) -> Result<Executable, Failure> {
-        Executable::planned(&flow.name, &self.plan, &flow.program, &flow.makes).map_err(|unbound| refused(&unbound))
+        let one = Executable::planned(&flow.name, &self.plan, &flow.program, &flow.makes)
+            .map_err(|unbound| refused(&unbound))?;
+        self.annex.iter().for_each(|annex| one.set_annex(annex));
+        Ok(one)
     }
+}
+
+/// Returns a program without its `#[unique]` facts.
+fn without_unique(program: &Program) -> Program {
+    let mut program = program.clone();
+    program.operators.iter_mut().for_each(|operator| operator.facts.retain(|fact| !matches!(fact, Fact::Unique(_))));
+    program
 }
 
 /// What has changed since the plan was made, a line each.

@@ -28,7 +28,7 @@ pub(super) fn run(flow: &Flow, one: &Executable, is_planned: bool, flags: &[Stri
 
 /// The program as written, then as planned.
 pub(super) fn bench(flow: &Flow, flags: &[String]) -> Result<(), Failure> {
-    let Some(kept) = Kept::read(flow)? else {
+    let Some(kept) = Kept::read_checked(flow)? else {
         return Err(Failure::new("there is no plan to compare with", "`cargo run -- plan` makes one"));
     };
     let mut rates = Vec::new();

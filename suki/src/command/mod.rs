@@ -157,11 +157,20 @@ fn form(is_planned: bool) -> &'static str {
 
 /// The program as its plan says, if one is kept; else as it is written. Also whether it is planned.
 fn chosen(flow: &Flow, arguments: &mut Vec<String>) -> Result<(Executable, bool), Failure> {
+    chosen_by(Kept::read_checked, flow, arguments)
+}
+
+/// Chooses like [`chosen`], with a function that reads the plan.
+fn chosen_by(
+    read: fn(&Flow) -> Result<Option<Kept>, Failure>,
+    flow: &Flow,
+    arguments: &mut Vec<String>,
+) -> Result<(Executable, bool), Failure> {
     if arguments.first().is_some_and(|first| first == "--as-written") {
         arguments.remove(0);
         return Ok((as_written(flow)?, false));
     }
-    match Kept::read(flow)? {
+    match read(flow)? {
         Some(kept) => Ok((kept.executable(flow)?, true)),
         None => Ok((as_written(flow)?, false)),
     }

@@ -1,9 +1,10 @@
 //! `plan`: the optimizer is a program of its own, so that nobody has to build it with each program.
 
 use super::kept::Kept;
-use super::{Failure, source};
+use super::{FAILED, Failure, source};
 use crate::Flow;
 use std::io::Write;
+use std::path::Path;
 use std::process::{Command, Stdio};
 use suki_runtime::log;
 
@@ -40,7 +41,7 @@ pub(super) fn plan(flow: &Flow, flags: &[String]) -> Result<(), Failure> {
         return Err(Failure::new("suki-opt has found no plan", "what it says above tells why"));
     }
     let plan = plan.map_err(|error| Failure::new(format!("could not read the plan: {error}"), ""))?;
-    let kept = std::fs::write(&path, Kept::text(flow, &plan));
+    let kept = store(&path, &Kept::text(flow, &plan));
     kept.map_err(|error| Failure::new(format!("could not write {}: {error}", path.display()), ""))?;
     // Says now what would only be found when it runs.
     Kept::read(flow)?.map_or(Ok(()), |kept| kept.executable(flow).map(drop))?;
@@ -48,4 +49,37 @@ pub(super) fn plan(flow: &Flow, flags: &[String]) -> Result<(), Failure> {
     let name = &flow.name;
     log::product(&format!("why it is so: `cargo run -- ir > {name}.ir`, then `suki-opt explain {name}.ir --for-rust`"));
     Ok(())
+}
+
+/// Replaces a plan file atomically, since other processes may be reading it.
+pub(super) fn store(path: &Path, text: &str) -> std::io::Result<()> {
+    let beside = path.with_extension(format!("plan.{}", std::process::id()));
+    std::fs::write(&beside, text)
+        .and_then(|()| std::fs::rename(&beside, path))
+        .inspect_err(|_| drop(std::fs::remove_file(&beside)))
+}
+
+/// Has `suki-opt` check the `text` of the plan file at `path`. Returns the stamped plan to use, or warns if it cannot be asked.
+///
+/// # Errors
+/// Fails if the plan is not proved and no other one is found.
+pub(super) fn recheck(path: &Path, text: &str) -> Result<Option<String>, Failure> {
+    let mut command = optimizer();
+    command.arg("recheck").arg("--").arg(path).stdin(Stdio::piped()).stdout(Stdio::piped());
+    let ended = command.spawn().and_then(|mut child| {
+        // If it ends early, it reports the cause itself.
+        let _ = child.stdin.take().map(|mut input| input.write_all(text.as_bytes()));
+        child.wait_with_output()
+    });
+    let name = path.display();
+    let why = match ended {
+        Ok(ended) if ended.status.success() => return Ok(Some(String::from_utf8_lossy(&ended.stdout).into_owned())),
+        Ok(ended) if ended.status.code() == Some(FAILED.into()) => {
+            return Err(Failure::new(format!("{name} did not pass its check"), super::kept::AGAIN));
+        }
+        Ok(ended) => format!("suki-opt ended with {}", ended.status),
+        Err(error) => missing(&command, &error).message,
+    };
+    log::plain(&format!("warning: {name} is used although the current checker has not accepted it: {why}"));
+    Ok(None)
 }

@@ -5,12 +5,14 @@ use super::entry::{Entry, Queue};
 use super::graph::{Edge, Graph};
 use super::kept::Owned;
 use super::make::{Build, Make};
+use super::process::Shared;
 use super::site::Site;
 use super::tick::{Emit, Node, Tick};
 use std::any::Any;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
+use suki_ir::state::Annex;
 use suki_ir::{Kind, LocationId, Op, OperatorId, TickId};
 use suki_runtime::{Net, Place};
 
@@ -43,7 +45,8 @@ pub(super) type Queues = RefCell<HashMap<OperatorId, Rc<dyn Any>>>;
 /// One instance of a location under construction.
 pub(super) struct Builder<'g> {
     pub graph: &'g Graph,
-    makes: &'g [Option<Make>],
+    pub makes: &'g [Option<Make>],
+    pub annex: Option<&'g Annex>,
     pub at: LocationId,
     pub me: Place,
     /// The locations of the process.
@@ -79,17 +82,11 @@ impl Instance {
 }
 
 impl<'g> Builder<'g> {
-    pub fn new(
-        graph: &'g Graph,
-        makes: &'g [Option<Make>],
-        at: LocationId,
-        me: Place,
-        locations: &'g [LocationId],
-        queues: &'g Queues,
-    ) -> Self {
+    pub fn new(shared: &'g Shared, at: LocationId, me: Place, locations: &'g [LocationId], queues: &'g Queues) -> Self {
         Builder {
-            graph,
-            makes,
+            graph: &shared.graph,
+            makes: &shared.makes,
+            annex: shared.annex.get(),
             at,
             me,
             locations,

@@ -53,7 +53,7 @@ impl Clients {
         let (graph, queues, me) = (executable.graph(), Queues::default(), Place { process: 0, member: 0, part: 0 });
         let program = &graph.program;
         let outside = program.location_ids().filter(|at| program.location(*at).kind == LocationKind::External);
-        let build = |at| Builder::new(graph, executable.makes(), at, me, &[], &queues).build();
+        let build = |at| Builder::new(executable.shared(), at, me, &[], &queues).build();
         let operators = Outside(outside.map(build).collect());
         let host = Host::start(executable.plan(), me, 0, Box::new(operators.clone()), &Recovered::default(), &[]);
         Some(Clients { operators, host: host.ok()? })

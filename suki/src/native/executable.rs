@@ -35,17 +35,17 @@ impl Executable {
         let processes = suki_ir::dataflow::processes(plan);
         let from_clients = graph.channels.iter().map(|id| graph.is_external(graph.from(*id))).collect();
         let plan = network::plan(&graph, name, &processes);
-        let (described, routes, hops) = Default::default();
-        let shared = Shared { graph, makes, processes, from_clients, plan, described, routes, hops };
+        let (described, annex, hops) = Default::default();
+        let shared = Shared { graph, makes, processes, from_clients, plan, described, annex, hops };
         Ok(Executable { shared: Arc::new(shared) })
     }
 
-    /// Gives its processes what they need to change from or to another plan. The first call counts.
+    /// Gives its processes the metadata for their guards, and for changing from or to another plan. The first call counts.
     pub fn set_annex(&self, annex: &Annex) {
         let hop = |(signature, is_ordered): &(u64, bool)| {
             if *is_ordered { Hop::ordered(*signature) } else { Hop::new(*signature) }
         };
-        self.shared.routes.get_or_init(|| annex.routes.clone());
+        self.shared.annex.get_or_init(|| annex.clone());
         self.shared.hops.get_or_init(|| annex.hops.iter().map(hop).collect::<Vec<_>>().leak());
     }
 
@@ -79,9 +79,13 @@ impl Executable {
         self.shared.makes[id.index()].as_ref()?.carried
     }
 
-    /// By operator: its code.
-    pub(super) fn makes(&self) -> &[Option<Make>] {
-        &self.shared.makes
+    pub(super) fn shared(&self) -> &Shared {
+        &self.shared
+    }
+
+    /// Returns the plan's metadata, if it has any.
+    pub(crate) fn annex(&self) -> Option<&Annex> {
+        self.shared.annex.get()
     }
 
     pub(super) fn graph(&self) -> &Graph {

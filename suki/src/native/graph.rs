@@ -13,7 +13,7 @@ pub(super) struct Graph {
     edges: Vec<Vec<Edge>>,
     /// Operators whose results are used: arguments come first, except where a result is later than its argument.
     pub order: Vec<OperatorId>,
-    /// By operator: whether a join may forget a pair after it has matched.
+    /// By operator: whether a join may forget a pair after it has matched, or a quorum a completed key.
     pub frees: Vec<bool>,
     /// The channels whose elements are transparent by a declaration, with the declared types.
     pub declared: BTreeMap<OperatorId, BTreeSet<String>>,

@@ -15,6 +15,7 @@ mod data;
 mod entry;
 mod executable;
 mod graph;
+mod guard;
 mod hop;
 mod kept;
 mod make;

@@ -94,13 +94,19 @@ impl Picks {
 
     /// The part, below `parts`, that handles an element. Elements without the field all go to the first part.
     pub fn part<T: Serialize + ?Sized>(&self, element: &T, parts: u32) -> u32 {
+        self.part_if_present(element, parts).unwrap_or(0)
+    }
+
+    /// Returns the part, below `parts`, that handles an element, unless the element lacks a field.
+    #[inline]
+    pub fn part_if_present<T: Serialize + ?Sized>(&self, element: &T, parts: u32) -> Option<u32> {
         thread_local!(static SCRATCH: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) });
         if parts <= 1 {
-            return 0;
+            return Some(0);
         }
         SCRATCH.with_borrow_mut(|key| {
             key.clear();
-            if self.write(element, key).is_err() { 0 } else { part_of_encoded(key, parts) }
+            self.write(element, key).ok().map(|()| part_of_encoded(key, parts))
         })
     }
 

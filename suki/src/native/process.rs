@@ -8,10 +8,9 @@ use super::hop;
 use super::kept::{Described, Kept, Sharing, WAITING};
 use super::make::Make;
 use super::pick::Picks;
-use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::{Arc, OnceLock};
-use suki_ir::state::Route;
+use suki_ir::state::Annex;
 use suki_ir::{LocationId, Op, OperatorId, hash_text};
 use suki_runtime::keep::{KeepError, Parts, Stream};
 use suki_runtime::route::part_of_encoded;
@@ -30,8 +29,8 @@ pub(super) struct Shared {
     pub plan: &'static Plan,
     /// It takes a moment to make, and simulations do without it.
     pub described: OnceLock<Described>,
-    /// From the annex of the plan, if it has one.
-    pub routes: OnceLock<BTreeMap<u32, Route>>,
+    /// The metadata of the plan, if it has any.
+    pub annex: OnceLock<Annex>,
     pub hops: OnceLock<&'static [Hop]>,
 }
 
@@ -58,7 +57,7 @@ impl Process {
         data::enter(me.member);
         let (graph, queues) = (&shared.graph, Queues::default());
         let locations: &[LocationId] = shared.processes.get(me.process as usize).map_or(&[], Vec::as_slice);
-        let build = |at: &LocationId| Builder::new(graph, &shared.makes, *at, me, locations, &queues).build();
+        let build = |at: &LocationId| Builder::new(&shared, *at, me, locations, &queues).build();
         // Of fused locations one may have fewer members than others.
         let here = locations.iter().filter(|at| me.member < graph.program.members(**at));
         let instances: Vec<Instance> = here.map(build).collect();
@@ -156,13 +155,13 @@ impl Node for Process {
     }
 
     fn keep(&mut self, parts: &mut Parts<'_>) -> Result<(), KeepError> {
-        let (Shared { graph, routes, .. }, described, kept) = (&*self.shared, self.shared.described(), self.kept());
+        let (Shared { graph, annex, .. }, described, kept) = (&*self.shared, self.shared.described(), self.kept());
         parts.clients(described.clients)?;
         parts.form(kept.iter().fold(described.types, |hash, (_, Stream { name, part, op, key, .. }, _)| {
             hash_text(hash, &format!("{name} {part} {op} {key};"))
         }))?;
         kept.into_iter().try_for_each(|(id, stream, kept)| {
-            let route = routes.get().and_then(|routes| routes.get(&id.0)).filter(|_| stream.part.is_empty());
+            let route = annex.get().and_then(|annex| annex.routes.get(&id.0)).filter(|_| stream.part.is_empty());
             parts.of(stream);
             kept.keep(parts, &Sharing::new(graph.program.parts(graph.at(id)), route))
         })

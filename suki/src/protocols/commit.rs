@@ -109,6 +109,7 @@ pub fn commit<T: Data + Transaction, C: Process, P: Members>(
 
     // Nine in ten transactions find their key free everywhere, the tenth finds it taken everywhere. That is an
     // estimate of the contention on 1,000 keys, not a property of the protocol.
+    #[unique(id)]
     #[selectivity(0.9)]
     let granted = votes.filter(|vote| vote.turn.is_some());
     #[selectivity(0.1)]

@@ -13,10 +13,10 @@ use suki_runtime::wire::WireError;
 use suki_runtime::{Instance, Net, Node, Place, Recovered, Sender};
 
 #[suki::data]
-struct Ask {
-    id: u64,
-    item: u32,
-    buyer: u16,
+pub struct Ask {
+    pub id: u64,
+    pub item: u32,
+    pub buyer: u16,
 }
 
 #[suki::data]
@@ -88,7 +88,7 @@ impl Node for Lent {
 }
 
 /// Lets the processes of a plan take over `states`, and handle one request after the other. Returns their replies, sorted.
-fn go_on(one: &Executable, states: &mut Vec<Image>, asks: &[Ask]) -> Vec<Vec<u8>> {
+pub fn go_on(one: &Executable, states: &mut Vec<Image>, asks: &[Ask]) -> Vec<Vec<u8>> {
     let (plan, client) = (one.plan(), ClientId::new(0));
     let clients = [(plan.roles.iter().position(|role| role.process.is_none()).expect("it has clients") as u16, client)];
     let mut nodes = Vec::new();
@@ -123,7 +123,7 @@ fn go_on(one: &Executable, states: &mut Vec<Image>, asks: &[Ask]) -> Vec<Vec<u8>
 }
 
 /// A plan with the annex that `suki-opt` gives it.
-fn executable(flow: &Flow, plan: &Program) -> Executable {
+pub fn executable(flow: &Flow, plan: &Program) -> Executable {
     let one = Executable::planned(&flow.name, plan, &flow.program, &flow.makes).expect("it has the program's closures");
     one.set_annex(&suki_codegen::compiled_annex(plan, suki_codegen::Source { name: "a.ir", text: "" }));
     one

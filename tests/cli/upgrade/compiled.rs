@@ -110,3 +110,27 @@ fn a_service_changes_over_under_load() {
     });
     service.end("-INT");
 }
+
+#[test]
+fn a_plan_without_a_current_stamp_is_checked_again() {
+    let shop = Shop::new("stamps", 1);
+    shop.plan("6");
+    let stamped = std::fs::read_to_string(&shop.plan).expect("it is written");
+    let (bare, annex) = suki_ir::state::Annex::split(&stamped);
+    assert!(annex.is_some_and(|annex| annex.stamp.is_some()), "{stamped}");
+    let started = |text: &str| {
+        std::fs::write(&shop.plan, text).expect("it can be written");
+        let ran = run(&mut shop.command(&["simulate", "--seeds", "1"]));
+        assert_eq!(std::fs::read_to_string(&shop.plan).expect("it is there"), stamped, "{ran:?}");
+        ran.stderr.contains("is replaced by a new plan")
+    };
+    assert!(!started(bare));
+    assert!(!started(&stamped.replace("\"checker\":2", "\"checker\":1")));
+    let wrong = stamped.replace("|x| x.1.item.clone()", "|x| x.0.clone()");
+    assert_ne!(wrong, stamped);
+    std::fs::write(&shop.plan, &wrong).expect("it can be written");
+    let direct =
+        run(crate::support::command(&["run", path(&shop.program), "--http", "0"]).env("SUKI_PLAN", &shop.plan));
+    assert!(direct.code == 1 && direct.stderr.contains("checker has no proof"), "{direct:?}");
+    assert!(started(&wrong));
+}

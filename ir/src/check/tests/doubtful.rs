@@ -68,3 +68,47 @@ fn replicas_keep_something() {
     check(r#".persist_to("log")"#, "");
     check(".scan(|| 0, |n, id, out| { *n += id; out.push(id); })", "");
 }
+
+#[test]
+fn an_underscore_allows_any_state_in_its_statement_to_grow() {
+    let pairs = "requests.map(|(c, r)| (r.key, c))";
+    let long = ".map(|x| x)".repeat(150);
+    for state in
+        [format!("{pairs}.join({pairs})"), "sorted.cross_product(votes)".into(), "votes.quorum(|v| v.id, 2)".into()]
+    {
+        for rest in ["", ".map(|x| x).filter(|_| true)", &long] {
+            check(&format!("let _x = {state}{rest};"), "");
+        }
+    }
+}
+
+#[test]
+fn a_quorum_of_all_frees_only_keys_that_cannot_be_noticed_twice() {
+    let frees = |text: &str| {
+        let again = "requests.map(|(_, r)| r.key).broadcast(members).send(leader)";
+        let (program, errors) = crate::parse(&format!("{}let again = {again}; {text}", super::PRELUDE));
+        assert_eq!(errors, []);
+        crate::check::quorums_that_free(&program).contains(&true)
+    };
+    let joined = "again.quorum(|key| *key, 3).map(|key| (key, ()))";
+    assert!(frees("let _x = votes.quorum(|v| v.id, 3);"));
+    assert!(frees(&format!("let _x = requests.map(|(c, r)| (r.id, c)).join({joined});")));
+    let retained = [
+        "again.quorum(|key| *key, 3)".into(),
+        "votes.quorum(|v| v.id % 2, 3)".into(),
+        "votes.quorum(|v| v.id, 2)".into(),
+        format!("requests.map(|(c, r)| (r.key, c)).join({joined})"),
+        format!("{joined}.join({joined})"),
+        "requests.map(|(_, r)| r.key).broadcast(members).batch(m).unique().all_ticks().send(leader).quorum(|k| *k, 3)"
+            .to_string(),
+    ];
+    for text in retained {
+        assert!(!frees(&format!(r#"clients.output("x", {text}.map(|x| (ClientId(0), x)));"#)), "{text}");
+    }
+    check(
+        r#"let all = votes.quorum(|v| v.id % 2, 3); clients.output("all", all.map(|x| (ClientId(0), x)));"#,
+        "S0020 `quorum` grows without bound: a member of `members` may vote for a key again
+         at quorum(|v| v.id % 2, 3) -- every key is remembered
+         help: state `#[unique(..)]` where the key comes from, or add `.until(watermark, |key| ..)`",
+    );
+}

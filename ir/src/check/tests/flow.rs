@@ -98,20 +98,26 @@ fn doubtful() {
          help: use it, remove it, or begin its name with `_`",
     );
     check(
-        "let _x = requests.map(|(c, r)| (r.key, c)).join(requests.map(|(_, r)| (r.id, 2)));",
+        "let x = requests.map(|(c, r)| (r.key, c)).join(requests.map(|(_, r)| (r.id, 2))); let _x = x.map(|x| x);",
         "S0020 `join` grows without bound: `requests.map(..)` may repeat a key
          at join(requests.map(|(_, r)| (r.id, 2))) -- every element is remembered
          see map(|(c, r)| (r.key, c)) -- no fact says that the keys of `requests.map(..)` are unique
          help: state `#[unique(..)]` or `#[fd(.. -> ..)]` where the key comes from, or add `.until(watermark, |key| ..)`",
     );
-    check("let _x = requests.map(|(c, r)| (r.id, c)).join(votes.quorum(|v| v.id, 3).map(|id| (id, ())));", "");
-    check("let _x = requests.map(|(c, r)| (r.id, c)).join(votes.map(|(_, v)| (v.id, ())).unique());", "");
     check(
-        "#[unique(0)] let once = votes.map(|(_, v)| (v.id, ())).unique(); let _x = requests.map(|(c, r)| (r.id, c)).join(once);",
+        "let x = requests.map(|(c, r)| (r.id, c)).join(votes.quorum(|v| v.id, 3).map(|id| (id, ()))); let _x = x.map(|x| x);",
         "",
     );
     check(
-        "let _x = votes.quorum(|v| v.id, 2);",
+        "let x = requests.map(|(c, r)| (r.id, c)).join(votes.map(|(_, v)| (v.id, ())).unique()); let _x = x.map(|x| x);",
+        "",
+    );
+    check(
+        "#[unique(0)] let once = votes.map(|(_, v)| (v.id, ())).unique(); let x = requests.map(|(c, r)| (r.id, c)).join(once); let _x = x.map(|x| x);",
+        "",
+    );
+    check(
+        "let x = votes.quorum(|v| v.id, 2); let _x = x.map(|x| x);",
         "S0020 `quorum` grows without bound: 2 of 3 are counted, and the others of `members` vote later
          at quorum(|v| v.id, 2) -- every key is remembered
          help: add `.until(watermark, |key| ..)`",

@@ -42,7 +42,7 @@ fn joins_free_their_pairs_when_both_sides_are_unique() {
     // What two unique sides yield has unique keys itself.
     check(
         "let a = requests.map(|(c, r)| (r.id, c)); let b = votes.quorum(|v| v.id, 3).map(|id| (id, ()));
-         let both = a.join(b); let _x = both.join(b);",
+         let both = a.join(b); let x = both.join(b); let _x = x.map(|x| x);",
         "",
     );
 }

@@ -94,7 +94,7 @@ fn dead_cycles() {
 #[test]
 fn state_without_bound() {
     check(
-        "let _x = sorted.cross_product(votes);",
+        "let x = sorted.cross_product(votes); let _x = x.map(|x| x);",
         r#"
             S0020 `cross_product` grows without bound
             at cross_product(votes) -- every element of both sides is remembered

@@ -209,7 +209,7 @@ impl World {
         self.drain(&family, false);
         let (from, to) = (self.folder.join("from"), self.folder.join("to"));
         family.iter().for_each(|name| self.processes.remove(name).expect("it runs").save(&from));
-        let origin = Origin { text: None, folder: from, renamed: Vec::new(), family };
+        let origin = Origin { text: None, folder: from, renamed: Vec::new(), dropped: Vec::new(), family };
         assert_eq!(inspect(&new.plan, &origin).expect("it can be read").restless, [""; 0]);
         for place in new.plan.places().filter(|place| is_of(&new.plan, *place)) {
             let membership = Membership::read(&self.folder).expect("it is a folder");

@@ -8,7 +8,7 @@ use proc_macro2::TokenStream;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
-use suki_ir::state::{Items, Meanings, copied_side, hash_tokens, key_text, names, types_and_constants};
+use suki_ir::state::{Items, Meanings, copied_state, hash_tokens, key_text, names, types_and_constants};
 use suki_ir::{HASH_START, OperatorId, dataflow, hash_text};
 use suki_runtime::Plan;
 use suki_runtime::keep::Stream;
@@ -107,7 +107,7 @@ impl Described {
                 meaning: self.meanings.get(id),
                 key: key.leak(),
                 entry: without_modules(kept.entry()).leak(),
-                copied: copied_side(program, &graph.streams, id),
+                copied: copied_state(program, &graph.streams, id),
             }))
         })
     }

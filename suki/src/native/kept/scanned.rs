@@ -13,7 +13,7 @@ impl<S: State> Saved for Scanned<S> {
     type Entry = S;
 
     fn keep(&mut self, parts: &mut Parts<'_>, sharing: &Sharing) -> Result<(), KeepError> {
-        if sharing.tables.is_empty() {
+        if sharing.tables.is_empty() || (!sharing.is_divided() && parts.has_one_state()) {
             return parts.part("", &mut self.0);
         }
         // The state before anything is taken over.

@@ -92,10 +92,12 @@ impl<K: Key, V: Element, W: Element> Sides<K, V, W> {
     fn connect(self, site: &mut Site<'_, '_>) {
         let Sides { state, passes, next } = self;
         let (also_passes, also_next) = (passes.clone(), next.clone());
+        let (left_guard, right_guard) = (site.key_guard(0), site.key_guard(1));
         match state {
             State::Once(state) => {
                 let also = state.clone();
                 let left = move |(key, value): (K, V), net: &mut Net| {
+                    left_guard.check(&key, || !state.borrow().contains(&key));
                     let pair = if passes.as_ref().is_none_or(|passes| passes(&key)) {
                         state.borrow_mut().left(key, value)
                     } else {
@@ -107,6 +109,7 @@ impl<K: Key, V: Element, W: Element> Sides<K, V, W> {
                 };
                 site.inlet(0, Store(left));
                 let right = move |(key, value): (K, W), net: &mut Net| {
+                    right_guard.check(&key, || !also.borrow().contains(&key));
                     let pair = if also_passes.as_ref().is_none_or(|passes| passes(&key)) {
                         also.borrow_mut().right(key, value)
                     } else {
@@ -121,6 +124,7 @@ impl<K: Key, V: Element, W: Element> Sides<K, V, W> {
             State::All(state) => {
                 let also = state.clone();
                 let left = move |(key, value): (K, V), net: &mut Net| {
+                    left_guard.check(&key, || !state.borrow().contains(&key));
                     if passes.as_ref().is_none_or(|passes| passes(&key)) {
                         state.borrow_mut().left(key, value);
                         while let Some(pair) = { state.borrow_mut().pop() } {
@@ -130,6 +134,7 @@ impl<K: Key, V: Element, W: Element> Sides<K, V, W> {
                 };
                 site.inlet(0, Store(left));
                 let right = move |(key, value): (K, W), net: &mut Net| {
+                    right_guard.check(&key, || !also.borrow().contains(&key));
                     if also_passes.as_ref().is_none_or(|passes| passes(&key)) {
                         also.borrow_mut().right(key, value);
                         while let Some(pair) = { also.borrow_mut().pop() } {

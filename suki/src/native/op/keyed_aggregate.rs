@@ -13,7 +13,9 @@ fn table<K: Key, V: Element, A: Element>(take: impl Fn(&mut Groups<K, A>, K, V) 
     let take = Arc::new(take);
     Make::new([Type::of::<(K, V)>()], Type::of::<(K, A)>(), move |site| {
         let (take, wakes, table) = (take.clone(), site.wakes(), site.table::<K, A>());
+        let guard = site.key_guard(0);
         let take = move |(key, value): (K, V), _: &mut Net| {
+            guard.check(&key, || !table.0.borrow().contains(&key));
             take(&mut table.0.borrow_mut(), key, value);
             wakes.wake();
         };

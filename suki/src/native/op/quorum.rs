@@ -1,6 +1,7 @@
 //! `quorum`: each key once, when enough members have sent it.
 
 use crate::native::data::{Element, Key};
+use crate::native::guard::KeyGuard;
 use crate::native::kept::{Saved, Sharing, rows};
 use crate::native::make::{Make, Type};
 use crate::native::push::{End, Push, Store};
@@ -31,8 +32,14 @@ impl<K: Key> Votes<K> {
     }
 
     #[inline]
-    fn vote(&mut self, key: K, member: u32) -> Option<K> {
+    fn vote(&mut self, key: K, member: u32, frees: bool, guard: &KeyGuard) -> Option<K> {
+        guard.check(&key, || match self {
+            Votes::Few(votes) => !votes.contains(&key),
+            Votes::Many(votes) => !votes.contains(&key),
+        });
         match self {
+            Votes::Few(votes) if frees => votes.vote_and_free(key, member),
+            Votes::Many(votes) if frees => votes.vote_and_free(key, member),
             Votes::Few(votes) => votes.vote(key, member),
             Votes::Many(votes) => votes.vote(key, member),
         }
@@ -72,10 +79,11 @@ pub fn quorum<C: 'static, V: Element, K: Key>(key: impl Fn(&V) -> K + Send + Syn
     let own = key.clone();
     Make::new([Type::of::<(MemberId<C>, V)>()], Type::of::<K>(), move |site| {
         let (key, next) = (key.clone(), site.outlet());
-        let first = Votes::<K>::new(site);
+        let (first, frees) = (Votes::<K>::new(site), site.builder.graph.frees[site.id.index()]);
+        let guard = site.key_guard(0);
         let votes = site.lasting(first);
         let vote = move |(member, vote): &(MemberId<C>, V), net: &mut Net| {
-            let reached = votes.borrow_mut().vote(key(vote), member.index());
+            let reached = votes.borrow_mut().vote(key(vote), member.index(), frees, &guard);
             if let Some(reached) = reached {
                 next.push(reached, net);
             }
@@ -94,7 +102,8 @@ pub fn quorum_until<C: 'static, V: Element, K: Key, M: Element + Ord>(
     let (key, position) = (closures.clone(), closures.clone());
     Make::new([Type::of::<(MemberId<C>, V)>(), Type::of::<M>()], Type::of::<K>(), move |site| {
         let next = site.outlet();
-        let first = Votes::<K>::new(site);
+        let (first, frees) = (Votes::<K>::new(site), site.builder.graph.frees[site.id.index()]);
+        let guard = site.key_guard(0);
         let (votes, low) = (site.lasting(first), site.lasting(Until::<M>::new()));
         let (of_votes, also_votes, also_low) = (closures.clone(), votes.clone(), low.clone());
         let vote = move |(member, vote): &(MemberId<C>, V), net: &mut Net| {
@@ -103,7 +112,7 @@ pub fn quorum_until<C: 'static, V: Element, K: Key, M: Element + Ord>(
             if !low.borrow().passes(&position(&key)) {
                 return;
             }
-            let reached = votes.borrow_mut().vote(key, member.index());
+            let reached = votes.borrow_mut().vote(key, member.index(), frees, &guard);
             if let Some(reached) = reached {
                 next.push(reached, net);
             }

@@ -20,9 +20,14 @@ pub fn scan<T: Element, S: State, U: Element>(
     Make::new([Type::of::<T>()], Type::of::<U>(), move |site| {
         let (closures, state, out) =
             (closures.clone(), site.lasting(Scanned((closures.0)())), RefCell::new(Vec::new()));
+        let guard = site.scan_guard().map(RefCell::new);
         let f = move |element: T, next: &Outlet<U>, net: &mut Net| {
             let mut made = out.take();
-            (closures.1)(&mut state.borrow_mut().0, element, &mut made);
+            let step = |state: &mut S| (closures.1)(state, element, &mut made);
+            match &guard {
+                Some(guard) => guard.borrow_mut().step(&mut state.borrow_mut().0, step),
+                None => step(&mut state.borrow_mut().0),
+            }
             made.drain(..).for_each(|made| next.push(made, net));
             out.replace(made);
         };
@@ -41,9 +46,14 @@ pub fn keyed_scan<K: Key, V: Element, S: State, U: Element>(
     let (init, step) = (closures.clone(), closures.clone());
     Make::new([Type::of::<(K, V)>()], Type::of::<(K, U)>(), move |site| {
         let (closures, states, out) = (closures.clone(), site.lasting(Keyed::<K, S>::new()), RefCell::new(Vec::new()));
+        let guard = site.key_guard(0);
         let f = move |(key, value): (K, V), next: &Outlet<(K, U)>, net: &mut Net| {
             let (init, step) = &*closures;
             let mut made = out.take();
+            let init = || {
+                guard.check(&key, || true);
+                init()
+            };
             step(states.borrow_mut().state(&key, init), value, &mut made);
             made.drain(..).for_each(|made| next.push((key.clone(), made), net));
             out.replace(made);

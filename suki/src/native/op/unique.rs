@@ -10,6 +10,12 @@ use suki_runtime::op::Unique;
 pub fn unique<T: Key>() -> Make {
     Make::new([Type::of::<T>()], Type::of::<T>(), |site| {
         let (seen, next) = (site.state::<Unique<T>>(0), site.outlet::<T>());
-        site.inlet(0, Sift { f: move |element: &T, _: &mut Net| seen.borrow_mut().insert(element), next });
+        let guard = site.key_guard(0);
+        let f = move |element: &T, _: &mut Net| {
+            let is_new = seen.borrow_mut().insert(element);
+            guard.check(element, || is_new);
+            is_new
+        };
+        site.inlet(0, Sift { f, next });
     })
 }

@@ -1,0 +1,163 @@
+//! Calls of the run-time guards (`suki_runtime::guard`).
+//!
+//! Guards are fields of `State` that snapshots and schema fingerprints ignore, so stored states do not depend on them.
+
+use super::Transducer;
+use crate::program_items::items;
+use crate::state::reference;
+use proc_macro2::{Ident, Literal, TokenStream};
+use quote::quote;
+use std::collections::BTreeMap;
+use suki_ir::OperatorId;
+use syn::{Item, Member, Type};
+
+/// The types whose values guards compare.
+const NUMBERS: [&str; 16] = [
+    "u8", "u16", "u32", "u64", "u128", "usize", "i8", "i16", "i32", "i64", "i128", "isize", "f32", "f64", "bool",
+    "char",
+];
+/// Nesting of structs, tuples and aliases down to which numbers are found.
+const DEPTH_MAX: usize = 16;
+
+impl Transducer<'_> {
+    fn guard(&self, id: OperatorId) -> Ident {
+        crate::print::ident(&self.plan.names.part(id, "guard"))
+    }
+
+    /// Returns the declarations of the guards, their initial values, and the method that gives them their part.
+    pub(super) fn guards(&self) -> [TokenStream; 3] {
+        let names: Vec<Ident> = self.plan.guarded_at(self.at).map(|id| self.guard(id)).collect();
+        let streams = self.plan.guarded_at(self.at).map(|id| {
+            let place = self.plan.source.place(self.plan.operator(id).span);
+            format!("`{}` ({}, {place})", self.plan.names.get(id), self.plan.op(id).name())
+        });
+        let method = (!names.is_empty()).then(|| {
+            quote! {
+                #[doc = " Makes the guards check that each key belongs to this `part`."]
+                #[must_use]
+                pub fn guarded_as_part(mut self, part: u32) -> Self { #(self.#names.set_part(part);)* self }
+            }
+        });
+        [
+            quote!(#(#names: suki_runtime::guard::Guard,)*),
+            quote!(#(#names: suki_runtime::guard::Guard::new(#streams),)*),
+            quote!(#method),
+        ]
+    }
+
+    /// Returns a closure that computes the part of a key from the input at `position`. The routed key is at `place` within it.
+    fn owner(&self, id: OperatorId, position: usize, place: &[String]) -> Option<TokenStream> {
+        let routed = reference(self.plan.guards().get(&id)?.keys.get(position)?.as_ref()?);
+        let (place, parts) = (members(place), Literal::u32_unsuffixed(self.plan.program.parts(self.at)));
+        let part = quote!(suki_runtime::route::part_of(#routed, #parts));
+        Some(if place.is_empty() { quote!(|key| #part) } else { quote!(|key| { let key = &key #(.#place)*; #part }) })
+    }
+
+    /// Returns code that checks a `key`, given as a reference, if the input at `position` is guarded.
+    pub(super) fn check_key(&self, id: OperatorId, position: usize, key: &TokenStream) -> Option<TokenStream> {
+        let (guard, owner) = (self.guard(id), self.owner(id, position, &[])?);
+        Some(quote!(self.#guard.check_key(#key, #owner);))
+    }
+
+    /// Returns code that checks a `key` unless the state in `field` contains it.
+    pub(super) fn check_new_key(
+        &self,
+        id: OperatorId,
+        position: usize,
+        field: &Ident,
+        key: &TokenStream,
+    ) -> Option<TokenStream> {
+        self.check_key(id, position, key).map(|check| quote!(if !self.#field.contains(#key) { #check }))
+    }
+
+    /// Returns the code before and after a step of a `scan` without keys, whose state is in `field`.
+    pub(super) fn check_step(&self, id: OperatorId, field: &Ident) -> [TokenStream; 2] {
+        let Some(guarded) = self.plan.guards().get(&id) else { return Default::default() };
+        let (guard, before) = (self.guard(id), crate::print::ident(&self.plan.names.part(id, "before")));
+        let paths = numbers(&items(self.plan.program), self.plan.types.state(id), DEPTH_MAX);
+        let place = |path: &[String]| {
+            let fields = members(path);
+            quote!(self.#field #(.#fields)*)
+        };
+        let places: Vec<TokenStream> = paths.iter().map(|path| place(path)).collect();
+        let names = paths.iter().map(|path| if path.is_empty() { "the state".into() } else { path.join(".") });
+        let positions = (0..paths.len()).map(syn::Index::from);
+        let copy = (!paths.is_empty()).then(|| quote!(let #before = (#(#places,)*);));
+        let tables = guarded.tables.iter().filter_map(|(table, key)| {
+            let (table, owner) = (place(table), self.owner(id, 0, key)?);
+            Some(quote!(guard.check_table(&#table, #owner)))
+        });
+        let tables: Vec<TokenStream> = tables.collect();
+        let tables = (!tables.is_empty()).then(|| quote!(self.#guard.check_tables(|guard| #(#tables)+*);));
+        [quote!(#copy), quote!(#(self.#guard.check_number(#names, &#before.#positions, &#places);)* #tables)]
+    }
+}
+
+fn members(path: &[String]) -> Vec<Member> {
+    path.iter().filter_map(|field| syn::parse_str(field).ok()).collect()
+}
+
+/// Returns the paths to the numbers in a value of type `ty`, through tuples and through the structs and aliases in `items`.
+fn numbers(items: &[Item], ty: &Type, depth: usize) -> Vec<Vec<String>> {
+    let Some(depth) = depth.checked_sub(1) else { return Vec::new() };
+    let within = |(name, ty): (String, Type)| {
+        numbers(items, &ty, depth).into_iter().map(move |path| [vec![name.clone()], path].concat())
+    };
+    let segments = match ty {
+        Type::Tuple(tuple) => {
+            return tuple
+                .elems
+                .iter()
+                .enumerate()
+                .map(|(at, ty)| (at.to_string(), ty.clone()))
+                .flat_map(within)
+                .collect();
+        }
+        Type::Paren(inner) => return numbers(items, &inner.elem, depth),
+        Type::Path(path) if path.qself.is_none() => &path.path.segments,
+        _ => return Vec::new(),
+    };
+    let is_own = segments.len() == 1 || (segments.len() == 2 && segments[0].ident == "messages");
+    let Some(last) = segments.last().filter(|_| is_own) else { return Vec::new() };
+    let resolved = |generics: &syn::Generics, ty: &Type| {
+        let names = generics.type_params().map(|parameter| parameter.ident.clone());
+        substituted(ty, &names.zip(crate::types::arguments(last).cloned()).collect())
+    };
+    let declared = items.iter().find_map(|item| match item {
+        Item::Struct(item) if item.ident == last.ident => {
+            // A conditional field may not exist, and may shift the positions of others.
+            let is_conditional =
+                |field: &syn::Field| field.attrs.iter().any(|attribute| attribute.path().is_ident("cfg"));
+            let fields = item.fields.iter().enumerate().take_while(|(_, field)| !is_conditional(field));
+            let fields = fields.map(|(at, field)| {
+                let name = field.ident.as_ref().map_or_else(|| at.to_string(), ToString::to_string);
+                (name, resolved(&item.generics, &field.ty))
+            });
+            Some(fields.flat_map(within).collect())
+        }
+        Item::Type(item) if item.ident == last.ident => {
+            Some(numbers(items, &resolved(&item.generics, &item.ty), depth))
+        }
+        _ => None,
+    });
+    declared.unwrap_or_else(|| NUMBERS.iter().any(|name| last.ident == name).then(Vec::new).into_iter().collect())
+}
+
+/// Replaces the type parameters in `ty` by their `arguments`.
+fn substituted(ty: &Type, arguments: &BTreeMap<Ident, Type>) -> Type {
+    struct Substitute<'a>(&'a BTreeMap<Ident, Type>);
+
+    impl syn::visit_mut::VisitMut for Substitute<'_> {
+        fn visit_type_mut(&mut self, ty: &mut Type) {
+            let name = if let Type::Path(path) = &*ty { path.path.get_ident() } else { None };
+            match name.and_then(|name| self.0.get(name)) {
+                Some(argument) => *ty = argument.clone(),
+                None => syn::visit_mut::visit_type_mut(self, ty),
+            }
+        }
+    }
+
+    let mut ty = ty.clone();
+    syn::visit_mut::VisitMut::visit_type_mut(&mut Substitute(arguments), &mut ty);
+    ty
+}

@@ -1,0 +1,145 @@
+//! `suki-opt recheck`: checks the stored plan of a program in Rust with the current checker.
+//!
+//! A `.plan` file has no certificate. To get one, the program is planned again for the same machines and for the usual flags. The
+//! stored plan stands if the checker accepts it with the certificate of one of these plans.
+
+use super::read::{self, Text};
+use super::request::problem;
+use crate::problem::Problem;
+use crate::ui::Ui;
+use std::collections::BTreeSet;
+use std::path::Path;
+use suki_codegen::{Source, compiled_annex};
+use suki_cost_model::Flush;
+use suki_driver::{CheckedPlan, Options, permissions};
+use suki_ir::check::keeps_all;
+use suki_ir::state::{Annex, Stamp, is_spread, names, split_plan_file};
+use suki_ir::{AffinityKind, Fact, Kind, LocationId, Op, Program, dataflow};
+use suki_verification::check_with;
+
+/// Checks a `.plan` file on standard input again, and prints its plan with a new stamp, or else a new plan; programs in Rust run
+/// this
+#[derive(Debug, clap::Args)]
+#[command(hide = true)]
+pub struct Args {
+    /// The name of the file, for messages
+    name: String,
+}
+
+/// A stored plan that the checker does not accept.
+pub struct Unproved {
+    /// The cause, as a clause.
+    pub why: String,
+    /// The best plan for the same number of machines.
+    replacement: Box<CheckedPlan>,
+}
+
+/// Prints the plan to store, and warns if it is a new one.
+pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
+    let (source, stored) = programs(&args.name, &read::text(Path::new("-"))?.text)?;
+    let Some(Unproved { why, replacement }) = recheck(&args.name, &source, &stored)? else {
+        return ui.write(&stamped(&source, &stored));
+    };
+    ui.warning(
+        &format!("{} is replaced by a new plan: {why}", args.name),
+        "`cargo run -- plan` plans with other flags, and `suki-opt explain` says what prevents a split",
+    );
+    ui.write(&stamped(&source, replacement.program()))
+}
+
+/// Returns the text of a checked `plan`, followed by its metadata with the stamp.
+pub fn stamped(source: &Program, plan: &Program) -> String {
+    let text = plan.to_string();
+    let annex = compiled_annex(plan, Source { name: "plan.ir", text: &text });
+    Annex { stamp: Some(Stamp::new(source, plan)), ..annex }.appended_to(&text)
+}
+
+/// Parses a plan file into its program and its plan.
+pub fn programs(name: &str, text: &str) -> Result<(Program, Program), Problem> {
+    let parsed = |text: &str| {
+        let (program, found) = suki_ir::parse(text);
+        let is_valid = || !found.iter().chain(&suki_ir::check(&program)).any(suki_ir::Diagnostic::is_error);
+        (!found.iter().any(suki_ir::Diagnostic::is_error) && is_valid()).then_some(program)
+    };
+    let both = split_plan_file(Annex::split(text).0).and_then(|[source, plan]| parsed(source).zip(parsed(plan)));
+    both.ok_or_else(|| {
+        Problem::failed(format!("cannot check {name}: it is no valid plan file"))
+            .help("`cargo run -- plan` writes a new one")
+    })
+}
+
+/// Checks a `stored` plan for `source`. Returns none if it is proved.
+///
+/// # Errors
+/// Fails if the program has no plan for the machines of the stored one.
+pub fn recheck(name: &str, source: &Program, stored: &Program) -> Result<Option<Unproved>, Problem> {
+    let options = options_of(source, stored);
+    let failed = |error| problem(error, &Text::new(name, source.to_string()), &options);
+    let permissions = permissions(source, &options.goal.colocate).map_err(failed)?;
+    let growing = |plan: &Program| keeps_all(plan).into_iter().filter(|grows| *grows).count();
+    let proves = |found: &CheckedPlan| {
+        check_with(found.source(), stored, found.certificate(), &permissions).is_ok()
+            && growing(stored) <= growing(found.program())
+    };
+    let best = suki_driver::plan(source, &options).map_err(failed)?;
+    let flags: [fn(&mut Options); 3] = [
+        |options| options.goal.machines_max = None,
+        |options| options.goal.flush = Flush::Each,
+        |options| options.target = options.target.clone().durable(),
+    ];
+    let mut others = flags.into_iter().filter_map(|flag| {
+        let mut options = options.clone();
+        flag(&mut options);
+        suki_driver::plan(source, &options).ok()
+    });
+    if proves(&best) || others.any(|found| proves(&found)) {
+        return Ok(None);
+    }
+    let now = split_states(best.program());
+    let lost: Vec<String> = split_states(stored).difference(&now).map(|name| format!("`{name}`")).collect();
+    let why = match lost.is_empty() {
+        true => "planning no longer finds it, so the current checker has no proof for it".into(),
+        false => format!("it splits the state of {}, and the current checker has no proof for that", lost.join(", ")),
+    };
+    Ok(Some(Unproved { why, replacement: Box::new(best) }))
+}
+
+/// Returns the options that a stored plan shows: its machines, its fixed addresses, and the locations that share processes.
+fn options_of(source: &Program, stored: &Program) -> Options {
+    let instances =
+        |locations: &Vec<_>| locations.iter().map(|at| stored.members(*at) * stored.parts(*at)).max().unwrap_or(0);
+    // A root process without operators needs no machine of its own.
+    let streams = suki_ir::infer(stored).0;
+    let is_busy = |locations: &&Vec<LocationId>| streams.iter().any(|stream| locations.contains(&stream.at));
+    let mut options =
+        Options::default().within(dataflow::processes(stored).iter().filter(is_busy).map(instances).sum());
+    let fixed = |program: &Program| {
+        program
+            .operators
+            .iter()
+            .flat_map(|operator| &operator.facts)
+            .filter(|fact| **fact == Fact::FixedAddress)
+            .count()
+    };
+    let families = |group: Vec<_>| -> Vec<String> {
+        let names: BTreeSet<&String> = group.into_iter().map(|at| &stored.location(stored.family(at)).name).collect();
+        names.into_iter().cloned().collect()
+    };
+    let is_allowed = |names: &Vec<String>| {
+        let has = |group: &Vec<_>, name| source.location_named(name).is_some_and(|at| group.contains(&at));
+        source.groups(AffinityKind::Colocate).iter().any(|group| names.iter().all(|name| has(group, name)))
+    };
+    let fused = stored.groups(AffinityKind::Fuse).into_iter().map(families);
+    options.goal.colocate = fused.filter(|names| names.len() > 1 && !is_allowed(names)).collect();
+    options.goal.fixed_addresses = fixed(stored) > fixed(source);
+    options.goal.keeps_closures = true;
+    options
+}
+
+/// Returns the names of the stateful operators that a plan splits.
+fn split_states(plan: &Program) -> BTreeSet<String> {
+    let (streams, names) = (suki_ir::infer(plan).0, names(plan, &[], str::to_string));
+    let is_stateful = |op: &Op| matches!(op, Op::Scan { .. }) || matches!(op.kind(), Kind::Keyed | Kind::Aggregate);
+    let split = plan.operator_ids().filter(|id| is_stateful(&plan.operator(*id).op) && is_spread(plan, &streams, *id));
+    split.map(|id| names[id.index()].clone()).collect()
+}

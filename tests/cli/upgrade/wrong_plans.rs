@@ -1,0 +1,37 @@
+//! State that a wrong plan has written is not merged, and the state of a right one is.
+
+use super::{asked, outcomes, path, played, states};
+use crate::run::{runner, runs};
+use crate::support::{root, run, scratch};
+use serde_json::{Value, json};
+
+fn ask(name: u64) -> Value {
+    json!({"port": "asks", "value": {"seq": 0, "name": name}, "wait": true})
+}
+
+#[test]
+fn a_split_counter_is_refused_until_it_is_dropped() {
+    let (data, plan) = (states("wrong-plan"), root().join("tests/simulation/programs/wrong/counter_helper.ir"));
+    let text = std::fs::read_to_string(&plan).expect("it is there");
+    let whole =
+        text.replace("helper server_part of server[4];", "").replace("server_part, |x| x.1.name.clone()", "server");
+    let whole = scratch("whole_counter.ir", whole);
+    let script = scratch("asks.jsonl", (0..5).map(|name| format!("{}\n", ask(name))).collect::<String>());
+    let args = [path(&plan), "--plan", "source", "--data", path(&data), "--script", path(&script)];
+    // With its guards suspended, the plan writes what an earlier release wrote.
+    let written = run(runner(&args, &runs("wrong-plan")).env("SUKI_DRAINING", "1"));
+    assert_eq!(written.code, 0, "{written:?}");
+    let upgrade = |flags: &[&str]| {
+        asked(&[&["upgrade", path(&data), path(&whole), "--plan", "source", "--build", "dev"], flags].concat())
+    };
+
+    let refused = upgrade(&[]);
+    let (outcome, why) = &outcomes(&refused)["ids"];
+    assert_eq!((refused.code, outcome.as_str()), (1, "refused"), "{refused:?}");
+    assert!(why.contains("the parts changed `1`") && why.contains("--drop ids"), "{why}");
+    assert!(data.join("server_part-0-3").exists() && !data.join("before").exists());
+
+    let dropped = upgrade(&["--drop", "ids"]);
+    assert_eq!((dropped.code, outcomes(&dropped)["ids"].0.as_str()), (0, "dropped"), "{dropped:?}");
+    assert_eq!(played(&whole, &data, &[ask(4)])["ids"], [json!([0, 4, 1])]);
+}
