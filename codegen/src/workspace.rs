@@ -135,16 +135,19 @@ pub(crate) fn files(plan: &Plan, form: Form) -> Files {
     members.sort();
     let members: Vec<String> = members.iter().map(|member| format!("\"{member}\"")).collect();
     let head = format!("[workspace]\nresolver = \"3\"\nmembers = [{}]\n", members.join(", "));
-    let uses_guards =
-        plan.program.to_string().split(|letter: char| !letter.is_alphanumeric()).any(|word| word == "poison");
     let panics = matches!(form, Form::Simulation | Form::Closures { .. });
-    let profile = match (panics, uses_guards) {
+    let profile = match (panics, uses_guards(plan.program)) {
         (true, _) => format!("\n[workspace.lints]\n{}", simulation::PROFILE),
         (false, true) => WORKSPACE.replace(ABORT, ""),
         (false, false) => WORKSPACE.into(),
     };
     add("Cargo.toml".into(), format!("{head}{profile}"));
     files
+}
+
+/// Whether a program may use `suki_runtime::poison`, by a path or an import.
+pub(crate) fn uses_guards(program: &suki_ir::Program) -> bool {
+    program.to_string().split(|letter: char| !letter.is_alphanumeric()).any(|word| word == "poison")
 }
 
 /// The dependencies of a process that runs several locations.

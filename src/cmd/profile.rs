@@ -76,7 +76,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let driven = drive::drive(&args.load, &fault::Args::default(), args.flush, &mut fleet, &folder, &asked, ui)?;
     let counters = fleet.all_counters();
     let counted = counters.map(|counters| Counted::new(&program, &counters));
-    fleet.stop();
+    fleet.stop(&folder, &asked, ui)?;
     let name = read::stem(&args.file);
     let report = Report::new(&name, "source", args.flush, driven, [Duration::ZERO; 2]);
     report.check()?;

@@ -19,6 +19,8 @@ const HELD: &str = "held";
 const SKIPPED: &str = "skipped";
 /// The version of the records that this command reads.
 const FORMAT: u32 = 1;
+/// The exit code of a process that has saved a message.
+pub const EXIT_CODE: i32 = 6;
 
 /// Lists the messages that have crashed durable processes, or skips one of them
 #[derive(Debug, clap::Args)]
@@ -88,6 +90,12 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         ui.say(&format!("{process} skips {id} from its next start on\n"));
     }
     Ok(())
+}
+
+/// Makes a process that has crashed without a panic look for the message that causes it.
+pub fn request_screening(data: &Path, process: &str) {
+    // If the file cannot be written, the next crash tries again.
+    let _ = File::options().create(true).append(true).open(data.join(process.replace('/', "-")).join(MARKER));
 }
 
 /// Reads the records of all processes, held ones first.

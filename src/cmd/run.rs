@@ -8,6 +8,7 @@ pub(super) mod fleet;
 pub(super) mod folder;
 mod page;
 pub mod report;
+pub(super) mod restart;
 pub(super) mod scrape;
 pub(super) mod serve;
 pub(super) mod signals;
@@ -133,21 +134,21 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         let served = serve::serve(&args.serve, &mut fleet, &run_folder, &asked, ui);
         fleet.withdraw(&run_folder);
         run_folder.withdraw_plan(fleet.manifest());
-        fleet.stop();
-        return served;
+        let stopped = fleet.stop(&run_folder, &asked, ui);
+        return served.and(stopped);
     }
     if let Some(script) = &args.script {
         let outputs = drive::play(script, &mut fleet, &run_folder, &asked)?;
         let warnings = fleet.warnings();
-        fleet.stop();
+        let stopped = fleet.stop(&run_folder, &asked, ui);
         ui.write(&outputs)?;
-        return report::check_warnings(&name, &warnings);
+        return report::check_warnings(&name, &warnings).and(stopped);
     }
     let driven = drive::drive(&args.load, &args.fault, args.search.flush(), &mut fleet, &run_folder, &asked, ui)?;
-    fleet.stop();
+    let stopped = fleet.stop(&run_folder, &asked, ui);
     let report = Report::new(&name, args.plan.as_str(), args.search.flush(), driven, [build, start_time]);
     ui.show(&report)?;
-    report.check()
+    report.check().and(stopped)
 }
 
 /// Programs that can start.

@@ -1,6 +1,7 @@
 //! `suki-opt upgrade`: another version of a program, or another plan of it, takes over the state of durable processes.
 
 pub(super) mod exchange;
+mod in_flight;
 pub mod live;
 mod page;
 mod settle;

@@ -245,19 +245,17 @@ workload {
 }
 ";
 
-/// The request comes again after each start.
 #[test]
 #[ignore = "it builds another program"]
-fn a_closure_that_panics_again_and_again_is_named() {
+fn a_request_that_panics_is_named_and_skipped() {
     let mut served = Served::start(scratch("shares.ir", SHARES).to_str().expect("it is UTF-8"));
     served.check_json("POST /asks", "{\"by\": 4}", 200, &[("share", json!(25))]);
     let mut stream = TcpStream::connect(&served.address).expect("it listens");
     let head = format!("POST /asks HTTP/1.1\r\nHost: {}\r\nContent-Length: 9\r\n\r\n", served.address);
     stream.write_all((head + "{\"by\": 0}").as_bytes()).expect("it reads");
-    let mut said = String::new();
-    served.run.stderr.take().expect("it is piped").read_to_string(&mut said).expect("it ends");
-    assert!(said.contains("store/0/0 ended with exit code 6") && said.contains("attempt to divide by zero"), "{said}");
-    assert_eq!(served.run.wait().expect("it ends").code(), Some(2));
+    let mut said = BufReader::new(served.run.stderr.as_mut().expect("it is piped")).lines().map_while(Result::ok);
+    assert!(said.any(|line| line.contains("is skipped: attempt to divide by zero")));
+    served.check_json("POST /asks", "{\"by\": 5}", 200, &[("share", json!(20))]);
 }
 
 const NOTES: &str = "struct Note { text: String, stars: u8 }

@@ -2,6 +2,7 @@
 
 mod compiled;
 mod families;
+mod poison;
 mod service;
 mod wrong_plans;
 

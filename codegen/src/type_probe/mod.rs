@@ -22,6 +22,21 @@ const RUNTIME: &str = "pub mod suki_runtime {
         pub fn pieces<T>(_: &T, _: usize) -> Vec<Vec<u8>> { Vec::new() }
         pub fn whole<T>(_: impl IntoIterator<Item = Vec<u8>>) -> Option<T> { None }
     }
+    pub mod poison {
+        #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
+        pub struct Guarded<S>(S);
+        impl<S> Guarded<S> {
+            pub fn new(state: S) -> Self { Guarded(state) }
+            pub fn into_inner(self) -> S { self.0 }
+            pub fn apply<R, T>(&mut self, _: R, _: impl Fn(&mut S, R) -> T) -> Option<T> { None }
+        }
+        impl<S> std::ops::Deref for Guarded<S> {
+            type Target = S;
+            fn deref(&self) -> &S { &self.0 }
+        }
+        pub fn catch<T>(_: impl FnOnce() -> T) -> Option<T> { None }
+        pub fn fail(_: crate::rt::ClientId, _: u64) {}
+    }
     pub mod route { pub fn part_of<K>(_: &K, _: u32) -> u32 { 0 } }
 }";
 
@@ -78,7 +93,8 @@ pub fn type_probe(program: &Program) -> TypeProbe {
     text.push(Span::NONE, "use crate::connectors::*;");
     text.push(Span::NONE, "use crate::rt::{ClientId, MemberId};");
     text.push(Span::NONE, "use crate::lattice::*;");
-    if program.items.iter().any(|item| item.text.contains("suki_runtime::wire::")) {
+    let uses_wire = program.items.iter().any(|item| item.text.contains("suki_runtime::wire::"));
+    if uses_wire || crate::workspace::uses_guards(program) {
         text.push(Span::NONE, RUNTIME);
     }
     for location in &program.locations {

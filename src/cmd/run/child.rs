@@ -12,26 +12,6 @@ use std::time::{Duration, Instant};
 /// Lines of a log that an error shows.
 const TAIL_LINES: usize = 12;
 
-/// A process that panics more often than this within [`PANICS_TIME`] is not started again: what makes it panic comes again,
-/// too.
-const PANICS_MAX: usize = 2;
-const PANICS_TIME: Duration = Duration::from_secs(60);
-
-/// When a process has panicked lately.
-#[derive(Debug, Default)]
-pub struct Panics(Vec<Instant>);
-
-impl Panics {
-    /// Whether a process that has ended with `status` is started again: it was killed, or has panicked for once.
-    pub fn may_go_on(&mut self, status: ExitStatus) -> bool {
-        if status.signal() == Some(Signal::ABORT.as_raw()) {
-            self.0.retain(|panic| panic.elapsed() < PANICS_TIME);
-            self.0.push(Instant::now());
-        }
-        status.code().is_none() && self.0.len() <= PANICS_MAX
-    }
-}
-
 /// A panic that has ended a process.
 #[derive(serde::Deserialize)]
 struct Panic {
@@ -53,6 +33,7 @@ pub struct Started {
     /// The process itself.
     pub child: Child,
     log: PathBuf,
+    since: Instant,
     ended: Option<ExitStatus>,
 }
 
@@ -65,7 +46,7 @@ impl Started {
     /// The same, with a standard input that has to end when we do.
     pub fn with_input(name: String, mut command: Command, log: PathBuf, input: Stdio) -> io::Result<Self> {
         let child = command.stdin(input).stderr(File::create(&log)?).process_group(0).spawn()?;
-        Ok(Self { name, child, log, ended: None })
+        Ok(Self { name, child, log, since: Instant::now(), ended: None })
     }
 
     /// How it ended, once it has.
@@ -74,6 +55,11 @@ impl Started {
             self.ended = self.child.try_wait().ok().flatten();
         }
         self.ended
+    }
+
+    /// The time since its start.
+    pub fn age(&self) -> Duration {
+        self.since.elapsed()
     }
 
     /// Asks it to finish.
@@ -132,6 +118,16 @@ impl Started {
         let Panic { why, at } = self.last_lines().iter().rev().find_map(|line| Panic::of(line))?;
         let (_, behind) = at.split_once("connectors")?;
         (behind.split('/').nth(1) == Some("src")).then(|| why.lines().map(Into::into).collect())
+    }
+
+    /// The reason for its end, from the last line of its log.
+    pub fn cause(&self) -> String {
+        let line = self.last_lines().pop().unwrap_or_else(|| "its log is empty".into());
+        if let Some(Panic { why, at }) = Panic::of(&line) {
+            return format!("panicked at {at}: {why}");
+        }
+        let Ok(event) = serde_json::from_str::<serde_json::Value>(&line) else { return line };
+        event["why"].as_str().unwrap_or("its log gives no reason").into()
     }
 
     fn last_lines(&self) -> Vec<String> {

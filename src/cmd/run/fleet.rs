@@ -3,17 +3,19 @@
 mod detour;
 mod order;
 mod replace;
+mod stop;
 
 use super::BEAT;
-use super::child::{Panics, Started, words};
+use super::child::{Started, words};
 use super::fault::{self, Blow};
 use super::folder::Folder;
+use super::restart::{Next, Notice, Restarts, has_crashed};
 use super::scrape::{self, Counters};
 use super::signals::Asked;
 use super::warnings::{self, Warning};
 use crate::args::When;
-use crate::cmd::compiled;
 use crate::cmd::read::reason;
+use crate::cmd::{compiled, quarantine};
 use crate::problem::Problem;
 use crate::ui::Ui;
 use std::ffi::OsString;
@@ -25,8 +27,6 @@ use suki_codegen::{Instance, Manifest, ProcessEntry};
 
 /// How long all processes may take until each has met its peers.
 const START_MAX: Duration = Duration::from_secs(60);
-/// How long processes may take to finish what they have.
-const STOP_MAX: Duration = Duration::from_secs(4);
 /// How long processes may take to write their snapshots: another version cannot go on with a log alone.
 const SETTLE_MAX: Duration = Duration::from_secs(600);
 /// Time between two looks at processes that others wait for.
@@ -55,7 +55,7 @@ struct Process {
     is_doomed: bool,
     start: Start,
     is_durable: bool,
-    panics: Panics,
+    restarts: Restarts,
 }
 
 /// How a process is started.
@@ -82,6 +82,7 @@ pub struct Fleet {
     flush: When,
     /// Processes so far, those of earlier plans included: each has sockets of its own.
     spawned: usize,
+    notices: Vec<Notice>,
 }
 
 /// What one kind of process has done.
@@ -100,7 +101,38 @@ impl Process {
         let name = self.started.name.clone();
         self.started = start(&name, self.start.command(), folder.log(&format!("{name}/again")))?;
         self.is_ready = false;
+        self.restarts.started();
         Ok(())
+    }
+
+    /// Fails if the process has ended, unless that was expected.
+    fn check(&mut self) -> Result<(), Problem> {
+        let Some(status) = self.started.ended().filter(|_| !self.is_doomed) else { return Ok(()) };
+        let Started { name, .. } = &self.started;
+        if let Some(refusal) = self.started.refusal() {
+            return Err(Problem::could_not_run(format!("{name} cannot go on")).notes(refusal));
+        }
+        Err(Problem::could_not_run(format!("{name} {}", words(status)))
+            .notes(self.started.last_words())
+            .help("these are the last lines of its log"))
+    }
+
+    /// Restarts the process if it is durable and has ended.
+    fn keep(&mut self, folder: &Folder, notices: &mut Vec<Notice>) -> Result<(), Problem> {
+        if !self.is_durable {
+            return self.check();
+        }
+        match self.restarts.next(&mut self.started, notices) {
+            Next::Wait => Ok(()),
+            Next::GiveUp => self.check(),
+            Next::Restart => {
+                if self.started.ended().is_some_and(has_crashed) {
+                    quarantine::request_screening(&folder.data(), &self.started.name);
+                }
+                // A full disk may prevent the start, too. Then there is another attempt.
+                self.start_again(folder).or_else(|problem| self.restarts.has_served.then_some(()).ok_or(problem))
+            }
+        }
     }
 
     /// Removes its address from where others look for it.
@@ -149,30 +181,40 @@ impl Fleet {
     ) -> Result<Self, Problem> {
         let live = ui.live();
         live.say("starting");
-        let mut fleet = Fleet { manifest: manifest.clone(), processes: Vec::new(), tcp, flush, spawned: 0 };
+        let mut fleet =
+            Fleet { manifest: manifest.clone(), processes: Vec::new(), tcp, flush, spawned: 0, notices: Vec::new() };
         fleet.spawn_all(&manifest, None, folder)?;
-        fleet.wait_until(BEAT, |fleet| fleet.check(asked))?;
+        // While a message is held, neither its process nor the peers of that may get ready. The others serve meanwhile.
+        let is_held = |fleet: &Fleet| fleet.processes.iter().any(|process| process.restarts.is_quarantined());
+        fleet.wait_until(BEAT, |fleet| fleet.keep(folder, asked).map(|()| is_held(fleet)))?;
+        fleet.processes.iter_mut().for_each(|process| process.restarts.has_served = true);
+        drop(live);
+        fleet.warn(ui);
         Ok(fleet)
     }
 
     /// Waits until each process that was started has met its peers. Any durable one may crash meanwhile.
     fn wait_until_ready(&mut self, folder: &Folder, asked: &Asked) -> Result<(), Problem> {
-        self.wait_until(MOMENT, |fleet| fleet.keep(folder, asked))
+        self.wait_until(MOMENT, |fleet| fleet.keep(folder, asked).map(|()| false))
     }
 
+    /// Waits until all processes are ready, or `check` returns true.
     fn wait_until(
         &mut self,
         pause: Duration,
-        check: impl Fn(&mut Fleet) -> Result<(), Problem>,
+        check: impl Fn(&mut Fleet) -> Result<bool, Problem>,
     ) -> Result<(), Problem> {
         let deadline = Instant::now() + START_MAX;
         loop {
-            check(self)?;
+            if check(self)? {
+                return Ok(());
+            }
             let waiting = self.processes.iter_mut().filter(|process| !process.is_ready);
             let waiting: Vec<String> = waiting
                 .filter_map(|process| {
                     process.is_ready = scrape::is_ready(&process.admin);
-                    (!process.is_ready).then(|| process.started.name.clone())
+                    process.restarts.has_served |= process.is_ready;
+                    (!process.is_ready && !process.restarts.is_quarantined()).then(|| process.started.name.clone())
                 })
                 .collect();
             if waiting.is_empty() {
@@ -222,7 +264,7 @@ impl Fleet {
             is_doomed: false,
             start: first,
             is_durable,
-            panics: Panics::default(),
+            restarts: Restarts::default(),
         });
         Ok(())
     }
@@ -232,29 +274,23 @@ impl Fleet {
         if let Some(word) = asked.to_stop() {
             return Err(Problem::could_not_run(word));
         }
-        for process in self.processes.iter_mut().filter(|process| !process.is_doomed) {
-            if let Some(status) = process.started.ended() {
-                let Started { name, .. } = &process.started;
-                if let Some(refusal) = process.started.refusal() {
-                    return Err(Problem::could_not_run(format!("{name} cannot go on")).notes(refusal));
-                }
-                return Err(Problem::could_not_run(format!("{name} {}", words(status)))
-                    .notes(process.started.last_words())
-                    .help("these are the last lines of its log"));
-            }
-        }
-        Ok(())
+        self.processes.iter_mut().try_for_each(Process::check)
     }
 
-    /// The same, but durable processes that were killed are started again.
+    /// Restarts durable processes that have ended, as [`Restarts`] decides.
+    ///
+    /// # Errors
+    /// A process has ended for good, or a signal asks the run to stop.
     pub fn keep(&mut self, folder: &Folder, asked: &Asked) -> Result<(), Problem> {
-        for process in &mut self.processes {
-            let Process { is_durable, started, panics, .. } = process;
-            if *is_durable && started.ended().is_some_and(|status| panics.may_go_on(status)) {
-                process.start_again(folder)?;
-            }
+        if let Some(word) = asked.to_stop() {
+            return Err(Problem::could_not_run(word));
         }
-        self.check(asked)
+        self.processes.iter_mut().try_for_each(|process| process.keep(folder, &mut self.notices))
+    }
+
+    /// Prints the failures that the run has outlived since the last call.
+    pub fn warn(&mut self, ui: &Ui) {
+        self.notices.drain(..).for_each(|notice| ui.warning(&notice.message, notice.help));
     }
 
     /// Removes the addresses of all processes from where applications look for them.
@@ -351,24 +387,6 @@ impl Fleet {
             Done { name: name.clone(), instances: all.len(), counters }
         };
         self.manifest.processes.iter().enumerate().map(of).collect()
-    }
-
-    /// Asks all to finish what they have, and ends those that do not.
-    pub fn stop(&mut self) {
-        self.pause();
-        self.processes.clear();
-    }
-
-    /// The same, but they can be started again.
-    pub fn pause(&mut self) {
-        // Those that may have been stopped for ever would not answer.
-        self.processes.retain(|process| !process.is_doomed);
-        self.processes.iter_mut().for_each(|process| process.started.ask_to_stop());
-        let deadline = Instant::now() + STOP_MAX;
-        while Instant::now() < deadline && self.processes.iter_mut().any(|process| process.started.ended().is_none()) {
-            std::thread::sleep(MOMENT);
-        }
-        self.processes.iter_mut().for_each(|process| process.started.kill());
     }
 
     /// After a pause: starts the processes of a `new` plan, or the same ones again.

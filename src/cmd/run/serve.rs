@@ -85,9 +85,11 @@ pub fn serve(args: &Args, fleet: &mut Fleet, folder: &Folder, asked: &Asked, ui:
     let service = folder.is_durable().then(|| Service::open(&folder.data(), gateway.is_some())).transpose()?;
     ui.say("the processes run until Ctrl-C");
     while asked.to_stop().is_none() {
-        fleet.keep(folder, asked)?;
+        // The signal may have come just now.
+        fleet.keep(folder, asked).or_else(|problem| asked.to_stop().map(drop).ok_or(problem))?;
+        fleet.warn(ui);
         if let Some(gateway) = &mut gateway {
-            gateway.keep(folder)?;
+            gateway.keep(folder, ui)?;
         }
         if let Some(service) = &service
             && let Some(wanted) = service.wanted()
@@ -100,5 +102,6 @@ pub fn serve(args: &Args, fleet: &mut Fleet, folder: &Folder, asked: &Asked, ui:
         }
         std::thread::sleep(BEAT);
     }
+    gateway.iter_mut().for_each(Gateway::end);
     Ok(())
 }

@@ -2,12 +2,13 @@
 //! read their logs.
 
 use super::states::Old;
-use crate::cmd::compiled;
 use crate::cmd::read::reason;
 use crate::cmd::run::child::{Started, words};
 use crate::cmd::run::folder::Folder;
+use crate::cmd::run::restart::has_crashed;
 use crate::cmd::run::scrape;
 use crate::cmd::run::signals::Asked;
+use crate::cmd::{compiled, quarantine};
 use crate::problem::Problem;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -18,14 +19,26 @@ const START_MAX: Duration = Duration::from_secs(600);
 const STOP_MAX: Duration = Duration::from_secs(600);
 const BEAT: Duration = Duration::from_millis(20);
 
-/// Runs the programs that have written `data`, for so long without clients, and stops them together.
-pub fn settle(old: &[Old], data: &Path, rest: Duration, folder: &Folder, asked: &Asked) -> Result<(), Problem> {
+/// Runs the programs that have written `data`, for so long without clients, and stops them together. Returns the crash if one of
+/// them panics meanwhile.
+pub fn settle(
+    old: &[Old],
+    data: &Path,
+    rest: Duration,
+    folder: &Folder,
+    asked: &Asked,
+) -> Result<Option<Problem>, Problem> {
     let addresses = made(folder.path().join("old"))?;
     let start = |(number, old): (usize, &Old)| started(old, number, data, &addresses, folder);
     let mut processes = old.iter().enumerate().map(start).collect::<Result<Vec<_>, _>>()?;
-    wait(&mut processes, asked, scrape::is_ready)?;
-    std::thread::sleep(rest);
-    stop(processes, asked)
+    let waited = wait(&mut processes, asked, scrape::is_ready).map(|()| std::thread::sleep(rest));
+    for (process, _) in &mut processes {
+        if process.ended().is_some_and(has_crashed) {
+            quarantine::request_screening(data, &process.name);
+            return Ok(check(process, asked, false).err());
+        }
+    }
+    waited.and_then(|()| stop(processes, asked)).map(|()| None)
 }
 
 /// Runs the programs that have written `data` as well, but each by itself: they need not have stopped at the same moment. `ask` gets

@@ -2,7 +2,7 @@
 
 use super::page::{Row, Succession};
 use super::settle::{settle, settle_apart};
-use super::{MissingStreams, exchange};
+use super::{MissingStreams, exchange, in_flight};
 use crate::cmd::compiled;
 use crate::cmd::read::reason;
 use crate::cmd::run::folder::Folder;
@@ -44,6 +44,8 @@ struct Inspected {
     is_own: bool,
     restless: Vec<String>,
     refused: Vec<String>,
+    #[serde(default)]
+    has_other_messages: bool,
 }
 
 /// A process that has a state.
@@ -56,6 +58,11 @@ pub struct Old {
 }
 
 impl Old {
+    /// This process with another program.
+    pub fn run_by(&self, program: PathBuf) -> Old {
+        Old { program: Some(program), ..self.clone() }
+    }
+
     /// Which of the program's processes it is.
     pub fn kind(&self) -> &str {
         self.name.split('/').next().unwrap_or_default()
@@ -117,6 +124,7 @@ impl Successor<'_> {
         if found.is_own {
             return Ok(Succession::without_rows(&program, true));
         }
+        let mut has_crashed = false;
         for attempt in 1..=ATTEMPTS {
             if found.restless.is_empty() {
                 break;
@@ -127,7 +135,11 @@ impl Successor<'_> {
                     .help("messages go round in them without clients and timers; let the program stop that first"));
             }
             self.ui.live().say("letting the old processes finish what they have");
-            settle(&found.processes, data, REST * 2_u32.pow(attempt), self.folder, self.asked)?;
+            let crash = settle(&found.processes, data, REST * 2_u32.pow(attempt), self.folder, self.asked)?;
+            // After the first crash a process finds the message, and skips it if the operator has decided so.
+            if let Some(crash) = crash.filter(|_| std::mem::replace(&mut has_crashed, true)) {
+                return self.take_over_undrained(&found.processes, data, out, crash);
+            }
             found = self.inspect(data)?;
         }
         if !found.refused.is_empty() {
@@ -141,6 +153,25 @@ impl Successor<'_> {
         let reports = self.all_take_over(data, out, missing, None)?;
         let clients = reports.iter().map(|report| report.clients).sum();
         Ok(Succession { program, is_own: false, rows: rows(&reports, missing), clients, how: None, _locks: locks })
+    }
+
+    /// Makes the states in `out` although draining has ended with a `crash`.
+    fn take_over_undrained(&self, old: &[Old], data: &Path, out: &Path, crash: Problem) -> Result<Succession, Problem> {
+        if let Err(refusal) = self.keep_in_flight(old, data, out) {
+            let why = format!("the new version cannot handle the messages in flight: {}", refusal.message);
+            let notes = crash.notes.iter().cloned().chain([why]).chain(refusal.notes).collect();
+            return Err(crash.notes(notes).help(in_flight::HELP));
+        }
+        Ok(Succession {
+            how: Some("with messages in flight, because one of them crashes the old version".into()),
+            _locks: old.iter().map(|old| lock(data, &old.name)).collect::<Result<_, _>>()?,
+            ..Succession::without_rows(&self.manifest.program, false)
+        })
+    }
+
+    /// Whether the messages that are in flight in `data` may have other types or keys than those of the new programs.
+    pub(super) fn has_other_messages(&self, data: &Path) -> Result<bool, Problem> {
+        Ok(self.inspect(data)?.has_other_messages)
     }
 
     /// Makes the states of the new processes that have this `home` from those of the `old` ones, which have stopped, while other

@@ -8,10 +8,10 @@ use crate::native::Executable;
 use rustix::process::{Pid, Signal, kill_process};
 use std::ffi::OsString;
 use std::fs::File;
-use std::io::{self, Read, Seek, SeekFrom};
-use std::os::unix::process::CommandExt;
+use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
+use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitCode, Stdio};
+use std::process::{Child, Command, ExitCode, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 use suki_runtime::host;
 
@@ -22,9 +22,10 @@ pub(super) const BEAT: Duration = Duration::from_millis(50);
 /// How much of a process's log is shown when it fails.
 const LOG_LINES_MAX: usize = 12;
 const LOG_BYTES_MAX: u64 = 16_384;
-/// A process that ends more often than this within [`ENDS_TIME`] is not started again: what ends it comes again, too.
-const ENDS_MAX: usize = 10;
-const ENDS_TIME: Duration = Duration::from_secs(10);
+/// The time from the failure of a durable process to its restart.
+const RESTART_DELAY: Duration = Duration::from_millis(500);
+/// The time without a failure after which the next one is reported.
+const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 /// How long durable processes may take to write their snapshots.
 const STOP_MAX: Duration = Duration::from_secs(600);
 
@@ -67,8 +68,38 @@ struct Process {
     log: PathBuf,
     kind: &'static str,
     flags: Vec<OsString>,
-    /// When it has ended lately.
-    ends: Vec<Instant>,
+    /// When it has last failed.
+    failed: Option<Instant>,
+    /// When it is restarted, while it is down.
+    due: Option<Instant>,
+}
+
+impl Process {
+    fn restart(&mut self, plan: &Path) -> Result<(), Failure> {
+        self.child = start(&self.name, self.kind, &self.flags, plan, &self.log)?;
+        Ok(())
+    }
+
+    /// Whether its log shows that it has once got through its start.
+    fn has_listened(&self) -> bool {
+        let Ok(log) = File::open(&self.log) else { return false };
+        BufReader::new(log).lines().map_while(Result::ok).any(|line| line.contains(r#""event":"listening""#))
+    }
+
+    fn ask_to_stop(&mut self) {
+        if matches!(self.child.try_wait(), Ok(None)) {
+            // One that has just ended is as it should be.
+            let _ = kill_process(Pid::from_child(&self.child), Signal::TERM);
+        }
+    }
+
+    /// Waits for its end, but only until the deadline, or until `is_enough`.
+    fn wait(&mut self, deadline: Instant, is_enough: impl Fn(&Process) -> bool) -> Option<ExitStatus> {
+        while matches!(self.child.try_wait(), Ok(None)) && Instant::now() < deadline && !is_enough(self) {
+            std::thread::sleep(BEAT);
+        }
+        self.child.try_wait().ok().flatten()
+    }
 }
 
 /// Processes that run, with their folder.
@@ -78,7 +109,8 @@ pub(super) struct Fleet {
     addresses: PathBuf,
     /// The plan, which lies with the addresses.
     plan: PathBuf,
-    is_durable: bool,
+    /// The folder with the states of durable processes, until they have stopped.
+    data: Option<PathBuf>,
 }
 
 fn failed(what: &str, error: &io::Error) -> Failure {
@@ -108,7 +140,7 @@ impl Fleet {
         let written = std::fs::write(&plan, Kept::text_of(flow, executable));
         written.map_err(|error| failed(&format!("could not write {}", plan.display()), &error))?;
         let is_durable = setting.data.is_some();
-        let mut fleet = Self { processes: Vec::new(), folder, addresses, plan, is_durable };
+        let mut fleet = Self { processes: Vec::new(), folder, addresses, plan, data: setting.data.clone() };
         for process in executable.plan().processes {
             let each = (0..process.members).flat_map(|member| (0..process.parts).map(move |part| (member, part)));
             for (member, part) in each {
@@ -127,7 +159,7 @@ impl Fleet {
                     flags.extend(["--slow-cpu".into(), cpu.to_string().into()]);
                 }
                 let child = start(&name, process.name, &flags, &fleet.plan, &log)?;
-                fleet.processes.push(Process { name, child, log, kind: process.name, flags, ends: Vec::new() });
+                fleet.processes.push(Process { name, child, log, kind: process.name, flags, failed: None, due: None });
             }
         }
         Ok(fleet)
@@ -143,34 +175,73 @@ impl Fleet {
         self.processes.len()
     }
 
-    /// Starts durable processes again that were killed.
+    /// Restarts durable processes that have ended: at once after a kill, and after [`RESTART_DELAY`] after a failure, because a full
+    /// disk or a held message can be put right while the others continue.
+    ///
+    /// # Errors
+    /// A process has ended that is not durable, or has failed without ever listening.
     pub fn keep(&mut self) -> Result<(), Failure> {
         for process in &mut self.processes {
             let Ok(Some(status)) = process.child.try_wait() else { continue };
-            process.ends.retain(|end| end.elapsed() < ENDS_TIME);
-            process.ends.push(Instant::now());
-            // One that ends by itself has a reason.
-            if !self.is_durable || status.code().is_some() || process.ends.len() > ENDS_MAX {
+            let is_abort = status.signal() == Some(Signal::ABORT.as_raw());
+            let has_failed = is_abort || status.code().is_some_and(|code| code != 0);
+            let Some(data) = self.data.as_ref().filter(|_| !has_failed || process.has_listened()) else {
                 return Err(ended(process, status));
+            };
+            if has_failed && process.due.is_none() {
+                if process.failed.replace(Instant::now()).is_none_or(|before| before.elapsed() > WARNING_INTERVAL) {
+                    suki_runtime::log::plain(&format!("warning: restarting, since {}", ended(process, status).message));
+                }
+                process.due = Some(Instant::now() + RESTART_DELAY);
             }
-            process.child = start(&process.name, process.kind, &process.flags, &self.plan, &process.log)?;
+            if process.due.is_some_and(|due| Instant::now() < due) {
+                continue;
+            }
+            if is_abort {
+                // A stack overflow runs no panic hook, which would leave this marker.
+                let marker = data.join(process.name.replace('/', "-")).join("quarantine");
+                let _ = File::options().create(true).append(true).open(marker);
+            }
+            // A full disk may prevent the start, too.
+            process.due = process.restart(&self.plan).err().map(|_| Instant::now() + RESTART_DELAY);
         }
         Ok(())
     }
 
-    /// Lets all processes end together and write their snapshots: another version cannot go on with a log alone.
-    fn stop(&mut self) {
-        let is_running = |process: &mut Process| matches!(process.child.try_wait(), Ok(None));
+    /// Lets all durable processes end together and write their snapshots: another version cannot go on with a log alone.
+    ///
+    /// # Errors
+    /// A process has ended without a final snapshot.
+    pub fn stop(&mut self) -> Result<(), Failure> {
+        if self.data.take().is_none() {
+            return Ok(());
+        }
+        let deadline = Instant::now() + STOP_MAX;
+        self.processes.iter_mut().for_each(Process::ask_to_stop);
+        let mut failures = Vec::new();
         for process in &mut self.processes {
-            if is_running(process) {
-                // One that has just ended is as it should be.
-                let _ = kill_process(Pid::from_child(&process.child), Signal::TERM);
+            let mut status = process.wait(deadline, |_| false);
+            if status.is_some_and(|status| !status.success()) {
+                // It may have been down, or still replaying its log.
+                let _ = std::fs::remove_file(&process.log);
+                process.restart(&self.plan)?;
+                process.wait(deadline, Process::has_listened);
+                // It installs its signal handlers just after that line.
+                std::thread::sleep(BEAT);
+                process.ask_to_stop();
+                status = process.wait(deadline, |_| false);
+            }
+            match status {
+                Some(status) if status.success() => {}
+                Some(status) => failures.push(ended(process, status).message),
+                None => failures.push(format!("{} has not ended within {STOP_MAX:?}", process.name)),
             }
         }
-        let asked = Instant::now();
-        while self.processes.iter_mut().any(is_running) && asked.elapsed() < STOP_MAX {
-            std::thread::sleep(BEAT);
+        if failures.is_empty() {
+            return Ok(());
         }
+        let help = "their logs have everything that was acknowledged: run this version once more before you upgrade";
+        Err(Failure::new(format!("not all processes have a final snapshot:\n{}", failures.join("\n")), help))
     }
 
     /// Does `work` on another thread while all processes live.
@@ -193,7 +264,7 @@ impl Fleet {
     }
 }
 
-fn ended(process: &Process, status: std::process::ExitStatus) -> Failure {
+fn ended(process: &Process, status: ExitStatus) -> Failure {
     Failure::new(format!("{} has ended: {status}\n{}", process.name, last_lines(&process.log)), "")
 }
 
@@ -213,9 +284,8 @@ fn last_lines(log: &Path) -> String {
 
 impl Drop for Fleet {
     fn drop(&mut self) {
-        if self.is_durable {
-            self.stop();
-        }
+        // The error that has ended the run is reported instead.
+        let _ = self.stop();
         for Process { name, child, .. } in &mut self.processes {
             // One that has ended already is as it should be.
             let _ = child.kill();

@@ -102,5 +102,5 @@ pub(super) fn serve(flow: &Flow, one: &Executable, is_planned: bool, serving: Se
         fleet.keep()?;
         std::thread::sleep(BEAT);
     }
-    Ok(())
+    fleet.stop()
 }

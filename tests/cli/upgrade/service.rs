@@ -6,7 +6,7 @@ use serde_json::Value;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::Duration;
 
 /// `suki-opt run --http` with durable processes.
@@ -48,12 +48,13 @@ impl Service {
     }
 
     /// Ends it, so that all of its processes end as well.
-    pub fn end(mut self, signal: &str) {
+    pub fn end(mut self, signal: &str) -> ExitStatus {
         let killed = Command::new("kill").args([signal, &self.run.id().to_string()]).status();
         assert!(killed.expect("there is a kill").success());
-        self.run.wait().expect("it is ours");
+        let status = self.run.wait().expect("it is ours");
         wait_until("the end of all processes", || processes(&self.runs).is_empty());
         let _ = std::fs::remove_dir_all(&self.runs);
+        status
     }
 }
 

@@ -3,6 +3,7 @@
 
 use super::{Fleet, end_together};
 use crate::cmd::run::folder::Folder;
+use crate::cmd::run::restart::Restarts;
 use crate::cmd::run::signals::Asked;
 use crate::problem::Problem;
 use std::path::PathBuf;
@@ -57,6 +58,7 @@ impl Fleet {
         })?;
         for (at, program) in family.iter().zip(programs) {
             self.processes[*at].start.program.clone_from(program);
+            self.processes[*at].restarts = Restarts::default();
             self.processes[*at].start_again(folder)?;
         }
         self.wait_until_ready(folder, asked)

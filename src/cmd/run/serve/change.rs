@@ -62,13 +62,13 @@ fn all_at_once(
     missing: &MissingStreams,
     successor: Successor<'_>,
 ) -> Result<Succession, Problem> {
-    let Successor { manifest, folder, asked, .. } = successor;
+    let Successor { manifest, folder, asked, ui } = successor;
     if let Some(gateway) = &mut gateway {
         // It answers what it has. Whoever calls from now on waits for the next one.
         gateway.end();
     }
     fleet.withdraw(folder);
-    fleet.pause();
+    fleet.pause(ui);
     let done = upgrade::succeed(&folder.data(), missing, successor);
     let changed = done.as_ref().is_ok_and(Succession::is_possible).then_some(manifest);
     fleet.resume(changed, folder, asked)?;

@@ -2,9 +2,11 @@
 
 use crate::cmd::compiled;
 use crate::cmd::read::reason;
-use crate::cmd::run::child::{Panics, Started, words};
+use crate::cmd::run::child::Started;
 use crate::cmd::run::folder::Folder;
+use crate::cmd::run::restart::{Next, Restarts, was_killed};
 use crate::problem::Problem;
+use crate::ui::Ui;
 use rustix::net::{SendAncillaryBuffer, SendAncillaryMessage, SendFlags, sendmsg};
 use std::io::{self, BufRead, BufReader, IoSlice};
 use std::mem::MaybeUninit;
@@ -32,7 +34,7 @@ pub struct Gateway {
     started: Started,
     /// Its standard input: it ends when this is closed.
     _input: UnixStream,
-    panics: Panics,
+    restarts: Restarts,
 }
 
 /// The name of its program.
@@ -54,16 +56,26 @@ impl Gateway {
         })?;
         let program = folder.program(&program(manifest));
         let (started, input, url) = answering(&listener, &program, folder, meanwhile)?;
-        Ok((Gateway { listener, program, started, _input: input, panics: Panics::default() }, url))
+        let mut restarts = Restarts::default();
+        restarts.has_served = true;
+        Ok((Gateway { listener, program, started, _input: input, restarts }, url))
     }
 
-    /// Starts it again if it was killed.
-    pub fn keep(&mut self, folder: &Folder) -> Result<(), Problem> {
-        let Some(status) = self.started.ended() else { return Ok(()) };
-        if !self.panics.may_go_on(status) {
-            return Err(failed(&self.started, &words(status)));
+    /// Restarts it if it has ended. It fails by itself while the processes are away for long.
+    pub fn keep(&mut self, folder: &Folder, ui: &Ui) -> Result<(), Problem> {
+        let mut notices = Vec::new();
+        match self.restarts.next(&mut self.started, &mut notices) {
+            Next::Wait => {}
+            Next::GiveUp => return Err(failed(&self.started, "cannot continue")),
+            Next::Restart => {
+                // After an error there is another attempt.
+                if let Ok(started) = spawned(&self.listener, &self.program, folder, "/again", Stdio::null()) {
+                    (self.started, self._input) = started;
+                    self.restarts.started();
+                }
+            }
         }
-        (self.started, self._input) = spawned(&self.listener, &self.program, folder, "/again", Stdio::null())?;
+        notices.iter().for_each(|notice| ui.warning(&notice.message, notice.help));
         Ok(())
     }
 
@@ -103,6 +115,9 @@ fn answering(
         std::thread::sleep(MOMENT);
     }
     let url = said.join().ok().flatten().unwrap_or_default();
+    if url.is_empty() && started.child.wait().is_ok_and(was_killed) {
+        return answering(listener, program, folder, meanwhile);
+    }
     if url.is_empty() { Err(failed(&started, "did not start")) } else { Ok((started, input, url.trim().to_string())) }
 }
 

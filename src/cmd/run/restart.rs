@@ -1,0 +1,166 @@
+//! The restart policy for durable processes and the gateway.
+//!
+//! A killed process restarts at once. One that fails by itself restarts after a delay that doubles while the cause stays the same,
+//! because a full disk or a held message can be put right while the other processes continue. A failure ends the run only if the
+//! process has never served, or if a program or file that it needs is unusable.
+
+use super::child::{Started, words};
+use crate::cmd::quarantine;
+use rustix::process::Signal;
+use std::os::unix::process::ExitStatusExt;
+use std::process::ExitStatus;
+use std::time::{Duration, Instant};
+
+/// The first and the longest delay before a restart.
+const DELAYS: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(2));
+/// The uptime after which a failure counts as a new one.
+const HEALTHY: Duration = Duration::from_secs(10);
+/// How often a crash may repeat before it ends the run, where it does so. The quarantine needs two restarts.
+const REPEATS_MAX: u32 = 2;
+
+/// The next step for a process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Next {
+    /// It runs, or its delay has not passed.
+    Wait,
+    /// It should be started now.
+    Restart,
+    /// The run should end with its error.
+    GiveUp,
+}
+
+/// A warning about a failure that the run outlives.
+pub struct Notice {
+    pub message: String,
+    pub help: &'static str,
+}
+
+/// The recent failures of one process.
+#[derive(Debug, Default)]
+pub struct Restarts {
+    /// Whether this program has ever been ready.
+    pub has_served: bool,
+    /// The cause of the last failure, and how often it has repeated.
+    cause: String,
+    repeats: u32,
+    /// When the process that has ended is restarted.
+    due: Option<Instant>,
+    /// Whether it has last ended by saving a message.
+    is_quarantined: bool,
+}
+
+/// Whether a process has ended by a panic or another fault of its own code.
+pub fn has_crashed(status: ExitStatus) -> bool {
+    let faults = [Signal::ABORT, Signal::SEGV, Signal::BUS, Signal::ILL].map(Signal::as_raw);
+    status.signal().is_some_and(|signal| faults.contains(&signal)) || status.code() == Some(quarantine::EXIT_CODE)
+}
+
+/// Whether something else has ended a process.
+pub fn was_killed(status: ExitStatus) -> bool {
+    status.signal().is_some() && !has_crashed(status)
+}
+
+impl Restarts {
+    /// Decides what to do about `process`, and adds a notice for each new cause of failure.
+    pub fn next(&mut self, process: &mut Started, notices: &mut Vec<Notice>) -> Next {
+        let Some(status) = process.ended() else { return Next::Wait };
+        if self.due.is_none() && !was_killed(status) && !status.success() {
+            let cause = format!("{}: {}", words(status), process.cause());
+            let is_repeated = cause == self.cause && process.age() < HEALTHY;
+            (self.cause, self.repeats) = (cause, if is_repeated { self.repeats + 1 } else { 0 });
+            self.is_quarantined = status.code() == Some(quarantine::EXIT_CODE);
+            if self.is_fatal(process, status) {
+                return Next::GiveUp;
+            }
+            if self.repeats == 0 {
+                let help = match self.is_quarantined {
+                    true => "it restarts; `suki-opt quarantine list DIR` shows the message, and whether it is held",
+                    false => "it restarts until the cause is gone, and the other processes continue",
+                };
+                notices.push(Notice { message: format!("{} {}", process.name, self.cause), help });
+            }
+            self.due = Some(Instant::now() + (DELAYS.0 * 2_u32.pow(self.repeats.min(8))).min(DELAYS.1));
+        }
+        if self.due.is_some_and(|due| Instant::now() < due) {
+            return Next::Wait;
+        }
+        // This delay applies if the process cannot even be started.
+        self.due = Some(Instant::now() + DELAYS.1);
+        Next::Restart
+    }
+
+    /// Records that the process has been started.
+    pub fn started(&mut self) {
+        self.due = None;
+    }
+
+    /// Whether a message may keep the process from getting ready.
+    pub fn is_quarantined(&self) -> bool {
+        self.is_quarantined
+    }
+
+    fn is_fatal(&self, process: &Started, status: ExitStatus) -> bool {
+        if self.is_quarantined {
+            return false;
+        }
+        let lacks_space = ["No space left", "quota exceeded"].iter().any(|words| self.cause.contains(words));
+        let is_refused = process.refusal().is_some() && !lacks_space;
+        match has_crashed(status) {
+            true => self.repeats >= REPEATS_MAX && (is_refused || !self.has_served),
+            false => !self.has_served,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::process::Command;
+
+    /// Runs a shell script as a process that is restarted `rounds` times at most. Returns the restarts and the notices.
+    fn supervise(name: &str, script: &str, has_served: bool, rounds: usize) -> (usize, usize) {
+        let log = std::env::temp_dir().join(format!("suki-restart-{}-{name}", std::process::id()));
+        let (mut restarts, mut notices) = (Restarts { has_served, ..Restarts::default() }, Vec::new());
+        let mut survives = || {
+            let mut command = Command::new("sh");
+            command.args(["-c", &format!("ulimit -c 0; {script}")]);
+            let mut process = Started::new(name.into(), command, log.clone()).expect("there is a shell");
+            restarts.started();
+            loop {
+                match restarts.next(&mut process, &mut notices) {
+                    Next::Wait => std::thread::sleep(Duration::from_millis(2)),
+                    next => return next == Next::Restart,
+                }
+            }
+        };
+        let count = (0..rounds).take_while(|_| survives()).count();
+        std::fs::remove_file(log).expect("it is ours");
+        (count, notices.len())
+    }
+
+    #[test]
+    fn killed_processes_always_restart() {
+        assert_eq!(supervise("killed", "kill -9 $$", false, 20), (20, 0));
+    }
+
+    #[test]
+    fn a_full_disk_ends_the_run_only_at_its_start() {
+        let script = "echo No space left on device >&2; exit 1";
+        assert_eq!(supervise("full", script, true, 4), (4, 1));
+        assert_eq!(supervise("full", script, false, 4), (0, 0));
+    }
+
+    #[test]
+    fn a_held_message_never_ends_the_run() {
+        assert_eq!(supervise("held", "exit 6", false, 4), (4, 1));
+    }
+
+    #[test]
+    fn an_unusable_file_ends_the_run_unless_the_disk_is_full() {
+        let script = |why: &str| {
+            format!(r#"echo '{{"event":"panic","why":"{why}","at":"connectors/src/sink.rs:1:1"}}' >&2; kill -ABRT $$"#)
+        };
+        assert_eq!(supervise("sink", &script("Permission denied"), true, 4), (2, 1));
+        assert_eq!(supervise("sink", &script("No space left on device"), true, 4), (4, 1));
+    }
+}
