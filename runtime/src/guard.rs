@@ -27,6 +27,12 @@ const DRAINING: &str = "SUKI_DRAINING";
 
 thread_local! {
     static IS_SUSPENDED: Cell<bool> = const { Cell::new(false) };
+    static HAS_FIRED: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Whether a guard has panicked on this thread. The plan is at fault then, and not the message that was being handled.
+pub(crate) fn has_fired() -> bool {
+    HAS_FIRED.get()
 }
 
 /// Suspends the guards of this thread if the process only `replays` turns for a snapshot, or is being drained.
@@ -119,8 +125,11 @@ impl Guard {
     #[cold]
     #[inline(never)]
     fn violated(&self, cause: Arguments<'_>) {
-        assert!(
-            IS_SUSPENDED.get(),
+        if IS_SUSPENDED.get() {
+            return;
+        }
+        HAS_FIRED.set(true);
+        panic!(
             "wrong plan: {} must not be split like this: {cause}. Running the original program with `--plan source` is safe \
              (`--as-written` for a program in Rust). If suki-opt made this plan, please report it",
             self.stream

@@ -29,6 +29,10 @@ pub fn install_panic_hook(name: String) {
             fields.push(("backtrace", &backtrace));
         }
         log.line(Level::Warn, "panic", &fields);
+        // Skipping the message would let a wrong plan continue.
+        if crate::guard::has_fired() {
+            std::process::abort();
+        }
         // A missing program or a full disk is not the fault of a message.
         let is_to_blame = !poison::is_external();
         if let Some((id, is_skipped)) = quarantine::blame(why, &at, is_to_blame).filter(|_| is_to_blame) {
