@@ -1,7 +1,7 @@
 //! What is needed to run a program: the operators whose results are used, in an order in which they can run, and its processes,
 //! messages, timers and logs. Their positions are their numbers, whoever runs the program.
 
-use crate::check::{joins_that_free, quorums_that_free};
+use crate::check::operators_that_free;
 use crate::delivery::Delivery;
 use crate::{AffinityKind, Kind, LocationId, LocationKind, Op, OperatorId, Program, Stream};
 
@@ -41,12 +41,10 @@ impl Dataflow {
         }
         let mut order = inputs_first(program, |op| !is_later(op));
         order.retain(|id| live[id.index()]);
-        let mut frees = joins_that_free(program);
+        let mut frees = operators_that_free(program);
         // Elements that are unique in a tick may be repeated in the next.
-        program.operator_ids().for_each(|id| frees[id.index()] &= streams[id.index()].clock.is_none());
-        if program.operators.iter().any(|operator| matches!(operator.op, Op::Quorum { .. })) {
-            frees.iter_mut().zip(quorums_that_free(program)).for_each(|(frees, quorum)| *frees |= quorum);
-        }
+        let joins = program.operator_ids().filter(|id| matches!(program.operator(*id).op, Op::Join { .. }));
+        joins.for_each(|id| frees[id.index()] &= streams[id.index()].clock.is_none());
         Self { order, edges, frees }
     }
 }

@@ -191,16 +191,18 @@ fn comes_back(graph: &Graph, id: OperatorId) -> bool {
     false
 }
 
-/// By operator: whether it is a join that frees a pair when it matches, since no other can come with its key.
-pub fn joins_that_free(program: &Program) -> Vec<bool> {
-    by_operator(program, |Known { graph, keys, .. }, id| {
-        matches!(graph.op(id).op, Op::Join { .. }) && graph.inputs(id).take(2).all(|side| keys.are_unique(side, "0"))
-    })
+fn join_frees(Known { graph, keys, .. }: &Known, id: OperatorId) -> bool {
+    matches!(graph.op(id).op, Op::Join { .. }) && graph.inputs(id).take(2).all(|side| keys.are_unique(side, "0"))
 }
 
-/// By operator: whether it is a quorum that frees a key once all members have voted for it.
-pub fn quorums_that_free(program: &Program) -> Vec<bool> {
-    by_operator(program, quorum_frees)
+/// By operator: whether it is a join that frees a pair when it matches, since no other can come with its key.
+pub fn joins_that_free(program: &Program) -> Vec<bool> {
+    by_operator(program, join_frees)
+}
+
+/// By operator: whether it is a join that frees its pairs, or a quorum that frees a key once all members have voted for it.
+pub fn operators_that_free(program: &Program) -> Vec<bool> {
+    by_operator(program, |known, id| join_frees(known, id) || quorum_frees(known, id))
 }
 
 /// By operator: whether it remembers all that comes, or all keys, for ever. That of `unique` is what it is for; of others there

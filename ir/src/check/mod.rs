@@ -50,7 +50,7 @@ pub mod vocabulary;
 mod workload;
 
 use crate::{Diagnostic, Program};
-pub use bound::{joins_that_free, keeps_all, quorums_that_free};
+pub use bound::{joins_that_free, keeps_all, operators_that_free};
 pub use closed::{Closedness, closedness, is_determined};
 pub use closure::{result_type, stage_type};
 pub use constant::constants;

@@ -12,7 +12,7 @@ use egg::Id;
 use rustc_hash::FxHashMap;
 use std::rc::Rc;
 use suki_ir::check::transparency::{Cause, Opaque};
-use suki_ir::check::{Closedness, Memo, Transparency, Vocabulary, closedness, joins_that_free, stage_type};
+use suki_ir::check::{Closedness, Memo, Transparency, Vocabulary, closedness, operators_that_free, stage_type};
 use suki_ir::{Fact, Kind, LocationId, Op, OperatorId, Program, Stream, Ty, is_enumerate};
 use suki_subset::{Passed, Reader};
 
@@ -23,7 +23,7 @@ pub struct Constraints {
     pub closedness: Closedness,
     /// Whether a plan computes it once only. Each copy of an open stream would have its type inferred from its own readers.
     pub is_single: bool,
-    /// Whether a join frees its pairs because of a fact that is stated of this stream.
+    /// Whether a join or a quorum frees its state because of a fact that is stated of this stream.
     pub has_needed_fact: bool,
     /// Whether it is the result of a join that frees each pair.
     pub frees_pairs: bool,
@@ -51,20 +51,20 @@ pub(super) fn constraints(program: &Program, vocabulary: &Vocabulary, conditions
             found.is_single = closedness == Closedness::Open && readers.len() > 1;
         }
     }
-    let has_join = program.operators.iter().any(|operator| matches!(operator.op, Op::Join { .. }));
-    if has_join && conditions.hold(Condition::StateIsFreed) {
-        let frees = joins_that_free(program);
+    let may_free = program.operators.iter().any(|operator| matches!(operator.op, Op::Join { .. } | Op::Quorum { .. }));
+    if may_free && conditions.hold(Condition::StateIsFreed) {
+        let frees = operators_that_free(program);
         let mut open: Vec<OperatorId> = program.operator_ids().filter(|id| frees[id.index()]).collect();
         let mut is_upstream = vec![false; found.len()];
         while let Some(id) = open.pop() {
             if !std::mem::replace(&mut is_upstream[id.index()], true) {
                 let operator = program.operator(id);
                 found[id.index()].has_needed_fact = operator.facts.iter().any(is_key);
-                found[id.index()].frees_pairs = frees[id.index()];
+                found[id.index()].frees_pairs = frees[id.index()] && matches!(operator.op, Op::Join { .. });
                 // No key of the inputs is known of the result of these.
                 let forgets = matches!(operator.op, Op::Union | Op::FlatMap(_) | Op::Quorum { .. } | Op::Scan { .. })
                     || operator.op.kind() == Kind::Aggregate;
-                if !forgets || is_enumerate(&operator.op) {
+                if !forgets || frees[id.index()] || is_enumerate(&operator.op) {
                     open.extend(&operator.inputs);
                 }
             }
@@ -78,7 +78,7 @@ fn is_key(fact: &Fact) -> bool {
     matches!(fact, Fact::Unique(_) | Fact::Fd { .. })
 }
 
-/// Releases the facts without which the same joins free their pairs, the latest first. Each attempt infers the program again.
+/// Releases the facts without which the same operators free their state, the latest first. Each attempt infers the program again.
 fn release_implied_facts(program: &Program, frees: &[bool], found: &mut [Constraints]) {
     // No rule bypasses a hop from clients.
     let is_inner = |at: &usize| {
@@ -88,7 +88,7 @@ fn release_implied_facts(program: &Program, frees: &[bool], found: &mut [Constra
     let mut without = program.clone();
     for at in stated.into_iter().take(IMPLIED_FACTS_MAX) {
         without.operators[at].facts.retain(|fact| !is_key(fact));
-        if joins_that_free(&without) == frees {
+        if operators_that_free(&without) == frees {
             found[at].has_needed_fact = false;
         } else {
             without.operators[at].facts.clone_from(&program.operators[at].facts);

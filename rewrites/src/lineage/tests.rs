@@ -340,8 +340,11 @@ fn items_that_hide_what_closures_do() {
 
 #[test]
 fn computed_keys() {
-    let memo = memo(&format!("{FUNCTIONS} enum Event {{ Put(u64, u64), Get(u64), Beat }} const SHARDS: u64 = 7;"));
-    let check = |f: &str, expect: bool| assert_eq!(memo.is_followed(&closure(f)), expect, "{f}");
+    let items = format!("{FUNCTIONS} enum Event {{ Put(u64, u64), Get(u64), Beat }} const SHARDS: u64 = 7;");
+    let functions = super::Functions::of(&suki_ir::parse(&items).0);
+    let check = |f: &str, expect: bool| {
+        assert_eq!(super::computed::is_followed(&functions, &closure(f).closure()), expect, "{f}")
+    };
     check("|(_, add)| add.counter % SHARDS", true);
     check("|(_, add)| of(add) % 16 + 1", true);
     check("|x| match x { Event::Put(k, _) | Event::Get(k) => *k, Event::Beat => 0 }", true);

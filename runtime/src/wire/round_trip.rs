@@ -32,6 +32,7 @@ mod tests {
     use super::*;
 
     #[derive(Debug, Serialize, serde::Deserialize)]
+    #[allow(dead_code, reason = "the check compares `Debug` texts")]
     struct Visit {
         page: u64,
         #[serde(skip)]

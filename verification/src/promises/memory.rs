@@ -1,4 +1,4 @@
-//! A join that frees its pairs in the source frees them in the plan.
+//! A join or a quorum that frees its state in the source frees it in the plan.
 //!
 //! Such a join drops both elements when they meet, since their key is unique on both sides. An element whose partner is filtered
 //! out, or is at another part, stays forever.
@@ -8,12 +8,16 @@ use crate::kernel::terms::TermId;
 use crate::refusal::Refusal;
 use rustc_hash::{FxHashMap, FxHashSet};
 use suki_ir::Op;
-use suki_ir::check::joins_that_free;
+use suki_ir::check::operators_that_free;
 use suki_rewrites::{Distribution, Logical};
+
+fn may_free(op: &Op) -> bool {
+    matches!(op, Op::Join { .. } | Op::Quorum { .. })
+}
 
 impl Compared<'_> {
     pub(super) fn check_memory(&self) -> Vec<Refusal> {
-        let freeing = self.freeing_joins();
+        let freeing = self.freeing();
         if freeing.is_empty() {
             return Vec::new();
         }
@@ -24,28 +28,28 @@ impl Compared<'_> {
             }
         }
         let plan = self.plan.view.program;
-        let frees = joins_that_free(plan);
+        let frees = operators_that_free(plan);
         for id in plan.operator_ids().filter(|id| freeing.contains(&self.plan.classes[id.index()])) {
             let operator = plan.operator(id);
             let is_replicated = |input: &suki_ir::OperatorId| {
                 let claim = self.certificate.placements.get(input.index()).map(|placed| &placed.distribution);
                 claim == Some(&Distribution::Replicated)
             };
-            if !matches!(operator.op, Op::Join { .. }) {
+            if !may_free(&operator.op) {
                 continue;
             } else if operator.inputs.iter().take(2).any(is_replicated) {
                 refusals.push(self.misplaced(id, "parts would keep replicated elements that the source frees".into()));
             } else if !frees[id.index()] {
-                refusals.push(self.plan.refusal(id, "lacks the facts by which the source's join frees its pairs"));
+                refusals.push(self.plan.refusal(id, "lacks the facts by which the source frees its state"));
             }
         }
         refusals
     }
 
-    /// Returns the classes of the source's joins that free their pairs, and of the projections of these joins.
-    fn freeing_joins(&self) -> FxHashSet<TermId> {
+    /// Returns the classes of the source's operators that free their state, and of the projections of these joins.
+    fn freeing(&self) -> FxHashSet<TermId> {
         let source = self.source.view.program;
-        if !source.operators.iter().any(|operator| matches!(operator.op, Op::Join { .. })) {
+        if !source.operators.iter().any(|operator| may_free(&operator.op)) {
             return FxHashSet::default();
         }
         let mut related: FxHashMap<TermId, Vec<TermId>> = FxHashMap::default();
@@ -55,7 +59,7 @@ impl Compared<'_> {
                 related.entry(right).or_default().push(left);
             }
         }
-        let frees = joins_that_free(source).into_iter().zip(&self.source.classes);
+        let frees = operators_that_free(source).into_iter().zip(&self.source.classes);
         let mut open: Vec<TermId> = frees.filter_map(|(frees, class)| frees.then_some(*class)).collect();
         let mut found = FxHashSet::default();
         while let Some(class) = open.pop() {

@@ -151,6 +151,13 @@ fn a_plan_frees_what_the_source_frees() {
     };
     let replicated = "helper h of a[2]; let some = left.exchange(h, |x| x.0.clone()); let all = right.replicate(h);
         let found = some.join(all); let pairs = found.gather(a);";
+    let voted = |fact: &str| {
+        format!(
+            "struct Order {{ id: u64 }} process a; cluster m[3]; external c; {fact} let orders = c.input::<Order>(\"in\").send(a);
+            let agreed = orders.map(|(client, order)| (client, order.id)).broadcast(m).send(a).quorum(|vote| *vote, 3);
+            c.output(\"out\", agreed);"
+        )
+    };
     let spread = [("some", by("0")), ("all", Distribution::Replicated), ("found", Distribution::Any)];
     all_refused(vec![
         (
@@ -159,6 +166,7 @@ fn a_plan_frees_what_the_source_frees() {
             "would keep the partners of dropped elements forever",
         ),
         ("a lost fact", Case::new(&joined(unique, plain), &joined("", plain), &[]), "lacks the facts"),
+        ("a quorum's lost fact", Case::new(&voted(unique), &voted(""), &[]), "lacks the facts"),
         (
             "a replicated side",
             Case::new(&joined(unique, plain), &joined(unique, replicated), &spread),

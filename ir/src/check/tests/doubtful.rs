@@ -88,7 +88,7 @@ fn a_quorum_of_all_frees_only_keys_that_cannot_be_noticed_twice() {
         let again = "requests.map(|(_, r)| r.key).broadcast(members).send(leader)";
         let (program, errors) = crate::parse(&format!("{}let again = {again}; {text}", super::PRELUDE));
         assert_eq!(errors, []);
-        crate::check::quorums_that_free(&program).contains(&true)
+        crate::check::operators_that_free(&program) != crate::check::joins_that_free(&program)
     };
     let joined = "again.quorum(|key| *key, 3).map(|key| (key, ()))";
     assert!(frees("let _x = votes.quorum(|v| v.id, 3);"));
