@@ -67,7 +67,7 @@ mod tests {
         let named = advice("let y = x.map(|(c, _)| (c, 3)); let z = y.filter(|_| true);");
         assert_eq!(named.as_deref(), Some("`let y: (ClientId, _) = ..`, with a type for each `_`"));
         let chained = advice("let y = x.map(|(c, _)| (c, 3)).union(x);");
-        assert_eq!(chained.as_deref(), Some("`let name: (ClientId, u64) = ..` for the result of `map` in `y`"));
+        assert_eq!(chained.as_deref(), Some("`let name: (ClientId, u64) = ..` for the result of `map` in `let y`"));
         assert_eq!(advice("let y = x.map(|(c, _)| (c, 3u8));"), None);
     }
 

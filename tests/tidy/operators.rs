@@ -56,7 +56,7 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
         "They choose the words of a message, or warn.",
         &[
             "ir/src/check/bound.rs::ignores_copies",
-            "ir/src/check/bound.rs::joins_that_free",
+            "ir/src/check/bound.rs::join_frees",
             "ir/src/check/bound.rs::keeps_all",
             "ir/src/check/bound.rs::unbounded",
             "ir/src/check/expect.rs::at_clients",

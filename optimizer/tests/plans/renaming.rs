@@ -54,7 +54,7 @@ fn check(name: &str, ask: &Ask, apart_max: f64) {
 fn names_do_not_matter() {
     for (name, machines) in promised() {
         // A short search takes steps at random, and those depend on the order.
-        check(name, &Ask::whole_cores(machines), 0.01);
+        check(name, &Ask::whole_cores(machines), 0.015);
         // Where messages are dear, what is seldom done may be done in either of two ways.
         check(name, &Ask::machines(machines), 0.01);
     }

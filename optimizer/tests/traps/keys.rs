@@ -91,3 +91,22 @@ pub fn traps() -> Vec<Trap> {
         },
     ]
 }
+
+/// The printed key omits dereferences and inlines constants, so rustc would reject these plans.
+#[test]
+fn a_key_that_would_not_compile_is_not_offered() {
+    let is_split = |element: &str, key: &str| {
+        let text = format!(
+            "use std::collections::BTreeMap; fn shifted(a: u64, by: u32) -> u64 {{ a >> by }}
+            fn first(a: &str, b: &str) -> String {{ a.replace(b, \"\") }} process s; external c;
+            let counts: (ClientId, u64) = c.input::<{element}>(\"in\").send(s).arrival_order().scan(|| BTreeMap::new(),
+                #[cost_ns(50_000)] |t, (c, (a, b)), out| {{ t.insert({key}, 1u8); out.push((c, 1u64)); }}).unordered();
+            c.output(\"out\", counts);"
+        );
+        crate::support::plan::gain(&crate::support::plan::Ask::machines(4).of(&text)) > 2.0
+    };
+    assert!(is_split("(u64, u64)", "shifted(a, 3)"));
+    assert!(!is_split("(u64, u64)", "shifted(a, 70)"));
+    assert!(!is_split("(Box<u64>, u64)", "*a % 3"));
+    assert!(!is_split("(String, String)", "first(&a, &b)"));
+}

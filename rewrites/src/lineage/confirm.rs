@@ -7,7 +7,7 @@ use super::{Known, Memo};
 use crate::Key;
 use std::rc::Rc;
 use suki_ir::{Closure, Op, Ty};
-use suki_subset::{Passed, Reader, Subset, Unknown, Value};
+use suki_subset::{Passed, Reader, Subset, Type, Unknown, Value};
 
 /// The subset of one program, with its answers so far.
 #[derive(Clone, Debug, Default)]
@@ -44,6 +44,35 @@ fn output(reader: &Reader<'_>, input: Value, stage: &Op) -> Option<Value> {
         Op::Values => input.field("1"),
         _ => return None,
     })
+}
+
+/// Returns whether the key that [`super::Entries`] prints for `value` compiles. That text clones each field and omits every `&`, `*`
+/// and coercion, and its inlined constants are visible to rustc's overflow lint.
+fn compiles(reader: &Reader<'_>, value: &Value) -> bool {
+    let is_boxed = |operand: &Value| matches!(reader.type_of(operand), Type::Ref(_));
+    let is_number =
+        |operand: &Value| matches!(reader.type_of(operand), Type::Int(_) | Type::Float(_) | Type::Bool | Type::Char);
+    let is_constant = |operand: &Value| matches!(operand, Value::Operation(_, _, none) if none.is_empty());
+    let literal =
+        |operand: &Value| if let Value::Operation(text, ..) = operand { text.parse::<u128>().ok() } else { None };
+    let fits = match value {
+        Value::Is(subject, _) | Value::Payload(subject, ..) => !is_boxed(subject),
+        Value::Operation(_, _, operands) if operands.iter().any(is_boxed) => false,
+        Value::Operation(name, _, operands) if name.starts_with('.') => {
+            operands.iter().skip(1).all(|argument| is_number(argument) || is_constant(argument))
+        }
+        Value::Operation(name, ty, operands) if operands.len() == 2 && !name.starts_with(char::is_alphabetic) => {
+            let bits = ty.to_string().get(1..).and_then(|bits| bits.parse().ok()).unwrap_or(64);
+            let overflows = match name.as_str() {
+                "<<" | ">>" => literal(&operands[1]).is_some_and(|amount| amount >= bits),
+                "+" | "-" | "*" => operands.iter().all(|operand| literal(operand).is_some()),
+                _ => false,
+            };
+            operands.iter().all(is_number) && !overflows
+        }
+        _ => true,
+    };
+    fits && value.parts().into_iter().all(|part| compiles(reader, part))
 }
 
 impl Memo {
@@ -95,12 +124,13 @@ impl Memo {
         after.is_known() && after == apply(&reader, before, &Value::Element)
     }
 
-    /// Returns whether elements with different values of `key` access different entries of a scan's state.
+    /// Returns whether elements with different values of `key` access different entries of a scan's state, and the key compiles.
     pub(crate) fn separates(&self, key: &Key, init: &Closure, step: &Closure, element: &Ty) -> bool {
         self.confirmed.splits.get(&(init.clone(), step.clone(), element.clone(), key.clone()), || {
             let reader = self.subset().over(element);
             let accesses = reader.accesses(init.text(), step.text());
-            accesses.and_then(|accesses| accesses.are_separated_by(&apply(&reader, key, &Value::Element))).is_ok()
+            let value = apply(&reader, key, &Value::Element);
+            compiles(&reader, &value) && accesses.and_then(|accesses| accesses.are_separated_by(&value)).is_ok()
         })
     }
 

@@ -84,7 +84,10 @@ impl Items {
             }
         }
         all.iter().for_each(|item| items.define(item));
-        items.numbers = suki_ir::check::constants(&all).into_iter().collect();
+        // The evaluator of constants ignores casts, so only those that lose nothing may reach it.
+        let is_exact = |item: &&syn::Item| matches!(item, syn::Item::Const(constant) if !may_truncate(&constant.expr));
+        let exact: Vec<&syn::Item> = all.iter().copied().filter(is_exact).collect();
+        items.numbers = suki_ir::check::constants(&exact).into_iter().collect();
         items
     }
 
@@ -229,6 +232,11 @@ impl Items {
         self.methods.contains(name)
     }
 
+    /// Returns whether dropping a value of a type runs an `impl Drop` of the program for that very type.
+    pub fn has_drop(&self, ty: &Type) -> bool {
+        matches!(ty, Type::Own(name) if self.data.get(name).is_some_and(|data| data.trait_methods.contains("drop")))
+    }
+
     /// Returns the type that a constructor builds, and the constructor's fields.
     pub fn constructor(&self, path: &str) -> Option<(Type, &Fields)> {
         let of = path.split("::").next()?;
@@ -352,6 +360,20 @@ fn has_nested_impl(tokens: TokenStream, in_braces: bool) -> bool {
             _ => false,
         }
     })
+}
+
+/// Returns whether a constant expression may have a cast to a type that does not hold every `u64`.
+fn may_truncate(expr: &syn::Expr) -> bool {
+    match expr {
+        syn::Expr::Lit(_) | syn::Expr::Path(_) => false,
+        syn::Expr::Paren(inner) => may_truncate(&inner.expr),
+        syn::Expr::Binary(binary) => may_truncate(&binary.left) || may_truncate(&binary.right),
+        syn::Expr::Cast(cast) => {
+            let is_wide = |ty: &syn::TypePath| ["u64", "u128", "usize"].iter().any(|wide| ty.path.is_ident(wide));
+            !matches!(&*cast.ty, syn::Type::Path(ty) if is_wide(ty)) || may_truncate(&cast.expr)
+        }
+        _ => true,
+    }
 }
 
 fn attributes(fields: &syn::Fields) -> impl Iterator<Item = &syn::Attribute> {

@@ -102,7 +102,8 @@ pub struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    fn type_of(&self, value: &Value) -> Type {
+    /// Returns the type of a value.
+    pub fn type_of(&self, value: &Value) -> Type {
         self.subset.items.type_of(value, &self.element)
     }
 

@@ -48,6 +48,7 @@ pub(crate) const DEREF: Cause = Cause("may call an `impl Deref`", "name the fiel
 pub(crate) const EARLY_EXIT: Cause =
     Cause("leaves the function early", "use `if` or `match` with a value in each branch");
 pub(crate) const MAY_PANIC: Cause = Cause("may panic", "use a `checked_` method or `get`, with `unwrap_or`");
+pub(crate) const DROPS: Cause = Cause("has an `impl Drop`, which may panic", "use a type without one");
 pub(crate) const MAY_OVERFLOW: Cause = Cause("may overflow", "use a `wrapping_` or `saturating_` method");
 pub(crate) const MAY_NOT_END: Cause = Cause("may not end", "iterate over a collection or a constant range");
 pub(crate) const NO_KEY: Cause = Cause(

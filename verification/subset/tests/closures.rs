@@ -8,6 +8,9 @@ const ITEMS: &str = r#"
     const WIDTH: u64 = 60;
     const SHARDS: usize = 2 * 4;
     const MINUS: i64 = -1;
+    const ZERO: u64 = 256u64 as u8 as u64;
+    struct Loud { n: u64 }
+    impl Drop for Loud { fn drop(&mut self) { panic!() } }
     type Key = u64;
     struct Id { raw: u64, low: u64 }
     impl std::ops::Deref for Id { type Target = u64; fn deref(&self) -> &u64 { &self.low } }
@@ -283,6 +286,10 @@ fn total_closures() {
     for body in [
         "x.a / x.b",
         "x.a % 0",
+        "x.a % ZERO",
+        "{ let _loud = Loud { n: 1 }; }",
+        "[x.id].into_iter().sum::<u64>()",
+        "[x.id].into_iter().collect::<Vec<u64>>()",
         "x.signed / MINUS",
         "x.a / (256 as u8) as u64",
         "bucket(x.a, x.b)",

@@ -160,6 +160,9 @@ impl<'a> Evaluator<'a> {
 
     /// Evaluates `Default::default()` for a type.
     fn default(&mut self, ty: &Type, at: &Expr) -> Evaluated {
+        if self.items.has_drop(ty) {
+            self.may_fail(unknown::DROPS, at);
+        }
         self.bounded(|this| {
             let value = match ty {
                 Type::Own(name) if this.items.function(&format!("{name}::default")).is_some() => {

@@ -127,11 +127,14 @@ impl<'a> Evaluator<'a> {
             Needs::Nothing | Needs::Overflow | Needs::Positive | Needs::Constant => true,
             Needs::Comparable => self.items.is_comparable(&item),
             Needs::Keys => self.items.is_key(&receiver.ty.argument(0)),
-            Needs::Number => free.is_scalar() && !free.is_open(),
+            // The program may implement `Sum` and `FromIterator` of a standard type for items of its own.
+            Needs::Number => free.is_scalar() && !free.is_open() && (name != "sum" || item.peeled().is_scalar()),
             Needs::Collection => match &free {
                 Type::Text => matches!(item.peeled(), Type::Text | Type::Char),
-                Type::Std(Container::Vec | Container::VecDeque, _) => true,
-                Type::Std(Container::BTreeSet, _) => self.items.is_key(&item),
+                Type::Std(Container::Vec | Container::VecDeque, of) => {
+                    of[0] == Type::Infer || (!item.has_other() && item.owned().fits(&of[0].owned()))
+                }
+                Type::Std(Container::BTreeSet, of) => self.items.is_key(&item) && item.owned().fits(&of[0].owned()),
                 _ => false,
             },
         };

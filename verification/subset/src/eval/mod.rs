@@ -156,7 +156,13 @@ impl<'a> Evaluator<'a> {
     fn expecting(&mut self, expr: &Expr, hint: &Type) -> Evaluated {
         self.bounded(|this| match this.place(expr)? {
             Some(place) => place.copied(expr),
-            None => this.compute(expr, hint),
+            None => {
+                let result = this.compute(expr, hint)?;
+                if this.items.has_drop(&result.ty) {
+                    this.may_fail(unknown::DROPS, expr);
+                }
+                Ok(result)
+            }
         })
     }
 
@@ -307,7 +313,7 @@ impl<'a> Evaluator<'a> {
         let Some((ty, declared)) = self.items.constructor(&name) else {
             given.iter().try_for_each(|(_, value)| self.value(value).map(drop))?;
             base.map(|base| self.outside_state(base)).transpose()?;
-            return Ok(Typed::unknown(unknown::UNLISTED, at, Type::Other));
+            return Ok(self.unlisted(unknown::UNLISTED, at));
         };
         let mut fields = Vec::new();
         for (field, value) in given {
