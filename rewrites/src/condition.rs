@@ -59,6 +59,10 @@ impl Condition {
     pub const DELIVERY: [Condition; 3] =
         [Condition::SenderOrder, Condition::WatermarkBehindData, Condition::ItemsFirst];
 
+    /// The conditions of the rule table that concern Rust. The Coq model has no types, encodings, panics or memory.
+    pub const OF_RUST: [Condition; 4] =
+        [Condition::ClosedTypes, Condition::TransparentTypes, Condition::StateIsFreed, Condition::TotalClosures];
+
     /// All conditions of the rule table.
     pub const ALL: [Condition; 19] = [
         Condition::StateInFamily,

@@ -16,8 +16,9 @@ pub(crate) const RULE: Rule = Rule {
     name: "combine-early",
     strength: Strength::Equal,
     statement: "combine(p(hop(x))) = combine(p(hop(combine(x))))",
-    condition: "combine is unique or merge, and p does no more than drop the sender's id; the hop is send or broadcast, \
-                not from clients, of a transparent type, and neither end recovers",
+    condition: "combine is unique; or it is merge, and p does no more than drop the sender's id; the hop is send or \
+                broadcast, not from clients, and neither end recovers; outside the theorem: the type is transparent, \
+                and p at most drops the sender's id",
     reason: "A receiver that removes copies, or merges all points, gets the same result if the senders did so before.",
     counter_example: "merge of how many are in a set: each of two sets of one has one, and their union has two.",
     theorem: "combine_early",

@@ -15,7 +15,8 @@ pub(crate) const RULE: Rule = Rule {
     strength: Strength::Equal,
     statement: "stateless(p, hop(x)) = hop(stateless(p, x))",
     condition: "the sender is a process, the hop is send or broadcast, every stage emits at most one element per \
-                input, no closure may panic or asks for its member's id, and the types before and after p are transparent",
+                input, and no closure asks for its member's id; outside the theorem: p cannot panic, and the types \
+                before and after p are transparent",
     reason: "A process sends its elements unchanged, and entering a fault domain commutes with operators that emit \
              at most one element per input: what arrived before the crash is a prefix either way.",
     counter_example: "flat_map(x -> [x, x]) moved to the sender: the receiver crashes between the two copies and \

@@ -12,7 +12,7 @@ pub(crate) const RULE: Rule = Rule {
     name: "stateless-before-union",
     strength: Strength::Equal,
     statement: "stateless(p, union(x, y)) = union(stateless(p, x), stateless(p, y))",
-    condition: "p, x and y are closed",
+    condition: "none; outside the theorem: p, x and y are closed",
     reason: "A stateless operator looks at one element at a time, wherever it comes from.",
     counter_example: "None for stateless operators; a unique before a union lets one copy through from each side.",
     theorem: "stateless_before_union",

@@ -12,7 +12,8 @@ pub(crate) const RULE: Rule = Rule {
     name: "unique-early",
     strength: Strength::Equal,
     statement: "unique(hop(x)) = hop(unique(x))",
-    condition: "the hop is send or broadcast, not from clients, of a transparent type, and neither end recovers",
+    condition: "the hop is send or broadcast, not from clients, and neither end recovers; outside the theorem: the \
+                type is transparent",
     reason: "What one sender sends arrives under one name, so copies of it are copies at either end.",
     counter_example: "A request that is asked again, since its receiver has crashed, is a copy to the sender only.",
     theorem: "unique_early",

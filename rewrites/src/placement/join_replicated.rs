@@ -11,7 +11,7 @@ pub(crate) const RULE: Rule = Rule {
     name: "implement-join-replicated",
     strength: Strength::Equal,
     statement: "at(L, any, join(x, y)) = join at L of at(L, any, x), at(L, replicated, y)",
-    condition: "one side is spread; the join does not free its pairs",
+    condition: "one side is spread; outside the theorem: the join does not free its pairs",
     reason: "Each left element is at one part and finds all its partners there.",
     counter_example: "Both sides replicated: every pair once for each part. Neither: pairs that never meet.",
     theorem: "implement_join_replicated",

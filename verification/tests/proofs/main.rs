@@ -13,14 +13,28 @@ use suki_rewrites::condition::Condition;
 use suki_rewrites::rule::rules;
 
 /// The table, as it is exported.
-fn table() -> Vec<Row> {
+fn exported() -> Vec<Row> {
     let json = serde_json::to_string(rules()).expect("export the rule table");
     serde_json::from_str(&json).expect("read the rule table")
 }
 
-fn conditions() -> Vec<String> {
-    let json = serde_json::to_string(&Condition::ALL).expect("export the conditions");
+/// The table without the further conditions that concern Rust, which only restrict a proved rule.
+fn table() -> Vec<Row> {
+    let (mut rows, of_rust) = (exported(), names(&Condition::OF_RUST));
+    for row in &mut rows {
+        row.conditions.retain(|condition| !of_rust.contains(condition));
+        row.condition.truncate(row.condition.find("; outside the theorem: ").unwrap_or(row.condition.len()));
+    }
+    rows
+}
+
+fn names(conditions: &[Condition]) -> Vec<String> {
+    let json = serde_json::to_string(conditions).expect("export the conditions");
     serde_json::from_str(&json).expect("read the conditions")
+}
+
+fn conditions() -> Vec<String> {
+    names(&Condition::ALL.into_iter().filter(|condition| !Condition::OF_RUST.contains(condition)).collect::<Vec<_>>())
 }
 
 fn folder() -> PathBuf {
