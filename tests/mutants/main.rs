@@ -5,6 +5,7 @@
 //! depend on are there already. Bugs of generated code are in the same table; `codegen/tests/simulation` switches them on.
 
 mod patch;
+mod planner;
 
 use patch::{Mutant, VARIABLE, all, with_bugs};
 use serde_json::Value;
@@ -106,7 +107,7 @@ fn build(mutants: &[Mutant]) -> BTreeMap<(String, String), PathBuf> {
 }
 
 fn is_here(mutant: &Mutant) -> bool {
-    CRATES.contains(&mutant.package())
+    CRATES.contains(&mutant.package()) && !mutant.test.starts_with(planner::TARGET)
 }
 
 fn target_and_test(mutant: &Mutant) -> (&str, &str) {

@@ -31,6 +31,10 @@ pub struct Mutant {
     replace: String,
     /// What sees it: a target of the crate, and a test in it.
     pub test: String,
+    /// For the differential campaign: skeletons or productions, each of which must show the bug.
+    #[serde(default)]
+    #[allow(dead_code, reason = "the tests of generated code share this file")]
+    pub only: Vec<String>,
 }
 
 impl Mutant {

@@ -1,0 +1,111 @@
+//! The differential campaign: generated programs are planned, and each plan is compiled and executed beside its source.
+//!
+//! A case fails if the plan has other outputs, panics where the source does not, does not compile, or retains more
+//! entries. It also fails if the certificate checker refuses a plan that the optimizer has offered.
+//!
+//! | module | role |
+//! | --- | --- |
+//! | `grammar`, `grammar/` | generates the text of a case from a seed |
+//! | `case` | adds the shared types, and hides what a program in Rust hides from the optimizer |
+//! | `lowering` | gets that text from the `suki` crate itself, for a sample of the cases |
+//! | `campaign` | plans the cases, and reports failures |
+//! | `translate`, `rustc`, `harness/` | compile hundreds of cases as one crate, and run them |
+//! | `coverage` | checks that the grammar is valid Rust, and covers the syntax of Rust |
+//!
+//! `SUKI_CASES=0..50000` replaces the fixed seeds. `SUKI_ONLY=NAME` keeps the cases that have a skeleton or a rare
+//! production of that name. `--nocapture` shows the figures.
+
+mod campaign;
+mod case;
+mod coverage;
+mod grammar;
+mod lowering;
+#[path = "harness/random.rs"]
+mod random;
+mod rustc;
+mod translate;
+
+use campaign::Report;
+use case::{Case, Language, Tier};
+
+/// Planning takes a quarter less time with it.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+/// The rules that no skeleton reaches, with the reason.
+const RULES_OUT_OF_REACH: [(&[&str], &str); 3] = [
+    (
+        &["split-by-key", "refer", "implement-persist", "implement-whole", "implement-running"],
+        "the harness makes each element a tick of its own, so it has no state in ticks and no running values",
+    ),
+    (&["split-log", "implement-inspect", "implement-cross-replicated"], "the harness lacks the operator"),
+    (&["fuse", "widen"], "the rule moves no closure and no element"),
+];
+
+/// Runs the cases of the first `count` seeds, and checks that at least `percent_min` of them have a plan to execute.
+fn check(tier: Tier, language: Language, count: u64, percent_min: usize) -> Option<Report> {
+    let seeds = std::env::var("SUKI_CASES").map_or(0..count, |text| {
+        let bounds = text.split_once("..").and_then(|(start, end)| Some(start.parse().ok()?..end.parse().ok()?));
+        bounds.expect("SUKI_CASES is a range such as 0..50000")
+    });
+    let is_whole = seeds.end - seeds.start >= count;
+    let cases = seeds.map(|seed| Case::new(tier, language, seed));
+    if let Ok(name) = std::env::var("SUKI_ONLY") {
+        // Small batches end at the first failure.
+        let mut cases = cases.filter(|case| case.has(&name)).peekable();
+        while cases.peek().is_some() {
+            Report::of(cases.by_ref().take(6)).assert_no_failure();
+        }
+        return None;
+    }
+    let report = Report::of(cases);
+    report.assert_no_failure();
+    assert!(!is_whole || 100 * report.executed >= percent_min * report.cases, "too few plans: {}", report.summary());
+    is_whole.then_some(report)
+}
+
+#[test]
+fn closures_in_ir() {
+    check(Tier::Closures, Language::Ir, 2_000, 10);
+}
+
+#[test]
+fn closures_in_rust() {
+    check(Tier::Closures, Language::Rust, 1_200, 5);
+}
+
+#[test]
+fn programs_in_ir() {
+    let Some(report) = check(Tier::Programs, Language::Ir, 250, 50) else { return };
+    let is_exempt = |name: &str| RULES_OUT_OF_REACH.iter().any(|(names, _)| names.contains(&name));
+    let names = suki_driver::rewrites::rules().iter().map(|rule| rule.name);
+    let unused: Vec<&str> = names.filter(|name| !report.rules.contains(*name) && !is_exempt(name)).collect();
+    assert!(unused.is_empty(), "no executed plan uses {unused:?}: add a skeleton, or state why there is none");
+}
+
+#[test]
+fn programs_in_rust() {
+    check(Tier::Programs, Language::Rust, 100, 50);
+}
+
+/// `closures_in_rust` imitates the text that the `suki` crate shows to the optimizer. This test uses the crate itself, which is
+/// much slower, for some plain cases and for each production that hides an `impl`.
+#[test]
+fn closures_lowered_by_the_suki_crate() {
+    let hides = |name: &&str| {
+        ["own_deref", "own_operator", "trait_hides", "extension_trait", "foreign", "familiar"]
+            .iter()
+            .any(|word| name.contains(word))
+    };
+    let all: Vec<Case> = (0..600).map(|seed| Case::new(Tier::Closures, Language::Rust, seed)).collect();
+    let mut wanted: Vec<&str> = grammar::rare_productions(Language::Rust).into_iter().filter(hides).collect();
+    let mut plain = 0..8;
+    let sample = all.into_iter().filter(|case| match case.rare[..] {
+        [] => plain.next().is_some(),
+        [name] => wanted.iter().position(|one| *one == name).map(|at| wanted.remove(at)).is_some(),
+        _ => false,
+    });
+    let report = Report::of(lowering::lowered(sample.collect()).into_iter());
+    report.assert_no_failure();
+    assert!(report.cases >= 15 && report.executed >= 3, "too few plans: {}", report.summary());
+}

@@ -1,0 +1,125 @@
+//! Compiles a batch of cases as one crate, and runs it.
+
+use crate::case::{LIBRARY, Language};
+use crate::translate::PLANS;
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::LazyLock;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+const WORKLOAD: &str = include_str!("harness/workload.rs");
+const HARNESS_FILES: [(&str, &str); 5] = [
+    ("lib.rs", include_str!("harness/lib.rs")),
+    ("dataflow.rs", include_str!("harness/dataflow.rs")),
+    ("random.rs", include_str!("harness/random.rs")),
+    ("split.rs", include_str!("harness/split.rs")),
+    ("stream.rs", include_str!("harness/stream.rs")),
+];
+
+/// The compiled harness. It is reused until its text or the compiler changes.
+static HARNESS: LazyLock<PathBuf> = LazyLock::new(|| {
+    let version = rustc().arg("-vV").output().expect("rustc starts").stdout;
+    let mut hasher = std::hash::DefaultHasher::new();
+    std::hash::Hash::hash(&(HARNESS_FILES, version), &mut hasher);
+    let library = folder().join(format!("libharness-{:x}.rlib", std::hash::Hasher::finish(&hasher)));
+    if !library.exists() {
+        let scratch = Scratch::new();
+        HARNESS_FILES
+            .iter()
+            .for_each(|(name, text)| std::fs::write(scratch.0.join(name), text).expect("it is writable"));
+        let flags = ["lib.rs", "--crate-type=rlib", "--crate-name=harness", "-Copt-level=1", "-Dwarnings"];
+        let ended = rustc().current_dir(&scratch.0).args(flags).output().expect("rustc starts");
+        assert!(ended.status.success(), "{}", String::from_utf8_lossy(&ended.stderr));
+        std::fs::rename(scratch.0.join("libharness.rlib"), &library).expect("it is writable");
+    }
+    library
+});
+
+fn folder() -> PathBuf {
+    Path::new(env!("CARGO_TARGET_TMPDIR")).join("differential")
+}
+
+/// A folder that is deleted when it is dropped.
+pub struct Scratch(pub PathBuf);
+
+impl Scratch {
+    pub fn new() -> Self {
+        static NEXT: AtomicUsize = AtomicUsize::new(0);
+        let path = folder().join(format!("{}-{}", std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed)));
+        std::fs::create_dir_all(&path).expect("it is writable");
+        Self(path)
+    }
+}
+
+impl Drop for Scratch {
+    fn drop(&mut self) {
+        let _ = std::fs::remove_dir_all(&self.0);
+    }
+}
+
+/// Returns the compiler, set up for the fastest build.
+pub fn rustc() -> Command {
+    let mut rustc = Command::new(std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
+    rustc.args(["--edition=2024", "-Cdebuginfo=0", "-Ccodegen-units=1", "-Cdebug-assertions=off"]);
+    rustc
+}
+
+/// Runs the modules of cases, given by seed. Returns the difference of each case that has one.
+///
+/// A module that does not compile is reported, and the batch is compiled again without it.
+pub fn execute(mut modules: BTreeMap<u64, String>, language: Language) -> BTreeMap<u64, String> {
+    let scratch = Scratch::new();
+    let mut differences = BTreeMap::new();
+    let flags = [
+        format!("--extern=harness={}", HARNESS.display()),
+        format!("-Coverflow-checks={}", language == Language::Rust),
+    ];
+    while !modules.is_empty() {
+        let cases: String = modules.keys().map(|seed| format!("({seed}, cases::case{seed}::run), ")).collect();
+        let head = format!("use harness::*;\n{LIBRARY}{WORKLOAD}fn main() {{ run(&[{cases}]) }}\n");
+        let errors = compile(&head, &modules, &flags, &scratch.0);
+        if errors.is_empty() {
+            let ended = Command::new(scratch.0.join("batch")).output().expect("it has been built");
+            let printed = String::from_utf8_lossy(&ended.stdout);
+            assert_eq!(printed.lines().count(), modules.len(), "{ended:?}");
+            let verdicts =
+                printed.lines().filter_map(|line| line.split_once(' ')).filter(|(_, verdict)| *verdict != "ok");
+            differences.extend(verdicts.map(|(seed, verdict)| (seed.parse().expect("a seed"), verdict.to_string())));
+            break;
+        }
+        modules.retain(|seed, _| !errors.contains_key(seed));
+        differences.extend(errors);
+    }
+    differences
+}
+
+/// Builds the program `batch` in `folder`, from `head` and the modules. Returns the first error of each module.
+pub fn compile(head: &str, modules: &BTreeMap<u64, String>, flags: &[String], folder: &Path) -> BTreeMap<u64, String> {
+    let mut text = format!("{head}mod cases {{\n");
+    // By offset in the text: the case, and the kind of fault that an error there is.
+    let mut sections = BTreeMap::new();
+    for (seed, module) in modules {
+        sections.insert(text.len(), (*seed, "invalid"));
+        sections.extend(module.find(PLANS).map(|offset| (text.len() + offset, (*seed, "compile"))));
+        text.push_str(module);
+    }
+    std::fs::write(folder.join("batch.rs"), text + "}\n").expect("it is writable");
+    let mut rustc = rustc();
+    rustc.current_dir(folder).args(["batch.rs", "--cap-lints=allow", "--error-format=json", "-Cstrip=debuginfo"]);
+    let ended = rustc.args(flags).output().expect("rustc starts");
+    let printed = String::from_utf8_lossy(&ended.stderr);
+    let mut errors = BTreeMap::new();
+    for error in printed.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()) {
+        let spans = error["spans"].as_array().into_iter().flatten();
+        let primary = spans.filter(|span| span["is_primary"] == true && span["file_name"] == "batch.rs");
+        let section =
+            primary.filter_map(|span| sections.range(..=span["byte_start"].as_u64()? as usize).next_back()).next();
+        if let Some((_, (seed, kind))) = section {
+            errors.entry(*seed).or_insert(format!("{kind}: {}", error["message"].as_str().unwrap_or_default()));
+        }
+    }
+    assert_eq!(ended.status.success(), errors.is_empty(), "{printed}");
+    errors
+}
