@@ -110,3 +110,13 @@ fn a_key_that_would_not_compile_is_not_offered() {
     assert!(!is_split("(Box<u64>, u64)", "*a % 3"));
     assert!(!is_split("(String, String)", "first(&a, &b)"));
 }
+
+#[test]
+fn a_join_stays_whole_if_the_key_of_one_side_has_no_known_type() {
+    let text = r#"process s; external c;
+        let left = c.input::<u64>("left").send(s).map(|(c, a)| ((a, 1), c));
+        let right = c.input::<(u64, u8)>("right").send(s).map(|(_, key)| (key, 1u8));
+        c.output("out", left.join(right).map(#[cost_ns(50_000)] |(_, pair)| pair));"#;
+    let plan = crate::support::plan::Ask::machines(4).of(text);
+    assert!(suki_verification::check(&suki_ir::parse(text).0, &plan.plan, &plan.certificate).is_ok(), "{}", plan.plan);
+}

@@ -32,7 +32,10 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     for (id, logical, children) in operators(encoded, demand) {
         let Logical::Keyed(Op::Join { .. }) = logical else { continue };
         let element = &encoded.graph[demand.stream].data.stream().element;
+        // The key of the result may have a known type although that of one side has none.
+        let has_key = |side: &Id| keys::has_key_at(encoded, *side, &["0"]);
         match &demand.place.distribution {
+            Distribution::Hash(_) if !children[..2].iter().all(has_key) => {}
             Distribution::One => offers.push(in_place(demand, id, children)),
             Distribution::Hash(key)
                 if is_by_group(encoded, demand, key) || !encoded.conditions.hold(Condition::KeyDetermined) =>

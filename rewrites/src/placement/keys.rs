@@ -41,8 +41,13 @@ pub(crate) fn spreads(encoded: &Encoded, element: &Ty, key: &Key) -> bool {
 
 /// Returns whether the group key at `path` of the demanded elements may be hashed as a whole. State is split by one of its fields only then.
 pub(crate) fn is_group_key(encoded: &Encoded, demand: &Demand, path: &[&str]) -> bool {
+    has_key_at(encoded, demand.stream, path)
+}
+
+/// Returns whether the field at `path` of a stream's elements may be hashed.
+pub(crate) fn has_key_at(encoded: &Encoded, stream: egg::Id, path: &[&str]) -> bool {
     let path: Vec<String> = path.iter().map(ToString::to_string).collect();
-    let group = type_at(encoded, &encoded.graph[demand.stream].data.stream().element, &path);
+    let group = type_at(encoded, &encoded.graph[stream].data.stream().element, &path);
     group.is_some_and(|ty| is_key(encoded, &ty))
 }
 
