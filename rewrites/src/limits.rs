@@ -47,3 +47,5 @@ pub const CALLS_DEPTH_MAX: usize = 4;
 
 /// Operators through which a field is traced back to the hop that tags it with the sender.
 pub const SENDER_DEPTH_MAX: usize = 64;
+/// Nodes of a variable's value that is inlined into the key of a table entry. Each `let` could double them.
+pub const ENTRY_NODES_MAX: usize = 64;

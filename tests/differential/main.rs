@@ -12,6 +12,8 @@
 //! | `translate`, `rustc`, `harness/` | compile hundreds of cases as one crate, and run them |
 //! | `coverage` | checks that the grammar is valid Rust, and covers the syntax of Rust |
 //!
+//! No case hides `clone` or `to_owned` behind a trait that the optimizer cannot see: the manual states this as an assumption.
+//!
 //! `SUKI_CASES=0..50000` replaces the fixed seeds. `SUKI_ONLY=NAME` keeps the cases that have a skeleton or a rare
 //! production of that name. `--nocapture` shows the figures.
 
@@ -33,7 +35,11 @@ use case::{Case, Language, Tier};
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// The rules that no skeleton reaches, with the reason.
-const RULES_OUT_OF_REACH: [(&[&str], &str); 3] = [
+const RULES_OUT_OF_REACH: [(&[&str], &str); 4] = [
+    (
+        &["project-early", "project-before-join", "filter-before-join", "stateless-across-all-ticks", "forget-early"],
+        "the fixed seeds rarely make the rule both allowed and profitable; `tests/simulation/rules.rs` runs it",
+    ),
     (
         &["split-by-key", "refer", "implement-persist", "implement-whole", "implement-running"],
         "the harness makes each element a tick of its own, so it has no state in ticks and no running values",

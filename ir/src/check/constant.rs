@@ -17,7 +17,7 @@ pub fn constants(items: &[&syn::Item]) -> BTreeMap<String, u64> {
     }
     let mut known = BTreeMap::new();
     for name in order.iter().chain(order.iter().rev()) {
-        if let Some(value) = written.get(name).and_then(|e| constant(e, &written, &known, CONSTANT_DEPTH_MAX)) {
+        if let Some(value) = written.get(name).and_then(|e| constant(e, &written, &mut known, CONSTANT_DEPTH_MAX)) {
             known.insert(name.clone(), value);
         }
     }
@@ -27,10 +27,10 @@ pub fn constants(items: &[&syn::Item]) -> BTreeMap<String, u64> {
 fn constant(
     expression: &syn::Expr,
     written: &BTreeMap<String, &syn::Expr>,
-    known: &BTreeMap<String, u64>,
+    known: &mut BTreeMap<String, u64>,
     depth: usize,
 ) -> Option<u64> {
-    let value = |expression: &syn::Expr| constant(expression, written, known, depth.checked_sub(1)?);
+    let mut value = |expression: &syn::Expr| constant(expression, written, known, depth.checked_sub(1)?);
     match expression {
         syn::Expr::Lit(syn::ExprLit { lit: syn::Lit::Int(number), .. }) => number.base10_parse().ok(),
         syn::Expr::Paren(inner) => value(&inner.expr),
@@ -38,7 +38,12 @@ fn constant(
         syn::Expr::Cast(cast) => value(&cast.expr),
         syn::Expr::Path(path) => {
             let name = path.path.get_ident()?.to_string();
-            known.get(&name).copied().or_else(|| value(written.get(&name)?))
+            // A constant that is mentioned twice is evaluated once.
+            let found = known
+                .get(&name)
+                .copied()
+                .or_else(|| constant(written.get(&name)?, written, known, depth.checked_sub(1)?))?;
+            Some(*known.entry(name).or_insert(found))
         }
         syn::Expr::Binary(binary) => {
             let (left, right) = (value(&binary.left)?, value(&binary.right)?);

@@ -61,6 +61,9 @@ fn compiles(reader: &Reader<'_>, value: &Value) -> bool {
         Value::Operation(name, _, operands) if name.starts_with('.') => {
             operands.iter().skip(1).all(|argument| is_number(argument) || is_constant(argument))
         }
+        Value::Operation(name, _, operands) if name.ends_with("()") => operands
+            .iter()
+            .all(|argument| is_number(argument) || !(is_constant(argument) || matches!(argument, Value::Tuple(_)))),
         Value::Operation(name, ty, operands) if operands.len() == 2 && !name.starts_with(char::is_alphabetic) => {
             let bits = ty.to_string().get(1..).and_then(|bits| bits.parse().ok()).unwrap_or(64);
             let overflows = match name.as_str() {

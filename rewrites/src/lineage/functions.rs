@@ -292,7 +292,8 @@ fn function(signature: &syn::Signature, body: &syn::Block) -> Option<Rc<Function
         }
 
         fn visit_type_reference(&mut self, reference: &syn::TypeReference) {
-            self.0 |= reference.mutability.is_some();
+            // A printed call borrows an argument at most once.
+            self.0 |= reference.mutability.is_some() || matches!(*reference.elem, syn::Type::Reference(_));
             syn::visit::visit_type_reference(self, reference);
         }
     }

@@ -10,3 +10,5 @@ pub const FUEL: usize = 400_000;
 pub const VALUE_MAX: usize = 1_024;
 /// Combinations of enum variants that are tried for one access to a table.
 pub const CASES_MAX: usize = 4_096;
+/// Items that a total closure may allocate with `repeat`, `with_capacity` or `vec![..; n]`.
+pub const LENGTH_MAX: u64 = 16_777_216;

@@ -224,6 +224,7 @@ fn a_number_in_the_state_is_only_copied() {
         "if let ref mut n @ 1.. = s.next {}",
         "matches!(s.next, ref mut n)",
         "s.next.borrow_mut()",
+        "s.next.abs()",
         "s.next.clone_from(&x.b)",
         "write!(s.next, \"\")",
         "(|| s.next = 1)()",
@@ -286,6 +287,7 @@ fn total_closures() {
     for body in [
         "x.a / x.b",
         "x.a % 0",
+        "x.name.repeat(18446744073709551615)",
         "x.a % ZERO",
         "{ let _loud = Loud { n: 1 }; }",
         "[x.id].into_iter().sum::<u64>()",
@@ -330,7 +332,7 @@ fn the_manual_lists_the_methods_and_limits() {
     for method in methods {
         assert!(manual.contains(&format!("`{method}`")) || manual.contains(&format!("`{method}::")), "{method}");
     }
-    for limit in [DEPTH_MAX as usize, CALLS_MAX, FUEL, VALUE_MAX, CASES_MAX] {
+    for limit in [DEPTH_MAX as usize, CALLS_MAX, FUEL, VALUE_MAX, CASES_MAX, LENGTH_MAX as usize] {
         assert!(manual.replace(',', "").contains(&format!(" {limit} ")), "{limit}");
     }
 }

@@ -72,6 +72,11 @@ impl Name {
         }
     }
 
+    /// Counts its nodes.
+    pub fn size(&self) -> usize {
+        1 + self.parts().into_iter().map(Name::size).sum::<usize>()
+    }
+
     /// Whether it depends on the element at all.
     pub fn is_of_element(&self) -> bool {
         *self == Name::Element || self.parts().iter().any(|part| part.is_of_element())

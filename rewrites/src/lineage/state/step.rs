@@ -3,7 +3,7 @@
 use super::name::Name;
 use super::shape::Shape;
 use super::syntax::{cases, is_lent, names_bound, rest_is_last};
-use crate::limits::{CALLS_DEPTH_MAX, STEP_EXPRESSIONS_MAX};
+use crate::limits::{CALLS_DEPTH_MAX, ENTRY_NODES_MAX, STEP_EXPRESSIONS_MAX};
 use crate::lineage::functions::Procedure;
 use crate::lineage::statement::assigns;
 use crate::lineage::{Functions, library, member_name};
@@ -304,7 +304,7 @@ impl Reader<'_> {
             Expr::Path(path) => {
                 let name = path.path.get_ident()?.to_string();
                 match scope.iter().rev().find(|(known, _)| *known == name) {
-                    Some((_, Meaning::Known(known))) => Some(known.clone()),
+                    Some((_, Meaning::Known(known))) if known.size() <= ENTRY_NODES_MAX => Some(known.clone()),
                     Some(_) => None,
                     None => self.functions.is_constant(&name).then_some(Name::Constant(name)),
                 }

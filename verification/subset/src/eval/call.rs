@@ -140,7 +140,7 @@ impl<'a> Evaluator<'a> {
             },
             ("default", _, []) if of == "Default" => return self.default(hint, at),
             ("new" | "default", _, []) => return self.default(&ty, at),
-            ("with_capacity", Type::Std(..) | Type::Text, [size]) if size.value.as_constant().is_some() => {
+            ("with_capacity", Type::Std(..) | Type::Text, [size]) if self.is_small(&size.value) => {
                 return self.default(&ty, at);
             }
             ("from", Type::Text, [text]) if *text.ty.peeled() == Type::Text => Typed { value: text.value.clone(), ty },

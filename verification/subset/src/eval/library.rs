@@ -1,6 +1,7 @@
 //! The listed methods of the standard library. Each is deterministic, ends, and panics only as its [`Needs`] state.
 //!
-//! No method of a number takes `&mut self`: a step may call them on a number in its state.
+//! No method of a number takes `&mut self`: a step may call them on a number in its state. A method is listed only for
+//! the numbers that have it, because a trait could define it for the others.
 
 use crate::items::is_listed;
 use crate::types::{Container, Type};
@@ -86,19 +87,27 @@ const INTEGERS: &[Method] = &[
     total("reverse_bits swap_bytes wrapping_neg", &[], This),
     total("count_ones leading_zeros trailing_zeros", &[], U32),
     total("to_string", &[], Text),
-    needing(Needs::Overflow, "abs", &[], This),
     needing(Needs::Overflow, "pow", &[U32], This),
-    needing(Needs::Positive, "div_ceil div_euclid rem_euclid", &[This], This),
+    needing(Needs::Positive, "div_euclid rem_euclid", &[This], This),
 ];
 
-const UNSIGNED: &[Method] = &[total("abs_diff", &[This], This), total("is_multiple_of", &[This], Bool)];
+const SIGNED: &[Method] = &[needing(Needs::Overflow, "abs", &[], This)];
+
+const UNSIGNED: &[Method] = &[
+    needing(Needs::Positive, "div_ceil", &[This], This),
+    total("abs_diff", &[This], This),
+    total("is_multiple_of", &[This], Bool),
+];
 
 const FLOATS: &[Method] = &[total("abs ceil floor round sqrt trunc", &[], This), total("is_finite is_nan", &[], Bool)];
 
-const LETTERS: &[Method] = &[
-    total("is_alphabetic is_alphanumeric is_ascii is_ascii_alphabetic is_ascii_alphanumeric", &[], Bool),
-    total("is_ascii_digit is_lowercase is_numeric is_uppercase is_whitespace", &[], Bool),
+const ASCII: &[Method] = &[
+    total("is_ascii is_ascii_alphabetic is_ascii_alphanumeric is_ascii_digit", &[], Bool),
     total("to_ascii_lowercase to_ascii_uppercase", &[], This),
+];
+
+const LETTERS: &[Method] = &[
+    total("is_alphabetic is_alphanumeric is_lowercase is_numeric is_uppercase is_whitespace", &[], Bool),
     total("to_string", &[], Text),
 ];
 
@@ -202,11 +211,12 @@ const CLIENTS: &[Method] = &[total("number", &[], Int("u64"))];
 /// Finds a listed method of a type.
 pub(super) fn find(receiver: &Type, name: &str) -> Option<&'static Method> {
     let tables: &[&[Method]] = match receiver.peeled() {
-        Type::Int(Some("u8")) => &[INTEGERS, UNSIGNED, LETTERS],
+        Type::Int(Some("u8")) => &[INTEGERS, UNSIGNED, ASCII],
         Type::Int(Some(name)) if name.starts_with('u') => &[INTEGERS, UNSIGNED],
-        Type::Int(_) => &[INTEGERS],
+        Type::Int(Some(_)) => &[INTEGERS, SIGNED],
+        Type::Int(None) => &[INTEGERS],
         Type::Float(_) => &[FLOATS],
-        Type::Char => &[LETTERS],
+        Type::Char => &[LETTERS, ASCII],
         Type::Text => &[TEXTS],
         Type::Id("MemberId") => &[MEMBERS],
         Type::Id(_) => &[CLIENTS],

@@ -145,7 +145,7 @@ impl<'a> Evaluator<'a> {
             Needs::Overflow => self.may_overflow(at),
             Needs::Number if name == "sum" => self.may_overflow(at),
             Needs::Positive if self.positive(&operands[1]).is_none() => self.may_fail(unknown::MAY_PANIC, at),
-            Needs::Constant if operands[1].as_constant().is_none() => self.may_fail(unknown::MAY_PANIC, at),
+            Needs::Constant if !self.is_small(&operands[1]) => self.may_fail(unknown::MAY_PANIC, at),
             _ => {}
         }
         let free = if method.needs == Needs::Collection && free != Type::Text {

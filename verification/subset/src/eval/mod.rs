@@ -108,7 +108,10 @@ impl<'a> Evaluator<'a> {
         let result = result?;
         let size = result.value.size() + result.ty.size();
         self.fuel = self.fuel.checked_sub(size).ok_or_else(exceeded)?;
-        Ok(if size > VALUE_MAX { Typed { value: exceeded().into(), ty: Type::Other } } else { result })
+        Ok(match size > VALUE_MAX {
+            true => Typed { value: exceeded().into(), ty: if result.ty.is_scalar() { result.ty } else { Type::Other } },
+            false => result,
+        })
     }
 
     /// Runs `inner` in a scope of its own.
@@ -296,7 +299,8 @@ impl<'a> Evaluator<'a> {
         let ty = Type::of(if is_array { Container::Array } else { Container::Vec }, item.clone());
         if let Some(length) = length {
             // Allocation fails for a length that is too large.
-            if self.value(length)?.value.as_constant().is_none() {
+            let length = self.value(length)?.value;
+            if !self.is_small(&length) {
                 self.may_fail(unknown::MAY_PANIC, at);
             }
             return Ok(Typed::unknown(unknown::UNLISTED, at, ty));

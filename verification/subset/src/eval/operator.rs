@@ -80,6 +80,11 @@ impl Evaluator<'_> {
         (number > 0 && u64::from(number.ilog2()) + u64::from(is_signed) < bits(ty)).then_some(number)
     }
 
+    /// Returns whether a value is a constant number of items that can certainly be allocated.
+    pub(super) fn is_small(&self, length: &Value) -> bool {
+        self.positive(length).is_some_and(|length| length <= crate::limits::LENGTH_MAX)
+    }
+
     pub(super) fn assign(&mut self, sign: Option<&str>, place: &Expr, value: &Expr, at: &Expr) -> Evaluated {
         let (target, value) = (self.target(place)?, self.value(value)?);
         match sign {
