@@ -43,7 +43,7 @@ fn rules_are_shown_with_their_theorems() {
         "  kind        equal\n",
         "  if          the sender is a process",
         "  otherwise   flat_map(x -> [x, x]) moved to the sender",
-        "  conditions  one-output-per-input, own-id-stays\n",
+        "  conditions  one-output-per-input, own-id-stays, transparent-types, total-closures\n",
         "  theorem     push_down\n",
     ];
     assert_eq!((people.code, people.stderr.as_str()), (0, ""));
