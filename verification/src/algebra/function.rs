@@ -221,18 +221,22 @@ fn arguments(tokens: &TokenStream) -> Vec<TokenStream> {
     groups
 }
 
-fn is_name(expression: &Expr) -> bool {
+fn without_parentheses(expression: &Expr) -> &Expr {
     match expression {
-        Expr::Paren(inner) => is_name(&inner.expr),
-        Expr::Group(inner) => is_name(&inner.expr),
-        other => matches!(other, Expr::Path(_)),
+        Expr::Paren(inner) => without_parentheses(&inner.expr),
+        Expr::Group(inner) => without_parentheses(&inner.expr),
+        other => other,
     }
+}
+
+fn is_name(expression: &Expr) -> bool {
+    matches!(without_parentheses(expression), Expr::Path(_))
 }
 
 impl VisitMut for Unfolding {
     fn visit_expr_mut(&mut self, expression: &mut Expr) {
         // A name that a reference is taken apart into is a reference itself.
-        let (referred, inner) = match &*expression {
+        let (referred, inner) = match without_parentheses(expression) {
             Expr::Unary(syn::ExprUnary { op: syn::UnOp::Deref(_), expr, .. }) if self.by_reference && is_name(expr) => {
                 (false, &**expr)
             }
@@ -328,6 +332,7 @@ mod tests {
             "map |x| (x.0, x.1.id) >> filter |x| x.1 > 3 >> map |x| x.0",
         );
         check("filter |(c, _)| *c == ME", "filter |x| x.0 == ME");
+        check("filter |(c, _)| (*c) > 1", "filter |x| (x.0) > 1");
         check("filter |(c, _)| known(c)", "filter |x| known((&x.0))");
         check("filter_map |(c, r)| r.ok.then_some(c)", "map |x| (x.1.ok, x.0) >> filter_map |x| x.0.then_some(x.1)");
         check("map |x| x.0 >> key_by |x| *x", "map |(a, _)| a >> key_by |x| *x");
