@@ -23,7 +23,7 @@ impl Checksum {
     /// Adds one value.
     pub fn add(&mut self, value: &[u8]) {
         let step = |sum: u64, next: u64| (sum ^ next).wrapping_mul(0x0100_0000_01b3);
-        self.0 = step(value.iter().map(|byte| u64::from(*byte)).fold(self.0, step), value.len() as u64);
+        self.0 = value.iter().map(|byte| u64::from(*byte)).chain([value.len() as u64]).fold(self.0, step);
     }
 }
 

@@ -88,7 +88,7 @@ impl Report {
         let source = parse(&case.text()).map_err(invalid)?;
         let mut plans = Vec::new();
         let is_hopeless = case.tier == Tier::Closures && !reads_a_key(&source);
-        if is_hopeless && case.seed % PLANNED_ANYWAY > 0 {
+        if is_hopeless && !case.seed.is_multiple_of(PLANNED_ANYWAY) {
             return Ok((source, plans));
         }
         let machines: u32 = source.location_ids().map(|id| source.members(id)).sum();

@@ -252,7 +252,7 @@ fn arguments(text: &str) -> (Vec<&str>, &str) {
                 return (found, &text[at + 1..]);
             }
             ']' => depth -= 1,
-            ';' if depth == 1 && text[at..].starts_with(";; ") || depth == 1 && text[at..].starts_with(";;\n") => {
+            ';' if depth == 1 && (text[at..].starts_with(";; ") || text[at..].starts_with(";;\n")) => {
                 found.push(text[start..at].trim());
                 start = at + 2;
             }

@@ -194,10 +194,11 @@ fn unnamed<T: DeserializeOwned>(samples: &[Sample]) -> Result<&Sample, String> {
 /// Once elements have been read, a first row that is no element is known to have been skipped.
 fn has_names<T: DeserializeOwned>(sample: &Sample, is_resumed: bool) -> bool {
     let is_name = |cell: &str| {
+        // Spreadsheets write errors such as `#REF!` and `#NAME?`.
+        let is_error = cell.starts_with('#') && cell.ends_with(['!', '?']);
         cell.contains(char::is_alphabetic)
             && !cell.contains(|letter: char| letter.is_ascii_digit())
-            // Spreadsheets write errors such as `#REF!` and `#NAME?`.
-            && !(cell.starts_with('#') && cell.ends_with(['!', '?']))
+            && !is_error
             && !MISSING.contains(&plain(cell).as_str())
     };
     sample.rows.first().is_some_and(|first| !is_element::<T>(first) && (is_resumed || first.iter().all(is_name)))

@@ -308,7 +308,7 @@ impl Transparency {
             // `std::io::Result` hides an opaque error, and the `Range` of a collection is an iterator.
             (has(PRELUDE, name) || has(STANDARD, name))
                 && !path.contains(&"io")
-                && !(name == "Range" && !path.contains(&"ops"))
+                && (name != "Range" || path.contains(&"ops"))
         } else {
             self.crates.contains(root) && is_listed(root, name)
         };

@@ -97,7 +97,7 @@ fn poison_requests_and_kills_do_not_stop_a_service() {
     let _fixed = poison(&service, false);
     held(&data);
     service.end("-KILL");
-    let service = Service::start("poisoned", &scratch("sums.ir", &SUMS.replace("100 / by", "100 / by.max(1)")), &data);
+    let service = Service::start("poisoned", &scratch("sums.ir", SUMS.replace("100 / by", "100 / by.max(1)")), &data);
     assert_eq!(add(&service, 4, false), Some(2050 + 1100 + 1025), "the fixed version handles the held message once");
     assert_eq!(add(&service, 4, true), Some(4100));
 

@@ -56,7 +56,7 @@ impl Evaluator<'_> {
             ("+" | "-" | "*", Type::Int(_)) if operands.iter().any(|operand| operand.as_constant().is_none()) => {
                 self.may_overflow(at);
             }
-            ("<<" | ">>", _) if !self.positive(&operands[1]).is_some_and(|amount| amount < bits(&common)) => {
+            ("<<" | ">>", _) if self.positive(&operands[1]).is_none_or(|amount| amount >= bits(&common)) => {
                 self.may_overflow(at)
             }
             _ => {}
