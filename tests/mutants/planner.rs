@@ -11,8 +11,8 @@ use std::process::Command;
 /// The start of the `test` of these bugs.
 pub const TARGET: &str = "differential::";
 const CRATES: [&str; 6] = ["ir", "rewrites", "cost-model", "optimizer", "verification", "driver"];
-/// A file outside these crates that one of them includes.
-const INCLUDED: &str = "book/src/library.md";
+/// A file and a folder outside these crates that they include.
+const INCLUDED: (&str, &str) = ("book/src/library.md", "tests/errors");
 
 /// Writes a workspace with the patched crates, whose own package is the campaign.
 fn copy(workspace: &Path, mutants: &[Mutant]) {
@@ -30,7 +30,8 @@ fn copy(workspace: &Path, mutants: &[Mutant]) {
     write(&workspace.join("Cargo.toml"), &(head + &package + PROFILE));
     write(&workspace.join("Cargo.lock"), &read(&root().join("Cargo.lock")));
     let is_needed = |file: &String| file.contains("/src/") || !file.contains("/tests/") && !file.contains("/proofs/");
-    for file in CRATES.iter().flat_map(|name| files(name)).filter(is_needed).chain([INCLUDED.to_string()]) {
+    let included = files(INCLUDED.1).into_iter().filter(|file| file.ends_with(".ir")).chain([INCLUDED.0.to_string()]);
+    for file in CRATES.iter().flat_map(|name| files(name)).filter(is_needed).chain(included) {
         let mut text = read(&root().join(&file));
         if file.ends_with("/Cargo.toml") {
             text.truncate(text.find("[dev-dependencies]").unwrap_or(text.len()));
