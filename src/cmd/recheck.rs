@@ -1,7 +1,9 @@
 //! `suki-opt recheck`: checks the stored plan of a program in Rust with the current checker.
 //!
 //! A `.plan` file has no certificate. To get one, the program is planned again for the same machines and for the usual flags. The
-//! stored plan stands if the checker accepts it with the certificate of one of these plans.
+//! stored plan stands if the checker accepts it with the certificate of one of these plans, or with one assembled from them.
+
+mod certificate;
 
 use super::read::{self, Text};
 use super::request::problem;
@@ -15,6 +17,7 @@ use suki_driver::{CheckedPlan, Options, permissions};
 use suki_ir::check::keeps_all;
 use suki_ir::state::{Annex, Stamp, is_spread, names, split_plan_file};
 use suki_ir::{AffinityKind, Fact, Kind, LocationId, Op, Program, dataflow};
+use suki_rewrites::Certificate;
 use suki_verification::check_with;
 
 /// Checks a `.plan` file on standard input again, and prints its plan with a new stamp, or else a new plan; programs in Rust run
@@ -77,24 +80,33 @@ pub fn recheck(name: &str, source: &Program, stored: &Program) -> Result<Option<
     let failed = |error| problem(error, &Text::new(name, source.to_string()), &options);
     let permissions = permissions(source, &options.goal.colocate).map_err(failed)?;
     let growing = |plan: &Program| keeps_all(plan).into_iter().filter(|grows| *grows).count();
-    let proves = |found: &CheckedPlan| {
-        check_with(found.source(), stored, found.certificate(), &permissions).is_ok()
+    let proves = |found: &CheckedPlan, certificate: &Certificate| {
+        check_with(found.source(), stored, certificate, &permissions).is_ok()
             && growing(stored) <= growing(found.program())
     };
     let best = suki_driver::plan(source, &options).map_err(failed)?;
+    if proves(&best, best.certificate()) {
+        return Ok(None);
+    }
     let flags: [fn(&mut Options); 3] = [
         |options| options.goal.machines_max = None,
         |options| options.goal.flush = Flush::Each,
         |options| options.target = options.target.clone().durable(),
     ];
-    let mut others = flags.into_iter().filter_map(|flag| {
+    let others = flags.into_iter().filter_map(|flag| {
         let mut options = options.clone();
         flag(&mut options);
         suki_driver::plan(source, &options).ok()
     });
-    if proves(&best) || others.any(|found| proves(&found)) {
+    let mut all: Vec<CheckedPlan> = std::iter::once(best).chain(others).collect();
+    let is_proof = |found: &CheckedPlan| {
+        proves(found, found.certificate())
+            || certificate::assembled(stored, found, &all).is_some_and(|assembled| proves(found, &assembled))
+    };
+    if all.iter().any(is_proof) {
         return Ok(None);
     }
+    let best = all.swap_remove(0);
     let now = split_states(best.program());
     let lost: Vec<String> = split_states(stored).difference(&now).map(|name| format!("`{name}`")).collect();
     let why = match lost.is_empty() {
@@ -142,4 +154,39 @@ fn split_states(plan: &Program) -> BTreeSet<String> {
     let is_stateful = |op: &Op| matches!(op, Op::Scan { .. }) || matches!(op.kind(), Kind::Keyed | Kind::Aggregate);
     let split = plan.operator_ids().filter(|id| is_stateful(&plan.operator(*id).op) && is_spread(plan, &streams, *id));
     split.map(|id| names[id.index()].clone()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns a program that counts requests by user. `before` and `after` surround the `map` that extracts the user.
+    fn counter(helper: &str, before: &str, after: &str, gather: &str) -> Program {
+        let text = format!(
+            r#"struct Request {{ user: u64, note: u64 }}
+            process server;
+            external clients;
+            {helper}
+            #[fixed_address]
+            let requests = clients.input::<Request>("requests").send(server);
+            let counts = requests{before}.map(|(client, request)| (request.user, client)){after}
+                .key_by(|(user, _)| *user)
+                .arrival_order()
+                .scan(|| 0u64, #[cost_ns(50000)] |n, (_, client), out| {{ *n += 1; out.push((client, *n)) }})
+                .values();
+            clients.output("replies", counts{gather});"#
+        );
+        suki_ir::parse(&text).0
+    }
+
+    #[test]
+    fn a_correct_plan_is_kept_although_planning_finds_another() {
+        let is_kept = |before, after| {
+            let stored = counter("helper server_helper of server[3];", before, after, ".gather(server)");
+            recheck("counter.plan", &counter("", "", "", ""), &stored).is_ok_and(|unproved| unproved.is_none())
+        };
+        assert!(is_kept("", ".exchange(server_helper, |x| x.0.clone())"));
+        assert!(is_kept(".exchange(server_helper, |x| x.1.user.clone())", ""));
+        assert!(!is_kept(".exchange(server_helper, |x| x.1.note.clone())", ""));
+    }
 }
