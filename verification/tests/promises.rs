@@ -1,11 +1,13 @@
 //! Plans whose streams equal the source's, but that change an inferred type, a lossy encoding or the memory that is freed.
+#![allow(missing_docs)]
 
-use crate::support::{Case, by, program};
-use crate::{all_refused, changed};
+mod support;
+
 use suki_cost_model::{Profile, Target};
 use suki_ir::{Fact, Program};
 use suki_optimizer::{Goal, optimize};
 use suki_rewrites::Distribution;
+use support::{Case, all_refused, by, changed, program};
 
 const HEAD: &str = "process a; process b; external clients;";
 
