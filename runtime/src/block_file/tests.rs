@@ -102,7 +102,8 @@ fn each_flipped_bit_before_the_last_block_is_found() {
         let mut bytes = whole.clone();
         bytes[bit / 8] ^= 1 << (bit % 8);
         std::fs::write(folder.file(), &bytes).expect("it can be written");
-        assert!(folder.open().is_err(), "bit {bit}");
+        // The advice for a damaged end, to truncate the file, would lose the blocks that follow.
+        assert!(matches!(folder.open(), Err(BlockError::Damaged | BlockError::Magic)), "bit {bit}");
         assert_eq!(std::fs::read(folder.file()).expect("it is there"), bytes, "it is unchanged");
     }
 }
