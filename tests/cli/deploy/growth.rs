@@ -92,7 +92,8 @@ fn a_service_follows_its_load() {
     let measured = Profile::parse(&std::fs::read_to_string(&profile).expect("it was written")).expect("a profile");
     assert_eq!(measured.streams["answered"].rate, Some(1.0), "{measured:?}");
 
-    let limits = ["--http", "--autoscale", "1..2", "--cpu-percent", "2", "--cooldown", "20s"];
+    // An idle process of the dev build can use 1 % of a core, and shrinking needs less than 40 % of this target.
+    let limits = ["--http", "--autoscale", "1..2", "--cpu-percent", "4", "--cooldown", "20s"];
     let scaling = cluster.command(&file, &limits).stdout(Stdio::null()).spawn();
     let mut scaling = Scaling(scaling.expect("the binary is built"));
     let sets = || cluster.kubectl(&["get", "statefulsets", "-o", "name"]).lines().count();
