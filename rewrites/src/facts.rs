@@ -78,7 +78,7 @@ pub struct StreamFacts {
     /// The element type that inference would find in a plan. Unlike `element`, it is known of derived streams, too; it decides
     /// whether they can be sent, and affects no estimate.
     pub inferred: Rc<Ty>,
-    /// What rules must preserve besides the meaning.
+    /// Properties that rules must preserve besides the meaning.
     pub constraints: Constraints,
     /// Functional dependencies between fields, at most [`crate::limits::DEPENDENCIES_MAX`].
     pub dependencies: Vec<Dependency>,

@@ -334,7 +334,7 @@ impl Net {
         match target {
             Target::Peer(index) => self.peers.queued(index, unwritten_bytes, &self.capacity_available),
             Target::Client(_) => {
-                // The reader goes on until the end of a broken connection: the client may have sent requests before it left.
+                // The reader continues to the end of a broken connection: the client may have sent requests before it left.
                 if let Some(connection) = queue.connection.as_ref().filter(|_| flushed == Flushed::Broken) {
                     connection.is_broken.set(true);
                     if !queue.has_session {

@@ -3,7 +3,7 @@
 //! Between a separator and a quote they are no text. Others are text, as spreadsheets have it, unless all separators of a table have
 //! them.
 //!
-//! The same scan finds the line of each row, and quotes that do not pair up: the `csv` crate accepts those without an error.
+//! This scan also finds the line of each row, and quotes that do not pair up: the `csv` crate accepts those without an error.
 
 use crate::ROW_BYTES_MAX;
 use std::collections::VecDeque;

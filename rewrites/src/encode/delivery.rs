@@ -93,7 +93,7 @@ impl Encoded {
         senders.map(|(path, _)| Key::Path(path)).collect()
     }
 
-    /// Whether a field holds the id that a hop has tagged the element with. A field of that type may also name somebody else.
+    /// Whether a field holds the id that a hop has tagged the element with. A field of that type may also name another sender.
     fn is_sender(&self, mut stream: Id, mut path: Vec<String>) -> bool {
         for _ in 0..SENDER_DEPTH_MAX {
             let Some(node) = self.graph[stream].nodes.iter().find(|node| self.passes_on(node)) else { return false };

@@ -32,9 +32,9 @@ fn offer(need: Need) -> Offer {
     Offer { means: Means::Widen, needs: smallvec![need] }
 }
 
-/// By the element itself, by whose it is, so that a client speaks to one part, and by every key that something else asks
-/// the same stream for at the same role. Where each key or each sender has an order it is at one part. Of offers that cost
-/// the same the first is taken.
+/// Offers to partition by the element, by its owner, so that a client uses one partition, and by every key that another
+/// operator demands of this stream at this role. An ordered key or sender stays in one partition. The first of several offers
+/// with equal cost wins.
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     if demand.place.distribution != Distribution::Any {
         return Vec::new();

@@ -1,4 +1,4 @@
-//! Checks that a deployment takes over nothing that belongs to another application, and abandons no data of its own.
+//! Checks that a deployment overwrites nothing that belongs to another application, and abandons no data of its own.
 //!
 //! Kubernetes identifies an object by kind and name alone, so `kubectl apply` overwrites whatever has the same name. An object
 //! belongs to a deployment only if it has both labels of [`Deployment::selector`].

@@ -208,7 +208,7 @@ impl Fleet {
         Ok(())
     }
 
-    /// Lets all durable processes end together and write their snapshots: another version cannot go on with a log alone.
+    /// Lets all durable processes end together and write their snapshots: another version cannot resume from a log alone.
     ///
     /// # Errors
     /// A process has ended without a final snapshot.
