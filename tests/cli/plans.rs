@@ -97,7 +97,7 @@ fn the_pages_are_true() {
         EXAMPLES.iter().zip(&*REPORTS).map(|((name, machines, _), reports)| row(name, machines, reports)).collect();
     let head = "| program | as written | planned | gain | with `--flush each` | command |\n\
                 | --- | --- | --- | --- | --- | --- |";
-    check_block("README.md", "figures", &format!("{head}\n{rows}"));
+    check_block("book/src/measuring.md", "figures", &format!("{head}\n{rows}"));
     let text = std::fs::read_to_string(root().join("book/src/protocols.md")).expect("it is there");
     check_golden("book/src/protocols.md", &with_gains(text));
     let page = plan("examples/paxos.ir", "20", &[]).stdout;
@@ -134,7 +134,7 @@ fn check_block(page: &str, name: &str, content: &str) {
     check_golden(page, &put(&text, name, content));
 }
 
-/// What the README says of one example.
+/// Formats the row of one example in the table of predicted gains.
 fn row(name: &str, machines: &str, [each, report]: &[Value; 2]) -> String {
     let side = |side: &str| {
         let figures = &report[side];
