@@ -223,8 +223,9 @@ fn programs_of_the_book_are_built_and_run() {
 #[test]
 fn the_catalogue_has_every_rule() {
     let mut page = String::from(
-        "# The rules\n\nEvery rule that plans are made with, as `suki-opt rules` prints them: what it says, when and why it \
-         holds, what goes\nwrong without its condition, and its theorem in `verification/proofs`. A test writes this page.\n",
+        "# Rewrite rules\n\nThis page is generated from `suki-opt rules`. It gives each rule's statement, its condition, the \
+         reason why it holds, a\ncounterexample without the condition, and its theorem in `verification/proofs`. The \
+         [glossary](glossary.md) defines the terms.\n",
     );
     for line in suki_opt(&["rules", "--message-format", "json"]).stdout.lines() {
         let rule: serde_json::Value = serde_json::from_str(line).expect("it is JSON");
