@@ -34,7 +34,7 @@ pub fn text(common: &str, rest: &str) -> String {
 pub const RULES: &[Mutant] = &[
     Mutant {
         rule: "fuse-stateless",
-        wrong: "stages in the wrong order",
+        wrong: "the stages are fused in the wrong order",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.map(|x| x + 1).map(|x| x * 10);",
         right: "let z = x.map(|x| (x + 1) * 10);",
@@ -44,7 +44,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "push-down",
-        wrong: "what asks for its own member moves to the sender",
+        wrong: "a closure that calls `self_id()` moves to the sender",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1);
             clients.output(\"out\", z.map(|x| (0, x.0 * 100 + x.1)));",
         source: "let z = x.broadcast(m).map(|x| x + self_id().index() as u64).send(a);",
@@ -55,7 +55,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "push-down-tagged",
-        wrong: "what several members send is taken for one thing",
+        wrong: "equal elements from different members are merged",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.broadcast(m).send(b).map(|x| x.1).map(|x| x + 1);",
         right: "let z = x.broadcast(m).map(|x| x + 1).send(b).map(|x| x.1);",
@@ -65,7 +65,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "project-early",
-        wrong: "the part that is read is dropped",
+        wrong: "the projection drops a field that is used",
         common: "let x = clients.input::<(u64, u64)>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.map(|x| x.0 + 1);",
         right: "let z = x.map(|x| x.0).map(|x| x + 1);",
@@ -75,7 +75,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "project-before-join",
-        wrong: "the key is dropped",
+        wrong: "the projection drops the join key",
         common: "let x = clients.input::<(u64, u64)>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.join(x).map(|x| x.1).map(|x| x.0);",
         right: "let z = x.join(x.map(|x| (x.0, ()))).map(|x| x.1).map(|x| x.0);",
@@ -85,7 +85,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "filter-before-join",
-        wrong: "what is asked of one side is asked of both",
+        wrong: "a filter on one input is applied to both",
         common: "let x = clients.input::<(u64, u64)>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.join(x).filter(|x| x.1.0 > 2).map(|x| x.1).map(|x| x.0 * 100 + x.1);",
         right: "let z = x.filter(|x| x.1 > 2).join(x).map(|x| x.1).map(|x| x.0 * 100 + x.1);",
@@ -95,7 +95,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "stateless-before-union",
-        wrong: "one side goes without",
+        wrong: "the operator is applied to only one input",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.union(x.map(|x| x * 10)).map(|x| x + 1);",
         right: "let z = x.map(|x| x + 1).union(x.map(|x| x * 10).map(|x| x + 1));",
@@ -105,7 +105,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "unique-elimination",
-        wrong: "elements that may repeat go without",
+        wrong: "`unique` is removed from a stream with duplicates",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.unique().unique();",
         right: "let z = x.unique();",
@@ -115,7 +115,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "unique-early",
-        wrong: "copies that several members send are let through",
+        wrong: "duplicates from different members are not removed",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.broadcast(m).send(b).map(|x| x.1).unique();",
         right: "let z = x.unique().broadcast(m).send(b).map(|x| x.1).unique();",
@@ -125,7 +125,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "combine-early",
-        wrong: "what each member has combined is not combined again",
+        wrong: "the receiver does not combine the members' partial results",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.broadcast(m).send(b).map(|x| x.1).map(|x| x / 10).unique();",
         right: "let z = x.broadcast(m).unique().send(b).map(|x| x.1).map(|x| x / 10).unique();",
@@ -135,7 +135,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "forget-early",
-        wrong: "the order is forgotten before a scan",
+        wrong: "the order is discarded before a `scan`",
         common: "clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = a.source_iter(|| vec![1, 2]).send(b).SUM.unordered();",
         right: "let z = a.source_iter(|| vec![1, 2]).send(b).SUM;",
@@ -145,7 +145,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "map-across-batch",
-        wrong: "two results of one element are counted apart",
+        wrong: "two results of one element fall into different ticks",
         common: "tick t at a; let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1);
             clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.batch(t).map(|x| x + 1).flat_map(|x| vec![x, x + 10]).count().all_ticks();",
@@ -156,7 +156,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "filter-across-batch",
-        wrong: "a tick that says 0 does not happen",
+        wrong: "a tick that would output a count of 0 is skipped",
         common: "tick t at a; tick u at a; let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1);
             clients.output(\"out\", z.union(y).map(|x| (0, x)));",
         source: "let y = x.batch(u).filter(|x| *x > 1).all_ticks();
@@ -170,7 +170,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "stateless-across-all-ticks",
-        wrong: "what leaves the tick also stays in it",
+        wrong: "the operator runs both inside and after the tick",
         common: "tick t at a; let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1);
             clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.batch(t).map(|x| x + 1).all_ticks();",
@@ -181,7 +181,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "split-by-key",
-        wrong: "what meets in a tick is at two parts",
+        wrong: "elements that join in a tick go to different partitions",
         common: "let x = clients.input::<(u64, u64)>(\"in\").send(a).map(|x| x.1);
             clients.output(\"out\", z.map(|x| (0, x.1.0 * 100 + x.1.1)));",
         source: "tick t at a; let y = x.batch(t); let z = y.join(y.persist()).all_ticks();",
@@ -194,7 +194,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "implement-source",
-        wrong: "one timer becomes two",
+        wrong: "a timer is duplicated",
         common: "clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = a.interval(1s).map(|_| 7);",
         right: "helper g of a[1]; let z = a.interval(1s).map(|_| 7);",
@@ -204,7 +204,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "implement-stateless",
-        wrong: "a key is taken to survive a sum",
+        wrong: "a sum is assumed to preserve the partitioning key",
         common: "let x = clients.input::<(u64, u64)>(\"in\").send(a).map(|x| x.1);
             clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.map(|x| x.0 + x.1).unique();",
@@ -215,7 +215,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "implement-union",
-        wrong: "a replicated input beside a spread one",
+        wrong: "one input is replicated, and the other is partitioned",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.union(x.map(|x| x + 1));",
         right: "helper h of a[2]; let z = x.exchange(h, |x| x).union(x.map(|x| x + 1).exchange(h, |x| x));",
@@ -225,7 +225,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "implement-join",
-        wrong: "the sides spread by different halves",
+        wrong: "the inputs are partitioned by different fields",
         common: "let x = clients.input::<(u64, u64)>(\"in\").send(a).map(|x| x.1);
             clients.output(\"out\", z.map(|x| (0, x.1.0 * 100 + x.1.1)));",
         source: "let z = x.join(x);",
@@ -236,7 +236,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "implement-join-replicated",
-        wrong: "neither side is at every part",
+        wrong: "neither input is replicated",
         common: "let x = clients.input::<(u64, u64)>(\"in\").send(a).map(|x| x.1);
             clients.output(\"out\", z.map(|x| (0, x.1.0 * 100 + x.1.1)));",
         source: "let z = x.join(x);",
@@ -247,7 +247,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "implement-quorum",
-        wrong: "votes spread by the member that sends them",
+        wrong: "votes are partitioned by sender",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.broadcast(m).send(a).quorum(|x| x, 2);",
         right: "helper h of a[2]; let z = x.broadcast(m).send(h, |x| x.1).quorum(|x| x, 2);",
@@ -257,7 +257,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "implement-unique",
-        wrong: "copies spread by who sent them",
+        wrong: "duplicates are partitioned by sender",
         common: "clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = clients.input::<u64>(\"in\").send(a).map(|x| x.1).unique();",
         right: "helper h of a[2]; let z = clients.input::<u64>(\"in\").send(h, |x| x.1).map(|x| x.1).unique();",
@@ -267,7 +267,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "implement-scan",
-        wrong: "one state on each of two parts",
+        wrong: "two partitions each have a copy of an unkeyed state",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.arrival_order().SUM;",
         right: "helper g of a[1]; let z = x.exchange(g, |x| x).arrival_order().SUM;",
@@ -277,7 +277,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "implement-running",
-        wrong: "a count for a key on each of two parts",
+        wrong: "two partitions each count the same key",
         common: "let x = clients.input::<(u64, u64)>(\"in\").send(a).map(|x| x.1);
             clients.output(\"out\", z.map(|x| (0, x.0 * 100 + x.1)));",
         source: "tick t at a; let z = x.key_by(|x| x.0).count().snapshot(t).entries().delta().all_ticks();",
@@ -290,7 +290,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "implement-arrival-order",
-        wrong: "one order, decided twice",
+        wrong: "one arrival order is decided twice",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1).unordered();
             clients.output(\"out\", z.map(|x| (0, x))); clients.output(\"other\", y.map(|x| (0, x)));",
         source: "let o = x.arrival_order(); let z = o.SUM; let y = o.SUM;",
@@ -301,7 +301,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "implement-whole",
-        wrong: "pairs of what lies on one part only",
+        wrong: "a cross product pairs elements only within each partition",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1);
             clients.output(\"out\", z.map(|x| (0, x.0 * 100 + x.1)));",
         source: "let z = x.cross_product(x);",
@@ -312,7 +312,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "implement-cross-replicated",
-        wrong: "both sides are at every part",
+        wrong: "both inputs are replicated",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1);
             clients.output(\"out\", z.map(|x| (0, x.0 * 100 + x.1)));",
         source: "let z = x.cross_product(x);",
@@ -323,7 +323,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "implement-persist",
-        wrong: "each replica writes, and each lets the element go",
+        wrong: "every replica logs and emits the element",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.persist_to(\"log\");",
         right: "helper h of a[2]; let z = x.exchange(h, |x| x).persist_to(\"log\");",
@@ -333,7 +333,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "split-log",
-        wrong: "a log is written by another key than it is recovered by",
+        wrong: "a log is written and recovered with different keys",
         common: "let x = clients.input::<(u64, u64)>(\"in\").send(a).map(|x| x.1);
             clients.output(\"out\", old.map(|x| x.0).unique().map(|x| (0, x)));",
         source: "let kept = x.persist_to(\"log\"); let old = a.recover::<(u64, u64)>(\"log\");",
@@ -346,7 +346,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "implement-inspect",
-        wrong: "each replica shows the element, and lets it go",
+        wrong: "every replica inspects and emits the element",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.inspect(|x| format!(\"{x}\"));",
         right: "helper h of a[2]; let z = x.exchange(h, |x| x).inspect(|x| format!(\"{x}\"));",
@@ -356,7 +356,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "implement-region",
-        wrong: "the group on each of two parts",
+        wrong: "two processes each run the tick group",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "tick t at a; let z = x.batch(t).persist().count().all_ticks();",
         right: "helper g of a[1]; tick t at g; let z = x.exchange(g, |x| x).batch(t).persist().count().all_ticks();",
@@ -369,7 +369,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "implement-sink",
-        wrong: "a sequence leaves from two instances",
+        wrong: "two partitions emit one ordered output",
         common: "clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = a.source_iter(|| vec![1, 2]); workload { observe(\"out\", sequence); }",
         right: "helper g of a[1]; let z = a.source_iter(|| vec![1, 2]).exchange(g, |x| x);",
@@ -379,7 +379,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "refer",
-        wrong: "the variable stands for something else than its definition",
+        wrong: "a feedback variable is bound to the wrong stream",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.union(back.map(|x| x + 1)); let back = z.filter(|x| *x < 3).send(a);",
         right: "helper g of a[1]; let z = x.exchange(g, |x| x).union(back.map(|x| x + 1));
@@ -390,7 +390,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "enter",
-        wrong: "an ordered stream is sent by two parts",
+        wrong: "two partitions send one ordered stream",
         common: "clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = a.source_iter(|| vec![1, 2]).send(b).arrival_order().SUM;",
         right: "helper g of a[1]; let z = a.source_iter(|| vec![1, 2]).exchange(g, |x| x).send(b).arrival_order().SUM;",
@@ -400,7 +400,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "decouple",
-        wrong: "the helper belongs to another family",
+        wrong: "the helper is in another fault domain",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.map(|x| x + 1).send(b);",
         right: "helper g of a[1]; let z = x.exchange(g, |x| x).map(|x| x + 1).send(b);",
@@ -410,7 +410,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "partition",
-        wrong: "an order per account, spread by amount",
+        wrong: "a stream that is ordered per account is partitioned by amount",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1);
             clients.output(\"first\", o.SUM.values().map(|x| (0, x)));
             clients.output(\"out\", z.values().map(|x| (0, x)));",
@@ -423,7 +423,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "gather",
-        wrong: "replicas are gathered",
+        wrong: "a replicated stream is gathered, which duplicates its elements",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.map(|x| x + 1);",
         right: "helper h of a[2]; let z = x.exchange(h, |x| x).map(|x| x + 1).gather(a);",
@@ -433,7 +433,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "replicate",
-        wrong: "an oracle below a replicated stream decides on each part",
+        wrong: "each replica makes its own nondeterministic choice",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1).unordered();
             clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.arrival_order().SUM.unique();",
@@ -444,7 +444,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "widen",
-        wrong: "wherever an element is, its key is taken to have decided",
+        wrong: "a stream is assumed to be partitioned by another key",
         common: "let x = clients.input::<(u64, u64)>(\"in\").send(a).map(|x| x.1);
             clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.map(|x| x.1).unique();",
@@ -455,7 +455,7 @@ pub const RULES: &[Mutant] = &[
     },
     Mutant {
         rule: "fuse",
-        wrong: "two share a process, and a crash, without the author's word",
+        wrong: "two locations share a process without `colocate`",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.send(b).send(a).union(x.send(c).send(a)).unique();",
         right: "helper g of a[1]; let z = x.send(b).send(a).union(x.send(c).send(a)).unique();",

@@ -5,8 +5,8 @@ use crate::table::{Mutant, NONE};
 /// By condition: a plan that rules without it would make.
 pub const TRAPS: &[Mutant] = &[
     Mutant {
-        rule: "via(F): a send into another fault domain is not the identity",
-        wrong: "a participant that only echoes is left out",
+        rule: "a round trip through another fault domain is not the identity",
+        wrong: "a participant that only echoes is bypassed, which hides its crash",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.send(b).map(|x| x + 1).send(a);",
         right: "let z = x.map(|x| x + 1).send(b).send(a);",
@@ -15,8 +15,8 @@ pub const TRAPS: &[Mutant] = &[
         crash: Some(("b", 0)),
     },
     Mutant {
-        rule: "stateless operators only in the producer's or consumer's family",
-        wrong: "a map at a third domain, which dies",
+        rule: "stateless operators stay in the producer's or consumer's fault domain",
+        wrong: "a `map` runs in a third fault domain, which crashes",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.map(|x| x + 1).send(b);",
         right: "let z = x.send(b).map(|x| x + 1);",
@@ -25,8 +25,8 @@ pub const TRAPS: &[Mutant] = &[
         crash: Some(("c", 0)),
     },
     Mutant {
-        rule: "tags on elements",
-        wrong: "the items of one order fall into two ticks",
+        rule: "the results of one element stay in one tick",
+        wrong: "the results of one `flat_map` call fall into two ticks",
         common: "tick t at a; let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1);
             clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.batch(t).flat_map(|x| vec![x, x + 10]).count().all_ticks();",
@@ -36,8 +36,8 @@ pub const TRAPS: &[Mutant] = &[
         ..NONE
     },
     Mutant {
-        rule: "partials of a fold need NoOrder or a final reader",
-        wrong: "partial sums of a sequence are added up",
+        rule: "partial aggregation needs unordered input or a final reader",
+        wrong: "an order-dependent fold is computed out of order",
         common: "clients.output(\"out\", z.map(|x| (0, x)));",
         source: "tick t at b; let z = a.source_iter(|| vec![1, 2]).send(b).fold(|| 0, |acc, x| *acc = *acc * 10 + x)
             .snapshot(t).all_ticks();",
@@ -49,8 +49,8 @@ pub const TRAPS: &[Mutant] = &[
         ..NONE
     },
     Mutant {
-        rule: "FIFO per channel, not per pair of instances",
-        wrong: "two streams are taken to arrive as they were sent",
+        rule: "FIFO holds per channel, not per pair of instances",
+        wrong: "two channels are assumed to preserve their relative order",
         common: "let s = a.source_iter(|| vec![1, 2]);
             clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = s.send(b).SUM;",
@@ -60,8 +60,8 @@ pub const TRAPS: &[Mutant] = &[
         ..NONE
     },
     Mutant {
-        rule: "atomic regions move whole",
-        wrong: "the count behind the acknowledgement lags",
+        rule: "an atomic region moves as a unit",
+        wrong: "a count misses a write that was already acknowledged",
         common: "tick t at a; let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); let w = x.batch(t);
             clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let k = w.all_ticks_atomic(); clients.output(\"acks\", k.end_atomic().map(|x| (0, x))); let z = k.count().snapshot(t).filter_if_some(w.max()).all_ticks();",
@@ -71,8 +71,8 @@ pub const TRAPS: &[Mutant] = &[
         ..NONE
     },
     Mutant {
-        rule: "quiescence with timers silent",
-        wrong: "every reply is dropped, the heartbeat goes on",
+        rule: "quiescence ignores timers",
+        wrong: "all replies are dropped while the heartbeat continues",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1);
             clients.output(\"beats\", a.interval(1s).map(|_| 7).map(|x| (0, x))); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.map(|x| x + 1);",
@@ -83,7 +83,7 @@ pub const TRAPS: &[Mutant] = &[
     },
     Mutant {
         rule: "quorum emits keys only",
-        wrong: "the payload that comes with a vote is taken for the agreed one",
+        wrong: "the payload of one vote is treated as the agreed value",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.broadcast(m).send(a).quorum(|x| x, 2);",
         right: "let z = x.broadcast(m).send(a).quorum(|x| x, 2);",
@@ -93,7 +93,7 @@ pub const TRAPS: &[Mutant] = &[
     },
     Mutant {
         rule: "splitting a tick into keyed ticks needs unordered or per-key inputs",
-        wrong: "of two ordered writes the second is acknowledged, and the first is not there yet",
+        wrong: "the second of two ordered writes is acknowledged before the first is applied",
         common: "let s = b.source_iter(|| vec![1, 2]).send(a); let q = clients.input::<u64>(\"in\").send(a).map(|x| x.1);
             clients.output(\"acks\", y.map(|x| (0, x))); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "tick t at a; let w = s.batch(t); let y = w.filter(|x| *x > 1).all_ticks();
@@ -110,8 +110,8 @@ pub const TRAPS: &[Mutant] = &[
         ..NONE
     },
     Mutant {
-        rule: "an oracle may be split only as a keyed family",
-        wrong: "a timer in two parts beats twice",
+        rule: "a nondeterministic choice may be split only by key",
+        wrong: "a timer in two partitions fires twice",
         common: "clients.output(\"out\", z.map(|x| (0, x)));",
         source: "tick t at a; let z = a.interval(1s).batch(t).count().all_ticks();",
         right: "tick t at a; let z = a.interval(1s).batch(t).count().all_ticks();",
@@ -120,8 +120,8 @@ pub const TRAPS: &[Mutant] = &[
         ..NONE
     },
     Mutant {
-        rule: "refine nodes instead of unions",
-        wrong: "two refinements of one order are both used",
+        rule: "a refinement is not an equality in the e-graph",
+        wrong: "two different refinements of one order are both used",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); let w = x.map(|x| x + 1);
             clients.output(\"out\", z.map(|x| (0, x))); clients.output(\"other\", y.map(|x| (0, x)));",
         source: "let o = x.union(w).arrival_order(); let z = o.SUM; let y = o.SUM;",
@@ -132,7 +132,7 @@ pub const TRAPS: &[Mutant] = &[
     },
     Mutant {
         rule: "role names do not make a refinement safe",
-        wrong: "two orders under one name are taken for one",
+        wrong: "two orders with the same name are treated as one",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1);
             clients.output(\"out\", z.map(|x| (0, x))); clients.output(\"other\", y.map(|x| (0, x)));",
         source: "let y = x.arrival_order().SUM; let z = x.map(|x| x + 1).arrival_order().SUM;",
@@ -142,8 +142,8 @@ pub const TRAPS: &[Mutant] = &[
         ..NONE
     },
     Mutant {
-        rule: "facts do not cross refine nodes",
-        wrong: "what holds of ticks with one element is used on others",
+        rule: "facts do not propagate across a refinement",
+        wrong: "a property of single-element ticks is applied to larger ticks",
         common: "tick t at a; let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1);
             clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.batch(t).unique().count().all_ticks();",
@@ -153,8 +153,8 @@ pub const TRAPS: &[Mutant] = &[
         ..NONE
     },
     Mutant {
-        rule: "a family fails as one",
-        wrong: "a part has a crash of its own, and the heartbeat goes on",
+        rule: "a fault domain fails as a unit",
+        wrong: "a partition crashes alone while the heartbeat continues",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1);
             clients.output(\"beats\", a.interval(1s).map(|_| 7).map(|x| (0, x))); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.unique();",
@@ -165,7 +165,7 @@ pub const TRAPS: &[Mutant] = &[
     },
     Mutant {
         rule: "an acknowledgement waits for the disk",
-        wrong: "it leaves before, and a restart knows nothing of it",
+        wrong: "an acknowledged write is lost in a restart",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); let kept = x.persist_to(\"log\");
             clients.output(\"before\", a.recover::<u64>(\"log\").map(|x| (0, x)));
             clients.output(\"out\", z.map(|x| (0, x)));",
@@ -176,8 +176,8 @@ pub const TRAPS: &[Mutant] = &[
         crash: Some(("a", 0)),
     },
     Mutant {
-        rule: "counted keys stay until a watermark",
-        wrong: "a key is forgotten once it is counted, and a late vote counts it again",
+        rule: "a quorum retains its keys until a watermark",
+        wrong: "a key is freed at its quorum, and a late vote emits it again",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.broadcast(m).send(a).quorum(|x| x, 1);",
         right: "let z = x.broadcast(m).send(a).quorum(|x| x, 1);",
@@ -186,8 +186,8 @@ pub const TRAPS: &[Mutant] = &[
         ..NONE
     },
     Mutant {
-        rule: "inductive facts on feedback variables",
-        wrong: "what is unique on a loop because of its body is used to change the body",
+        rule: "facts about feedback variables hold by induction",
+        wrong: "a loop's `unique` is removed because of the uniqueness that it provides",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.union(back).unique(); let back = z.union(z).filter(|x| *x < 3).map(|x| x + 1).send(a);",
         right: "let z = x.union(back).unique(); let back = z.union(z).filter(|x| *x < 3).map(|x| x + 1).send(a);",
@@ -196,8 +196,8 @@ pub const TRAPS: &[Mutant] = &[
         ..NONE
     },
     Mutant {
-        rule: "each client's order is kept",
-        wrong: "two elements of one client pass different parts on their way to a scan",
+        rule: "each client's order is preserved",
+        wrong: "two elements from one client reach a `scan` through different partitions",
         common: "let x = clients.input::<u64>(\"in\").send(a); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.map(|x| x.1).send(b).arrival_order().SUM;",
         right: "helper h of a[2]; let z = x.exchange(h, |x| x.0).map(|x| x.1).send(b).arrival_order().SUM;",
@@ -206,8 +206,8 @@ pub const TRAPS: &[Mutant] = &[
         ..NONE
     },
     Mutant {
-        rule: "each member's order is kept",
-        wrong: "a member's sequence is sent by two of its parts",
+        rule: "each member's order is preserved",
+        wrong: "two partitions of a member send one ordered stream",
         common: "let s = m.source_iter(|| vec![1, 2]); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = s.send(a).map(|x| x.1).arrival_order().SUM;",
         right: "helper g of m[1]; let z = s.exchange(g, |x| x).send(a).map(|x| x.1).arrival_order().SUM;",
@@ -216,8 +216,8 @@ pub const TRAPS: &[Mutant] = &[
         ..NONE
     },
     Mutant {
-        rule: "paths into one tick stay in step",
-        wrong: "a read overtakes the write before it, which takes another channel",
+        rule: "paths into one tick stay synchronized",
+        wrong: "a read overtakes an earlier write on another channel",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "tick t at a; let n = x.filter(|x| *x < 2).batch(t).persist().count();
             let z = x.filter(|x| *x > 1).batch(t).cross_singleton(n).map(|x| x.0 * 100 + *x.1).all_ticks();",
@@ -231,7 +231,7 @@ pub const TRAPS: &[Mutant] = &[
     },
     Mutant {
         rule: "a watermark stays behind its data",
-        wrong: "a replicated watermark overtakes an element on its way to a part",
+        wrong: "a replicated watermark overtakes an element in flight to a partition",
         common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let w = x.map(|x| x + 1); let p = x.map(|x| (x, x)); let z = p.join(p).until(w, |x| *x).map(|x| x.0);",
         right: "helper g of a[1]; let y = x.exchange(g, |x| x); let p = y.map(|x| (x, x));
@@ -257,26 +257,26 @@ pub const TRAPS: &[Mutant] = &[
 /// Conditions whose absence no trace shows: the error, with the file and text of the test that detects it.
 pub const ELSEWHERE: &[(&str, &str, &str, &str)] = &[
     (
-        "order condition on every row",
-        "two deposits of one account are spread by amount, and swapped before the scan",
+        "every placement rule preserves order",
+        "two deposits to one account are partitioned by amount, and reordered before the `scan`",
         "meaning/tests/mutants/table.rs",
-        "an order per account, spread by amount",
+        "a stream that is ordered per account is partitioned by amount",
     ),
     (
-        "incarnations",
-        "an acceptor comes back empty under its old id, votes against its promise, and two values are chosen",
+        "a member that loses its state is a new incarnation",
+        "an acceptor restarts empty under its old ID and breaks its promise, so two values are chosen",
         "meaning/tests/paxos.rs",
         "fn an_acceptor_that_comes_back_empty_is_found()",
     ),
     (
-        "back-pressure only at external inputs",
-        "one member that has stopped blocks all that talk to it",
+        "backpressure applies only to external inputs",
+        "one stopped member blocks all of its senders",
         "runtime/tests/processes/overflow.rs",
         "fn a_member_that_has_stopped_is_given_up_and_the_rest_goes_on()",
     ),
     (
-        "p1b carries the checkpoint",
-        "a new leader takes what its quorum has forgotten for a hole, and fills it",
+        "a Paxos promise (p1b) carries the checkpoint",
+        "a new leader mistakes a truncated slot for a gap, and fills it",
         "tests/simulation/mutants.toml",
         "a promise does not carry the checkpoint",
     ),
