@@ -287,7 +287,7 @@ fn step(node: &mut dyn Node, net: &mut Net) {
     net.go_on_with_detour();
     net.deliver_own(node);
     node.turn(net);
-    net.report_failures();
+    net.send_notices();
     net.counters.turns += 1;
     // What the program stores is on disk with its turn.
     if net.journal.take_noted() {

@@ -4,6 +4,7 @@
 //! interpreter's server are hosts.
 
 use crate::net::Net;
+use crate::notice::{self, Kind, Notice};
 use crate::wire::WireError;
 use crate::wire::frame::Frame;
 use crate::{ClientId, ExitReason, Node, Place, Plan, Recovered, Sender};
@@ -40,7 +41,7 @@ pub fn say(line: &str) {
 pub struct Host {
     node: Box<dyn Node>,
     net: Net,
-    failures: Vec<(ClientId, u64)>,
+    notices: Vec<Notice>,
 }
 
 /// The receiver of a message.
@@ -69,7 +70,7 @@ impl Host {
         node.start(disk)?;
         let mut net = Net::hosted(plan, me, incarnation);
         clients.iter().for_each(|(role, client)| net.meet_client(*role, *client));
-        Ok(Host { node, net, failures: Vec::new() })
+        Ok(Host { node, net, notices: Vec::new() })
     }
 
     /// Receives a message; the next turn handles it.
@@ -90,14 +91,23 @@ impl Host {
     #[inline]
     pub fn turn(&mut self, sent: impl FnMut(Receiver, Frame<'_>)) -> bool {
         self.node.turn(&mut self.net);
-        self.failures = crate::poison::take_failures();
+        self.notices = notice::take();
         self.net.take_sent(sent);
         self.net.take_again()
     }
 
     /// The requests that the last turn has reported with [`fail`](crate::poison::fail), by client and number.
-    pub fn failures(&self) -> &[(ClientId, u64)] {
-        &self.failures
+    pub fn failures(&self) -> Vec<(ClientId, u64)> {
+        self.noticed(Kind::Failed)
+    }
+
+    /// The requests for which the last turn has called [`release::expect`](crate::release::expect), by client and number.
+    pub fn retained(&self) -> Vec<(ClientId, u64)> {
+        self.noticed(Kind::Retained)
+    }
+
+    fn noticed(&self, kind: Kind) -> Vec<(ClientId, u64)> {
+        self.notices.iter().filter(|notice| notice.kind == kind).map(|notice| (notice.client, notice.seq)).collect()
     }
 
     /// The log records of the last turn, encoded, by log. The host stores them and then calls [`Self::persisted`].

@@ -5,7 +5,8 @@
 //! `transport` TCP and Unix sockets, read into a `read_buffer`; `tls` who may connect; `membership` addresses; `client` the load driver, and what
 //! applications call a program with; `journal` logs on disk, `durable` processes that survive crashes, both in
 //! `block_file`s; `stage` how running processes change to another plan; `answers` what programs and files say to closures; `keep` what snapshots save, `msgpack` in which form; `op`, `lattice` the state of operators; `guard` run-time checks of split states; `value` untyped values; `counters`,
-//! `metrics`, `log` monitoring; `poison` rollback of requests that panic; `limits`.
+//! `metrics`, `log` monitoring; `poison` rollback of requests that panic; `release` how clients free retained answers; `notice` messages
+//! from closures to clients; `limits`.
 //! **Not in this room**: programs, plans, rules. This crate depends on none of ours: generated code is the only
 //! connection.
 //!
@@ -40,6 +41,7 @@ mod msgpack;
 mod mutants;
 mod net;
 mod node;
+mod notice;
 pub mod op;
 mod options;
 pub mod parent_watch;
@@ -47,6 +49,7 @@ mod plan;
 pub mod poison;
 pub mod profile;
 mod read_buffer;
+pub mod release;
 pub mod route;
 mod serve;
 mod session;

@@ -5,10 +5,10 @@ mod clients;
 mod detour;
 mod durable;
 mod earlier;
-mod failures;
 mod hosted;
 #[cfg(feature = "durable")]
 mod links;
+mod notices;
 mod peers;
 mod pressure;
 mod replies;
@@ -71,6 +71,7 @@ pub struct Net {
     /// Clients with sessions that have sent something in this turn.
     heard: Vec<usize>,
     has_lossy: bool,
+    is_hosted: bool,
     pub(crate) counters: Counters,
     pub(crate) log: Logger,
     inlets: Vec<arrival::Inlet>,
@@ -117,6 +118,7 @@ impl Net {
             screening: Screening::Off,
             heard: Vec::new(),
             has_lossy: plan.channels.iter().any(|channel| channel.lossy),
+            is_hosted: false,
             counters: Counters::new(plan.channels.len()),
             log: Logger::new(plan.name(me), REFUSAL_LINES_PER_ROUND_MAX),
             inlets: arrival::inlets(plan, me),

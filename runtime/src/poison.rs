@@ -24,11 +24,12 @@ mod tests;
 pub(crate) use checkpoint::expire_checkpoints;
 
 use crate::ClientId;
+use crate::notice::{self, Kind, Notice};
 use checkpoint::Slot;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::any::Any;
-use std::cell::{Cell, RefCell};
+use std::cell::Cell;
 use std::cmp::Ordering;
 use std::fmt;
 use std::hash::{Hash, Hasher};
@@ -42,8 +43,6 @@ thread_local! {
     static IS_EXTERNAL: Cell<bool> = const { Cell::new(false) };
     /// The number of calls to external programs and files so far.
     static EXTERNAL_CALLS: Cell<u64> = const { Cell::new(0) };
-    /// Failed requests that have not been reported yet.
-    static FAILURES: RefCell<Vec<(ClientId, u64)>> = const { RefCell::new(Vec::new()) };
 }
 
 /// A state that is rolled back when a request panics. It is serialized, compared and printed exactly as `S`.
@@ -93,9 +92,9 @@ impl<S: Serialize + DeserializeOwned> Guarded<S> {
                 Some(value)
             }
             Err(panic) => {
-                let reported = FAILURES.with_borrow(Vec::len);
+                let reported = notice::pending();
                 self.state = checkpoint.restore(&machine).unwrap_or_else(|| resume_unwind(panic));
-                FAILURES.with_borrow_mut(|failures| failures.truncate(reported));
+                notice::truncate(reported);
                 None
             }
         }
@@ -109,16 +108,10 @@ pub fn catch<T>(function: impl FnOnce() -> T) -> Option<T> {
 
 /// Reports to `client` that its request number `seq` has failed and had no effect.
 ///
-/// The report needs no output port. It leaves with the messages of the current turn, if the client is connected to this process.
+/// The report needs no output port. It leaves with the messages of the current turn, if the location has a port to this client.
 /// The protocol must fail every retry of the request as well.
 pub fn fail(client: ClientId, seq: u64) {
-    FAILURES.with_borrow_mut(|failures| failures.push((client, seq)));
-}
-
-/// Takes the requests that have failed on this thread since the last call.
-#[inline]
-pub(crate) fn take_failures() -> Vec<(ClientId, u64)> {
-    FAILURES.take()
+    notice::post(Notice { kind: Kind::Failed, client, seq });
 }
 
 /// Whether a guard will catch a panic that begins now.
@@ -145,13 +138,13 @@ pub(crate) fn external<T>(call: impl FnOnce() -> T) -> T {
 /// Runs `function` under a guard. If it panics, the failures that it has reported are withdrawn.
 #[inline]
 fn attempt<T>(function: impl FnOnce() -> T) -> Result<T, Box<dyn Any + Send>> {
-    let (was_guarded, reported) = (IS_GUARDED.replace(true), FAILURES.with_borrow(Vec::len));
+    let (was_guarded, reported) = (IS_GUARDED.replace(true), notice::pending());
     let result = match catch_unwind(AssertUnwindSafe(function)) {
         Err(panic) if !IS_GUARDED.get() => resume_unwind(panic),
         result => result,
     };
     IS_GUARDED.set(was_guarded);
-    result.inspect_err(|_| FAILURES.with_borrow_mut(|failures| failures.truncate(reported)))
+    result.inspect_err(|_| notice::truncate(reported))
 }
 
 impl<S> Deref for Guarded<S> {

@@ -37,6 +37,10 @@ const RUNTIME: &str = "pub mod suki_runtime {
         pub fn catch<T>(_: impl FnOnce() -> T) -> Option<T> { None }
         pub fn fail(_: crate::rt::ClientId, _: u64) {}
     }
+    pub mod release {
+        pub const CLOSED: u64 = u64::MAX;
+        pub fn expect(_: crate::rt::ClientId, _: u64) {}
+    }
     pub mod route { pub fn part_of<K>(_: &K, _: u32) -> u32 { 0 } }
 }";
 

@@ -12,6 +12,7 @@ use super::limits::{
 use super::link::{ClientOutbox, Flushed, Link, Routes};
 use super::load::Load;
 use super::program::Program;
+use super::releases::Releases;
 use super::requests::{Outcome, Requests};
 use super::session;
 use super::think::ThinkTimes;
@@ -45,6 +46,7 @@ pub enum Phase {
 struct Client<P: Program> {
     id: ClientId,
     requests: Requests<P>,
+    releases: Releases<P>,
     /// Requests without answers since the last tick or answer: they count as outstanding, else there would be no end of
     /// them.
     one_way: usize,
@@ -116,6 +118,7 @@ where
         let client = |number| Client {
             id: ClientId::new(identity * CLIENTS_PER_IDENTITY + number),
             requests: Requests::new(load.seed).numbered_from(first),
+            releases: Releases::default(),
             one_way: 0,
             links: routes.places.iter().map(|_| Link::new()).collect(),
         };
@@ -249,6 +252,10 @@ where
                 self.reply(client, message.channel, &message.payload, now_ns);
             } else if message.channel == frame::FAILED {
                 self.failed(client, crate::wire::decode(&message.payload)?);
+            } else if message.channel == frame::RETAINED && self.outputs.is_none() {
+                // The numbers in the requests of a script are not those of its client.
+                let Client { requests, releases, .. } = &mut self.clients[client as usize];
+                releases.expected(&self.program, requests, crate::wire::decode(&message.payload)?);
             }
         }
         if self.clients[client as usize].links[place].acknowledge() {
@@ -383,7 +390,7 @@ where
             return false;
         }
         self.events += 1;
-        let Client { id, requests, one_way, links } = &mut self.clients[client as usize];
+        let Client { id, requests, one_way, links, .. } = &mut self.clients[client as usize];
         let waiting = requests.waiting();
         // All clients share one counter, so that whenever they stop, all smaller numbers have been requested.
         let (i, events) = (self.first + self.figures.counts.requests, self.events);

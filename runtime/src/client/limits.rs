@@ -33,6 +33,19 @@ pub const UNDECIDED_MAX: usize = 1 << 20;
 /// unbounded one would notice the recovery late.
 pub const DOUBLINGS_MAX: u32 = 3;
 
+/// How long an application's client retries a request, and how long it queues calls for an unreachable process. Together they are
+/// well below the hour for which `std::replicated` recognizes a late copy.
+pub const RESEND_MAX: Duration = Duration::from_secs(10 * 60);
+
+/// The length of an answer from which an application's client releases it at once.
+pub const RELEASE_AFTER_BYTES: usize = 64 << 10;
+
+/// The longest request that a client retains in order to release its answer or session.
+pub const RELEASE_BYTES_MAX: usize = 64 << 10;
+
+/// Requests that a client retains to release sessions, and likewise answers. The others expire.
+pub const RELEASES_MAX: usize = 256;
+
 /// Clients of one identity.
 pub const CLIENTS_PER_IDENTITY: u64 = 1 << 24;
 

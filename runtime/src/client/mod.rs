@@ -21,6 +21,7 @@ pub mod load;
 mod logs;
 mod main;
 pub mod program;
+pub mod releases;
 pub mod report;
 pub mod requests;
 pub mod rng;

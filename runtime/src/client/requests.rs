@@ -87,6 +87,10 @@ pub struct Requests<W: Workload> {
     forgotten: Vec<(u64, W::Request)>,
     /// Whether there have been any: a reply that seems wrong may answer one of them.
     has_forgotten: bool,
+    /// One above the number of the latest request.
+    end: u64,
+    /// Whether an attempt has ended with neither an answer nor a redirect.
+    has_lost_attempts: bool,
 }
 
 impl<W: Workload> Requests<W> {
@@ -107,6 +111,8 @@ impl<W: Workload> Requests<W> {
             optional: VecDeque::new(),
             forgotten: Vec::new(),
             has_forgotten: false,
+            end: 0,
+            has_lost_attempts: false,
         }
     }
 
@@ -157,6 +163,27 @@ impl<W: Workload> Requests<W> {
         Call { i, acked: self.first_unanswered().unwrap_or(i), attempt: 0, target: self.target }
     }
 
+    /// Returns the number below which all requests are over.
+    pub(super) fn acked(&self) -> u64 {
+        self.first_unanswered().unwrap_or(self.end)
+    }
+
+    /// Returns a number above that of every request.
+    pub(super) fn end(&self) -> u64 {
+        self.end
+    }
+
+    /// Checks whether an attempt at some request may still be in flight.
+    pub(super) fn may_have_copies(&self) -> bool {
+        self.has_lost_attempts || self.has_forgotten || self.free.len() < self.slots.len()
+    }
+
+    /// Copies request `i` with another `acked`, for the member that has answered last.
+    pub(super) fn copy(&self, workload: &W, request: &W::Request, i: u64, acked: u64) -> W::Request {
+        let call = Call { i, acked, attempt: 0, target: self.target };
+        workload.again(request, &call, &mut Rng::new(self.seed, 0, i - self.first).within(self.narrow))
+    }
+
     /// Waits no longer for the request in `slot`, the newest. If an answer comes, it is recognised.
     fn make_optional(&mut self, slot: usize) {
         if self.optional.len() == OPTIONAL_MAX
@@ -188,6 +215,7 @@ impl<W: Workload> Requests<W> {
             return None;
         }
         self.numbers.push_back((i, false));
+        self.end = i + 1;
         let (key, target) = (workload.key(&request), self.target);
         let slot = self.free.pop().unwrap_or(self.slots.len());
         if slot == self.slots.len() {
@@ -224,6 +252,11 @@ impl<W: Workload> Requests<W> {
         self.slots.get(slot)?.as_ref().map(|waiting| waiting.i)
     }
 
+    /// Returns when the request in `slot` was first due.
+    pub(super) fn due_ns(&self, slot: usize) -> Option<u64> {
+        self.slots.get(slot)?.as_ref().map(|waiting| waiting.due_ns)
+    }
+
     /// Handles a reply; `payload` is its encoding.
     pub fn reply(&mut self, workload: &W, reply: &W::Reply, payload: &[u8], now_ns: u64) -> Outcome<W::Request> {
         match workload.meaning(reply) {
@@ -255,6 +288,7 @@ impl<W: Workload> Requests<W> {
                 waiting.retries += 1;
             }
         }
+        self.has_lost_attempts |= !slots.is_empty();
         slots.iter().for_each(|slot| self.repeat(workload, *slot, now_ns));
         slots
     }
@@ -267,6 +301,7 @@ impl<W: Workload> Requests<W> {
         };
         let late = |slot: &usize| self.slots[*slot].as_ref().is_some_and(is_late);
         let slots: Vec<usize> = (0..self.slots.len()).filter(late).collect();
+        self.has_lost_attempts |= !slots.is_empty();
         slots.iter().for_each(|slot| self.repeat(workload, *slot, now_ns));
         slots
     }
@@ -319,6 +354,7 @@ impl<W: Workload> Requests<W> {
     pub fn forget(&mut self, i: u64) {
         let is_it = |slot: &Option<Waiting<W::Request>>| slot.as_ref().is_some_and(|waiting| waiting.i == i);
         if let Some(waiting) = self.slots.iter().position(is_it).and_then(|slot| self.release(slot)) {
+            self.has_lost_attempts = true;
             self.is_over(&waiting, true, None);
         }
     }

@@ -13,6 +13,7 @@ impl Net {
     pub(crate) fn hosted(plan: &'static Plan, me: Place, incarnation: u64) -> Net {
         let mut net = Net::new(plan, me, incarnation, Flush::Turn, Journal::hosted(plan, me));
         net.log = Logger::silent();
+        net.is_hosted = true;
         // Its host delivers whole elements, as between processes.
         net.message_limit = Some(ELEMENT_BYTES_MAX);
         net.peers.meet_all();

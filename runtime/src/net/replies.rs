@@ -41,6 +41,8 @@ impl Net {
     /// the size limit is replaced by a notice, which fails the request at the client.
     #[inline]
     pub fn reply<T: Serialize>(&mut self, channel: u16, client: ClientId, value: &T) {
+        // A notice about a request precedes its answer, after which the client forgets the request.
+        self.send_notices();
         let role = self.plan.channels.get(channel as usize).map_or_else(|| self.role_of(client), |channel| channel.to);
         let encode = |out: &mut Vec<u8>| Wire::encode(value, out);
         let Some(at) = self.clients.find(role, client) else {

@@ -68,7 +68,8 @@ fn rollback_repeats_neither_external_calls_nor_reports() {
     let mut sum = Guarded::new(0);
     let results = [1, 2, 0].map(|number| sum.apply(number, machine).is_some());
     assert_eq!((results, *sum, calls.get()), ([true, true, false], 15, 1));
-    assert_eq!(take_failures(), [(ClientId::new(7), 1), (ClientId::new(7), 2)]);
+    let failed = |seq| Notice { kind: Kind::Failed, client: ClientId::new(7), seq };
+    assert_eq!(notice::take(), [failed(1), failed(2)]);
 }
 
 /// Other replicas may not see this panic, so failing the request would let the replicas diverge.

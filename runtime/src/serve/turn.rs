@@ -80,7 +80,7 @@ fn turn(core: &Core) -> bool {
     net.deliver_own(&mut **node);
     let start = Instant::now();
     node.turn(&mut net);
-    net.report_failures();
+    net.send_notices();
     core.turn_bytes.set(next_turn_bytes(core.turn_bytes.get(), start.elapsed()));
     net.counters.turns += 1;
     net.flush();

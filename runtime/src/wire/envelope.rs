@@ -6,6 +6,7 @@ use super::WireError;
 use super::fields::Fields;
 use super::frame::{self, CONTROL};
 use crate::ClientId;
+use crate::notice::{Kind, Notice};
 
 /// The channel of all envelopes.
 pub const CHANNEL: u16 = CONTROL - 1;
@@ -25,6 +26,8 @@ pub enum Envelope<'a> {
     Barrier { from: u32, to: u32 },
     /// The barrier for this process has arrived.
     Passed { by: u32 },
+    /// A notice for a client, from a process of the same fault domain that has no clients.
+    Notice(Notice),
 }
 
 impl<'a> Envelope<'a> {
@@ -44,6 +47,9 @@ impl<'a> Envelope<'a> {
             Envelope::Adopted { client } => put(&[&[3], &client.number().to_le_bytes()]),
             Envelope::Barrier { from, to } => put(&[&[4], &from.to_le_bytes(), &to.to_le_bytes()]),
             Envelope::Passed { by } => put(&[&[5], &by.to_le_bytes()]),
+            Envelope::Notice(Notice { kind, client, seq }) => {
+                put(&[&[6], &kind.channel().to_le_bytes(), &client.number().to_le_bytes(), &seq.to_le_bytes()])
+            }
         }
     }
 
@@ -61,6 +67,10 @@ impl<'a> Envelope<'a> {
                 [3] => Envelope::Adopted { client: rest.client()? },
                 [4] => Envelope::Barrier { from: rest.u32()?, to: rest.u32()? },
                 [5] => Envelope::Passed { by: rest.u32()? },
+                [6] => {
+                    let kind = Kind::of(u16::from_le_bytes(rest.take()?))?;
+                    Envelope::Notice(Notice { kind, client: rest.client()?, seq: rest.u64()? })
+                }
                 _ => return None,
             })
         };
@@ -83,6 +93,7 @@ mod tests {
             Envelope::Adopted { client },
             Envelope::Barrier { from: 5, to: 6 },
             Envelope::Passed { by: 8 },
+            Envelope::Notice(Notice { kind: Kind::Retained, client, seq: 10 }),
         ] {
             let (mut bytes, mut count) = (Vec::new(), 0);
             assert_eq!(envelope.append(&mut bytes), bytes.len());

@@ -25,6 +25,8 @@ pub const CLOSE: u16 = CONTROL + 6;
 /// Reports to a client that a request has failed without effect; the payload is the request's number, encoded as a `u64` element.
 /// It is part of the stream, like a reply. Clients of earlier releases count it and ignore it.
 pub const FAILED: u16 = CONTROL + 8;
+/// Asks a client for [releases](crate::release) on the input of a request. It is encoded and counted like [`FAILED`].
+pub const RETAINED: u16 = CONTROL + 9;
 
 /// Whether frames of a channel stand between those of the stream, and are not counted.
 #[inline]

@@ -22,13 +22,14 @@ struct Update<Request> {
 #[suki::data]
 struct Primary<State> {
     next: u64,
-    state: State,
+    state: suki_runtime::poison::Guarded<State>,
 }
 
 /// Every answer is about a state that all backups have.
 ///
 /// `apply` is the machine. Its state begins as `State::default()`, and it must give the same everywhere. A client hears back when
-/// all backups have its request. While one of the processes is gone, nothing is answered.
+/// all backups have its request. While one of the processes is gone, nothing is answered. A request that makes `apply` panic fails
+/// without effect.
 #[rustfmt::skip] // Closures are written as in the language's library.
 #[suki::flow]
 pub fn backed_up<Request, State, Value, P, B>(
@@ -49,10 +50,12 @@ where
     #[unique(number)]
     #[selectivity(1.0)]
     let entries = requests.arrival_order()
-        .scan_with::<Primary<State>, Entry<Request, Value>>(|| Primary { next: 0, state: State::default() }, |primary, (client, request), out| {
+        .scan_with::<Primary<State>, Entry<Request, Value>>(|| Primary { next: 0, state: Default::default() }, |primary, (client, request), out| {
             let (number, seq) = (primary.next, request.seq());
+            let Some(value) = primary.state.apply(request.clone(), applied) else {
+                return suki_runtime::poison::fail(client, seq);
+            };
             primary.next += 1;
-            let value = applied(&mut primary.state, request.clone());
             out.push(Entry { number, client, request, reply: Reply { seq, value } });
         }, machine);
 

@@ -1,4 +1,4 @@
-//! A replicated state machine: clients see one machine, which outlives the crash of any minority (MultiPaxos).
+//! A replicated state machine (MultiPaxos): clients see one machine, which answers whenever a majority can communicate.
 //!
 //! The proposers elect a leader, which gives each request a slot. A request is chosen once a majority of the acceptors
 //! has voted for it in one ballot; the replicas apply chosen requests in the order of their slots and answer the
@@ -14,6 +14,9 @@ mod counting;
 mod flow;
 mod proposer;
 mod replica;
+mod store;
+#[cfg(test)]
+mod tests;
 
 use super::machine::Machine;
 use super::{Members, Repeated, majority};
@@ -22,12 +25,20 @@ pub use flow::{replicated, replicated_by_key};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use suki_runtime::hashed::{HashMap, Hashed};
+use suki_runtime::poison::catch;
 
 const SHARDS: u64 = 32;
 const CHECKPOINT_SLOTS: u64 = 2_000; // a replica tells how far it is after so many slots
 const PIECE_BYTES: usize = 16_384; // of a store on its way to another replica
 const PATIENCE: u32 = 5; // silent beats before proposer 0 first campaigns, twice for 1
+const PING: u64 = 4; // beats between two pings of the acceptors
+const CONTACT: u64 = 50; // beats for which an acceptor's answer shows that it is reachable
+const TERM: u64 = 250; // beats before complaints of clients can depose a leader
+const COMPLAINT_ATTEMPTS: u64 = 4; // a request that has failed so often is a complaint
 const STALL: u32 = 3; // beats without progress before a replica asks for help
+const MARK_BEATS: u32 = 10; // beats after which a replica reports any progress
+const ANSWER_MINUTES: u64 = 5; // an idle session retains its answers for so long
+const SESSION_MINUTES: u64 = 60; // and refuses late copies of its requests for so long
 
 /// Slots with the same remainder by `count` are applied one after the other: all of them, or those of each shard. `of` says to
 /// which of these orders a request goes.
@@ -59,7 +70,10 @@ where
 {
     let key = Arc::new(key);
     let key_of = key.clone();
-    let hash = move |request: &Request| u64::from(suki_runtime::route::part_of(&key(request), u32::MAX));
+    // If `key` panics here, it panics at the replicas too, and they fail the request.
+    let hash = move |request: &Request| {
+        u64::from(catch(|| suki_runtime::route::part_of(&key(request), u32::MAX)).unwrap_or(0))
+    };
     let serve = move |states: &mut BTreeMap<K, State>, request: Request| {
         let key = key_of(&request);
         let state = states.entry(key.clone()).or_default();
@@ -84,10 +98,14 @@ impl<State, Request, Value> Clone for Service<State, Request, Value> {
     }
 }
 
+/// An entry of the log. One without a request says that a minute has passed, so that all replicas expire a session at the same
+/// slot. `era` is the rank of the ballot that first proposed it.
 #[suki::data]
 struct Command<Request> {
     client: ClientId,
-    request: Request,
+    request: Option<Request>,
+    #[default(0)]
+    era: u64,
 }
 
 /// The answer to a request.
@@ -113,6 +131,14 @@ pub struct Redirect<P> {
 struct Ballot<P> {
     num: u64,
     owner: MemberId<P>,
+}
+
+/// Asks acceptors for a sign of life. If the sender `vouches` for its ballot, they relay that as a heartbeat.
+#[suki::data]
+struct Ping<P> {
+    from: MemberId<P>,
+    ballot: Ballot<P>,
+    vouches: bool,
 }
 
 #[suki::data]
@@ -180,6 +206,8 @@ enum Control<P, A, Request> {
     Promised(MemberId<A>, Promise<P>),
     Recalled(MemberId<A>, Entry<P, Request>),
     Beat,
+    Pong(MemberId<A>),
+    Complaint(MemberId<P>), // a client keeps retrying at this follower
 }
 
 #[suki::data]
@@ -188,6 +216,7 @@ enum Shift<P, Request> {
     Lead(Slots<P>, Vec<Accept<P, Request>>),
     Beat(Ballot<P>),
     Follow(Ballot<P>),
+    Ping(Ping<P>),
 }
 
 /// The slots that a leader gives away: of each order the next.
@@ -204,6 +233,9 @@ struct Report<P, Request> {
     entries: BTreeMap<u64, Accept<P, Request>>,
 }
 
+/// Leader election. The owner of the highest ballot sends heartbeats, directly and through the acceptors, but only while it hears
+/// a majority of them. Another proposer campaigns when the heartbeats stop or clients complain, and only if it hears a majority
+/// itself. So a proposer that is cut off neither keeps the lead nor disturbs the leader.
 #[suki::data]
 struct Reign<P, A, Request> {
     me: MemberId<P>,
@@ -211,6 +243,18 @@ struct Reign<P, A, Request> {
     leads: bool,                                        // it is ours, and a majority has promised it
     silent: u32,                                        // beats since its owner was heard of
     reports: BTreeMap<MemberId<A>, Report<P, Request>>, // the answers to our campaign
+    #[default(0)]
+    now: u64,                          // beats so far; the times below count in these
+    #[default(0)]
+    entered: u64,                      // when the ballot was first seen
+    #[default(0)]
+    next_ping: u64,
+    #[default(BTreeMap::new())]
+    heard: BTreeMap<MemberId<A>, u64>,
+    #[default(0)]
+    doubted_until: u64, // a client has complained about the leader
+    #[default(0)]
+    depositions: u32, // recent campaigns because of complaints
 }
 
 // ---- Acceptors. Promise, log and vote of a shard must agree with one another: one operator, which is atomic.
@@ -220,6 +264,7 @@ enum Call<P, R, Request> {
     Prepare(Ballot<P>),
     Offer(Accept<P, Request>),
     Mark(MemberId<R>, u64),
+    Ping(Ping<P>),
 }
 
 #[suki::data]
@@ -261,19 +306,27 @@ struct Tally<P, A, R, Request> {
 
 // ---- Replicas. One stateful operator is atomic by itself.
 
-/// What a client has been told. A retried request finds its answer here and takes effect once.
+/// The results that a client has not acknowledged. A retried request finds its result here and takes effect once.
 #[suki::data]
 struct Session<Value> {
     acked: u64,
     done: BTreeMap<u64, Value>,
+    #[default(BTreeSet::new())]
+    failed: BTreeSet<u64>,
+    #[default(0)]
+    used: u64, // the minute of the last request
 }
 
 /// The effect of all slots of an order below `next`; the same at every replica that has come so far.
 #[suki::data]
 struct Store<State, Value> {
     next: u64,
-    state: State,
+    state: suki_runtime::poison::Guarded<State>,
     sessions: BTreeMap<ClientId, Session<Value>>,
+    #[default(0)]
+    minute: u64,
+    #[default(0)]
+    era: u64, // the highest of any command
 }
 
 /// A piece of a store on its way to a replica that lags behind; small, whatever the size of the store.
@@ -305,6 +358,8 @@ enum Effect<R, Value> {
     Reply(ClientId, Reply<Value>),
     Mark(u32, Mark),
     Piece(MemberId<R>, u32, Piece),
+    Opened(ClientId, u64), // this request has opened a session
+    Failed(ClientId, u64),
 }
 
 #[suki::data]
@@ -315,4 +370,8 @@ struct Replica<R, Request, State, Value> {
     applied: u64,                                    // the largest mark heard of
     arriving: BTreeMap<(u64, MemberId<R>), BTreeMap<usize, Vec<u8>>>, // stores on their way
     stalled: u32,                                    // beats without progress while behind
+    #[default(0)]
+    marked: u64,                    // our last mark
+    #[default(0)]
+    unmarked: u32,                  // beats for which we have been beyond it
 }

@@ -70,9 +70,9 @@ fn each_machine_has_types_of_its_own() {
     let flow = suki::build(two_machines).unwrap_or_else(|problems| panic!("{problems}"));
     let text = flow.program.to_string();
     for part in [
-        "struct Command {\n    client: ClientId,\n    request: Add,\n}",
-        "struct Command_2 {\n    client: ClientId,\n    request: Append,\n}",
-        "state: Vec<Word>,",
+        "struct Command {\n    client: ClientId,\n    request: Option<Add>,\n",
+        "struct Command_2 {\n    client: ClientId,\n    request: Option<Append>,\n",
+        "Guarded<Vec<Word>>,",
         "struct Word(u64);",
         "if let Shift_2::Lead(_, refill) = shift",
         "if let Effect_2::Reply(client, reply) = effect",

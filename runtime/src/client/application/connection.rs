@@ -136,7 +136,7 @@ impl Connection {
     pub(super) async fn send(&self, request: Request, patience: Duration) -> Result<(), Error> {
         let sent = timeout(patience, async move {
             loop {
-                let sent = self.shared.state().send(&request, false);
+                let sent = self.shared.state().send(&request);
                 match sent {
                     Ok(()) => return Ok(()),
                     Err(Unsent::Failed(error)) => return Err(error),
@@ -217,7 +217,7 @@ async fn stay_connected(shared: Arc<Shared>, link: usize) {
 
 async fn dial(shared: &Shared, link: usize) -> std::io::Result<(Greeting, Reading)> {
     let (plan, to, from) = {
-        let state = shared.state();
+        let mut state = shared.state();
         (state.plan(), state.routes().places[link], state.hello(link))
     };
     let (reading, writing, answer) = greet(plan, &shared.access, to, from).await?;

@@ -9,6 +9,7 @@ use crate::wire::message::{self, Message};
 use std::collections::VecDeque;
 use std::io;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 use tokio::sync::Notify;
 
 /// What a process does with the requests that it has received.
@@ -37,6 +38,10 @@ pub(super) struct Link {
     pub unwritten: Arc<Notify>,
     /// Why there is no connection.
     pub away: Option<String>,
+    /// When the last connection ended, or the queue was begun.
+    away_since: Instant,
+    /// Whether it has carried requests that expect no answer. No retry replaces those.
+    pub has_one_way: bool,
 }
 
 impl Link {
@@ -50,6 +55,8 @@ impl Link {
             writing: None,
             unwritten: Arc::new(Notify::new()),
             away: Some("it has not answered yet".into()),
+            away_since: Instant::now(),
+            has_one_way: false,
         }
     }
 
@@ -119,7 +126,20 @@ impl Link {
 
     /// There is no connection any more.
     pub fn lost(&mut self, why: String) {
+        if self.is_connected() {
+            self.away_since = Instant::now();
+        }
         (self.writing, self.away) = (None, Some(why));
+    }
+
+    /// Empties the queue if the process has been unreachable for longer than `age`. Its calls have been retried elsewhere, and their
+    /// service may no longer recognize them as copies.
+    pub fn drop_calls_older_than(&mut self, age: Duration) {
+        if !self.is_connected() && !self.has_one_way && self.away_since.elapsed() > age {
+            let away = self.away.take();
+            self.begin_anew(self.keeping);
+            self.away = away;
+        }
     }
 
     /// Appends an encoded request.
@@ -207,6 +227,23 @@ mod tests {
         link.lost("it is enough".into());
         far.read_to_end(&mut bytes).await.expect("it is closed");
         bytes
+    }
+
+    #[test]
+    fn old_calls_leave_the_queue_of_an_unreachable_process() {
+        let queued_after = |age, has_one_way| {
+            let mut link = Link { has_one_way, ..Link::new() };
+            link.put(3, b"call");
+            std::thread::sleep(Duration::from_millis(2));
+            link.lost("it is down".into());
+            link.drop_calls_older_than(age);
+            link.waiting_bytes() > 0
+        };
+        let (short, long) = (Duration::from_millis(1), Duration::from_secs(60));
+        assert_eq!(
+            [queued_after(short, false), queued_after(long, false), queued_after(short, true)],
+            [false, true, true]
+        );
     }
 
     #[test]

@@ -4,9 +4,10 @@ use super::error::Error;
 use super::link::Link;
 use super::window::Window;
 use crate::client::erased::{ErasedProgram, ProgramObject, Reply, Request};
-use crate::client::limits::{DOUBLINGS_MAX, EARLY_FACTOR, EARLY_NS_MIN};
+use crate::client::limits::{DOUBLINGS_MAX, EARLY_FACTOR, EARLY_NS_MIN, RESEND_MAX};
 use crate::client::link::Routes;
 use crate::client::program::{Outbox, Program};
+use crate::client::releases::Releases;
 use crate::client::requests::{Outcome, Requests};
 use crate::client::rng::Rng;
 use crate::client::session;
@@ -47,8 +48,11 @@ pub(super) struct State {
     program: Object,
     routes: Routes,
     client: ClientId,
+    /// Whether `client` was drawn, so that no later client has it.
+    is_unique: bool,
     links: Vec<Link>,
     requests: Requests<Object>,
+    releases: Releases<Object>,
     /// The number of the next request.
     next: u64,
     /// Who waits for an answer, by the number of the request.
@@ -71,6 +75,8 @@ impl State {
         let first = random_id() & FIRST_MASK;
         Self {
             client: client.unwrap_or_else(|| ClientId::new(random_id() & CLIENT_MASK)),
+            is_unique: client.is_none(),
+            releases: Releases::default(),
             links: routes.places.iter().map(|_| Link::new()).collect(),
             requests: Requests::new(0).numbered_from(first),
             next: first,
@@ -100,7 +106,10 @@ impl State {
         self.program.retry_after_ms().is_some()
     }
 
-    pub fn hello(&self, link: usize) -> From {
+    pub fn hello(&mut self, link: usize) -> From {
+        if self.retries() {
+            self.links[link].drop_calls_older_than(RESEND_MAX);
+        }
         self.links[link].hello(self.program.role(), self.client)
     }
 
@@ -179,7 +188,7 @@ impl State {
     pub fn ask(&mut self, request: &Request, skips_full: bool) -> Result<(u64, Answer), Unsent> {
         let i = self.next;
         let request = self.program.again(request, &self.requests.first_attempt(i), &mut Rng::new(0, 0, 0));
-        self.send(&request, skips_full)?;
+        self.put(self.encode(&request), skips_full)?;
         self.next += 1;
         let now_ns = self.now_ns();
         // More than fit are not let in.
@@ -190,13 +199,22 @@ impl State {
     }
 
     /// Sends a request as it is. After an error no process gets it.
-    pub fn send(&mut self, request: &Request, skips_full: bool) -> Result<(), Unsent> {
+    pub fn send(&mut self, request: &Request) -> Result<(), Unsent> {
         let encoded = self.encode(request);
-        self.put(encoded, skips_full)
+        let links = encoded.messages.iter().filter_map(|(to, ..)| self.routes.link(*to));
+        links.for_each(|link| self.links[link].has_one_way = true);
+        self.put(encoded, false)
+    }
+
+    fn send_releases(&mut self, releases: &[Request]) {
+        // Without a release, the answers expire.
+        releases.iter().for_each(|release| drop(self.put(self.encode(release), true)));
     }
 
     fn send_again(&mut self, slot: usize) {
-        let Some(request) = self.requests.request(slot) else { return };
+        let age_ns = self.requests.due_ns(slot).map_or(0, |due_ns| self.now_ns() - due_ns);
+        let is_recent = Duration::from_nanos(age_ns) <= RESEND_MAX;
+        let Some(request) = self.requests.request(slot).filter(|_| is_recent) else { return };
         let encoded = self.encode(request);
         // If the limit has been lowered since the first attempt, the request times out.
         let _ = self.put(encoded, true);
@@ -230,6 +248,7 @@ impl State {
 
     /// Ends all sessions, so that the processes need not keep them until they expire.
     pub fn close(&mut self) {
+        self.send_releases(&self.releases.closing(&self.program, &self.requests, self.is_unique));
         self.links.iter_mut().for_each(Link::close);
     }
 
@@ -258,8 +277,12 @@ impl State {
                 self.reply(message.channel, &message.payload, None)?;
             } else if message.channel == frame::FAILED {
                 self.failed(crate::wire::decode(&message.payload)?);
+            } else if message.channel == frame::RETAINED {
+                self.releases.expected(&self.program, &self.requests, crate::wire::decode(&message.payload)?);
             }
         }
+        let releases = self.releases.take_due(&self.program, &self.requests);
+        self.send_releases(&releases);
         Ok(taken)
     }
 
@@ -277,6 +300,8 @@ impl State {
                     // Whoever asked may have gone.
                     let _ = waiting.send(error().map_or(Ok(reply), Err));
                 }
+                let bytes = too_long.map_or(payload.len(), |notice| notice.bytes);
+                self.releases.answered(&self.program, request.i, request.request, bytes);
             }
             Outcome::Notice | Outcome::Wrong => self.watchers.retain_mut(|watcher| watcher(&reply, error())),
             Outcome::Redirected(slot) => self.send_again(slot),

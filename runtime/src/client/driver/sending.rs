@@ -60,6 +60,15 @@ where
 
     /// Ends all sessions, so that the processes need not keep them until they expire.
     pub fn close(&mut self) {
+        let is_unique = self.load.identity.is_none() && !self.program.names_clients();
+        for (client, Client { id, requests, releases, links, .. }) in (0..).zip(&mut self.clients) {
+            let (routes, flush, dirty) = (&self.routes, self.load.flush, &mut self.dirty);
+            let mut out = ClientOutbox { routes, links, flush, dirty, client, limit: self.message_bytes, longest: 0 };
+            let closing = releases.closing(&self.program, requests, is_unique);
+            closing.iter().for_each(|release| self.program.send(*id, release, &mut out));
+        }
+        // Releases that do not fit into their connections are lost.
+        self.flush();
         self.clients.iter_mut().flat_map(|client| &mut client.links).for_each(|link| link.close());
     }
 }

@@ -20,7 +20,7 @@ impl Net {
         envelope: Envelope<'_>,
     ) -> Result<(), WireError> {
         let (homes, own) = (&self.detour.homes, self.peers.own);
-        if !homes.exist() {
+        if !homes.exist() && !matches!(envelope, Envelope::Notice(_)) {
             return Err(REFUSED);
         }
         let known = |hop| homes.channel(hop).ok_or(REFUSED);
@@ -39,6 +39,10 @@ impl Net {
             }
             Envelope::Request { hop, client, payload } => {
                 (known(hop)?, Sender::Client(client), self.me.member, payload)
+            }
+            Envelope::Notice(notice) => {
+                crate::notice::post(notice);
+                return Ok(());
             }
             Envelope::Barrier { from, .. } if from as usize >= homes.links().start => return Err(REFUSED),
             Envelope::Barrier { to, .. } if to as usize != own => {
@@ -87,7 +91,7 @@ impl Net {
                 }
                 Ok(Envelope::Adopted { client }) => self.forget_direct_client(client),
                 // They were delivered when they came.
-                Ok(Envelope::Element { .. } | Envelope::Request { .. }) | Err(_) => {}
+                Ok(Envelope::Element { .. } | Envelope::Request { .. } | Envelope::Notice(_)) | Err(_) => {}
             });
         }
     }

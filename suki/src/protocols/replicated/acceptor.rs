@@ -2,6 +2,14 @@
 
 use super::*;
 
+impl<P: Members, R: Members, Request: Data + Repeated> Call<P, R, Request> {
+    /// Addresses a campaign to every shard, and a ping to the first.
+    pub(super) fn to_shards(self) -> Vec<(u32, Self)> {
+        let shards = if matches!(self, Call::Ping(_)) { 1 } else { SHARDS as u32 };
+        (0..shards).map(|shard| (shard, self.clone())).collect()
+    }
+}
+
 impl<P: Members, A: Members, R: Members, Request: Data + Repeated> Log<P, A, R, Request> {
     pub(super) fn new(me: MemberId<A>) -> Self {
         Log { me, promised: Ballot::none(), marks: Marks::new(), entries: BTreeMap::new() }
@@ -35,6 +43,15 @@ impl<P: Members, A: Members, R: Members, Request: Data + Repeated> Log<P, A, R, 
                 if self.marks.note(replica, next) {
                     self.entries = self.entries.split_off(&self.marks.stable);
                 }
+            }
+            Call::Ping(Ping { from, ballot, vouches }) => {
+                if ballot < self.promised {
+                    out.push(Answer::Tell(from, Control::Saw(self.promised)));
+                } else if vouches {
+                    let others = (0..P::members() as u32).map(MemberId::new).filter(|other| *other != from);
+                    out.extend(others.map(|other| Answer::Tell(other, Control::Saw(ballot))));
+                }
+                out.push(Answer::Tell(from, Control::Pong(self.me)));
             }
         }
     }

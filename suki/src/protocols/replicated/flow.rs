@@ -1,8 +1,8 @@
 //! The flows of a replicated state machine.
 
 use super::{
-    Accept, Answer, Ballot, Call, Control, Effect, Log, Machine, News, Orders, Piece, Redirect, Reign, Replica, Reply,
-    Said, Service, Shift, Slots, Tally, keyed,
+    Accept, Answer, Ballot, COMPLAINT_ATTEMPTS, Call, Control, Effect, Log, Machine, News, Orders, Piece, Redirect,
+    Reign, Replica, Reply, Said, Service, Shift, Slots, Tally, keyed,
 };
 use crate::Key;
 use crate::prelude::*;
@@ -22,10 +22,10 @@ impl<P: Members> Place for Elect<P> {
 }
 impl<P: Members> Tick for Elect<P> {}
 
-/// A replicated state machine: clients see one machine, which outlives the crash of any minority.
+/// A replicated state machine: clients see one machine, which answers whenever a majority can communicate.
 ///
-/// `apply` is the machine. Its state begins as `State::default()`, and it must give the same everywhere. The first result is the
-/// answers, each from at least one replica; the second tells clients who leads.
+/// `apply` is the machine. Its state begins as `State::default()`, and it must be deterministic. A request that makes it panic fails
+/// without effect. The first result is the answers, each from at least one replica; the second tells clients who leads.
 ///
 /// With f + 1 proposers, 2 f + 1 acceptors and more than f replicas, f of each may crash. Where requests with different keys are
 /// independent, [`replicated_by_key`] does more of them at a time.
@@ -132,10 +132,13 @@ where
     let count = orders.count;
     let service = Service { orders: count, apply };
 
-    let asked = requests.arrival_order().batch(elect);
-    let (beats, define_beats) = later::<Stream<(MemberId<P>, Ballot<P>), P>>();
+    let asked = requests.map(|request| Some(request))
+        .union(proposers.interval(Duration::from_secs(60)).map(|_| None))
+        .arrival_order()
+        .batch(elect);
+    let (beats, define_beats) = later::<Stream<(MemberId<P>, Control<P, A, Request>), P>>();
     let (told, define_told) = later::<Stream<(MemberId<A>, Control<P, A, Request>), P>>();
-    let control = beats.map(|(_, ballot)| Control::Saw(ballot))
+    let control = beats.map(|(_, event)| event)
         .union(told.map(|(_, event)| event))
         .union(proposers.interval(Duration::from_millis(20)).map(|_| Control::Beat))
         .arrival_order()
@@ -147,14 +150,14 @@ where
         .fold::<(Ballot<P>, Option<Slots<P>>)>(|| (Ballot::none(), None), |known, shift| match shift {
             Shift::Lead(slots, _) => *known = (slots.ballot, Some(slots)),
             Shift::Campaign(ballot) | Shift::Follow(ballot) => *known = (ballot, None),
-            Shift::Beat(_) => {}
+            Shift::Beat(_) | Shift::Ping(_) => {}
         });
     let crown = known.filter_map(|known| known.1.clone());
 
     #[selectivity(1.0)]
     let fresh = asked.cross_singleton(crown).scan_with::<Slots<P>, Accept<P, Request>>(
         || Slots::none(),
-        #[cost_ns(20)] |slots, ((client, request), crown), out| out.push(slots.assign(crown, client, request)),
+        #[cost_ns(20)] |slots, (asked, crown), out| slots.assign(crown, asked, out),
         orders,
     );
     #[rate(0.0)]
@@ -163,29 +166,36 @@ where
     let accepts = refill.union(fresh).all_ticks();
 
     #[rate(0.0)]
-    let campaigns = shifts.filter_map(|shift| {
-        if let Shift::Campaign(ballot) = shift { Some(ballot) } else { None }
+    let campaigns = shifts.filter_map::<Call<P, R, Request>>(|shift| match shift {
+        Shift::Campaign(ballot) => Some(Call::Prepare(ballot)),
+        Shift::Ping(ping) => Some(Call::Ping(ping)),
+        _ => None,
     });
-    let prepares = campaigns.all_ticks().flat_map(|ballot| ballot.to_shards());
+    let prepares = campaigns.all_ticks().flat_map(|call| call.to_shards());
     #[rate(0.0)]
     let reigns = shifts.filter_map(|shift| {
-        if let Shift::Beat(ballot) = shift { Some(ballot) } else { None }
+        if let Shift::Beat(ballot) = shift { Some(Control::Saw(ballot)) } else { None }
     });
-    let beats = define_beats.is(reigns.all_ticks().broadcast(proposers));
+    #[rate(0.0)]
+    let strays = asked.filter_if_none(crown);
+    // The leader may hear the acceptors, and yet be cut off from this client or from the replicas.
+    #[rate(0.0)]
+    let complaints = strays.filter_map(|asked| {
+        (asked?.1.attempt() >= COMPLAINT_ATTEMPTS).then_some(Control::Complaint(self_id()))
+    });
+    let beats = define_beats.is(reigns.union(complaints).all_ticks().broadcast(proposers));
 
     // A proposer that campaigns knows of no leader: it says nothing, and the client asks again.
     #[rate(0.0)]
-    let strayed = asked.filter_if_none(crown)
-        .cross_singleton(known)
-        .filter_map(|((client, request), known)| {
-            let leader = known.0.owner;
-            (leader != self_id()).then_some((client, Redirect { seq: request.seq(), leader }))
-        });
+    let strayed = strays.cross_singleton(known).filter_map(|(asked, known)| {
+        let ((client, request), leader) = (asked?, known.0.owner);
+        (leader != self_id()).then_some((client, Redirect { seq: request.seq(), leader }))
+    });
     let redirects = strayed.all_ticks();
 
     let (marks, define_marks) = later::<Stream<(u32, super::Mark), R>>();
     let calls = accepts.broadcast(acceptors).map(|(_, accept)| (accept.shard, Call::Offer(accept)))
-        .union(prepares.broadcast(acceptors).map(|(_, (shard, ballot))| (shard, Call::Prepare(ballot))))
+        .union(prepares.broadcast(acceptors).map(|(_, call)| call))
         .union(marks.broadcast(acceptors).map(|(from, (shard, mark))| (shard, Call::Mark(from, mark.next))));
     #[rate(3.0)]
     let answers = calls.key_by(|(shard, _)| *shard)
@@ -242,6 +252,7 @@ where
     let pieces = define_pieces.is(gifts.demux(replicas));
     #[rate(1.0)]
     let replies = effects.filter_map(|effect| {
+        effect.notify();
         if let Effect::Reply(client, reply) = effect { Some((client, reply)) } else { None }
     });
     (replies, redirects)

@@ -9,9 +9,9 @@ impl<P: Members> Ballot<P> {
         Ballot { num: 0, owner: MemberId::new(0) }
     }
 
-    /// A campaign asks every shard.
-    pub(super) fn to_shards(self) -> Vec<(u32, Ballot<P>)> {
-        (0..SHARDS as u32).map(|shard| (shard, self)).collect()
+    /// Returns a number that is ordered like the ballot.
+    fn rank(self) -> u64 {
+        self.num * P::members() as u64 + u64::from(self.owner.index())
     }
 }
 
@@ -35,18 +35,23 @@ impl<P: Members> Slots<P> {
         Accept { ballot: self.ballot, shard: (slot % SHARDS) as u32, slot, command }
     }
 
-    /// Proposes a request for the leader that `crown` says.
-    pub(super) fn assign<Request: 'static>(
+    /// Proposes a request in the ballot of `crown`. Without a request, proposes a minute in every order.
+    pub(super) fn assign<Request: Data + Repeated>(
         &mut self,
         crown: Ref<Slots<P>>,
-        client: ClientId,
-        request: Request,
-    ) -> Accept<P, Request> {
+        asked: Option<(ClientId, Request)>,
+        out: &mut Vec<Accept<P, Request>>,
+    ) {
         if self.ballot < crown.ballot {
             *self = crown.clone();
         }
+        let era = self.ballot.rank();
+        let Some((client, request)) = asked else {
+            let minute = Command { client: ClientId::new(0), request: None, era };
+            return out.extend((0..self.next.len() as u64).map(|order| self.propose(order, Some(minute.clone()))));
+        };
         let order = (given::<Orders<Request>>().of)(&request);
-        self.propose(order, Some(Command { client, request }))
+        out.push(self.propose(order, Some(Command { client, request: Some(request), era })));
     }
 }
 
@@ -65,7 +70,19 @@ impl<P: Members, Request: Data + Repeated> Report<P, Request> {
 impl<P: Members, A: Members, Request: Data + Repeated> Reign<P, A, Request> {
     /// Nobody leads yet, and proposer 0 has been patient enough: it campaigns at its first beat.
     pub(super) fn new(me: MemberId<P>) -> Self {
-        Reign { me, ballot: Ballot::none(), leads: false, silent: PATIENCE, reports: BTreeMap::new() }
+        Reign {
+            me,
+            ballot: Ballot::none(),
+            leads: false,
+            silent: PATIENCE,
+            reports: BTreeMap::new(),
+            now: 0,
+            entered: 0,
+            next_ping: 0,
+            heard: BTreeMap::new(),
+            doubted_until: 0,
+            depositions: 0,
+        }
     }
 
     pub(super) fn step(&mut self, event: Control<P, A, Request>, out: &mut Vec<Shift<P, Request>>) {
@@ -76,29 +93,66 @@ impl<P: Members, A: Members, Request: Data + Repeated> Reign<P, A, Request> {
             }
             Control::Saw(ballot) if ballot == self.ballot => self.silent = 0,
             Control::Promised(from, promise) if self.awaits(promise.ballot) => {
-                self.silent = 0;
                 self.report(from).promises.insert(promise.shard, promise);
                 self.lead(out);
             }
             Control::Recalled(from, entry) if self.awaits(entry.ballot) => {
-                self.silent = 0;
                 self.report(from).entries.insert(entry.accepted.slot, entry.accepted);
                 self.lead(out);
             }
-            Control::Beat if self.leads => out.push(Shift::Beat(self.ballot)),
-            Control::Beat if self.silent < self.patience() => {
-                // As long as answers to our campaign come, the others need not begin one.
-                if self.silent == 0 && self.ballot.owner == self.me {
-                    out.push(Shift::Beat(self.ballot));
+            Control::Pong(from) => {
+                self.heard.insert(from, self.now);
+                if self.suspects() && self.hears_majority() {
+                    self.campaign(out);
                 }
-                self.silent += 1;
             }
-            Control::Beat => {
-                self.enter(Ballot { num: self.ballot.num + 1, owner: self.me });
-                out.push(Shift::Campaign(self.ballot));
+            // Overload causes complaints too, and an election adds to it. So the term doubles with each one.
+            Control::Complaint(at) if at == self.me && self.now >= self.entered + (TERM << self.depositions) => {
+                self.doubted_until = self.now + CONTACT;
             }
-            _ => {} // what speaks of an older ballot comes too late
+            Control::Beat => self.beat(out),
+            _ => {} // it concerns an older ballot, or another proposer
         }
+    }
+
+    fn beat(&mut self, out: &mut Vec<Shift<P, Request>>) {
+        self.now += 1;
+        self.silent = self.silent.saturating_add(1);
+        if self.now > self.entered + (TERM << 6) {
+            self.depositions = 0;
+        }
+        if self.suspects() && self.ballot.num == 0 {
+            self.campaign(out);
+        }
+        // At the start, the acceptors may come later than the proposers.
+        let is_starting = self.ballot.num == 1 && !self.leads && self.now < self.entered + TERM;
+        let vouches = self.owns_ballot() && (self.hears_majority() || is_starting);
+        if vouches {
+            out.push(Shift::Beat(self.ballot));
+        }
+        if (self.owns_ballot() || self.suspects()) && self.now >= self.next_ping {
+            self.next_ping = self.now + PING;
+            out.push(Shift::Ping(Ping { from: self.me, ballot: self.ballot, vouches }));
+        }
+    }
+
+    /// Starts a campaign. It is never repeated, since every reachable acceptor answers it.
+    fn campaign(&mut self, out: &mut Vec<Shift<P, Request>>) {
+        self.depositions = (self.depositions + u32::from(self.silent <= self.patience())).min(5);
+        self.enter(Ballot { num: self.ballot.num + 1, owner: self.me });
+        out.push(Shift::Campaign(self.ballot));
+    }
+
+    fn owns_ballot(&self) -> bool {
+        self.ballot.owner == self.me && self.ballot.num > 0
+    }
+
+    fn suspects(&self) -> bool {
+        !self.owns_ballot() && (self.silent > self.patience() || self.now < self.doubted_until)
+    }
+
+    fn hears_majority(&self) -> bool {
+        self.heard.values().filter(|heard| self.now < **heard + CONTACT).count() >= majority::<A>()
     }
 
     /// Twice as long with each of the first ballots: whoever was too slow for the last one may not be dead.
@@ -109,7 +163,7 @@ impl<P: Members, A: Members, Request: Data + Repeated> Reign<P, A, Request> {
     fn enter(&mut self, ballot: Ballot<P>) {
         self.ballot = ballot;
         self.leads = false;
-        self.silent = 0;
+        (self.silent, self.entered, self.doubted_until) = (0, self.now, 0);
         self.reports.clear();
     }
 
@@ -118,6 +172,7 @@ impl<P: Members, A: Members, Request: Data + Repeated> Reign<P, A, Request> {
     }
 
     fn report(&mut self, from: MemberId<A>) -> &mut Report<P, Request> {
+        self.heard.insert(from, self.now);
         self.reports.entry(from).or_insert_with(Report::new)
     }
 

@@ -1,50 +1,16 @@
-//! Replicas: the machine, and who has been told what.
+//! Replicas: they apply chosen commands in order, and transfer their stores to those that lag behind.
 
 use super::*;
 use crate::protocols::machine::given;
 
-impl<Value: Data> Session<Value> {
-    fn new() -> Self {
-        Session { acked: 0, done: BTreeMap::new() }
-    }
-}
-
-impl<State: crate::State + Default, Value: Data> Store<State, Value> {
-    fn new() -> Self {
-        Store { next: 0, state: State::default(), sessions: BTreeMap::new() }
-    }
-
-    fn answer<Request: Data + Repeated>(
-        &mut self,
-        client: ClientId,
-        request: Request,
-        apply: &Machine<State, Request, Value>,
-    ) -> Option<Reply<Value>> {
-        let session = self.session(client);
-        if request.acked() > session.acked {
-            session.acked = request.acked();
-            session.done = session.done.split_off(&request.acked());
+impl<R: Members, Value: Data> Effect<R, Value> {
+    /// Passes the effects that need no output port to the runtime, which notifies the client.
+    pub(super) fn notify(&self) {
+        match self {
+            Effect::Opened(client, seq) => suki_runtime::release::expect(*client, *seq),
+            Effect::Failed(client, seq) => suki_runtime::poison::fail(*client, *seq),
+            _ => {}
         }
-        if request.seq() < session.acked {
-            return None; // a late copy: the client has its answer
-        }
-        let seq = request.seq();
-        if let Some(value) = session.done.get(&seq) {
-            return Some(Reply { seq, value: value.clone() });
-        }
-        let value = apply(&mut self.state, request);
-        self.session(client).done.insert(seq, value.clone());
-        Some(Reply { seq, value })
-    }
-
-    fn session(&mut self, client: ClientId) -> &mut Session<Value> {
-        self.sessions.entry(client).or_insert_with(Session::new)
-    }
-
-    fn pieces(&self) -> Vec<Piece> {
-        let (next, all) = (self.next, suki_runtime::wire::pieces(self, PIECE_BYTES));
-        let length = all.len();
-        all.into_iter().enumerate().map(|(at, bytes)| Piece { next, length, at, bytes }).collect()
     }
 }
 
@@ -60,7 +26,7 @@ impl<R: Members, Request: Data + Repeated, State: crate::State + Default, Value:
 {
     pub(super) fn new(me: MemberId<R>) -> Self {
         let (waiting, arriving) = (HashMap::new(), BTreeMap::new());
-        Replica { me, store: Store::new(), waiting, applied: 0, arriving, stalled: 0 }
+        Replica { me, store: Store::new(), waiting, applied: 0, arriving, stalled: 0, marked: 0, unmarked: 0 }
     }
 
     pub(super) fn step(&mut self, shard: u32, news: News<R, Request>, out: &mut Vec<Effect<R, Value>>) {
@@ -71,31 +37,37 @@ impl<R: Members, Request: Data + Repeated, State: crate::State + Default, Value:
                 self.waiting.insert(slot, command);
             }
             News::Mark(from, Mark { next, stuck }) => {
-                self.applied = next.max(self.applied);
+                // Marks between checkpoints overtake slots too often to justify the transfer of a store.
+                if stuck || next % CHECKPOINT_SLOTS < orders {
+                    self.applied = next.max(self.applied);
+                }
                 if stuck && next < self.store.next {
                     out.extend(self.store.pieces().into_iter().map(|piece| Effect::Piece(from, shard, piece)));
                 }
             }
             News::Piece(from, piece) if piece.next > self.store.next => self.receive(from, piece),
-            News::Beat => self.beat(shard, out),
+            News::Beat => self.beat(shard, orders, out),
             _ => {} // it has been applied here
         }
         while let Some(command) = self.waiting.remove(&self.store.next) {
             let slot = self.store.next;
             self.store.next += orders;
             self.stalled = 0;
-            if let Some(Command { client, request }) = command {
-                // The replicas answer in turn, a retry all of them: the one whose turn it was may be dead.
-                let answers = request.attempt() > 0 || slot % R::members() as u64 == self.me.index() as u64;
-                let reply = self.store.answer(client, request, &apply);
-                out.extend(reply.filter(|_| answers).map(|reply| Effect::Reply(client, reply)));
+            if let Some(command) = command {
+                self.store.execute(command, slot % R::members() as u64 == self.me.index() as u64, &apply, out);
             }
-            let next = self.store.next;
-            if next % CHECKPOINT_SLOTS < orders {
-                let all = (next % orders..SHARDS).step_by(orders as usize);
-                out.extend(all.map(|shard| Effect::Mark(shard as u32, Mark { next, stuck: false })));
+            if self.store.next % CHECKPOINT_SLOTS < orders {
+                self.mark(orders, out);
             }
         }
+    }
+
+    /// Lets acceptors and proposers forget the slots that are applied here.
+    fn mark(&mut self, orders: u64, out: &mut Vec<Effect<R, Value>>) {
+        let next = self.store.next;
+        (self.marked, self.unmarked) = (next, 0);
+        let all = (next % orders..SHARDS).step_by(orders as usize);
+        out.extend(all.map(|shard| Effect::Mark(shard as u32, Mark { next, stuck: false })));
     }
 
     fn receive(&mut self, from: MemberId<R>, Piece { next, length, at, bytes }: Piece) {
@@ -112,8 +84,12 @@ impl<R: Members, Request: Data + Repeated, State: crate::State + Default, Value:
 
     /// Asks for the store when slots beyond are known and the next one does not come: it may never, since
     /// nobody hears again of a slot that enough replicas have applied.
-    fn beat(&mut self, shard: u32, out: &mut Vec<Effect<R, Value>>) {
+    fn beat(&mut self, shard: u32, orders: u64, out: &mut Vec<Effect<R, Value>>) {
         self.arriving.retain(|(next, _), _| *next > self.store.next);
+        self.unmarked += u32::from(self.store.next >= self.marked + orders);
+        if self.unmarked >= MARK_BEATS {
+            self.mark(orders, out);
+        }
         let behind = self.applied > self.store.next || !self.waiting.is_empty();
         self.stalled = if behind { self.stalled + 1 } else { 0 };
         if self.stalled > STALL {

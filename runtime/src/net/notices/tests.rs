@@ -1,0 +1,75 @@
+//! Tests that notices reach clients from a process that has none.
+
+use super::*;
+use crate::host::Receiver;
+use crate::net::Target;
+use crate::wire::{WireError, frame};
+use crate::{Node, Plan, Process, Reach, Recovered, Role, Sender, poison, release};
+
+const fn channel(name: &'static str, from: u16, to: u16) -> Channel {
+    Channel { name, from, to, reach: Reach::Everyone, lossy: false, piggyback: false }
+}
+
+const fn role(name: &'static str, process: u16) -> Role {
+    Role { name, process: Some(process), members: 1, parts: 1, family: 0, restartable: false }
+}
+
+const fn process(name: &'static str) -> Process {
+    Process { name, members: 1, parts: 1 }
+}
+
+/// One fault domain, in which elements pass from `worker` through `root` to `outlet`.
+static PLAN: Plan = Plan {
+    program: "test",
+    hash: 1,
+    processes: &[process("root"), process("worker"), process("outlet")],
+    roles: &[
+        role("root", 0),
+        role("worker", 1),
+        role("outlet", 2),
+        Role { name: "clients", process: None, members: 0, parts: 1, family: 3, restartable: false },
+    ],
+    channels: &[channel("gathered", 1, 0), channel("decoupled", 0, 2), channel("replies", 2, 3)],
+    timers: &[],
+    logs: &[],
+};
+
+struct Idle;
+
+impl Node for Idle {
+    fn receive(&mut self, channel: u16, _: Sender, _: &[u8]) -> Result<(), WireError> {
+        Err(WireError::Channel(channel))
+    }
+    fn fire(&mut self, _: u16) {}
+    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
+        Ok(())
+    }
+    fn turn(&mut self, _: &mut Net) {}
+}
+
+#[test]
+fn notices_follow_the_elements_and_precede_the_reply() {
+    let [mut root, mut worker, mut outlet] = [0, 1, 2].map(|process| {
+        let mut net = Net::hosted(&PLAN, Place { process, member: 0, part: 0 }, 1);
+        net.is_hosted = false;
+        net
+    });
+    let pass = |from: &mut Net, to: &mut Net| {
+        from.send_notices();
+        let bytes = from.peers.all[to.peers.own].queue.outbox.unwritten().to_vec();
+        assert_eq!(to.arrived(&mut Idle, Target::Peer(from.peers.own), &bytes), (bytes.len(), Ok(())));
+    };
+    let client = ClientId::new(7);
+    outlet.meet_client(3, client);
+    release::expect(client, 1);
+    poison::fail(client, 2);
+    pass(&mut worker, &mut root);
+    pass(&mut root, &mut outlet);
+    outlet.reply(2, client, &3_u64);
+    let mut received = Vec::new();
+    outlet.take_sent(|to, frame| {
+        assert_eq!(to, Receiver::Client(client));
+        received.push((frame.channel, crate::wire::decode::<u64>(frame.payload).unwrap()));
+    });
+    assert_eq!(received, [(frame::RETAINED, 1), (frame::FAILED, 2), (2, 3)]);
+}
