@@ -65,7 +65,7 @@ pub struct Search {
     pub for_rust: bool,
 
     /// When processes write: once a `turn` of their event loop, as generated processes do, or `each` message by itself
-    /// [default: turn; with --emit rust: each]
+    /// [default: turn; with --emit rust, upgrade and migrate --out: each]
     #[arg(long, value_name = "WHEN")]
     pub flush: Option<When>,
 
@@ -85,7 +85,7 @@ pub struct Search {
     #[arg(long)]
     pub fixed_addresses: bool,
 
-    /// Clients choose the instance for every input by a key [default, but with --emit rust]
+    /// Clients choose the instance for every input by a key [default, except with --emit rust, upgrade and migrate --out]
     #[arg(long, conflicts_with = "fixed_addresses")]
     pub routed: bool,
 }
@@ -94,6 +94,12 @@ impl Search {
     /// When processes write: as generated ones do, unless told otherwise.
     pub fn flush(&self) -> When {
         self.flush.unwrap_or(When::Turn)
+    }
+
+    /// Returns these flags with the defaults of `--emit rust`. Memberships, volumes and hand-written event loops name the processes
+    /// of generated code, so the same command must keep producing the same ones.
+    pub fn for_emitted_code(&self) -> Self {
+        Search { flush: self.flush.or(Some(When::Each)), fixed_addresses: !self.routed, ..self.clone() }
     }
 
     /// What is looked for without any flag, but for these.

@@ -12,7 +12,8 @@ use suki_ir::{LocationId, Op, OperatorId, connectors};
 /// The manifest of one generated workspace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Manifest {
-    /// The version of this format: [`Manifest::FORMAT`].
+    /// The version of this format: [`Manifest::FORMAT`]. A manifest of another version cannot be deserialized.
+    #[serde(deserialize_with = "known_format")]
     pub format: u32,
     /// The name of the program.
     pub program: String,
@@ -352,6 +353,16 @@ impl Manifest {
         let mut json = serde_json::to_string_pretty(self).expect("a manifest has no maps with other keys than text");
         json.push('\n');
         json
+    }
+}
+
+fn known_format<'de, D: serde::Deserializer<'de>>(from: D) -> Result<u32, D::Error> {
+    match u32::deserialize(from)? {
+        Manifest::FORMAT => Ok(Manifest::FORMAT),
+        other => Err(serde::de::Error::custom(format!(
+            "the manifest has format {other}, and this suki-opt reads format {}: use the version that wrote it",
+            Manifest::FORMAT
+        ))),
     }
 }
 

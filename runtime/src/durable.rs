@@ -37,6 +37,7 @@ mod take_over;
 mod tests;
 #[cfg(not(feature = "durable"))]
 mod unsettled;
+mod writer;
 
 pub(crate) use entry::Entry;
 #[cfg(feature = "durable")]
@@ -62,6 +63,7 @@ pub(crate) use start::open;
 pub(crate) use take_over::{Origin, inspect, take_over};
 #[cfg(not(feature = "durable"))]
 use unsettled::{Settling, snapshot};
+pub(crate) use writer::own_executable;
 
 use crate::block_file::{BLOCK_HEADER_BYTES, BlockFile, advice};
 use crate::limits::UNLOGGED_BYTES_MAX;

@@ -35,7 +35,6 @@ pub mod limits;
 pub mod log;
 mod membership;
 mod metrics;
-#[cfg(feature = "durable")]
 mod msgpack;
 #[cfg(feature = "mutants")]
 mod mutants;

@@ -5,8 +5,16 @@ use serde::Serialize;
 use std::cell::RefCell;
 use twox_hash::XxHash3_64;
 
-/// Must never change: all processes and all clients of a routed input must agree.
+/// The seed of the partition hash. All processes, and all clients of a routed input, must agree on it. Stored state records its
+/// [`fingerprint`], so a migration redistributes the keys if it changes; clients must then be generated again.
 const SEED: u64 = 0x7375_6b69;
+
+/// The seed for `u32::MAX` partitions. Programs such as `std::replicated` use that result as a hash within their state, where no
+/// migration can correct it, so it must never change.
+const STABLE_SEED: u64 = u32::from_be_bytes(*b"suki") as u64;
+
+/// The [`fingerprint`] of the releases that did not record it.
+pub(crate) const FIRST_FINGERPRINT: u64 = 16_281_728_222_161_309_779;
 
 /// The part, below `parts`, that handles `key`. It is the xxh3 hash of the key's encoding, so that it depends on the
 /// value only, not on process or platform.
@@ -30,9 +38,18 @@ pub fn part_of<K: Serialize + ?Sized>(key: &K, parts: u32) -> u32 {
 
 /// The part that handles a key with this encoding.
 pub fn part_of_encoded(key: &[u8], parts: u32) -> u32 {
-    let hash = XxHash3_64::oneshot_with_seed(SEED, key);
+    let hash = XxHash3_64::oneshot_with_seed(if parts == u32::MAX { STABLE_SEED } else { SEED }, key);
     // Multiply and shift: even for any number of parts, without a division.
     (((hash >> 32) * u64::from(parts)) >> 32) as u32
+}
+
+/// Identifies the partition hash by its results for sample keys.
+pub(crate) fn fingerprint() -> u64 {
+    let key: Vec<u8> = (0..=u8::MAX).collect();
+    let samples =
+        [1, 4, 8, 16, 40, 256].into_iter().flat_map(|length| [2, 3, 4, 7, 1_000].map(|parts| (length, parts)));
+    let found = samples.flat_map(|(length, parts)| part_of_encoded(&key[..length], parts).to_le_bytes());
+    XxHash3_64::oneshot(&found.collect::<Vec<u8>>())
 }
 
 #[cfg(test)]
@@ -52,5 +69,6 @@ mod tests {
     fn the_hash_never_changes() {
         let parts: Vec<u32> = (0..8u64).map(|key| part_of(&key, 1_000)).collect();
         assert_eq!(parts, [515, 230, 567, 849, 360, 217, 633, 574]);
+        assert_eq!((fingerprint(), part_of(&7_u64, u32::MAX)), (FIRST_FINGERPRINT, 2_465_607_385));
     }
 }

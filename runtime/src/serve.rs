@@ -34,7 +34,6 @@ use pacing::Pacing;
 pub use panics::install_panic_hook;
 use pending::Pending;
 use std::cell::{Cell, RefCell};
-use std::path::Path;
 use std::process::{Command, ExitCode};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -148,10 +147,7 @@ fn settle_command() -> Command {
 
 /// This program, without arguments.
 fn own_program() -> Command {
-    // On Linux this is the file that was started, even if there is another one in its place by now.
-    let own = Path::new("/proc/self/exe");
-    let program = if own.exists() { own.into() } else { std::env::current_exe().unwrap_or_default() };
-    Command::new(program)
+    Command::new(durable::own_executable())
 }
 
 #[cfg(not(feature = "durable"))]

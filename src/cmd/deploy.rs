@@ -205,14 +205,17 @@ fn deploy(args: &Args, asked: &Asked, ui: &Ui) -> Result<(), Problem> {
     let sets = kubectl.list("statefulsets", &deployment.selector())?;
     let timeout = Duration::from_secs(args.timeout);
     let (kubectl, deployment) = (&kubectl, &deployment);
-    let changes = old.as_ref().filter(|old| old.hash != manifest.hash);
+    let uses = |set: &Value| set["spec"]["template"]["spec"]["containers"][0]["image"] == deployment.image.as_str();
+    let has_image = !sets.is_empty() && sets.iter().all(uses);
+    // Another image of the same plan may be unable to read the state. After `undeploy`, the image that wrote it is unknown.
+    let is_running = has_image && !sets.iter().any(wait::is_paused);
+    let changes = old.as_ref().filter(|old| old.hash != manifest.hash || !is_running);
     let rollout = changes.map(|old| {
         let (new, folder, missing) = (&manifest, &folder, &args.missing);
         Rollout { kubectl, deployment, old, new, folder, missing, timeout, asked, ui }
     });
     let is_told = rollout.as_ref().map_or(Ok(false), |rollout| rollout.rehearse(&sets))?;
-    let uses = |set: &Value| set["spec"]["template"]["spec"]["containers"][0]["image"] == deployment.image.as_str();
-    if sets.is_empty() || !sets.iter().all(uses) {
+    if !has_image {
         carry(&deployment.image, &folder, &programs, &carrier, ui)?;
     }
     if deployment.certificates == Certificates::Secrets {

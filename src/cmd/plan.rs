@@ -3,7 +3,7 @@
 use super::read::{self, Text};
 use super::request::FileRequest;
 use super::{cache, deliver, generate, recheck, terraform, watch};
-use crate::args::{Emit, Form, Product, Search, When};
+use crate::args::{Emit, Form, Product, Search};
 use crate::problem::Problem;
 use crate::report::{Report, Suggestion};
 use crate::ui::{PlanPage, Ui, html, machines};
@@ -59,12 +59,8 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
 
 fn once(args: &Args, emits: &[Emit], ui: &Ui) -> Result<(), Problem> {
     let form = args.form.unwrap_or(Form::Programs);
-    // Memberships, volumes and loops of one's own name the processes of generated code: the same command goes on to make the
-    // same ones.
     let has = |kind: Product| emits.iter().any(|emit| emit.kind == kind);
-    let each = has(Product::Rust).then_some(When::Each);
-    let fixed_addresses = args.search.fixed_addresses || has(Product::Rust) && !args.search.routed;
-    let mut search = Search { flush: args.search.flush.or(each), fixed_addresses, ..args.search.clone() };
+    let mut search = if has(Product::Rust) { args.search.for_emitted_code() } else { args.search.clone() };
     if has(Product::Terraform) {
         // The nodes are for what `deploy` runs.
         (search.durable, search.tls) = (true, true);

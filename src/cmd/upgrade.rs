@@ -2,6 +2,7 @@
 
 pub(super) mod exchange;
 mod in_flight;
+mod inspect;
 pub mod live;
 mod page;
 mod settle;
@@ -29,6 +30,7 @@ use suki_codegen::{Manifest, rust, served};
 /// Lets another version of a program, or another plan of it, go on with the state in DIR; says first what becomes of each
 /// stream
 ///
+/// It plans with the defaults of `--emit rust`, for processes that you start yourself; `run` migrates the state by itself.
 /// The processes must have stopped: it waits for them. What was there stays in DIR/before, for --back.
 #[derive(Debug, clap::Args)]
 pub struct Args {
@@ -132,7 +134,8 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         exchange::forget_next(&args.data)?;
         return succession.check();
     }
-    exchange::exchange(&args.data)
+    exchange::exchange(&args.data)?;
+    exchange::mark_unstarted(&args.data)
 }
 
 impl NewProgram {
@@ -146,7 +149,7 @@ impl NewProgram {
         let asked = Asked::listen()?;
         exchange::finish(data)?;
         states::check_any(data)?;
-        let Built { manifest, folder, .. } = self.built(file, false, &asked, ui)?;
+        let Built { manifest, folder, .. } = self.built(file, &self.search.for_emitted_code(), false, &asked, ui)?;
         Successor { manifest: &manifest, folder: &folder, asked: &asked, ui }.take_over(data, out, &self.missing)
     }
 
@@ -155,7 +158,7 @@ impl NewProgram {
     pub fn change_over(&self, file: &Path, data: &Path, ui: &Ui) -> Result<Succession, Problem> {
         let asked = Asked::listen()?;
         let has_gateway = live::has_gateway(data)?;
-        let Built { manifest, text, folder } = self.built(file, has_gateway, &asked, ui)?;
+        let Built { manifest, text, folder } = self.built(file, &self.search, has_gateway, &asked, ui)?;
         let wanted = live::Wanted { programs: folder.programs(), manifest, text, missing: self.missing.clone() };
         let successor = Successor { manifest: &wanted.manifest, folder: &folder, asked: &asked, ui };
         let known = self.rehearse(data, &successor)?;
@@ -178,14 +181,14 @@ impl NewProgram {
     }
 
     /// Builds the program of `file`. Its programs are in the folder.
-    fn built(&self, file: &Path, has_gateway: bool, asked: &Asked, ui: &Ui) -> Result<Built, Problem> {
+    fn built(&self, file: &Path, search: &Search, has_gateway: bool, asked: &Asked, ui: &Ui) -> Result<Built, Problem> {
         if let Some(compiled) = Compiled::ask(file, self.plan == Which::Source)? {
             let folder = Folder::new()?;
             compiled.provide(&folder)?;
             return Ok(Built { manifest: compiled.manifest, text: String::new(), folder });
         }
-        let (program, source) = asked.interruptible(|| program(file, self.plan, &self.search, ui))?;
-        let search = (self.plan == Which::Optimised).then_some(&self.search);
+        let (program, source) = asked.interruptible(|| program(file, self.plan, search, ui))?;
+        let search = (self.plan == Which::Optimised).then_some(search);
         let folder = cache::folder(file, self.plan.as_str(), search);
         let run_folder = Folder::new()?;
         let emit = if has_gateway { served } else { rust };
@@ -215,12 +218,12 @@ pub fn go_on(data: &Path, manifest: &Manifest, folder: &Folder, asked: &Asked, u
 /// Lets a program take over the state in `data`, if that was written by another one. If it cannot, nothing changes.
 pub fn succeed(data: &Path, missing: &MissingStreams, successor: Successor<'_>) -> Result<Succession, Problem> {
     exchange::finish(data)?;
-    if !successor.is_needed(data)? {
+    if !successor.is_needed(data) {
         return Ok(Succession::without_rows(&successor.manifest.program, true));
     }
     let succession = successor.take_over(data, &exchange::next(data), missing)?;
     if succession.is_possible() {
-        exchange::exchange(data)?
+        exchange::exchange_at_start(data)?
     } else {
         exchange::forget_next(data)?
     }

@@ -135,6 +135,16 @@ mod tests {
     }
 
     #[test]
+    fn a_manifest_of_another_format_is_refused() {
+        let folder = folder("format");
+        write(&folder, &files(&[(MANIFEST, &OURS.replace("\"format\": 1", "\"format\": 2"))]))
+            .expect("it can be written");
+        let message = manifest(&folder).expect_err("its format is unknown").message;
+        assert!(message.contains("has format 2, and this suki-opt reads format 1"), "{message}");
+        std::fs::remove_dir_all(&folder).expect("it is ours");
+    }
+
+    #[test]
     fn a_folder_with_other_things_is_refused() {
         let folder = folder("check");
         check(&folder).expect("it is not there");

@@ -4,6 +4,7 @@ mod compiled;
 mod families;
 mod poison;
 mod service;
+mod versions;
 mod wrong_plans;
 
 use crate::run::{cache, left, remaining, runner, runs};

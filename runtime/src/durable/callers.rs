@@ -31,6 +31,11 @@ impl Callers {
             });
             let earlier = old.file.value(snapshot::EARLIER).unwrap_or_default();
             let generation = old.file.value(snapshot::GENERATION).unwrap_or_default();
+            if old.head.has_other_partitioning(net.plan) {
+                // Its clients would send keys to the wrong partitions, so their sessions end.
+                let (links, generation) = (old.links.clone(), u32::wrapping_add(generation, 1));
+                return Callers { name: old.name.clone(), links, own: None, earlier: Earlier::default(), generation };
+            }
             Callers { name: old.name.clone(), links: old.links.clone(), own, earlier, generation }
         });
         callers.collect()

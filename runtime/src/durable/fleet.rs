@@ -9,7 +9,6 @@ use super::{Head, Names};
 use crate::ServeError;
 use crate::block_file::{self, BlockError};
 use crate::net::{Links, SavedDetour};
-use crate::wire::{Codec, Wire};
 use serde::Serialize;
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -27,6 +26,9 @@ pub struct Member {
     pub is_running: bool,
     /// Whether all turns are in its snapshot.
     pub is_settled: bool,
+    /// The head of its last log file.
+    #[serde(skip)]
+    pub head: Head,
     #[serde(skip)]
     folder: Folder,
     #[serde(skip)]
@@ -53,35 +55,50 @@ pub fn members(data: &Path, family: &[String]) -> Result<Vec<Member>, ServeError
     Ok(members)
 }
 
-fn member(data: &Path, folder: Folder) -> Result<Member, ServeError> {
+/// Reads the head of the last log file of a process.
+///
+/// # Errors
+/// Fails if a file is missing or damaged.
+pub fn last_head(folder: &Folder) -> Result<Head, ServeError> {
     let extent = folder.extent()?;
-    let path = folder.turns(extent.last);
-    let mut heads = Vec::new();
-    let mut is_settled = extent.snapshot == Some(extent.last);
     // A crash can leave the last file without its head. The file before it has one then.
     for path in [extent.last].into_iter().chain(extent.closed().next_back()).map(|number| folder.turns(number)) {
-        let mut read = || {
-            block_file::read(&File::open(&path)?, MAGIC, false, &mut |block| {
-                match heads.is_empty() {
-                    true => heads
-                        .push(Wire::decode::<Head>(&block).map_err(|error| BlockError::Refused(error.to_string()))?),
-                    false => is_settled = false,
-                }
-                Ok(())
-            })
-        };
-        read().map_err(|error| super::replay::refused(&path, error))?;
-        if !heads.is_empty() {
-            break;
+        if let Some(block) = block_at(&path, 0)? {
+            return Head::decode(&block).map_err(|why| ServeError::State { path, why });
         }
     }
-    let head = heads.pop().ok_or_else(|| ServeError::State { path, why: "it has no beginning".into() })?;
+    Err(ServeError::State { path: folder.turns(extent.last), why: "it has no beginning".into() })
+}
+
+/// Returns the block of a log file at this position, without reading the later ones.
+fn block_at(path: &Path, position: usize) -> Result<Option<Vec<u8>>, ServeError> {
+    let (mut before, mut found) = (0..position, None);
+    let read = File::open(path).map_err(BlockError::from).and_then(|file| {
+        block_file::read(&file, MAGIC, false, &mut |block| {
+            if before.next().is_some() {
+                return Ok(());
+            }
+            found = Some(block);
+            // Only an error ends the reading.
+            Err(BlockError::Refused(String::new()))
+        })
+    });
+    match read {
+        Err(error) if found.is_none() => Err(super::replay::refused(path, error)),
+        _ => Ok(found),
+    }
+}
+
+fn member(data: &Path, folder: Folder) -> Result<Member, ServeError> {
+    let (extent, head) = (folder.extent()?, last_head(&folder)?);
+    let is_settled = extent.snapshot == Some(extent.last) && block_at(&folder.turns(extent.last), 1)?.is_none();
     Ok(Member {
-        program: Some(program(data, head.kind(), head.plan())).filter(|path| path.exists()),
+        program: Some(program(data, &head)).filter(|path| path.exists()),
         name: head.process().into(),
         plan: head.plan(),
         is_running: matches!(block_file::open_locked(&folder.lock()), Err(BlockError::Locked)),
         is_settled,
+        head,
         folder,
         snapshot: extent.snapshot,
     })

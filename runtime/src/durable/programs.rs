@@ -1,62 +1,63 @@
-//! Copies of the programs that have written the logs: another version may have to be told first what is in a log.
+//! Copies of the executables that wrote the logs.
+//!
+//! A log can only be replayed, and only code that sends the same bytes can replay it. A migration therefore runs these copies
+//! to obtain snapshots. Each log file has one writer, and its head names the copy, so a copy never reads entries of later code.
 
-use super::fleet::{self, Member};
-use crate::{Place, Plan};
+use super::folder::Folder;
+use super::writer::own_executable;
+use super::{Head, fleet};
+use crate::{Place, Plan, Recovered};
 use rustix::io::Errno;
 use rustix::process::{Pid, test_kill_process};
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, Read};
+use std::io;
 use std::path::{Path, PathBuf};
 
-/// The folder with the programs that have written the logs, in the one of all processes.
+/// The subfolder of the data folder that holds the copies.
 const PROGRAMS: &str = "programs";
-/// The beginning of the name of one that is being copied; the number of the process follows.
+/// The prefix of a copy that is being written; the process id follows.
 const PART: &str = "part-";
 
-/// Where the program of a kind of process is kept.
-pub(super) fn program(data: &Path, kind: &str, plan: u64) -> PathBuf {
-    data.join(PROGRAMS).join(format!("{kind}-{plan:016x}"))
+/// Returns the path of the executable that began the file with this `head`: `KIND-PLAN-EXECUTABLE`, or `KIND-PLAN` for a head in the
+/// first format.
+pub(super) fn program(data: &Path, head: &Head) -> PathBuf {
+    let executable = head.writer().executable.map_or_else(String::new, |hash| format!("-{hash:016x}"));
+    data.join(PROGRAMS).join(format!("{}-{:016x}{executable}", head.kind(), head.plan()))
 }
 
-/// Keeps this program beside the state that it writes.
+/// Copies the running executable into `data`, and removes the copies of its kind that no log needs any more.
 ///
-/// A program in Rust comes with the `text` of its plan file. The code of one plan changes with the program's functions and with the
-/// version of the runtime, so this program replaces another copy, unless that is still needed for the log of this process.
+/// A program in Rust comes with the `text` of its plan file.
 ///
 /// # Errors
-/// It cannot be copied.
+/// Fails if the copy cannot be written.
 pub fn keep_program(plan: &Plan, me: Place, data: &Path, text: Option<&str>) -> io::Result<()> {
-    let path = program(data, plan.processes.get(me.process as usize).map_or("?", |process| process.name), plan.hash);
-    let has_log = || fleet::members(data, &[plan.name(me)]).is_ok_and(|own| own.iter().any(|one| !one.is_settled));
-    if path.exists() && (is_this(&path) || has_log()) {
+    let head = Head::new(plan, me, &Recovered::default());
+    let path = program(data, &head);
+    if path.exists() {
         return Ok(());
     }
+    remove_unused(data, &head);
     if let Some(text) = text {
         put(&path.with_extension("plan"), |beside| std::fs::write(beside, text))?;
     }
-    put(&path, |beside| std::fs::copy(std::env::current_exe()?, beside).map(drop))
+    put(&path, |beside| std::fs::copy(own_executable(), beside).map(drop))
 }
 
-/// Whether another program than this one has written turns of `process` that are in no snapshot.
-pub(super) fn needs_another(process: &Member) -> bool {
-    !process.is_settled && process.program.as_deref().is_some_and(|program| !is_this(program))
-}
-
-/// Whether a file has the bytes of this program.
-fn is_this(path: &Path) -> bool {
-    let compare = || -> io::Result<bool> {
-        let (own, mut other) = (File::open(std::env::current_exe()?)?, File::open(path)?);
-        let mut is_same = own.metadata()?.len() == other.metadata()?.len();
-        let (mut own, mut theirs) = (BufReader::with_capacity(1 << 16, own), Vec::new());
-        while is_same && !own.fill_buf()?.is_empty() {
-            theirs.resize(own.buffer().len(), 0);
-            other.read_exact(&mut theirs)?;
-            is_same = own.buffer() == theirs;
-            own.consume(theirs.len());
+/// Removes the copies of the kind of `own` that neither it nor the last log of any process names. Keeps all if a head is unreadable.
+fn remove_unused(data: &Path, own: &Head) {
+    let heads = Folder::all(data).and_then(|all| all.iter().map(fleet::last_head).collect::<Result<Vec<_>, _>>());
+    let Ok(heads) = heads else { return };
+    let used: Vec<PathBuf> = heads.iter().chain([own]).map(|head| program(data, head)).collect();
+    for entry in std::fs::read_dir(data.join(PROGRAMS)).into_iter().flatten().flatten() {
+        // A kind may be called like the prefix of an unfinished copy, whose name has only one hyphen and no plan hash.
+        let name = entry.file_name().to_string_lossy().into_owned();
+        let is_of_kind = name.split_once('-').is_some_and(|(kind, hashes)| kind == own.kind() && hashes.len() >= 16);
+        if is_of_kind && !used.contains(&entry.path().with_extension("")) {
+            // A copy that stays only takes space.
+            let _ = std::fs::remove_file(entry.path());
         }
-        Ok(is_same)
-    };
-    compare().unwrap_or(false)
+    }
 }
 
 /// Has a file written beside its place, and moves it there.

@@ -6,7 +6,6 @@ use super::{Entry, Head, SAID_BYTES, snapshot, step};
 use crate::block_file::{self, BlockError};
 use crate::host::choose_random;
 use crate::net::{Net, Target};
-use crate::wire::{Codec, Wire};
 use crate::{JournalError, Node, Recovered, ServeError, answers};
 use std::fs::File;
 use std::path::Path;
@@ -26,8 +25,8 @@ pub struct Replay<'a> {
     pub turns: u64,
     /// Whether all channels have the forms that they had in the snapshot.
     pub has_same_forms: bool,
-    /// The plan that has begun the last file.
-    pub plan: Option<u64>,
+    /// Whether another executable or plan has begun the last file.
+    pub is_foreign: bool,
 }
 
 impl Replay<'_> {
@@ -71,9 +70,9 @@ impl Replay<'_> {
             return replay(self.node, self.net, block)
                 .map_err(|why| BlockError::Refused(format!("turn {}: {why}", self.turns)));
         }
-        let head: Head = Wire::decode(block).map_err(|error| BlockError::Refused(error.to_string()))?;
+        let head = Head::decode(block).map_err(BlockError::Refused)?;
         head.fits(self.net.plan, self.net.me, self.has_same_forms).map_err(BlockError::Refused)?;
-        self.plan = Some(head.plan());
+        self.is_foreign = !head.is_current(self.net.plan);
         match &self.head {
             Some(known) if known.incarnation != head.incarnation => {
                 Err(BlockError::Refused("it is from another folder than the files before it".into()))
@@ -120,9 +119,9 @@ fn replay(node: &mut dyn Node, net: &mut Net, block: &[u8]) -> Result<(), String
     step_again(node, net)?;
     answers::repeated();
     if net.durable.as_ref().is_some_and(|log| log.said.to_le_bytes() != *said) {
-        return Err("the program does not say again what it has said then. It has changed, or a closure depends on \
-                    something else than its arguments. Start the version that has written this; before you start another \
-                    one, stop it with SIGTERM, so that it makes a snapshot"
+        return Err("replaying the log produced different output from the original run. Either the code has changed, or a \
+                    closure depends on more than its arguments. `suki-opt upgrade` replays the log with the executable that \
+                    wrote it, if that is in DIR/programs"
             .into());
     }
     Ok(())

@@ -183,7 +183,7 @@ pub fn settle(plan: &'static Plan, process: u16, options: &Options, mut node: Bo
         head: None,
         turns: 0,
         has_same_forms: false,
-        plan: None,
+        is_foreign: false,
     };
     if let Some(number) = extent.snapshot {
         replay.snapshot(&folder.state(number))?;

@@ -3,6 +3,7 @@
 
 use super::first_form::{self, FirstReader};
 use super::folder::{Folder, PART};
+use super::head::FirstHead;
 use super::loading::Loading;
 use super::sections::{self, Saved, Writer};
 use super::{Head, Names};
@@ -93,7 +94,7 @@ pub fn open_saved(path: &Path) -> Result<Saved, BlockError> {
 pub fn load(path: &Path, node: &mut dyn Node, net: &mut Net) -> Result<(Head, bool), BlockError> {
     match open(path)? {
         Form::First(mut first) => {
-            let head: Head = first.part(HEAD)?;
+            let head = Head::from(first.part::<FirstHead>(HEAD)?);
             head.fits(net.plan, net.me, false).map_err(BlockError::Refused)?;
             net.restore(first.part(NETWORK)?).map_err(BlockError::Refused)?;
             node.keep(&mut Parts::load_first(&mut first))?;
@@ -113,8 +114,9 @@ pub fn load(path: &Path, node: &mut dyn Node, net: &mut Net) -> Result<(Head, bo
             net.restore_detour(saved.value(DETOUR).unwrap_or_default()).map_err(BlockError::Refused)?;
             net.earlier = saved.value(EARLIER).unwrap_or_default();
             let (callers, clients_form) = (callers(&mut saved), saved.value(CLIENTS_FORM).ok());
-            // Where messages are the same, states may change.
-            let mut loading = if has_same_forms && head.plan() != net.plan.hash {
+            // Where messages are the same, states may change. Other code for the same plan may also name or lay them out differently.
+            let may_differ = if head.plan() == net.plan.hash { !head.is_current(net.plan) } else { has_same_forms };
+            let mut loading = if may_differ {
                 let mut streams = Vec::new();
                 node.keep(&mut Parts::check(&mut streams))?;
                 Loading::earlier(saved, &streams)

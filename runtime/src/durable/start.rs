@@ -2,12 +2,12 @@
 
 use super::folder::Folder;
 use super::replay::{MAGIC, Replay, refused};
-use super::{Head, LogWriter, Settling, TurnLog, go_on_in_next, quarantine};
+use super::{Head, LogWriter, Settling, TurnLog, quarantine};
 use crate::block_file::{self, BLOCK_HEADER_BYTES, BlockFile};
 use crate::keep::{KeepError, Parts};
 use crate::log::Level;
 use crate::net::Net;
-use crate::wire::{Codec, Wire};
+use crate::wire::WireError;
 use crate::{Node, Options, Recovered, ServeError};
 use std::path::Path;
 use std::time::Instant;
@@ -35,11 +35,11 @@ pub(crate) fn open(
     let folder = Folder::new(data, &net.plan.name(net.me));
     let lock = folder.lock();
     let lock = block_file::open_locked(&lock).map_err(|error| refused(&lock, error))?;
-    let extent = folder.extent()?;
+    let mut extent = folder.extent()?;
     let savable = node.keep(&mut Parts::check(&mut Vec::new()));
     net.make_durable(node.hops());
     let started = Instant::now();
-    let mut replay = Replay { node, net, recovered, head: None, turns: 0, has_same_forms: false, plan: None };
+    let mut replay = Replay { node, net, recovered, head: None, turns: 0, has_same_forms: false, is_foreign: false };
     if let Some(number) = extent.snapshot {
         replay.snapshot(&folder.state(number))?;
     }
@@ -66,7 +66,8 @@ pub(crate) fn open(
             replay.begin(head).map_err(|error| refused(&path, error))?;
         }
     }
-    let Replay { head, turns, plan, .. } = replay;
+    let Replay { head, turns, is_foreign, .. } = replay;
+    let head = head.unwrap_or_default().next(net.plan);
     let was_earlier_release = crate::op::FORGETS_ALWAYS.replace(false);
     if turns == 0 {
         net.again();
@@ -77,8 +78,15 @@ pub(crate) fn open(
     }
     net.journal.cuts.extend(cut);
     quarantine::open(&folder, net).map_err(|error| refused(folder.path(), error.into()))?;
-    let mut settling = match (savable, options.settle, head) {
-        (Ok(()), Some(start), Some(head)) => Settling::new(folder, extent, head, start, options.log_bytes),
+    if is_foreign || was_earlier_release {
+        // Each file has one writer: the executable that began this one may be unable to replay the entries that follow.
+        extent.last += 1;
+        let path = folder.turns(extent.last);
+        file =
+            BlockFile::begin(&path, MAGIC, &mut first_block(&head)?).map_err(|error| refused(&path, error.into()))?;
+    }
+    let mut settling = match (savable, options.settle) {
+        (Ok(()), Some(start)) => Settling::new(folder, extent, head, start, options.log_bytes),
         (savable, ..) => {
             let why =
                 savable.err().unwrap_or_else(|| KeepError::new("this program does not say how to start it again"));
@@ -86,15 +94,9 @@ pub(crate) fn open(
             None
         }
     };
-    if let Some(settling) = &mut settling {
-        if was_earlier_release || plan.is_some_and(|plan| plan != net.plan.hash) {
-            // Each file is one program's: another one might not do again what this one does.
-            let begun = go_on_in_next(&mut file, settling, net.plan, &net.log);
-            begun.map_err(|why| ServeError::State { path: path.clone(), why })?;
-        } else if !extent.closed().is_empty() {
-            // A crash may have interrupted a snapshot.
-            settling.start(&net.log);
-        }
+    // The snapshot of a closed file is missing after a change of the writer, or if a crash has interrupted it.
+    if let Some(settling) = settling.as_mut().filter(|_| !extent.closed().is_empty()) {
+        settling.start(&net.log);
     }
     let writer = LogWriter::new(file).map_err(|error| refused(&path, error.into()))?;
     net.go_on(
@@ -110,6 +112,6 @@ pub(crate) fn open(
 /// It has no encoding, which does not happen.
 pub(super) fn first_block(head: &Head) -> Result<Vec<u8>, ServeError> {
     let mut block = vec![0; BLOCK_HEADER_BYTES];
-    Wire::encode(head, &mut block)?;
+    head.encode(&mut block).map_err(|error| WireError::Message(error.to_string()))?;
     Ok(block)
 }

@@ -24,8 +24,12 @@ const FIRST: u64 = 1;
 #[derive(Debug, Serialize)]
 pub struct Inspected {
     pub processes: Vec<Member>,
-    /// Whether all of it was written by this plan.
+    /// Whether this plan wrote all of it, with the same shape and partition hash, so that its snapshots load without a migration.
     pub is_own: bool,
+    /// Whether another executable wrote any of it. Generated code has one executable for each kind of process.
+    pub has_other_writer: bool,
+    /// Whether the writer cannot exchange messages with this program, although their manifests do not show it.
+    pub needs_full_stop: bool,
     /// Why it cannot be taken over yet; empty if it can.
     pub restless: Vec<String>,
     /// Why the program cannot go on with it at all.
@@ -51,11 +55,18 @@ pub fn inspect(plan: &Plan, from: &Origin) -> Result<Inspected, ServeError> {
     let places: Vec<String> = plan.places().map(|place| plan.name(place)).collect();
     // Taking over ends a change of plans that was interrupted.
     let is_changing = from.folder.join(stage::FILE).exists();
+    for one in &processes {
+        one.head.writer().check_codec().map_err(|why| ServeError::State { path: from.folder.clone(), why })?;
+    }
+    let needs_full_stop = processes.iter().any(|Member { head, .. }| {
+        head.has_other_partitioning(plan) || (head.plan() == plan.hash && !head.has_shape_of(plan))
+    });
     let is_own = !is_changing
-        && processes.iter().all(|one| one.plan == plan.hash && places.contains(&one.name))
-        && !(from.text.is_some() && processes.iter().any(programs::needs_another));
+        && !needs_full_stop
+        && processes.iter().all(|one| one.plan == plan.hash && places.contains(&one.name));
+    let has_other_writer = processes.iter().any(|one| !one.head.is_current(plan));
     let (mut restless, mut refused) = (Vec::new(), Vec::new());
-    if !is_own {
+    if !is_own || has_other_writer {
         let unsettled = processes.iter().filter(|one| !one.is_settled);
         restless.extend(unsettled.map(|one| format!("{} has turns that are in no snapshot", one.name)));
         if restless.is_empty() {
@@ -64,7 +75,7 @@ pub fn inspect(plan: &Plan, from: &Origin) -> Result<Inspected, ServeError> {
             refused = all.first().map_or_else(Vec::new, |one| other_members(&one.names, &Names::of(plan)));
         }
     }
-    Ok(Inspected { processes, is_own, restless, refused, has_other_messages: false })
+    Ok(Inspected { processes, is_own, has_other_writer, needs_full_stop, restless, refused, has_other_messages: false })
 }
 
 /// A cluster of another size is another program: a new member knows nothing of what the others have promised.
@@ -123,6 +134,7 @@ pub fn take_over(
     let mut old = Vec::new();
     for member in fleet::members(&from.folder, &from.family)? {
         let mut resting = Resting::read(&member)?;
+        resting.head.writer().check_codec().map_err(|why| failed(BlockError::Refused(why)))?;
         resting.file.rename(&from.renamed).map_err(failed)?;
         if resting.member() == Some(me.member) {
             old.push(resting);

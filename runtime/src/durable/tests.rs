@@ -1,5 +1,7 @@
 //! A process that crashes at any moment, and whose turns are in snapshots or not, is the same as one that never crashes.
 
+mod versions;
+
 use super::*;
 use crate::block_file::FILE_HEADER_BYTES;
 use crate::journal::Journal;
@@ -307,12 +309,8 @@ fn programs_are_kept_once_and_nothing_else() {
     std::fs::write(programs.join("part-1999999999"), "some").expect("it can be written");
     keep_program(&PLAN, Place { process: 0, member: 0, part: 0 }, &folder.0.join("data"), None).expect("there is room");
     let files = std::fs::read_dir(&programs).expect("it is there").flatten().map(|entry| entry.file_name());
-    assert_eq!(files.collect::<Vec<_>>(), ["adder-0000000000000005"]);
-    // The copy of an earlier version could not replay the entries that this one writes.
-    let kept = programs.join("adder-0000000000000005");
-    std::fs::write(&kept, "earlier").expect("it can be written");
-    keep_program(&PLAN, Place { process: 0, member: 0, part: 0 }, &folder.0.join("data"), None).expect("there is room");
-    assert!(std::fs::metadata(&kept).expect("it is there").len() > 1_000);
+    let executable = writer::Writer::current().executable.expect("the test can read itself");
+    assert_eq!(files.collect::<Vec<_>>(), [format!("adder-0000000000000005-{executable:016x}").as_str()]);
 }
 
 /// A folder with the files 0 and 1, the latter without turns.
@@ -349,7 +347,7 @@ fn a_snapshot_in_the_first_form_opens() {
     let mut saved = snapshot::open_saved(&path).expect("it was made");
     let mut bytes = first_form::MAGIC.to_vec();
     let mut put = |part: bincode::Result<Vec<u8>>| bytes.extend(part.expect("it has an encoding"));
-    put(bincode::serialize(&saved.value::<Head>(snapshot::HEAD).expect("it has one")));
+    put(Ok(versions::first_head(&saved.value(snapshot::HEAD).expect("it has one"))));
     put(bincode::serialize(&saved.value::<crate::net::Links>(snapshot::NETWORK).expect("it has one")));
     put(bincode::serialize(&(7_u64, &expect.0.sums, &expect.0.stored)));
     let sum = XxHash3_64::oneshot_with_seed(0, &bytes);

@@ -1,7 +1,7 @@
 //! The files of a recovered log: one for a member, or one for each of its parts.
 
 use crate::wire::WireError;
-use crate::{Log, Place, Plan};
+use crate::{Log, Place, Plan, route};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use twox_hash::XxHash3_64;
@@ -18,7 +18,9 @@ pub struct LogKey<'a> {
 impl<'a> LogKey<'a> {
     /// The key of `log` whose closure is `text`. `part_of` gives the part of an encoded element.
     pub fn new(log: u16, text: &str, part_of: impl Fn(&[u8]) -> Result<u32, WireError> + 'a) -> Self {
-        LogKey { log, hash: XxHash3_64::oneshot(text.as_bytes()) as u32, part_of: Box::new(part_of) }
+        // Another partition hash gives other file names, so that the elements are redistributed as for another key.
+        let hash = XxHash3_64::oneshot(text.as_bytes()) ^ route::fingerprint() ^ route::FIRST_FINGERPRINT;
+        LogKey { log, hash: hash as u32, part_of: Box::new(part_of) }
     }
 
     pub(super) fn layout(&self, plan: &Plan) -> Layout {

@@ -64,7 +64,7 @@ fn a_program_goes_on_if_it_does_the_same() {
         run(plan, 0, options, node).expect_err("it cannot go on").to_string()
     };
     let error = start(&PLAN, Box::<Insistent>::default());
-    assert!(error.contains("leader-0-0/turns.0: turn ") && error.contains("does not say again"), "{error}");
+    assert!(error.contains("leader-0-0/turns.0: turn ") && error.contains("produced different output"), "{error}");
     static SPLIT: Plan = Plan { channels: &[], ..PLAN };
     let error = start(&SPLIT, Box::<Leader>::default());
     assert!(error.contains("the state of another plan"), "{error}");

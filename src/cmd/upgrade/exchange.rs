@@ -18,6 +18,9 @@ const BEFORE: &str = "before";
 /// The programs that have written the states: they were needed until these came to rest.
 const PROGRAMS: &str = "programs";
 
+/// The file in [`BEFORE`] that shows that `upgrade` made the present states, and started no process.
+const UNSTARTED: &str = "unstarted";
+
 /// What is being done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Step {
@@ -47,12 +50,37 @@ pub fn exchange(data: &Path) -> Result<(), Problem> {
     told(data, done.and_then(|()| remove(&data.join(PROGRAMS))))
 }
 
+/// Records that no process has run with the present states yet. See [`exchange_at_start`].
+pub fn mark_unstarted(data: &Path) -> Result<(), Problem> {
+    told(data, std::fs::write(data.join(BEFORE).join(UNSTARTED), ""))
+}
+
+/// Installs the states in `next` like [`exchange`], but keeps the rollback copy of an `upgrade` whose result has never run.
+///
+/// `run` may choose another plan than `upgrade` did. `--back` must still lead to the version before both migrations.
+pub fn exchange_at_start(data: &Path) -> Result<(), Problem> {
+    let entries = std::fs::read_dir(data).into_iter().flatten().flatten();
+    let states: Vec<PathBuf> = entries.map(|entry| entry.path()).filter(|path| is_state(path)).collect();
+    // A process copies its executable when it starts, and replaces its first snapshot when it stops.
+    let has_run = data.join(PROGRAMS).exists() || !states.iter().all(|state| state.join("state.1").exists());
+    if has_run || !data.join(BEFORE).join(UNSTARTED).exists() {
+        return exchange(data);
+    }
+    let names: Vec<_> = states.iter().filter_map(|state| state.file_name()?.to_str()).collect();
+    told(data, replace(data, &names.join(" ")))
+}
+
 /// The states in `next` take the place of those of the processes called `old`. These are not kept: the other families go on, and
 /// would know more than they do.
 pub fn exchange_family(data: &Path, old: &[String]) -> Result<(), Problem> {
     let folders = old.join(" ").replace('/', "-");
-    let marked = remove(&data.join(BEFORE)).and_then(|()| mark(data, &format!("{FAMILY}{folders}")));
-    told(data, marked.and_then(|()| go_on_with_family(data, &folders)))
+    told(data, remove(&data.join(BEFORE)).and_then(|()| replace(data, &folders)))
+}
+
+/// Deletes the states in these `folders`, and installs those in `next`.
+fn replace(data: &Path, folders: &str) -> io::Result<()> {
+    mark(data, &format!("{FAMILY}{folders}"))?;
+    go_on_with_family(data, folders)
 }
 
 /// Removes the programs of all plans but the one with this hash.
@@ -195,6 +223,23 @@ mod tests {
         assert_eq!(states(&data), [vec!["a", "a.log", "b"], vec!["a", "c", "c.log"]]);
         assert!(data.join("others/file").exists() && !next(&data).exists() && !data.join(MARK).exists());
         std::fs::remove_dir_all(&data).expect("it is ours");
+    }
+
+    #[test]
+    fn the_rollback_copy_of_an_upgrade_stays_until_its_result_has_run() {
+        for (has_run, before) in [(false, vec!["old"]), (true, vec!["a", "b"])] {
+            let data = made(&format!("unstarted-{has_run}"));
+            std::fs::remove_file(data.join("a.log")).expect("it is there");
+            std::fs::create_dir_all(data.join("before/old")).expect("it can be written");
+            for file in ["a/state.1", "b/state.1", "before/old/turns.3", if has_run { PROGRAMS } else { "other" }] {
+                let path = data.join(file);
+                if file == PROGRAMS { std::fs::create_dir(path) } else { std::fs::write(path, "") }.expect("it is new");
+            }
+            mark_unstarted(&data).expect("it can be written");
+            exchange_at_start(&data).expect("it can be changed");
+            assert_eq!(states(&data), [vec!["a", "c", "c.log"], before]);
+            std::fs::remove_dir_all(&data).expect("it is ours");
+        }
     }
 
     #[test]

@@ -126,10 +126,12 @@ impl Render for Succession {
         }
         flush_left(&mut all);
         right(&mut all, &[3]);
-        section(&mut page, &all, |line, text| match line.checked_sub(1).and_then(|line| rows.get(line)) {
-            Some(row) if row.is_refused() => paint.bad(text),
-            _ => text.to_string(),
-        });
+        if !rows.is_empty() {
+            section(&mut page, &all, |line, text| match line.checked_sub(1).and_then(|line| rows.get(line)) {
+                Some(row) if row.is_refused() => paint.bad(text),
+                _ => text.to_string(),
+            });
+        }
         if *clients > 0 {
             page.push_str(&format!(
                 "\n  {} on\n",

@@ -1,7 +1,7 @@
 //! Processes that have crashed, or were stopped one by one, run once more until all is at rest: only their own programs can
 //! read their logs.
 
-use super::states::Old;
+use super::inspect::Old;
 use crate::cmd::read::reason;
 use crate::cmd::run::child::{Started, words};
 use crate::cmd::run::folder::Folder;
@@ -83,7 +83,7 @@ fn started(
     folder: &Folder,
 ) -> Result<Running, Problem> {
     let Some(program) = program else {
-        return Err(Problem::could_not_run(format!("the program that has written the log of {name} is not there"))
+        return Err(Problem::could_not_run(format!("the executable that wrote the log of {name} is missing"))
             .help("start the processes of that version once more, and stop them together with SIGTERM"));
     };
     let mut place = name.split('/').skip(1);
@@ -134,9 +134,9 @@ fn check(process: &mut Started, asked: &Asked, is_late: bool) -> Result<(), Prob
         return Err(Problem::could_not_run(word));
     }
     if let Some(status) = process.ended() {
-        return Err(Problem::could_not_run(format!("the old {} {}", process.name, words(status)))
+        return Err(Problem::could_not_run(format!("{} {}", process.name, words(status)))
             .notes(process.last_words())
             .help("these are the last lines of its log"));
     }
-    if is_late { Err(Problem::could_not_run(format!("the old {} did not get ready", process.name))) } else { Ok(()) }
+    if is_late { Err(Problem::could_not_run(format!("{} did not get ready", process.name))) } else { Ok(()) }
 }

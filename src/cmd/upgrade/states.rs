@@ -1,8 +1,10 @@
 //! The programs of the new version are asked what they can go on with, each for itself.
 
+use super::in_flight::Undrained;
+use super::inspect::Inspected;
 use super::page::{Row, Succession};
 use super::settle::{settle, settle_apart};
-use super::{MissingStreams, exchange, in_flight};
+use super::{MissingStreams, exchange};
 use crate::cmd::compiled;
 use crate::cmd::read::reason;
 use crate::cmd::run::folder::Folder;
@@ -15,15 +17,14 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 use suki_codegen::Manifest;
 
 /// Runs of the old programs until nothing may be on its way any more. Each is longer than the one before.
-const ATTEMPTS: u32 = 6;
+const ATTEMPTS: u32 = 5;
 const REST: Duration = Duration::from_millis(100);
-const BEAT: Duration = Duration::from_millis(100);
 /// The part of a stream that has elements for a later turn.
 const WAITING: &str = "waiting";
 
@@ -35,38 +36,6 @@ pub struct Successor<'a> {
     pub folder: &'a Folder,
     pub asked: &'a Asked,
     pub ui: &'a Ui,
-}
-
-/// What is in a folder.
-#[derive(Debug, Deserialize)]
-struct Inspected {
-    processes: Vec<Old>,
-    is_own: bool,
-    restless: Vec<String>,
-    refused: Vec<String>,
-    #[serde(default)]
-    has_other_messages: bool,
-}
-
-/// A process that has a state.
-#[derive(Clone, Debug, Deserialize)]
-pub struct Old {
-    pub name: String,
-    /// What can read its log.
-    pub program: Option<PathBuf>,
-    is_running: bool,
-}
-
-impl Old {
-    /// This process with another program.
-    pub fn run_by(&self, program: PathBuf) -> Old {
-        Old { program: Some(program), ..self.clone() }
-    }
-
-    /// Which of the program's processes it is.
-    pub fn kind(&self) -> &str {
-        self.name.split('/').next().unwrap_or_default()
-    }
 }
 
 /// What a new process has taken over.
@@ -101,47 +70,20 @@ struct Title {
 }
 
 impl Successor<'_> {
-    /// Whether the state in `data` was written by another program, which can be read without it.
-    pub fn is_needed(&self, data: &Path) -> Result<bool, Problem> {
-        match self.inspect(data) {
-            Ok(Inspected { processes, is_own, restless, .. }) => {
-                // Without the old programs only the new ones can tell whether they go on with a log.
-                let is_readable = restless.is_empty() || processes.iter().all(|old| old.program.is_some());
-                Ok(!processes.is_empty() && !is_own && is_readable)
-            }
-            // The processes say themselves what is wrong.
-            Err(_) => Ok(false),
-        }
-    }
-
     /// Makes the states of all new processes in `out`.
     pub fn take_over(&self, data: &Path, out: &Path, missing: &MissingStreams) -> Result<Succession, Problem> {
-        let mut found = self.at_rest(data)?;
+        let found = self.at_rest(data)?;
         if found.processes.is_empty() {
             return Err(no_state(data));
         }
         let program = self.manifest.program.clone();
-        if found.is_own {
+        if !self.must_migrate(data, &found)? {
             return Ok(Succession::without_rows(&program, true));
         }
-        let mut has_crashed = false;
-        for attempt in 1..=ATTEMPTS {
-            if found.restless.is_empty() {
-                break;
-            }
-            if attempt == ATTEMPTS {
-                return Err(Problem::could_not_run(format!("the processes in {} do not come to rest", data.display()))
-                    .notes(found.restless)
-                    .help("messages go round in them without clients and timers; let the program stop that first"));
-            }
-            self.ui.live().say("letting the old processes finish what they have");
-            let crash = settle(&found.processes, data, REST * 2_u32.pow(attempt), self.folder, self.asked)?;
-            // After the first crash a process finds the message, and skips it if the operator has decided so.
-            if let Some(crash) = crash.filter(|_| std::mem::replace(&mut has_crashed, true)) {
-                return self.take_over_undrained(&found.processes, data, out, crash);
-            }
-            found = self.inspect(data)?;
-        }
+        let found = match self.drain(found, data) {
+            Ok(found) => found,
+            Err(undrained) => return self.take_over_undrained(data, out, undrained),
+        };
         if !found.refused.is_empty() {
             return Err(Problem::failed(format!("{program} cannot go on with {}", data.display()))
                 .notes(found.refused)
@@ -155,23 +97,51 @@ impl Successor<'_> {
         Ok(Succession { program, is_own: false, rows: rows(&reports, missing), clients, how: None, _locks: locks })
     }
 
-    /// Makes the states in `out` although draining has ended with a `crash`.
-    fn take_over_undrained(&self, old: &[Old], data: &Path, out: &Path, crash: Problem) -> Result<Succession, Problem> {
-        if let Err(refusal) = self.keep_in_flight(old, data, out) {
-            let why = format!("the new version cannot handle the messages in flight: {}", refusal.message);
-            let notes = crash.notes.iter().cloned().chain([why]).chain(refusal.notes).collect();
-            return Err(crash.notes(notes).help(in_flight::HELP));
+    /// Runs the executables that wrote `data` until it is all in snapshots and no message is in flight.
+    fn drain(&self, mut found: Inspected, data: &Path) -> Result<Inspected, Undrained> {
+        let mut has_crashed = false;
+        for attempt in 1..=ATTEMPTS {
+            if found.restless.is_empty() {
+                break;
+            }
+            if let Some(old) = found.processes.iter().find(|old| old.program.is_none()) {
+                return Err(Undrained::without_executable(data, &old.name));
+            }
+            self.ui.live().say("letting the old processes finish what they have");
+            let crash = settle(&found.processes, data, REST * 2_u32.pow(attempt), self.folder, self.asked)?;
+            // After the first crash a process finds the message, and skips it if the operator has decided so.
+            if let Some(crash) = crash.filter(|_| std::mem::replace(&mut has_crashed, true)) {
+                return Err(Undrained::crashing(crash));
+            }
+            found = self.inspect(data)?;
+        }
+        if found.restless.is_empty() {
+            return Ok(found);
+        }
+        let why = format!("messages are still in flight after {ATTEMPTS} attempts to drain them");
+        let problem = Problem::could_not_run(format!("cannot upgrade {}: {why}", data.display())).notes(found.restless);
+        let help =
+            "the program keeps sending with clients and timers stopped; end that message loop, then upgrade again";
+        Err(problem.help(help).into())
+    }
+
+    /// Makes the states in `out` although draining has failed.
+    fn take_over_undrained(&self, data: &Path, out: &Path, undrained: Undrained) -> Result<Succession, Problem> {
+        let Undrained { problem, cause } = undrained;
+        if let Some(word) = self.asked.to_stop() {
+            return Err(Problem::could_not_run(word));
+        }
+        let old = self.inspect(data)?.processes;
+        if let Err(refusal) = self.keep_in_flight(&old, data, out) {
+            let why = format!("the new version cannot continue without draining: {}", refusal.message);
+            let notes = problem.notes.iter().cloned().chain([why]).chain(refusal.notes).collect();
+            return Err(problem.notes(notes));
         }
         Ok(Succession {
-            how: Some("with messages in flight, because one of them crashes the old version".into()),
+            how: Some(format!("with messages in flight, because {cause}")),
             _locks: old.iter().map(|old| lock(data, &old.name)).collect::<Result<_, _>>()?,
             ..Succession::without_rows(&self.manifest.program, false)
         })
-    }
-
-    /// Whether the messages that are in flight in `data` may have other types or keys than those of the new programs.
-    pub(super) fn has_other_messages(&self, data: &Path) -> Result<bool, Problem> {
-        Ok(self.inspect(data)?.has_other_messages)
     }
 
     /// Makes the states of the new processes that have this `home` from those of the `old` ones, which have stopped, while other
@@ -191,7 +161,7 @@ impl Successor<'_> {
     /// count: they will be gone when the processes stop.
     pub fn rehearse(&self, data: &Path, out: &Path, missing: &MissingStreams) -> Result<Succession, Problem> {
         let (program, found) = (self.manifest.program.clone(), self.inspect(data)?);
-        if found.is_own {
+        if !self.must_migrate(data, &found)? {
             return Ok(Succession::without_rows(&program, true));
         }
         settle_apart(&found.processes, data, self.folder, self.asked, |_, _| Ok(()))?;
@@ -218,43 +188,12 @@ impl Successor<'_> {
             .help("start the service once more with `suki-opt run`, or deploy it again"));
         }
         let mut counters = Vec::new();
-        let own = processes.into_iter().map(|old| Old { program: Some(self.folder.program(old.kind())), ..old });
+        let own = processes.iter().map(|old| old.run_by(self.folder.program(old.kind())));
         settle_apart(&own.collect::<Vec<_>>(), data, self.folder, self.asked, |old, admin| {
             counters.extend(scrape::all(admin).map(|counted| (old.kind().to_string(), counted)));
             Ok(())
         })?;
         Ok(counters)
-    }
-
-    /// What is in `data`, once no process uses it any more.
-    fn at_rest(&self, data: &Path) -> Result<Inspected, Problem> {
-        let live = self.ui.live();
-        let mut has_said = live.is_seen();
-        loop {
-            let found = self.inspect(data)?;
-            let Some(running) = found.processes.iter().find(|process| process.is_running) else { return Ok(found) };
-            let words = format!("waiting until {} has stopped", running.name);
-            live.say(&words);
-            if !std::mem::replace(&mut has_said, true) {
-                self.ui.say(&format!("{words}\n"));
-            }
-            if let Some(word) = self.asked.to_stop() {
-                return Err(Problem::could_not_run(word).help(format!("{} still runs: stop it first", running.name)));
-            }
-            std::thread::sleep(BEAT);
-        }
-    }
-
-    fn inspect(&self, data: &Path) -> Result<Inspected, Problem> {
-        self.inspect_some(data, &[])
-    }
-
-    /// What the processes of one `family` have in `data`; all if that is empty.
-    fn inspect_some(&self, data: &Path, family: &[String]) -> Result<Inspected, Problem> {
-        let kind = self.manifest.processes.first().map_or("", |process| &process.name);
-        let mut command = compiled::process(&self.folder.program(kind), kind);
-        command.arg("--inspect").arg(data).args(family_flags(family));
-        answer(command)
     }
 
     /// Has all new processes take over, or those of one `family`: its home, and the names of its old processes.
@@ -316,7 +255,7 @@ impl Successor<'_> {
     }
 }
 
-fn family_flags(names: &[String]) -> impl Iterator<Item = &str> {
+pub(super) fn family_flags(names: &[String]) -> impl Iterator<Item = &str> {
     names.iter().flat_map(|name| ["--family", name])
 }
 
@@ -348,7 +287,7 @@ fn lock(data: &Path, name: &str) -> Result<File, Problem> {
 }
 
 /// What a program says, as JSON.
-fn answer<T: DeserializeOwned>(mut command: Command) -> Result<T, Problem> {
+pub(super) fn answer<T: DeserializeOwned>(mut command: Command) -> Result<T, Problem> {
     let problem = |why: String| Problem::could_not_run(format!("the state cannot be taken over: {why}"));
     let ended = command.stdin(Stdio::null()).output().map_err(|error| problem(reason(&error)))?;
     if !ended.status.success() {

@@ -6,7 +6,7 @@ use crate::native::{Executable, Unbound};
 use std::path::Path;
 use suki_ir::compare::compare;
 use suki_ir::state::{Annex, CHECKER_VERSION, plan_file, split_plan_file};
-use suki_ir::{Fact, Program};
+use suki_ir::{Operator, Program};
 use suki_runtime::log;
 
 /// How many differences are told.
@@ -35,7 +35,7 @@ impl Kept {
         executable.annex().map_or_else(|| text.clone(), |annex| annex.appended_to(&text))
     }
 
-    /// Reads the plan like [`Kept::read`], and has `suki-opt` check it again unless its stamp is current.
+    /// Reads the plan like [`Kept::read`], and has `suki-opt` check it again if its stamp is stale or a library protocol has changed.
     ///
     /// Stores the result: the same plan with a new stamp, or a new plan. Without `suki-opt` the plan is used unchecked, with a
     /// warning.
@@ -43,12 +43,9 @@ impl Kept {
         let path = source::plan(flow);
         let Some((planned, kept)) = Self::parse_file(&path)? else { return Ok(None) };
         let stamp = kept.annex.as_ref().and_then(|annex| annex.stamp.as_ref());
-        // A release may have added facts to a protocol of the library since the plan was made.
-        let is_corrected = stamp.is_none() && without_unique(&planned) == without_unique(&flow.program);
-        if (planned == flow.program || is_corrected)
-            && stamp.is_none_or(|stamp| stamp.checker < CHECKER_VERSION)
-            && let Some(checked) = plan::recheck(&path, &Self::text(flow, &kept.plan.to_string()))?
-        {
+        let is_stale = stamp.is_none_or(|stamp| stamp.checker < CHECKER_VERSION);
+        let needs_check = if planned == flow.program { is_stale } else { may_differ_in_library(&planned, flow) };
+        if needs_check && let Some(checked) = plan::recheck(&path, &Self::text(flow, &kept.plan.to_string()))? {
             let text = Self::text(flow, &checked);
             if let Err(error) = plan::store(&path, &text) {
                 log::plain(&format!(
@@ -116,11 +113,16 @@ impl Kept {
     }
 }
 
-/// Returns a program without its `#[unique]` facts.
-fn without_unique(program: &Program) -> Program {
-    let mut program = program.clone();
-    program.operators.iter_mut().for_each(|operator| operator.facts.retain(|fact| !matches!(fact, Fact::Unique(_))));
-    program
+/// Whether `flow` uses a library protocol, and `planned` has all of its other operators. A new release may correct a protocol, and
+/// the program must keep running although its author has changed nothing.
+fn may_differ_in_library(planned: &Program, flow: &Flow) -> bool {
+    let library = Path::new(file!()).ancestors().nth(2).map(|sources| sources.join("protocols"));
+    let is_library = |operator: &&Operator| {
+        let place = flow.places.place(operator.span);
+        place.zip(library.as_ref()).is_some_and(|(place, library)| Path::new(place.file()).starts_with(library))
+    };
+    let (of_library, own): (Vec<_>, Vec<_>) = flow.program.operators.iter().partition(is_library);
+    !of_library.is_empty() && own.iter().all(|operator| planned.operators.iter().any(|old| old.op == operator.op))
 }
 
 /// What has changed since the plan was made, a line each.

@@ -26,6 +26,9 @@ pub fn change_over(
     let is_in_place = fleet.is_replaceable(&manifest) && !Fleet::is_changing(folder);
     let by_families = match (missing.is_empty(), is_in_place) {
         (false, _) => Err("streams are dropped or renamed".into()),
+        _ if successor.needs_full_stop(&folder.data()) => {
+            Err("the new code partitions keys or names channels differently".into())
+        }
         (true, true) => Ok(Vec::new()),
         (true, false) => fleet.order(&manifest),
     };

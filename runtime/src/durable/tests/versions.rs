@@ -1,0 +1,135 @@
+//! Folders that other code wrote. Each test rewrites the head of a log, as another build would have written it.
+
+use super::*;
+use crate::block_file;
+use crate::durable::writer::Writer;
+use crate::wire::{Codec, Wire};
+
+/// Encodes a head of [`PLAN`] as the releases without a [`Writer`] did. They hashed this text for its shape.
+pub fn first_head(head: &Head) -> Vec<u8> {
+    let shape = concat!(
+        r#"([Process { name: "adder", members: 1, parts: 1 }, Process { name: "listener", members: 1, parts: 1 }], "#,
+        r#"[("adder", Some(0), 1, 1), ("clients", None, 1, 1), ("listener", Some(1), 1, 1)], "#,
+        r#"[("numbers", 1, 0), ("sums", 0, 1), ("told", 0, 2), ("itself", 0, 0)], [], [Log { name: "numbers", role: 0 }])"#,
+    );
+    let fields =
+        (head.process(), head.plan(), XxHash3_64::oneshot(shape.as_bytes()), head.incarnation, &head.recovered);
+    let mut bytes = Vec::new();
+    Wire::encode(&fields, &mut bytes).expect("it has an encoding");
+    bytes
+}
+
+/// Returns a function that encodes a head after `change` has edited its writer.
+fn written_by(change: impl Fn(&mut Writer)) -> impl Fn(&Head) -> Vec<u8> {
+    move |head| {
+        let (mut head, mut bytes) = (head.clone(), Vec::new());
+        head.writer.iter_mut().for_each(&change);
+        head.encode(&mut bytes).expect("it has an encoding");
+        bytes
+    }
+}
+
+/// Crashes a process of `plan` after one request, and replaces the head of its log. Returns the folder and the state.
+fn crashed(name: &str, plan: &'static Plan, head: impl Fn(&Head) -> Vec<u8>) -> (Folder, (Adder, Vec<Vec<u8>>)) {
+    let mut folder = Folder::new(name);
+    folder.1 = u64::MAX;
+    let mut running = Running::of(plan, &folder).expect("it is new");
+    running.add(1, 5);
+    let state = running.state();
+    drop(running);
+    let (path, mut blocks) = (folder.file("turns.0"), Vec::new());
+    let read = block_file::read(&File::open(&path).expect("it is there"), replay::MAGIC, false, &mut |block| {
+        let block = if blocks.is_empty() { head(&Head::decode(&block).expect("it is a head")) } else { block };
+        blocks.push([&[0; BLOCK_HEADER_BYTES], &block[..]].concat());
+        Ok(())
+    });
+    read.expect("it is whole");
+    std::fs::remove_file(&path).expect("it is there");
+    let mut file = BlockFile::begin(&path, replay::MAGIC, &mut blocks[0]).expect("it is new");
+    blocks[1..].iter_mut().for_each(|block| file.append(block).expect("it can be written"));
+    (folder, state)
+}
+
+fn inspected(plan: &Plan, folder: &Folder) -> Result<take_over::Inspected, ServeError> {
+    let folder = folder.0.join("data");
+    inspect(plan, &Origin { folder, renamed: Vec::new(), dropped: Vec::new(), family: Vec::new(), text: None })
+}
+
+/// Checks that a process of `plan` refuses the folder for this reason, and leaves its log unchanged.
+#[track_caller]
+fn check_refused(plan: &'static Plan, folder: &Folder, why: &str) {
+    let log = || std::fs::read(folder.file("turns.0")).expect("it is there");
+    let before = log();
+    let error = Running::of(plan, folder).err().expect("it must not start").to_string();
+    assert!(error.contains(why), "{error}");
+    assert!(log() == before && !folder.file("turns.1").exists());
+}
+
+#[test]
+fn the_log_of_another_executable_is_never_extended() {
+    let other = written_by(|writer| writer.executable = Some(1));
+    let heads: [(&dyn Fn(&Head) -> Vec<u8>, &str); 2] =
+        [(&first_head, "adder-0000000000000005"), (&other, "adder-0000000000000005-0000000000000001")];
+    for (head, name) in heads {
+        let (folder, state) = crashed(name, &PLAN, head);
+        let data = folder.0.join("data");
+        let [kept, unused] = [name, "adder-0000000000000004"].map(|name| data.join("programs").join(name));
+        std::fs::create_dir(data.join("programs")).expect("it is new");
+        [&kept, &unused].iter().for_each(|path| std::fs::write(path, "earlier").expect("it can be written"));
+        keep_program(&PLAN, ME, &data, None).expect("there is room");
+        assert_eq!((std::fs::read(&kept).ok(), unused.exists()), (Some(b"earlier".into()), false));
+        let found = inspected(&PLAN, &folder).expect("it can be read");
+        assert!(found.is_own && found.has_other_writer && !found.restless.is_empty(), "{found:?}");
+        assert_eq!(found.processes[0].program.as_ref(), Some(&kept));
+
+        let log = std::fs::read(folder.file("turns.0")).expect("it is there");
+        let mut running = Running::start(&folder).expect("it sends the same bytes");
+        assert_eq!(running.state(), state);
+        running.add(1, 6);
+        drop(running);
+        assert_eq!(std::fs::read(folder.file("turns.0")).ok(), Some(log));
+        let found = inspected(&PLAN, &folder).expect("it can be read");
+        assert!(!found.has_other_writer && found.processes[0].program.as_ref().is_some_and(|path| *path != kept));
+    }
+}
+
+#[test]
+fn other_channel_names_need_a_migration() {
+    static RENAMED: Plan = Plan {
+        channels: &[
+            channel("send_1", CLIENTS, 0),
+            channel("sums", 0, CLIENTS),
+            channel("told", 0, LISTENER),
+            channel("itself", 0, 0),
+        ],
+        ..PLAN
+    };
+    for (folder, _) in [crashed("names", &PLAN, written_by(|_| {})), crashed("first-names", &PLAN, first_head)] {
+        check_refused(&RENAMED, &folder, "other names for the channels or timers");
+        assert!(!inspected(&RENAMED, &folder).expect("it can be read").is_own);
+    }
+}
+
+#[test]
+fn another_partition_hash_needs_a_migration_if_the_plan_is_partitioned() {
+    static SPLIT: Plan = Plan {
+        processes: &[
+            Processes { name: "adder", members: 1, parts: 1 },
+            Processes { name: "listener", members: 1, parts: 2 },
+        ],
+        ..PLAN
+    };
+    let (folder, _) = crashed("split", &SPLIT, written_by(|writer| writer.partitioning ^= 1));
+    check_refused(&SPLIT, &folder, "assigns keys to other partitions");
+    assert!(!inspected(&SPLIT, &folder).expect("it can be read").is_own);
+    let (folder, state) = crashed("whole", &PLAN, written_by(|writer| writer.partitioning ^= 1));
+    assert_eq!(Running::start(&folder).expect("it has no partitions").state(), state);
+}
+
+#[test]
+fn another_codec_or_a_later_format_is_refused() {
+    let (folder, _) = crashed("codec", &PLAN, written_by(|writer| writer.codec = "morse".into()));
+    check_refused(&PLAN, &folder, "with the codec morse");
+    assert!(inspected(&PLAN, &folder).is_err());
+    check_refused(&PLAN, &crashed("later", &PLAN, |_| b"sukihed3".into()).0, "a later version of suki-opt");
+}
