@@ -3,6 +3,7 @@
 //! The node and its [`Net`] are those of a real process, with the same encoding of messages. The simulator and the
 //! interpreter's server are hosts.
 
+use crate::keep::KeepError;
 use crate::net::Net;
 use crate::notice::{self, Kind, Notice};
 use crate::wire::WireError;
@@ -118,6 +119,17 @@ impl Host {
     /// All records taken are stored; the next turn handles them.
     pub fn persisted(&mut self) {
         self.node.persisted();
+    }
+
+    /// Encodes the state of the process as a snapshot.
+    ///
+    /// # Errors
+    /// Fails if a part of the state cannot be saved, or if the feature `durable` is off.
+    pub fn snapshot(&mut self) -> Result<Vec<u8>, KeepError> {
+        #[cfg(feature = "durable")]
+        return crate::keep::Image::of(&mut *self.node).map(crate::keep::Image::into_bytes);
+        #[cfg(not(feature = "durable"))]
+        Err(KeepError::new("the program was built without `--features durable`"))
     }
 
     /// Why the process has ended, if it has.

@@ -14,6 +14,8 @@ mod panics;
 mod pending;
 mod reader;
 mod requests;
+#[cfg(test)]
+pub(crate) mod simulated;
 mod stop;
 #[cfg(feature = "durable")]
 mod taking_over;
@@ -62,6 +64,25 @@ pub(crate) struct Core {
     pub client_buffers: Arc<AtomicUsize>,
     /// Permits to receive a request that is longer than a frame. Clients wait for one, so that their buffers fit into memory.
     pub uploads: Semaphore,
+}
+
+impl Core {
+    fn new(options: Options, tls: Option<Tls>, node: Box<dyn Node>, net: Net) -> Rc<Core> {
+        Rc::new(Core {
+            plan: net.plan,
+            me: net.me,
+            uploads: Semaphore::new(CLIENT_BUFFERS_BYTES_MAX / 2 / options.message_bytes()),
+            options,
+            tls,
+            node: RefCell::new(node),
+            net: RefCell::new(net),
+            turn: Notify::new(),
+            handshakes: Pending::default(),
+            turn_bytes: Cell::new(READ_BYTES_MAX),
+            pacing: Pacing::new(),
+            client_buffers: Arc::default(),
+        })
+    }
 }
 
 /// Creates the node of a process.
@@ -245,21 +266,7 @@ async fn start(
         let help = "start it with `--tls FOLDER`, which lets only processes and clients of this program connect";
         net.log.line(Level::Warn, "anybody_can_connect", &[("address", &address), ("help", &help)]);
     }
-    let uploads = Semaphore::new(CLIENT_BUFFERS_BYTES_MAX / 2 / options.message_bytes());
-    let core = Rc::new(Core {
-        plan,
-        me,
-        options,
-        tls,
-        node: RefCell::new(node),
-        net: RefCell::new(net),
-        turn: Notify::new(),
-        handshakes: Pending::default(),
-        turn_bytes: Cell::new(READ_BYTES_MAX),
-        pacing: Pacing::new(),
-        client_buffers: Arc::default(),
-        uploads,
-    });
+    let core = Core::new(options, tls, node, net);
     change::isolate_when_asked(&core);
     spawn_local(accept::accept(core.clone(), listener));
     if let Some((listener, address)) = admin {

@@ -1,5 +1,8 @@
 //! TCP, with and without TLS, and Unix sockets with a common interface.
 
+#[cfg(test)]
+pub mod memory;
+
 use crate::limits::{CLIENTS_MAX, CONNECT_MS_MAX, KEEP_ALIVE_S, SPARE_DESCRIPTORS};
 use crate::tls;
 use rustix::net::sockopt;
@@ -93,6 +96,9 @@ pub enum Reading {
     Unix(unix::OwnedReadHalf),
     /// Of an encrypted TCP connection.
     Tls(tls::Reading),
+    /// Of a simulated connection.
+    #[cfg(test)]
+    Memory(memory::Pipe),
 }
 
 /// The writing half of a connection.
@@ -104,6 +110,9 @@ pub enum Writing {
     Unix(unix::OwnedWriteHalf),
     /// Of an encrypted TCP connection.
     Tls(tls::Writing),
+    /// Of a simulated connection.
+    #[cfg(test)]
+    Memory(memory::Pipe),
 }
 
 impl Listener {
@@ -208,6 +217,8 @@ impl Reading {
         match self {
             Reading::Tcp(half) => half.peer_addr().ok().map(|address| address.ip().to_canonical()),
             Reading::Unix(_) | Reading::Tls(_) => None,
+            #[cfg(test)]
+            Reading::Memory(_) => None,
         }
     }
 }
@@ -220,6 +231,8 @@ impl AsyncRead for Reading {
             Reading::Tcp(half) => Pin::new(half).poll_read(context, buffer),
             Reading::Unix(half) => Pin::new(half).poll_read(context, buffer),
             Reading::Tls(half) => half.poll_read(context, buffer),
+            #[cfg(test)]
+            Reading::Memory(pipe) => pipe.poll_read(context, buffer),
         }
     }
 }
@@ -235,6 +248,8 @@ impl Writing {
             Writing::Tcp(half) => half.try_write(bytes),
             Writing::Unix(half) => half.try_write(bytes),
             Writing::Tls(half) => half.try_write(bytes),
+            #[cfg(test)]
+            Writing::Memory(pipe) => pipe.try_write(bytes),
         }
     }
 
@@ -247,6 +262,8 @@ impl Writing {
             Writing::Tcp(half) => half.writable().await,
             Writing::Unix(half) => half.writable().await,
             Writing::Tls(half) => half.writable().await,
+            #[cfg(test)]
+            Writing::Memory(pipe) => pipe.writable().await,
         }
     }
 

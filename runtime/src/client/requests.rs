@@ -68,6 +68,7 @@ struct Answered<Q> {
 pub struct Requests<W: Workload> {
     seed: u64,
     narrow: u64,
+    prefers_extremes: bool,
     /// The number of the first request of all clients.
     first: u64,
     /// The numbers of this client's requests from the first unanswered one on, and whether each is answered.
@@ -99,6 +100,7 @@ impl<W: Workload> Requests<W> {
         Self {
             seed,
             narrow: u64::MAX,
+            prefers_extremes: false,
             first: 0,
             numbers: VecDeque::new(),
             target: 0,
@@ -119,6 +121,11 @@ impl<W: Workload> Requests<W> {
     /// The same, with numbers drawn below `narrow`: see [`Rng::within`].
     pub fn within(self, narrow: u64) -> Self {
         Self { narrow, ..self }
+    }
+
+    /// Makes the workload draw the ends of its ranges often: see [`Rng::with_extremes`].
+    pub fn with_extremes(self, prefers_extremes: bool) -> Self {
+        Self { prefers_extremes, ..self }
     }
 
     /// The same for requests that are numbered from `first` on. The numbers drawn do not depend on it.
@@ -146,7 +153,7 @@ impl<W: Workload> Requests<W> {
     #[inline]
     pub fn issue(&mut self, workload: &W, i: u64, invoked: u64, due_ns: u64, now_ns: u64) -> Option<&W::Request> {
         let call = self.first_attempt(i);
-        let request = workload.request(&call, &mut Rng::new(self.seed, 0, i - self.first).within(self.narrow));
+        let request = workload.request(&call, &mut self.rng(i));
         if !workload.expects_answer(&request) {
             return Some(self.one_way.insert(request));
         }
@@ -318,6 +325,11 @@ impl<W: Workload> Requests<W> {
         given_up
     }
 
+    /// Returns the random numbers of request `i`, which are equal for all attempts.
+    fn rng(&self, i: u64) -> Rng {
+        Rng::new(self.seed, 0, i - self.first).within(self.narrow).with_extremes(self.prefers_extremes)
+    }
+
     fn first_unanswered(&self) -> Option<u64> {
         self.numbers.front().map(|(i, _)| *i)
     }
@@ -408,15 +420,14 @@ impl<W: Workload> Requests<W> {
     }
 
     fn repeat(&mut self, workload: &W, slot: usize, now_ns: u64) {
-        let (seed, narrow, first_of_all, target) = (self.seed, self.narrow, self.first, self.target);
-        let first = self.first_unanswered();
+        let (target, first) = (self.target, self.first_unanswered());
+        let Some(mut rng) = self.number(slot).map(|i| self.rng(i)) else { return };
         let Some(waiting) = &mut self.slots[slot] else { return };
         waiting.attempt += 1;
         waiting.target = target;
         waiting.sent_ns = now_ns;
         let acked = first.unwrap_or(waiting.i);
         let call = Call { i: waiting.i, acked, attempt: waiting.attempt, target };
-        let mut rng = Rng::new(seed, 0, waiting.i - first_of_all).within(narrow);
         waiting.request = workload.again(&waiting.request, &call, &mut rng);
     }
 }

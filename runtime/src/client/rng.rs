@@ -14,6 +14,7 @@ pub struct Rng {
     state: u64,
     /// A second upper bound of all bounded numbers.
     narrow: u64,
+    prefers_extremes: bool,
 }
 
 /// The golden ratio in 64 bits: what SplitMix64 adds for each number.
@@ -22,12 +23,22 @@ const STEP: u64 = 0x9e37_79b9_7f4a_7c15;
 impl Rng {
     /// Numbers for element `i` of `client`, under `seed`.
     pub fn new(seed: u64, client: u64, i: u64) -> Self {
-        Self { state: mix(mix(mix(seed).wrapping_add(client)).wrapping_add(i)), narrow: u64::MAX }
+        Self {
+            state: mix(mix(mix(seed).wrapping_add(client)).wrapping_add(i)),
+            narrow: u64::MAX,
+            prefers_extremes: false,
+        }
     }
 
     /// Limits bounded numbers to values below `narrow` as well: with few keys, requests conflict more often.
     pub fn within(self, narrow: u64) -> Self {
         Self { narrow: narrow.max(1), ..self }
+    }
+
+    /// Makes a quarter of all bounded numbers 0, and another quarter the largest possible. A workload that draws a length then gets
+    /// empty and maximal values.
+    pub fn with_extremes(self, prefers_extremes: bool) -> Self {
+        Self { prefers_extremes, ..self }
     }
 
     /// Any number.
@@ -38,8 +49,13 @@ impl Rng {
 
     /// A number below `bound`; 0 when `bound` is 0.
     pub fn below(&mut self, bound: u64) -> u64 {
-        // Multiplies and takes the high half: no division, and a negligible bias.
-        ((u128::from(self.next_u64()) * u128::from(bound.min(self.narrow))) >> 64) as u64
+        let (drawn, bound) = (self.next_u64(), bound.min(self.narrow));
+        match (self.prefers_extremes, drawn % 4) {
+            (true, 0) => 0,
+            (true, 1) => bound.saturating_sub(1),
+            // Multiplies and takes the high half: no division, and a negligible bias.
+            _ => ((u128::from(drawn) * u128::from(bound)) >> 64) as u64,
+        }
     }
 
     /// Any bytes, as many as are asked for.

@@ -40,6 +40,10 @@ impl Image {
         loading.misfit().map_or(Ok(()), |why| Err(KeepError::new(why)))
     }
 
+    pub(crate) fn into_bytes(self) -> Vec<u8> {
+        self.0
+    }
+
     fn saved(&self) -> Result<Saved, KeepError> {
         Saved::of(Cursor::new(self.0.clone())).map_err(|_| KeepError::new("it is no snapshot"))
     }

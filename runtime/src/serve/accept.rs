@@ -28,7 +28,8 @@ pub async fn accept(core: Rc<Core>, listener: Listener) {
     }
 }
 
-fn admit(core: &Rc<Core>, halves: (Reading, Writing)) {
+/// Starts the task that serves a new connection.
+pub(super) fn admit(core: &Rc<Core>, halves: (Reading, Writing)) {
     let (all, core) = (core, core.clone());
     let number = core.handshakes.number();
     // The task needs its own handle, so that it can be aborted.

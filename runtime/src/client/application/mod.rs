@@ -8,6 +8,8 @@ mod connection;
 mod error;
 mod link;
 mod options;
+#[cfg(test)]
+mod simulation;
 mod state;
 mod watch;
 mod window;
