@@ -2,10 +2,11 @@
 //! crates of several plans can be combined to one simulation.
 
 use crate::manifest::{ChannelEntry, Manifest};
+use crate::names::crate_name;
 use crate::network::{self, Process};
 use crate::plan::Plan;
 use crate::program_items::items;
-use crate::workspace::{Files, package};
+use crate::workspace::{Files, durable, package};
 use crate::{embedded_processes, print, process_main};
 use proc_macro2::{Literal, TokenStream};
 use quote::{format_ident, quote};
@@ -27,7 +28,10 @@ pub(crate) fn files(plan: &Plan) -> Files {
     let dependencies = embedded_processes::dependencies(plan, &processes);
     let others = "messages = { path = \"../messages\" }\nclient = { path = \"../client\" }\n";
     let mut files = embedded_processes::files(plan, &processes, NAME, process_main::Use::Simulation);
-    files.insert(format!("{NAME}/Cargo.toml"), package(NAME, &format!("{dependencies}{others}{SIMULATOR}")));
+    let locations = processes.iter().flat_map(|process| &process.locations);
+    let features = durable(&locations.map(|at| crate_name(plan.location_name(*at))).collect::<Vec<_>>());
+    let manifest = package(NAME, &format!("{dependencies}{others}{SIMULATOR}"));
+    files.insert(format!("{NAME}/Cargo.toml"), format!("{manifest}{features}"));
     files.insert(format!("{NAME}/src/lib.rs"), print::file(main(plan, &processes), &[]));
     files
 }
@@ -41,7 +45,10 @@ pub(crate) fn of_all(plans: &[(&str, &Path)]) -> Files {
     });
     let head =
         "[workspace]\n\n[package]\nname = \"simulation\"\nversion = \"0.0.0\"\nedition = \"2024\"\npublish = false\n";
-    let manifest = format!("{head}\n[dependencies]\n{}{PROFILE}{SIMULATOR_PROFILE}", dependencies.collect::<String>());
+    let dependencies: String = dependencies.collect();
+    let snapshots: Vec<String> = plans.iter().map(|(name, _)| format!("{name}/durable")).collect();
+    let features = format!("\n[features]\ndurable = {snapshots:?}\n");
+    let manifest = format!("{head}\n[dependencies]\n{dependencies}{features}{PROFILE}{SIMULATOR_PROFILE}");
     let names = plans.iter().skip(1).map(|(name, _)| {
         let plan = format_ident!("{name}");
         quote!(Some(#name) => #plan::main(),)

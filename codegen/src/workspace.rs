@@ -157,7 +157,7 @@ fn fused(names: &[String]) -> String {
 }
 
 /// The feature of crates with state, and of processes that run these locations.
-fn durable(locations: &[String]) -> String {
+pub(crate) fn durable(locations: &[String]) -> String {
     let crates = locations.iter().map(String::as_str).chain(["suki-runtime"]);
     let enabled: Vec<String> = crates.map(|name| format!("\"{name}/durable\"")).collect();
     format!(

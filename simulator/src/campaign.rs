@@ -1,6 +1,7 @@
 //! Runs many seeds and reports the first one that fails.
 
 use crate::choices::Choices;
+use crate::clients::allows_churn;
 use crate::faults::{FaultCounts, FaultKind};
 use crate::flags::{Flags, USAGE};
 use crate::limits::{SEEDS_PER_TURN, TRACE_LINES_MAX};
@@ -45,10 +46,10 @@ fn start(
     program: &ErasedProgram<dyn ProgramObject + Sync>,
     spec: &(dyn Fn() -> ErasedSpec + Sync),
 ) -> ExitCode {
-    let flags = match Flags::read(host::arguments(), simulated.plan) {
+    let flags = match read_flags(host::arguments(), simulated, program) {
         Ok(flags) => flags,
         Err(error) => {
-            host::say(&format!("{error}\n\n{USAGE}"));
+            host::say(&error);
             return ExitCode::from(2);
         }
     };
@@ -73,9 +74,24 @@ where
     P::Request: 'static,
     P::Reply: 'static,
 {
-    let flags = Flags::read(arguments, simulated.plan).map_err(|error| format!("{error}\n\n{USAGE}"))?;
+    let flags = read_flags(arguments, simulated, &program)?;
     let program = erased::shared_program::<P, S>(program);
     Ok(campaign(simulated, &program, &|| erased::spec(spec()), flags))
+}
+
+/// Parses the flags, and refuses a check that could never run.
+fn read_flags(
+    arguments: impl Iterator<Item = String>,
+    simulated: &SimulatedProgram,
+    program: &impl Program,
+) -> Result<Flags, String> {
+    let flags = Flags::read(arguments, simulated.plan).map_err(|error| format!("{error}\n\n{USAGE}"))?;
+    if flags.bounded.is_empty() || allows_churn(program) {
+        return Ok(flags);
+    }
+    Err("--bounded needs clients that can leave: a workload with `drive` and without `deliver`, in a program that does not \
+         name clients by number"
+        .into())
 }
 
 /// Simulates seed after seed, up to the first that fails; that one is shrunk.
@@ -91,8 +107,8 @@ where
 {
     host::choose_mutant(flags.mutant);
     let topology = Topology::new(simulated.plan);
-    let Flags { kinds, survives, durable, .. } = flags;
-    let setting = Setting { simulated, topology: &topology, program, kinds, survives, durable };
+    let Flags { kinds, survives, bounded, durable, .. } = flags;
+    let setting = Setting { simulated, topology: &topology, program, kinds, survives, bounded, durable };
     keep_messages();
     let shared = Mutex::new(Progress { next: 0, end: flags.seeds, failed: None, report: Report::default() });
     let fault_counts = Mutex::new(FaultCounts::default());

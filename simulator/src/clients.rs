@@ -1,8 +1,10 @@
 //! The simulated clients: they send requests and check replies, with the code of the load driver but without
 //! connections.
 
+use crate::limits::ABANDONED_MAX;
 use crate::oracle::{Oracle, Violation};
 use crate::scenario::Scenario;
+use crate::topology::client_id;
 use serde::Serialize;
 use suki_runtime::client::check::{Linearizability, Operation, Shared, Spec, Verdict, View};
 use suki_runtime::client::program::{Outbox, Program};
@@ -38,13 +40,27 @@ impl Outbox for RequestOutbox {
 struct Client<P: Program> {
     id: ClientId,
     requests: Requests<P>,
+    /// Requests that it has still to make.
     left: u32,
+    /// It has left, and takes no replies.
+    is_gone: bool,
+}
+
+/// Checks whether the clients of a program may leave. Deliveries and clients with fixed numbers need a fixed set of clients.
+pub fn allows_churn(program: &impl Program) -> bool {
+    program.drives() && !program.names_clients() && program.deliveries().is_empty()
 }
 
 /// All clients, and the history of their operations.
 pub struct Clients<'a, P: Program, S: Spec> {
     program: &'a P,
     all: Vec<Client<P>>,
+    /// The clients that have arrived and not left.
+    present: Vec<u32>,
+    /// The next client to arrive.
+    next: u32,
+    /// Requests that departed clients have left unanswered.
+    abandoned: usize,
     outstanding: usize,
     check: Linearizability<S>,
     /// What is checked of all clients together.
@@ -74,15 +90,20 @@ where
 {
     /// Creates the clients of a scenario.
     pub fn new(program: &'a P, spec: S, scenario: &Scenario) -> Self {
-        let count = u64::from(scenario.clients);
         let client = |number| Client {
-            id: ClientId::new(number),
-            requests: Requests::new(u64::from(scenario.workload_seed)).within(scenario.number_bound),
-            left: if program.drives() { scenario.requests } else { 0 },
+            id: client_id(number),
+            requests: Requests::new(u64::from(scenario.workload_seed))
+                .within(scenario.number_bound)
+                .with_extremes(scenario.has_extremes),
+            left: if program.drives() && number < scenario.clients { scenario.requests } else { 0 },
+            is_gone: false,
         };
         Clients {
             program,
-            all: (0..count).map(client).collect(),
+            all: (0..scenario.all_clients).map(client).collect(),
+            present: (0..scenario.clients).collect(),
+            next: scenario.clients,
+            abandoned: 0,
             outstanding: scenario.outstanding as usize,
             check: Linearizability::new(spec),
             shared: Shared::new(program.invariants(), program.deliveries()),
@@ -92,13 +113,64 @@ where
         }
     }
 
-    /// Sends the next request of a client, unless too many are outstanding or all were sent. Returns whether it did.
+    /// Returns the clients that have arrived and not left.
+    pub fn present(&self) -> &[u32] {
+        &self.present
+    }
+
+    /// Gives a client more requests to make.
+    pub fn add_requests(&mut self, client: u32, count: u32) {
+        self.all[client as usize].left += count;
+    }
+
+    /// Returns the number of requests for which a client awaits an answer.
+    pub fn waiting(&self, client: u32) -> usize {
+        self.all[client as usize].requests.waiting()
+    }
+
+    /// Checks whether the outstanding requests of a client fit into the limit of abandoned ones.
+    pub fn may_abandon(&self, client: u32) -> bool {
+        self.abandoned + self.waiting(client) <= ABANDONED_MAX as usize
+    }
+
+    /// Replaces the present client at `position` by a new one, and returns that. The old client abandons its outstanding requests, and
+    /// the new one inherits those that are still to be made.
+    pub fn replace(&mut self, position: usize) -> u32 {
+        let old = &mut self.all[self.present[position] as usize];
+        let (left, waiting) = (std::mem::take(&mut old.left), old.requests.waiting());
+        old.is_gone = true;
+        self.abandoned += waiting;
+        self.waiting -= waiting;
+        let new = self.next;
+        self.next += 1;
+        (self.present[position], self.all[new as usize].left) = (new, left);
+        new
+    }
+
+    /// Checks whether a client has left.
+    pub fn is_gone(&self, client: u32) -> bool {
+        self.all[client as usize].is_gone
+    }
+
+    /// Checks whether a client has requests to make or waits for answers.
+    pub fn is_busy(&self, client: u32) -> bool {
+        let Client { left, requests, is_gone, .. } = &self.all[client as usize];
+        !is_gone && (*left > 0 || requests.waiting() > 0)
+    }
+
+    /// Checks whether a client may make a request now. Bursts ignore this limit.
+    pub fn may_issue(&self, client: u32) -> bool {
+        let Client { left, requests, .. } = &self.all[client as usize];
+        *left > 0 && requests.waiting() < self.outstanding
+    }
+
+    /// Sends the next request of a client, unless all were sent. Returns whether it did.
     ///
     /// # Errors
     /// An invariant of the workload does not hold.
     pub fn issue(&mut self, client: u32, now_us: u64, outbox: &mut RequestOutbox) -> Result<bool, Violation> {
-        let Client { id, requests, left } = &mut self.all[client as usize];
-        if *left == 0 || requests.waiting() >= self.outstanding {
+        let Client { id, requests, left, .. } = &mut self.all[client as usize];
+        if *left == 0 {
             return Ok(false);
         }
         self.events += 1;
@@ -196,19 +268,20 @@ where
 
     /// Describes an unanswered request.
     pub fn example_waiting(&self) -> Option<String> {
-        let waiting = |client: &Client<P>| {
+        let waiting = |(number, client): (usize, &Client<P>)| {
             let request = client.requests.all_waiting().find(|waiting| !waiting.is_optional)?;
-            Some(format!("client {} still waits for the answer to {:?}", client.id.number(), request.request))
+            Some(format!("client {number} still waits for the answer to {:?}", request.request))
         };
         let undelivered = || Some(format!("{:?} is not delivered", self.shared.example_undelivered()?));
-        self.all.iter().find_map(waiting).or_else(undelivered)
+        self.all.iter().enumerate().filter(|(_, client)| !client.is_gone).find_map(waiting).or_else(undelivered)
     }
 
     /// Checks the history of all operations.
     ///
     /// # Errors
-    /// The history is not linearizable, or that could not be decided.
-    pub fn finish(mut self) -> Result<(), Violation> {
+    /// The history is not linearizable, or that could not be decided. The latter is accepted if it `has_burst`: the check is exponential in
+    /// the number of concurrent operations on a key.
+    pub fn finish(mut self, has_burst: bool) -> Result<(), Violation> {
         for client in &mut self.all {
             for (invoked, request) in client.requests.give_up(u64::MAX) {
                 self.check.over(Operation { invoked, request, answer: None });
@@ -217,6 +290,7 @@ where
         match self.check.finish().verdict {
             Verdict::Holds => Ok(()),
             Verdict::Violated(why) => Err(Violation::new(Oracle::Linearizable, why)),
+            Verdict::Unknown(_) if has_burst => Ok(()),
             Verdict::Unknown(why) => Err(Violation::new(Oracle::Unknown, format!("linearizable: {why}"))),
         }
     }

@@ -24,6 +24,8 @@ pub enum Event {
     Fault(u32),
     /// Crashed processes restart.
     Restart(u32),
+    /// A period of waiting ends.
+    Wake,
 }
 
 #[derive(Debug, PartialEq, Eq)]

@@ -22,11 +22,20 @@ pub enum FaultKind {
     Loss,
     /// The connections of a client break, and messages under way are lost; only if clients retry.
     Reset,
+    /// Some links of a fault domain are cut, in one direction or both. If the program tolerates the crash of that domain, some cuts
+    /// last until all requests are answered.
+    Link,
+    /// A client sends hundreds of requests at once, and reads the replies late.
+    Burst,
+    /// A client leaves, with or without outstanding requests, and one with a new id arrives.
+    Churn,
+    /// The workload often draws the ends of its ranges, so that values are empty or as large as it allows.
+    Extreme,
 }
 
 impl FaultKind {
     /// All kinds, in the order in which they are printed.
-    pub const ALL: [FaultKind; 8] = [
+    pub const ALL: [FaultKind; 12] = [
         FaultKind::Crash,
         FaultKind::Restart,
         FaultKind::Pause,
@@ -35,6 +44,10 @@ impl FaultKind {
         FaultKind::Delay,
         FaultKind::Loss,
         FaultKind::Reset,
+        FaultKind::Link,
+        FaultKind::Burst,
+        FaultKind::Churn,
+        FaultKind::Extreme,
     ];
 
     /// Its name.
@@ -48,6 +61,10 @@ impl FaultKind {
             FaultKind::Delay => "delay",
             FaultKind::Loss => "loss",
             FaultKind::Reset => "reset",
+            FaultKind::Link => "link",
+            FaultKind::Burst => "burst",
+            FaultKind::Churn => "churn",
+            FaultKind::Extreme => "extreme",
         }
     }
 }
@@ -57,6 +74,9 @@ impl FaultKind {
 pub struct FaultKinds(Vec<FaultKind>);
 
 impl FaultKinds {
+    /// No faults.
+    pub const NONE: FaultKinds = FaultKinds(Vec::new());
+
     /// Whether a kind is enabled.
     pub fn has(&self, kind: FaultKind) -> bool {
         self.0.contains(&kind)
@@ -74,7 +94,7 @@ impl FromStr for FaultKinds {
 
     fn from_str(words: &str) -> Result<Self, String> {
         if words == "none" {
-            return Ok(FaultKinds(Vec::new()));
+            return Ok(FaultKinds::NONE);
         }
         let mut kinds = Vec::new();
         for word in words.split(',').map(str::trim) {

@@ -1,6 +1,6 @@
 //! The command line of a simulation.
 
-use crate::faults::FaultKinds;
+use crate::faults::{FaultKind, FaultKinds};
 use std::collections::BTreeMap;
 use suki_runtime::Plan;
 
@@ -9,8 +9,10 @@ pub const USAGE: &str = "\
 --seeds N           how many seeds (1000)
 --first-seed S      the first of them (0)
 --jobs N            how many at a time (1)
---faults KINDS      none, or some of crash, restart, pause, partition, drift, delay, loss, reset (all)
---survives NAME=N   so many members of a location may crash without anything being lost; may be repeated
+--faults KINDS      none, or some of crash, restart, pause, partition, drift, delay, loss, reset, link, burst, churn,
+                    extreme (all)
+--survives NAME=N   so many members of a location may crash or be cut off without anything being lost; may be repeated
+--bounded NAME      the state of a location must not grow with the number of departed clients; may be repeated
 --durable yes|no    processes come back from each crash with their whole state (no)
 --trace yes|no      all that happens in the first seed (no)
 --plan NAME         which of several plans: the program has read it
@@ -29,6 +31,8 @@ pub struct Flags {
     pub kinds: FaultKinds,
     /// By location: how many members may crash without loss.
     pub survives: BTreeMap<u16, u32>,
+    /// The locations whose state must not grow with the number of departed clients.
+    pub bounded: Vec<u16>,
     /// Whether processes come back from each crash with their whole state.
     pub durable: bool,
     /// Whether to trace the first seed.
@@ -49,6 +53,7 @@ impl Flags {
             jobs: 1,
             kinds: FaultKinds::default(),
             survives: BTreeMap::new(),
+            bounded: Vec::new(),
             durable: false,
             trace: false,
             mutant: 0,
@@ -65,12 +70,16 @@ impl Flags {
                     let (location, count) = survives(&value, plan)?;
                     flags.survives.insert(location, count);
                 }
+                "--bounded" => flags.bounded.push(location(&value, plan)?),
                 "--mutant" => flags.mutant = value.parse().map_err(wrong)?,
                 "--plan" => {}
                 "--durable" => flags.durable = value == "yes",
                 "--trace" => flags.trace = value == "yes",
                 _ => return Err(format!("there is no flag {flag}")),
             }
+        }
+        if !flags.bounded.is_empty() && !flags.kinds.has(FaultKind::Churn) {
+            return Err("--bounded is checked under client churn: add `churn` to --faults".into());
         }
         Ok(flags)
     }
@@ -79,9 +88,13 @@ impl Flags {
 fn survives(value: &str, plan: &Plan) -> Result<(u16, u32), String> {
     let (name, count) = value.split_once('=').unwrap_or((value, "1"));
     let count = count.parse().map_err(|_| format!("--survives cannot be `{value}`: NAME=N"))?;
+    Ok((location(name, plan)?, count))
+}
+
+fn location(name: &str, plan: &Plan) -> Result<u16, String> {
     let is_location = |(index, role): &(usize, &suki_runtime::Role)| {
         role.name == name && role.family as usize == *index && role.process.is_some()
     };
     let location = plan.roles.iter().enumerate().find(is_location);
-    location.map(|(index, _)| (index as u16, count)).ok_or_else(|| format!("no location is called `{name}`"))
+    location.map(|(index, _)| index as u16).ok_or_else(|| format!("no location is called `{name}`"))
 }

@@ -3,8 +3,8 @@
 //!
 //! **In this room**: `choices` the stream of choices, drawn or replayed; `scenario` the parameters that a seed draws
 //! first; `simulation` processes, messages and clients, event by event; `facts` checks of what the program claims of
-//! its streams; `faults` kinds of faults; `oracle` kinds of violations; `convergence` values that must become equal;
-//! `shrink` smaller failing runs; `campaign` many seeds; `limits`.
+//! its streams; `faults` kinds of faults; `links` partial partitions; `oracle` kinds of violations; `convergence` values
+//! that must become equal; `shrink` smaller failing runs; `campaign` many seeds; `limits`.
 //! **Not in this room**: sockets, threads of processes, clocks, files; programs and plans (generated code passes a
 //! [`SimulatedProgram`] with the same nodes as in real processes); the check of replies (`suki-runtime`'s client).
 //!
@@ -19,6 +19,7 @@ mod facts;
 mod faults;
 mod flags;
 mod limits;
+mod links;
 mod network;
 mod oracle;
 mod program;

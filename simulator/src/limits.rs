@@ -6,6 +6,9 @@ pub const STEPS_MAX: u64 = 2_000_000;
 pub const SETTLE_US_MAX: u64 = 10_000_000;
 /// The same after a crash that may have lost answers: they do not count as lost then.
 pub const SETTLE_CRASHED_US_MAX: u64 = 1_000_000;
+/// The longest period of a timer that a seed waits for, if the program has a faster one too. Waiting for a timer of a minute would spend
+/// nearly all steps on heartbeats, and spread the faults thinly.
+pub const PERIOD_US_MAX: u64 = 10_000_000;
 /// Rounds without a change after which observed lattice values count as final. In each round every timer fires. Gossip
 /// with one peer at a time needs many rounds.
 pub const ROUNDS_UNCHANGED_MAX: u32 = 64;
@@ -21,12 +24,24 @@ pub const FAULTS_BURST_MAX: u32 = 24;
 /// Outstanding requests of all clients. An unanswered request may have taken effect at any time or never, and the check
 /// of histories follows all of these cases.
 pub const OUTSTANDING_MAX: u32 = 6;
+/// Clients at the start of a seed.
+pub const CLIENTS_MAX: u32 = 4;
+/// Requests of a burst: at least, and at most.
+pub const BURST_REQUESTS: (u32, u32) = (100, 300);
+/// Clients that are replaced while faults happen.
+pub const REPLACED_CLIENTS_MAX: u32 = 8;
+/// Requests that departing clients leave unanswered. They count towards [`OUTSTANDING_MAX`] forever.
+pub const ABANDONED_MAX: u32 = OUTSTANDING_MAX - CLIENTS_MAX;
+/// Short-lived clients before each of the two measurements of retained state.
+pub const VISITORS: u32 = 32;
 /// Simulations for shrinking one failure.
 pub const SHRINK_RUNS_MAX: usize = 400;
 /// Steps of these simulations together.
 pub const SHRINK_STEPS_MAX: u64 = 20_000_000;
 /// Characters of a message in a trace.
 pub const SHOWN_CHARS_MAX: usize = 160;
+/// Characters of the description of a violation, which may quote a large value.
+pub const WHY_CHARS_MAX: usize = 4_000;
 /// Lines of a trace in a report: the last ones are kept.
 pub const TRACE_LINES_MAX: usize = 10_000;
 /// Seeds that a thread takes at a time.

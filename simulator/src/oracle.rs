@@ -1,5 +1,7 @@
 //! The kinds of violations.
 
+use crate::limits::WHY_CHARS_MAX;
+use crate::trace::shortened;
 use std::fmt;
 use suki_runtime::client::check::Breach;
 
@@ -12,6 +14,10 @@ pub enum Oracle {
     Duplicated,
     /// A request is still not answered after all faults have ended.
     Lost,
+    /// Requests stay unanswered during a partial partition that affects only members whose crash the program tolerates.
+    Stalled,
+    /// The state of a location that is declared bounded grows with the number of departed clients.
+    Retained,
     /// No order of the operations explains the replies.
     Linearizable,
     /// An invariant of the workload does not hold.
@@ -37,6 +43,8 @@ impl Oracle {
             Oracle::Wrong => "wrong",
             Oracle::Duplicated => "duplicated",
             Oracle::Lost => "lost",
+            Oracle::Stalled => "stalled",
+            Oracle::Retained => "retained",
             Oracle::Linearizable => "linearizable",
             Oracle::Invariant => "invariant",
             Oracle::Atomic => "atomic",
@@ -61,7 +69,7 @@ pub struct Violation {
 impl Violation {
     /// Creates a violation.
     pub fn new(oracle: Oracle, why: impl Into<String>) -> Self {
-        Violation { oracle, why: why.into() }
+        Violation { oracle, why: shortened(why.into(), WHY_CHARS_MAX) }
     }
 }
 

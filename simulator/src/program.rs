@@ -1,6 +1,7 @@
 //! What is simulated: generated code brings one, and so do programs in Rust.
 
 use crate::limits::SHOWN_CHARS_MAX;
+use crate::trace::shortened;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::fmt::{Debug, Write};
@@ -49,11 +50,7 @@ pub fn encoded<T: Serialize>(value: &T) -> Vec<u8> {
 impl SimulatedProgram {
     /// An element for one line of a trace.
     pub(crate) fn shown(&self, channel: u16, payload: &[u8]) -> String {
-        let text = (self.show)(channel, payload);
-        match text.char_indices().nth(SHOWN_CHARS_MAX) {
-            Some((end, _)) => format!("{}..", &text[..end]),
-            None => text,
-        }
+        shortened((self.show)(channel, payload), SHOWN_CHARS_MAX)
     }
 }
 

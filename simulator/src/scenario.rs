@@ -5,13 +5,43 @@
 
 use crate::choices::Choices;
 use crate::faults::{FaultKind, FaultKinds};
-use crate::limits::{FAULTS_BURST_MAX, FAULTS_MAX, OUTSTANDING_MAX};
+use crate::limits::{CLIENTS_MAX, FAULTS_BURST_MAX, FAULTS_MAX, OUTSTANDING_MAX, REPLACED_CLIENTS_MAX, VISITORS};
+use crate::links::Cut;
 use crate::topology::Topology;
 
 /// The shortest delay of a message.
 pub const LATENCY_MIN_US: u64 = 50;
 /// The largest additional delay after all faults have ended.
 pub const BASE_JITTER_US: u32 = 100;
+
+/// The faults that a program can be given.
+pub struct Repertoire<'a> {
+    /// The kinds that are enabled.
+    pub kinds: &'a FaultKinds,
+    /// Clients send unanswered requests again.
+    pub retries: bool,
+    /// Every process can restart.
+    pub durable: bool,
+    /// The workload sends requests.
+    pub drives: bool,
+    /// Clients may leave.
+    pub allows_churn: bool,
+    /// Some location is declared bounded.
+    pub checks_retention: bool,
+    /// The fault domains whose crash the program tolerates, one at a time.
+    pub expendable: Vec<u32>,
+}
+
+/// A partial partition that begins after all other faults, and lasts until its requests are answered.
+#[derive(Clone, Debug)]
+pub struct LastingPartition {
+    /// The cuts. Those that exceed the tolerance of the program are left out when the partition begins.
+    pub cuts: Vec<Cut>,
+    /// The time from the first requests to the cut, so that these are in flight.
+    pub delay_us: u64,
+    /// The time without requests before each later round of them. Timeouts expire in it, and leaders change.
+    pub pauses_us: Vec<u64>,
+}
 
 /// The parameters of one simulation.
 #[derive(Clone, Debug)]
@@ -30,8 +60,10 @@ pub struct Scenario {
     pub loss_permille: u32,
     /// By process: the period of its clock in thousandths.
     pub clock_permille: Vec<u32>,
-    /// Number of clients.
+    /// Number of clients at the start.
     pub clients: u32,
+    /// Number of clients, including those that may arrive later.
+    pub all_clients: u32,
     /// Outstanding requests of one client.
     pub outstanding: u32,
     /// Number of requests of each client.
@@ -44,12 +76,18 @@ pub struct Scenario {
     pub lag_us: Vec<u32>,
     /// Upper bound of the numbers that workloads draw: few numbers make clients use the same keys.
     pub number_bound: u64,
+    /// Whether these numbers are often at the ends of their ranges.
+    pub has_extremes: bool,
     /// The seed of these numbers.
     pub workload_seed: u32,
     /// After this time there are no faults.
     pub faults_end_us: u64,
     /// The faults, each with its time.
     pub faults: Vec<Fault>,
+    /// The partition during which progress is checked.
+    pub lasting_partition: Option<LastingPartition>,
+    /// Whether short-lived clients come in the end, and retained state is measured.
+    pub has_visitors: bool,
 }
 
 /// One fault.
@@ -70,16 +108,64 @@ pub struct Fault {
 }
 
 impl Scenario {
-    /// Draws a scenario with faults of these `kinds`; `retries`: clients send unanswered requests again; `durable`: every
-    /// process can restart.
-    pub fn draw(
-        choices: &mut Choices,
-        topology: &Topology,
-        kinds: &FaultKinds,
-        retries: bool,
-        durable: bool,
-    ) -> Scenario {
-        let clients = 1 + choices.below(4);
+    /// Draws a scenario. Most have only network and process faults; some add one kind of stress.
+    pub fn draw(choices: &mut Choices, topology: &Topology, repertoire: &Repertoire) -> Scenario {
+        let has = |kind| repertoire.drives && repertoire.kinds.has(kind);
+        // Drawn first, since shrinking keeps the first choices longest.
+        let stress = choices.below(100);
+        let checks_progress = has(FaultKind::Link) && !repertoire.expendable.is_empty();
+        let lasting_partition =
+            (checks_progress && stress >= 80).then(|| lasting_partition(choices, topology, &repertoire.expendable));
+        if lasting_partition.is_some() && !choices.chance(500) {
+            // Without earlier requests, the partition begins before any leader is elected.
+            let requests = choices.pick(&[0, 2]);
+            let none = Repertoire { kinds: &FaultKinds::NONE, expendable: Vec::new(), ..*repertoire };
+            let calm = Scenario::ordinary(choices, topology, &none);
+            return Scenario { requests, faults_end_us: 0, lasting_partition, ..calm };
+        }
+        let mut scenario = Scenario { lasting_partition, ..Scenario::ordinary(choices, topology, repertoire) };
+        match stress {
+            60..70 if has(FaultKind::Extreme) => (scenario.has_extremes, scenario.number_bound) = (true, u64::MAX),
+            70..78 if has(FaultKind::Churn) && repertoire.allows_churn => {
+                scenario.add_churn(choices, repertoire.checks_retention);
+            }
+            78..80 if has(FaultKind::Burst) => scenario.add_burst(choices),
+            _ => {}
+        }
+        scenario
+    }
+
+    /// Adds a fault of clients, at a time when they are likely to be active.
+    fn add_client_fault(&mut self, choices: &mut Choices, kind: FaultKind, duration_us: u64) {
+        let active_us = self.requests * (self.think_us + self.jitter_us) / self.outstanding;
+        let at_us = u64::from(choices.below(active_us / 2));
+        let selector = choices.below(1 << 16);
+        self.faults.push(Fault { kind, at_us, duration_us, domain: 0, selector, regroups: false });
+    }
+
+    fn add_churn(&mut self, choices: &mut Choices, has_visitors: bool) {
+        // This leaves room for abandoned requests in the check of histories.
+        self.outstanding = 1;
+        let replaced = 1 + choices.below(REPLACED_CLIENTS_MAX);
+        (0..replaced).for_each(|_| self.add_client_fault(choices, FaultKind::Churn, 0));
+        self.has_visitors = has_visitors;
+        self.all_clients += replaced + if has_visitors { 2 * VISITORS } else { 0 };
+    }
+
+    fn add_burst(&mut self, choices: &mut Choices) {
+        // With many keys, few operations are concurrent on each, and most histories can be decided.
+        self.number_bound = 1_000_000;
+        // Long outages would only multiply the retries of the whole burst.
+        self.faults.truncate(2);
+        self.lag_us.fill(0);
+        let unread_us = choices.pick(&[0, 50_000, 700_000]);
+        self.add_client_fault(choices, FaultKind::Burst, unread_us);
+    }
+
+    /// Draws the network, the clocks, the clients, and faults of processes and the network.
+    fn ordinary(choices: &mut Choices, topology: &Topology, repertoire: &Repertoire) -> Scenario {
+        let Repertoire { kinds, retries, durable, .. } = *repertoire;
+        let clients = 1 + choices.below(CLIENTS_MAX);
         let requests = 1 + if choices.chance(300) { choices.below(60) } else { choices.below(12) };
         let think_us = choices.pick(&[0, 500, 20_000, 100_000]);
         let jitter_us = choices.pick(&[100, 1_000, 20_000, 150_000]);
@@ -114,16 +200,32 @@ impl Scenario {
             loss_permille: if kinds.has(FaultKind::Loss) { choices.pick(&[0, 50, 300]) } else { 0 },
             clock_permille: topology.places.iter().map(|_| clock(choices)).collect(),
             clients,
+            all_clients: clients,
             outstanding: choices.pick(&[1, 2, OUTSTANDING_MAX]).min(OUTSTANDING_MAX / clients),
             requests,
             think_us,
             clocks_drift,
             lag_us: topology.domain_of.iter().map(|domain| lags_us[*domain as usize]).collect(),
             number_bound: choices.pick(&[2, 3, 8, 1_000_000]),
+            has_extremes: false,
             workload_seed: choices.below(u32::MAX),
             faults_end_us: span_us.max(ends_us),
             faults,
+            lasting_partition: None,
+            has_visitors: false,
         }
+    }
+}
+
+fn lasting_partition(choices: &mut Choices, topology: &Topology, expendable: &[u32]) -> LastingPartition {
+    let cut = |choices: &mut Choices| {
+        let domain = choices.pick(expendable);
+        Cut::draw(choices, topology, domain)
+    };
+    LastingPartition {
+        cuts: (0..1 + choices.below(4)).map(|_| cut(choices)).collect(),
+        delay_us: choices.pick(&[0, 150, 400]),
+        pauses_us: (0..choices.below(3)).map(|_| choices.pick(&[0, 300_000, 2_000_000])).collect(),
     }
 }
 
@@ -143,7 +245,9 @@ fn faults(
         FaultKind::Crash | FaultKind::Pause | FaultKind::Partition => true,
         FaultKind::Restart => restartable,
         FaultKind::Reset => retries,
+        FaultKind::Link => topology.domains.len() > 1,
         FaultKind::Drift | FaultKind::Delay | FaultKind::Loss => false,
+        FaultKind::Burst | FaultKind::Churn | FaultKind::Extreme => false,
     };
     let event_kinds: Vec<FaultKind> =
         FaultKind::ALL.into_iter().filter(|kind| kinds.has(*kind) && is_event(*kind)).collect();

@@ -4,27 +4,35 @@ mod convergence;
 mod durable;
 mod fault_injection;
 mod logs;
+mod progress;
+mod requests;
+mod retention;
 mod turn;
 
 use crate::choices::Choices;
-use crate::clients::{Clients, ReplyEffect, RequestOutbox};
+use crate::clients::{Clients, RequestOutbox, allows_churn};
 use crate::convergence::LatestValues;
 use crate::event_queue::{Event, EventQueue};
 use crate::facts::Facts;
 use crate::faults::{FaultCounts, FaultKind, FaultKinds};
 use crate::limits::{DRAIN_LOGS_STEPS_MAX, DRAIN_STEPS_MAX, SETTLE_CRASHED_US_MAX, SETTLE_US_MAX, STEPS_MAX};
+use crate::links::Cut;
 use crate::network::{Message, Network};
 use crate::oracle::{Oracle, Violation};
 use crate::program::SimulatedProgram;
-use crate::scenario::{BASE_JITTER_US, LATENCY_MIN_US, Scenario};
-use crate::topology::Topology;
+use crate::scenario::{BASE_JITTER_US, LATENCY_MIN_US, Repertoire, Scenario};
+use crate::topology::{Topology, client_id};
 use crate::trace::Trace;
 use durable::{Entry, Strike, Turn};
+use fault_injection::Partition;
 use std::collections::BTreeMap;
 use suki_runtime::ClientId;
 use suki_runtime::client::check::Spec;
 use suki_runtime::client::program::Program;
 use suki_runtime::host::Host;
+
+/// The end of a partition that lasts until its requests are answered.
+const FOREVER: u64 = u64::MAX;
 
 /// What all seeds of a campaign have in common.
 pub struct Setting<'a, P> {
@@ -38,8 +46,33 @@ pub struct Setting<'a, P> {
     pub kinds: FaultKinds,
     /// By location: how many of its members may crash without loss.
     pub survives: BTreeMap<u16, u32>,
+    /// The locations whose state must not grow with the number of departed clients.
+    pub bounded: Vec<u16>,
     /// Whether processes come back from each crash with their whole state.
     pub durable: bool,
+}
+
+impl<P: Program> Setting<'_, P> {
+    /// Checks whether the program claims to survive the loss of `domain`, in addition to that of the fault domains `lost`.
+    fn tolerates(&self, domain: u32, lost: &[u32]) -> bool {
+        let locations = |domain: u32| &self.topology.domains[domain as usize].locations;
+        locations(domain).iter().all(|location| {
+            let count = lost.iter().filter(|other| locations(**other).contains(location)).count() as u32;
+            self.survives.get(location).is_some_and(|survived| count < *survived)
+        })
+    }
+
+    fn repertoire(&self) -> Repertoire<'_> {
+        Repertoire {
+            kinds: &self.kinds,
+            retries: self.program.retry_after_ms().is_some(),
+            durable: self.durable,
+            drives: self.program.drives(),
+            allows_churn: allows_churn(self.program),
+            checks_retention: !self.bounded.is_empty(),
+            expendable: (0..self.topology.domains.len() as u32).filter(|domain| self.tolerates(*domain, &[])).collect(),
+        }
+    }
 }
 
 /// What is kept of a simulation, also if generated code panics in it.
@@ -76,37 +109,6 @@ struct Process {
     strike: Option<Strike>,
 }
 
-struct Partition {
-    until_us: u64,
-    /// By endpoint: its group; 0 for all that are not cut off.
-    group: Vec<u32>,
-    direction: Direction,
-}
-
-/// The messages that a partition blocks.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Direction {
-    Both,
-    /// Messages to a group that is cut off.
-    Inbound,
-    /// Messages from a group that is cut off.
-    Outbound,
-    /// Messages between groups that are cut off; all other messages pass.
-    Internal,
-}
-
-impl Partition {
-    fn blocks(&self, from: u32, to: u32) -> bool {
-        let (from, to) = (self.group[from as usize], self.group[to as usize]);
-        match self.direction {
-            Direction::Both => from != to,
-            Direction::Inbound => from == 0 && to > 0,
-            Direction::Outbound => from > 0 && to == 0,
-            Direction::Internal => from > 0 && to > 0 && from != to,
-        }
-    }
-}
-
 struct Simulation<'a, P: Program, S: Spec> {
     setting: &'a Setting<'a, P>,
     record: &'a mut RunRecord,
@@ -115,7 +117,15 @@ struct Simulation<'a, P: Program, S: Spec> {
     network: Network,
     processes: Vec<Process>,
     clients: Clients<'a, P, S>,
+    /// By client: whether a check for overdue requests is in the event queue.
+    checks_retries: Vec<bool>,
+    /// The positions of present clients that leave once they have their answers.
+    leaving: Vec<usize>,
     partitions: Vec<Partition>,
+    /// Partial partitions, each with the time at which it ends, or [`FOREVER`].
+    cuts: Vec<(Cut, u64)>,
+    /// The arrivals that wait for the end of the lasting partition.
+    parked: Vec<Event>,
     /// By fault domain, then by client: its side of the last partition of a series.
     sides: Vec<u32>,
     facts: Facts,
@@ -144,18 +154,21 @@ where
 {
     let topology = setting.topology;
     crate::random::begin(record.choices.below(u32::MAX));
-    let retries = setting.program.retry_after_ms().is_some();
-    let scenario = Scenario::draw(&mut record.choices, topology, &setting.kinds, retries, setting.durable);
-    let endpoints = topology.places.len() + scenario.clients as usize;
+    let scenario = Scenario::draw(&mut record.choices, topology, &setting.repertoire());
+    let endpoints = topology.places.len() + scenario.all_clients as usize;
     let mut simulation = Simulation {
         clients: Clients::new(setting.program, spec, &scenario),
         network: Network::new(topology.plan.channels.len(), endpoints),
         processes: topology.places.iter().map(|_| Process::default()).collect(),
+        checks_retries: vec![false; scenario.all_clients as usize],
+        leaving: Vec::new(),
         setting,
         record,
         scenario,
         event_queue: EventQueue::default(),
         partitions: Vec::new(),
+        cuts: Vec::new(),
+        parked: Vec::new(),
         sides: Vec::new(),
         facts: Facts::default(),
         latest_values: LatestValues::default(),
@@ -170,7 +183,7 @@ where
     simulation.begin()?;
     simulation.run()?;
     simulation.logs_agree()?;
-    simulation.clients.finish()
+    simulation.clients.finish(simulation.record.fault_counts.of(FaultKind::Burst) > 0)
 }
 
 impl<P, S> Simulation<'_, P, S>
@@ -182,13 +195,9 @@ where
         for place in 0..self.processes.len() as u32 {
             self.start(place)?;
         }
-        let retry_us = self.retry_us();
-        for client in 0..self.scenario.clients {
-            let at_us = u64::from(self.record.choices.below(self.scenario.think_us + 1));
-            self.event_queue.push(at_us, Event::Request(client));
-            if let Some(retry_us) = retry_us {
-                self.event_queue.push(at_us + retry_us, Event::RetryCheck(client));
-            }
+        (0..self.scenario.clients).for_each(|client| self.schedule_request(client));
+        if self.scenario.has_extremes {
+            self.record.fault_counts.count(FaultKind::Extreme);
         }
         if self.scenario.clocks_drift {
             self.record.fault_counts.count(FaultKind::Drift);
@@ -197,10 +206,6 @@ where
             self.event_queue.push(fault.at_us, Event::Fault(number as u32));
         }
         Ok(())
-    }
-
-    fn retry_us(&self) -> Option<u64> {
-        self.setting.program.retry_after_ms().map(|after_ms| after_ms.max(1) * 1_000)
     }
 
     /// Starts a process with the records on its disk.
@@ -229,7 +234,7 @@ where
         let topology = self.setting.topology;
         let role = self.setting.program.role();
         let clients: Vec<(u16, ClientId)> =
-            (0..u64::from(self.scenario.clients)).map(|number| (role, ClientId::new(number))).collect();
+            (0..self.scenario.all_clients).map(|number| (role, client_id(number))).collect();
         let at = topology.places[place as usize];
         let node = (self.setting.simulated.node)(at);
         let epoch = u64::from(self.processes[place as usize].epoch);
@@ -246,32 +251,45 @@ where
 
     /// Runs until all requests are answered and the system is quiet.
     fn run(&mut self) -> Result<(), Violation> {
-        let end_us = loop {
-            if self.clients.are_done() {
-                break self.now_us;
-            }
-            let patience_us = if self.may_lose { SETTLE_CRASHED_US_MAX } else { SETTLE_US_MAX };
-            if self.now_us > self.scenario.faults_end_us.max(self.answered_us) + patience_us {
-                break self.now_us;
-            }
-            if !self.step()? {
-                break self.now_us;
-            }
-        };
-        if !self.clients.are_done() && !self.may_lose {
-            let why = self.clients.example_waiting().unwrap_or_else(|| "a request is never made".into());
-            return Err(Violation::new(Oracle::Lost, why));
-        }
+        self.await_answers(Oracle::Lost)?;
+        self.scenario.faults_end_us = self.scenario.faults_end_us.min(self.now_us);
+        self.check_progress()?;
+        self.check_retention()?;
         // Some violations show only after the last answer: duplicate replies, different logs, values that timers have
         // not repaired.
-        self.scenario.faults_end_us = self.scenario.faults_end_us.min(end_us);
-        let linger_us = end_us + 2 * self.setting.topology.period_us_max + u64::from(BASE_JITTER_US);
+        let linger_us = self.now_us + 2 * self.setting.topology.period_us_max + u64::from(BASE_JITTER_US);
         while self.now_us < linger_us && self.step()? {}
         self.converge()?;
         self.is_silent = true;
         let has_logs = !self.setting.program.atomic().is_empty();
         let steps_max = self.record.steps + if has_logs { DRAIN_LOGS_STEPS_MAX } else { DRAIN_STEPS_MAX };
         while self.record.steps < steps_max && self.step()? {}
+        Ok(())
+    }
+
+    /// Runs until all requests are answered.
+    ///
+    /// # Errors
+    /// Reports a violation of `oracle` if answers cease, unless a crash may have lost them.
+    fn await_answers(&mut self, oracle: Oracle) -> Result<(), Violation> {
+        let since_us = self.now_us.max(self.scenario.faults_end_us);
+        while !self.clients.are_done() {
+            let patience_us = if self.may_lose { SETTLE_CRASHED_US_MAX } else { SETTLE_US_MAX };
+            if self.now_us > since_us.max(self.answered_us) + patience_us || !self.step()? {
+                break;
+            }
+        }
+        if self.clients.are_done() || self.may_lose {
+            return Ok(());
+        }
+        Err(Violation::new(oracle, self.clients.example_waiting().unwrap_or_else(|| "a request is never made".into())))
+    }
+
+    /// Runs for a period of virtual time.
+    fn run_for(&mut self, duration_us: u64) -> Result<(), Violation> {
+        let until_us = self.now_us + duration_us;
+        self.event_queue.push(until_us, Event::Wake);
+        while self.now_us < until_us && self.step()? {}
         Ok(())
     }
 
@@ -297,6 +315,7 @@ where
             Event::RetryCheck(client) => self.check_retries(client)?,
             Event::Fault(number) => self.fault(number as usize)?,
             Event::Restart(domain) => self.restart(domain)?,
+            Event::Wake => {}
         }
         Ok(true)
     }
@@ -305,8 +324,7 @@ where
         if let Some((from, to)) = self.network.ends_of_unordered(number)
             && let Some(until_us) = self.blocked_until_us(from, to)
         {
-            let at_us = until_us + u64::from(self.record.choices.below(BASE_JITTER_US));
-            self.event_queue.push(at_us, Event::Arrival(number));
+            self.postpone(Event::Arrival(number), until_us);
             return Ok(());
         }
         match self.network.take_unordered(number) {
@@ -318,8 +336,7 @@ where
     fn deliver_ordered(&mut self, number: u32) -> Result<(), Violation> {
         let Some((from, to)) = self.network.ends_of_link(number) else { return Ok(()) };
         if let Some(until_us) = self.blocked_until_us(from, to) {
-            let at_us = until_us + u64::from(self.record.choices.below(BASE_JITTER_US));
-            self.event_queue.push(at_us, Event::OrderedArrival(number));
+            self.postpone(Event::OrderedArrival(number), until_us);
             return Ok(());
         }
         match self.network.take_ordered(number) {
@@ -328,31 +345,38 @@ where
         }
     }
 
+    /// Holds back an arrival until its link works again.
+    fn postpone(&mut self, arrival: Event, until_us: u64) {
+        if until_us == FOREVER {
+            return self.parked.push(arrival);
+        }
+        self.event_queue.push(until_us + u64::from(self.record.choices.below(BASE_JITTER_US)), arrival);
+    }
+
     /// Until when messages between two endpoints are blocked; none if they are not.
     fn blocked_until_us(&self, from: u32, to: u32) -> Option<u64> {
         let paused_us = self.processes.get(to as usize).map_or(0, |process| process.paused_until_us);
         let blocking = self.partitions.iter().filter(|partition| partition.blocks(from, to));
-        let until_us = blocking.map(|partition| partition.until_us).max().unwrap_or(0).max(paused_us);
+        let cuts = self.cuts.iter().filter(|(cut, _)| cut.blocks(self.setting.topology, from, to));
+        let ends_us = blocking.map(|partition| partition.until_us).chain(cuts.map(|(_, until_us)| *until_us));
+        let until_us = ends_us.fold(paused_us, u64::max);
         (until_us > self.now_us).then_some(until_us)
     }
 
     fn deliver(&mut self, message: Message) -> Result<(), Violation> {
         let (setting, now_us) = (self.setting, self.now_us);
         let topology = setting.topology;
+        let client = topology.as_client(message.to);
+        if client.is_some_and(|client| self.clients.is_gone(client)) {
+            return Ok(());
+        }
         self.record.trace.push(now_us, || {
             let (name, from) = (topology.plan.channels[message.channel as usize].name, topology.name(message.from));
             let shown = setting.simulated.shown(message.channel, &message.payload);
             (topology.name(message.to), "receives", format!("{name} from {from}: {shown}"))
         });
-        if let Some(client) = topology.as_client(message.to) {
-            let replied = self.clients.reply(client, message.channel, &message.payload, now_us, &mut self.outbox)?;
-            self.network.recycle(message);
-            self.send_requests(client)?;
-            if replied == ReplyEffect::Answered {
-                self.answered_us = now_us;
-                self.schedule_request(client);
-            }
-            return Ok(());
+        if let Some(client) = client {
+            return self.reply(client, message);
         }
         let process = &mut self.processes[message.to as usize];
         let Some(host) = process.host.as_mut().filter(|_| process.epoch == message.epoch) else { return Ok(()) };
@@ -410,50 +434,5 @@ where
         let lag_us = self.scenario.lag_us.get(to as usize).copied().unwrap_or(0);
         delay_us += self.record.choices.below(lag_us);
         LATENCY_MIN_US + u64::from(delay_us)
-    }
-
-    fn request(&mut self, client: u32) -> Result<(), Violation> {
-        if self.clients.issue(client, self.now_us, &mut self.outbox)? {
-            self.send_requests(client)?;
-            self.schedule_request(client);
-        }
-        Ok(())
-    }
-
-    /// Schedules the next request of a client after its think time.
-    fn schedule_request(&mut self, client: u32) {
-        if self.clients.has_more(client) {
-            let think_us = if self.faults_have_ended() { 0 } else { self.scenario.think_us };
-            let at_us = self.now_us + u64::from(self.record.choices.below(think_us + 1));
-            self.event_queue.push(at_us, Event::Request(client));
-        }
-    }
-
-    fn check_retries(&mut self, client: u32) -> Result<(), Violation> {
-        let Some(retry_us) = self.retry_us() else { return Ok(()) };
-        if self.clients.are_done() {
-            return Ok(());
-        }
-        self.clients.retry(client, retry_us, self.now_us, &mut self.outbox);
-        self.event_queue.push(self.now_us + retry_us / 4 + 1, Event::RetryCheck(client));
-        self.send_requests(client)
-    }
-
-    /// Sends the requests in the outbox of a client.
-    fn send_requests(&mut self, client: u32) -> Result<(), Violation> {
-        let setting = self.setting;
-        let from = setting.topology.places.len() as u32 + client;
-        for sent in std::mem::take(&mut self.outbox.0) {
-            let Some(to) = setting.topology.endpoint(sent.to) else { continue };
-            self.record.trace.push(self.now_us, || {
-                let (name, to) =
-                    (setting.topology.plan.channels[sent.channel as usize].name, setting.topology.name(to));
-                let shown = setting.simulated.shown(sent.channel, &sent.payload);
-                (format!("client {client}"), "asks", format!("{name} to {to}: {shown}"))
-            });
-            let epoch = self.processes[to as usize].epoch;
-            self.send(Message { channel: sent.channel, from, to, epoch, payload: sent.payload })?;
-        }
-        Ok(())
     }
 }

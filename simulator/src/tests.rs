@@ -1,6 +1,7 @@
 //! A register written by hand, without and with bugs: each bug is found and shrunk, with the same result every time.
 
 use crate::campaign::campaign;
+use crate::faults::FaultKind;
 use crate::flags::Flags;
 use crate::{Claim, Report, SimulatedProgram, encoded, text};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -8,6 +9,7 @@ use suki_runtime::client::check::{Invariant, Seen, Sequential, Spec, View};
 use suki_runtime::client::program::{Outbox, Program};
 use suki_runtime::client::rng::Rng;
 use suki_runtime::client::workload::{Call, Meaning, Workload};
+use suki_runtime::keep::{KeepError, Parts};
 use suki_runtime::wire::{WireError, decode};
 use suki_runtime::{Channel, ClientId, Instance, Net, Node, Plan, Process, Reach, Recovered, Role, Sender};
 
@@ -31,6 +33,9 @@ static PLAN: Plan = Plan {
 type Request = (u64, Option<u64>);
 type Reply = (u64, u64);
 
+/// The range of values. Its end is too rare to be drawn by chance.
+const VALUES: u64 = 1 << 40;
+
 #[derive(Clone, Copy, PartialEq)]
 enum Bug {
     None,
@@ -45,11 +50,21 @@ enum Bug {
     Panics,
     /// The order of answers depends on how many stores there were before this one.
     Moody,
+    /// A turn drops the requests beyond the first 64.
+    Overflowing,
+    /// Clients beyond the first six are never answered.
+    Crowded,
+    /// The largest value ends the process.
+    Fragile,
+    /// No client is ever forgotten.
+    Hoarding,
 }
 
 struct Store {
     value: u64,
     asked: Vec<(ClientId, Request)>,
+    /// The clients so far, or the last few of them.
+    known: Vec<ClientId>,
     bug: Bug,
     /// How many there were before.
     number: u64,
@@ -58,7 +73,18 @@ struct Store {
 impl Node for Store {
     fn receive(&mut self, channel: u16, from: Sender, payload: &[u8]) -> Result<(), WireError> {
         let Sender::Client(client) = from else { return Err(WireError::Channel(channel)) };
-        self.asked.push((client, decode(payload)?));
+        if !self.known.contains(&client) {
+            if self.known.len() == 6 && self.bug == Bug::Crowded {
+                return Ok(());
+            }
+            if self.known.len() == 6 && self.bug != Bug::Hoarding {
+                self.known.remove(0);
+            }
+            self.known.push(client);
+        }
+        if self.bug != Bug::Overflowing || self.asked.len() < 64 {
+            self.asked.push((client, decode(payload)?));
+        }
         Ok(())
     }
 
@@ -68,6 +94,10 @@ impl Node for Store {
         Ok(())
     }
 
+    fn keep(&mut self, parts: &mut Parts<'_>) -> Result<(), KeepError> {
+        parts.part("known", &mut self.known)
+    }
+
     fn turn(&mut self, net: &mut Net) {
         let (before, count) = (self.value, self.asked.len());
         assert!(self.bug != Bug::Panics || count < 2, "two at a time");
@@ -75,6 +105,7 @@ impl Node for Store {
             self.asked.reverse();
         }
         for (at, (client, (seq, put))) in self.asked.drain(..).enumerate() {
+            assert!(self.bug != Bug::Fragile || put != Some(VALUES - 1), "too large");
             let seen = if self.bug == Bug::Stale { before } else { self.value };
             let seen = if self.bug == Bug::Inventive && at > 0 { u64::MAX } else { seen };
             self.value = put.unwrap_or(self.value);
@@ -95,7 +126,8 @@ impl Workload for Clients {
     type Reply = Reply;
 
     fn request(&self, call: &Call, rng: &mut Rng) -> Request {
-        (call.i, (rng.below(2) == 0).then_some(call.i + 1))
+        let value = if rng.below(VALUES) == VALUES - 1 { VALUES - 1 } else { call.i + 1 };
+        (call.i, (rng.below(2) == 0).then_some(value))
     }
     fn meaning(&self, reply: &Reply) -> Meaning {
         Meaning::Answer(Some(reply.0))
@@ -161,7 +193,13 @@ fn register() -> impl Spec<Request = Request, Reply = Reply> {
 fn simulated(bug: Bug) -> SimulatedProgram {
     let stores = AtomicU64::new(0);
     let node = move |_| -> Box<dyn Node> {
-        Box::new(Store { value: 0, asked: Vec::new(), bug, number: stores.fetch_add(1, Ordering::Relaxed) })
+        Box::new(Store {
+            value: 0,
+            asked: Vec::new(),
+            known: Vec::new(),
+            bug,
+            number: stores.fetch_add(1, Ordering::Relaxed),
+        })
     };
     fn claims(_: u16, payload: &[u8]) -> Vec<Claim> {
         let determinant = decode::<Reply>(payload).map(|(seq, _)| encoded(&seq)).unwrap_or_default();
@@ -190,7 +228,7 @@ fn run(bug: Bug, flags: &str) -> Report {
 fn what_is_right_stays_right() {
     let report = run(Bug::None, "--seeds 400 --jobs 2");
     assert_eq!((report.seeds, report.violations.as_slice()), (400, &[][..]));
-    for fault in ["crash", "pause", "partition", "drift", "delay"] {
+    for fault in ["crash", "pause", "partition", "drift", "delay", "burst", "churn", "extreme"] {
         assert!(report.faults[fault] > 0, "no {fault}: {:?}", report.faults);
     }
     // The program has nothing to restart, no lossy channel, and clients that do not retry.
@@ -268,6 +306,31 @@ fn a_panic_is_a_violation() {
     assert_eq!(report.violations.first().map(|violated| violated.oracle), Some("panic"), "{report:?}");
 }
 
+/// Each of these bugs is found with its kind of fault, and with no other.
+#[test]
+fn load_faults_find_their_bugs() {
+    let check = |bug: Bug, kind: FaultKind, oracle: &str, traced: &str| {
+        let others: Vec<&str> =
+            FaultKind::ALL.into_iter().filter(|other| *other != kind).map(FaultKind::as_str).collect();
+        assert_eq!(run(bug, &format!("--seeds 400 --faults {}", others.join(","))).violations, [], "{kind:?}");
+        let report = run(bug, "--seeds 400");
+        let [failed] = report.violations.as_slice() else { panic!("{kind:?}: {report:?}") };
+        assert!(failed.oracle == oracle && failed.trace.iter().any(|line| line.contains(traced)), "{failed:#?}");
+    };
+    check(Bug::Overflowing, FaultKind::Burst, "lost", " bursts ");
+    check(Bug::Crowded, FaultKind::Churn, "lost", " leaves ");
+    check(Bug::Fragile, FaultKind::Extreme, "panic", &(VALUES - 1).to_string());
+}
+
+#[test]
+fn departed_clients_must_be_forgotten_where_declared() {
+    assert_eq!(run(Bug::None, "--seeds 200 --bounded store").violations, []);
+    assert_eq!(run(Bug::Hoarding, "--seeds 200").violations, []);
+    let report = run(Bug::Hoarding, "--seeds 200 --bounded store");
+    let [failed] = report.violations.as_slice() else { panic!("{report:?}") };
+    assert!(failed.oracle == "retained" && failed.why.contains("store/0/0"), "{failed:?}");
+}
+
 #[test]
 fn flags_are_checked() {
     let check = |flags: &str, expect: &str| {
@@ -278,5 +341,7 @@ fn flags_are_checked() {
     check("--seeds many", "cannot be `many`");
     check("--survives stor=1", "no location is called `stor`");
     check("--survives clients=1", "no location is called `clients`");
+    check("--bounded stor", "no location is called `stor`");
+    check("--bounded store --faults crash", "add `churn`");
     check("--verbose yes", "there is no flag");
 }

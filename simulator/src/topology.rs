@@ -1,6 +1,21 @@
 //! Processes and clients by number, and which processes fail together.
 
+use crate::limits::{CLIENTS_MAX, PERIOD_US_MAX};
 use suki_runtime::{ClientId, Instance, Place, Plan, Sender};
+
+/// The upper half of the ids of clients that arrive later. It is arbitrary, and makes these ids recognizable in a snapshot.
+const LATE_CLIENT_MARK: u64 = 0x5c1e_a7d3 << 32;
+
+/// Returns the id of a client. Its lower half is `number`.
+pub fn client_id(number: u32) -> ClientId {
+    ClientId::new(u64::from(number) | if number < CLIENTS_MAX { 0 } else { LATE_CLIENT_MARK })
+}
+
+/// Finds the numbers of late clients whose ids occur in a snapshot, which encodes integers in big-endian order.
+pub fn late_clients_in(snapshot: &[u8]) -> impl Iterator<Item = u32> {
+    let ids = snapshot.windows(size_of::<u64>()).filter_map(|bytes| bytes.try_into().ok()).map(u64::from_be_bytes);
+    ids.filter(|id| id >> 32 == LATE_CLIENT_MARK >> 32).map(|id| id as u32)
+}
 
 /// Tables derived from a plan.
 #[derive(Debug)]
@@ -17,7 +32,7 @@ pub struct Topology {
     pub domains: Vec<FaultDomain>,
     /// By process: its timers.
     pub timers: Vec<Vec<u16>>,
-    /// The longest period of a timer; 0 without timers.
+    /// The longest period of a timer that a seed waits for; 0 without timers. See [`PERIOD_US_MAX`].
     pub period_us_max: u64,
 }
 
@@ -43,11 +58,17 @@ impl Topology {
             (0..plan.timers.len() as u16).filter(|timer| roles.contains(&plan.timers[*timer as usize].role)).collect()
         });
         let (domain_of, domains) = domains(plan, &places);
+        let periods_us = plan.timers.iter().map(|timer| timer.period_ms * 1_000);
         Topology {
             plan,
             first: first.collect(),
             timers: timers.collect(),
-            period_us_max: plan.timers.iter().map(|timer| timer.period_ms * 1_000).max().unwrap_or(0),
+            period_us_max: periods_us
+                .clone()
+                .filter(|period_us| *period_us <= PERIOD_US_MAX)
+                .max()
+                .or(periods_us.max())
+                .unwrap_or(0),
             domain_of,
             domains,
             places,
@@ -85,8 +106,13 @@ impl Topology {
             Some(place) => {
                 Sender::Peer(Instance::new(self.plan.channels[channel as usize].from, place.member, place.part))
             }
-            None => Sender::Client(ClientId::new(u64::from(endpoint) - self.places.len() as u64)),
+            None => Sender::Client(client_id(endpoint - self.places.len() as u32)),
         }
+    }
+
+    /// Returns the name of a fault domain, which is that of its first process.
+    pub fn domain_name(&self, domain: u32) -> String {
+        self.name(self.domains[domain as usize].places[0])
     }
 
     /// The name of an endpoint in traces.

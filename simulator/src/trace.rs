@@ -40,3 +40,11 @@ impl Trace {
         self.lines.unwrap_or_default()
     }
 }
+
+/// Cuts `text` after `chars_max` characters, and marks the cut.
+pub fn shortened(text: String, chars_max: usize) -> String {
+    match text.char_indices().nth(chars_max) {
+        Some((end, _)) => format!("{}..", &text[..end]),
+        None => text,
+    }
+}

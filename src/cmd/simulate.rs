@@ -63,13 +63,18 @@ pub struct Args {
     #[arg(long)]
     trace: bool,
 
-    /// What may go wrong: none, or some of crash, restart, pause, partition, drift, delay, loss, reset [default: all]
+    /// What may go wrong: none, or some of crash, restart, pause, partition, drift, delay, loss, reset, link, burst, churn,
+    /// extreme [default: all]
     #[arg(long, value_name = "KINDS")]
     faults: Option<String>,
 
-    /// Members of a location that may crash without any request being lost; may be repeated
+    /// Members of a location that may crash or be cut off without any request being lost; may be repeated
     #[arg(long, value_name = "NAME=N")]
     survives: Vec<String>,
+
+    /// A location whose state must not grow with the number of departed clients; may be repeated
+    #[arg(long, value_name = "NAME")]
+    bounded: Vec<String>,
 
     /// Gives a constant of the program another value, so that rare things happen soon; may be repeated
     #[arg(long, value_name = "CONST=VALUE")]
@@ -174,8 +179,23 @@ pub fn of_both(file: &Path, search: &Search, seeds: u64, build: Profile, ui: &Ui
     let (files, search) = (vec![file.to_path_buf()], search.clone());
     let (seed, faults, jobs) = (None, None, None);
     let (plan, trace, first_seed, mutant) = (Which::Both, false, 0, 0);
-    let (survives, set) = (Vec::new(), Vec::new());
-    let args = Args { files, plan, search, seeds, first_seed, seed, trace, faults, survives, set, jobs, mutant, build };
+    let (survives, bounded, set) = (Vec::new(), Vec::new(), Vec::new());
+    let args = Args {
+        files,
+        plan,
+        search,
+        seeds,
+        first_seed,
+        seed,
+        trace,
+        faults,
+        survives,
+        bounded,
+        set,
+        jobs,
+        mutant,
+        build,
+    };
     let mut reports = Vec::new();
     each(&args, ui, |report| {
         reports.push(report.clone());
@@ -223,7 +243,7 @@ fn each(args: &Args, ui: &Ui, mut then: impl FnMut(&Report) -> Result<(), Proble
     let folder = Folder::new()?;
     compile(args, &plans, &folder, &asked, ui)?;
     for plan in &plans {
-        let shown = simulate(args, &plan.key, &survives(args, plan, &plans), &folder, &asked)?;
+        let shown = simulate(args, &plan.key, &claims(args, plan, &plans), &folder, &asked)?;
         then(&Report { program: read::stem(plan.file), plan: plan.name, checks: plan.checks.clone(), shown })?;
     }
     Ok(())
@@ -239,20 +259,23 @@ fn plan(args: &Args, name: &str, source: &Text, program: &Program, ui: &Ui) -> R
     as_text(&file.plan()?, file.source(), "simulate", ui)
 }
 
-/// What is said of the members of `plan`. A location that no plan has is left for the simulation to complain about.
-fn survives<'a>(args: &'a Args, plan: &Plan<'_>, plans: &[Plan<'_>]) -> Vec<&'a String> {
+/// Returns the flags `--survives` and `--bounded` for the locations of `plan`. A location that no plan has is passed on, so that the
+/// simulation reports it.
+fn claims<'a>(args: &'a Args, plan: &Plan<'_>, plans: &[Plan<'_>]) -> Vec<&'a str> {
     let has = |plan: &Plan<'_>, said: &str| {
         let name = said.split('=').next();
         plan.program.locations.iter().any(|location| Some(location.name.as_str()) == name)
     };
-    args.survives.iter().filter(|said| has(plan, said) || !plans.iter().any(|plan| has(plan, said))).collect()
+    let survives = args.survives.iter().map(|value| ["--survives", value.as_str()]);
+    let all = survives.chain(args.bounded.iter().map(|value| ["--bounded", value.as_str()]));
+    all.filter(|[_, value]| has(plan, value) || !plans.iter().any(|plan| has(plan, value))).flatten().collect()
 }
 
 /// Makes one program of all plans.
 fn compile(args: &Args, plans: &[Plan<'_>], folder: &Folder, asked: &Asked, ui: &Ui) -> Result<(), Problem> {
     let files = &args.files;
     let there = cache::folder(&files[0], if files.len() == 1 { "simulation" } else { "simulations" }, None);
-    let building = Building::start(there, false, asked, |cache| {
+    let mut building = Building::start(there, false, asked, |cache| {
         let (mut folders, mut profiles) = (Vec::new(), String::new());
         for Plan { file, name, key, program, text, .. } in plans {
             let folder = cache::folder(file, &format!("{name}-simulation"), None);
@@ -267,6 +290,8 @@ fn compile(args: &Args, plans: &[Plan<'_>], folder: &Folder, asked: &Asked, ui: 
         files.entry("Cargo.toml".into()).or_default().push_str(&profiles);
         Ok(files)
     })?;
+    // Only the check of retained state needs snapshots, whose code takes long to compile.
+    building.is_durable = !args.bounded.is_empty();
     let texts: Vec<&Text> = plans.iter().map(|plan| &plan.text).collect();
     folder.take(&building.build(&texts, args.build, "", asked, ui)?, &[SIMULATION.to_string()])
 }
@@ -285,7 +310,7 @@ fn overflow_checks(files: &suki_codegen::Files, are_on: bool) -> String {
     settings.collect()
 }
 
-fn simulate(args: &Args, plan: &str, survives: &[&String], folder: &Folder, asked: &Asked) -> Result<Shown, Problem> {
+fn simulate(args: &Args, plan: &str, claims: &[&str], folder: &Folder, asked: &Asked) -> Result<Shown, Problem> {
     let cores = std::thread::available_parallelism().map_or(1, |cores| cores.get() as u32);
     let mut command = Command::new(folder.program(SIMULATION));
     let (first_seed, seeds) = args.seed.map_or((args.first_seed, args.seeds), |seed| (seed, 1));
@@ -299,9 +324,7 @@ fn simulate(args: &Args, plan: &str, survives: &[&String], folder: &Folder, aske
     if let Some(kinds) = &args.faults {
         command.args(["--faults", kinds]);
     }
-    for survives in survives {
-        command.args(["--survives", survives.as_str()]);
-    }
+    command.args(claims);
     command.stdout(Stdio::piped());
     let could_not = |error: std::io::Error| Problem::could_not_run(format!("simulation: {}", read::reason(&error)));
     let mut simulation = Started::new(SIMULATION.into(), command, folder.log(SIMULATION)).map_err(could_not)?;

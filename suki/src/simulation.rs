@@ -55,8 +55,8 @@ impl Simulation {
         self
     }
 
-    /// What goes wrong: `none`, or some of `crash`, `restart`, `pause`, `partition`, `drift`, `delay`, `loss` and `reset`, with
-    /// commas between them. Unless it is said, all of them.
+    /// What goes wrong: `none`, or some of `crash`, `restart`, `pause`, `partition`, `drift`, `delay`, `loss`, `reset`, `link`,
+    /// `burst`, `churn` and `extreme`, with commas between them. Unless it is said, all of them.
     pub fn faults(mut self, kinds: &str) -> Self {
         self.flags.extend(["--faults".into(), kinds.into()]);
         self
@@ -68,9 +68,16 @@ impl Simulation {
         self
     }
 
-    /// So many members of a location may crash without anything being lost.
+    /// Declares that so many members of a location may crash without anything being lost. Requests must then also be answered while
+    /// links of these members are cut.
     pub fn survives<L: Location>(mut self, _: L, members: u32) -> Self {
         self.flags.extend(["--survives".into(), format!("{}={members}", L::declaration().name)]);
+        self
+    }
+
+    /// Declares that the state of a location does not grow with the number of departed clients.
+    pub fn bounded<L: Location>(mut self, _: L) -> Self {
+        self.flags.extend(["--bounded".into(), L::declaration().name.to_string()]);
         self
     }
 

@@ -35,7 +35,7 @@ pub fn check(simulation: &Simulation, seeds: u64) {
     let shown = shown(simulation, &["--seeds", &seeds.to_string(), "--jobs", "2"]);
     assert_eq!(violation(&shown), None, "{program}");
     assert_eq!(shown["seeds"], seeds, "{program}: {shown}");
-    for fault in ["crash", "pause", "partition", "drift", "delay"] {
+    for fault in ["crash", "pause", "partition", "drift", "delay", "burst", "extreme"] {
         assert!(shown["faults"][fault].as_u64() > Some(0), "{program}: no {fault}: {shown}");
     }
 }

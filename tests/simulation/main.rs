@@ -50,6 +50,8 @@ fn options(files: &[PathBuf]) -> &'static [&'static str] {
 fn survives(program: &str) -> &'static [&'static str] {
     if ["paxos", "documents", "settings", "locks"].iter().any(|name| program.contains(name)) {
         &["--survives", "proposers=1", "--survives", "acceptors=1", "--survives", "replicas=1"]
+    } else if program.contains("who_leads") {
+        &["--survives", "nodes=1"]
     } else {
         &[]
     }

@@ -1,12 +1,45 @@
 //! Injects faults.
 
-use super::{Direction, Partition, Simulation};
+use super::Simulation;
 use crate::event_queue::Event;
 use crate::faults::FaultKind;
+use crate::links::Cut;
 use crate::oracle::Violation;
 use crate::scenario::Fault;
 use suki_runtime::client::check::Spec;
 use suki_runtime::client::program::Program;
+
+/// A split of the network into groups.
+pub(super) struct Partition {
+    pub until_us: u64,
+    /// By endpoint: its group; 0 for all that are not cut off.
+    group: Vec<u32>,
+    direction: Direction,
+}
+
+/// The messages that a partition blocks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Direction {
+    Both,
+    /// Messages to a group that is cut off.
+    Inbound,
+    /// Messages from a group that is cut off.
+    Outbound,
+    /// Messages between groups that are cut off; all other messages pass.
+    Internal,
+}
+
+impl Partition {
+    pub fn blocks(&self, from: u32, to: u32) -> bool {
+        let (from, to) = (self.group[from as usize], self.group[to as usize]);
+        match self.direction {
+            Direction::Both => from != to,
+            Direction::Inbound => from == 0 && to > 0,
+            Direction::Outbound => from > 0 && to == 0,
+            Direction::Internal => from > 0 && to > 0 && from != to,
+        }
+    }
+}
 
 impl<P, S> Simulation<'_, P, S>
 where
@@ -25,17 +58,20 @@ where
             FaultKind::Pause => self.pause(fault),
             FaultKind::Partition => self.partition(fault),
             FaultKind::Reset => self.reset(fault),
-            // These are no events: they apply to messages and clocks during the whole simulation.
-            FaultKind::Drift | FaultKind::Delay | FaultKind::Loss => {}
+            FaultKind::Link => self.cut_links(fault),
+            FaultKind::Burst => self.burst(fault)?,
+            FaultKind::Churn => self.churn(fault),
+            // These are no events: they apply to messages, clocks and values during the whole simulation.
+            FaultKind::Drift | FaultKind::Delay | FaultKind::Loss | FaultKind::Extreme => {}
         }
         Ok(())
     }
 
-    fn trace(&mut self, who: String, what: &'static str, more: String) {
+    pub(super) fn trace(&mut self, who: String, what: &'static str, more: String) {
         self.record.trace.push(self.now_us, || (who, what, more));
     }
 
-    fn duration(fault: Fault) -> String {
+    pub(super) fn duration(fault: Fault) -> String {
         format!("for {}.{:03} ms", fault.duration_us / 1_000, fault.duration_us % 1_000)
     }
 
@@ -79,7 +115,7 @@ where
             });
         }
         let mut group: Vec<u32> = topology.domain_of.iter().map(|domain| groups[*domain as usize]).collect();
-        for _ in 0..self.scenario.clients {
+        for _ in 0..self.scenario.all_clients {
             group.push(if is_half { self.record.choices.below(2) } else { 0 });
         }
         self.cut(fault, group, direction, what);
@@ -89,7 +125,7 @@ where
     fn split_family(&mut self, fault: Fault) {
         let topology = self.setting.topology;
         let places = &topology.domains[fault.domain as usize].places;
-        let mut group = vec![0; topology.places.len() + self.scenario.clients as usize];
+        let mut group = vec![0; topology.places.len() + self.scenario.all_clients as usize];
         for (number, place) in places.iter().enumerate() {
             group[*place as usize] = number as u32 + 1;
         }
@@ -115,11 +151,32 @@ where
         self.partitions.push(Partition { until_us, group, direction });
     }
 
+    /// Cuts some links of one fault domain for a while.
+    fn cut_links(&mut self, fault: Fault) {
+        let topology = self.setting.topology;
+        let cut = Cut::draw(&mut self.record.choices, topology, fault.domain);
+        if cut.is_empty() {
+            return;
+        }
+        self.record.fault_counts.count(FaultKind::Link);
+        let details = format!("{} {}", cut.describe(topology), Self::duration(fault));
+        self.trace(topology.domain_name(fault.domain), "no links", details);
+        self.cuts.retain(|(_, until_us)| *until_us > self.now_us);
+        self.cuts.push((cut, self.now_us + fault.duration_us));
+    }
+
+    /// Holds back all messages to one endpoint for a while.
+    pub(super) fn block_inbound(&mut self, endpoint: usize, duration_us: u64) {
+        let mut group = vec![0; self.processes.len() + self.scenario.all_clients as usize];
+        group[endpoint] = 1;
+        self.partitions.push(Partition { until_us: self.now_us + duration_us, group, direction: Direction::Inbound });
+    }
+
     /// Starts a new partition in which each endpoint changes sides with a probability of 30 %.
     fn regroup(&mut self, fault: Fault) {
         let topology = self.setting.topology;
         let mut sides = std::mem::take(&mut self.sides);
-        sides.resize(topology.domains.len() + self.scenario.clients as usize, 0);
+        sides.resize(topology.domains.len() + self.scenario.all_clients as usize, 0);
         for side in &mut sides {
             *side ^= u32::from(self.record.choices.chance(300));
         }
@@ -132,29 +189,23 @@ where
     /// Crashes a fault domain for good. If the program declares how many crashes it survives, most crashes stay within
     /// that number.
     fn crash(&mut self, fault: Fault) {
-        let topology = self.setting.topology;
-        let domain = fault.domain as usize;
-        let left =
-            |location: &u16| self.setting.survives.get(location).is_some_and(|count| self.crashed(*location) < *count);
-        let is_survived = topology.domains[domain].locations.iter().all(left);
+        let is_survived = self.setting.tolerates(fault.domain, &self.crashed_domains());
         // Some crashes exceed it: requests may then stay unanswered, but all answers must still be right.
         let one_in = if self.setting.survives.is_empty() { 2 } else { 8 };
         if !is_survived && !fault.selector.is_multiple_of(one_in) {
             return;
         }
-        if self.stop_domain(domain as u32) {
+        if self.stop_domain(fault.domain) {
             self.may_lose |= !is_survived;
             self.record.fault_counts.count(FaultKind::Crash);
         }
     }
 
-    /// Members of a location that are down.
-    fn crashed(&self, location: u16) -> u32 {
-        let is_down = |domain: &&crate::topology::FaultDomain| {
-            domain.locations.contains(&location)
-                && domain.places.iter().any(|place| self.processes[*place as usize].host.is_none())
-        };
-        self.setting.topology.domains.iter().filter(is_down).count() as u32
+    /// Returns the fault domains that are down.
+    pub(super) fn crashed_domains(&self) -> Vec<u32> {
+        let domains = &self.setting.topology.domains;
+        let is_down = |place: &u32| self.processes[*place as usize].host.is_none();
+        (0..domains.len() as u32).filter(|domain| domains[*domain as usize].places.iter().any(is_down)).collect()
     }
 
     fn crash_and_restart(&mut self, fault: Fault) {
@@ -204,7 +255,7 @@ where
 
     fn reset(&mut self, fault: Fault) {
         let topology = self.setting.topology;
-        let client = fault.selector % self.scenario.clients;
+        let client = self.clients.present()[fault.selector as usize % self.clients.present().len()];
         let endpoint = topology.places.len() as u32 + client;
         let choices = &mut self.record.choices;
         self.network

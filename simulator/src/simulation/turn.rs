@@ -114,26 +114,33 @@ where
     }
 
     pub(super) fn fire(&mut self, place: u32, epoch: u32, timer: u16) {
-        let topology = self.setting.topology;
-        let now_us = self.now_us;
-        let process = &mut self.processes[place as usize];
-        let Some(host) = process.host.as_mut().filter(|_| process.epoch == epoch && !self.is_silent) else { return };
-        if process.paused_until_us > now_us {
+        let process = &self.processes[place as usize];
+        if process.host.is_none() || process.epoch != epoch || self.is_silent {
+            return;
+        }
+        if process.paused_until_us > self.now_us {
             // Ticks during the pause are skipped.
             self.event_queue.push(process.paused_until_us, Event::Fire { place, epoch, timer });
             return;
         }
-        self.record
-            .trace
-            .push(now_us, || (topology.name(place), "fires", topology.plan.timers[timer as usize].name.to_string()));
+        let period_us = self.period_us(place, timer);
+        let late_us = u64::from(self.record.choices.below((period_us / 8) as u32));
+        self.event_queue.push(self.now_us + period_us + late_us, Event::Fire { place, epoch, timer });
+        self.fire_now(place, timer);
+    }
+
+    /// Fires a timer once, if its process is up.
+    pub(super) fn fire_now(&mut self, place: u32, timer: u16) {
+        let topology = self.setting.topology;
+        let Some(host) = self.processes[place as usize].host.as_mut() else { return };
+        self.record.trace.push(self.now_us, || {
+            (topology.name(place), "fires", topology.plan.timers[timer as usize].name.to_string())
+        });
         let numbers = self.setting.durable.then(crate::random::numbers);
         host.fire(timer);
         if let Some(numbers) = numbers {
             self.note(place, || Entry::Fired { timer, numbers });
         }
-        let period_us = self.period_us(place, timer);
-        let late_us = u64::from(self.record.choices.below((period_us / 8) as u32));
-        self.event_queue.push(now_us + period_us + late_us, Event::Fire { place, epoch, timer });
         self.schedule_turn(place);
     }
 }

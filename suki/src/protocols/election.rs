@@ -5,6 +5,7 @@ use crate::prelude::*;
 use std::collections::BTreeSet;
 
 const PATIENCE: u32 = 5; // silent beats before node 0 first asks for votes; others wait longer
+const PROBE: u64 = 0; // no node asks for votes in term 0, so that number marks a probe
 
 /// A term with its leader.
 #[suki::data]
@@ -38,7 +39,7 @@ struct Node<N> {
     leads: bool,
     learnt: u64,                  // the last term whose leader is known
     silent: u32,                  // beats since anything was heard of the term
-    votes: BTreeSet<MemberId<N>>, // for this node, in this term
+    votes: BTreeSet<MemberId<N>>, // for this node in this term, or answers to its probes
 }
 
 impl<N: Members> Node<N> {
@@ -51,15 +52,19 @@ impl<N: Members> Node<N> {
             Event::Beat if self.leads => out.push(Effect::Lead(self.term)),
             Event::Beat if self.silent < self.patience() => self.silent += 1,
             Event::Beat => {
-                self.enter(self.term + 1);
-                self.votes.insert(self.me);
-                out.push(Effect::Ask(self.term));
+                if !self.probes() {
+                    self.silent += 1;
+                    self.votes.clear();
+                }
+                out.push(Effect::Ask(PROBE));
             }
+            Event::Ask(from, term) if term == PROBE => out.push(Effect::Vote(from, PROBE)),
+            Event::Vote(from, term) if term == PROBE => self.answered(from, out),
             Event::Ask(from, term) if term > self.term => {
                 self.enter(term);
                 out.push(Effect::Vote(from, term));
             }
-            Event::Vote(from, term) if term == self.term && !self.leads => {
+            Event::Vote(from, term) if term == self.term && !self.leads && !self.probes() => {
                 self.votes.insert(from);
                 if self.votes.len() >= majority::<N>() {
                     self.leads = true;
@@ -71,12 +76,32 @@ impl<N: Members> Node<N> {
                     self.enter(term);
                 }
                 self.silent = 0;
+                self.votes.clear();
                 if term > self.learnt {
                     self.learnt = term;
                     out.push(Effect::Learn(Term { term, leader }));
                 }
             }
             _ => {} // what speaks of an older term comes too late
+        }
+    }
+
+    /// Checks whether the node has run out of patience, and waits for answers to its probes.
+    fn probes(&self) -> bool {
+        self.silent > self.patience()
+    }
+
+    /// Counts an answer to a probe, and asks for votes once a majority has answered.
+    fn answered(&mut self, from: MemberId<N>, out: &mut Vec<Effect<N>>) {
+        if !self.probes() {
+            return;
+        }
+        self.votes.insert(from);
+        let is_heard = self.votes.len() >= majority::<N>();
+        if is_heard {
+            self.enter(self.term + 1);
+            self.votes.insert(self.me);
+            out.push(Effect::Ask(self.term));
         }
     }
 
@@ -97,6 +122,9 @@ impl<N: Members> Node<N> {
 ///
 /// The result is what each node learns, once for each term. A slow leader may still act when a later one is there: whatever it does
 /// must carry its term, and whoever hears of a larger one must refuse it.
+///
+/// Before it asks for votes, a node probes whether a majority answers it (pre-vote). Otherwise a node that can send but not receive
+/// would start term after term, and keep the others from electing anyone.
 ///
 /// With 2 f + 1 nodes, f may crash. One that comes back must have its state on disk, since it must remember its votes.
 #[rustfmt::skip] // Closures are written as in the language's library.

@@ -82,6 +82,7 @@ mod guards;
 mod outside;
 mod plans;
 mod protocols;
+mod retention;
 mod take_over;
 mod texts;
 mod wrong;

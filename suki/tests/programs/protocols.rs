@@ -1,6 +1,6 @@
 //! Protocols in programs of their own: with other types, and several in one program.
 
-use crate::locks;
+use crate::{locks, who_leads};
 use suki::prelude::*;
 use suki::protocols::{Redirect, Reply, replicated};
 
@@ -95,4 +95,9 @@ fn a_machine_is_one_whoever_crashes() {
 fn locks_survive_crashes() {
     let simulation = suki::simulate(locks::locks).seeds(30);
     simulation.survives(locks::Proposers::given(), 1).survives(locks::Acceptors::given(), 1).check();
+}
+
+#[test]
+fn an_election_makes_progress_during_partial_partitions() {
+    suki::simulate(who_leads::who_leads).faults("link").survives(who_leads::Nodes::given(), 1).seeds(1_000).check();
 }

@@ -1,0 +1,141 @@
+//! The events of clients: requests, retries, replies, bursts and departures.
+
+use super::Simulation;
+use crate::clients::ReplyEffect;
+use crate::event_queue::Event;
+use crate::faults::FaultKind;
+use crate::limits::BURST_REQUESTS;
+use crate::network::Message;
+use crate::oracle::Violation;
+use crate::scenario::Fault;
+use suki_runtime::client::check::Spec;
+use suki_runtime::client::program::Program;
+
+impl<P, S> Simulation<'_, P, S>
+where
+    P: Program,
+    S: Spec<Request = P::Request, Reply = P::Reply>,
+{
+    pub(super) fn retry_us(&self) -> Option<u64> {
+        self.setting.program.retry_after_ms().map(|after_ms| after_ms.max(1) * 1_000)
+    }
+
+    /// Gives each present client `count` more requests to make.
+    pub(super) fn add_requests(&mut self, count: u32) {
+        for client in self.clients.present().to_vec() {
+            self.clients.add_requests(client, count);
+            self.schedule_request(client);
+        }
+    }
+
+    /// Schedules the next request of a client after its think time.
+    pub(super) fn schedule_request(&mut self, client: u32) {
+        if self.clients.has_more(client) {
+            let think_us = if self.faults_have_ended() { 0 } else { self.scenario.think_us };
+            let at_us = self.now_us + u64::from(self.record.choices.below(think_us + 1));
+            self.event_queue.push(at_us, Event::Request(client));
+        }
+    }
+
+    pub(super) fn request(&mut self, client: u32) -> Result<(), Violation> {
+        if self.clients.may_issue(client) && self.issue(client)? {
+            self.schedule_request(client);
+        }
+        Ok(())
+    }
+
+    /// Sends the next request of a client. Returns false if it has none.
+    fn issue(&mut self, client: u32) -> Result<bool, Violation> {
+        let is_issued = self.clients.issue(client, self.now_us, &mut self.outbox)?;
+        if let Some(retry_us) = self.retry_us()
+            && !std::mem::replace(&mut self.checks_retries[client as usize], true)
+        {
+            self.event_queue.push(self.now_us + retry_us, Event::RetryCheck(client));
+        }
+        self.send_requests(client)?;
+        Ok(is_issued)
+    }
+
+    pub(super) fn check_retries(&mut self, client: u32) -> Result<(), Violation> {
+        let Some(retry_us) = self.retry_us().filter(|_| self.clients.is_busy(client)) else {
+            self.checks_retries[client as usize] = false;
+            return Ok(());
+        };
+        self.clients.retry(client, retry_us, self.now_us, &mut self.outbox);
+        self.event_queue.push(self.now_us + retry_us / 4 + 1, Event::RetryCheck(client));
+        self.send_requests(client)
+    }
+
+    /// Delivers a message to a client.
+    pub(super) fn reply(&mut self, client: u32, message: Message) -> Result<(), Violation> {
+        let replied = self.clients.reply(client, message.channel, &message.payload, self.now_us, &mut self.outbox)?;
+        self.network.recycle(message);
+        self.send_requests(client)?;
+        if replied != ReplyEffect::Answered {
+            return Ok(());
+        }
+        self.answered_us = self.now_us;
+        let may_leave =
+            |position: &usize| self.clients.present()[*position] == client && self.clients.waiting(client) == 0;
+        match self.leaving.iter().position(may_leave).filter(|_| !self.faults_have_ended()) {
+            Some(at) => {
+                let position = self.leaving.swap_remove(at);
+                self.replace_client(position);
+            }
+            None => self.schedule_request(client),
+        }
+        Ok(())
+    }
+
+    /// Makes a client send a burst of requests. It reads no reply for the duration of the fault.
+    pub(super) fn burst(&mut self, fault: Fault) -> Result<(), Violation> {
+        let client = self.clients.present()[fault.selector as usize % self.clients.present().len()];
+        let (least, most) = BURST_REQUESTS;
+        let count = least + fault.selector / 4 % (most - least + 1);
+        self.record.fault_counts.count(FaultKind::Burst);
+        let details = format!("{count} requests, and reads nothing {}", Self::duration(fault));
+        self.trace(format!("client {client}"), "bursts", details);
+        self.block_inbound(self.setting.topology.places.len() + client as usize, fault.duration_us);
+        self.clients.add_requests(client, count);
+        (0..count).try_for_each(|_| self.issue(client).map(drop))
+    }
+
+    /// Makes a client leave: at once, or when it has its answers.
+    pub(super) fn churn(&mut self, fault: Fault) {
+        let position = fault.selector as usize / 2 % self.clients.present().len();
+        let client = self.clients.present()[position];
+        let is_abrupt = fault.selector % 2 == 1 && self.clients.may_abandon(client);
+        if is_abrupt || self.clients.waiting(client) == 0 {
+            self.replace_client(position);
+        } else {
+            self.leaving.push(position);
+        }
+    }
+
+    /// Replaces the present client at `position` by one with a new id.
+    pub(super) fn replace_client(&mut self, position: usize) {
+        let old = self.clients.present()[position];
+        let (unanswered, new) = (self.clients.waiting(old), self.clients.replace(position));
+        self.record.fault_counts.count(FaultKind::Churn);
+        self.trace(format!("client {old}"), "leaves", format!("with {unanswered} unanswered; client {new} arrives"));
+        self.schedule_request(new);
+    }
+
+    /// Sends the requests in the outbox of a client.
+    fn send_requests(&mut self, client: u32) -> Result<(), Violation> {
+        let setting = self.setting;
+        let from = setting.topology.places.len() as u32 + client;
+        for sent in std::mem::take(&mut self.outbox.0) {
+            let Some(to) = setting.topology.endpoint(sent.to) else { continue };
+            self.record.trace.push(self.now_us, || {
+                let (name, to) =
+                    (setting.topology.plan.channels[sent.channel as usize].name, setting.topology.name(to));
+                let shown = setting.simulated.shown(sent.channel, &sent.payload);
+                (format!("client {client}"), "asks", format!("{name} to {to}: {shown}"))
+            });
+            let epoch = self.processes[to as usize].epoch;
+            self.send(Message { channel: sent.channel, from, to, epoch, payload: sent.payload })?;
+        }
+        Ok(())
+    }
+}
