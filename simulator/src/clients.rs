@@ -8,6 +8,7 @@ use crate::topology::client_id;
 use serde::Serialize;
 use suki_runtime::client::check::{Linearizability, Operation, Shared, Spec, Verdict, View};
 use suki_runtime::client::program::{Outbox, Program};
+use suki_runtime::client::releases::Releases;
 use suki_runtime::client::requests::{Outcome, Requests};
 use suki_runtime::client::workload::Meaning;
 use suki_runtime::wire::{Codec, Wire};
@@ -40,6 +41,7 @@ impl Outbox for RequestOutbox {
 struct Client<P: Program> {
     id: ClientId,
     requests: Requests<P>,
+    releases: Releases<P>,
     /// Requests that it has still to make.
     left: u32,
     /// It has left, and takes no replies.
@@ -97,6 +99,7 @@ where
                 .with_extremes(scenario.has_extremes),
             left: if program.drives() && number < scenario.clients { scenario.requests } else { 0 },
             is_gone: false,
+            releases: Releases::default(),
         };
         Clients {
             program,
@@ -212,10 +215,15 @@ where
         let read = self.program.receive(channel, payload);
         let reply = read.map_err(|error| Violation::new(Oracle::Failed, format!("a reply cannot be read: {error}")))?;
         self.shared.told(&reply)?;
-        let Client { id, requests, .. } = &mut self.all[client as usize];
+        let Client { id, requests, releases, .. } = &mut self.all[client as usize];
         match requests.reply(self.program, &reply, payload, now_us * 1_000) {
             Outcome::Answered(waiting) => {
                 self.shared.answered(&waiting.request, &reply)?;
+                releases.answered(self.program, waiting.i, waiting.request.clone(), payload.len());
+                releases
+                    .take_due(self.program, requests)
+                    .iter()
+                    .for_each(|release| self.program.send(*id, release, outbox));
                 self.events += 1;
                 self.waiting -= usize::from(!waiting.is_optional);
                 let answer = Some((self.events, reply));
@@ -247,6 +255,22 @@ where
         let client = self.all.iter().find(|client| client.id == id);
         let Some(request) = client.and_then(|client| client.requests.awaited(seq)) else { return Ok(()) };
         Err(Violation::new(Oracle::Panic, format!("{request:?} has failed: {}", crate::campaign::last_panic())))
+    }
+
+    /// Handles the notice that request `seq` of a client has opened a session, which expects releases.
+    pub fn retained(&mut self, id: ClientId, seq: u64) {
+        if let Some(Client { requests, releases, .. }) = self.all.iter_mut().find(|client| client.id == id) {
+            releases.expected(self.program, requests, seq);
+        }
+    }
+
+    /// Sends the releases with which a client ends its sessions.
+    pub fn close(&self, client: u32, outbox: &mut RequestOutbox) {
+        let Client { id, requests, releases, .. } = &self.all[client as usize];
+        releases
+            .closing(self.program, requests, true)
+            .iter()
+            .for_each(|release| self.program.send(*id, release, outbox));
     }
 
     /// Whether a message is a lattice value for an observer that joins what it receives, and not an answer.

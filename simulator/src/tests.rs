@@ -318,7 +318,7 @@ fn load_faults_find_their_bugs() {
         assert!(failed.oracle == oracle && failed.trace.iter().any(|line| line.contains(traced)), "{failed:#?}");
     };
     check(Bug::Overflowing, FaultKind::Burst, "lost", " bursts ");
-    check(Bug::Crowded, FaultKind::Churn, "lost", " leaves ");
+    check(Bug::Crowded, FaultKind::Churn, "lost", " arrives");
     check(Bug::Fragile, FaultKind::Extreme, "panic", &(VALUES - 1).to_string());
 }
 

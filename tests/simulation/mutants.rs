@@ -3,8 +3,9 @@
 //! Bugs of plans are in plans that are kept in `programs`, since the planner finds others as it learns.
 
 use crate::support::scratch;
-use crate::{built, root, shown};
+use crate::{built, root, shown, simulate, survives, violation};
 use serde::Deserialize;
+use serde_json::Value;
 use std::fmt::Write;
 
 /// Seeds that a bug may take until it is found.
@@ -37,6 +38,8 @@ struct Mutant {
     /// It takes many seeds, and is looked for only in campaigns.
     #[serde(default)]
     rare: bool,
+    /// The location whose retained state shows the bug. This check needs a build of its own.
+    bounded: Option<String>,
 }
 
 /// The program with all of its bugs, switched off.
@@ -46,6 +49,8 @@ fn with_bugs(program: &str, mutants: &[&Mutant]) -> String {
     for module in suki_ir::LIBRARY {
         let lines = module.text.lines().filter(|line| !line.starts_with("//!"));
         let flows: String = lines.flat_map(|line| [line, "\n"]).collect();
+        // A program whose own text constructs a client id gets no churn. In the library that id is only a placeholder.
+        let flows = flows.replace("ClientId::new(0)", "ClientId::new (0)");
         text = text.replace(&format!("use std::{};\n", module.name), &flows);
     }
     for (number, mutant) in mutants.iter().enumerate() {
@@ -94,7 +99,14 @@ fn find(is_wanted: impl Fn(&Mutant) -> bool, seeds_max: u64) -> String {
         };
         assert_eq!(run(0, 200)["violations"].as_array().map(Vec::len), Some(0), "{program} without bugs");
         for (number, mutant) in mutants.iter().enumerate().filter(|(_, mutant)| is_wanted(mutant)) {
-            let found = run(number + 1, seeds_max);
+            let found = match &mutant.bounded {
+                Some(location) => {
+                    let run = |number| run_bounded(&simulation.program, location, number);
+                    assert_eq!(violation(&run(0)), None, "{program} without bugs");
+                    run(number + 1)
+                }
+                None => run(number + 1, seeds_max),
+            };
             let Some(first) = found["violations"].as_array().and_then(|all| all.first()) else {
                 missed.push(format!("{program}: {}", mutant.bug));
                 continue;
@@ -105,6 +117,16 @@ fn find(is_wanted: impl Fn(&Mutant) -> bool, seeds_max: u64) -> String {
     }
     assert!(missed.is_empty(), "not found in {seeds_max} seeds:\n{}", missed.join("\n"));
     rows
+}
+
+/// Simulates `file` with seeded bug `number`, and requires that the state of `location` is bounded.
+fn run_bounded(file: &str, location: &str, number: usize) -> Value {
+    let _turn = crate::BUILDS.lock();
+    let (mutant, seeds) = (number.to_string(), SEEDS_MAX.to_string());
+    let flags = ["--plan", "source", "--bounded", location, "--mutant", &mutant, "--seeds", &seeds];
+    let flags = [&flags[..], &["--message-format", "json"], survives(file)].concat();
+    let ended = crate::support::run(&mut simulate(&[file.into()], &flags));
+    serde_json::from_str(&ended.stdout).unwrap_or_else(|error| panic!("{error}: {ended:?}"))
 }
 
 fn name_of(program: &str) -> &str {

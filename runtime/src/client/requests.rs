@@ -188,7 +188,7 @@ impl<W: Workload> Requests<W> {
     /// Copies request `i` with another `acked`, for the member that has answered last.
     pub(super) fn copy(&self, workload: &W, request: &W::Request, i: u64, acked: u64) -> W::Request {
         let call = Call { i, acked, attempt: 0, target: self.target };
-        workload.again(request, &call, &mut Rng::new(self.seed, 0, i - self.first).within(self.narrow))
+        workload.again(request, &call, &mut self.rng(i))
     }
 
     /// Waits no longer for the request in `slot`, the newest. If an answer comes, it is recognised.

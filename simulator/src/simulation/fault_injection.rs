@@ -60,7 +60,7 @@ where
             FaultKind::Reset => self.reset(fault),
             FaultKind::Link => self.cut_links(fault),
             FaultKind::Burst => self.burst(fault)?,
-            FaultKind::Churn => self.churn(fault),
+            FaultKind::Churn => self.churn(fault)?,
             // These are no events: they apply to messages, clocks and values during the whole simulation.
             FaultKind::Drift | FaultKind::Delay | FaultKind::Loss | FaultKind::Extreme => {}
         }

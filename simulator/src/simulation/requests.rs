@@ -80,7 +80,7 @@ where
         match self.leaving.iter().position(may_leave).filter(|_| !self.faults_have_ended()) {
             Some(at) => {
                 let position = self.leaving.swap_remove(at);
-                self.replace_client(position);
+                self.replace_client(position, true)?;
             }
             None => self.schedule_request(client),
         }
@@ -101,24 +101,33 @@ where
     }
 
     /// Makes a client leave: at once, or when it has its answers.
-    pub(super) fn churn(&mut self, fault: Fault) {
-        let position = fault.selector as usize / 2 % self.clients.present().len();
+    pub(super) fn churn(&mut self, fault: Fault) -> Result<(), Violation> {
+        let position = fault.selector as usize / 4 % self.clients.present().len();
         let client = self.clients.present()[position];
         let is_abrupt = fault.selector % 2 == 1 && self.clients.may_abandon(client);
         if is_abrupt || self.clients.waiting(client) == 0 {
-            self.replace_client(position);
-        } else {
-            self.leaving.push(position);
+            return self.replace_client(position, fault.selector & 2 == 0);
         }
+        self.leaving.push(position);
+        Ok(())
     }
 
-    /// Replaces the present client at `position` by one with a new id.
-    pub(super) fn replace_client(&mut self, position: usize) {
+    /// Replaces the present client at `position` by one with a new id. The old client `closes` its sessions, or vanishes.
+    pub(super) fn replace_client(&mut self, position: usize, closes: bool) -> Result<(), Violation> {
         let old = self.clients.present()[position];
+        if closes {
+            self.clients.close(old, &mut self.outbox);
+            self.send_requests(old)?;
+        }
         let (unanswered, new) = (self.clients.waiting(old), self.clients.replace(position));
         self.record.fault_counts.count(FaultKind::Churn);
-        self.trace(format!("client {old}"), "leaves", format!("with {unanswered} unanswered; client {new} arrives"));
+        self.trace(
+            format!("client {old}"),
+            if closes { "leaves" } else { "vanishes" },
+            format!("with {unanswered} unanswered; client {new} arrives"),
+        );
         self.schedule_request(new);
+        Ok(())
     }
 
     /// Sends the requests in the outbox of a client.

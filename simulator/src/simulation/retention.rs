@@ -61,7 +61,10 @@ where
     fn visit(&mut self) -> Result<(), Violation> {
         let present = self.clients.present().len();
         for first in (0..VISITORS as usize).step_by(present) {
-            (0..present.min(VISITORS as usize - first)).for_each(|position| self.replace_client(position));
+            for position in 0..present.min(VISITORS as usize - first) {
+                let closes = self.record.choices.chance(250);
+                self.replace_client(position, closes)?;
+            }
             self.add_requests(REQUESTS);
             self.await_answers(Oracle::Lost)?;
         }

@@ -62,6 +62,7 @@ where
             return Err(Violation::new(Oracle::Failed, format!("{}: {ended}", topology.name(place))));
         }
         host.failures().iter().try_for_each(|(client, seq)| self.clients.failed(*client, *seq))?;
+        host.retained().into_iter().for_each(|(client, seq)| self.clients.retained(client, seq));
         process.pending = host.take_records();
         process.is_due = false;
         process.is_syncing = !process.pending.is_empty();
