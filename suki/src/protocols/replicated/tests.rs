@@ -25,7 +25,7 @@ impl Counter {
         });
         let mut effects = Vec::<Effect<Replicas, u64>>::new();
         self.0.execute(Command { client: ClientId::new(7), request, era }, true, &apply, &mut effects);
-        let describe = |effect| match effect {
+        let describe = |effect: Effect<Replicas, u64>| match effect {
             Effect::Reply(_, Reply { value, .. }) => value.to_string(),
             Effect::Opened(..) => "opened".into(),
             Effect::Failed(..) => "failed".into(),
