@@ -47,7 +47,7 @@ impl<L> std::fmt::Display for MemberId<L> {
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct ClientId(pub u64);
 impl ClientId {
     pub const fn new(number: u64) -> Self {

@@ -89,7 +89,7 @@ impl<'de, L> Deserialize<'de> for MemberId<L> {
 }
 
 /// An external client. It sends its number when it connects; numbers are unique within an external location.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct ClientId(pub u64);
 
 impl ClientId {

@@ -47,7 +47,7 @@ impl<P: Members> Slots<P> {
         }
         let era = self.ballot.rank();
         let Some((client, request)) = asked else {
-            let minute = Command { client: ClientId::new(0), request: None, era };
+            let minute = Command { client: Default::default(), request: None, era };
             return out.extend((0..self.next.len() as u64).map(|order| self.propose(order, Some(minute.clone()))));
         };
         let order = (given::<Orders<Request>>().of)(&request);
