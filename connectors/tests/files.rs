@@ -71,6 +71,9 @@ fn what_is_ambiguous_is_refused_with_its_fix() {
     check("id;name;price\n1;a;7\n2;b;1.234\n", same, "line 3: column `price`: `1.234` may be 1234 or 1.234: say which");
     check("id,name,price\n1,a,\n", same, "line 2: column `price`: it is empty");
     check("id,name,price\n1,a,many\n", same, "column `price`: `many` is no number");
+    check("id,name,price\n1,a,1e999\n", same, "column `price`: `1e999` is too large for an f64");
+    check("1,a,2\nid,name,price\n2,b,3\n", same, "the row `1`, `a`, `2` stands above the header `id`, `name`, `price`");
+    check("id,name,price\n1,a,2\nid,name,price,note\n2,b,3,x\n", same, "the row `1`, `a`, `2` stands above");
     check("id,name\n1,a\n", same, "no column is called `price`");
     check("a,b\n1,2\n", same, "no row names a column `id`, `name`, `price`, `note`: the first row is `a`, `b`");
     check("id,name,price,price\n1,a,2,3\n", same, "columns 3 and 4 are both called `price`");

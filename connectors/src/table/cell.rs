@@ -203,12 +203,21 @@ impl Cell<'_> {
         };
         plain.parse().map_err(|_| self.wrong(&format!("`{text}` is no {}", std::any::type_name::<N>())))
     }
+
+    /// Reads a floating-point number. Parsing alone would turn one that is too large into infinity.
+    fn finite<N: FromStr + Copy + Into<f64>>(self) -> Result<N, Wrong> {
+        let number: N = self.number(false)?;
+        if number.into().is_finite() {
+            return Ok(number);
+        }
+        Err(self.wrong(&format!("`{}` is too large for an {}", self.text.trim(), std::any::type_name::<N>())))
+    }
 }
 
-macro_rules! numbers {
-    ($($method:ident $visit:ident $is_whole:literal)*) => { $(
+macro_rules! integers {
+    ($($method:ident $visit:ident)*) => { $(
         fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
-            visitor.$visit(self.number($is_whole)?)
+            visitor.$visit(self.number(true)?)
         }
     )* };
 }
@@ -220,19 +229,25 @@ impl<'de> Deserializer<'de> for Cell<'_> {
         visitor.visit_str(self.text).map_err(|Wrong(why)| self.wrong(&why))
     }
 
-    numbers! {
-        deserialize_i8 visit_i8 true
-        deserialize_i16 visit_i16 true
-        deserialize_i32 visit_i32 true
-        deserialize_i64 visit_i64 true
-        deserialize_i128 visit_i128 true
-        deserialize_u8 visit_u8 true
-        deserialize_u16 visit_u16 true
-        deserialize_u32 visit_u32 true
-        deserialize_u64 visit_u64 true
-        deserialize_u128 visit_u128 true
-        deserialize_f32 visit_f32 false
-        deserialize_f64 visit_f64 false
+    integers! {
+        deserialize_i8 visit_i8
+        deserialize_i16 visit_i16
+        deserialize_i32 visit_i32
+        deserialize_i64 visit_i64
+        deserialize_i128 visit_i128
+        deserialize_u8 visit_u8
+        deserialize_u16 visit_u16
+        deserialize_u32 visit_u32
+        deserialize_u64 visit_u64
+        deserialize_u128 visit_u128
+    }
+
+    fn deserialize_f32<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
+        visitor.visit_f32(self.finite()?)
+    }
+
+    fn deserialize_f64<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
+        visitor.visit_f64(self.finite()?)
     }
 
     fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {

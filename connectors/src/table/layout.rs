@@ -76,7 +76,13 @@ impl Layout {
                     "its first row does not end: it has an unclosed quote, or is longer than {mib} MiB"
                 ));
             }
-            Element::Struct(fields) => named(&samples, fields)?,
+            Element::Struct(fields) => {
+                let (sample, above, columns) = named(&samples, fields)?;
+                if !is_resumed {
+                    check_titles::<T>(&sample.rows[..above], fields)?;
+                }
+                (sample, above, columns)
+            }
             Element::List | Element::Other => {
                 let sample = unnamed::<T>(&samples)?;
                 (sample, usize::from(has_names::<T>(sample, is_resumed)), Vec::new())
@@ -152,6 +158,31 @@ fn named<'s>(samples: &'s [Sample], fields: &'static [&'static str]) -> Result<N
     ))
 }
 
+/// Checks that no element would be skipped as a title. `rows` end with the header.
+///
+/// That happens where exports were concatenated and a later header has more columns, or where a table was sorted with its header.
+fn check_titles<T: DeserializeOwned>(rows: &[StringRecord], fields: &'static [&'static str]) -> Result<(), String> {
+    let Some((last, titles)) = rows.split_last() else { return Ok(()) };
+    for header in rows {
+        let columns = columns(header, fields)?;
+        // If the header itself is an element, all fields are text, and any title would be one too.
+        if columns.is_empty() || is_element_by::<T>(header, &columns) {
+            continue;
+        }
+        let is_filled = |row: &StringRecord| 2 * row.iter().filter(|cell| !cell.trim().is_empty()).count() > row.len();
+        let is_data =
+            |row: &&StringRecord| row.len() == header.len() && is_filled(row) && is_element_by::<T>(row, &columns);
+        if let Some(row) = titles.iter().find(is_data) {
+            return Err(format!(
+                "the row {} stands above the header {}. Give the table one header, above all its rows",
+                listed(row.iter()),
+                listed(last.iter())
+            ));
+        }
+    }
+    Ok(())
+}
+
 /// The columns that a row names: exactly, or but for capitals and signs.
 fn columns(row: &StringRecord, fields: &'static [&'static str]) -> Result<Columns, String> {
     let mut found = Vec::new();
@@ -204,11 +235,16 @@ fn has_names<T: DeserializeOwned>(sample: &Sample, is_resumed: bool) -> bool {
     sample.rows.first().is_some_and(|first| !is_element::<T>(first) && (is_resumed || first.iter().all(is_name)))
 }
 
-/// Whether a row is an element, whichever sign stands before decimals.
+/// Whether the cells of a row, in order, are an element.
 fn is_element<T: DeserializeOwned>(row: &StringRecord) -> bool {
+    is_element_by::<T>(row, &Columns::new())
+}
+
+/// Whether a row is an element with its fields in these columns, whichever sign stands before decimals.
+fn is_element_by<T: DeserializeOwned>(row: &StringRecord, columns: &Columns) -> bool {
     [',', '.'].into_iter().any(|decimal| {
-        let (spaces, before, columns, has_header, is_list, decimals) = Default::default();
-        let decimal = Decimal::Known(decimal);
+        let (spaces, before, has_header, is_list, decimals) = Default::default();
+        let (decimal, columns) = (Decimal::Known(decimal), columns.clone());
         let layout = Layout { separator: b',', spaces, before, columns, has_header, is_list, decimals, decimal };
         super::cell::row::<T>(row, &layout).is_ok()
     })
