@@ -152,11 +152,18 @@ impl Listener {
 /// # Errors
 /// What the system says.
 pub async fn bind_tcp(address: &str) -> io::Result<TcpListener> {
-    let Some(port) = address.strip_prefix("*:") else { return TcpListener::bind(address).await };
-    match TcpListener::bind(format!("[::]:{port}")).await {
-        Err(error) if error.kind() != io::ErrorKind::AddrInUse => TcpListener::bind(format!("0.0.0.0:{port}")).await,
-        bound => bound,
-    }
+    let listener = match address.strip_prefix("*:") {
+        None => TcpListener::bind(address).await,
+        Some(port) => match TcpListener::bind(format!("[::]:{port}")).await {
+            Err(error) if error.kind() != io::ErrorKind::AddrInUse => {
+                TcpListener::bind(format!("0.0.0.0:{port}")).await
+            }
+            bound => bound,
+        },
+    }?;
+    // The default backlog of 128 drops the rest of a burst, whose callers then wait for seconds. The system caps this value.
+    rustix::net::listen(&listener, i32::MAX)?;
+    Ok(listener)
 }
 
 /// Whether a socket file was left by a process that has ended. One that does not answer may be paused.
@@ -297,6 +304,17 @@ mod tests {
         setrlimit(Resource::Nofile, rustix::process::Rlimit { current: lower, ..limit }).expect("lower is allowed");
         raise_descriptors();
         assert_eq!(getrlimit(Resource::Nofile).current, limit.maximum);
+    }
+
+    #[test]
+    fn a_burst_of_connections_waits_in_the_backlog() {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("it can be built");
+        let listener = runtime.block_on(bind_tcp("127.0.0.1:0")).expect("there is a free port");
+        let at = listener.local_addr().expect("it is bound");
+        let limit = std::fs::read_to_string("/proc/sys/net/core/somaxconn").unwrap_or_default();
+        let count = limit.trim().parse().unwrap_or(100).min(300);
+        let connect = |_| std::net::TcpStream::connect_timeout(&at, Duration::from_secs(5)).ok();
+        assert_eq!((0..count).map_while(connect).collect::<Vec<_>>().len(), count);
     }
 
     #[test]

@@ -54,6 +54,8 @@ impl Gateway {
         let listener = TcpListener::bind(address).map_err(|error| {
             Problem::could_not_run(format!("could not serve HTTP at {address}: {}", reason(&error)))
         })?;
+        // Callers wait in the backlog while the gateway restarts. The system caps its length, and the default of 128 works too.
+        let _ = rustix::net::listen(&listener, i32::MAX);
         let program = folder.program(&program(manifest));
         let (started, input, url) = answering(&listener, &program, folder, meanwhile)?;
         let mut restarts = Restarts::default();
