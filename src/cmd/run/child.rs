@@ -120,9 +120,11 @@ impl Started {
         (behind.split('/').nth(1) == Some("src")).then(|| why.lines().map(Into::into).collect())
     }
 
-    /// The reason for its end, from the last line of its log.
+    /// The reason for its end, from the last line of its log that is not mere information.
     pub fn cause(&self) -> String {
-        let line = self.last_lines().pop().unwrap_or_else(|| "its log is empty".into());
+        // A process that ends logs the loss of each connection after the reason.
+        let line = self.lines().into_iter().rfind(|line| !line.contains(r#""level":"info""#));
+        let line = line.unwrap_or_else(|| "its log gives no reason".into());
         if let Some(Panic { why, at }) = Panic::of(&line) {
             return format!("panicked at {at}: {why}");
         }
@@ -131,10 +133,12 @@ impl Started {
     }
 
     fn last_lines(&self) -> Vec<String> {
-        let text = std::fs::read(&self.log).unwrap_or_default();
-        let text = String::from_utf8_lossy(&text);
-        let lines: Vec<&str> = text.lines().collect();
-        lines[lines.len().saturating_sub(TAIL_LINES)..].iter().map(ToString::to_string).collect()
+        let mut lines = self.lines();
+        lines.split_off(lines.len().saturating_sub(TAIL_LINES))
+    }
+
+    fn lines(&self) -> Vec<String> {
+        String::from_utf8_lossy(&std::fs::read(&self.log).unwrap_or_default()).lines().map(Into::into).collect()
     }
 
     fn signal(&mut self, signal: Signal) {

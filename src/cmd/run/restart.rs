@@ -151,6 +151,18 @@ mod tests {
     }
 
     #[test]
+    fn the_cause_is_found_behind_later_information() {
+        let script = r#"echo '{"level":"warn","why":"full"}' >&2; yes '{"level":"info"}' | head -20 >&2; exit 1"#;
+        let log = std::env::temp_dir().join(format!("suki-restart-{}-cause", std::process::id()));
+        let mut command = Command::new("sh");
+        command.args(["-c", script]);
+        let mut process = Started::new("cause".into(), command, log.clone()).expect("there is a shell");
+        process.child.wait().expect("it is ours");
+        assert_eq!(process.cause(), "full");
+        std::fs::remove_file(log).expect("it is ours");
+    }
+
+    #[test]
     fn a_held_message_never_ends_the_run() {
         assert_eq!(supervise("held", "exit 6", false, 4), (4, 1));
     }
