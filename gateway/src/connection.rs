@@ -32,7 +32,9 @@ pub async fn serve(server: Arc<Server>, stream: TcpStream) {
 
 async fn discard(stream: &TcpStream) {
     while stream.readable().await.is_ok() {
-        match stream.try_read(&mut [0; BUFFER_BYTES_MAX]) {
+        // A buffer that lived across an `await` would be part of the task of every connection.
+        let read = stream.try_read(&mut [0; BUFFER_BYTES_MAX]);
+        match read {
             Ok(1..) => tokio::task::yield_now().await,
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
             Ok(0) | Err(_) => return,

@@ -52,6 +52,15 @@ fn check(mut stream: TcpStream, status: u16, text: &str) {
 }
 
 #[test]
+fn the_task_of_a_connection_is_small() {
+    fn future_bytes<F>(_: impl Fn(Arc<Server>, tokio::net::TcpStream) -> F) -> usize {
+        size_of::<F>()
+    }
+    let bytes = future_bytes(connection::serve);
+    assert!(bytes < 8 << 10, "{bytes}");
+}
+
+#[test]
 fn long_bodies_are_refused_with_the_limit() {
     let address = start(10);
     check(post(address, 1_000_000_000, ""), 413, "limit of 100000 bytes");
