@@ -32,7 +32,7 @@ pub(crate) fn clients(built: Result<Flow, Problems>, membership: &Path) -> Resul
 }
 
 /// The plan that the processes follow: it lies with their addresses, or else with the source.
-fn plan(flow: &Flow, membership: &Path) -> PathBuf {
+pub(super) fn plan(flow: &Flow, membership: &Path) -> PathBuf {
     let name = source::name(flow);
     let beside = if membership.is_dir() { membership.join(&name) } else { membership.with_file_name(&name) };
     if std::env::var_os(source::PLAN).is_none() && beside.exists() { beside } else { source::plan(flow) }

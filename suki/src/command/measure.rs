@@ -1,8 +1,8 @@
-//! `run` and `bench`: processes on this machine, with clients that measure and check.
+//! `run`, `drive` and `bench`: the load driver, whose clients measure processes and check their answers.
 
 use super::fleet::{Fleet, Setting};
 use super::kept::Kept;
-use super::{Failure, as_written, form};
+use super::{Failure, application, as_written, form};
 use crate::Flow;
 use crate::clients::Clients;
 use crate::native::Executable;
@@ -23,6 +23,16 @@ const CPU: f64 = 0.05;
 pub(super) fn run(flow: &Flow, one: &Executable, is_planned: bool, flags: &[String]) -> Result<(), Failure> {
     let (report, processes) = driven(flow, one, None, flags)?;
     log::product(&page(flow, is_planned, processes, &report));
+    checked(&report)
+}
+
+/// Drives processes that are already running, like the `client` of a generated workspace.
+pub(super) fn drive_running(flow: &Flow, flags: Vec<String>) -> Result<(), Failure> {
+    let load = read_load(flow, flags)?;
+    let kept = Kept::read_from(flow, &application::plan(flow, &load.membership))?;
+    let one = kept.map_or_else(|| as_written(flow), |kept| kept.executable(flow))?;
+    let report = measure(Clients::new(flow, &one), load)?;
+    log::product(&page(flow, *one.program() != flow.program, one.plan().places().count(), &report));
     checked(&report)
 }
 
@@ -48,22 +58,29 @@ pub(super) fn bench(flow: &Flow, flags: &[String]) -> Result<(), Failure> {
 }
 
 fn driven(flow: &Flow, one: &Executable, cpu: Option<f64>, flags: &[String]) -> Result<(Report, usize), Failure> {
+    let outstanding = if cpu.is_some() { OUTSTANDING_TO_COMPARE } else { OUTSTANDING };
+    let defaults = ["--outstanding".to_string(), outstanding.to_string(), "--seconds".into(), "3".into()];
+    let folder = ["--membership".to_string(), "addresses".into()];
+    let mut load = read_load(flow, folder.into_iter().chain(defaults).chain(flags.iter().cloned()))?;
+    let mut fleet = Fleet::start(flow, one, &Setting { cpu, ..Setting::default() })?;
+    load.membership = fleet.addresses();
+    let clients = Clients::new(flow, one);
+    Ok((fleet.during(move || measure(clients, load))??, fleet.len()))
+}
+
+fn read_load(flow: &Flow, flags: impl IntoIterator<Item = String>) -> Result<Load, Failure> {
     if flow.workload.drives.is_empty() {
         let help = "say how clients make them: `clients.drive(\"requests\", |i, rng| Request { .. });`";
         return Err(Failure::new("nothing says which requests clients send", help));
     }
-    let outstanding = if cpu.is_some() { OUTSTANDING_TO_COMPARE } else { OUTSTANDING };
-    let defaults = ["--outstanding".to_string(), outstanding.to_string(), "--seconds".into(), "3".into()];
-    let folder = ["--membership".to_string(), "addresses".into()];
-    let read = Load::read(folder.into_iter().chain(defaults).chain(flags.iter().cloned()));
-    let mut load = read.map_err(|error| Failure::new(error, USAGE))?;
-    let mut fleet = Fleet::start(flow, one, &Setting { cpu, ..Setting::default() })?;
-    load.membership = fleet.addresses();
-    let clients = Clients::new(flow, one);
+    Load::read(flags.into_iter()).map_err(|error| Failure::new(error, USAGE))
+}
+
+fn measure(clients: Clients, load: Load) -> Result<Report, Failure> {
+    suki_runtime::raise_descriptors();
     let specification = clients.specification();
-    let report =
-        fleet.during(move || drive(clients, specification, load, |_| {}).map(|outcome| Report::of(&outcome)))?;
-    Ok((report.map_err(|error| Failure::new(error, ""))?, fleet.len()))
+    let outcome = drive(clients, specification, load, |_| {}).map_err(|error| Failure::new(error, ""))?;
+    Ok(Report::of(&outcome))
 }
 
 fn page(flow: &Flow, is_planned: bool, processes: usize, report: &Report) -> String {

@@ -33,6 +33,7 @@ cargo run -- upgrade DIR        takes over the state of another version or plan;
 cargo run -- migrate DIR --live the same for a service that runs, which changes over to this program
 cargo run -- quarantine list DIR  messages that crash durable processes; `quarantine skip DIR ID` drops one
 cargo run -- gateway [FLAGS]    serves HTTP and JSON for processes that run elsewhere
+cargo run -- drive [FLAGS]      drives processes that run elsewhere, and checks what they answer
 cargo run -- simulate [FLAGS]   runs them under simulated faults, seed after seed
 cargo run -- bench [FLAGS]      runs the program as written and as planned
 cargo run -- deploy [FLAGS]     runs it on Kubernetes with `suki-opt`; `status` shows how it does there, `undeploy` ends it
@@ -112,6 +113,7 @@ fn start(built: Result<Flow, Problems>) -> ExitCode {
         }
         "run" => run_processes(&flow, arguments),
         "gateway" => return gateway::serve(&flow, arguments),
+        "drive" => measure::drive_running(&flow, arguments),
         "simulate" => {
             chosen(&flow, &mut arguments).and_then(|(one, is_planned)| simulate(&flow, &one, is_planned, arguments))
         }

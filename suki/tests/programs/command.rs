@@ -118,4 +118,5 @@ fn flags_for_serving_are_checked() {
     check(&["run", "--data", "x"], &[], 2, &["--data is for processes that somebody else uses"]);
     check(&["run", "--http", "0", "--seconds", "1"], &[], 2, &["--seconds is for the load driver"]);
     check(&["gateway"], &[], 2, &["--membership is needed"]);
+    check(&["drive"], &[], 2, &["--membership is needed"]);
 }
