@@ -14,6 +14,8 @@
 pub mod faults;
 pub mod processes;
 mod proxies;
+mod service;
+mod traffic;
 
 use faults::{Dice, Fault};
 use processes::{Processes, Programs};
