@@ -6,6 +6,7 @@ use crate::types::arguments;
 use proc_macro2::TokenStream;
 use quote::{ToTokens, quote};
 use std::collections::BTreeMap;
+use suki_ir::Ty;
 use syn::{Expr, ExprLit, Item, Lit, Type};
 
 /// Length of the longest array that serde supports.
@@ -16,6 +17,16 @@ const CONTAINERS: &[&str] = &["Option", "Vec"];
 const ITSELF: &str = "suki_runtime::wire::form::Itself";
 /// The form of arrays and lists of bytes.
 const BYTES: &str = "suki_runtime::wire::form::Bytes";
+
+/// Returns whether `ty` lacks `Serialize`, because it has a long array outside structs and enums.
+pub(crate) fn needs_form(ty: &Ty) -> bool {
+    match ty {
+        Ty::Array(item, length) => length.is_none_or(|length| length > KNOWN_MAX as u64) || needs_form(item),
+        Ty::Path(_, items) | Ty::Tuple(items) => items.iter().any(needs_form),
+        Ty::Ref(inner) => needs_form(inner),
+        Ty::Unknown => false,
+    }
+}
 
 /// Adds the form to all fields with long arrays or bytes, in structs and enums with derived serialization.
 pub(crate) fn mark(items: &mut [Item]) {

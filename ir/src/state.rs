@@ -3,6 +3,7 @@
 
 mod annex;
 mod copies;
+mod initializer;
 mod items;
 mod meaning;
 mod names;
@@ -10,6 +11,7 @@ mod plan_file;
 
 pub use annex::{Annex, Guarded, Route};
 pub use copies::{copied_side, copied_state, is_spread};
+pub use initializer::has_pure_initializer;
 pub use items::{Items, hash_tokens, items, types_and_constants};
 pub use meaning::{Meanings, key_text, own_meaning, unmoved};
 pub use names::names;

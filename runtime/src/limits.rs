@@ -119,6 +119,8 @@ pub const SCREENING_MS: u64 = 60_000;
 pub const QUARANTINE_BYTES_MAX: usize = 64 << 10;
 /// Records of skipped messages that a process keeps.
 pub const QUARANTINE_SKIPPED_MAX: usize = 1_000;
+/// Encoded bytes of the initial value of a keyed `scan`, up to which keys are freed. It bounds the comparison after each step.
+pub const INITIAL_STATE_BYTES_MAX: usize = 256;
 /// Instances of a program, and so peers of a process.
 pub const INSTANCES_MAX: usize = 100_000;
 /// Bytes of a membership file.

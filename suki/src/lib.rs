@@ -21,6 +21,7 @@ pub mod protocols;
 mod simulation;
 mod stream;
 pub mod text;
+mod transparency;
 
 pub use calls::{Calls, Client, connect};
 pub use command::run;

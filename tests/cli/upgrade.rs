@@ -197,6 +197,12 @@ fn registers_are_divided_over_parts_and_put_together_again() {
     let request = |seq: u64, key: u64, op: Value| serde_json::json!({"port": "requests", "client": key % 3, "value": {"seq": seq, "key": key, "op": op}, "wait": key.is_multiple_of(9)});
     let puts: Vec<Value> = (0..200).map(|key| request(key, key, serde_json::json!({"Put": key * 7}))).collect();
     assert_eq!(played(&one, &data, &puts)["replies"].len(), 200);
+    // Reading a missing key leaves its register at the initial value, which needs no entry.
+    let misses: Vec<Value> = (200..500).map(|key| request(key, key, "Get".into())).collect();
+    assert_eq!(played(&one, &data, &misses)["replies"].len(), 300);
+    let shown = asked(&["upgrade", path(&data), path(&several), "--plan", "source", "--build", "dev", "--dry-run"]);
+    let shown: Value = serde_json::from_str(&shown.stdout).unwrap_or_else(|_| panic!("{shown:?}"));
+    assert_eq!(shown["streams"][0]["entries"], 200, "{shown}");
     let gets: Vec<Value> = (0..200).map(|key| request(1_000 + key, key, "Get".into())).collect();
     for file in [&several, &one] {
         let mut replies = played(file, &data, &gets).remove("replies").expect("there are some");

@@ -7,6 +7,7 @@ mod channel;
 mod count;
 mod demand;
 mod element;
+mod freeing;
 mod guard;
 mod keep;
 mod logs;

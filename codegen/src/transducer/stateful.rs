@@ -2,6 +2,7 @@
 
 use super::Transducer;
 use super::element::{Element, Hold, Part};
+use super::freeing::frees_keys;
 use crate::limits::WORD_MEMBERS_MAX;
 use crate::types::{components, pair};
 use proc_macro2::{Literal, TokenStream};
@@ -144,7 +145,8 @@ impl Transducer<'_> {
         let keyed = self.plan.shape(id) == Shape::Keyed;
         let out_type = if keyed { pair(self.element_type(id)).1 } else { self.element_type(id).clone() };
         let out = self.buffer(&self.plan.names.part(id, "out"), &out_type);
-        let (bind, state, argument, made, after) = if keyed {
+        let call = |state, argument| self.call(id, "", step, &[state, argument, quote!(&mut out)]);
+        let (bind, call, made, after) = if keyed {
             let key_type = pair(ty).0;
             let field = self.field(
                 name,
@@ -167,14 +169,20 @@ impl Transducer<'_> {
             let key =
                 Part { variable: key.variable, hold: if key.hold == Hold::Owned { Hold::Shared } else { key.hold } };
             let made = Element::Pair(key, Part { variable: quote!(#item), hold: Hold::Owned });
-            (quote!(#bind #me), quote!(self.#field.state(#lent, #init)), argument, made, TokenStream::new())
+            let call = if frees_keys(self.plan, id) {
+                let state = crate::print::ident(&self.plan.names.part(id, "state"));
+                let call = call(quote!(#state), argument);
+                quote!(self.#field.update(#lent, #init, |#state| #call))
+            } else {
+                call(quote!(self.#field.state(#lent, #init)), argument)
+            };
+            (quote!(#bind #me), call, made, TokenStream::new())
         } else {
             let first = self.first(id, init);
             let field = self.field(name, quote!(#state), first);
             let [before, after] = self.check_step(id, &field);
-            (before, quote!(&mut self.#field), self.take(element, ty), Element::owned(&item), after)
+            (before, call(quote!(&mut self.#field), self.take(element, ty)), Element::owned(&item), after)
         };
-        let call = self.call(id, "", step, &[state, argument, quote!(&mut out)]);
         let next = self.emit(id, &made);
         quote! {
             #bind

@@ -1,9 +1,14 @@
 //! One state for each key.
 
+use super::initial::Initial;
 use rustc_hash::FxHashMap;
+use serde::Serialize;
 use std::hash::Hash;
 
-/// A state of type `S` for each key that was used.
+/// Capacity below which the table does not shrink.
+const CAPACITY_MIN: usize = 64;
+
+/// A state of type `S` for each key. A key without an entry has the initial value.
 ///
 /// ```
 /// let mut counts: suki_runtime::op::Keyed<u64, u32> = Default::default();
@@ -20,11 +25,14 @@ use std::hash::Hash;
 )]
 pub struct Keyed<K, S> {
     pub(super) states: FxHashMap<K, S>,
+    /// Set by the first [`Keyed::update`]; to `None` if keys cannot be freed.
+    #[cfg_attr(feature = "durable", serde(skip))]
+    initial: Option<Option<Initial>>,
 }
 
 impl<K, S> Default for Keyed<K, S> {
     fn default() -> Self {
-        Self { states: FxHashMap::default() }
+        Self { states: FxHashMap::default(), initial: None }
     }
 }
 
@@ -41,5 +49,115 @@ impl<K: Hash + Eq + Clone, S> Keyed<K, S> {
             self.states.insert(key.clone(), init());
         }
         self.states.get_mut(key).expect("it is there by now")
+    }
+}
+
+impl<K: Hash + Eq + Clone, S: Serialize> Keyed<K, S> {
+    /// Applies `step` to the state of `key`, and frees the key if the result is the initial value.
+    ///
+    /// The encoding of an `S` must determine its value. `init` must be the same pure function in every call: it runs for each key
+    /// without an entry, and twice more in the first call.
+    ///
+    /// ```
+    /// let mut is_open = suki_runtime::op::Keyed::<u64, bool>::new();
+    /// is_open.update(&7, || false, |state| *state = true);
+    /// is_open.update(&7, || false, |state| assert!(std::mem::take(state)));
+    /// ```
+    #[inline]
+    pub fn update(&mut self, key: &K, init: impl Fn() -> S, step: impl FnOnce(&mut S)) {
+        if self.initial.is_none() {
+            self.start(&init);
+        }
+        let mut fresh = None;
+        let state = match self.states.get_mut(key) {
+            Some(state) => state,
+            None => fresh.insert(init()),
+        };
+        step(state);
+        let is_initial = matches!(&self.initial, Some(Some(initial)) if initial.matches(state));
+        match (fresh, is_initial) {
+            (Some(state), false) => drop(self.states.insert(key.clone(), state)),
+            (None, true) => {
+                self.states.remove(key);
+                self.shrink();
+            }
+            (Some(_), true) | (None, false) => {}
+        }
+    }
+
+    /// Encodes the initial value, and frees the keys that a snapshot has with this value.
+    #[cold]
+    fn start(&mut self, init: impl Fn() -> S) {
+        if let Some(initial) = self.initial.insert(Initial::of(init)) {
+            self.states.retain(|_, state| !initial.matches(state));
+            self.shrink();
+        }
+    }
+
+    /// Releases the memory of a table that is mostly empty. The cost is amortized over the removals that emptied it.
+    fn shrink(&mut self) {
+        let wanted = CAPACITY_MIN.max(2 * self.states.len());
+        if self.states.capacity() > 4 * wanted {
+            self.states.shrink_to(wanted);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn add(keyed: &mut Keyed<u64, i64>, key: u64, amount: i64) {
+        keyed.update(&key, || 100, |balance| *balance += amount);
+    }
+
+    /// Compares every state with that of a table that frees nothing.
+    #[test]
+    fn freeing_changes_no_state() {
+        let (mut freeing, mut retaining) = (Keyed::new(), Keyed::new());
+        for i in 0..10_000_u64 {
+            let random =
+                i.wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(29).wrapping_mul(0x2545_f491_4f6c_dd1d) >> 20;
+            let (key, amount) = (random % 50, (random / 50 % 3) as i64 - 1);
+            let expected = retaining.state(&key, || 100);
+            freeing.update(&key, || 100, |balance| assert_eq!(balance, expected));
+            add(&mut freeing, key, amount);
+            *expected += amount;
+            assert_eq!(freeing.states.len(), retaining.states.values().filter(|balance| **balance != 100).count());
+        }
+    }
+
+    #[test]
+    fn reading_a_missing_key_allocates_nothing() {
+        let mut keyed = Keyed::new();
+        (0..1_000).for_each(|key| add(&mut keyed, key, 0));
+        assert_eq!(keyed.states.capacity(), 0);
+    }
+
+    #[test]
+    fn the_table_shrinks_after_a_burst() {
+        let mut keyed = Keyed::new();
+        (0..100_000).for_each(|key| add(&mut keyed, key, 1));
+        (1..100_000).for_each(|key| add(&mut keyed, key, -1));
+        assert_eq!(Vec::from_iter(&keyed.states), [(&0, &101)]);
+        assert!(keyed.states.capacity() <= 4 * CAPACITY_MIN, "{}", keyed.states.capacity());
+    }
+
+    #[test]
+    fn loaded_keys_with_the_initial_value_are_freed() {
+        let mut keyed = Keyed::new();
+        keyed.states.extend((0..1_000).map(|key| (key, if key == 5 { 0 } else { 100 })));
+        add(&mut keyed, 7, 0);
+        assert_eq!(Vec::from_iter(&keyed.states), [(&5, &0)]);
+    }
+
+    #[test]
+    fn an_impure_initializer_frees_nothing() {
+        let (mut keyed, next) = (Keyed::new(), std::cell::Cell::new(0));
+        let mut ids = Vec::new();
+        for key in [1, 2, 1, 2] {
+            keyed.update(&key, || next.replace(next.get() + 1), |id| ids.push(*id));
+        }
+        assert!(ids[0] != ids[1] && ids[..2] == ids[2..], "{ids:?}");
     }
 }

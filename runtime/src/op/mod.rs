@@ -6,6 +6,7 @@
 
 mod delta;
 mod groups;
+mod initial;
 mod join;
 mod keyed;
 mod quorum;

@@ -132,6 +132,9 @@ impl Render for Succession {
                 _ => text.to_string(),
             });
         }
+        if rows.iter().any(|row| row.op == "scan" && row.outcome == "changed") {
+            page.push_str("\n  if a keyed `scan` has a new initial value, it also applies to keys that were back at the old one\n");
+        }
         if *clients > 0 {
             page.push_str(&format!(
                 "\n  {} on\n",

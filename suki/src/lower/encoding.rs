@@ -4,9 +4,8 @@
 //! its import is marked. A type with `#[suki::data]` is defined, and so is transparent unless it is marked.
 
 use super::types::Types;
-use crate::text::{Definition, Transparent};
-use suki_ir::check::transparency::{is_inert, is_known_path};
-use syn::parse::Parser;
+pub(super) use crate::transparency::{is_declared, may_lose};
+use suki_ir::check::transparency::is_known_path;
 
 /// The attribute before a transparent import or definition.
 pub(super) const DECLARATION: &str = "#[transparent] ";
@@ -14,16 +13,6 @@ pub(super) const DECLARATION: &str = "#[transparent] ";
 /// Returns the item that marks a type as opaque. It is not part of the definition, whose text identifies saved state.
 pub(super) fn custom(name: &str) -> String {
     format!("impl Serialize for {name} {{}}\n")
-}
-
-/// Returns whether the author declares the type at `path` transparent.
-pub(super) fn is_declared(path: &str) -> bool {
-    inventory::iter::<Transparent>.into_iter().any(|declared| (declared.0)().split('<').next() == Some(path))
-}
-
-/// Returns whether an attribute of the type may change its values in transit.
-pub(super) fn may_lose(definition: &Definition) -> bool {
-    !syn::Attribute::parse_outer.parse_str(definition.attributes).is_ok_and(|all| all.iter().all(is_inert))
 }
 
 /// Returns whether the imported type that the text calls `name` is declared or known to be transparent.

@@ -5,8 +5,10 @@ use crate::native::kept::Scanned;
 use crate::native::make::{Make, Type};
 use crate::native::push::{Each, Outlet};
 use crate::native::untyped;
+use crate::transparency::is_transparent;
 use std::cell::RefCell;
 use std::sync::Arc;
+use suki_ir::state::has_pure_initializer;
 use suki_runtime::Net;
 use suki_runtime::op::Keyed;
 
@@ -37,7 +39,7 @@ pub fn scan<T: Element, S: State, U: Element>(
     .with([untyped::init(move || (init.0)()), untyped::step(move |state, x, out| (step.1)(state, x, out))])
 }
 
-/// `x.scan(init, step)` of a keyed stream.
+/// `x.scan(init, step)` of a keyed stream. If `S` is transparent, a key is freed when its state is back at the initial value.
 pub fn keyed_scan<K: Key, V: Element, S: State, U: Element>(
     init: impl Fn() -> S + Send + Sync + 'static,
     step: impl Fn(&mut S, V, &mut Vec<U>) + Send + Sync + 'static,
@@ -47,6 +49,7 @@ pub fn keyed_scan<K: Key, V: Element, S: State, U: Element>(
     Make::new([Type::of::<(K, V)>()], Type::of::<(K, U)>(), move |site| {
         let (closures, states, out) = (closures.clone(), site.lasting(Keyed::<K, S>::new()), RefCell::new(Vec::new()));
         let guard = site.key_guard(0);
+        let frees_keys = is_transparent::<S>() && has_pure_initializer(&site.builder.graph.program, site.id);
         let f = move |(key, value): (K, V), next: &Outlet<(K, U)>, net: &mut Net| {
             let (init, step) = &*closures;
             let mut made = out.take();
@@ -54,7 +57,12 @@ pub fn keyed_scan<K: Key, V: Element, S: State, U: Element>(
                 guard.check(&key, || true);
                 init()
             };
-            step(states.borrow_mut().state(&key, init), value, &mut made);
+            let step = |state: &mut S| step(state, value, &mut made);
+            if frees_keys {
+                states.borrow_mut().update(&key, init, step);
+            } else {
+                step(states.borrow_mut().state(&key, init));
+            }
             made.drain(..).for_each(|made| next.push((key.clone(), made), net));
             out.replace(made);
         };

@@ -1,0 +1,126 @@
+//! Decides which Rust types survive encoding unchanged, by the names that rustc gives them.
+
+use crate::text::{Definition, Transparent};
+use std::collections::BTreeSet;
+use suki_ir::check::transparency::{is_inert, is_known_path};
+use syn::parse::Parser;
+use syn::visit::{self, Visit};
+
+/// Transparent types that [`is_known_path`] does not list, if their arguments are transparent.
+const PRELUDE: [&str; 7] = [
+    "core::option::Option",
+    "core::result::Result",
+    "alloc::vec::Vec",
+    "alloc::boxed::Box",
+    "alloc::string::String",
+    "std::hash::random::RandomState",
+    "suki_runtime::ids::ClientId",
+];
+/// Types whose arguments are only markers.
+const MARKED: [&str; 2] = ["suki_runtime::ids::MemberId", "core::marker::PhantomData"];
+/// The module of the built-in lattices.
+const LATTICES: &str = "suki_runtime::lattice::";
+
+/// Returns whether the author declares the type at `path` transparent.
+pub(crate) fn is_declared(path: &str) -> bool {
+    inventory::iter::<Transparent>.into_iter().any(|declared| (declared.0)().split('<').next() == Some(path))
+}
+
+/// Returns whether an attribute of the type may change its values in transit.
+pub(crate) fn may_lose(definition: &Definition) -> bool {
+    !syn::Attribute::parse_outer.parse_str(definition.attributes).is_ok_and(|all| all.iter().all(is_inert))
+}
+
+/// Returns whether the encoding of a `T` is known to determine its value.
+pub(crate) fn is_transparent<T>() -> bool {
+    let mut search = Search { seen: BTreeSet::new(), is_transparent: true };
+    search.name(std::any::type_name::<T>());
+    search.is_transparent
+}
+
+/// Searches a type and its fields for a part that may not survive encoding.
+struct Search {
+    seen: BTreeSet<String>,
+    is_transparent: bool,
+}
+
+impl Search {
+    fn name(&mut self, name: &str) {
+        match syn::parse_str::<syn::Type>(name) {
+            Ok(ty) => self.visit_type(&ty),
+            Err(_) => self.is_transparent = false,
+        }
+    }
+
+    fn definition(&mut self, path: &str) {
+        let all: Vec<_> = inventory::iter::<Definition>.into_iter().filter(|one| (one.path)() == path).collect();
+        self.is_transparent &= !all.is_empty();
+        for definition in all {
+            // A definition does not list the fields that depend on its parameters.
+            let is_generic = syn::parse_str::<syn::DeriveInput>(definition.text)
+                .map_or(true, |item| !item.generics.params.is_empty());
+            self.is_transparent &= !may_lose(definition) && !is_generic;
+            (definition.fields)().into_iter().for_each(|field| self.name(field));
+        }
+    }
+}
+
+impl Visit<'_> for Search {
+    fn visit_path(&mut self, path: &syn::Path) {
+        let name = path.segments.iter().map(|segment| segment.ident.to_string()).collect::<Vec<_>>().join("::");
+        if MARKED.contains(&name.as_str()) {
+            return;
+        }
+        let is_primitive = path.segments.len() == 1;
+        let is_standard = PRELUDE.contains(&name.as_str()) || name.starts_with(LATTICES) || is_known_path(&name);
+        if !is_primitive && !is_standard && !is_declared(&name) && self.seen.insert(name.clone()) {
+            self.definition(&name);
+        }
+        visit::visit_path(self, path);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_transparent;
+    use crate::lattice::{Max, SetUnion};
+    use crate::{ClientId, MemberId};
+    use serde::{Deserialize, Serialize};
+    use std::collections::{BTreeMap, HashMap, VecDeque};
+
+    #[crate::data]
+    enum Plain {
+        Empty,
+        Open(Vec<Plain>, ClientId),
+    }
+    #[crate::data]
+    struct Lossy {
+        #[serde(skip)]
+        hits: u64,
+    }
+    #[crate::data]
+    struct Outer(Option<Lossy>);
+    #[crate::data]
+    struct Generic<T>((T, Lossy));
+    #[derive(Serialize, Deserialize)]
+    struct Foreign(u8);
+    #[derive(Serialize, Deserialize)]
+    struct Declared(u8);
+    crate::transparent!(Declared);
+
+    #[test]
+    fn standard_derived_and_declared_types_are_transparent() {
+        assert!(is_transparent::<(bool, [f64; 2], Option<Box<String>>, Result<u8, ()>)>());
+        assert!(is_transparent::<(HashMap<u8, VecDeque<u8>>, BTreeMap<MemberId<Foreign>, Max<u8>>, SetUnion<u8>)>());
+        assert!(is_transparent::<(Plain, Declared)>());
+    }
+
+    #[test]
+    fn a_lossy_or_unknown_part_is_found_at_any_depth() {
+        assert!(!is_transparent::<Vec<Outer>>());
+        assert!(!is_transparent::<Generic<u8>>());
+        assert!(!is_transparent::<Max<Foreign>>());
+        // Its order is fixed, and depends on its capacity.
+        assert!(!is_transparent::<suki_runtime::hashed::HashMap<u8, u8>>());
+    }
+}
