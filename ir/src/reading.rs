@@ -1,6 +1,6 @@
 //! Reading a program with its files: its syntax by `text`, what follows from it by `check`.
 
-use crate::check::infer_whole;
+use crate::check::{infer_whole, is_own_growth};
 use crate::positions::written_out;
 use crate::source::Sources;
 use crate::text::{self, Load, Read};
@@ -45,7 +45,9 @@ pub fn read(name: &str, text: &str, load: &mut Load) -> Reading {
     // Of a program with holes nothing can be said that depends on all of it.
     let follows = |found: &Diagnostic| is_partial && (!found.is_error() || found.code.is_of_the_whole());
     let placed = |found| sources.at_use(text::narrowed(sources.resolved(found), &sources));
-    diagnostics.extend(found.into_iter().filter(|found| !follows(found)).map(placed));
+    let is_in_library = |found: &Diagnostic| sources.is_library(sources.resolved(found.clone()).span);
+    let is_hidden = |found: &Diagnostic| follows(found) || is_own_growth(&program, found) && is_in_library(found);
+    diagnostics.extend(found.into_iter().filter(|found| !is_hidden(found)).map(placed));
     diagnostics.sort_by_key(|diagnostic| (diagnostic.span.start, !diagnostic.is_error()));
     diagnostics
         .dedup_by(|next, first| (next.span, next.code, &next.message) == (first.span, first.code, &first.message));

@@ -39,9 +39,10 @@ pub fn word_count(mappers: Mappers, counter: Counter, clients: Clients) {
         words.into_iter().enumerate().map(word).collect::<Vec<_>>()
     }).send(counter);
 
+    // The `_` declares that the table is meant to grow: it has an entry for every word.
     #[selectivity(1.0)]
     #[bytes(72)]
-    let totals = words.map(|(_, word)| word)
+    let _totals = words.map(|(_, word)| word)
         .key_by(|word| word.text.clone())
         .arrival_order()
         .scan(|| 0u64, |total, word: Word, out: &mut Vec<Total>| {
@@ -51,10 +52,10 @@ pub fn word_count(mappers: Mappers, counter: Counter, clients: Clients) {
         })
         .values();
 
-    // A line is done when all of its words have been counted.
+    // A line is done when all of its words have been counted. Its list is then empty again, which frees its key.
     #[selectivity(0.2)]
     #[bytes(128)]
-    let reports = totals.key_by(|total| total.line)
+    let reports = _totals.key_by(|total| total.line)
         .arrival_order()
         .scan(|| Vec::<Total>::new(), |counted, total: Total, out: &mut Vec<(ClientId, Report)>| {
             let (id, client, of) = (total.line, total.client, total.of);

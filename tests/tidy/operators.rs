@@ -56,6 +56,7 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
         "They choose the words of a message, or warn.",
         &[
             "ir/src/check/bound.rs::ignores_copies",
+            "ir/src/check/bound.rs::is_own_growth",
             "ir/src/check/bound.rs::join_frees",
             "ir/src/check/bound.rs::keeps_all",
             "ir/src/check/bound.rs::unbounded",
@@ -67,6 +68,9 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
             "ir/src/check/fact.rs::selectivity",
             "ir/src/check/graph.rs::arguments",
             "ir/src/check/graph.rs::describe",
+            "ir/src/check/growth/mod.rs::check",
+            "ir/src/check/growth/mod.rs::is_finite",
+            "ir/src/check/growth/mod.rs::keys",
             "ir/src/check/key_type.rs::unknown",
             "ir/src/check/order.rs::blame",
             "ir/src/check/order.rs::suggestion",

@@ -6,8 +6,8 @@ use super::key::Keys;
 use super::memo::Memo;
 use super::place::{Clock, Place};
 use super::vocabulary::Vocabulary;
-use super::{element, place};
-use crate::{Code, Diagnostic, Kind, LocationKind, Op, OperatorId, Program, Ty};
+use super::{element, growth, place};
+use crate::{Code, Diagnostic, Kind, LocationKind, Op, Operator, OperatorId, Program, Ty};
 use std::cell::OnceCell;
 use std::collections::HashSet;
 
@@ -16,11 +16,11 @@ const COME_BACK_STEPS_MAX: usize = 1_000;
 
 /// The results of earlier passes.
 pub(super) struct Known<'a> {
-    graph: &'a Graph<'a>,
-    vocabulary: &'a Vocabulary,
-    places: &'a [Place],
-    types: &'a [Ty],
-    keys: &'a Keys,
+    pub graph: &'a Graph<'a>,
+    pub vocabulary: &'a Vocabulary,
+    pub places: &'a [Place],
+    pub types: &'a [Ty],
+    pub keys: &'a Keys,
     /// The keys that rule out copies, computed for the first quorum that needs them.
     exact_keys: OnceCell<Keys>,
 }
@@ -37,25 +37,34 @@ impl<'a> Known<'a> {
     }
 }
 
-/// Warns of operators without `until` that grow for ever, unless the name of their `let` begins with `_`.
+/// Warns of operators whose state only grows, unless the name of their `let` begins with `_`.
 pub(super) fn check(known: &Known, broken: &[bool]) -> Vec<Diagnostic> {
     let sound = known.graph.program.operator_ids().filter(|id| !broken[id.index()]);
-    sound.filter_map(|id| unbounded(known, id).filter(|_| !known.graph.is_meant(id))).collect()
+    let warning = |id| unbounded(known, id).or_else(|| growth::check(known, id));
+    sound.filter_map(|id| warning(id).filter(|_| !known.graph.is_meant(id))).collect()
+}
+
+/// Returns whether `found` warns of a growing `scan` or `unique`. Only the author of that operator can fix it, whereas a fact about
+/// the input may bound a join or quorum. Such a warning is therefore not shown for a protocol of the library.
+pub fn is_own_growth(program: &Program, found: &Diagnostic) -> bool {
+    let is_there =
+        |operator: &Operator| operator.span == found.span && matches!(operator.op, Op::Scan { .. } | Op::Unique);
+    found.code == Code::Unbounded && program.operators.iter().any(is_there)
 }
 
 fn unbounded(known: &Known, id: OperatorId) -> Option<Diagnostic> {
-    let Known { graph, places, keys, types, .. } = known;
+    let Known { graph, places, keys, .. } = known;
     match &graph.op(id).op {
         Op::Join { until: None } if !is_inside(places, id) => join(graph, keys, id),
         Op::CrossProduct if !is_inside(places, id) => Some(cross_product(graph, id)),
         Op::Quorum { until: None, members, .. } => quorum(known, id, *members),
-        Op::Unique if !is_inside(places, id) => unique(graph, keys, types, id),
+        Op::Unique if !is_inside(places, id) => unique(known, id),
         _ => None,
     }
 }
 
 /// In a tick nothing is kept for the next.
-fn is_inside(places: &[Place], id: OperatorId) -> bool {
+pub(super) fn is_inside(places: &[Place], id: OperatorId) -> bool {
     matches!(places[id.index()].clock, Clock::Inside(_))
 }
 
@@ -151,9 +160,9 @@ fn quorum(known: &Known, id: OperatorId, wanted: u32) -> Option<Diagnostic> {
 
 /// Elements that name their request are new with each request. Values are not: a set of them may be what the program is for.
 /// Neither is what flows round in a cycle: it must know all that has been round.
-fn unique(graph: &Graph, keys: &Keys, types: &[Ty], id: OperatorId) -> Option<Diagnostic> {
+fn unique(Known { graph, vocabulary, keys, types, .. }: &Known, id: OperatorId) -> Option<Diagnostic> {
     let input = graph.input(id, 0)?;
-    let names_request = keys.are_different(input) || names_client(&types[input.index()]);
+    let names_request = keys.are_different(input) || growth::names_client(vocabulary, &types[input.index()]);
     if !names_request || comes_back(graph, id) {
         return None;
     }
@@ -165,15 +174,6 @@ fn unique(graph: &Graph, keys: &Keys, types: &[Ty], id: OperatorId) -> Option<Di
             .label("every element is remembered")
             .help("say what may be forgotten: `.unique().until(watermark, |element| ..)`; or begin the name of the `let` with `_`"),
     )
-}
-
-/// Whether the client that asked is a part of each element.
-fn names_client(ty: &Ty) -> bool {
-    match ty {
-        Ty::Path(name, _) => name == "ClientId",
-        Ty::Tuple(items) => items.iter().any(names_client),
-        Ty::Unknown | Ty::Array(..) | Ty::Ref(_) => false,
-    }
 }
 
 /// Whether what the operator yields leads to it again; also where too much depends on it to know.

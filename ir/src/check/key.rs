@@ -75,6 +75,12 @@ impl Keys {
         self.0[votes.index()].iter().any(|key| followed(vocabulary, &vote, &for_one_member(key), &copies).is_some())
     }
 
+    /// Returns whether `function` gives a different result for each element of the stream `id`, whose type is `ty`.
+    pub fn identifies(&self, vocabulary: &Vocabulary, ty: &Ty, id: OperatorId, function: &syn::ExprClosure) -> bool {
+        let copies = lineage::copies(function, false);
+        self.0[id.index()].iter().any(|key| followed(vocabulary, ty, key, &copies).is_some())
+    }
+
     /// What the author says of the operator's result.
     fn stated(
         &self,
@@ -228,7 +234,7 @@ fn follow(
     })
 }
 
-fn field_type(vocabulary: &Vocabulary, ty: &Ty, field: &str) -> Ty {
+pub(super) fn field_type(vocabulary: &Vocabulary, ty: &Ty, field: &str) -> Ty {
     let fields = vocabulary.fields_of(ty).unwrap_or_default();
     fields.into_iter().find(|(name, _)| name == field).map_or(Ty::Unknown, |(_, ty)| ty)
 }

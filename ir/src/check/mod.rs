@@ -21,6 +21,7 @@ mod expect;
 mod fact;
 mod field;
 mod graph;
+mod growth;
 mod hint;
 mod import;
 mod infer;
@@ -50,7 +51,7 @@ pub mod vocabulary;
 mod workload;
 
 use crate::{Diagnostic, Program};
-pub use bound::{joins_that_free, keeps_all, operators_that_free};
+pub use bound::{is_own_growth, joins_that_free, keeps_all, operators_that_free};
 pub use closed::{Closedness, closedness, is_determined};
 pub use closure::{result_type, stage_type};
 pub use constant::constants;

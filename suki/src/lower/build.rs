@@ -332,7 +332,9 @@ impl Building {
                 *ty = Quoted::from_canonical(text.clone(), ty.span());
             }
         }
-        let found = annotate::annotate(&mut self.program, &elements);
+        let mut found = annotate::annotate(&mut self.program, &elements);
+        let is_in_library = |span| self.parts[Places::operator_of(span)].module.starts_with(super::instances::LIBRARY);
+        found.retain(|found| !(suki_ir::check::is_own_growth(&self.program, found) && is_in_library(found.span)));
         let (errors, warnings): (Vec<Problem>, Vec<Problem>) =
             found.into_iter().map(|found| self.places.problem(&found)).partition(Problem::is_error);
         if !errors.is_empty() {

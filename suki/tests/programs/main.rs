@@ -78,6 +78,7 @@ mod application;
 mod campaign;
 mod command;
 mod errors;
+mod freeing;
 mod guards;
 mod outside;
 mod plans;

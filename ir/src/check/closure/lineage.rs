@@ -43,6 +43,14 @@ pub(in crate::check) fn reads_only(closure: &syn::ExprClosure, name: &str) -> bo
     !reads.others
 }
 
+/// Returns the variables that a parameter binds to parts of its argument, each with the path of its part.
+pub(in crate::check) fn parameter_names(parameter: &Pat) -> Vec<(String, Path)> {
+    let mut names = Vec::new();
+    bind(parameter, Origin::Part(Path::new()), &mut names, DEPTH_MAX);
+    let part = |(name, origin)| if let Origin::Part(path) = origin { Some((name, path)) } else { None };
+    names.into_iter().filter_map(part).collect()
+}
+
 /// Looks for what is read of the argument besides one field.
 struct Reads<'a> {
     name: &'a str,

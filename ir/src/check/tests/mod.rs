@@ -5,6 +5,7 @@ mod commutative;
 mod data;
 mod doubtful;
 mod flow;
+mod growth;
 mod lattice;
 mod names;
 mod noticed;
