@@ -35,7 +35,7 @@ pub(super) fn applied<S: 'static, Q: 'static, V: 'static>(state: &mut S, request
 }
 
 /// A step that may ask for what it is [`given`].
-fn step_with<S, T, U>(
+pub(super) fn step_with<S, T, U>(
     step: impl Fn(&mut S, T, &mut Vec<U>) + Send + Sync + 'static,
     given: impl Any + Send + Sync,
 ) -> impl Fn(&mut S, T, &mut Vec<U>) + Send + Sync + 'static {

@@ -374,4 +374,6 @@ struct Replica<R, Request, State, Value> {
     marked: u64,                    // our last mark
     #[default(0)]
     unmarked: u32,                  // beats for which we have been beyond it
+    #[default(BTreeMap::new())]
+    sent: BTreeMap<MemberId<R>, u64>, // the last store sent to each
 }

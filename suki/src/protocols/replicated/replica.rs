@@ -25,8 +25,8 @@ impl<R: Members, Request: Data + Repeated, State: crate::State + Default, Value:
     Replica<R, Request, State, Value>
 {
     pub(super) fn new(me: MemberId<R>) -> Self {
-        let (waiting, arriving) = (HashMap::new(), BTreeMap::new());
-        Replica { me, store: Store::new(), waiting, applied: 0, arriving, stalled: 0, marked: 0, unmarked: 0 }
+        let (waiting, arriving, sent) = (HashMap::new(), BTreeMap::new(), BTreeMap::new());
+        Replica { me, store: Store::new(), waiting, applied: 0, arriving, stalled: 0, marked: 0, unmarked: 0, sent }
     }
 
     pub(super) fn step(&mut self, shard: u32, news: News<R, Request>, out: &mut Vec<Effect<R, Value>>) {
@@ -41,7 +41,9 @@ impl<R: Members, Request: Data + Repeated, State: crate::State + Default, Value:
                 if stuck || next % CHECKPOINT_SLOTS < orders {
                     self.applied = next.max(self.applied);
                 }
-                if stuck && next < self.store.next {
+                // The sender repeats its request while a large store is still in flight.
+                if stuck && next < self.store.next && self.sent.get(&from).is_none_or(|sent| *sent <= next) {
+                    self.sent.insert(from, self.store.next);
                     out.extend(self.store.pieces().into_iter().map(|piece| Effect::Piece(from, shard, piece)));
                 }
             }

@@ -1,6 +1,7 @@
-//! Tests the lifetime of sessions: each case is a log, and the effects of its commands.
+//! Tests the lifetime of sessions, and the transfer of stores.
 
 use super::*;
+use crate::protocols::machine::step_with;
 use suki_runtime::release::CLOSED;
 
 #[suki::cluster(3)]
@@ -89,4 +90,22 @@ fn a_command_of_an_earlier_leader_is_skipped_after_those_of_a_later_one() {
     let mut counter = counter_after_one_request();
     assert_eq!(counter.execute(0, Some(Divide { seq: 6, acked: 6, attempt: 0, divisor: 1 })), "");
     assert_eq!(*counter.0.state, 1);
+}
+
+#[test]
+fn a_store_is_not_sent_again_while_it_is_in_flight() {
+    let apply: Machine<u64, Divide, u64> = Arc::new(|_, _| 0);
+    let step = step_with(
+        |replica: &mut Replica<Replicas, Divide, u64, u64>, news, out| replica.step(0, news, out),
+        Service { orders: 1, apply },
+    );
+    let mut replica = Replica::new(MemberId::new(0));
+    let mut sends_store = |news| {
+        let mut effects = Vec::new();
+        step(&mut replica, news, &mut effects);
+        effects.iter().any(|effect| matches!(effect, Effect::Piece(..)))
+    };
+    let stuck_at = |next| News::Mark(MemberId::new(1), Mark { next, stuck: true });
+    let news = [News::Chosen(0, None), stuck_at(0), News::Chosen(1, None), stuck_at(0), stuck_at(1)];
+    assert_eq!(news.map(&mut sends_store), [false, true, false, false, true]);
 }
