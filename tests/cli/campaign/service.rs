@@ -80,7 +80,9 @@ impl Service {
         };
         command.args(["--connections", &clients.to_string(), "--requests", &requests.to_string()]);
         command.args(["--settle", "120", "--json", "no", "--membership"]).arg(self.folder.join("at"));
-        let ended = command.output().expect("it is built");
+        // With exit code 2 it has sent nothing, because a process was away for too long while its clients connected.
+        let mut attempts = (0..5).map(|_| command.output().expect("it is built"));
+        let ended = attempts.find(|ended| ended.status.code() != Some(2)).expect("the load driver can connect");
         assert!(ended.status.success(), "not every request has exactly one answer: {ended:?}");
     }
 
