@@ -283,6 +283,10 @@ impl State {
         }
         let releases = self.releases.take_due(&self.program, &self.requests);
         self.send_releases(&releases);
+        if !releases.is_empty() {
+            // The caller runs before the writing tasks, and may exit as soon as it has its answer. Those write what does not fit.
+            self.links.iter_mut().for_each(|link| drop(link.write()));
+        }
         Ok(taken)
     }
 
