@@ -77,7 +77,7 @@ impl Glue<'_> {
         let log_keys = self.log_keys();
         let node = quote!(#receive #fire #start #log_keys #turn #persisted);
         let asks = names_in(node.clone());
-        let keep = matches!(used, Use::Process(_)).then(|| self.keep(&roles));
+        let keep = matches!(used, Use::Process(_) | Use::Simulation).then(|| self.keep(&roles));
         let detour = matches!(used, Use::Process(_)).then(|| self.detour());
         let types = state::log_types(self.plan);
         let has_types = matches!(used, Use::Process(_)) && types.iter().any(|text| !text.is_empty());

@@ -49,8 +49,6 @@ fn with_bugs(program: &str, mutants: &[&Mutant]) -> String {
     for module in suki_ir::LIBRARY {
         let lines = module.text.lines().filter(|line| !line.starts_with("//!"));
         let flows: String = lines.flat_map(|line| [line, "\n"]).collect();
-        // A program whose own text constructs a client id gets no churn. In the library that id is only a placeholder.
-        let flows = flows.replace("ClientId::new(0)", "ClientId::new (0)");
         text = text.replace(&format!("use std::{};\n", module.name), &flows);
     }
     for (number, mutant) in mutants.iter().enumerate() {
