@@ -11,7 +11,7 @@ use syn::{BinOp, Expr, Token, UnOp};
 /// One way to change a part of the state.
 #[derive(Debug)]
 pub(in crate::check) enum Change {
-    /// `part += value`
+    /// `part += value`, `part = part + value`, or `part = part.saturating_add(value)`
     Add(Expr),
     /// `part = value`, or `mem::replace(part, value)`
     Assign(Expr),
@@ -93,8 +93,13 @@ impl Visit<'_> for Finder {
         }
         match expression {
             Expr::Assign(assign) => {
-                self.write(&assign.left, || Change::Assign((*assign.right).clone()));
-                self.within(false, &assign.right);
+                let is_own = |operand| self.part(operand).is_some_and(|path| Some(path) == self.part(&assign.left));
+                let amount = sum(&assign.right).filter(|(first, _)| is_own(first)).map(|(_, amount)| amount);
+                let value = amount.unwrap_or(&assign.right);
+                self.write(&assign.left, || {
+                    if amount.is_some() { Change::Add(value.clone()) } else { Change::Assign(value.clone()) }
+                });
+                self.within(false, value);
             }
             Expr::Binary(binary) if is_assignment(binary.op) => {
                 let adds = matches!(binary.op, BinOp::AddAssign(_));
@@ -134,6 +139,29 @@ impl Visit<'_> for Finder {
             }
         }
     }
+}
+
+/// Returns the operands of an addition.
+fn sum(expression: &Expr) -> Option<(&Expr, &Expr)> {
+    match expression {
+        Expr::Binary(binary) if matches!(binary.op, BinOp::Add(_)) => Some((&binary.left, &binary.right)),
+        Expr::MethodCall(call) if call.method == "saturating_add" => Some((&call.receiver, call.args.first()?)),
+        _ => None,
+    }
+}
+
+/// Returns whether the step has a condition, with which it may limit its state.
+pub(in crate::check) fn branches(step: &syn::ExprClosure) -> bool {
+    struct Branches(bool);
+    impl Visit<'_> for Branches {
+        fn visit_expr(&mut self, expression: &Expr) {
+            self.0 |= matches!(expression, Expr::If(_) | Expr::Match(_) | Expr::While(_));
+            visit::visit_expr(self, expression);
+        }
+    }
+    let mut found = Branches(false);
+    found.visit_expr(&step.body);
+    found.0
 }
 
 fn is_replace(function: &Expr) -> bool {

@@ -44,13 +44,19 @@ pub(in crate::check) fn names_client(vocabulary: &Vocabulary, ty: &Ty) -> bool {
 
 /// Returns whether `value`, of type `ty`, is known to range over many values.
 pub(super) fn is_large(vocabulary: &Vocabulary, value: Option<&Expr>, ty: &Ty) -> bool {
+    let has_large_result = |block: &syn::Block| match block.stmts.last() {
+        Some(Stmt::Expr(result, None)) => is_large(vocabulary, Some(result), ty),
+        _ => false,
+    };
     match (value, ty.peeled()) {
         (Some(Expr::Paren(inner)), _) => is_large(vocabulary, Some(&inner.expr), ty),
         (Some(Expr::Cast(cast)), _) => is_large(vocabulary, Some(&cast.expr), ty),
-        (Some(Expr::Block(block)), _) => match block.block.stmts.last() {
-            Some(Stmt::Expr(result, None)) => is_large(vocabulary, Some(result), ty),
-            _ => false,
-        },
+        (Some(Expr::Block(block)), _) => has_large_result(&block.block),
+        (Some(Expr::If(choice)), _) => {
+            let otherwise = choice.else_branch.as_ref();
+            has_large_result(&choice.then_branch)
+                || otherwise.is_some_and(|(_, other)| is_large(vocabulary, Some(other), ty))
+        }
         (Some(Expr::Tuple(tuple)), Ty::Tuple(types)) => {
             tuple.elems.iter().zip(types).any(|(item, ty)| is_large(vocabulary, Some(item), ty))
         }

@@ -3,7 +3,7 @@
 use crate::Ty;
 use crate::check::Vocabulary;
 use crate::check::closure::Reader;
-use crate::check::closure::effects::{Change, changes};
+use crate::check::closure::effects::{Change, branches, changes};
 use crate::check::closure::lineage::{Path, parameter_names};
 use crate::check::key::field_type;
 use quote::ToTokens;
@@ -59,6 +59,8 @@ pub(super) fn growing_parts(vocabulary: &Vocabulary, init: &ExprClosure, step: &
         return Vec::new();
     }
     let state = state_type(vocabulary, init, step);
+    let has_branch = branches(step);
+    let counts = all.iter().any(|(_, change)| matches!(change, Change::Add(amount) if literal(amount).is_some()));
     let growth = |path: &Path| {
         let overlapping = all.iter().filter(|(other, _)| other.starts_with(path) || path.starts_with(other));
         let own: Vec<&Change> =
@@ -67,7 +69,7 @@ pub(super) fn growing_parts(vocabulary: &Vocabulary, init: &ExprClosure, step: &
         let initial = path.iter().try_fold(&*init.body, |whole, field| field_value(whole, field));
         match &ty {
             Ty::Path(name, arguments) if [LISTS, SETS, MAPS].iter().any(|list| has(list, name)) => {
-                collection(name, arguments, &own).filter(|_| !vocabulary.structs.contains_key(name))
+                collection(name, arguments, &own, has_branch, counts).filter(|_| !vocabulary.structs.contains_key(name))
             }
             _ => value(vocabulary, step, &ty, initial, &own),
         }
@@ -85,8 +87,9 @@ fn field_value<'a>(whole: &'a Expr, field: &str) -> Option<&'a Expr> {
     }
 }
 
-fn collection(name: &str, arguments: &[Ty], changes: &[&Change]) -> Option<Growth> {
-    let (mut adds, mut is_limited, mut keys) = (false, false, Vec::new());
+/// Classifies the changes of a collection. A step that `has_branch` may limit it by its length, or by a number that it `counts`.
+fn collection(name: &str, arguments: &[Ty], changes: &[&Change], has_branch: bool, counts: bool) -> Option<Growth> {
+    let (mut adds, mut is_measured, mut keys) = (false, counts, Vec::new());
     for change in changes {
         match change {
             Change::Call(method, argument) if has(ADDING, method) => {
@@ -94,11 +97,13 @@ fn collection(name: &str, arguments: &[Ty], changes: &[&Change]) -> Option<Growt
                 keys.extend(argument.clone().filter(|_| method == "insert"));
             }
             Change::Call(method, _) if has(PRESERVING, method) => {
-                is_limited |= method == "len" || method == "contains" && has(LISTS, name);
+                is_measured |= has("len is_empty", method) || method == "contains" && has(LISTS, name);
             }
+            Change::Add(_) if name == "String" => adds = true,
             _ => return None,
         }
     }
+    let is_limited = has_branch && is_measured;
     let declared = arguments.first().cloned().unwrap_or(Ty::Unknown);
     adds.then(|| match has(LISTS, name) {
         true => Growth::Appends { is_limited },

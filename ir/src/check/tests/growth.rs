@@ -44,6 +44,8 @@ fn the_warning_says_how_to_free_a_key() {
 fn counters_flags_and_collections_retain_their_keys() {
     let retains = |init, body| check_scan(BY_DATA, init, body, "retains an entry for every key");
     retains("0", "*s += 1");
+    retains("0", "*s = *s + 1");
+    retains("0u64", "*s = s.saturating_add(1)");
     retains("false", "if !std::mem::replace(s, true) { out.push(0) }");
     retains("Vec::new()", "if s.len() < 3 { s.push(r.id) }");
     retains("BTreeMap::new()", "*s.entry(r.id).or_insert(0) += 1");
@@ -82,7 +84,14 @@ fn a_store_gets_a_warning_only_if_clients_or_requests_are_its_keys() {
 
 #[test]
 fn few_keys_get_no_warning() {
-    for key in ["r.key % 32", "(r.key % 32) as u32", "r.key as u8", "(r.key > 1, r.id & 7)", "0u64"] {
+    for key in [
+        "r.key % 32",
+        "(r.key % 32) as u32",
+        "r.key as u8",
+        "(r.key > 1, r.id & 7)",
+        "0u64",
+        "if r.key > 9 { 1u64 } else { 0 }",
+    ] {
         check_scan(&format!("requests.key_by(|(_, r)| {key}).arrival_order()"), "0", "*s += 1", "");
     }
     let counts = ".arrival_order().scan(|| 0u64, |n, _, out| { *n += 1; out.push(*n); })";
@@ -106,6 +115,10 @@ fn a_collection_without_removal_grows() {
     check_scan("sorted", "HashSet::new()", "s.insert(r.key % 8)", "");
     check_scan("sorted", "HashSet::new()", "s.insert(r.id); s.remove(&r.key)", "");
     check_scan("sorted", "Vec::new()", "if s.len() < 10 { s.push(r.id) }", "");
+    check_scan("sorted", "Vec::new()", "if s.is_empty() { s.push(r.id) }", "");
+    check_scan("sorted", "Tally { n: 0, open: Vec::new() }", "if s.n < 10 { s.n += 1; s.open.push(r.id) }", "");
+    check_scan("sorted", "Vec::new()", "s.push(r.id); out.push(s.len() as u64)", "only grows");
+    check_scan("sorted", "String::new()", "*s += \"x\"", "only grows");
     check_scan("sorted", "0", "*s += 1", "");
 }
 

@@ -51,13 +51,13 @@ fn paxos() {
     check(
         include_str!("../../../../examples/paxos.ir"),
         &[
-            ("asked", "proposers elect collection ordered (ClientId, Request)"),
+            ("asked", "proposers elect collection ordered Option<(ClientId, Request)>"),
             ("shifts", "proposers elect collection ordered Shift"),
             ("known", "proposers elect singleton ordered (Ballot, Option<Slots>)"),
             ("crown", "proposers elect optional ordered Slots"),
             ("fresh", "proposers elect collection ordered Accept"),
             ("accepts", "proposers - collection unordered Accept"),
-            ("beats", "proposers - collection unordered (MemberId<proposers>, Ballot)"),
+            ("beats", "proposers - collection unordered (MemberId<proposers>, Control)"),
             ("votes", "proposers - collection unordered (MemberId<acceptors>, Vote)"),
             ("chosen", "proposers - collection unordered Accept"),
             ("voted", "acceptors - collection unordered (MemberId<proposers>, Vote)"),
