@@ -5,7 +5,7 @@ use super::{level, snippet};
 use serde_json::json;
 use suki_ir::{Diagnostic, Page, Sources};
 
-/// For people: cause, failing example with what is said of it, mend.
+/// Renders the page for people: the cause, the failing example with its diagnostics, and the fix.
 pub fn page(page: &Page, example: &Sources, diagnostics: &[Diagnostic], paint: Paint) -> String {
     let mut text = format!("{}: {}\n\n{}\n\n", paint.bold(page.code.as_str()), page.title, page.cause);
     for file in example.files() {
@@ -16,12 +16,12 @@ pub fn page(page: &Page, example: &Sources, diagnostics: &[Diagnostic], paint: P
         }
         text.push('\n');
     }
-    text.push_str(&format!("{}\n\n", paint.bold("What is said of it:")));
+    text.push_str(&format!("{}\n\n", paint.bold("Diagnostics:")));
     for diagnostic in diagnostics.iter().filter(|diagnostic| diagnostic.code == page.code) {
         text.push_str(&snippet::diagnostic(example, diagnostic, paint));
         text.push('\n');
     }
-    text + &format!("{}\n\n{}\n", paint.bold("Mend:"), page.mend)
+    text + &format!("{}\n\n{}\n", paint.bold("Fix:"), page.mend)
 }
 
 /// One line.

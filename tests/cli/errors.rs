@@ -44,7 +44,7 @@ fn explain_prints_the_page() {
     assert_eq!((run.code, run.stderr.as_str()), (0, ""));
     check_golden("tests/golden/S0010.explained", &run.stdout);
     let run = suki_opt(&["explain", "S0010", "--message-format", "short"]);
-    assert_eq!(run.stdout, "error[S0010]: An operator that depends on order, on a stream without one\n");
+    assert_eq!(run.stdout, "error[S0010]: Order-dependent operator on an unordered stream\n");
     let run = suki_opt(&["explain", "S0019", "--message-format", "json"]);
     let page: Value = serde_json::from_str(&run.stdout).expect("it is JSON");
     assert_eq!((page["reason"].as_str(), page["level"].as_str()), (Some("explanation"), Some("warning")));

@@ -1,6 +1,6 @@
-//! What each code means: a page with cause and mend, and a wrong program that yields it.
+//! Explanations of error codes: for each, a page with the cause and the fix, and a program that triggers it.
 //!
-//! A page is `CODE.md` here: a headline, the cause, and after `## Mend` the mend. The program is
+//! A page is `CODE.md` here: a headline, the cause, and the fix under `## Fix`. The program is
 //! `tests/errors/<name>.ir`, whose diagnostics are compared with the golden text beside it.
 
 use crate::Code;
@@ -14,7 +14,7 @@ pub struct Page {
     pub title: &'static str,
     /// Why it is an error; paragraphs with a blank line between them.
     pub cause: &'static str,
-    /// What to do.
+    /// The fix: the text under `## Fix`.
     pub mend: &'static str,
     /// The name of the failing example: `tests/errors/<name>.ir`.
     pub name: &'static str,
@@ -32,7 +32,7 @@ pub struct Page {
 pub fn explain(code: Code) -> Option<Page> {
     let source = SOURCES.iter().find(|source| source.code == code.as_str())?;
     let (title, rest) = source.page.strip_prefix("# ")?.split_once('\n')?;
-    let (cause, mend) = rest.split_once("\n## Mend\n")?;
+    let (cause, mend) = rest.split_once("\n## Fix\n")?;
     let (name, example) = (source.name, source.example);
     Some(Page { code, title: title.trim(), cause: cause.trim(), mend: mend.trim(), name, example })
 }
@@ -161,7 +161,7 @@ mod tests {
     fn every_page_is_of_a_code_and_complete() {
         for source in SOURCES {
             let code = Code::find(source.code).unwrap_or_else(|| panic!("{} is no code", source.code));
-            let page = explain(code).unwrap_or_else(|| panic!("{}.md lacks `# title` or `## Mend`", source.code));
+            let page = explain(code).unwrap_or_else(|| panic!("{}.md lacks `# title` or `## Fix`", source.code));
             let parts = [page.title, page.cause, page.mend];
             assert!(parts.iter().all(|part| !part.is_empty()), "{}.md has an empty part", source.code);
             assert!(!page.title.ends_with('.') && page.mend.ends_with(['.', ';']), "{}.md", source.code);
