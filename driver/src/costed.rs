@@ -1,4 +1,4 @@
-//! A program or its plan with the rate and the cost of each operator: what pictures and tables of costs show.
+//! Predicted rates and costs for each operator of a program or plan, as shown in diagrams and cost tables.
 
 use crate::{CheckedPlan, Options};
 use serde::Serialize;
@@ -8,31 +8,31 @@ use suki_cost_model::{
 use suki_ir::view::Picture;
 use suki_ir::{Program, Stream, infer};
 
-/// A program with the rate and the cost of each operator.
+/// A program with the predicted rate and cost of each operator.
 pub struct CostedProgram<'a> {
     /// The program.
     pub program: &'a Program,
-    /// What it does, all together.
+    /// The prediction for the whole program.
     pub estimate: &'a Estimate,
-    /// What inference says of it.
+    /// The inferred properties of each stream.
     pub streams: Vec<Stream>,
-    /// How many warnings there are about it.
+    /// The number of warnings about the program.
     pub warnings: usize,
-    /// What flows.
+    /// The rate of each stream.
     pub rates: Rates,
-    /// What each operator costs.
+    /// The cost of each operator.
     pub shares: Vec<Share>,
-    /// Who says each rate.
+    /// The origin of each rate.
     pub says: Vec<RateSource>,
 }
 
 impl<'a> CostedProgram<'a> {
-    /// The program as written.
+    /// Computes the costs of the program as written.
     pub fn source(plan: &'a CheckedPlan) -> Self {
         Self::of(plan, plan.source(), plan.before())
     }
 
-    /// The plan.
+    /// Computes the costs of the plan.
     pub fn plan(plan: &'a CheckedPlan) -> Self {
         Self::of(plan, plan.program(), plan.after())
     }
@@ -47,81 +47,81 @@ impl<'a> CostedProgram<'a> {
         Self { program, estimate, streams, warnings: diagnostics.len(), rates, shares, says }
     }
 
-    /// Its picture, with rates.
+    /// Returns a diagram of the program, annotated with rates.
     pub fn picture(&self) -> Picture {
         Picture::of(self.program, &self.streams).weighed(|id| self.rates.of(id).total)
     }
 
-    /// Bytes on the network at the predicted throughput, each second; none when nothing limits it.
+    /// Returns the network traffic in bytes per second at the predicted throughput, or `None` if throughput is unbounded.
     pub fn network_bytes_per_s(&self) -> Option<f64> {
         let per_unit: f64 = self.shares.iter().map(|share| share.network_bytes).sum();
         self.estimate.throughput_per_s.is_finite().then_some(per_unit * self.estimate.throughput_per_s)
     }
 }
 
-/// What a program costs, as tools read it: the JSON of `--emit cost --message-format json`.
+/// A cost report. Its JSON form is the output of `--emit cost --message-format json`.
 #[derive(Debug, Serialize)]
 pub struct Cost {
-    /// What it is about: `program` or `plan`.
+    /// The subject of the report: `program` or `plan`.
     pub of: &'static str,
-    /// Units of workload per second.
+    /// The predicted throughput in units of workload per second.
     pub throughput_per_s: Option<f64>,
-    /// The location that binds.
+    /// The location that limits throughput.
     pub bottleneck: String,
-    /// Bytes on the network each second, at that throughput.
+    /// The network traffic in bytes per second at the predicted throughput.
     pub network_bytes_per_s: Option<f64>,
-    /// Where the work is.
+    /// The costs of each location.
     pub locations: Vec<LocationCost>,
-    /// What clients wait for.
+    /// The latency of each output.
     pub outputs: Vec<OutputLatency>,
-    /// Streams with a name, in order of the text.
+    /// The named streams, in source order.
     pub streams: Vec<StreamCost>,
-    /// What nothing states or measures.
+    /// The values that were assumed because they were neither declared nor measured.
     pub assumptions: Vec<String>,
 }
 
-/// The costs of one location, per unit of workload and over all of its instances unless a name says otherwise.
+/// The costs of one location. Unless noted otherwise, figures are per unit of workload and summed over all instances.
 #[derive(Debug, Serialize)]
 pub struct LocationCost {
-    /// Its name; with `+` between the names of those that share their processes.
+    /// The name. Locations that share processes are joined with `+`.
     pub name: String,
-    /// Instances, all together.
+    /// The total number of instances.
     pub instances: u64,
-    /// Its hottest instance's load over that of the hottest of all, 0 to 1.
+    /// The load of its busiest instance relative to the bottleneck, from 0 to 1.
     pub load: f64,
-    /// CPU of its hottest instance.
+    /// The CPU time of its busiest instance.
     pub hottest_ns: f64,
-    /// CPU of operators.
+    /// The CPU time spent in operators.
     pub work_ns: f64,
-    /// CPU for sending.
+    /// The CPU time spent sending.
     pub send_ns: f64,
-    /// CPU for receiving.
+    /// The CPU time spent receiving.
     pub receive_ns: f64,
-    /// Bytes that it sends over the network.
+    /// The bytes sent over the network.
     pub sent_bytes: f64,
-    /// Bytes that its operators remember for ever.
+    /// The bytes of state that its operators add and never free.
     pub kept_bytes: f64,
 }
 
-/// One named stream.
+/// The rate and element size of a named stream.
 #[derive(Debug, Serialize)]
 pub struct StreamCost {
-    /// Its name.
+    /// The name of the stream.
     pub name: String,
-    /// Where it is.
+    /// The location of the stream.
     pub location: String,
     /// Elements per unit of workload.
     pub rate: f64,
-    /// Elements each second, at the predicted throughput.
+    /// Elements per second at the predicted throughput.
     pub per_s: Option<f64>,
-    /// Bytes of one element when encoded.
+    /// The encoded size of one element.
     pub bytes: f64,
-    /// Who says the rate.
+    /// The origin of the rate.
     pub says: RateSource,
 }
 
 impl Cost {
-    /// The costs of one program, under a name.
+    /// Builds the report for `costed`, with `of` as its subject.
     pub fn of(of: &'static str, costed: &CostedProgram<'_>) -> Cost {
         let estimate = costed.estimate;
         let throughput_per_s = Some(estimate.throughput_per_s).filter(|per_s| per_s.is_finite());

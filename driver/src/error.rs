@@ -1,63 +1,63 @@
-//! Why there is no plan.
+//! Planning errors.
 
 use suki_ir::Span;
 use suki_optimizer::Failure;
 use suki_verification::Refusal;
 
-/// Why there is no plan.
+/// The reason why planning failed.
 #[derive(Debug, thiserror::Error)]
 pub enum PlanError {
-    /// A location is bound to a region that the target does not have.
+    /// A location requires a region that the target does not define.
     #[error("`{location}`: target `{target}` has no region `{region}`")]
     UnknownRegion {
-        /// The location.
+        /// The name of the location.
         location: String,
-        /// Where the program declares it.
+        /// The position of its declaration.
         span: Span,
-        /// The region that it names.
+        /// The requested region.
         region: String,
-        /// The target.
+        /// The name of the target.
         target: String,
-        /// The regions of the target.
+        /// The regions that the target defines.
         known: Vec<String>,
     },
-    /// The goal limits the price, and the target does not state one.
+    /// The goal has a price limit, but the target defines no prices.
     #[error("target `{target}` states no price")]
     NoPrice {
-        /// The target.
+        /// The name of the target.
         target: String,
     },
-    /// The goal lets a location share its processes that the program does not have.
+    /// The goal colocates a location that the program does not have.
     #[error("no process or cluster is called `{name}`")]
     UnknownLocation {
-        /// The name.
+        /// The unknown name.
         name: String,
-        /// Processes and clusters of the program.
+        /// The processes and clusters of the program.
         known: Vec<String>,
     },
-    /// The goal lets two locations share their processes that the program keeps apart.
+    /// The goal colocates two locations that the program separates.
     #[error("the program keeps `{one}` and `{other}` apart with `separate`")]
     Separated {
-        /// One of them.
+        /// The first location.
         one: String,
-        /// The other.
+        /// The second location.
         other: String,
     },
-    /// The search found none.
+    /// The search found no plan.
     #[error(transparent)]
     NotFound(#[from] Failure),
-    /// The checker accepts no plan, not even the program as it is written: a defect of suki-opt.
+    /// The checker rejected every candidate, including the unchanged program. This is a bug in suki-opt.
     #[error("no plan is proved, which is a defect of suki-opt")]
     Refused(Vec<Refusal>),
 }
 
-/// A stream or an operator that a profile measures and the program does not have.
+/// A profile entry for a stream or operator that the program does not have.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnknownMeasurement {
-    /// The stream that the profile names.
+    /// The stream that the entry names.
     pub stream: String,
-    /// The operator in it; none when the stream itself is unknown.
+    /// The unknown operator, or `None` if the stream itself is unknown.
     pub operator: Option<String>,
-    /// The streams, or the operators of this stream, that the program has.
+    /// The valid names: the program's streams, or the operators of this stream.
     pub known: Vec<String>,
 }

@@ -1,4 +1,4 @@
-//! Why a plan is as it is: the rule behind each operator's place, what costs most, and what would allow more.
+//! Explanations of a plan: the rule behind each placement, the main cost, and changes that would raise throughput.
 
 pub use crate::unreadable::{Unreadable, unreadable};
 use crate::{CheckedPlan, CostedProgram, Options, parallel};
@@ -23,37 +23,38 @@ const STATEMENTS_MAX: usize = 12;
 /// Operators of a program beyond which [`next_step`] tries nothing.
 const BUDGET_OPERATORS_MAX: usize = 200;
 
-/// Where one operator of a plan is, and why.
+/// The placement of one operator in a plan, and the rule behind it.
 #[derive(Clone, Debug, Serialize)]
 pub struct Placed {
     /// The operator: `map(|x| ..)`.
     pub operator: String,
-    /// The statement that it belongs to.
+    /// The statement that contains the operator.
     pub statement: String,
-    /// Its location in the program; none for what only the plan has.
+    /// Its location in the source, or `None` if the plan added the operator.
     pub was_at: Option<String>,
     /// Its location in the plan.
     pub at: String,
-    /// The rule that allows it.
+    /// The rule that justifies the placement.
     pub rule: String,
-    /// CPU per unit of workload over all instances.
+    /// Its CPU time per unit of workload, summed over all instances.
     pub cpu_ns: f64,
 }
 
-/// A word that is neither a location nor a stream of a plan.
+/// The error for a name that is neither a location nor a stream of the plan.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("no location or stream of the plan is called `{name}`")]
 pub struct UnknownPlace {
-    /// The word.
+    /// The unknown name.
     pub name: String,
-    /// Locations and streams that the plan has.
+    /// The locations and streams of the plan.
     pub known: Vec<String>,
 }
 
-/// Where the operators of a plan are: all of them, or those of `place`, a location or a stream.
+/// Returns the placement of the operators in `place`, which names a location or a stream, or of all operators if it is
+/// `None`.
 ///
 /// # Errors
-/// When the plan has no such place.
+/// Fails if the plan has no such location or stream.
 pub fn placed(plan: &CheckedPlan, place: Option<&str>) -> Result<Vec<Placed>, UnknownPlace> {
     let (costed, source) = (CostedProgram::plan(plan), CostedProgram::source(plan));
     let (picture, source_picture) = (costed.picture(), source.picture());
@@ -103,20 +104,22 @@ fn operators_at(plan: &Program, picture: &Picture, place: Option<&str>) -> Resul
     Err(UnknownPlace { name: word.to_string(), known: locations.chain(streams).collect() })
 }
 
-/// The operator that needs most of the CPU where the plan is bound.
+/// The operator that uses the most CPU time at the bottleneck.
 #[derive(Clone, Debug, Serialize)]
 pub struct Costliest {
     /// The operator: `map(|x| ..)`.
     pub operator: String,
-    /// The statement that it belongs to.
+    /// The statement that contains the operator.
     pub statement: String,
-    /// Its share of the location's CPU, 0 to 1.
+    /// Its share of the location's CPU time, from 0 to 1.
     pub share: f64,
-    /// The rule that put it there.
+    /// The rule that justifies its placement.
     pub rule: String,
 }
 
-/// The costliest work at the bottleneck of a plan, which `costed` is of; none where nothing costs anything.
+/// Returns the most expensive operator at the bottleneck, or `None` if no operator has a cost.
+///
+/// `costed` must be [`CostedProgram::plan`] of the same plan.
 pub fn costliest(plan: &CheckedPlan, costed: &CostedProgram<'_>) -> Option<Costliest> {
     let binds = |at: LocationId| role_includes(&plan.after().bottleneck, &costed.program.location(at).name);
     let cost_ns = |id: &OperatorId| {
@@ -136,15 +139,18 @@ pub fn costliest(plan: &CheckedPlan, costed: &CostedProgram<'_>) -> Option<Costl
     })
 }
 
-/// What the program, the goal or the budget could allow, best first: each change by itself, and those together that only
-/// bring something together.
+/// Returns changes to the program, goal or machine budget that would raise throughput, best first.
+///
+/// Each change is tried alone. Declarations that help only in combination are returned as one change.
 pub fn changes_that_gain(plan: &CheckedPlan) -> Vec<Alternative> {
     let mut found = gains(plan, changes(plan.source(), plan.goal(), plan.outcome().machines_max));
     add(&mut found, statements_that_gain(plan));
     found
 }
 
-/// What the conditions of the rules hold back, best first. Nobody can lift them: each names what is in the way.
+/// Returns the side conditions of rules that limit throughput, best first.
+///
+/// A condition cannot be disabled, but it shows which part of the program prevents a better plan.
 pub fn conditions_that_bind(plan: &CheckedPlan) -> Vec<Alternative> {
     gains(plan, laws().into_iter().filter(names_something).collect())
 }
@@ -155,8 +161,10 @@ fn names_something(change: &Change) -> bool {
     !matches!(change, Change::Without { condition: Condition::StateInFamily })
 }
 
-/// What a longer search finds without any change: it takes seconds, so it is asked for only where all that is `known` gains
-/// little, which might be luck of the search. What it finds itself is no merit of a change, and is taken out of `known`.
+/// Runs a longer search without any change, and returns its gain if it finds a better plan.
+///
+/// A small gain in `known` may be noise of the heuristic search. The longer search takes seconds, so it runs only if there
+/// is such a gain. Entries that do not beat its result are removed from `known`.
 pub fn longer_search(plan: &CheckedPlan, known: [&mut Vec<Alternative>; 2]) -> Option<Alternative> {
     let is_small = |found: &&Alternative| found.gain < GAIN_BY_LUCK_MAX;
     let is_proved = plan.outcome().extraction.stop == Stop::Optimal || plan.goal().prove;
@@ -170,7 +178,7 @@ pub fn longer_search(plan: &CheckedPlan, known: [&mut Vec<Alternative>; 2]) -> O
     Some(longer)
 }
 
-/// Alternatives by what they gain.
+/// Sorts alternatives by decreasing gain.
 pub fn best_first(found: impl IntoIterator<Item = Alternative>) -> Vec<Alternative> {
     let mut found: Vec<Alternative> = found.into_iter().collect();
     found.sort_by(|a, b| b.gain.total_cmp(&a.gain));
@@ -187,8 +195,9 @@ fn add(found: &mut Vec<Alternative>, more: Option<Alternative>) {
     }
 }
 
-/// The fewest of all that the author could state which bring as much as all of it; none where nothing she could state brings
-/// anything.
+/// Returns a minimal set of declarations, such as facts, that gains as much as all possible ones together.
+///
+/// Returns `None` if they gain nothing or are too many to try.
 pub fn statements_that_gain(plan: &CheckedPlan) -> Option<Alternative> {
     let mut changes = statements(plan.source());
     // Many streams have many orders, and each is planned without.
@@ -219,9 +228,10 @@ pub fn statements_that_gain(plan: &CheckedPlan) -> Option<Alternative> {
     Some(best)
 }
 
-/// The change that would bring most. Tried are: the budget, when the plan has used it up; what the author could state of
-/// streams, as few of it as bring most; the conditions of the rules that put the most work where the plan is bound; and last,
-/// one write per turn.
+/// Returns the most promising single change, or `None` if none helps or the program is too large.
+///
+/// It tries a larger machine budget, if the current one is used up, and declarations about streams. If neither helps, it
+/// tries the side conditions at the bottleneck, and finally one write per turn.
 pub fn next_step(plan: &CheckedPlan) -> Option<Alternative> {
     let operators = plan.source().operators.len();
     if operators > BUDGET_OPERATORS_MAX {
@@ -277,7 +287,7 @@ fn gains(plan: &CheckedPlan, changes: Vec<Change>) -> Vec<Alternative> {
     best_first(tried.into_iter().flatten().filter(|found| found.gain >= GAIN_MIN))
 }
 
-/// The best plan with a machine less; none where the program needs all of them as it is written.
+/// Returns the best plan with one machine fewer, or `None` if the program as written already needs all of them.
 pub fn runner_up(plan: &CheckedPlan) -> Option<CheckedPlan> {
     let fewer = u32::try_from(plan.after().machines.saturating_sub(1)).ok()?;
     let is_possible = u64::from(fewer) >= plan.before().machines;

@@ -1,4 +1,4 @@
-//! Plans of which none is better than another in throughput, latency and machines at once.
+//! The Pareto front of plans over throughput, latency and number of machines.
 
 use crate::{CheckedPlan, PlanError, Request, parallel};
 use serde::Serialize;
@@ -10,39 +10,40 @@ const FEW_OPERATORS_MAX: usize = 120;
 /// Budgets of [`few_budgets`].
 const FEW_BUDGETS_MAX: u32 = 6;
 
-/// One plan, whose certificate has been checked.
+/// A checked plan, or the program as written, with its predicted performance.
 #[derive(Clone, Debug, Serialize)]
 pub struct Point {
-    /// Instances.
+    /// The number of instances.
     pub machines: u64,
-    /// Units of workload per second; null: nothing costs anything.
+    /// The throughput in units of workload per second, or `None` if it is unbounded.
     pub throughput_per_s: Option<f64>,
-    /// Median from request to answer at low load.
+    /// The median request latency at low load.
     pub latency_ns_p50: f64,
-    /// US dollars for an hour; null where the target states no price.
+    /// The price in US dollars per hour, or `None` if the target defines no prices.
     pub price_per_hour: Option<f64>,
-    /// The location that binds.
+    /// The location that limits throughput.
     pub bottleneck: String,
-    /// No plan of the e-graph with so many machines does more; null for the program as written.
+    /// An upper bound on the throughput of any plan in the e-graph with this machine budget. `None` for the program as
+    /// written.
     pub bound_throughput_per_s: Option<f64>,
-    /// Whether it keeps to all that was asked for.
+    /// Whether the plan meets all requested limits.
     pub meets: bool,
-    /// Whether it is the one to take.
+    /// Whether this plan is the recommended one.
     pub chosen: bool,
-    /// The plan as a program.
+    /// The plan as program text.
     #[serde(skip)]
     pub text: String,
-    /// What proves that it means the same; none for the program as written.
+    /// The certificate of the plan. `None` for the program as written.
     #[serde(skip)]
     pub certificate: Option<Certificate>,
 }
 
-/// All budgets below that of `most`.
+/// Returns every machine budget from the size of the program as written up to, but excluding, the budget of `most`.
 pub fn budgets(most: &CheckedPlan) -> Vec<u32> {
     (most.before().machines as u32..most.outcome().machines_max).collect()
 }
 
-/// Some budgets below the machines of `most`, at even distances; none for large programs.
+/// Returns a few evenly spaced budgets below the size of `most`. The result is empty for large programs.
 pub fn few_budgets(most: &CheckedPlan) -> Vec<u32> {
     if most.source().operators.len() > FEW_OPERATORS_MAX {
         return Vec::new();
@@ -52,10 +53,10 @@ pub fn few_budgets(most: &CheckedPlan) -> Vec<u32> {
     all.step_by(step as usize).collect()
 }
 
-/// The program as written, a plan for each of `budgets`, and `most`.
+/// Returns the program as written, a plan for each of `budgets`, and `most`.
 ///
 /// # Errors
-/// When there is no plan for one of the budgets.
+/// Fails if planning fails for one of the budgets.
 pub fn plans(most: &CheckedPlan, budgets: &[u32]) -> Result<Vec<Point>, PlanError> {
     let request = most.request();
     let mut points = vec![point(most.before(), None, request.program().to_string())];
@@ -65,10 +66,10 @@ pub fn plans(most: &CheckedPlan, budgets: &[u32]) -> Result<Vec<Point>, PlanErro
     Ok(points)
 }
 
-/// Plans with `machines` that answer sooner than `slowest` and do less, as long as no other of `points` beats them.
+/// Returns plans for `machines` with successively lower latency than `slowest`. It stops after the first dominated one.
 ///
 /// # Errors
-/// When planning fails for another reason than the latency.
+/// Fails if planning fails for a reason other than the latency limit.
 pub fn sooner(request: &Request, points: &[Point], machines: u32, slowest: &Point) -> Result<Vec<Point>, PlanError> {
     let mut found: Vec<Point> = Vec::new();
     let mut latency_ns = slowest.latency_ns_p50;
@@ -84,7 +85,7 @@ pub fn sooner(request: &Request, points: &[Point], machines: u32, slowest: &Poin
     Ok(found)
 }
 
-/// Those that no other beats, by machines.
+/// Returns the points that no other point dominates, sorted by number of machines.
 pub fn front(mut points: Vec<Point>) -> Vec<Point> {
     let kept = (0..points.len()).map(|at| {
         let beats =
@@ -121,7 +122,7 @@ fn finite(value: f64) -> Option<f64> {
 }
 
 impl Point {
-    /// The point of a plan.
+    /// Summarizes a plan as a point.
     pub fn of(plan: &CheckedPlan) -> Self {
         let bound_per_s = finite(plan.outcome().extraction.bound_throughput_per_s);
         Point {
@@ -130,12 +131,12 @@ impl Point {
         }
     }
 
-    /// Units of workload per second; infinite where nothing costs anything.
+    /// Returns the throughput in units of workload per second, which is infinite if nothing limits it.
     pub fn per_s(&self) -> f64 {
         self.throughput_per_s.unwrap_or(f64::INFINITY)
     }
 
-    /// Whether it is nowhere worse than `other`.
+    /// Returns whether this point is at least as good as `other` in throughput, latency and machines.
     pub fn beats(&self, other: &Point) -> bool {
         let no_slower = self.per_s() >= other.per_s() && self.latency_ns_p50 <= other.latency_ns_p50;
         no_slower && self.machines <= other.machines

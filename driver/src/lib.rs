@@ -1,9 +1,8 @@
-//! suki-opt as a library: from a program to a plan whose certificate has been checked.
+//! The optimizer of suki-opt as a library: it turns a program into a plan with a checked certificate.
 //!
-//! **In this room**: a request for a plan ([`Request`], [`Options`]), the plan ([`CheckedPlan`]), and what is told of it:
-//! costs ([`CostedProgram`]), reasons and alternatives ([`explain`]), plans for other budgets ([`mod@front`]),
-//! and its [`machines`].
-//! **Not in this room**: files, terminals, flags, processes.
+//! **In this room**: the input ([`Request`], [`Options`]), the result ([`CheckedPlan`]), and analyses of a plan: its costs
+//! ([`CostedProgram`]), explanations and alternatives ([`explain`]), the Pareto front ([`mod@front`]) and its [`machines`].
+//! **Not in this room**: file I/O, terminal output, flags and processes.
 //!
 #![doc = include_str!("../../book/src/library.md")]
 
@@ -32,5 +31,5 @@ pub use suki_optimizer as optimizer;
 pub use suki_rewrites as rewrites;
 pub use suki_verification as verification;
 
-/// Stack of the threads that plan. Programs may nest as deep as the language allows.
+/// The stack size for threads that plan. It suffices for the deepest nesting that the language allows.
 pub const STACK_BYTES: usize = 64 << 20;

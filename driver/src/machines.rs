@@ -1,4 +1,4 @@
-//! A program by its kinds of machines: how many there are, how busy they are, and what they send one another.
+//! A machine-level view of a program: the count and load of each kind of machine, and the messages between them.
 
 use crate::CostedProgram;
 use std::collections::BTreeSet;
@@ -6,41 +6,42 @@ use suki_cost_model::role_includes;
 use suki_ir::view::Edge;
 use suki_ir::{LocationKind, OperatorId, Program};
 
-/// Kinds of machines, and the messages between them.
+/// The kinds of machines in a program, and the messages between them.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Machines {
-    /// Clients first, then as the program has them.
+    /// The kinds of machines: clients first, then in program order.
     pub kinds: Vec<MachineKind>,
-    /// For each two kinds that speak to one another, and each direction.
+    /// One entry for each direction in which two kinds communicate.
     pub messages: Vec<Messages>,
 }
 
-/// Machines that do the same work.
+/// A group of machines that run the same operators.
 #[derive(Clone, Debug, PartialEq)]
 pub struct MachineKind {
-    /// The location; with `+` between the names of those that share their processes.
+    /// The name of the location. Locations that share processes are joined with `+`.
     pub name: String,
-    /// How many there are; none for clients, who are outside.
+    /// The number of machines, or `None` for external clients.
     pub count: Option<u64>,
-    /// The busiest one's load over that of the busiest of all, 0 to 1.
+    /// The load of the busiest of these machines relative to the bottleneck, from 0 to 1.
     pub load: f64,
-    /// The location that they help; none for those that the program has itself.
+    /// For helpers, the location that they belong to. `None` for the locations of the source.
     pub helps: Option<String>,
 }
 
-/// Messages from one kind of machines to another, or among machines of one kind.
+/// The messages from one kind of machine to another, or within one kind.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Messages {
-    /// Index of the kind that sends.
+    /// The index of the sending kind.
     pub from: usize,
-    /// Index of the kind that receives.
+    /// The index of the receiving kind.
     pub to: usize,
-    /// How many there are for each request.
+    /// The number of messages per request.
     pub per_request: f64,
 }
 
 impl Machines {
-    /// The same without messages below `per_request_min`, except where a kind would be left without any.
+    /// Removes the entries with fewer than `per_request_min` messages per request, unless that would disconnect a kind
+    /// entirely.
     pub fn without_rare(mut self, per_request_min: f64) -> Self {
         let is_among = |known: &Messages| known.from == known.to;
         let often: Vec<Messages> =
@@ -53,7 +54,7 @@ impl Machines {
         self
     }
 
-    /// The machines of a program.
+    /// Builds the machine-level view of a program.
     pub fn of(costed: &CostedProgram<'_>) -> Self {
         let picture = costed.picture();
         let program = costed.program;

@@ -1,24 +1,25 @@
-//! What a plan is made for.
+//! Planning options.
 
 use std::time::Duration;
 use suki_cost_model::{Flush, Profile, Target};
 use suki_optimizer::Goal;
 
-/// What a plan is made for.
+/// The target, measurements and goal for planning.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Machines and network.
+    /// The machines and network to plan for.
     pub target: Target,
-    /// What was measured; empty: rates and costs are those that the program states, or assumed.
+    /// Measured rates and costs. If it is empty, the planner uses the program's declarations and default assumptions.
     pub profile: Profile,
-    /// What is asked of the plan.
+    /// The objective and the limits that the plan must meet.
     pub goal: Goal,
-    /// When the search ends; none: after a fixed amount of work, so that the plan is the same on every machine.
+    /// A time limit for the search. With `None`, the search does a fixed amount of work and finds the same plan on every
+    /// machine.
     pub time_limit: Option<Duration>,
 }
 
 impl Default for Options {
-    /// The most throughput on at most 20 machines of `emulated-cluster`, with one write per turn.
+    /// Maximizes throughput on at most 20 machines of `emulated-cluster`, with one write per turn.
     fn default() -> Self {
         let target = Target::shipped("emulated-cluster").expect("it is built in");
         let goal = Goal { flush: Flush::Turn, ..Goal::default() };
@@ -27,7 +28,7 @@ impl Default for Options {
 }
 
 impl Options {
-    /// The same with at most so many machines, all instances together.
+    /// Limits the plan to `machines_max` machines in total.
     pub fn within(mut self, machines_max: u32) -> Self {
         self.goal.machines_max = Some(machines_max);
         self

@@ -1,4 +1,4 @@
-//! A plan whose certificate holds.
+//! Plans with a checked certificate.
 
 use crate::{Options, PlanError, Request};
 use suki_cost_model::Estimate;
@@ -7,16 +7,15 @@ use suki_optimizer::{Goal, Outcome, RefusedCandidate};
 use suki_rewrites::Certificate;
 use suki_verification::Checked;
 
-/// The best plan that is found for a program without errors.
+/// Optimizes a program, and returns the best plan found. The program must be free of errors.
 ///
 /// # Errors
-/// When no plan keeps to the goal, or the options speak of what is not there.
+/// Fails if no plan meets the goal, or if the options refer to a location, region or price that does not exist.
 pub fn plan(program: &Program, options: &Options) -> Result<CheckedPlan, PlanError> {
     Request::new(program, options)?.plan()
 }
 
-/// A plan that means what its source means: the independent checker has accepted its certificate. Only planning makes
-/// one.
+/// A plan whose certificate the independent checker has accepted. Only planning can create one.
 pub struct CheckedPlan {
     request: Request,
     goal: Goal,
@@ -36,17 +35,17 @@ impl CheckedPlan {
         Self { request, goal, outcome, checked, refused }
     }
 
-    /// The plan, as a program with helpers.
+    /// Returns the plan, which is a program with helpers.
     pub fn program(&self) -> &Program {
         &self.outcome.plan
     }
 
-    /// The program that was planned, without placement.
+    /// Returns the source program, without any placement.
     pub fn source(&self) -> &Program {
         self.request.program()
     }
 
-    /// Why both mean the same.
+    /// Returns the certificate, which shows that the plan may replace its source.
     pub fn certificate(&self) -> &Certificate {
         &self.outcome.certificate
     }
@@ -58,53 +57,53 @@ impl CheckedPlan {
         suki_verification::equated(self.source(), self.program(), self.certificate(), permissions).unwrap_or_default()
     }
 
-    /// The certificate as JSON, as `suki-opt verify` reads it.
+    /// Returns the certificate as JSON, in the format that `suki-opt verify` reads.
     pub fn certificate_json(&self) -> String {
         // Its maps have string keys and its numbers are finite, so writing it cannot fail.
         serde_json::to_string(self.certificate()).expect("certificates have a JSON form")
     }
 
-    /// What the program does as it is written, as predicted.
+    /// Returns the predicted performance of the source.
     pub fn before(&self) -> &Estimate {
         &self.outcome.before
     }
 
-    /// What the plan does, as predicted.
+    /// Returns the predicted performance of the plan.
     pub fn after(&self) -> &Estimate {
         &self.outcome.after
     }
 
-    /// Predicted throughput of the plan over that of the source.
+    /// Returns the predicted throughput of the plan divided by that of the source.
     pub fn gain(&self) -> f64 {
         self.after().throughput_per_s / self.before().throughput_per_s
     }
 
-    /// What was asked of it.
+    /// Returns the goal for which this plan was optimized.
     pub fn goal(&self) -> &Goal {
         &self.goal
     }
 
-    /// What it was made for.
+    /// Returns the options of the request.
     pub fn options(&self) -> &Options {
         self.request.options()
     }
 
-    /// The request that it answers.
+    /// Returns the request that produced this plan.
     pub fn request(&self) -> &Request {
         &self.request
     }
 
-    /// How it was found: rules, e-graph, bounds, assumptions.
+    /// Returns details of the search: rules used, e-graph size, bounds and assumptions.
     pub fn outcome(&self) -> &Outcome {
         &self.outcome
     }
 
-    /// What the checker has checked.
+    /// Returns a summary of the certificate check.
     pub fn checked(&self) -> Checked {
         self.checked
     }
 
-    /// Plans that promised more and whose certificates were refused, best first: a defect of suki-opt each.
+    /// Returns better candidates that the checker rejected, best first. Each one indicates a bug in suki-opt.
     pub fn refused(&self) -> &[RefusedCandidate] {
         &self.refused
     }

@@ -1,4 +1,4 @@
-//! Where locations stand that the program leaves open: the nearest region, then the cheapest.
+//! Region selection for locations that specify none: lowest latency first, then lowest price.
 
 use crate::Options;
 use serde::Serialize;
@@ -13,26 +13,26 @@ const PAIRS_MAX: usize = 500;
 /// Differences that are none.
 const SAME: f64 = 1e-9;
 
-/// Where the optimizer puts a location that names no region.
+/// The region that the optimizer chose for a location that specifies none.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct ChosenRegion {
-    /// The location.
+    /// The name of the location.
     pub location: String,
-    /// Its region.
+    /// The chosen region.
     #[serde(flatten)]
     pub choice: RegionChoice,
-    /// The best of the others; none where there is no other.
+    /// The best other region, if there is one.
     pub instead: Option<RegionChoice>,
 }
 
-/// A region, and what the program does with a location there, before it is rewritten.
+/// A candidate region for a location, with the predictions for the program before optimization.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct RegionChoice {
-    /// The region.
+    /// The name of the region.
     pub region: String,
-    /// Median from request to answer at low load.
+    /// The median request latency at low load.
     pub latency_ns_p50: f64,
-    /// US dollars for an hour of all machines; none where the target states no price.
+    /// The price of all machines in US dollars per hour, or `None` if the target defines no prices.
     pub price_per_hour: Option<f64>,
 }
 

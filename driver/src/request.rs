@@ -1,4 +1,4 @@
-//! A program, and what a plan for it has to be.
+//! Planning requests.
 
 use crate::{CheckedPlan, ChosenRegion, Options, PlanError, UnknownMeasurement, regions};
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use suki_verification::{Permissions, Refusal, Side, Site, slice_checked};
 /// What counts as answering sooner: latency over that of another plan.
 const SOONER: f64 = 0.995;
 
-/// A program, and what a plan for it has to be; ready to be planned, also for several goals.
+/// A program with validated planning options. It can be planned repeatedly, for different goals.
 #[derive(Clone, Debug)]
 pub struct Request {
     program: Arc<Program>,
@@ -22,10 +22,10 @@ pub struct Request {
 }
 
 impl Request {
-    /// Takes a program without errors. If it is a plan, its placement is put aside.
+    /// Prepares a program for planning. It must be free of errors. If it is already a plan, its placement is discarded.
     ///
     /// # Errors
-    /// When the options speak of locations, regions or prices that are not there.
+    /// Fails if a location, region or price that the options need does not exist, or if they colocate separated locations.
     pub fn new(program: &Program, options: &Options) -> Result<Self, PlanError> {
         let mut options = options.clone();
         let replanned = program.is_placed();
@@ -48,7 +48,7 @@ impl Request {
         Ok(Self { program: program.into(), options: options.into(), permissions, replanned, regions })
     }
 
-    /// Where the locations stand that name no region; none where the target has no regions.
+    /// Returns the regions chosen for locations that specify none. The result is empty if the target has no regions.
     pub fn regions(&self) -> &[ChosenRegion] {
         &self.regions
     }
@@ -57,60 +57,60 @@ impl Request {
         &self.permissions
     }
 
-    /// The program, without the placement that it may have had, and with the [regions](Self::regions) that were chosen.
+    /// Returns the program without its earlier placement, and with the chosen [regions](Self::regions).
     pub fn program(&self) -> &Program {
         &self.program
     }
 
-    /// What the plan is made for.
+    /// Returns the planning options.
     pub fn options(&self) -> &Options {
         &self.options
     }
 
-    /// Whether the program was a plan, whose placement is put aside.
+    /// Returns whether the input was already a plan, whose placement was discarded.
     pub fn is_replanned(&self) -> bool {
         self.replanned
     }
 
-    /// The same program with other options for machines and goal.
+    /// Modifies the options in place. They are not validated again.
     pub fn change(&mut self, change: impl FnOnce(&mut Options)) {
         change(Arc::make_mut(&mut self.options));
     }
 
-    /// What the profile measures and the program does not have.
+    /// Returns the profile entries that match nothing in the program.
     pub fn unknown_measurements(&self) -> Vec<UnknownMeasurement> {
         unknown_measurements(&self.program, &self.options.profile)
     }
 
-    /// The best plan that is found.
+    /// Returns the best plan found.
     ///
     /// # Errors
-    /// When none keeps to the goal.
+    /// Fails if no plan meets the goal.
     pub fn plan(&self) -> Result<CheckedPlan, PlanError> {
         self.plan_for(&self.options.goal)
     }
 
-    /// The same with another budget.
+    /// Returns the best plan found for a different machine budget.
     ///
     /// # Errors
-    /// When none keeps to the goal.
+    /// Fails if no plan meets the goal.
     pub fn plan_within(&self, machines_max: Option<u32>) -> Result<CheckedPlan, PlanError> {
         self.plan_for(&Goal { machines_max, ..self.options.goal.clone() })
     }
 
-    /// The best plan that answers sooner than after `latency_ns`; none when there is none.
+    /// Returns the best plan with a latency below `latency_ns`, or `None` if no plan meets the limits.
     ///
     /// # Errors
-    /// For all other reasons.
+    /// Fails if planning fails for any other reason.
     pub fn plan_below(&self, machines_max: u32, latency_ns: f64) -> Result<Option<CheckedPlan>, PlanError> {
         let latency_ns_max = Some(latency_ns * SOONER);
         self.plan_if_any(&Goal { machines_max: Some(machines_max), latency_ns_max, ..self.options.goal.clone() })
     }
 
-    /// The best plan for another goal; none when none keeps to its limits.
+    /// Returns the best plan for `goal`, or `None` if no plan meets its limits.
     ///
     /// # Errors
-    /// For all other reasons.
+    /// Fails if planning fails for any other reason.
     pub fn plan_if_any(&self, goal: &Goal) -> Result<Option<CheckedPlan>, PlanError> {
         match self.plan_for(goal) {
             Err(PlanError::NotFound(Failure::Unmet(_))) => Ok(None),
@@ -219,10 +219,10 @@ fn known_regions(program: &Program, target: &Target) -> Result<(), PlanError> {
     })
 }
 
-/// Refuses a limit to a price that the target does not state.
+/// Checks that the target defines prices if there is a price limit.
 ///
 /// # Errors
-/// When there is a limit, and no price.
+/// Returns [`PlanError::NoPrice`] if it does not.
 pub fn known_price(price_per_hour_max: Option<f64>, target: &Target) -> Result<(), PlanError> {
     match (price_per_hour_max, target.machine.price_per_hour) {
         (Some(_), None) => Err(PlanError::NoPrice { target: target.name.clone() }),
@@ -230,11 +230,10 @@ pub fn known_price(price_per_hour_max: Option<f64>, target: &Target) -> Result<(
     }
 }
 
-/// What the checker may take as allowed though the program does not say so: groups of locations, by name, that may
-/// share their processes.
+/// Resolves groups of location names to the colocations that the checker may accept beyond those that the program declares.
 ///
 /// # Errors
-/// When the program does not have these locations, or keeps them apart.
+/// Fails if a location does not exist, or if the program separates two locations of a group.
 pub fn permissions(program: &Program, colocate: &[Vec<String>]) -> Result<Permissions, PlanError> {
     let groups = colocate.iter().map(|names| mergeable(program, names));
     Ok(Permissions { colocate: groups.collect::<Result<_, PlanError>>()? })

@@ -1,4 +1,4 @@
-//! What elements and states are.
+//! Trait bounds for stream elements, keys and operator state.
 
 use crate::native::Ref;
 use serde::{Serialize, de::DeserializeOwned};
@@ -6,7 +6,9 @@ use std::fmt::Debug;
 use std::hash::Hash;
 use std::ops::{Add, Div, Mul, Rem, Sub};
 
-/// What streams carry. A plan may put a network between any two operators, so every element can travel.
+/// A type that a stream can carry.
+///
+/// Every element must be serializable, because a plan may put a network channel between any two operators.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot travel between machines",
     label = "a stream would carry `{Self}`",
@@ -36,7 +38,7 @@ macro_rules! transparent {
     };
 }
 
-/// What elements are found by.
+/// A type that can key, join or deduplicate elements.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot be a key",
     label = "no key",
@@ -46,7 +48,7 @@ pub trait Key: Data + Eq + Hash {}
 #[diagnostic::do_not_recommend]
 impl<T: Data + Eq + Hash> Key for T {}
 
-/// What an operator remembers from one element to the next.
+/// A type that an operator can use as its state. It must be serializable so that durable processes can snapshot it.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot be kept on disk",
     label = "the state of an operator",
@@ -57,14 +59,14 @@ pub trait State: Serialize + DeserializeOwned + 'static {}
 impl<T: Serialize + DeserializeOwned + 'static> State for T {}
 
 impl<T: Clone> Ref<T> {
-    /// The value itself, as with `&T`.
+    /// Clones the referenced value, as `clone` on a `&T` does.
     #[allow(clippy::should_implement_trait, reason = "it is there, too, and shares the value")]
     pub fn clone(&self) -> T {
         T::clone(self)
     }
 }
 
-/// A reference to a number is added like `&u64`.
+/// Implements arithmetic for a [`Ref`] to a number, as for `&u64`.
 macro_rules! arithmetic {
     ($($trait:ident $method:ident),* for $types:tt) => { $(arithmetic!(@ $trait $method $types);)* };
     (@ $trait:ident $method:ident ($($ty:ty)*)) => { $(

@@ -1,10 +1,10 @@
-//! Distributed programs as Rust functions: what the optimizer reads of them, and what runs.
+//! Write a distributed program as a Rust function, which `suki-opt` optimizes and this crate runs.
 //!
 #![doc = include_str!("../../book/src/rust.md")]
 //!
-//! **In this room**: streams and their places, the text of closures, the way to a [`suki_ir::Program`], and `native`, the
-//! compiled operators.
-//! **Not in this room**: planning, which `suki-opt` does, and sockets, which are the runtime's.
+//! **In this room**: the stream API, the library [`protocols`], the translation to a [`suki_ir::Program`], and the compiled
+//! operators ([`native`]).
+//! **Not in this room**: planning (`suki-opt`) and networking (`suki-runtime`).
 
 // The protocols are flows.
 extern crate self as suki;
@@ -50,7 +50,7 @@ pub use serde;
 #[doc(hidden)]
 pub use suki_runtime::wire::form;
 
-/// What a module that builds programs needs.
+/// The types and traits that most programs need.
 pub mod prelude {
     pub use crate::lattice::{Lattice, Lww, MapUnion, Max, Min, Pair, SetUnion};
     pub use crate::{ClientId, Data, Keyed, MemberId, Optional, Ref, Singleton, Stream, View, later, self_id};

@@ -1,4 +1,4 @@
-//! Where streams are, as types.
+//! Locations and ticks as marker types.
 
 use crate::lower::{self, Signature};
 use crate::stream::{self, Optional, Source, SourceConnector, Stream};
@@ -7,50 +7,52 @@ use std::time::Duration;
 use suki_ir::{AffinityKind, LocationKind, Op};
 use suki_runtime::{ClientId, MemberId, Sender};
 
-/// Where a stream is: a location, or a tick of one. The type has one value, which flows get as a parameter.
+/// The place of a stream: a location, or a tick of a location.
+///
+/// A place is a unit struct, and a flow receives its value as a parameter.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is no place",
     label = "neither a location nor a tick",
     note = "declare it: `#[suki::process] struct Leader;`, `#[suki::cluster(3)] struct Members;` or `#[suki::external] struct Clients;`"
 )]
 pub trait Place: Copy + 'static {
-    /// The location.
+    /// The location itself, or the location that the tick belongs to.
     type At: Location;
-    /// The tick's name, if it is one.
+    /// The name of the tick, or `None` for a location.
     const TICK: Option<&'static str>;
-    /// The only value.
+    /// Returns the only value of the type.
     #[doc(hidden)]
     fn given() -> Self;
 }
 
-/// A location of a program.
+/// A process, a cluster or a group of external clients.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is no location",
     label = "a location is due here",
     note = "a stream leaves a tick by `.all_ticks()`"
 )]
 pub trait Location: Place<At = Self> {
-    /// Process, cluster or clients.
+    /// The kind of location: [`IsProcess`], [`IsCluster`] or [`IsExternal`].
     type Kind: Kind;
-    /// What its attribute says.
+    /// Returns the settings from the location's attribute.
     #[doc(hidden)]
     fn declaration() -> crate::text::Declaration;
 
-    /// A beat every `period`.
+    /// Creates a timer that emits `()` once per `period`.
     #[track_caller]
     fn interval(self, period: Duration) -> Stream<(), Self> {
         let (at, period_ms) = (lower::location::<Self>(), period.as_millis() as u64);
         lower::operator(Source::caller(), &[], native::interval(), |_| Op::Interval { period_ms, at })
     }
 
-    /// A random number every `period`: the only randomness of a program.
+    /// Emits a random number once per `period`. This is the only source of randomness that a program may use.
     #[track_caller]
     fn random(self, period: Duration) -> Stream<u64, Self> {
         let (at, period_ms) = (lower::location::<Self>(), period.as_millis() as u64);
         lower::operator(Source::caller(), &[], native::random(), |_| Op::Random { period_ms, at })
     }
 
-    /// The elements that `items` makes, once, at the start.
+    /// Emits the elements that `items` returns, once, at startup.
     #[track_caller]
     fn source_iter<I>(self, items: impl Fn() -> I + Send + Sync + 'static) -> Stream<I::Item, Self>
     where
@@ -61,13 +63,13 @@ pub trait Location: Place<At = Self> {
         lower::operator(Source::caller(), &[], native::source_iter(items), op)
     }
 
-    /// The elements of a file, or of what a program writes.
+    /// Emits the elements of a file, or the output of an external program.
     #[track_caller]
     fn read_from<T: Data>(self, source: impl SourceConnector) -> Stream<T, Self> {
         stream::read_from(source, Source::caller())
     }
 
-    /// At the start, what an earlier run of the process has written to the log of this name.
+    /// Emits, at startup, the elements that earlier runs of this process wrote to `log` with [`Stream::persist_to`].
     #[track_caller]
     fn recover<T: Data>(self, log: &str) -> Stream<T, Self> {
         let at = lower::location::<Self>();
@@ -76,26 +78,26 @@ pub trait Location: Place<At = Self> {
     }
 }
 
-/// What sort of location it is, which decides how its elements arrive elsewhere.
+/// The kind of a location, which determines whether its messages arrive with the sender's ID.
 pub trait Kind: 'static {
-    /// An element with its sender, where there are several.
+    /// The type as which a `T` from location `L` arrives.
     type Sent<L: Location, T: Data>: Data;
-    /// `L` where these are clients, else `Others`: finds the clients of a program.
+    /// `L` if this kind is external, and `Others` otherwise. Used to find the client location of a program.
     type ClientsOr<L, Others>;
-    /// Puts the sender to an element.
+    /// Pairs an element with its sender, if this kind of location can have several senders.
     fn sent<L: Location, T: Data>(from: Sender, element: T) -> Self::Sent<L, T>;
-    /// As the optimizer calls it.
+    /// Returns the corresponding kind in the optimizer's representation.
     #[doc(hidden)]
     fn kind(members: Option<(suki_ir::Constant, u32)>) -> LocationKind;
 }
 
-/// One instance: its elements arrive as they are.
+/// The kind of a single process. Its elements arrive unchanged.
 #[derive(Debug)]
 pub enum IsProcess {}
-/// Several members: their elements arrive as `(MemberId, element)`.
+/// The kind of a cluster. Its elements arrive as `(MemberId, element)`.
 #[derive(Debug)]
 pub enum IsCluster {}
-/// Clients: their elements arrive as `(ClientId, element)`.
+/// The kind of external clients. Their elements arrive as `(ClientId, element)`.
 #[derive(Debug)]
 pub enum IsExternal {}
 
@@ -135,7 +137,7 @@ impl Kind for IsExternal {
     }
 }
 
-/// A location with one instance.
+/// A location with one instance, declared with [`#[suki::process]`](macro@crate::process).
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not one process",
     label = "not a `#[suki::process]`",
@@ -143,26 +145,28 @@ impl Kind for IsExternal {
 )]
 pub trait Process: Location<Kind = IsProcess> {}
 
-/// A location with members.
+/// A location with a fixed number of members, declared with [`#[suki::cluster]`](macro@crate::cluster).
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is no cluster",
     label = "not a `#[suki::cluster(..)]`",
     note = "to a process: `.send(..)`"
 )]
 pub trait Cluster: Location<Kind = IsCluster> {
-    /// How many members it has.
+    /// Returns the number of members.
     #[doc(hidden)]
     fn members() -> usize;
 }
 
-/// A tick of a location: a round, in which all that has arrived is looked at together.
+/// A logical clock of a location, declared with [`#[suki::tick]`](macro@crate::tick).
+///
+/// In each round, the operators of the tick process the elements that have arrived as one batch.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is no tick",
     label = "this is possible only in a tick",
     note = "declare one, `#[suki::tick(Leader)] struct Round;`, and enter it by `.batch(round)`"
 )]
 pub trait Tick: Place {
-    /// A value that is there in the first tick only.
+    /// Returns a value that is present only in the first tick.
     #[track_caller]
     fn first_tick(self) -> Optional<(), Self> {
         let tick = lower::tick::<Self>();
@@ -170,37 +174,37 @@ pub trait Tick: Place {
     }
 }
 
-/// Allows that these locations share a machine, member by member.
+/// Allows a plan to run both locations in one process, so that they fail together. Clusters are paired member by member.
 #[track_caller]
 pub fn colocate(one: impl Location, other: impl Location) {
     lower::affinity(AffinityKind::Colocate, Source::caller(), &one, &other);
 }
 
-/// Forbids that these locations share a machine.
+/// Prevents a plan from running both locations in one process.
 #[track_caller]
 pub fn separate(one: impl Location, other: impl Location) {
     lower::affinity(AffinityKind::Separate, Source::caller(), &one, &other);
 }
 
-/// A function whose parameters are places: a whole program.
+/// A complete program: a function whose parameters are places.
 #[diagnostic::on_unimplemented(
     message = "this is no program",
     label = "a program is a function that takes places and returns nothing",
     note = "write `#[suki::flow] fn program(leader: Leader, clients: Clients) {{ .. }}` and pass `program`"
 )]
 pub trait Protocol<Places>: Copy + Send + Sync + 'static {
-    /// The first of its places that are clients.
+    /// The first external location among the parameters, or [`Nobody`] if there is none.
     type Clients;
     /// Declares the places and calls the function.
     #[doc(hidden)]
     fn flow(self);
 }
 
-/// The clients of a program that has none.
+/// The client type of a program that has no external location.
 #[derive(Debug)]
 pub enum Nobody {}
 
-/// The first place that are clients.
+/// Selects the first external location among the places.
 macro_rules! clients {
     () => { Nobody };
     ($place:ident $($others:ident)*) => {

@@ -1,41 +1,41 @@
-//! What is wrong with a program, with its place in the Rust file.
+//! Errors and warnings about a program, with their positions in the Rust source.
 
 use std::fmt::{self, Display, Formatter};
 use std::panic::Location;
 use suki_ir::{Code, Severity};
 
-/// A place in a Rust file.
+/// A position in a Rust source file.
 pub type Place = &'static Location<'static>;
 
 /// One error or warning about a program.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
-    /// The rule that is broken, if it is one of the language: `suki-opt explain S0010` tells more.
+    /// The error code, if the program violates a rule of the language. `suki-opt explain S0010` describes a code.
     pub code: Option<Code>,
-    /// The headline.
+    /// A one-line description.
     pub message: String,
-    /// Where it is; the first place is the culprit.
+    /// Source positions with their labels. The first is the primary position.
     pub places: Vec<(Place, String)>,
-    /// A word at the first place that is meant.
+    /// The word to highlight at the primary position.
     pub word: Option<String>,
-    /// What to write instead.
+    /// A suggested fix.
     pub help: Option<String>,
 }
 
 impl Problem {
-    /// An error at one place.
+    /// Creates an error with one source position.
     pub(crate) fn new(at: Place, message: impl Into<String>, help: impl Into<String>) -> Self {
         let help = Some(help.into()).filter(|help| !help.is_empty());
         Self { code: None, message: message.into(), places: vec![(at, String::new())], word: None, help }
     }
 
-    /// Whether the program cannot be used.
+    /// Returns `true` for an error, and `false` for a warning.
     pub fn is_error(&self) -> bool {
         self.code.is_none_or(|code| code.severity() == Severity::Error)
     }
 }
 
-/// `src/main.rs:12:20: error: ..`, and how to mend it.
+/// Formats the problem as `src/main.rs:12:20: error: ..`, followed by the suggested fix.
 impl Display for Problem {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let word = if self.is_error() { "error" } else { "warning" };
@@ -47,7 +47,7 @@ impl Display for Problem {
     }
 }
 
-/// Everything that is wrong with a program.
+/// All problems found in a program.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Problems(pub Vec<Problem>);
 

@@ -1,4 +1,4 @@
-//! Programs in tests: all processes in one, with simulated time.
+//! Deterministic simulation for tests: all processes run in one process, under virtual time.
 
 mod play;
 
@@ -9,10 +9,13 @@ use play::Play;
 use std::fmt::Write;
 use suki_simulator::Report;
 
-/// Seeds of a simulation, unless a test says otherwise.
+/// The default number of seeds.
 const SEEDS: u64 = 100;
 
-/// A program to be simulated.
+/// A builder for a simulation, created by [`simulate`].
+///
+/// Finish it with [`check`](Self::check) to run the workload under faults, or with [`replies`](Self::replies) to see the
+/// outputs for given inputs.
 ///
 /// ```
 /// # use suki::prelude::*;
@@ -43,33 +46,33 @@ pub struct Simulation {
     inputs: Vec<(&'static str, crate::clients::Value)>,
 }
 
-/// Simulates a program.
+/// Prepares a deterministic simulation of `program`. See [`Simulation`] for an example.
 pub fn simulate<Places>(program: impl Protocol<Places>) -> Simulation {
     Simulation { built: crate::build(program), seeds: SEEDS, is_planned: false, flags: Vec::new(), inputs: Vec::new() }
 }
 
 impl Simulation {
-    /// How many seeds there are; each has its own delays and faults.
+    /// Sets the number of seeds, 100 by default. Each seed is one run with its own delays and faults.
     pub fn seeds(mut self, seeds: u64) -> Self {
         self.seeds = seeds;
         self
     }
 
-    /// What goes wrong: `none`, or some of `crash`, `restart`, `pause`, `partition`, `drift`, `delay`, `loss`, `reset`, `link`,
-    /// `burst`, `churn` and `extreme`, with commas between them. Unless it is said, all of them.
+    /// Selects the faults to inject: `none`, or a comma-separated list of `crash`, `restart`, `pause`, `partition`, `drift`,
+    /// `delay`, `loss`, `reset`, `link`, `burst`, `churn` and `extreme`. All are enabled by default.
     pub fn faults(mut self, kinds: &str) -> Self {
         self.flags.extend(["--faults".into(), kinds.into()]);
         self
     }
 
-    /// Simulates the program as its plan says, which is kept beside the source.
+    /// Simulates the stored plan from the program's `.plan` file instead of the program as written.
     pub fn planned(mut self) -> Self {
         self.is_planned = true;
         self
     }
 
-    /// Declares that so many members of a location may crash without anything being lost. Requests must then also be answered while
-    /// links of these members are cut.
+    /// Declares that `members` members of the location may crash without any request being lost. Requests must
+    /// then also be answered while the links of these members are cut.
     pub fn survives<L: Location>(mut self, _: L, members: u32) -> Self {
         self.flags.extend(["--survives".into(), format!("{}={members}", L::declaration().name)]);
         self
@@ -81,10 +84,10 @@ impl Simulation {
         self
     }
 
-    /// Sends the requests of the workload in each seed, and checks all that it says of the answers.
+    /// Runs the workload once for each seed, and checks all of its clauses.
     ///
     /// # Panics
-    /// A seed fails. The message has the smallest run that fails alike.
+    /// Panics if the program is invalid or a seed fails. The message shows the shortest failing run that was found.
     #[track_caller]
     pub fn check(self) {
         let flow = self.built.as_ref().unwrap_or_else(|problems| refuse(problems));
@@ -100,16 +103,16 @@ impl Simulation {
         }
     }
 
-    /// Puts these elements into an input, one after the other.
+    /// Queues `elements`, in order, for the input `port`. [`replies`](Self::replies) delivers them.
     pub fn send<T: Data + Send>(mut self, port: &'static str, elements: impl IntoIterator<Item = T>) -> Self {
         self.inputs.extend(elements.into_iter().map(|element| (port, crate::clients::Value::new(element))));
         self
     }
 
-    /// What comes out of an output when nothing goes wrong and all that was sent has been handled.
+    /// Delivers the queued inputs without faults, and returns the elements that the output `port` emits.
     ///
     /// # Panics
-    /// There is no such input or output, or it has elements of another type.
+    /// Panics if the program is invalid, or if a port does not exist or has a different element type.
     #[track_caller]
     pub fn replies<T: Data + Send>(self, port: &str) -> Vec<T> {
         let flow = self.built.as_ref().unwrap_or_else(|problems| refuse(problems));

@@ -1,48 +1,51 @@
-//! The text of closures, found by the place of the call that takes them. The attributes write what is here.
+//! Support for the code that the attribute macros generate. Programs do not use this module directly.
+//!
+//! The macros record the source text of closures and types here. An operator finds its closures by the source position of
+//! its call.
 
 use crate::problem::Place;
 use std::cell::RefCell;
 use std::mem::discriminant;
 use std::panic::Location;
 
-/// One call in a function that builds a program.
+/// A call in a flow function.
 #[derive(Debug)]
 pub struct Site {
-    /// Its number in the function.
+    /// The index of the call within the function.
     pub id: u32,
-    /// Where its method's name stands, as the compiler tells the method itself.
+    /// The position of the method name, as `#[track_caller]` reports it.
     pub at: Place,
-    /// The facts of an output.
+    /// The facts declared on an output.
     pub facts: &'static [&'static str],
-    /// Its arguments.
+    /// The arguments of the call.
     pub arguments: &'static [Argument],
 }
 
 /// An argument of a call.
 #[derive(Debug)]
 pub struct Argument {
-    /// The text of a closure, a function or a constant; else empty.
+    /// The source text of a closure, function or constant. Empty for other arguments.
     pub text: &'static str,
-    /// What it names besides its own variables.
+    /// The free names in the text.
     pub names: &'static [&'static str],
-    /// The parameter of the function around it that it is, by position: its text is the caller's.
+    /// The index of the enclosing function's parameter, if the argument is one. The caller then supplies the text.
     pub parameter: Option<usize>,
-    /// Where it begins.
+    /// The position at which the argument starts.
     pub at: Place,
 }
 
-/// The text of a type, from `#[suki::data]`.
+/// A type definition recorded by `#[suki::data]`.
 #[derive(Debug)]
 pub struct Definition {
-    /// As rustc calls it.
+    /// Returns the type's name as rustc prints it.
     pub path: fn() -> &'static str,
-    /// Whether its equality, order and hash are the author's affair.
+    /// Whether the type is marked `partial`, so that `Eq`, `Ord` and `Hash` are not derived.
     pub is_partial: bool,
     /// The attributes of the type, its variants and its fields, without documentation.
     pub attributes: &'static str,
-    /// The definition as it is written.
+    /// The source text of the definition.
     pub text: &'static str,
-    /// What rustc calls the types of its fields.
+    /// Returns the names of the field types as rustc prints them.
     pub fields: fn() -> Vec<&'static str>,
 }
 inventory::collect!(Definition);
@@ -52,7 +55,7 @@ inventory::collect!(Definition);
 pub struct Transparent(pub fn() -> &'static str);
 inventory::collect!(Transparent);
 
-/// What a location is, from its attribute.
+/// The settings of a location, taken from its attribute.
 #[derive(Clone, Debug)]
 pub struct Declaration {
     pub(crate) name: &'static str,
@@ -63,12 +66,12 @@ pub struct Declaration {
 }
 
 impl Declaration {
-    /// A location called `name`.
+    /// Declares a location named `name`.
     pub fn new(name: &'static str, at: Place) -> Self {
         Self { name, at, members: None, constants: Vec::new(), wishes: suki_ir::Wishes::default() }
     }
 
-    /// A cluster of so many members; `notes` tells the constants in the text.
+    /// Sets the number of members. `text` is the source of the expression, and `notes` records the constants in it.
     pub fn of_members(mut self, text: &'static str, members: u64, notes: impl FnOnce()) -> Self {
         FRAMES.with_borrow_mut(|frames| {
             frames.push(Frame { path: "", module: "", function: 0, sites: &[], taken: Vec::new(), given: Vec::new() })
@@ -79,38 +82,38 @@ impl Declaration {
         self
     }
 
-    /// A type of machine.
+    /// Sets the machine type.
     pub fn machine(mut self, machine: &str) -> Self {
         self.wishes.machine = Some(machine.to_string());
         self
     }
 
-    /// Where its machines stand.
+    /// Sets the region of the machines.
     pub fn region(mut self, region: &str) -> Self {
         self.wishes.region = Some(region.to_string());
         self
     }
 
-    /// How many cores each machine has.
+    /// Sets the number of cores per machine.
     pub fn cpu(mut self, cores: f64) -> Self {
         self.wishes.cpu_milli = Some((cores * 1_000.0).round() as u32);
         self
     }
 
-    /// How much memory each machine has.
+    /// Sets the memory per machine.
     pub fn memory_mib(mut self, memory_mib: u64) -> Self {
         self.wishes.memory_mib = Some(memory_mib);
         self
     }
 }
 
-/// Where this call stands: `#[suki::flow]` gives it the place of a method's name.
+/// Returns the caller's source position. `#[suki::flow]` places the call at the name of a method.
 #[track_caller]
 pub const fn here() -> Place {
     Location::caller()
 }
 
-/// What a closure has taken from around it.
+/// A value, constant or type parameter that a closure captures.
 #[derive(Clone, Debug)]
 pub struct Taken {
     site: u32,
@@ -129,7 +132,7 @@ pub(crate) enum What {
     Type(&'static str),
 }
 
-/// What a closure can take from the function around it: its value becomes a part of the closure's text.
+/// A type that a closure may capture from the enclosing function. The captured value is inlined into the closure's text.
 #[diagnostic::on_unimplemented(
     message = "a closure of a flow cannot take a `{Self}` from around it",
     label = "taken from the function around",
@@ -169,23 +172,23 @@ impl<A: Literal, B: Literal> Literal for (A, B) {
     }
 }
 
-/// A closure of the call `site` reads a variable of the function around it.
+/// Records the value of a variable that a closure of the call `site` captures.
 pub fn value<T: Literal>(site: u32, name: &'static str, value: &T) {
     take(Taken { site, name, what: What::Value(value.text()) });
 }
 
-/// A closure of the call `site` names the type parameter `name`.
+/// Records the type parameter `name` that a closure of the call `site` uses.
 pub fn parameter<T>(site: u32, name: &'static str) {
     take(Taken { site, name, what: What::Type(std::any::type_name::<T>()) });
 }
 
-/// A constant that a closure reads: [`Known`] where the optimizer can know its value, else [`Other`].
+/// A constant that a closure reads. It implements [`Known`] if its value can be inlined, and [`Other`] otherwise.
 #[derive(Debug)]
 pub struct Constant<'a, T>(pub &'a T);
 
-/// A constant with a text.
+/// Records a constant whose value can be written as a literal.
 pub trait Known {
-    /// Notes its value.
+    /// Records the constant's value.
     fn note(&self, site: u32, name: &'static str);
 }
 impl<T: Literal> Known for Constant<'_, T> {
@@ -197,9 +200,9 @@ impl<T: Literal> Known for Constant<'_, T> {
 /// Types of values that change though nobody holds them alone.
 const SHARED: [&str; 4] = ["::Atomic", "::Mutex<", "::RwLock<", "::LocalKey<"];
 
-/// Any other constant, or a variant that is written like one.
+/// The fallback for other constants, and for enum variants that look like constants.
 pub trait Other {
-    /// There is nothing to note, unless it is a `static` that changes.
+    /// Records nothing, unless the name refers to a mutable `static`.
     fn note(&self, site: u32, name: &'static str);
 }
 impl<T> Other for &Constant<'_, T> {
@@ -213,13 +216,13 @@ impl<T> Other for &Constant<'_, T> {
     }
 }
 
-/// What a `let` binds: [`Named`] if it is a stream, else [`Unnamed`].
+/// The value that a `let` binds. It implements [`Named`] if it is a stream, and [`Unnamed`] otherwise.
 #[derive(Debug)]
 pub struct Bound<'a, T>(pub &'a T);
 
-/// A stream.
+/// Attaches the name of a `let` to its stream.
 pub trait Named {
-    /// It is called like the variable, and has the facts of the `let`.
+    /// Gives the stream the name and the facts of the `let`.
     fn called(&self, name: &'static str, facts: &'static [&'static str]);
 }
 impl<T: crate::Handle> Named for Bound<'_, T> {
@@ -228,9 +231,9 @@ impl<T: crate::Handle> Named for Bound<'_, T> {
     }
 }
 
-/// Anything else.
+/// The fallback for values that are not streams.
 pub trait Unnamed {
-    /// There is nothing to name.
+    /// Does nothing.
     fn called(&self, name: &'static str, facts: &'static [&'static str]);
 }
 impl<T> Unnamed for &Bound<'_, T> {
@@ -273,7 +276,7 @@ thread_local! {
     static FRAMES: RefCell<Vec<Frame>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Ends the function's part of the program.
+/// A guard that ends the scope of a flow function when it is dropped.
 #[must_use]
 #[derive(Debug)]
 pub struct Entered(());
@@ -283,7 +286,7 @@ impl Drop for Entered {
     }
 }
 
-/// A function that builds a program begins.
+/// Starts the scope of a flow function.
 pub fn enter(path: &'static str, module: &'static str, docs: &[&'static str], sites: &'static [Site]) -> Entered {
     let (outer, name) = (current(), path.rsplit("::").next().unwrap_or(path));
     let function = crate::lower::entered(name, docs, outer, path);
@@ -293,7 +296,7 @@ pub fn enter(path: &'static str, module: &'static str, docs: &[&'static str], si
     Entered(())
 }
 
-/// The function `callee` is given a closure as its argument `at`.
+/// Records a closure that is passed to the function `callee` as argument `at`.
 pub fn give(site: u32, callee: &'static str, at: usize, argument: &'static Argument) {
     let given = FRAMES.with_borrow_mut(|frames| {
         let frame = frames.last_mut()?;
@@ -304,7 +307,7 @@ pub fn give(site: u32, callee: &'static str, at: usize, argument: &'static Argum
     GIVEN.with_borrow_mut(|all| all.extend(given));
 }
 
-/// The function `callee` is given what this function was given as its argument `parameter`.
+/// Records that this function forwards its parameter `parameter` to the function `callee` as argument `at`.
 pub fn pass(callee: &'static str, at: usize, parameter: usize) {
     let given = FRAMES.with_borrow(|frames| {
         let given = frames.last()?.given.iter().find(|given| given.at == parameter)?;

@@ -1,11 +1,11 @@
-//! Requests and answers on their way between their own types and any type.
+//! Type-erased requests and replies.
 
 use super::Call;
 use crate::clients::{At, Value};
 use crate::{Data, lower};
 use std::any::Any;
 
-/// An element for an input.
+/// A type-erased request, with the name of its input.
 #[derive(Debug)]
 pub struct Asked {
     pub(super) port: &'static str,
@@ -13,13 +13,13 @@ pub struct Asked {
 }
 
 impl Asked {
-    /// `element` for the input of this name.
+    /// Wraps `element` as a request for the input `port`.
     pub fn new<T: Data + Send>(port: &'static str, element: T) -> Self {
         Self { port, value: Value::new(element) }
     }
 }
 
-/// An answer where several outputs may answer.
+/// A reply that can have one of several types, because several outputs answer the same input.
 #[derive(Clone, Debug)]
 pub struct Told(At);
 
@@ -28,7 +28,7 @@ impl Told {
         Self(reply)
     }
 
-    /// The answer, if it is a `T`.
+    /// Returns the reply if it has the type `T`.
     pub fn get<T: 'static>(&self) -> Option<&T> {
         self.0.value.get()
     }
@@ -43,7 +43,9 @@ impl Told {
     }
 }
 
-/// In the input `port`, `set` sets the part at `path` to what clients know of a request.
+/// Registers a field of the input `port` that the client library fills in, such as the request ID.
+///
+/// `path` names the field, and `set` writes it. `#[suki::flow]` generates calls to this function.
 pub fn numbered<T: 'static>(port: &'static str, path: &'static str, set: fn(&mut T, &Call)) {
     lower::workload(|workload| workload.numbered(port, path, set));
 }

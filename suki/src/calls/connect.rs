@@ -1,4 +1,4 @@
-//! The client of an application.
+//! The client for applications.
 
 use super::{Asked, Calls, Told};
 use crate::clients::{At, Clients, Value};
@@ -8,10 +8,10 @@ use std::time::Duration;
 use suki_runtime::client::application::{Client as Connected, Error, Options, Watch};
 use suki_runtime::client::workload::Workload;
 
-/// Connects an application to a program that runs. `membership` is the folder to which its processes write their addresses, or
-/// a file that has them; [`Options`] say more.
+/// Connects an application to a running program.
 ///
-/// It needs a tokio runtime with time and I/O.
+/// `membership` is the directory to which the processes write their addresses, or a file that lists them. Pass [`Options`]
+/// instead for more settings. The call needs a Tokio runtime with time and I/O enabled.
 ///
 /// ```no_run
 /// # use suki::prelude::*;
@@ -39,7 +39,7 @@ use suki_runtime::client::workload::Workload;
 /// ```
 ///
 /// # Errors
-/// The program or its plan has errors, processes are missing, or they run another program.
+/// Fails if the program or its plan is invalid, if processes are unreachable, or if they run a different program.
 pub async fn connect<Places, P: Protocol<Places>>(
     program: P,
     membership: impl Into<Options>,
@@ -57,11 +57,12 @@ pub async fn connect<Places, P: Protocol<Places>>(
     Ok(Client { connected, clients, of: PhantomData })
 }
 
-/// A client of a program, for applications. `C` are the program's `#[suki::external]` clients. Its clones share their
-/// connections.
+/// A connection from an application to a running program, created by [`connect`].
 ///
-/// The number of a request is the client's: whatever an application puts into the field that `drive` fills with `i`, another
-/// number is sent, which no other request has.
+/// `C` is the program's `#[suki::external]` location. Clones share their connections.
+///
+/// The client library assigns request IDs. The ID is the field to which the `drive` closure assigns `i`, and any value that
+/// the application puts there is overwritten.
 pub struct Client<C> {
     connected: Connected<Clients>,
     clients: Clients,
@@ -81,16 +82,17 @@ impl<C> std::fmt::Debug for Client<C> {
 }
 
 impl<C> Client<C> {
-    /// The same client, whose requests may take so long.
+    /// Returns a clone of this client whose requests time out after `timeout`.
     #[must_use]
     pub fn within(&self, timeout: Duration) -> Self {
         Self { connected: self.connected.within(timeout), ..self.clone() }
     }
 
-    /// Sends a request, and waits for its answer. If no output answers the input, it returns when the request is on its way.
+    /// Sends a request and waits for its reply. If the input has no `answer` clause, returns as soon as the request is sent.
     ///
     /// # Errors
-    /// There was no answer in time, or the request could not be sent: [`Error::is_unknown`] tells these apart.
+    /// Fails if the request cannot be sent or no reply arrives in time. [`Error::is_unknown`] returns whether the request
+    /// may have taken effect.
     pub async fn call<Request, Answer, By>(&self, request: Request) -> Result<Answer, Error>
     where
         Answer: 'static,
@@ -99,10 +101,11 @@ impl<C> Client<C> {
         self.asked(C::ask(request)).await
     }
 
-    /// The same for the input called `input`, whose types are known only when the program runs.
+    /// Sends a request to the named input and waits for its reply. Unlike [`call`](Self::call), it checks the types at run
+    /// time.
     ///
     /// # Errors
-    /// As [`call`](Self::call), also if the input or its answer has another type.
+    /// Fails as [`call`](Self::call) does, and also if the input or its reply has a different type.
     pub async fn call_at<Request, Answer>(&self, input: &'static str, request: Request) -> Result<Answer, Error>
     where
         Request: Data + Send,
@@ -124,10 +127,10 @@ impl<C> Client<C> {
         Told::new(reply).take().ok_or_else(other)
     }
 
-    /// The elements of the output called `output` that answer no request of this client.
+    /// Subscribes to the elements of `output` that are not replies to this client's requests.
     ///
     /// # Errors
-    /// There is no such output, or its elements have another type.
+    /// Fails if the output does not exist or has a different element type.
     pub fn watch<T: Data + Send>(&self, output: &str) -> Result<Watch<T>, Error> {
         self.clients.check_port::<T>(output, false)?;
         let port = self.clients.port(output, false);

@@ -1,6 +1,7 @@
-//! What applications call a program with: each request is a future of its answer.
+//! The typed client API, with which applications call a running program. Start with [`connect()`].
 //!
-//! The attribute of a flow writes a [`Calls`] for each input that it can read, so that rustc knows the type of the answer.
+//! `#[suki::flow]` implements [`Calls`] for each input whose types it can determine, so the compiler infers the reply type
+//! of a call.
 
 mod asked;
 mod connect;
@@ -11,7 +12,7 @@ pub use connect::{Client, connect};
 pub(crate) use json::{Composed, Form};
 pub use suki_runtime::client::workload::Call;
 
-/// What clients can ask a program, with the type of the answer. `#[suki::flow]` writes it.
+/// Relates a request type to its reply type. `#[suki::flow]` implements it for the program's external location.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` have no input that takes `{Request}` and is answered by `{Answer}`",
     label = "no such request, or its answer has another type",
@@ -19,7 +20,7 @@ pub use suki_runtime::client::workload::Call;
     note = "where a flow does not say these types, name the input: `client.call_at::<Request, Answer>(\"requests\", request)`"
 )]
 pub trait Calls<Request, Answer, By> {
-    /// The element that is sent.
+    /// Wraps the request for its input.
     #[doc(hidden)]
     fn ask(request: Request) -> Asked;
 }

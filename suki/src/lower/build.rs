@@ -1,4 +1,4 @@
-//! The program under construction: one for each thread.
+//! The program under construction, which is thread-local.
 
 use super::closure::{Naming, Texts};
 use super::instances::LIBRARY;
@@ -15,16 +15,16 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use suki_ir::{Affinity, AffinityKind, Clause, LocationId, Op, Operator, OperatorId, Program, Quoted, Span, TickId};
 
-/// A program that has been built.
+/// A valid program with its compiled operators, created by [`build`].
 #[derive(Clone)]
 pub struct Flow {
-    /// What the optimizer reads.
+    /// The representation that the optimizer reads.
     pub program: Program,
-    /// What runs: a compiled operator for each operator of the program.
+    /// The compiled implementation of each operator in `program`.
     pub makes: Vec<Make>,
-    /// What the function is called.
+    /// The name of the flow function.
     pub name: String,
-    /// What is doubtful about it.
+    /// Warnings about the program.
     pub warnings: Vec<Problem>,
     /// What clients do, and what is right.
     pub(crate) workload: Workload,
@@ -71,10 +71,10 @@ fn with<R>(change: impl FnOnce(&mut Building) -> R) -> Option<R> {
     BUILDING.with_borrow_mut(|building| building.as_mut().map(change))
 }
 
-/// Calls the function that builds a program.
+/// Calls a flow function, and checks the program that it builds.
 ///
 /// # Errors
-/// What the language does not allow, each error with its place in the Rust file.
+/// Returns the violations of the language's rules, each with its position in the Rust source.
 pub fn build<Places>(protocol: impl Protocol<Places>) -> Result<Flow, Problems> {
     let outer = BUILDING.replace(Some(Building::default()));
     protocol.flow();

@@ -1,4 +1,4 @@
-//! Primary and backups: every answer is about a state that all backups have, so that it outlives all machines but one.
+//! Primary-backup replication.
 
 mod copies;
 
@@ -25,11 +25,11 @@ struct Primary<State> {
     state: suki_runtime::poison::Guarded<State>,
 }
 
-/// Every answer is about a state that all backups have.
+/// Runs a state machine with primary-backup replication. No acknowledged request is lost while one machine survives.
 ///
-/// `apply` is the machine. Its state begins as `State::default()`, and it must give the same everywhere. A client hears back when
-/// all backups have its request. While one of the processes is gone, nothing is answered. A request that makes `apply` panic fails
-/// without effect.
+/// `apply` must be deterministic, and its state starts as `State::default()`. A client receives its reply once all backups
+/// have the request. There is no failover: while any process is down, no request is answered.
+/// If `apply` panics, that request fails and has no effect.
 #[rustfmt::skip] // Closures are written as in the language's library.
 #[suki::flow]
 pub fn backed_up<Request, State, Value, P, B>(

@@ -1,33 +1,33 @@
-//! Broadcast among the members of a cluster: `reliable`, to all that stay alive, or `ordered`, in one order everywhere.
+//! Reliable broadcast and total order broadcast among the members of a cluster.
 
 use super::{Members, majority};
 use crate::prelude::*;
 use crate::{Data, Key};
 
-/// What a client has said to a node.
+/// A broadcast message with its origin.
 #[suki::data]
 pub struct Post<N, Message> {
-    /// The node.
+    /// The node that received the message from the client.
     pub origin: MemberId<N>,
-    /// The client.
+    /// The client that sent the message.
     pub client: ClientId,
-    /// What it has said.
+    /// The payload.
     pub message: Message,
 }
 
-/// A post in the one order of all.
+/// A post with its position in the total order.
 #[suki::data]
 pub struct Placed<N, Message> {
-    /// How many are before it.
+    /// The position, starting at 0.
     pub place: u64,
     /// The post.
     pub post: Post<N, Message>,
 }
 
-/// What any node delivers, every node that stays alive delivers, once.
+/// Runs uniform reliable broadcast: if any node delivers a post, every node that does not crash delivers it exactly once.
 ///
-/// A node relays what it hears for the first time, and delivers a post when a majority has relayed it, since then some node that
-/// stays alive has it and will tell the others. No two messages may be equal. Nodes remember each post for ever.
+/// A node relays each post when it first sees it, and delivers it once a majority has relayed it. At least one surviving
+/// node then has the post and passes it on. Messages must be distinct. Nodes store every post forever.
 #[rustfmt::skip] // Closures are written as in the language's library.
 #[suki::flow]
 pub fn reliable<Message: Key, N: Members>(said: Stream<(ClientId, Message), N>, nodes: N) -> Stream<Post<N, Message>, N> {
@@ -46,9 +46,9 @@ pub fn reliable<Message: Key, N: Members>(said: Stream<(ClientId, Message), N>, 
     delivered
 }
 
-/// All nodes deliver the same in the same order, without gaps.
+/// Runs total order broadcast: all nodes deliver the same posts in the same order, without gaps.
 ///
-/// The process `sequencer` numbers the posts and tells every node. If it is gone, nothing more is delivered.
+/// The process `sequencer` numbers the posts and sends them to every node. Delivery stops if it fails.
 #[rustfmt::skip] // Closures are written as in the language's library.
 #[suki::flow]
 pub fn ordered<Message: Data, N: Members, S: Process>(

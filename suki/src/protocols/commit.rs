@@ -1,4 +1,4 @@
-//! Two-phase commit: a transaction takes effect at all participants or at none, and alone on its key.
+//! Two-phase commit with one lock for each key.
 
 #![allow(clippy::redundant_closure, reason = "closures are written as in the language's library")]
 
@@ -13,23 +13,23 @@ struct Vote {
     turn: Option<u64>,
 }
 
-/// A commit, as participants learn of it.
+/// The coordinator's decision, as participants receive it.
 #[suki::data]
 pub struct Decision {
-    /// The transaction.
+    /// The transaction ID.
     pub id: u64,
-    /// Its key.
+    /// The key that the transaction locks.
     pub key: u64,
-    /// How many have committed on the key before; none when it is aborted.
+    /// The number of earlier commits on the key, or `None` if the transaction aborted.
     pub turn: Option<u64>,
 }
 
-/// The answer to a transaction.
+/// The reply to a transaction.
 #[suki::data]
 pub struct Outcome {
-    /// The transaction.
+    /// The transaction ID.
     pub id: u64,
-    /// How many have committed on its key before; none when it is aborted.
+    /// The number of earlier commits on the key, or `None` if the transaction aborted.
     pub turn: Option<u64>,
 }
 
@@ -80,12 +80,12 @@ impl Lock {
     }
 }
 
-/// A transaction takes effect at all participants or at none, and alone on its key.
+/// Runs two-phase commit: a transaction takes effect at all participants or at none, in isolation from others on its key.
 ///
-/// It locks its key at every participant, commits when all of them grant the lock, and aborts at the first refusal. The first result
-/// is the answers, the second the commits as each participant learns of them, on disk.
+/// A transaction requests the lock on its key at every participant. It commits if all grant the lock, and aborts at the
+/// first refusal. Returns the replies for clients, and the commits at each participant after they have been logged.
 ///
-/// Silence is no vote: a participant that is gone for ever leaves its transactions open.
+/// There is no timeout: a participant that never recovers blocks its open transactions.
 #[rustfmt::skip] // Closures are written as in the language's library.
 #[suki::flow]
 pub fn commit<T: Data + Transaction, C: Process, P: Members>(

@@ -1,4 +1,4 @@
-//! Leader election: no term has two leaders, and a majority that stays in touch has one.
+//! Leader election.
 
 use super::{Members, majority};
 use crate::prelude::*;
@@ -10,9 +10,9 @@ const PROBE: u64 = 0; // no node asks for votes in term 0, so that number marks 
 /// A term with its leader.
 #[suki::data]
 pub struct Term<N> {
-    /// Its number.
+    /// The term number.
     pub term: u64,
-    /// Who leads in it.
+    /// The leader of the term.
     pub leader: MemberId<N>,
 }
 
@@ -118,15 +118,15 @@ impl<N: Members> Node<N> {
     }
 }
 
-/// No term has two leaders, and a majority that stays in touch has one.
+/// Elects a leader. Each term has at most one, and a connected majority eventually has one.
 ///
-/// The result is what each node learns, once for each term. A slow leader may still act when a later one is there: whatever it does
-/// must carry its term, and whoever hears of a larger one must refuse it.
+/// Returns the terms that each node learns of, once per term. A slow leader may still act after a new one is elected. Its
+/// messages must therefore carry its term, and receivers that know a later term must reject them.
 ///
-/// Before it asks for votes, a node probes whether a majority answers it (pre-vote). Otherwise a node that can send but not receive
-/// would start term after term, and keep the others from electing anyone.
+/// Before it requests votes, a node checks that a majority responds to it (pre-vote). Otherwise a node that can send but not
+/// receive would keep starting new terms, and prevent any election.
 ///
-/// With 2 f + 1 nodes, f may crash. One that comes back must have its state on disk, since it must remember its votes.
+/// With 2f + 1 nodes, f may crash. A node that restarts must be durable, because it has to remember its votes.
 #[rustfmt::skip] // Closures are written as in the language's library.
 #[suki::flow]
 pub fn election<N: Members>(nodes: N, beat: Duration) -> Stream<Term<N>, N> {

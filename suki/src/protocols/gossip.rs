@@ -1,4 +1,4 @@
-//! Gossip: all members of a cluster come to know the same point of a lattice, whatever is lost or comes twice on the way.
+//! Gossip of lattice values, which tolerates lost and duplicated messages.
 
 use super::Members;
 use crate::Data;
@@ -17,10 +17,10 @@ impl<N: Members> Place for Round<N> {
 }
 impl<N: Members> Tick for Round<N> {}
 
-/// All nodes come to know the same point of a lattice.
+/// Spreads lattice values by gossip until all nodes converge on their join.
 ///
-/// `points` are what each node finds out itself. Once in `every`, a node tells one other at random all that it knows. The result is
-/// what each node knows, which `.snapshot(tick)` reads.
+/// `points` are the local updates of each node. Once per `every`, a node sends its whole value to a random node.
+/// Returns each node's current value, which `.snapshot(tick)` reads.
 #[rustfmt::skip] // Closures are written as in the language's library.
 #[suki::flow]
 pub fn gossip<Point: Data + Lattice, N: Members>(points: Stream<Point, N>, nodes: N, every: Duration) -> Stream<Point, N> {

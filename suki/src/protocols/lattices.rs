@@ -1,28 +1,30 @@
-//! A counter, a set and a cart that all nodes change at any time: they come to the same, whatever is lost or comes twice on the way.
+//! Conflict-free replicated data types (CRDTs): a counter, a set and a shopping cart.
+//!
+//! Any node may update them at any time. All nodes converge, even if messages are lost or duplicated.
 
 use super::{Members, gossip};
 use crate::prelude::*;
 use crate::{Data, Key};
 
-/// What each node has added and taken away, by node.
+/// The state of a PN-counter: the total increments and decrements of each node.
 pub type Counter = MapUnion<u32, Pair<Max<u64>, Max<u64>>>;
-/// What has come in, and what has gone.
+/// The state of a two-phase set: the added items and the removed items.
 pub type Edited<Item> = Pair<SetUnion<Item>, SetUnion<Item>>;
 
-/// What a counter says.
+/// Returns the value of a counter.
 pub fn total(counter: &Counter) -> i64 {
     counter.iter().map(|(_, sums)| *sums.0.get() as i64 - *sums.1.get() as i64).sum()
 }
 
-/// What is in a set.
+/// Returns the items that were added to a set and not removed.
 pub fn items<Item: Ord + Clone>(set: &Edited<Item>) -> Vec<Item> {
     set.0.iter().filter(|item| !set.1.contains(item)).cloned().collect()
 }
 
-/// A counter that all nodes change.
+/// Replicates a counter that any node may update.
 ///
-/// `changes` say how much more there is, or less. The result is what each node knows of all changes, which `.snapshot(tick)` reads;
-/// [`total`] is the sum. A node that crashes and comes back must have its state on disk.
+/// Each element of `changes` is a positive or negative increment. Returns each node's view of the counter: read it with
+/// `.snapshot(tick)`, and sum it with [`total`]. A node that restarts must be durable.
 #[rustfmt::skip] // Closures are written as in the language's library.
 #[suki::flow]
 pub fn counter<N: Members>(changes: Stream<i64, N>, nodes: N, every: Duration) -> Stream<Counter, N> {
@@ -36,9 +38,10 @@ pub fn counter<N: Members>(changes: Stream<i64, N>, nodes: N, every: Duration) -
     gossip(own, nodes, every)
 }
 
-/// A set that all nodes change.
+/// Replicates a set that any node may update.
 ///
-/// `edits` say whether an item comes in, or goes. [`items`] of the result is what is in the set. What has gone does not come back.
+/// In `edits`, `(item, true)` adds an item and `(item, false)` removes it. A removed item cannot be added again. [`items`]
+/// lists the contents of the result.
 #[rustfmt::skip] // Closures are written as in the language's library.
 #[suki::flow]
 pub fn set<Item: Data + Ord, N: Members>(edits: Stream<(Item, bool), N>, nodes: N, every: Duration) -> Stream<Edited<Item>, N> {
@@ -49,10 +52,10 @@ pub fn set<Item: Data + Ord, N: Members>(edits: Stream<(Item, bool), N>, nodes: 
     gossip(own, nodes, every)
 }
 
-/// A cart that all nodes change.
+/// Replicates a shopping cart that any node may update.
 ///
-/// `changes` say how many more there are of an item, or fewer. The result has a counter for each item. A node that crashes and comes
-/// back must have its state on disk.
+/// Each element of `changes` is an item with a positive or negative change in quantity. The result has one counter for each
+/// item. A node that restarts must be durable.
 #[rustfmt::skip] // Closures are written as in the language's library.
 #[suki::flow]
 pub fn cart<Item: Key + Ord, N: Members>(

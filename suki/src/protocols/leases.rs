@@ -1,4 +1,4 @@
-//! Locks with leases and fencing tokens: each grant of a lock has a larger token than those before it.
+//! A single-server lock service with leases and fencing tokens.
 
 #![allow(clippy::redundant_closure, reason = "closures are written as in the language's library")]
 
@@ -7,38 +7,38 @@ use crate::Data;
 use crate::prelude::*;
 use std::collections::BTreeMap;
 
-/// What clients ask of a lock; with the token of the grant that they speak of.
+/// An operation on a lock of [`leases`].
 #[suki::data]
 pub enum LockAsk {
-    /// It is wanted.
+    /// Acquires the lock if it is free.
     Acquire,
-    /// It is still needed.
+    /// Extends the lease with this token.
     Renew(u64),
-    /// It is free.
+    /// Releases the lease with this token.
     Release(u64),
 }
 
-/// What clients hear.
+/// The result of a [`LockAsk`].
 #[suki::data]
 pub enum LockAnswer {
-    /// They have it, with this token.
+    /// The lock was granted with this fencing token.
     Granted(u64),
-    /// Somebody else has it.
+    /// The lock is already held.
     Busy,
-    /// They still have it.
+    /// The lease was extended.
     Renewed,
-    /// They have it no more, as they wished.
+    /// The lock was released.
     Released,
-    /// The grant has ended before.
+    /// The lease had already ended.
     Lost,
 }
 
-/// The answer to a request.
+/// The reply to a lock request.
 #[suki::data]
 pub struct Reply {
-    /// The number of the request.
+    /// The request ID.
     pub seq: u64,
-    /// What becomes of it.
+    /// The result of the request.
     pub answer: LockAnswer,
 }
 
@@ -102,10 +102,10 @@ impl Locks {
     }
 }
 
-/// Each grant of a lock has a larger token than those before it.
+/// Runs a lock service in one process. Each grant of a lock has a larger fencing token than all earlier ones.
 ///
-/// A lock is free again when its holder has not renewed it for `lease` beats of 50 ms. A lease protects nothing by itself, since a
-/// slow holder may act after it has ended: whatever the lock guards must refuse tokens below the largest that it has seen.
+/// A lease expires if it is not renewed for `lease` timer periods of 50 ms. A slow holder may still act after that, so the
+/// protected resource must reject tokens below the largest that it has seen.
 #[rustfmt::skip] // Closures are written as in the language's library.
 #[suki::flow]
 pub fn leases<Request: Data + Locking<LockAsk>, S: Process>(

@@ -1,54 +1,55 @@
-//! Locks that survive crashes, with leases and fencing tokens.
+//! A replicated lock with leases and fencing tokens.
 
-/// Who holds a lock.
+/// The current grant of a lock.
 #[suki::data]
 #[derive(Copy)]
 pub struct Hold {
-    /// That of the grant.
+    /// The fencing token of the grant.
     pub token: u64,
-    /// How often it has been renewed.
+    /// The number of times that the grant has been renewed.
     pub renewals: u64,
 }
 
-/// What clients ask of a lock.
+/// An operation on a [`Lock`].
 #[suki::data]
 #[derive(Copy)]
 pub enum LockOp {
-    /// It is wanted, if nobody has it.
+    /// Acquires the lock if it is free.
     Acquire,
-    /// It is wanted, though somebody has it who has not renewed it for the time of a lease.
+    /// Acquires the lock if it is free or its grant still equals this one, which the caller observed a full lease period
+    /// ago.
     TakeOver(Hold),
-    /// The grant of this token is still needed.
+    /// Renews the grant with this token.
     Renew(u64),
-    /// The grant of this token is needed no more.
+    /// Releases the grant with this token.
     Release(u64),
 }
 
-/// What becomes of it.
+/// The result of a [`LockOp`].
 #[suki::data]
 #[derive(Copy)]
 pub enum LockResult {
-    /// The lock is granted, with this token.
+    /// The lock was granted with this fencing token.
     Granted(u64),
-    /// Somebody has it.
+    /// The lock is already held under this grant.
     Held(Hold),
-    /// It is still granted.
+    /// The grant was renewed.
     Renewed,
-    /// It is free.
+    /// The lock was released.
     Released,
-    /// The grant has ended before.
+    /// The grant had already ended.
     Lost,
 }
 
-/// The state machine of a lock, for [`replicated_by_key`](super::replicated_by_key). Each grant has a larger token than those
-/// before it.
+/// The state machine of a lock, for use with [`replicated_by_key`](super::replicated_by_key). Each grant has a larger
+/// fencing token than all earlier ones.
 ///
-/// The replicas have no clock that they agree on, so those who wait measure the lease. Whoever is told [`LockResult::Held`] waits
-/// for as long as a lease lasts, and asks [`LockOp::TakeOver`] with what it was told: the lock is granted unless it has been
-/// renewed, or granted, in the meantime. A holder renews it several times in a lease.
+/// Replicas have no common clock, so the waiting clients time the lease. A client that receives [`LockResult::Held`] waits
+/// for one lease period, and then sends [`LockOp::TakeOver`] with the [`Hold`] that it received. That succeeds unless the
+/// lock was renewed or granted again in the meantime. A holder should renew several times per lease period.
 ///
-/// A lease protects nothing by itself, since a slow holder may act after it has ended: whatever the lock guards must refuse tokens
-/// below the largest that it has seen.
+/// A slow holder may still act after its lease has ended, so the protected resource must reject tokens below the largest
+/// that it has seen.
 ///
 /// ```
 /// use suki::protocols::{Hold, Lock, LockOp, LockResult};
@@ -68,7 +69,7 @@ pub struct Lock {
 }
 
 impl Lock {
-    /// What becomes of a request.
+    /// Applies one operation and returns its result.
     pub fn turn(&mut self, op: LockOp) -> LockResult {
         match (op, &mut self.hold) {
             (LockOp::Acquire, Some(hold)) => LockResult::Held(*hold),

@@ -1,6 +1,7 @@
-//! Protocols as functions, which flows use with a line.
+//! A library of distributed protocols, such as state machine replication, two-phase commit and leader election.
 //!
-//! They are those that the language has as `std::..`, with the same operators, so that their plans and promises are the same.
+//! Each function builds the same operators as its `std::..` counterpart in the `.ir` language, so both have the same
+//! guarantees and plans.
 
 mod backup;
 mod broadcast;
@@ -32,88 +33,91 @@ pub use register::register;
 pub use replicated::{Redirect, Reply, replicated, replicated_by_key};
 pub use store::{StoreOp, store, stored};
 
-/// A request that its client numbers. `#[suki::data]` implements it for structs with this field, a `u64`.
+/// A request with an ID. `#[suki::data]` implements it for structs with the field `seq: u64`.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is no request of a protocol",
     label = "the client has to number it",
     note = "write `#[suki::data]` above a struct with the field `seq: u64`"
 )]
 pub trait Numbered {
-    /// Numbers the client's requests.
+    /// Returns the request ID, which the client library assigns.
     fn seq(&self) -> u64;
 }
 
-/// A request that its client may repeat. `#[suki::data]` implements it for structs with these fields and `seq`, all `u64`.
+/// A request that the client may retry. `#[suki::data]` implements it for structs with the `u64` fields `seq`, `acked` and
+/// `attempt`.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is no request of a protocol",
     label = "the client has to number it, and may repeat it",
     note = "write `#[suki::data]` above a struct with the fields `seq: u64, acked: u64, attempt: u64`"
 )]
 pub trait Repeated: Numbered {
-    /// The client has had every answer below this number.
+    /// Returns the ID below which the client has received all replies.
     fn acked(&self) -> u64;
-    /// How often it has asked before.
+    /// Returns how many times the client has sent this request before.
     fn attempt(&self) -> u64;
 }
 
-/// What can be committed. `#[suki::data]` implements it for structs with these fields, both `u64`.
+/// A transaction for [`commit()`]. `#[suki::data]` implements it for structs with the `u64` fields `id` and `key`.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is no transaction",
     label = "it needs a number and a key",
     note = "write `#[suki::data]` above a struct with the fields `id: u64, key: u64`"
 )]
 pub trait Transaction {
-    /// No other transaction has it.
+    /// Returns the transaction ID, which must be unique.
     fn id(&self) -> u64;
-    /// What it locks.
+    /// Returns the key that the transaction locks.
     fn key(&self) -> u64;
 }
 
-/// A request for a lock. `#[suki::data]` implements it for structs with the fields `seq` and `lock`, both `u64`, and `ask`.
+/// A request for [`leases()`]. `#[suki::data]` implements it for structs with the fields `seq: u64`, `lock: u64` and `ask`.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is no request for a lock",
     label = "it needs a number, a lock, and what is asked of it",
     note = "write `#[suki::data]` above a struct with the fields `seq: u64, lock: u64, ask: LockAsk`"
 )]
 pub trait Locking<Ask>: Numbered {
-    /// The lock.
+    /// Returns the ID of the lock.
     fn lock(&self) -> u64;
-    /// What is asked of it.
+    /// Returns the requested operation.
     fn ask(&self) -> Ask;
 }
 
-/// A read or a write. `#[suki::data]` implements it for structs with the fields `seq` and `key`, both `u64`, and `write`.
+/// A read or write for [`register()`]. `#[suki::data]` implements it for structs with the fields `seq: u64`, `key: u64` and
+/// `write`.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` neither reads nor writes a register",
     label = "it needs a number, a key, and what is written",
     note = "write `#[suki::data]` above a struct with the fields `seq: u64, key: u64, write: Option<..>`, none to read"
 )]
 pub trait Access<Write>: Numbered {
-    /// The register.
+    /// Returns the key of the register.
     fn key(&self) -> u64;
-    /// What is written to it.
+    /// Returns the value to write, which is `None` for a read.
     fn write(&self) -> Write;
 }
 
-/// What a client asks of a key. `#[suki::data]` implements it for structs with these fields and those of [`Repeated`].
+/// A request for [`store()`]. `#[suki::data]` implements it for structs with the fields `key` and `op`, and those of
+/// [`Repeated`].
 #[diagnostic::on_unimplemented(
     message = "`{Self}` asks nothing of a store",
     label = "it needs a key, and what is asked of it",
     note = "write `#[suki::data]` above a struct with the fields `seq: u64, acked: u64, attempt: u64, key: .., op: StoreOp<..>`"
 )]
 pub trait Storing<Key, Op>: Repeated {
-    /// The key.
+    /// Returns the key.
     fn key(&self) -> Key;
-    /// What is asked of it.
+    /// Returns the requested operation.
     fn op(&self) -> Op;
 }
 
-/// What `#[suki::cluster(..)]` makes.
+/// A cluster that can be used in a protocol. Every type declared with `#[suki::cluster(..)]` implements it.
 pub trait Members: Cluster + Debug + Ord + Hash + Serialize + DeserializeOwned {}
 #[diagnostic::do_not_recommend]
 impl<C: Cluster + Debug + Ord + Hash + Serialize + DeserializeOwned> Members for C {}
 
-/// The smallest number of members that any other majority shares one with.
+/// Returns the size of a majority quorum.
 fn majority<C: Members>() -> usize {
     C::members() / 2 + 1
 }

@@ -1,4 +1,4 @@
-//! Quorum reads and writes: each key is a register that a majority of the nodes keeps, without any leader.
+//! Leaderless replicated registers with quorum reads and writes.
 
 #![allow(clippy::all, reason = "closures are written as in the language's library")]
 
@@ -109,10 +109,11 @@ impl<N: Members, Request: Access<Option<Value>>, Value: Data> Node<N, Request, V
     }
 }
 
-/// Whoever reads after a write was answered reads that value or a later one.
+/// Replicates one register for each key, without a leader. A read that starts after a write completed returns that value or
+/// a later one.
 ///
-/// A client may speak to any node. The answer has the value that was read, or none. With 2 f + 1 nodes, f may crash. What a client has
-/// asked a node that crashes may stay without an answer, and may have taken effect.
+/// A client may contact any node. The reply contains the value that was read, if any. With 2f + 1 nodes, f may crash. If the
+/// contacted node crashes, the request may get no reply and still take effect.
 #[rustfmt::skip] // Closures are written as in the language's library.
 #[suki::flow]
 pub fn register<Request: Data + Access<Option<Value>>, Value: Data, N: Members>(

@@ -1,24 +1,25 @@
-//! A replicated store: a value for each key, which outlives the crash of any minority and can be replaced on a condition.
+//! A replicated key-value store with compare-and-swap.
 
 use super::{Members, Redirect, Repeated, Reply, Storing, replicated_by_key};
 use crate::prelude::*;
 use crate::{Data, Key};
 
-/// What clients ask of a key.
+/// An operation on one key of a [`store`].
 #[suki::data]
 pub enum StoreOp<Value> {
-    /// The value.
+    /// Reads the value.
     Read,
-    /// Another value.
+    /// Sets the value.
     Write(Value),
-    /// None.
+    /// Removes the value.
     Remove,
-    /// The second value, if the first one is there: none, if there is no value.
+    /// Compare-and-swap: sets the second value if the current value equals the first. `None` expects the key to be absent.
     Replace(Option<Value>, Value),
 }
 
-/// What becomes of the value of a key. The result is the value before: an answer to [`StoreOp::Replace`] says by the old value that it
-/// was done.
+/// Applies `op` to the value of a key, and returns the previous value.
+///
+/// A [`StoreOp::Replace`] succeeded if the returned value equals the expected one.
 ///
 /// ```
 /// use suki::protocols::{StoreOp, stored};
@@ -39,9 +40,9 @@ pub fn stored<Value: Clone + PartialEq>(value: &mut Option<Value>, op: StoreOp<V
     }
 }
 
-/// A value for each key, which clients read, write, remove, and replace on a condition.
+/// Runs a linearizable key-value store with reads, writes, removal and compare-and-swap.
 ///
-/// The results are those of [`replicated`](super::replicated). As many processes may crash.
+/// It returns the same streams and tolerates the same failures as [`replicated`](super::replicated).
 #[allow(clippy::type_complexity, reason = "the results are those of the replicated log")]
 #[suki::flow]
 pub fn store<Request, K, Value, P, A, R>(

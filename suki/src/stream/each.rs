@@ -1,4 +1,4 @@
-//! Operators that look at one element at a time.
+//! Operators that process one element at a time.
 
 use super::{Handle, Keyed, Optional, Singleton, Source, Stream};
 use crate::lower::{self, Signature};
@@ -6,28 +6,28 @@ use crate::{Data, Location, Place, Tick, native};
 use suki_ir::Op;
 
 impl<T: Data, P: Place> Stream<T, P> {
-    /// What `f` makes of each element.
+    /// Applies `f` to each element.
     #[track_caller]
     pub fn map<U: Data>(self, f: impl Fn(T) -> U + Send + Sync + 'static) -> Stream<U, P> {
         let op = |texts: &mut lower::Texts| Op::Map(texts.closure(0, Signature::of::<T, U>(1)));
         lower::operator(Source::caller(), &[self.id()], native::map(f), op)
     }
 
-    /// The elements that `f` accepts.
+    /// Keeps the elements for which `f` returns `true`.
     #[track_caller]
     pub fn filter(self, f: impl Fn(&T) -> bool + Send + Sync + 'static) -> Self {
         let op = |texts: &mut lower::Texts| Op::Filter(texts.closure(0, Signature::of::<T, bool>(1)));
         lower::operator(Source::caller(), &[self.id()], native::filter(f), op)
     }
 
-    /// What `f` makes of elements, where it makes something.
+    /// Applies `f` to each element, and keeps the values that are `Some`.
     #[track_caller]
     pub fn filter_map<U: Data>(self, f: impl Fn(T) -> Option<U> + Send + Sync + 'static) -> Stream<U, P> {
         let op = |texts: &mut lower::Texts| Op::FilterMap(texts.closure(0, Signature::of::<T, Option<U>>(1)));
         lower::operator(Source::caller(), &[self.id()], native::filter_map(f), op)
     }
 
-    /// All that `f` makes of each element.
+    /// Applies `f` to each element, and emits every item of the result.
     #[track_caller]
     pub fn flat_map<I>(self, f: impl Fn(T) -> I + Send + Sync + 'static) -> Stream<I::Item, P>
     where
@@ -37,26 +37,26 @@ impl<T: Data, P: Place> Stream<T, P> {
         lower::operator(Source::caller(), &[self.id()], native::flat_map(f), op)
     }
 
-    /// The same elements; the process logs what `f` says of each.
+    /// Writes the string that `f` returns for each element to the process's diagnostic log, and passes the element on.
     #[track_caller]
     pub fn inspect(self, f: impl Fn(&T) -> String + Send + Sync + 'static) -> Self {
         let op = |texts: &mut lower::Texts| Op::Inspect(texts.closure(0, Signature::of::<T, String>(1)));
         lower::operator(Source::caller(), &[self.id()], native::inspect(f), op)
     }
 
-    /// The elements of both streams, in no order.
+    /// Combines two streams. The result is unordered.
     #[track_caller]
     pub fn union(self, other: Self) -> Self {
         lower::operator(Source::caller(), &[self.id(), other.id()], native::union::<T>(), |_| Op::Union)
     }
 
-    /// The same elements; whatever order they had is given up.
+    /// Discards the ordering guarantee, which gives the optimizer more freedom.
     #[track_caller]
     pub fn unordered(self) -> Self {
         lower::operator(Source::caller(), &[self.id()], native::unordered::<T>(), |_| Op::Unordered)
     }
 
-    /// The elements in the order in which they arrive.
+    /// Orders the elements by their arrival. This order is nondeterministic.
     #[track_caller]
     pub fn arrival_order(self) -> Self
     where
@@ -65,7 +65,7 @@ impl<T: Data, P: Place> Stream<T, P> {
         lower::operator(Source::caller(), &[self.id()], native::arrival_order::<T>(), |_| Op::ArrivalOrder)
     }
 
-    /// Each element once it is on disk, in the log of this name.
+    /// Appends each element to the on-disk log named `log`, and emits it once it is durable.
     #[track_caller]
     pub fn persist_to(self, log: &str) -> Self
     where
@@ -75,7 +75,7 @@ impl<T: Data, P: Place> Stream<T, P> {
         lower::operator(Source::caller(), &[self.id()], native::persist_to::<T>(), op)
     }
 
-    /// The elements with their positions, from 0.
+    /// Pairs each element with its index, starting at 0.
     #[track_caller]
     pub fn enumerate(self) -> Stream<(u64, T), P> {
         enumerate::<Self, Stream<(u64, T), P>, T, P>(self, Source::caller())
@@ -98,20 +98,20 @@ fn enumerate<From: Handle, To: Handle, T: Data, P: Place>(from: From, at: crate:
 }
 
 impl<K: crate::Key, V: Data, P: Place> Keyed<K, V, P> {
-    /// The same elements; the process logs what `f` says of each.
+    /// Writes the string that `f` returns for each pair to the process's diagnostic log, and passes the pair on.
     #[track_caller]
     pub fn inspect(self, f: impl Fn(&(K, V)) -> String + Send + Sync + 'static) -> Self {
         let op = |texts: &mut lower::Texts| Op::Inspect(texts.closure(0, Signature::of::<(K, V), String>(1)));
         lower::operator(Source::caller(), &[self.id()], native::inspect(f), op)
     }
 
-    /// The same elements; whatever order they had is given up.
+    /// Discards the ordering guarantee, which gives the optimizer more freedom.
     #[track_caller]
     pub fn unordered(self) -> Self {
         lower::operator(Source::caller(), &[self.id()], native::unordered::<(K, V)>(), |_| Op::Unordered)
     }
 
-    /// For each key its elements in the order in which they arrive.
+    /// Orders the elements of each key by their arrival. This order is nondeterministic.
     #[track_caller]
     pub fn arrival_order(self) -> Self
     where
@@ -120,7 +120,7 @@ impl<K: crate::Key, V: Data, P: Place> Keyed<K, V, P> {
         lower::operator(Source::caller(), &[self.id()], native::arrival_order::<(K, V)>(), |_| Op::ArrivalOrder)
     }
 
-    /// Each element once it is on disk, in the log of this name.
+    /// Appends each element to the on-disk log named `log`, and emits it once it is durable.
     #[track_caller]
     pub fn persist_to(self, log: &str) -> Self
     where
@@ -130,7 +130,7 @@ impl<K: crate::Key, V: Data, P: Place> Keyed<K, V, P> {
         lower::operator(Source::caller(), &[self.id()], native::persist_to::<(K, V)>(), op)
     }
 
-    /// The elements with their positions among those of their key, from 0.
+    /// Pairs each element with its index among the elements of its key, starting at 0.
     #[track_caller]
     pub fn enumerate(self) -> Keyed<K, (u64, V), P>
     where
@@ -147,32 +147,32 @@ impl<K: crate::Key, V: Data, P: Place> Keyed<K, V, P> {
     }
 }
 
-/// The operators on one value of a tick.
+/// Defines the operators that singletons and optionals share within a tick.
 macro_rules! values {
     ($($name:ident)*) => { $(
         impl<T: Data, K: Tick> $name<T, K> {
-            /// What `f` makes of the value.
+            /// Applies `f` to the value.
             #[track_caller]
             pub fn map<U: Data>(self, f: impl Fn(T) -> U + Send + Sync + 'static) -> $name<U, K> {
                 let op = |texts: &mut lower::Texts| Op::Map(texts.closure(0, Signature::of::<T, U>(1)));
                 lower::operator(Source::caller(), &[self.id()], native::map(f), op)
             }
 
-            /// The value, if `f` accepts it.
+            /// Keeps the value if `f` returns `true`.
             #[track_caller]
             pub fn filter(self, f: impl Fn(&T) -> bool + Send + Sync + 'static) -> Optional<T, K> {
                 let op = |texts: &mut lower::Texts| Op::Filter(texts.closure(0, Signature::of::<T, bool>(1)));
                 lower::operator(Source::caller(), &[self.id()], native::filter(f), op)
             }
 
-            /// What `f` makes of the value, if it makes something.
+            /// Applies `f` to the value, and keeps the result if it is `Some`.
             #[track_caller]
             pub fn filter_map<U: Data>(self, f: impl Fn(T) -> Option<U> + Send + Sync + 'static) -> Optional<U, K> {
                 let op = |texts: &mut lower::Texts| Op::FilterMap(texts.closure(0, Signature::of::<T, Option<U>>(1)));
                 lower::operator(Source::caller(), &[self.id()], native::filter_map(f), op)
             }
 
-            /// All that `f` makes of the value.
+            /// Applies `f` to the value, and emits every item of the result.
             #[track_caller]
             pub fn flat_map<I>(self, f: impl Fn(T) -> I + Send + Sync + 'static) -> Stream<I::Item, K>
             where
@@ -182,20 +182,20 @@ macro_rules! values {
                 lower::operator(Source::caller(), &[self.id()], native::flat_map(f), op)
             }
 
-            /// The same value; the process logs what `f` says of it.
+            /// Writes the string that `f` returns for the value to the process's diagnostic log, and passes the value on.
             #[track_caller]
             pub fn inspect(self, f: impl Fn(&T) -> String + Send + Sync + 'static) -> Self {
                 let op = |texts: &mut lower::Texts| Op::Inspect(texts.closure(0, Signature::of::<T, String>(1)));
                 lower::operator(Source::caller(), &[self.id()], native::inspect(f), op)
             }
 
-            /// Out of the tick.
+            /// Leaves the tick, and emits the value of each round.
             #[track_caller]
             pub fn all_ticks(self) -> Stream<T, K::At> {
                 lower::operator(Source::caller(), &[self.id()], native::all_ticks::<T>(), |_| Op::AllTicks)
             }
 
-            /// Out of the tick, but still answered together with it, until `end_atomic`.
+            /// Leaves the tick, and starts an atomic region. See [`Stream::all_ticks_atomic`].
             #[track_caller]
             pub fn all_ticks_atomic(self) -> Stream<T, K::At> {
                 lower::operator(Source::caller(), &[self.id()], native::all_ticks_atomic::<T>(), |_| Op::AllTicksAtomic)

@@ -1,36 +1,39 @@
-//! Between locations. What a cluster sends arrives as `(MemberId, element)`, what clients send as `(ClientId, element)`.
+//! Network operators. Elements from a cluster arrive as `(MemberId, element)`, and those from clients as
+//! `(ClientId, element)`.
 
 use super::{Handle, Keyed, Source, Stream};
 use crate::lower;
 use crate::{Cluster, Data, IsProcess, Key, Kind, Location, MemberId, Process, native};
 use suki_ir::Op;
 
-/// What arrives of a `T` from `P`.
+/// The type as which a `T` from location `P` arrives.
 type Sent<P, T> = <<P as Location>::Kind as Kind>::Sent<P, T>;
 
 impl<T: Data, P: Location> Stream<T, P> {
-    /// To a process.
+    /// Sends each element to a process.
+    ///
+    /// Elements from a cluster arrive as `(MemberId, T)`, and those from clients as `(ClientId, T)`.
     #[track_caller]
     pub fn send<To: Process>(self, _: To) -> Stream<Sent<P, T>, To> {
         let (to, make) = (lower::location::<To>(), native::send(P::Kind::sent::<P, T>));
         lower::operator(Source::caller(), &[self.id()], make, |_| Op::Send { to, key: None })
     }
 
-    /// To every member of a cluster.
+    /// Sends each element to every member of a cluster. Senders are identified as in [`send`](Self::send).
     #[track_caller]
     pub fn broadcast<To: Cluster>(self, _: To) -> Stream<Sent<P, T>, To> {
         let (to, make) = (lower::location::<To>(), native::broadcast(P::Kind::sent::<P, T>));
         lower::operator(Source::caller(), &[self.id()], make, |_| Op::Broadcast { to, key: None })
     }
 
-    /// Gives each element to a member of a cluster, in turn; `.demux(..)` sends it there.
+    /// Pairs the elements with the members of a cluster in round-robin order. Use `.demux(..)` to send them.
     #[track_caller]
     pub fn deal<C: Cluster>(self, _: C) -> Stream<(MemberId<C>, T), P> {
         let among = lower::location::<C>();
         lower::operator(Source::caller(), &[self.id()], native::deal::<C, T>(), |_| Op::Deal { among })
     }
 
-    /// To the members of a cluster in turn.
+    /// Sends the elements to the members of a cluster in round-robin order.
     #[track_caller]
     pub fn round_robin<To: Cluster>(self, to: To) -> Stream<Sent<P, T>, To> {
         self.deal(to).demux(to)
@@ -38,7 +41,7 @@ impl<T: Data, P: Location> Stream<T, P> {
 }
 
 impl<C: Cluster, T: Data, P: Location> Stream<(MemberId<C>, T), P> {
-    /// Each element to its member.
+    /// Sends each `(member, element)` to that member.
     #[track_caller]
     pub fn demux(self, _: C) -> Stream<Sent<P, T>, C> {
         let (to, make) = (lower::location::<C>(), native::demux::<C, _, _>(P::Kind::sent::<P, T>));
@@ -47,14 +50,14 @@ impl<C: Cluster, T: Data, P: Location> Stream<(MemberId<C>, T), P> {
 }
 
 impl<K: Key, V: Data, P: Location<Kind = IsProcess>> Keyed<K, V, P> {
-    /// To a process, with the keys.
+    /// Sends each element with its key to a process.
     #[track_caller]
     pub fn send<To: Process>(self, _: To) -> Keyed<K, V, To> {
         let (to, make) = (lower::location::<To>(), native::send(IsProcess::sent::<P, (K, V)>));
         lower::operator(Source::caller(), &[self.id()], make, |_| Op::Send { to, key: None })
     }
 
-    /// To every member of a cluster, with the keys.
+    /// Sends each element with its key to every member of a cluster.
     #[track_caller]
     pub fn broadcast<To: Cluster>(self, _: To) -> Keyed<K, V, To> {
         let (to, make) = (lower::location::<To>(), native::broadcast(IsProcess::sent::<P, (K, V)>));
@@ -63,7 +66,7 @@ impl<K: Key, V: Data, P: Location<Kind = IsProcess>> Keyed<K, V, P> {
 }
 
 impl<C: Cluster, V: Data, P: Location<Kind = IsProcess>> Keyed<MemberId<C>, V, P> {
-    /// Each element to the member that is its key.
+    /// Sends each element to the member that its key names.
     #[track_caller]
     pub fn demux(self, _: C) -> Stream<V, C> {
         let (to, make) = (lower::location::<C>(), native::demux::<C, _, _>(IsProcess::sent::<P, V>));

@@ -1,4 +1,4 @@
-//! Keys.
+//! Conversions between streams and keyed streams.
 
 use super::{Handle, Keyed, Source, Stream};
 use crate::lower::{self, Signature};
@@ -6,7 +6,7 @@ use crate::{Data, Key, Place, native};
 use suki_ir::Op;
 
 impl<T: Data, P: Place> Stream<T, P> {
-    /// The elements with keys: what follows is done for each key.
+    /// Groups the elements by the key that `f` returns. Later operators work on each key independently.
     #[track_caller]
     pub fn key_by<K: Key>(self, f: impl Fn(&T) -> K + Send + Sync + 'static) -> Keyed<K, T, P> {
         let op = |texts: &mut lower::Texts| Op::KeyBy(texts.closure(0, Signature::of::<T, K>(1)));
@@ -15,19 +15,19 @@ impl<T: Data, P: Place> Stream<T, P> {
 }
 
 impl<K: Key, V: Data, P: Place> Keyed<K, V, P> {
-    /// The elements without their keys, in no order.
+    /// Returns the elements without their keys, unordered.
     #[track_caller]
     pub fn values(self) -> Stream<V, P> {
         lower::operator(Source::caller(), &[self.id()], native::values::<K, V>(), |_| Op::Values)
     }
 
-    /// The key of each element, in no order.
+    /// Returns the key of each element, unordered.
     #[track_caller]
     pub fn keys(self) -> Stream<K, P> {
         lower::operator(Source::caller(), &[self.id()], native::keys::<K, V>(), |_| Op::Keys)
     }
 
-    /// The pairs `(key, element)`, in no order.
+    /// Returns the `(key, element)` pairs, unordered.
     #[track_caller]
     pub fn entries(self) -> Stream<(K, V), P> {
         lower::operator(Source::caller(), &[self.id()], native::entries::<K, V>(), |_| Op::Entries)

@@ -1,18 +1,18 @@
-//! Streams: handles that are copied freely. What they are made of is in the program under construction.
+//! The stream API. A stream is a copyable handle to an operator of the program under construction.
 //!
-//! Each method is called like the operator of the language, and takes the same closures. A file for each group:
+//! Each method has the name of the corresponding `.ir` operator and takes the same closures.
 //!
 //! | file | operators |
 //! | --- | --- |
-//! | `source` | where elements arise, and where they leave |
-//! | `hop` | between locations |
-//! | `each` | one element at a time |
-//! | `keyed` | keys |
-//! | `state` | what remembers elements |
-//! | `value` | one value of many elements |
-//! | `tick` | ticks |
-//! | `outside` | programs and files |
-//! | `workload` | what clients ask, and what their answers have to be |
+//! | `source` | inputs, outputs and workload clauses |
+//! | `hop` | network operators |
+//! | `each` | operators on one element at a time |
+//! | `keyed` | conversions to and from keyed streams |
+//! | `state` | stateful operators |
+//! | `value` | aggregates, singletons and optionals |
+//! | `tick` | entering and leaving ticks |
+//! | `outside` | external programs and files |
+//! | `workload` | correctness conditions on requests and replies |
 
 mod each;
 mod hop;
@@ -38,9 +38,9 @@ pub use workload::{Answers, Linearizable};
 /// Where a call is written.
 pub(crate) use std::panic::Location as Source;
 
-/// A result of an operator.
+/// A handle to the result of an operator: a [`Stream`], [`Keyed`], [`Singleton`] or [`Optional`].
 pub trait Handle: Copy + 'static {
-    /// What it carries.
+    /// The element type.
     type Element: 'static;
     /// The operator.
     #[doc(hidden)]
@@ -80,22 +80,25 @@ macro_rules! handles {
 }
 
 handles! {
-    /// Elements `T` at `P`, which is a location or a tick.
+    /// A stream of elements of type `T` at `P`, which is a location or a tick.
     Stream<T, P> of T;
-    /// Elements `V` with keys `K`: what follows is done for each key.
+    /// A stream of elements `V` grouped by keys `K`. Operators work on each key independently.
     Keyed<K, V, P> of (K, V);
-    /// One value: in a tick, or at a location, where it changes as its stream grows.
+    /// Exactly one value. In a tick, it is computed anew in each round. At a location, it is a running value that changes
+    /// with its input.
     Singleton<T, P> of T;
-    /// At most one value, as [`Singleton`].
+    /// At most one value. It otherwise behaves like a [`Singleton`].
     Optional<T, P> of T;
 }
 
-/// The definition of a stream that has been used before.
+/// A forward declaration of a stream, created by [`later`]. Complete it with [`is`](Self::is).
 #[must_use = "the stream is read, and never defined"]
 #[derive(Debug)]
 pub struct Later<H>(OperatorId, PhantomData<fn() -> H>);
 
-/// A stream that is defined further below, and its definition: for cycles.
+/// Declares a stream before its definition, which is needed to build a cycle.
+///
+/// Returns the stream and a [`Later`], on which [`is`](Later::is) must be called with the definition.
 ///
 /// ```
 /// # use suki::prelude::*;
@@ -117,7 +120,7 @@ pub fn later<H: Handle>() -> (H, Later<H>) {
 }
 
 impl<H: Handle> Later<H> {
-    /// The stream is this one.
+    /// Defines the forward-declared stream as `stream`.
     pub fn is(self, stream: H) -> H {
         lower::define(self.0, stream.id());
         stream

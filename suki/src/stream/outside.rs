@@ -1,4 +1,4 @@
-//! Programs and files that streams go through, come from and are written to.
+//! Operators that connect streams to files and external programs.
 
 use super::{Handle, Keyed, Source, Stream};
 use crate::lower;
@@ -8,7 +8,7 @@ use suki_connectors::{CsvConnector, JsonLinesConnector, ProgramConnector};
 use suki_ir::Op;
 use suki_ir::text::connectors::READ_MS;
 
-/// A file or program that has elements for [`Location::read_from`].
+/// A file or external program that [`Location::read_from`] can read.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is no file or program that can be read",
     note = "write `suki::csv(\"..\")`, `suki::json_lines(\"..\")` or `suki::program(\"..\")`"
@@ -19,7 +19,7 @@ pub trait SourceConnector: State + Clone + Send {
     fn elements<T: Data>(&mut self) -> Vec<T>;
 }
 
-/// A file or program that takes the elements of [`Stream::write_to`].
+/// A file or external program that [`Stream::write_to`] can write to.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is no file or program that can be written to",
     note = "write `suki::csv(\"..\")`, `suki::json_lines(\"..\")` or `suki::program(\"..\")`"
@@ -65,10 +65,10 @@ pub(crate) fn read_from<T: Data, L: Location, C: SourceConnector>(
 }
 
 impl<T: Data, P: Place> Stream<T, P> {
-    /// The program's answer to each element. It reads a line of JSON for each, and writes one.
+    /// Passes each element through an external program, which reads one line of JSON and replies with one line.
     ///
-    /// The program may remember what it was given: one copy of it gets all elements, in order. `#[pure]` says that it is a function,
-    /// so that a plan may run many copies.
+    /// The program may be stateful, so a single instance receives all elements in order. Mark it `#[pure]` if its reply
+    /// depends only on the element. A plan may then run several instances.
     ///
     /// ```
     /// # use suki::prelude::*;
@@ -89,7 +89,7 @@ impl<T: Data, P: Place> Stream<T, P> {
         lower::operator(Source::caller(), &[self.id()], make, |texts| texts.through::<U>())
     }
 
-    /// What `#[suki::flow]` makes of [`through`](Self::through) with `#[pure]`.
+    /// Implements [`through`](Self::through) for a `#[pure]` program. `#[suki::flow]` generates calls to this method.
     #[doc(hidden)]
     #[track_caller]
     pub fn through_function<U: Data>(self, program: ProgramConnector) -> Stream<U, P> {
@@ -98,7 +98,7 @@ impl<T: Data, P: Place> Stream<T, P> {
         lower::operator(Source::caller(), &[self.id()], make, |texts| texts.through::<U>())
     }
 
-    /// The same elements; each is written to a file, or given to a program that need not answer.
+    /// Writes each element to a file or an external program, and passes it on. The program does not have to reply.
     #[track_caller]
     pub fn write_to(self, sink: impl SinkConnector) -> Self {
         let sinks = copies(sink);
@@ -108,7 +108,8 @@ impl<T: Data, P: Place> Stream<T, P> {
 }
 
 impl<K: Key, V: Data, P: Place> Keyed<K, V, P> {
-    /// The program's answer to each element. Each key has a program of its own, which gets the elements of that key in order.
+    /// Passes each element through an external program. Each key has its own instance, which receives that key's elements in
+    /// order.
     ///
     /// ```
     /// # use suki::prelude::*;
@@ -129,14 +130,16 @@ impl<K: Key, V: Data, P: Place> Keyed<K, V, P> {
         lower::operator(Source::caller(), &[self.id()], make, |texts| texts.through::<U>())
     }
 
-    /// What `#[suki::flow]` makes of [`through`](Self::through) with `#[pure]`: a function needs no keys, which is an error.
+    /// Reports an error: a `#[pure]` program needs no keys. `#[suki::flow]` generates calls to this method from
+    /// [`through`](Self::through).
     #[doc(hidden)]
     #[track_caller]
     pub fn through_function<U: Data>(self, program: ProgramConnector) -> Keyed<K, U, P> {
         self.through(program)
     }
 
-    /// The same elements; each is written to a file with its key, or given to a program that need not answer.
+    /// Writes each element with its key to a file or an external program, and passes it on. The program does not have to
+    /// reply.
     #[track_caller]
     pub fn write_to(self, sink: impl SinkConnector) -> Self {
         let sinks = copies(sink);

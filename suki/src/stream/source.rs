@@ -1,4 +1,4 @@
-//! Clients: what they send, what they get, and what is expected of both.
+//! Inputs, outputs and workload clauses of external clients.
 
 use super::workload::{Answers, Typed, answer, clause, typed};
 use super::{Handle, Keyed, Source, Stream};
@@ -9,14 +9,14 @@ use std::time::Duration;
 use suki_ir::{Clause, Op, View};
 use suki_runtime::client::workload::Call;
 
-/// What clients can get: elements that name their client.
+/// A stream that can be an output: each element names the client that receives it.
 #[diagnostic::on_unimplemented(
     message = "no client would get `{Self}`",
     label = "elements do not name their client",
     note = "an output takes `(ClientId, element)`, at a location: write `.map(|element| (client, element))` before it"
 )]
 pub trait Replies: Handle {
-    /// What a client gets.
+    /// The type that the client receives.
     type Reply: Data + Send;
 }
 impl<T: Data + Send, P: Location> Replies for Stream<(ClientId, T), P> {
@@ -26,17 +26,19 @@ impl<T: Data + Send, P: Location> Replies for Keyed<ClientId, T, P> {
     type Reply = T;
 }
 
-/// Clients outside of the program.
+/// A location that represents external clients, declared with [`#[suki::external]`](macro@crate::external).
 ///
-/// Besides inputs and outputs it has the clauses of the workload: how `suki-opt` and tests make requests, and what is right.
-/// Closures about ports name the types of their parameters, `|request: &Request, reply: &Reply| ..`.
+/// It defines the program's inputs and outputs, which are called ports, and its workload. The workload specifies how clients
+/// generate requests and which replies are correct. The client library also uses it for request IDs, retries and redirects.
+///
+/// Workload closures must annotate their parameter types: `|request: &Request, reply: &Reply| ..`.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not outside",
     label = "not a `#[suki::external]`",
     note = "only clients have inputs and outputs: `#[suki::external] struct Clients;`"
 )]
 pub trait External: Location<Kind = IsExternal> {
-    /// What clients send to the input of this name.
+    /// Declares the input `port`, and returns the elements that clients send to it.
     #[track_caller]
     fn input<T: Data + Send>(self, port: &'static str) -> Stream<T, Self> {
         let at = lower::location::<Self>();
@@ -45,7 +47,7 @@ pub trait External: Location<Kind = IsExternal> {
         lower::operator(Source::caller(), &[], native::input::<T>(), op)
     }
 
-    /// What clients get at the output of this name.
+    /// Declares the output `port`, which delivers each element of `replies` to the client that it names.
     #[track_caller]
     fn output<R: Replies>(self, port: &'static str, replies: R) {
         let to = lower::location::<Self>();
@@ -54,7 +56,9 @@ pub trait External: Location<Kind = IsExternal> {
         let _: Stream<(), Self> = lower::operator(Source::caller(), &[replies.id()], native::output::<R::Reply>(), op);
     }
 
-    /// How the `i`-th element of an input is made.
+    /// Defines the load generator for the input `port`: `make(i, rng)` returns request number `i`.
+    ///
+    /// The client library treats the field to which `make` assigns `i` as the request ID.
     #[track_caller]
     fn drive<T: Data + Send>(self, port: &'static str, make: impl Fn(u64, &mut Rng) -> T + Send + Sync + 'static) {
         let op = |texts: &mut lower::Texts| Clause::Drive {
@@ -66,8 +70,11 @@ pub trait External: Location<Kind = IsExternal> {
         });
     }
 
-    /// The same for requests that may be repeated: `make` gets the number, the number below which the client has all answers,
-    /// how often it has asked before, and the member to ask.
+    /// Defines a load generator that also sees retries, as replicated services require. See [`drive`](Self::drive).
+    ///
+    /// In `make(i, acked, attempt, target, rng)`, `i` is the request ID, and all of the client's requests below `acked` have
+    /// been answered. `attempt` counts earlier sends of this request, and `target` is the member that the client expects to
+    /// reply.
     #[track_caller]
     fn drive_again<C: 'static, T: Data + Send>(
         self,
@@ -85,7 +92,9 @@ pub trait External: Location<Kind = IsExternal> {
         });
     }
 
-    /// Which element of an output answers which element of an input.
+    /// Declares which element of `output` is the reply to a request on `input`.
+    ///
+    /// Clients wait for replies only on inputs that have this clause.
     #[track_caller]
     fn answer<Q: Data + Send, R: Data + Send>(
         self,
@@ -96,7 +105,7 @@ pub trait External: Location<Kind = IsExternal> {
         answer(Source::caller(), input, output, matches)
     }
 
-    /// A reply that says whom to ask instead: the number of the request, and the member.
+    /// Declares that the output `port` redirects requests. `target` returns the request ID and the member to try next.
     #[track_caller]
     fn redirect<R: Data + Send, C: 'static>(
         self,
@@ -115,7 +124,7 @@ pub trait External: Location<Kind = IsExternal> {
         });
     }
 
-    /// After how long without an answer a client asks again.
+    /// Makes clients retry a request that has had no reply for the duration `after`. Later retries back off exponentially.
     #[track_caller]
     fn retry_after(self, after: Duration) {
         let after_ms = after.as_millis() as u64;
@@ -127,7 +136,7 @@ pub trait External: Location<Kind = IsExternal> {
         );
     }
 
-    /// What is observed of an output: the order of its elements, their number, or only which there are.
+    /// Declares which aspect of the output `port` matters, such as its sequence, its bag or its set of elements.
     #[track_caller]
     fn observe(self, port: &'static str, view: View) {
         let op = |_: &mut lower::Texts| Clause::Observe { port: port.into(), view };
@@ -135,7 +144,7 @@ pub trait External: Location<Kind = IsExternal> {
         clause(Source::caller(), &ports, op, |workload| workload.observe(port, view));
     }
 
-    /// Requests that may stay without an answer.
+    /// Declares that the requests for which `may` returns `true` need no reply.
     #[track_caller]
     fn unanswered<Q: Data + Send>(self, port: &'static str, may: impl Fn(&Q) -> bool + Send + Sync + 'static) {
         let op = |texts: &mut lower::Texts| Clause::Unanswered {
@@ -145,7 +154,8 @@ pub trait External: Location<Kind = IsExternal> {
         clause(Source::caller(), &[typed::<Q>(port, true)], op, |workload| workload.unanswered(port, may));
     }
 
-    /// Which elements of an output deliver a message, to whichever clients.
+    /// Declares that each message on `input` is delivered at least once on `output`, to any client. `matches` recognizes a
+    /// delivery.
     #[track_caller]
     fn deliver<Q: Data + Send, R: Data + Send>(
         self,
@@ -163,7 +173,7 @@ pub trait External: Location<Kind = IsExternal> {
         clause(Source::caller(), &ports, op, |workload| workload.deliver(input, output, matches, None));
     }
 
-    /// The same where each message is delivered so many times.
+    /// Declares that each message on `input` is delivered `times` times on `output`, counted over all clients.
     #[track_caller]
     fn deliver_times<Q: Data + Send, R: Data + Send>(
         self,
@@ -182,7 +192,10 @@ pub trait External: Location<Kind = IsExternal> {
         clause(Source::caller(), &ports, op, |workload| workload.deliver(input, output, matches, Some(times as u32)));
     }
 
-    /// What holds of all that an output tells all clients together. [`Answers::invariant`] sees the requests, too.
+    /// Declares an invariant over everything that the output `port` sends to any client.
+    ///
+    /// `holds` updates the state from `init` with each element, and returns whether the invariant still holds. Use
+    /// [`Answers::invariant`] to see the requests as well.
     #[track_caller]
     fn invariant<S: 'static, R: Data + Send>(
         self,
@@ -198,7 +211,7 @@ pub trait External: Location<Kind = IsExternal> {
         clause(Source::caller(), &[typed::<R>(port, false)], op, |workload| workload.told(port, init, holds));
     }
 
-    /// The logs of these names agree on every transaction.
+    /// Declares that the named logs agree on every transaction.
     #[track_caller]
     fn atomic<const N: usize>(self, logs: [&'static str; N]) {
         let logs: Vec<String> = logs.iter().map(ToString::to_string).collect();

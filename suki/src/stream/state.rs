@@ -1,4 +1,4 @@
-//! Operators that remember elements.
+//! Stateful operators.
 
 use super::{Handle, Keyed, Source, Stream};
 use crate::lattice::Lattice;
@@ -7,7 +7,9 @@ use crate::{Cluster, Data, Key, Location, MemberId, Place, State, native};
 use suki_ir::Op;
 
 impl<T: Data, P: Place> Stream<T, P> {
-    /// Passes a state through an ordered stream: `step` reads an element, changes the state and pushes what comes out.
+    /// Runs a state machine over an ordered stream.
+    ///
+    /// `init` returns the initial state. For each element, `step` updates the state and pushes any number of outputs.
     #[track_caller]
     pub fn scan<S: State, U: Data>(
         self,
@@ -21,7 +23,10 @@ impl<T: Data, P: Place> Stream<T, P> {
         lower::operator(Source::caller(), &[self.id()], native::scan(init, step), op)
     }
 
-    /// The elements by their `slot`, from 0 and without gaps: each waits for those before it. Of several with one slot the first counts.
+    /// Emits the elements in the order of their `slot`, starting at 0 and without gaps.
+    ///
+    /// An element is buffered until all earlier slots have arrived. If several elements have the same slot, the first one
+    /// wins.
     #[track_caller]
     pub fn in_order(self, slot: impl Fn(&T) -> u64 + Send + Sync + 'static) -> Self
     where
@@ -43,14 +48,14 @@ impl<T: Data, P: Place> Stream<T, P> {
         lower::operator(Source::caller(), &[arrived.id()], make, |texts| texts.in_order())
     }
 
-    /// All pairs of an element here and one there.
+    /// Emits every pair of an element of `self` and an element of `other`.
     #[track_caller]
     pub fn cross_product<U: Data>(self, other: Stream<U, P>) -> Stream<(T, U), P> {
         let make = native::cross_product::<T, U>();
         lower::operator(Source::caller(), &[self.id(), other.id()], make, |_| Op::CrossProduct)
     }
 
-    /// The join of all points so far, each time it grows.
+    /// Computes the lattice join of all elements so far, and emits it whenever it grows.
     #[track_caller]
     pub fn merge(self) -> Self
     where
@@ -65,13 +70,15 @@ impl<T: Data, P: Place> Stream<T, P> {
 }
 
 impl<T: Key, P: Place> Stream<T, P> {
-    /// Each element once.
+    /// Removes duplicates. The operator stores every distinct element; [`unique_until`](Self::unique_until) bounds that
+    /// state.
     #[track_caller]
     pub fn unique(self) -> Self {
         lower::operator(Source::caller(), &[self.id()], native::unique::<T>(), |_| Op::Unique)
     }
 
-    /// Each element once. Elements whose `position` is below the watermark are forgotten, and do not come again.
+    /// Removes duplicates, and frees the elements whose `position` is below the watermark. Later elements below it are
+    /// dropped.
     #[track_caller]
     pub fn unique_until<M: Data + Ord>(
         self,
@@ -92,14 +99,14 @@ impl<T: Key, P: Place> Stream<T, P> {
 }
 
 impl<K: Key, V: Data, P: Place> Stream<(K, V), P> {
-    /// Pairs of elements with equal keys, each pair once.
+    /// Joins two streams of `(key, value)` pairs on equal keys, and emits each match once.
     #[track_caller]
     pub fn join<W: Data>(self, other: Stream<(K, W), P>) -> Stream<(K, (V, W)), P> {
         let make = native::join::<K, V, W>();
         lower::operator(Source::caller(), &[self.id(), other.id()], make, |_| Op::Join { until: None })
     }
 
-    /// As `join`. Keys whose `position` is below the watermark are forgotten.
+    /// Joins like [`join`](Self::join), and frees the keys whose `position` is below the watermark.
     #[track_caller]
     pub fn join_until<W: Data, M: Data + Ord>(
         self,
@@ -117,7 +124,7 @@ impl<K: Key, V: Data, P: Place> Stream<(K, V), P> {
 }
 
 impl<C: Cluster, V: Data, P: Location> Stream<(MemberId<C>, V), P> {
-    /// Each key once, when `n` members have sent it.
+    /// Emits each key once, when `n` distinct members have sent it.
     #[track_caller]
     pub fn quorum<K: Key>(self, key: impl Fn(&V) -> K + Send + Sync + 'static, n: usize) -> Stream<K, P> {
         let op = |texts: &mut lower::Texts| Op::Quorum {
@@ -129,7 +136,7 @@ impl<C: Cluster, V: Data, P: Location> Stream<(MemberId<C>, V), P> {
         lower::operator(Source::caller(), &[self.id()], native::quorum::<C, V, K>(key), op)
     }
 
-    /// As `quorum`. Keys whose `position` is below the watermark are neither counted nor passed on.
+    /// Counts like [`quorum`](Self::quorum), but ignores and frees the keys whose `position` is below the watermark.
     #[track_caller]
     pub fn quorum_until<K: Key, M: Data + Ord>(
         self,
@@ -150,7 +157,7 @@ impl<C: Cluster, V: Data, P: Location> Stream<(MemberId<C>, V), P> {
 }
 
 impl<K: Key, V: Data, P: Place> Keyed<K, V, P> {
-    /// Passes a state for each key through its elements.
+    /// Runs an independent state machine for each key. See [`Stream::scan`].
     #[track_caller]
     pub fn scan<S: State, U: Data>(
         self,

@@ -1,4 +1,4 @@
-//! Into ticks, out of them, and what there is only within.
+//! Operators that enter a tick, leave it, or exist only inside one.
 
 use super::{Handle, Keyed, Optional, Source, Stream};
 use crate::lower;
@@ -6,7 +6,7 @@ use crate::{Data, Key, Location, Place, Tick, native};
 use suki_ir::Op;
 
 impl<T: Data, P: Place> Stream<T, P> {
-    /// Into a tick, with all that has arrived since the last one.
+    /// Enters a tick. Each round receives the elements that have arrived since the previous one.
     #[track_caller]
     pub fn batch<K: Tick<At = P>>(self, _: K) -> Stream<T, K>
     where
@@ -16,7 +16,7 @@ impl<T: Data, P: Place> Stream<T, P> {
         lower::operator(Source::caller(), &[self.id()], native::batch::<T>(), |_| Op::Batch(tick))
     }
 
-    /// Ends what is answered together with the tick that the stream comes from.
+    /// Ends the atomic region that [`all_ticks_atomic`](Self::all_ticks_atomic) started.
     #[track_caller]
     pub fn end_atomic(self) -> Self
     where
@@ -25,7 +25,7 @@ impl<T: Data, P: Place> Stream<T, P> {
         lower::operator(Source::caller(), &[self.id()], native::end_atomic::<T>(), |_| Op::EndAtomic)
     }
 
-    /// Out of the tick.
+    /// Leaves the tick, and emits the batch of each round.
     #[track_caller]
     pub fn all_ticks(self) -> Stream<T, P::At>
     where
@@ -34,7 +34,9 @@ impl<T: Data, P: Place> Stream<T, P> {
         lower::operator(Source::caller(), &[self.id()], native::all_ticks::<T>(), |_| Op::AllTicks)
     }
 
-    /// Out of the tick, but still answered together with it, until `end_atomic`.
+    /// Leaves the tick, and starts an atomic region that lasts until [`end_atomic`](Self::end_atomic).
+    ///
+    /// The operators in the region run as part of the tick. No element leaves it until its state is visible to later rounds.
     #[track_caller]
     pub fn all_ticks_atomic(self) -> Stream<T, P::At>
     where
@@ -43,7 +45,8 @@ impl<T: Data, P: Place> Stream<T, P> {
         lower::operator(Source::caller(), &[self.id()], native::all_ticks_atomic::<T>(), |_| Op::AllTicksAtomic)
     }
 
-    /// The elements of all ticks so far.
+    /// Returns the elements of this round and all earlier rounds. The elements are held in memory; see also
+    /// [`persist_to`](Self::persist_to).
     #[track_caller]
     pub fn persist(self) -> Self
     where
@@ -52,7 +55,7 @@ impl<T: Data, P: Place> Stream<T, P> {
         lower::operator(Source::caller(), &[self.id()], native::persist::<T>(), |_| Op::Persist)
     }
 
-    /// The first element of an ordered batch.
+    /// Returns the first element of an ordered batch.
     #[track_caller]
     pub fn first(self) -> Optional<T, P>
     where
@@ -61,7 +64,7 @@ impl<T: Data, P: Place> Stream<T, P> {
         lower::operator(Source::caller(), &[self.id()], native::first::<T>(), |_| Op::First)
     }
 
-    /// The last element of an ordered batch.
+    /// Returns the last element of an ordered batch.
     #[track_caller]
     pub fn last(self) -> Optional<T, P>
     where
@@ -70,7 +73,7 @@ impl<T: Data, P: Place> Stream<T, P> {
         lower::operator(Source::caller(), &[self.id()], native::last::<T>(), |_| Op::Last)
     }
 
-    /// The batch in the order of its elements.
+    /// Sorts the batch in ascending order.
     #[track_caller]
     pub fn sort(self) -> Self
     where
@@ -80,7 +83,7 @@ impl<T: Data, P: Place> Stream<T, P> {
         lower::operator(Source::caller(), &[self.id()], native::sort::<T>(), |_| Op::Sort)
     }
 
-    /// What is here now and was not in the tick before.
+    /// Returns the elements that were not in the previous round, as a multiset difference.
     #[track_caller]
     pub fn delta(self) -> Self
     where
@@ -90,7 +93,7 @@ impl<T: Data, P: Place> Stream<T, P> {
         lower::operator(Source::caller(), &[self.id()], native::delta::<T>(), |_| Op::Delta)
     }
 
-    /// The batch of the tick before.
+    /// Returns the batch of the previous round. It is empty in the first round.
     #[track_caller]
     pub fn defer_tick(self) -> Self
     where
@@ -101,7 +104,7 @@ impl<T: Data, P: Place> Stream<T, P> {
 }
 
 impl<K: Key, V: Data, P: Tick> Stream<(K, V), P> {
-    /// The pairs whose key is not among `keys`.
+    /// Keeps the pairs whose key is not in `keys`.
     #[track_caller]
     pub fn anti_join(self, keys: Stream<K, P>) -> Self {
         lower::operator(Source::caller(), &[self.id(), keys.id()], native::anti_join::<K, V>(), |_| Op::AntiJoin)
@@ -109,7 +112,7 @@ impl<K: Key, V: Data, P: Tick> Stream<(K, V), P> {
 }
 
 impl<K: Key, V: Data, P: Place> Keyed<K, V, P> {
-    /// What there was in the tick before.
+    /// Returns the elements of the previous round. There are none in the first round.
     #[track_caller]
     pub fn defer_tick(self) -> Self
     where
@@ -120,7 +123,7 @@ impl<K: Key, V: Data, P: Place> Keyed<K, V, P> {
         })
     }
 
-    /// Ends what is answered together with the tick that the stream comes from.
+    /// Ends the atomic region that [`Stream::all_ticks_atomic`] started.
     #[track_caller]
     pub fn end_atomic(self) -> Self
     where

@@ -1,5 +1,7 @@
-//! One value of many elements. In a tick it is made afresh each time. At a location it is a running value, which changes as the
-//! stream grows, and which a tick reads by `snapshot`.
+//! Aggregates, and operators on single values.
+//!
+//! In a tick, an aggregate is computed anew in each round. At a location, it is a running value that changes with its input,
+//! and a tick reads it with `snapshot`.
 
 use super::{Handle, Keyed, Optional, Singleton, Source, Stream};
 use crate::lattice::Lattice;
@@ -8,7 +10,7 @@ use crate::{Data, Key, Location, Place, Ref, Tick, native};
 use suki_ir::Op;
 
 impl<T: Data, P: Place> Stream<T, P> {
-    /// One accumulator, which `step` changes with each element.
+    /// Folds the elements into an accumulator. `init` returns its initial value, and `step` updates it with each element.
     #[track_caller]
     pub fn fold<A: Data>(
         self,
@@ -22,20 +24,20 @@ impl<T: Data, P: Place> Stream<T, P> {
         lower::operator(Source::caller(), &[self.id()], native::fold(init, step), op)
     }
 
-    /// As a fold that begins with the first element.
+    /// Folds the elements into an accumulator that starts as the first element.
     #[track_caller]
     pub fn reduce(self, step: impl Fn(&mut T, T) + Send + Sync + 'static) -> Optional<T, P> {
         let op = |texts: &mut lower::Texts| Op::Reduce(texts.closure(0, Signature::of::<(T, T), ()>(2)));
         lower::operator(Source::caller(), &[self.id()], native::reduce(step), op)
     }
 
-    /// How many elements there are.
+    /// Counts the elements.
     #[track_caller]
     pub fn count(self) -> Singleton<u64, P> {
         lower::operator(Source::caller(), &[self.id()], native::count::<T>(), |_| Op::Count)
     }
 
-    /// The largest element.
+    /// Returns the largest element.
     #[track_caller]
     pub fn max(self) -> Optional<T, P>
     where
@@ -44,7 +46,7 @@ impl<T: Data, P: Place> Stream<T, P> {
         lower::operator(Source::caller(), &[self.id()], native::max::<T>(), |_| Op::Max)
     }
 
-    /// The smallest element.
+    /// Returns the smallest element.
     #[track_caller]
     pub fn min(self) -> Optional<T, P>
     where
@@ -53,7 +55,7 @@ impl<T: Data, P: Place> Stream<T, P> {
         lower::operator(Source::caller(), &[self.id()], native::min::<T>(), |_| Op::Min)
     }
 
-    /// The join of all points of a lattice so far, when the tick starts.
+    /// Returns the lattice join of all elements so far, as of the start of the tick.
     #[track_caller]
     pub fn snapshot<K: Tick<At = P>>(self, _: K) -> Optional<T, K>
     where
@@ -69,7 +71,7 @@ impl<T: Data, P: Place> Stream<T, P> {
 }
 
 impl<K: Key, V: Data, P: Place> Keyed<K, V, P> {
-    /// For each key one accumulator, which `step` changes with each element.
+    /// Folds the elements of each key into an accumulator. `init` returns its initial value, and `step` updates it.
     #[track_caller]
     pub fn fold<A: Data>(
         self,
@@ -83,20 +85,20 @@ impl<K: Key, V: Data, P: Place> Keyed<K, V, P> {
         lower::operator(Source::caller(), &[self.id()], native::keyed_fold::<K, V, A>(init, step), op)
     }
 
-    /// For each key, as a fold that begins with its first element.
+    /// Folds the elements of each key into an accumulator that starts as that key's first element.
     #[track_caller]
     pub fn reduce(self, step: impl Fn(&mut V, V) + Send + Sync + 'static) -> Self {
         let op = |texts: &mut lower::Texts| Op::Reduce(texts.closure(0, Signature::of::<(V, V), ()>(2)));
         lower::operator(Source::caller(), &[self.id()], native::keyed_reduce::<K, V>(step), op)
     }
 
-    /// For each key how many elements it has.
+    /// Counts the elements of each key.
     #[track_caller]
     pub fn count(self) -> Keyed<K, u64, P> {
         lower::operator(Source::caller(), &[self.id()], native::keyed_count::<K, V>(), |_| Op::Count)
     }
 
-    /// For each key its largest element.
+    /// Returns the largest element of each key.
     #[track_caller]
     pub fn max(self) -> Self
     where
@@ -105,7 +107,7 @@ impl<K: Key, V: Data, P: Place> Keyed<K, V, P> {
         lower::operator(Source::caller(), &[self.id()], native::keyed_max::<K, V>(), |_| Op::Max)
     }
 
-    /// For each key its smallest element.
+    /// Returns the smallest element of each key.
     #[track_caller]
     pub fn min(self) -> Self
     where
@@ -114,7 +116,7 @@ impl<K: Key, V: Data, P: Place> Keyed<K, V, P> {
         lower::operator(Source::caller(), &[self.id()], native::keyed_min::<K, V>(), |_| Op::Min)
     }
 
-    /// The values of all keys when the tick starts.
+    /// Returns the running value of every key as of the start of the tick.
     #[track_caller]
     pub fn snapshot<R: Tick<At = P>>(self, _: R) -> Keyed<K, V, R>
     where
@@ -125,14 +127,14 @@ impl<K: Key, V: Data, P: Place> Keyed<K, V, P> {
     }
 }
 
-/// A value of a tick that may not be there.
+/// A [`Singleton`] or an [`Optional`] in the tick `K`.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not one value of this tick",
     label = "a `Singleton` or `Optional` of the same tick is due",
     note = "make one of a stream: `.last()`, `.max()`, `.count()` or `.fold(..)`; read one of a location by `.snapshot(tick)`"
 )]
 pub trait AtMostOne<K>: Handle {
-    /// The same with something else in it.
+    /// The same kind of handle with the element type `T`.
     type With<T: Data>: Handle<Element = T>;
 }
 impl<V: Data, K: Tick> AtMostOne<K> for Singleton<V, K> {
@@ -143,7 +145,7 @@ impl<V: Data, K: Tick> AtMostOne<K> for Optional<V, K> {
 }
 
 impl<T: Data, K: Tick> Stream<T, K> {
-    /// Each element with the value; nothing if there is none.
+    /// Pairs each element with a reference to `value`. Emits nothing in a round in which `value` is absent.
     #[track_caller]
     pub fn cross_singleton<S: AtMostOne<K, Element: Data>>(self, value: S) -> Stream<(T, Ref<S::Element>), K> {
         let make = native::cross_singleton::<T, S::Element>();
@@ -152,14 +154,14 @@ impl<T: Data, K: Tick> Stream<T, K> {
 }
 
 impl<T: Data, K: Tick> Singleton<T, K> {
-    /// Both values, if the other one is there.
+    /// Pairs this value with a reference to `value`, if that is present.
     #[track_caller]
     pub fn cross_singleton<S: AtMostOne<K, Element: Data>>(self, value: S) -> S::With<(T, Ref<S::Element>)> {
         let make = native::cross_singleton::<T, S::Element>();
         lower::operator(Source::caller(), &[self.id(), value.id()], make, |_| Op::CrossSingleton)
     }
 
-    /// The value of the tick before; in the first tick what `init` makes.
+    /// Returns the value of the previous round, or the result of `init` in the first round.
     #[track_caller]
     pub fn defer_tick(self, init: impl Fn() -> T + Send + Sync + 'static) -> Self {
         let op = |texts: &mut lower::Texts| Op::DeferTick { init: Some(texts.closure(0, Signature::of::<(), T>(0))) };
@@ -168,38 +170,38 @@ impl<T: Data, K: Tick> Singleton<T, K> {
 }
 
 impl<T: Data, K: Tick> Optional<T, K> {
-    /// Both values, if both are there.
+    /// Pairs this value with a reference to `value`, if both are present.
     #[track_caller]
     pub fn cross_singleton<S: AtMostOne<K, Element: Data>>(self, value: S) -> Optional<(T, Ref<S::Element>), K> {
         let make = native::cross_singleton::<T, S::Element>();
         lower::operator(Source::caller(), &[self.id(), value.id()], make, |_| Op::CrossSingleton)
     }
 
-    /// The value, or the other one.
+    /// Returns this value if it is present, and `other` otherwise.
     #[track_caller]
     pub fn unwrap_or(self, other: Singleton<T, K>) -> Singleton<T, K> {
         lower::operator(Source::caller(), &[self.id(), other.id()], native::unwrap_or::<T>(), |_| Op::UnwrapOr)
     }
 
-    /// The value of the tick before.
+    /// Returns the value of the previous round. It is absent in the first round.
     #[track_caller]
     pub fn defer_tick(self) -> Self {
         lower::operator(Source::caller(), &[self.id()], native::defer_tick::<T>(), |_| Op::DeferTick { init: None })
     }
 }
 
-/// `filter_if_some` and `filter_if_none`, and `snapshot` of running values.
+/// Defines `filter_if_some` and `filter_if_none`.
 macro_rules! conditions {
     ($($name:ident to $filtered:ident;)*) => { $(
         impl<T: Data, K: Tick> $name<T, K> {
-            /// The same if the other value is there, else nothing.
+            /// Passes the input on only in rounds in which `value` is present.
             #[track_caller]
             pub fn filter_if_some<V: Data>(self, value: Optional<V, K>) -> $filtered<T, K> {
                 let make = native::filter_if_some::<T, V>();
                 lower::operator(Source::caller(), &[self.id(), value.id()], make, |_| Op::FilterIfSome)
             }
 
-            /// The same if the other value is not there, else nothing.
+            /// Passes the input on only in rounds in which `value` is absent.
             #[track_caller]
             pub fn filter_if_none<V: Data>(self, value: Optional<V, K>) -> $filtered<T, K> {
                 let make = native::filter_if_none::<T, V>();
@@ -213,7 +215,7 @@ conditions!(Stream to Stream; Singleton to Optional; Optional to Optional;);
 macro_rules! running {
     ($($name:ident)*) => { $(
         impl<T: Data, L: Location> $name<T, L> {
-            /// The value when the tick starts.
+            /// Returns the running value as of the start of the tick.
             #[track_caller]
             pub fn snapshot<K: Tick<At = L>>(self, _: K) -> $name<T, K> {
                 let tick = lower::tick::<K>();

@@ -1,4 +1,4 @@
-//! What is right: clauses about requests with their answers.
+//! Correctness conditions on requests and their replies.
 
 use super::Source;
 use crate::Data;
@@ -34,7 +34,8 @@ pub(super) fn clause(
     lower::clause(at, ports, op)
 }
 
-/// Requests of an input with their answers: more can be said of them.
+/// The requests `Q` and replies `R` that [`External::answer`](crate::External::answer) has paired. Its methods add
+/// correctness conditions.
 #[derive(Clone, Debug)]
 pub struct Answers<Q, R> {
     output: String,
@@ -58,8 +59,10 @@ pub(super) fn answer<Q: Data + Send, R: Data + Send>(
 }
 
 impl<Q: Data + Send, R: Data + Send> Answers<Q, R> {
-    /// Clients see what one copy of the program would do that handles one request after the other: `apply` changes its state, and
-    /// gives the result, of which a reply tells `value`.
+    /// Declares that the service is linearizable with respect to a sequential specification.
+    ///
+    /// `init` returns the initial state. `apply` executes one request and returns the expected result. `value` extracts the
+    /// actual result from a reply.
     #[track_caller]
     pub fn linearizable<S, V>(
         &self,
@@ -82,8 +85,9 @@ impl<Q: Data + Send, R: Data + Send> Answers<Q, R> {
         Linearizable { clause, types: PhantomData }
     }
 
-    /// What holds of all requests and their answers together. `holds` sees each request when it is sent, without a reply, and
-    /// again with its answer.
+    /// Declares an invariant over all requests and replies.
+    ///
+    /// `holds` is called twice for each request: with `None` when it is sent, and with the reply when that arrives.
     #[track_caller]
     pub fn invariant<S: 'static>(
         &self,
@@ -99,7 +103,7 @@ impl<Q: Data + Send, R: Data + Send> Answers<Q, R> {
     }
 }
 
-/// A history that is compared with that of one copy.
+/// A linearizability condition, created by [`Answers::linearizable`].
 #[derive(Clone, Copy, Debug)]
 pub struct Linearizable<Q, R> {
     clause: usize,
@@ -107,7 +111,7 @@ pub struct Linearizable<Q, R> {
 }
 
 impl<Q: Data + Send, R: Data + Send> Linearizable<Q, R> {
-    /// There is one copy for each key of requests: they are independent.
+    /// Checks each key separately. Requests with different keys must be independent.
     #[track_caller]
     pub fn per_key<K>(self, key: impl Fn(&Q) -> K + Send + Sync + 'static) -> Self
     where
@@ -122,7 +126,10 @@ impl<Q: Data + Send, R: Data + Send> Linearizable<Q, R> {
         self
     }
 
-    /// Replies tell the position of their request among all, or among those of its key, from 0.
+    /// Declares that each reply contains its request's position in the linearization order, starting at 0.
+    ///
+    /// The check then does not have to search for an order. With [`per_key`](Self::per_key), positions are counted for each
+    /// key.
     #[track_caller]
     pub fn placed(self, place: impl Fn(&R) -> u64 + Send + Sync + 'static) -> Self {
         lower::amend(Source::caller(), self.clause, |texts, clause| {
