@@ -11,11 +11,11 @@ use suki_optimizer::Objective;
 /// How errors and products are written, whatever is done.
 #[derive(Clone, Copy, Debug, clap::Args)]
 pub struct Voice {
-    /// How errors, and the plan, are written
+    /// Output format of diagnostics and reports
     #[arg(long, global = true, value_name = "FORMAT", default_value = "human")]
     pub message_format: MessageFormat,
 
-    /// Colours; `auto` has them on terminals unless NO_COLOR is set
+    /// When to use colors; `auto` uses them on a terminal unless NO_COLOR is set
     #[arg(long, global = true, value_name = "WHEN", default_value = "auto")]
     pub color: ColorChoice,
 }
@@ -23,69 +23,69 @@ pub struct Voice {
 /// What a plan is looked for with: whatever plans has these flags.
 #[derive(Clone, Debug, PartialEq, clap::Args)]
 pub struct Search {
-    /// Machines and network: the name of a target that is built in, or a TOML file
+    /// Machines and network to plan for: a built-in target or a TOML file
     #[arg(long, value_name = "NAME|FILE.toml", default_value = "emulated-cluster")]
     pub target: String,
 
-    /// What `suki-opt profile` has measured, a TOML file
+    /// Rates and costs measured by `suki-opt profile`
     #[arg(long, value_name = "FILE.toml")]
     pub profile: Option<PathBuf>,
 
-    /// What better means
+    /// Quantity to optimize
     #[arg(long, default_value = "throughput")]
     pub objective: Goal,
 
-    /// Machines that the plan may use, all together [default: as the target says, else 20]
+    /// Maximum total number of machines [default: the target's limit, or 20]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub max_machines: Option<u32>,
 
-    /// Median from request to answer at low load that a plan must keep to, as in 2ms or 500us
+    /// Maximum median request latency at low load, such as 2ms or 500us
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub max_latency: Option<Duration>,
 
-    /// Requests per second that a plan must be able to do
+    /// Minimum throughput in requests per second
     #[arg(long, value_name = "R", value_parser = positive)]
     pub min_throughput: Option<f64>,
 
-    /// US dollars for an hour of all machines that a plan may cost, where the target states prices
+    /// Maximum price of all machines in US dollars per hour; the target must define prices
     #[arg(long, value_name = "USD", value_parser = positive)]
     pub max_price: Option<f64>,
 
-    /// Searches until nothing is better or the time is over; without it the search ends after a fixed amount of work,
-    /// and is the same on every machine
+    /// Search until the plan is optimal or this time has passed. Without this flag, the search does a fixed amount of work
+    /// and finds the same plan on every machine
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub time_limit: Option<Duration>,
 
-    /// Searches on until the plan is proved best, or proofs take too long
+    /// Keep searching until the plan is proved optimal or the proof becomes too expensive
     #[arg(long)]
     pub prove: bool,
 
-    /// For programs in Rust, whose closures are compiled already: the plan has no others, but fields as keys
+    /// Plan for a compiled Rust program: create no new closures, except for keys that select fields
     #[arg(long)]
     pub for_rust: bool,
 
-    /// When processes write: once a `turn` of their event loop, as generated processes do, or `each` message by itself
-    /// [default: turn; with --emit rust, upgrade and migrate --out: each]
+    /// When processes write to the network: once per `turn` of the event loop, which is the default of generated processes,
+    /// or for `each` message [default: turn; with --emit rust, upgrade and migrate --out: each]
     #[arg(long, value_name = "WHEN")]
     pub flush: Option<When>,
 
-    /// Plans for processes that keep their state on disk (`--data`): each waits for its disk once a turn
+    /// Plan for durable processes (`--data`), which sync to disk once per turn
     #[arg(long)]
     pub durable: bool,
 
-    /// Plans for processes with certificates (`--tls FOLDER`): encryption costs time for each call and byte
+    /// Plan for processes that use TLS (`--tls FOLDER`), including the cost of encryption
     #[arg(long)]
     pub tls: bool,
 
-    /// Locations that may share a process though the program does not say so; may be repeated
+    /// Allow these locations to share a process, in addition to the program's `colocate` statements; may be repeated
     #[arg(long, value_name = "A,B")]
     pub colocate: Vec<Group>,
 
-    /// Clients know one address for each input, as if the program said `#[fixed_address]` of each that is not `#[routed]`
+    /// Assume that clients use one address per input: treat every input without `#[routed]` as `#[fixed_address]`
     #[arg(long)]
     pub fixed_addresses: bool,
 
-    /// Clients choose the instance for every input by a key [default, except with --emit rust, upgrade and migrate --out]
+    /// Let clients route every input to a partition by key [default, except with --emit rust, upgrade and migrate --out]
     #[arg(long, conflicts_with = "fixed_addresses")]
     pub routed: bool,
 }
@@ -217,20 +217,20 @@ impl fmt::Display for Product {
 /// What a generated workspace is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Form {
-    /// A program for each location, and a client.
+    /// An executable for each location, and a client
     Programs,
-    /// `State` and `step` of each location alone, for a loop of your own.
+    /// Only the `State` and `step` of each location, for use in your own event loop
     Library,
 }
 
 /// How errors, and the plan, are written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum MessageFormat {
-    /// For people: excerpts of the program, tables.
+    /// Source excerpts and tables
     Human,
-    /// One line each.
+    /// One line per message
     Short,
-    /// One JSON object each.
+    /// One JSON object per message
     Json,
 }
 
@@ -252,13 +252,13 @@ fn positive(word: &str) -> Result<f64, String> {
 /// The objectives by their names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Goal {
-    /// As many requests per second as possible, then as few machines.
+    /// Highest throughput, then fewest machines
     Throughput,
-    /// As little time from request to answer as possible, then as many requests per second.
+    /// Lowest latency, then highest throughput
     Latency,
-    /// As few machines as possible, then as many requests per second.
+    /// Fewest machines, then highest throughput
     Machines,
-    /// As few US dollars for an hour as possible, then as many requests per second.
+    /// Lowest price per hour, then highest throughput
     Price,
 }
 
@@ -276,9 +276,9 @@ impl From<Goal> for Objective {
 /// The flush policies by their names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum When {
-    /// One write and one read for each message.
+    /// One write and one read for each message
     Each,
-    /// Everything of one turn of the event loop in one write for each peer.
+    /// One write to each peer per turn of the event loop
     Turn,
 }
 

@@ -7,13 +7,13 @@ use clap::parser::ValueSource;
 use clap::{ColorChoice, CommandFactory, FromArgMatches, Id, Parser};
 use std::ffi::OsString;
 
-/// Finds a faster plan for a distributed program, and proves that it means the same.
+/// An optimizing compiler for distributed programs
 ///
-/// Reads one program, moves and multiplies its work over more machines, and prints the best plan found, with the
-/// throughput that the cost model predicts. A plan is printed only when its certificate has been checked.
+/// Without a command, reads a program, partitions and decouples it across more machines, and prints the best plan found with
+/// its predicted throughput. A plan is printed only after an independent checker has accepted its certificate.
 #[derive(Debug, Parser)]
 #[command(version, after_help = EXIT_CODES, override_usage = USAGE)]
-#[command(subcommand_negates_reqs = true, disable_help_subcommand = true, subcommand_help_heading = "Verbs")]
+#[command(subcommand_negates_reqs = true, disable_help_subcommand = true)]
 pub struct Args {
     /// What else to do than to plan.
     #[command(subcommand)]
@@ -28,10 +28,10 @@ pub struct Args {
     pub voice: Voice,
 }
 
-const USAGE: &str = "suki-opt [OPTIONS] <FILE>\n       suki-opt <VERB> ..";
+const USAGE: &str = "suki-opt [OPTIONS] <FILE>\n       suki-opt <COMMAND> ..";
 const EXIT_CODES: &str = "\
-Exit codes: 0 done, 1 the program has errors or there is no plan, 2 the command could not run.
-The product goes to standard output, everything else to standard error.";
+Exit codes: 0 on success, 1 if the program has errors or no plan was found, 2 if the command could not run.
+Results go to standard output. Diagnostics and progress go to standard error.";
 
 /// The arguments of this process. Ends it when they are wrong, or ask for help.
 pub fn parse() -> Args {

@@ -17,10 +17,11 @@ mod service;
 mod tests;
 mod upload;
 
+pub use options::USAGE;
 pub use respond::Gateway;
 pub use service::{Answer, BadJson, Failure, Input, Service, read};
 
-use options::{Options, USAGE};
+use options::Options;
 use relay::Relay;
 use service::Called;
 use std::process::ExitCode;

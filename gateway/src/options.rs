@@ -4,18 +4,18 @@ use std::path::PathBuf;
 use std::time::Duration;
 use suki_runtime::client::application;
 
-/// The help text, printed after an error.
+/// The help text that lists the flags of a gateway.
 pub const USAGE: &str = "\
---membership PATH   a TOML file with the addresses of all processes, or a folder in which each one writes its own
---listen HOST:PORT  where to serve HTTP; port 0 takes a free one, `*` all interfaces (127.0.0.1:8080);
-                    `-` takes the socket that the standard input brings
---timeout S         how long a request may take (10)
---body-bytes N      the longest body of a request (67108864)
---transfer-timeout S  how long headers and a body may each take to arrive, and a response may stay unread (30)
---outstanding N     requests under way at a time; others wait (1024)
---tls FOLDER        a client's certificate, where processes want one: ca.crt, tls.crt and tls.key are there
---shared yes        others serve at the same address: when this one ends, callers are sent there
---scratch DIR       end when the standard input does, and remove this folder then";
+--membership PATH   a TOML file with the addresses of all processes, or the directory to which they write them
+--listen HOST:PORT  address to serve HTTP on; port 0 picks a free port, and `*` means all interfaces (127.0.0.1:8080);
+                    `-` receives the listening socket on standard input
+--timeout S         timeout of a request (10)
+--body-bytes N      maximum size of a request body (67108864)
+--transfer-timeout S  timeout for each of receiving the headers, receiving the body and sending the response (30)
+--outstanding N     maximum number of requests in flight; further requests wait (1024)
+--tls FOLDER        directory with the client certificate, if the processes use TLS: ca.crt, tls.crt and tls.key
+--shared yes        other gateways serve the same address, so redirect callers there on shutdown
+--scratch DIR       exit when standard input closes, and then remove this directory";
 
 /// The flags.
 pub struct Options {

@@ -4,19 +4,19 @@ use crate::faults::{FaultKind, FaultKinds};
 use std::collections::BTreeMap;
 use suki_runtime::Plan;
 
-/// The help text, printed after an error.
+/// The help text that lists the flags of a simulation.
 pub const USAGE: &str = "\
---seeds N           how many seeds (1000)
---first-seed S      the first of them (0)
---jobs N            how many at a time (1)
---faults KINDS      none, or some of crash, restart, pause, partition, drift, delay, loss, reset, link, burst, churn,
+--seeds N           number of seeds (1000)
+--first-seed S      the first seed (0)
+--jobs N            number of seeds to simulate in parallel (1)
+--faults KINDS      none, or any of crash, restart, pause, partition, drift, delay, loss, reset, link, burst, churn,
                     extreme (all)
---survives NAME=N   so many members of a location may crash or be cut off without anything being lost; may be repeated
+--survives NAME=N   N members of a location may crash or be cut off without any request being lost; may be repeated
 --bounded NAME      the state of a location must not grow with the number of departed clients; may be repeated
---durable yes|no    processes come back from each crash with their whole state (no)
---trace yes|no      all that happens in the first seed (no)
---plan NAME         which of several plans: the program has read it
---mutant K          the seeded bug that is switched on, in programs that have some (0: none)";
+--durable yes|no    processes recover their whole state after a crash (no)
+--trace yes|no      print every event of the first seed (no)
+--plan NAME         the plan to simulate, if the executable contains several
+--mutant K          enable this seeded bug, in programs that have some (0: none)";
 
 /// The parsed flags.
 #[derive(Clone, Debug, PartialEq, Eq)]

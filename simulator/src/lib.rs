@@ -34,6 +34,7 @@ mod topology;
 mod trace;
 
 pub use campaign::{main, simulate_program};
+pub use flags::USAGE;
 pub use random::random;
 pub use report::{FailedSeed, Report};
 /// The former name of [`FailedSeed`].

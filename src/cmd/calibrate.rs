@@ -8,15 +8,15 @@ use std::path::{Path, PathBuf};
 use suki_benches::calibrate::{Constants, measure};
 use suki_cost_model::{Calls, Isolation, Link, Machine, Operators, Target, Turn};
 
-/// Measures what messages and operators cost on this machine, in some seconds, and prints a target
+/// Measure the cost of messages and operators on this machine, and print a target file
 #[derive(Debug, clap::Args)]
 #[group(id = "calibrate")]
 pub struct Args {
-    /// Where the target goes, a TOML file; without it to standard output
+    /// Write the target to this file instead of standard output
     #[arg(long, value_name = "FILE.toml")]
     out: Option<PathBuf>,
 
-    /// What the target is called
+    /// Name of the target
     #[arg(long, value_name = "NAME", default_value = "this-machine")]
     name: String,
 }

@@ -14,21 +14,21 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use suki_codegen::{Identity, Manifest, identities};
 
-/// Makes or renews the certificates with which processes and clients of a program recognise each other (`--tls`)
+/// Create or renew the TLS certificates with which a program's processes and clients authenticate each other
 ///
-/// DIR gets a folder for each process and one for clients, with `ca.crt`, `tls.crt` and `tls.key`. `DIR/ca` has the key that
-/// makes more of them: it belongs on no other machine.
+/// DIR gets one subdirectory for each process and one for clients, each with `ca.crt`, `tls.crt` and `tls.key`. `DIR/ca`
+/// holds the private key of the certificate authority. Do not copy it to other machines.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The program or plan that runs, or the folder that `--emit rust` has written
+    /// The program or plan that will run, or a workspace written by `--emit rust`
     #[arg(value_name = "FILE|FOLDER")]
     program: PathBuf,
 
-    /// Where the certificates go
+    /// Output directory
     #[arg(long, short, value_name = "DIR", default_value = "tls")]
     out: PathBuf,
 
-    /// How long they are valid, from now on
+    /// Validity period in days, starting now
     #[arg(long, value_name = "N", default_value = "365", value_parser = clap::value_parser!(u32).range(1..=3_650))]
     days: u32,
 }

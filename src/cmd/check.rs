@@ -6,14 +6,14 @@ use crate::problem::Problem;
 use crate::ui::Ui;
 use std::path::PathBuf;
 
-/// Says what is wrong with programs; prints nothing when nothing is
+/// Report errors and warnings in programs; print nothing if there are none
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The programs, .ir files or their JSON forms; `-` reads standard input
+    /// The programs (.ir or JSON); `-` reads standard input
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
 
-    /// Compiles the lattices that the programs implement, and tests whether their merges obey the laws
+    /// Also compile the programs' own lattices, and test that their `merge` obeys the lattice laws
     #[arg(long)]
     laws: bool,
 }

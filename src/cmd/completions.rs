@@ -6,7 +6,7 @@ use crate::ui::Ui;
 use clap::CommandFactory;
 use clap_complete::Shell;
 
-/// Prints completions for a shell: bash, zsh, fish, elvish or powershell
+/// Print shell completions for bash, zsh, fish, elvish or powershell
 ///
 /// For bash: suki-opt completions bash > ~/.local/share/bash-completion/completions/suki-opt
 #[derive(Debug, clap::Args)]

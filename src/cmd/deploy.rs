@@ -60,18 +60,18 @@ const LABEL_MAX: usize = 63;
 /// All kinds of objects that a deployment has, but volumes and the record of what runs.
 pub const KINDS: &str = "statefulsets,deployments,services,poddisruptionbudgets";
 
-/// Builds a program, and runs it on Kubernetes, with volumes for its state; again for another version or plan of it, which goes on
-/// with that state
+/// Build a program and deploy it to Kubernetes, with persistent volumes for its state
 ///
-/// Uses kubectl, and no container engine.
+/// Deploying another version or plan under the same name migrates the state. The command needs kubectl, but no container
+/// engine.
 #[derive(Clone, Debug, clap::Args)]
 #[group(id = "deploy")]
 pub struct Args {
-    /// The program or plan, an .ir file; or a program in Rust, compiled
+    /// The program or plan (.ir), or the executable of a Rust program
     #[arg(value_name = "FILE")]
     file: PathBuf,
 
-    /// What runs: the best `optimised` plan, or the `source` as it is written
+    /// Deploy the `optimised` plan, or the `source` as written
     #[arg(long, value_name = "WHICH", default_value = "optimised")]
     plan: Which,
 
@@ -83,59 +83,60 @@ pub struct Args {
     #[command(flatten)]
     cluster: ClusterArgs,
 
-    /// What it is called there [default: after the file]
+    /// Name of the deployment [default: derived from the file name]
     #[arg(long, value_name = "NAME")]
     name: Option<String>,
 
-    /// Only prints what the cluster would be given
+    /// Print the Kubernetes objects without applying them
     #[arg(long)]
     dry_run: bool,
 
-    /// Where the cluster gets the image from: its name in a registry, without a tag
+    /// Image name in a registry that the cluster can pull from, without a tag
     #[arg(long, value_name = "REGISTRY/NAME")]
     image: Option<String>,
 
-    /// A command that gives the cluster the image; FILE in it stands for the archive, IMAGE for the name
+    /// Command that makes the image available to the cluster; FILE in it is replaced by the archive, and IMAGE by the image
+    /// name
     #[arg(long, value_name = "COMMAND")]
     load: Option<String>,
 
-    /// Serves HTTP and JSON as well, for callers in any language
+    /// Also deploy a gateway that serves HTTP and JSON
     #[arg(long)]
     http: bool,
 
-    /// Stays, and changes the number of machines between these limits as the load changes
+    /// Keep running, and scale the number of machines within these limits as the load changes
     #[arg(long, value_name = "MIN..MAX", requires = "http", conflicts_with = "max_machines")]
     autoscale: Option<Limits>,
 
-    /// Of a core, what the busiest process should use at most
+    /// Autoscaling target: maximum CPU use of the busiest process, in percent of a core
     #[arg(long, value_name = "PERCENT", default_value = "70", value_parser = clap::value_parser!(u8).range(1..=100))]
     cpu_percent: u8,
 
-    /// How long fewer machines must have sufficed before some are given up, as in 300s
+    /// How long the load must stay low before scaling down
     #[arg(long, value_name = "TIME", default_value = "300s", value_parser = time)]
     cooldown: Duration,
 
-    /// An issuer of cert-manager that makes and renews certificates [default: `deploy` makes them]
+    /// The cert-manager issuer that creates and renews certificates [default: `deploy` creates them]
     #[arg(long, value_name = "[ClusterIssuer/]NAME")]
     cert_manager: Option<String>,
 
-    /// Lets anybody connect who reaches a port: for networks that see to that themselves
+    /// Disable TLS, so that anyone who can reach a port can connect; use this only if the network restricts access
     #[arg(long, conflicts_with = "cert_manager")]
     without_tls: bool,
 
-    /// How large the volume of each process is
+    /// Volume size for each process
     #[arg(long, value_name = "SIZE", default_value = "10Gi")]
     disk: String,
 
-    /// The class of the volumes [default: that of the cluster]
+    /// Storage class of the volumes [default: the cluster's default]
     #[arg(long, value_name = "NAME")]
     storage_class: Option<String>,
 
-    /// What fails as a whole: a location and its helpers share one, members of a cluster do not
+    /// Unit of failure: a location shares one with its helpers, and the members of a cluster are spread over several
     #[arg(long, value_name = "WHAT", default_value = "node")]
     fault_domain: Domain,
 
-    /// Members of a cluster wait for fault domains of their own, instead of sharing where there are too few
+    /// Require a separate fault domain for each cluster member; if there are too few, members wait instead of sharing
     #[arg(long)]
     apart: bool,
 
@@ -143,11 +144,11 @@ pub struct Args {
     #[command(flatten)]
     missing: MissingStreams,
 
-    /// Seconds until all processes must be ready
+    /// Seconds to wait for all processes to become ready
     #[arg(long, value_name = "S", default_value = "600")]
     timeout: u64,
 
-    /// Compiles for speed, quickly, or for figures
+    /// Build profile
     #[arg(long, value_name = "PROFILE", default_value = "release")]
     build: Profile,
 }
@@ -155,9 +156,9 @@ pub struct Args {
 /// What fails as a whole.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 enum Domain {
-    /// A node.
+    /// One node
     Node,
-    /// All nodes of a zone.
+    /// All nodes of a zone
     Zone,
 }
 

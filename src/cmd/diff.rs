@@ -10,12 +10,12 @@ use std::path::PathBuf;
 use suki_ir::compare::{Difference, compare};
 use suki_ir::infer;
 
-/// Says what differs between two programs or plans: locations, operators and where they are, facts, items, workload
+/// Compare two programs or plans: locations, operators, placement, facts, items and workload
 ///
-/// Names of streams, comments, layout and the order of statements do not count.
+/// Stream names, comments, formatting and the order of statements are ignored.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The first program, an .ir file or its JSON form; `-` reads standard input
+    /// The first program (.ir or JSON); `-` reads standard input
     #[arg(value_name = "A")]
     before: PathBuf,
 
@@ -23,7 +23,7 @@ pub struct Args {
     #[arg(value_name = "B")]
     after: PathBuf,
 
-    /// Exits with 1 when anything differs
+    /// Exit with 1 if the programs differ
     #[arg(long)]
     exit_code: bool,
 }

@@ -8,20 +8,20 @@ use std::path::{Path, PathBuf};
 use suki_ir::json;
 use suki_ir::text::format;
 
-/// Lays programs out anew, in place; every token and every comment is kept
+/// Format programs in place, preserving all tokens and comments
 ///
-/// A program that cannot be read is left as it is.
+/// A program that does not parse is left unchanged.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The programs, .ir files; `-` reads standard input and writes standard output
+    /// The programs (.ir); `-` reads standard input and writes standard output
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
 
-    /// Writes nothing; prints what would change, and fails when anything would
+    /// Print the changes instead of writing them, and fail if there are any
     #[arg(long)]
     check: bool,
 
-    /// Prints the programs in this form, and leaves the files as they are
+    /// Print the programs in this format, and leave the files unchanged
     #[arg(long = "as", value_name = "FORM", conflicts_with = "check")]
     form: Option<Form>,
 }
@@ -29,9 +29,9 @@ pub struct Args {
 /// The forms of a program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Form {
-    /// Its canonical text, without comments.
+    /// Canonical text, without comments
     Ir,
-    /// For tools: `ir/schema/program-v1.json`.
+    /// JSON, as specified by `ir/schema/program-v1.json`
     Json,
 }
 

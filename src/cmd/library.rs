@@ -5,10 +5,10 @@ use crate::problem::Problem;
 use crate::ui::Ui;
 use suki_ir::{LIBRARY, LibraryModule};
 
-/// Lists the protocols that come with the language, or prints one of them
+/// List the protocols of the standard library, or print one
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// What stands behind `use std::`; all are listed without it
+    /// The protocol to print, as in `use std::NAME;` [default: list all]
     #[arg(value_name = "NAME")]
     name: Option<String>,
 }

@@ -7,10 +7,10 @@ use crate::ui::Ui;
 use clap::CommandFactory;
 use std::path::PathBuf;
 
-/// Prints the manual page; with --dir writes one for each verb
+/// Print the man page, or write one for each command with --dir
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Where the pages are written, one for each verb: suki-opt.1, suki-opt-check.1, ..
+    /// Directory for the pages: suki-opt.1, suki-opt-check.1 and so on
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
 }

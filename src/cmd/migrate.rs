@@ -6,25 +6,28 @@ use crate::problem::Problem;
 use crate::ui::Ui;
 use std::path::PathBuf;
 
-/// Makes the state in DIR ready for another plan of the program: more or fewer parts, other helpers; DIR stays as it is
+/// Migrate the state in DIR to another plan or version, either into a new directory or in a running service
 ///
-/// The processes must have stopped: it waits for them. `upgrade` does the same in place. With --live, a running service goes on
-/// with the new program, one family of processes at a time where that is possible.
+/// With --out, the command waits for the processes to stop, writes the migrated state to DIR2, and leaves the state in DIR
+/// unchanged. Use `upgrade` to migrate a stopped service in place.
+///
+/// With --live, the running service switches to the new program, and the state in DIR is migrated in place. Where possible,
+/// fault domains switch one at a time.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The folder with the states, as given to `run --data`
+    /// The data directory, as passed to `run --data`
     #[arg(value_name = "DIR")]
     data: PathBuf,
 
-    /// The program or plan that will go on, an .ir file; or a program in Rust, compiled
+    /// The new program or plan (.ir), or the executable of a Rust program
     #[arg(long, value_name = "FILE")]
     to: PathBuf,
 
-    /// Where the new states go; a folder that is empty, or not there yet
+    /// Directory for the migrated state; it must be empty or not exist
     #[arg(long, value_name = "DIR2", required_unless_present = "live")]
     out: Option<PathBuf>,
 
-    /// Changes over the service that `run --http` or `run --serve` keeps in DIR, as soon as the new program is built
+    /// Switch the service that `run --http` or `run --serve` is running on DIR to the new program; this modifies DIR
     #[arg(long, conflicts_with = "out")]
     live: bool,
 

@@ -7,18 +7,18 @@ use std::fs::{DirBuilder, OpenOptions};
 use std::io::Write;
 use std::path::Path;
 
-/// Makes a folder with a small program that checks and plans, to begin with
+/// Create a directory with a small starter program
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// What the program is called: letters, digits, `-` and `_`
+    /// Name of the program: letters, digits, `-` and `_`
     #[arg(value_name = "NAME")]
     name: String,
 
-    /// Makes a crate, with the program as a Rust function
+    /// Create a Cargo package with the program as a Rust function
     #[arg(long)]
     rust: bool,
 
-    /// Where that crate finds the crate `suki`: a folder, or the URL of a git repository [default: the sources of this program]
+    /// Source of the `suki` dependency: a directory or a git URL [default: the sources that suki-opt was built from]
     #[arg(long, value_name = "SOURCE", requires = "rust")]
     suki: Option<String>,
 }

@@ -12,11 +12,11 @@ use std::path::{Path, PathBuf};
 use suki_driver::front::{self, Point};
 use suki_driver::{CheckedPlan, PlanError, known_price};
 
-/// Plans with every number of machines and every latency, and prints those that no other beats in throughput, latency and machines
+/// Print the Pareto front of plans over throughput, latency and number of machines
 #[derive(Debug, clap::Args)]
 #[group(id = "pareto")]
 pub struct Args {
-    /// The program, an .ir file or its JSON form; `-` reads standard input
+    /// The program (.ir or JSON); `-` reads standard input
     #[arg(value_name = "FILE")]
     file: PathBuf,
 
@@ -24,15 +24,15 @@ pub struct Args {
     #[command(flatten)]
     search: Search,
 
-    /// Draws throughput over machines
+    /// Write a chart of throughput against machines
     #[arg(long, value_name = "FILE.svg")]
     svg: Option<PathBuf>,
 
-    /// Writes the plan that is chosen as a program
+    /// Write the chosen plan as a program
     #[arg(long, value_name = "FILE.ir")]
     ir: Option<PathBuf>,
 
-    /// Writes each plan as a program, with its certificate beside it
+    /// Write every plan as a program, together with its certificate
     #[arg(long, value_name = "FOLDER")]
     plans: Option<PathBuf>,
 }

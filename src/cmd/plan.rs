@@ -17,25 +17,25 @@ use suki_ir::{Program, view};
 #[derive(Debug, clap::Args)]
 #[group(id = "plan")]
 pub struct Args {
-    /// The program, an .ir file or its JSON form; `-` reads standard input
+    /// The program (.ir or JSON); `-` reads standard input
     // A verb does without, so that clap has none to give.
     #[arg(value_name = "FILE", required = true)]
     file: Option<PathBuf>,
 
-    /// What to print: plan, ir, json, certificate, cost, machines, dot, mermaid, svg, html, rust,
-    /// terraform; `KIND=PATH` writes a file, several are separated by commas
+    /// Outputs, separated by commas: plan, ir, json, certificate, cost, machines, dot, mermaid, svg, html, rust, terraform.
+    /// `KIND=PATH` writes an output to a file
     #[arg(long, value_name = "KIND[=PATH]", value_delimiter = ',', default_value = "plan")]
     pub emit: Vec<Emit>,
 
-    /// Where the product goes that is asked for without a path; for `rust` a folder
+    /// Path for the output that has no `=PATH`; a directory for `rust`
     #[arg(short, long, value_name = "PATH")]
     pub out: Option<PathBuf>,
 
-    /// What the workspace of `--emit rust` is for [default: programs]
+    /// Kind of workspace that `--emit rust` generates [default: programs]
     #[arg(long = "as", value_name = "WHAT")]
     pub form: Option<Form>,
 
-    /// Plans again whenever the program, or what it uses, is saved
+    /// Plan again whenever the program or one of its imports changes
     #[arg(long)]
     watch: bool,
 

@@ -19,18 +19,18 @@ const PATIENCE: Duration = Duration::from_secs(5);
 /// How long requests may be under way: longer than a gateway waits for an answer.
 const REST_MAX: Duration = Duration::from_secs(15);
 
-/// Moves the states in the volume of a pod, or says how its process does; `deploy` and `status` run this there
+/// Transfer the state in a pod's volume, or report on its process; `deploy` and `status` run this inside pods
 #[derive(Debug, clap::Args)]
 #[command(hide = true)]
 pub struct Args {
-    /// What to do
+    /// The operation
     action: Action,
 
-    /// The folder with the states
+    /// The data directory
     #[arg(default_value = DATA)]
     data: PathBuf,
 
-    /// Sends the programs that have written the states, too
+    /// With `send`: include the executables that wrote the state
     #[arg(long)]
     programs: bool,
 }
@@ -38,19 +38,19 @@ pub struct Args {
 /// What is done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 enum Action {
-    /// Nothing, until it is asked to stop.
+    /// Wait for a stop signal
     Wait,
-    /// Writes the states to standard output.
+    /// Write the state to standard output
     Send,
-    /// Puts those from standard input beside the present ones.
+    /// Read a new state from standard input, and store it beside the current one
     Receive,
-    /// Puts them in the place of the present ones.
+    /// Replace the current state with the received one
     Exchange,
-    /// Lets the gateway hold new requests back, and waits until all others are answered.
+    /// Make the gateway hold new requests, and wait for those in flight
     Hold,
-    /// Lets it go on.
+    /// Make the gateway resume
     GoOn,
-    /// Prints what the process counts. It tells this to nobody else without a certificate.
+    /// Print the counters of the process, which remote callers can read only with a certificate
     Counters,
 }
 

@@ -21,12 +21,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use suki_ir::{OperatorId, Program};
 
-/// Runs a program under its workload, or looks at a service that runs, and writes what its streams carry and its operators take,
-/// for `--profile`
+/// Measure stream rates and operator costs for `--profile`, under the program's workload or from a service
 #[derive(Debug, clap::Args)]
 #[group(id = "profiling")]
 pub struct Args {
-    /// The program, an .ir file; `-` reads standard input
+    /// The program (.ir); `-` reads standard input
     #[arg(value_name = "FILE")]
     file: PathBuf,
 
@@ -34,11 +33,11 @@ pub struct Args {
     #[command(flatten)]
     load: drive::Args,
 
-    /// Measures no workload, but what a service has done that `run --data` keeps in this folder; it may run
+    /// Instead of running the workload, profile the service with this data directory (`run --data`); it may be running
     #[arg(long, value_name = "DIR", conflicts_with = "deployed")]
     data: Option<PathBuf>,
 
-    /// The same of a program on Kubernetes that is called so
+    /// Instead of running the workload, profile the Kubernetes deployment with this name
     #[arg(long, value_name = "NAME")]
     deployed: Option<String>,
 
@@ -46,15 +45,15 @@ pub struct Args {
     #[command(flatten)]
     cluster: ClusterArgs,
 
-    /// When messages are written
+    /// When processes write to the network
     #[arg(long, value_name = "WHEN", default_value = "turn")]
     flush: When,
 
-    /// Compiles for speed, or quickly
+    /// Build profile
     #[arg(long, value_name = "PROFILE", default_value = "measure")]
     build: run::build::Profile,
 
-    /// Where the profile goes; `-` is standard output [default: beside the program, as PROGRAM.profile.toml]
+    /// Output file; `-` is standard output [default: PROGRAM.profile.toml beside the program]
     #[arg(long, value_name = "FILE.toml")]
     out: Option<PathBuf>,
 }

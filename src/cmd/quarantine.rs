@@ -22,7 +22,7 @@ const FORMAT: u32 = 1;
 /// The exit code of a process that has saved a message.
 pub const EXIT_CODE: i32 = 6;
 
-/// Lists the messages that have crashed durable processes, or skips one of them
+/// List or skip messages that crashed durable processes
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]
@@ -31,18 +31,18 @@ pub struct Args {
 
 #[derive(Debug, clap::Subcommand)]
 enum Action {
-    /// Lists the messages that are held or skipped, with the panic that each has caused
+    /// List the held and skipped messages, with the panic that each one caused
     List {
-        /// The folder with the states, as given to `run --data`
+        /// The data directory, as passed to `run --data`
         #[arg(value_name = "DIR")]
         data: PathBuf,
     },
-    /// Drops a held message at the next start of its process; the program never sees it
+    /// Drop a held message when its process next starts, so that the program never receives it
     Skip {
-        /// The folder with the states, as given to `run --data`
+        /// The data directory, as passed to `run --data`
         #[arg(value_name = "DIR")]
         data: PathBuf,
-        /// The message, as `list` names it
+        /// The message ID, as printed by `list`
         #[arg(value_name = "ID")]
         id: String,
     },

@@ -49,9 +49,14 @@ pub fn text(path: &Path) -> Result<Text, Problem> {
     text_of(path, "programs are .ir files, and `-` reads standard input")
 }
 
+/// Returns the name of the program on standard input. A Rust program passes its own name when it starts `suki-opt`.
+fn stdin_name() -> String {
+    std::env::var("SUKI_STDIN_NAME").unwrap_or_else(|_| "<stdin>".into())
+}
+
 /// The text of `path`; `-` is standard input. `help` is for those who name a file that is not there, nor any like it.
 fn text_of(path: &Path, help: &str) -> Result<Text, Problem> {
-    let name = if path == Path::new("-") { "<stdin>".to_string() } else { path.display().to_string() };
+    let name = if path == Path::new("-") { stdin_name() } else { path.display().to_string() };
     let bytes = bytes(path).map_err(|error| {
         let problem = Problem::could_not_run(format!("could not read {name}: {}", reason(&error)));
         match error.kind() {

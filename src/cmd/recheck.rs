@@ -20,12 +20,11 @@ use suki_ir::{AffinityKind, Fact, Kind, LocationId, Op, Program, dataflow};
 use suki_rewrites::Certificate;
 use suki_verification::check_with;
 
-/// Checks a `.plan` file on standard input again, and prints its plan with a new stamp, or else a new plan; programs in Rust run
-/// this
+/// Recheck a `.plan` file from standard input, and print it with a new stamp or print a new plan; Rust programs run this
 #[derive(Debug, clap::Args)]
 #[command(hide = true)]
 pub struct Args {
-    /// The name of the file, for messages
+    /// The file name to use in messages
     name: String,
 }
 

@@ -4,7 +4,7 @@ use crate::problem::Problem;
 use crate::ui::Ui;
 use suki_rewrites::rule::rules;
 
-/// Shows the rules that plans are made with: what each says, when and why it holds, and its theorem
+/// List the rewrite rules with their conditions, justifications and theorems
 #[derive(Debug, clap::Args)]
 pub struct Args {}
 

@@ -24,11 +24,11 @@ const SILENT_MAX: Duration = Duration::from_secs(600);
 /// Processes that are asked at a time.
 const AT_ONCE: usize = 16;
 
-/// Shows the processes of a program on Kubernetes: how busy they are, what waits for them, whom they miss
+/// Show the processes of a Kubernetes deployment: CPU load, backlog and disconnected peers
 #[derive(Debug, clap::Args)]
 #[group(id = "status")]
 pub struct Args {
-    /// The file that was deployed, or the name of the deployment
+    /// The deployed file, or the name of the deployment
     #[arg(value_name = "FILE|NAME")]
     program: String,
 

@@ -6,11 +6,11 @@ use super::status;
 use crate::problem::Problem;
 use crate::ui::Ui;
 
-/// Ends a program on Kubernetes; its data stays there unless --delete-data is given
+/// Remove a deployment from Kubernetes; its data is retained unless --delete-data is given
 #[derive(Debug, clap::Args)]
 #[group(id = "undeploy")]
 pub struct Args {
-    /// The file that was deployed, or the name of the deployment
+    /// The deployed file, or the name of the deployment
     #[arg(value_name = "FILE|NAME")]
     program: String,
 
@@ -18,7 +18,7 @@ pub struct Args {
     #[command(flatten)]
     cluster: ClusterArgs,
 
-    /// Deletes the state of all its processes as well: there is no way back
+    /// Also delete the state of all processes; this cannot be undone
     #[arg(long)]
     delete_data: bool,
 }

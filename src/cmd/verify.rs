@@ -31,19 +31,19 @@ const CLIENTS: usize = 3;
 const REQUESTS: usize = 24;
 const BEATS: u32 = 8;
 
-/// Plans a program, and checks the plan: its certificate, all it does within bounds, and simulations under faults
+/// Plan a program and verify the plan: check its certificate, model-check it within bounds, and simulate it under faults
 #[derive(Debug, clap::Args)]
 #[group(id = "verify")]
 pub struct Args {
-    /// The program, an .ir file; `-` reads standard input. With --source: a certificate of `--emit certificate`
+    /// The program (.ir); `-` reads standard input. With --source: a certificate written by `--emit certificate`
     #[arg(value_name = "FILE")]
     file: PathBuf,
 
-    /// The program that a certificate speaks of: checks this certificate, with this source and --plan, and nothing else
+    /// Only check the certificate in FILE, against this source program and --plan
     #[arg(long, value_name = "FILE.ir", requires = "plan")]
     source: Option<PathBuf>,
 
-    /// A plan to check instead of the one that is found
+    /// Verify this plan instead of searching for one
     #[arg(long, value_name = "PLAN.ir")]
     plan: Option<PathBuf>,
 
@@ -51,39 +51,39 @@ pub struct Args {
     #[command(flatten)]
     search: Search,
 
-    /// How many elements clients send, each from a client of its own
+    /// Number of requests in the model check, each from a different client
     #[arg(long, value_name = "N", default_value_t = 2)]
     requests: u32,
 
-    /// How often each timer fires
+    /// Number of times that each timer fires in the model check
     #[arg(long, value_name = "N", default_value_t = 1)]
     beats: u32,
 
-    /// Somebody who may crash at any moment, with its helpers; may be repeated
+    /// A process or member that may crash at any time, together with its helpers; may be repeated
     #[arg(long, value_name = "NAME|NAME[MEMBER]")]
     crash: Vec<String>,
 
-    /// Pairs of states of plan and source that are looked at, before schedules are drawn by chance
+    /// Number of (plan, source) state pairs to explore before switching to random schedules
     #[arg(long, value_name = "N", default_value_t = 20_000)]
     budget: usize,
 
-    /// How many schedules are drawn
+    /// Number of random schedules
     #[arg(long, value_name = "N", default_value_t = 100)]
     schedules: usize,
 
-    /// Schedules under which generated code must do, turn by turn, what the program means
+    /// Number of schedules on which generated code is compared with the reference interpreter, turn by turn
     #[arg(long, value_name = "N", default_value_t = 20)]
     compare: u64,
 
-    /// Seeds that source and plan are simulated under; 0 leaves that out
+    /// Number of simulation seeds for the source and the plan; 0 skips simulation
     #[arg(long, value_name = "N", default_value_t = 100)]
     seeds: u64,
 
-    /// Draws what the plan does wrong into this file, as an SVG
+    /// Write a counterexample, if one is found, to this file as an SVG diagram
     #[arg(long, value_name = "FILE.svg")]
     diagram: Option<PathBuf>,
 
-    /// Compiles for speed, or quickly
+    /// Build profile
     #[arg(long, value_name = "PROFILE", default_value = "dev")]
     build: Profile,
 }

@@ -21,6 +21,7 @@ mod errors;
 mod examples;
 mod faults;
 mod fmt;
+mod help;
 mod hosts;
 mod instructions;
 mod interrupt;

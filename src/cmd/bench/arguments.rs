@@ -6,80 +6,80 @@ use std::path::PathBuf;
 use std::str::FromStr;
 use suki_benches::quota::Quota;
 
-/// Measures a program beside its plans: pairs of runs on this machine, each location with a CPU quota of its own
+/// Benchmark a program against its plans, in paired runs on this machine with a CPU quota for each process
 #[derive(Debug, clap::Args)]
 #[group(id = "bench")]
 pub struct Args {
-    /// The program or plan, an .ir file; `-` reads standard input
+    /// The program or plan (.ir); `-` reads standard input
     #[arg(value_name = "FILE")]
     pub file: PathBuf,
 
-    /// Machines that plans may use, one plan for each number [default: as the target says, else 20]
+    /// Machine budgets; one plan is measured for each [default: the target's limit, or 20]
     #[arg(long, value_name = "N,..", value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..))]
     pub budget: Vec<u32>,
 
-    /// When processes write, of both sides: `each`, `turn`, or one after the other
+    /// Flush policies to measure, for both the program and its plans: `each`, `turn` or both
     #[arg(long, value_name = "WHEN,..", value_delimiter = ',', default_value = "each,turn")]
     pub flush: Vec<When>,
 
-    /// Clients, and the requests of each that wait for answers at a time, of both sides; several make a curve [default: with
-    /// quotas 50, or 10 with one write per turn, with what each side answers in a fraction of a second; else 50x20]
+    /// Number of clients (C) and requests in flight per client (N); several values give a curve [default: with CPU quotas,
+    /// 50 clients (10 with --flush turn) and N scaled to the throughput; otherwise 50x20]
     #[arg(long, value_name = "CxN,..", value_delimiter = ',')]
     pub clients: Vec<Clients>,
 
-    /// Requests per second of all clients, answered or not, instead of a new one for each answer
+    /// Send this total number of requests per second (open loop), instead of one new request per reply
     #[arg(long, value_name = "R,..", value_delimiter = ',', value_parser = positive)]
     pub rate: Vec<f64>,
 
-    /// How long each run is measured
+    /// Measured duration of each run, in seconds
     #[arg(long, value_name = "S", default_value = "10", value_parser = positive)]
     pub seconds: f64,
 
-    /// How long each run goes on before it is measured
+    /// Warm-up before each measurement, in seconds
     #[arg(long, value_name = "S", default_value = "1", value_parser = positive)]
     pub warm_up: f64,
 
-    /// Pairs of runs that count
+    /// Number of valid pairs of runs
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..))]
     pub pairs: u32,
 
-    /// The share of a core of each process, 0 for no quota [default: as the target says]
+    /// CPU quota of each process as a fraction of a core, or 0 for none [default: derived from the target]
     #[arg(long, value_name = "Q", value_parser = share)]
     pub share: Option<f64>,
 
-    /// Machines and network that plans are for [default: emulated-cluster; without quota loopback]
+    /// Machines and network to plan for [default: emulated-cluster, or loopback without a quota]
     #[arg(long, value_name = "NAME|FILE.toml")]
     target: Option<String>,
 
-    /// What `suki-opt profile` has measured, a TOML file
+    /// Rates and costs measured by `suki-opt profile`
     #[arg(long, value_name = "FILE.toml")]
     pub profile: Option<PathBuf>,
 
-    /// Locations that may share a process though the program does not say so; may be repeated
+    /// Allow these locations to share a process, in addition to the program's `colocate` statements; may be repeated
     #[arg(long, value_name = "A,B")]
     pub colocate: Vec<Group>,
 
-    /// The share of keys whose histories are checked, where the workload says `linearizable`; each reply is checked anyway
+    /// Fraction of keys whose histories are checked for a `linearizable` clause; individual replies are always checked
     #[arg(long, value_name = "Q", default_value = "0.05", value_parser = share)]
     pub check_share: f64,
 
-    /// Processes keep to their quotas by themselves, though the system may have control groups
+    /// Make processes throttle themselves, even if cgroups are available
     #[arg(long)]
     pub slow_cpu: bool,
 
-    /// Counts runs that the validity checks reject, and says so: for trying things out
+    /// Include runs that fail the validity checks, and report that; for experiments only
     #[arg(long)]
     pub keep_unsound: bool,
 
-    /// Compiles for speed, or quickly
+    /// Build profile
     #[arg(long, value_name = "PROFILE", default_value = "measure")]
     pub build: Profile,
 
-    /// Keeps the programs that were built, in folders `source` and `plan-MACHINES-FLUSH`, for `suki-cluster`
+    /// Save the built programs for `suki-cluster`, in the subdirectories `source` and `plan-MACHINES-FLUSH`
     #[arg(long, value_name = "DIR")]
     pub keep: Option<PathBuf>,
 
-    /// Where JSON, Markdown and charts go
+    /// Directory for the JSON and Markdown reports and the charts
     #[arg(long, value_name = "DIR")]
     pub out: Option<PathBuf>,
 }

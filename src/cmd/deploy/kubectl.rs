@@ -10,11 +10,11 @@ use std::process::{Command, Output, Stdio};
 #[derive(Clone, Debug, clap::Args)]
 #[group(id = "cluster")]
 pub struct ClusterArgs {
-    /// The context of kubectl, which names a cluster and a user [default: the current one]
+    /// The kubectl context, which selects a cluster and a user [default: the current context]
     #[arg(long, value_name = "NAME")]
     pub context: Option<String>,
 
-    /// Where in the cluster [default: as the context says]
+    /// The Kubernetes namespace [default: that of the context]
     #[arg(short, long, value_name = "NAME")]
     pub namespace: Option<String>,
 }

@@ -12,20 +12,23 @@ use std::path::Path;
 use suki_ir::Code;
 use suki_rewrites::rules;
 
-/// Explains an error code, or a rule; or a plan: why everything is where it is, and what would allow more
+/// Explain an error code, a rewrite rule or a plan
 ///
-/// suki-opt explain S0010: cause, a program that has it, how to mend it.
-/// suki-opt explain rule:partition: what the rule says, when and why it holds, and what goes wrong otherwise.
-/// suki-opt explain FILE [LOCATION|OPERATOR]: which rule put it there, and what planning predicts for every change that
-/// might allow more: a fact to add, a constraint to lift, another budget.
+/// `suki-opt explain S0010` shows the cause of an error, an example and the fix.
+///
+/// `suki-opt explain rule:partition` shows a rule, its conditions, why it holds, and a counterexample without the
+/// conditions.
+///
+/// `suki-opt explain FILE [LOCATION|OPERATOR]` shows the rule behind each placement. It also predicts the gain of changes
+/// such as adding a fact, removing a constraint or using more machines.
 #[derive(Debug, clap::Args)]
 #[group(id = "explain")]
 pub struct Args {
-    /// The code, as diagnostics show it: S0010; or a rule, as plans name it; or a program, an .ir file
+    /// An error code such as S0010, a rule such as rule:partition, or a program (.ir)
     #[arg(value_name = "CODE|rule:NAME|FILE")]
     what: String,
 
-    /// Of a program: a location of the program or of its plan, or the name of a stream
+    /// With a program: explain only this stream, or this location of the program or its plan
     #[arg(value_name = "LOCATION|OPERATOR")]
     place: Option<String>,
 

@@ -10,10 +10,10 @@ use crate::ui::Ui;
 use datalog::Fault;
 use std::path::PathBuf;
 
-/// Translates Datalog into a program, which can be planned, run and changed like any other
+/// Translate Datalog into an .ir program
 ///
-/// Reads what Soufflé reads, without negation, aggregates and functors: .decl, .input, .output, facts and rules. Rows of
-/// .input relations are sent by clients; whoever has sent something to the input "watch NAME" hears the rows of NAME.
+/// Accepts Soufflé syntax without negation, aggregates and functors: .decl, .input, .output, facts and rules. Clients send
+/// the rows of .input relations. A client subscribes to the relation NAME by sending to the input "watch NAME".
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// The Datalog program; `-` reads standard input

@@ -31,10 +31,10 @@ use plans::Plans;
 use serde::de::DeserializeOwned;
 use std::collections::VecDeque;
 
-/// Answers an editor over standard input and output: diagnostics, hover, go to definition, rename, formatting
+/// Run the language server on standard input and output: diagnostics, hover, go to definition, rename and formatting
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// What many editors pass; standard input and output are used anyway
+    /// Ignored; accepted because many editors pass it
     #[arg(long, hide = true)]
     stdio: bool,
 }

@@ -2,7 +2,7 @@
 //! cluster, `upgrade`, `migrate` and `quarantine` of a state, and `run` with one.
 
 use super::kept::Kept;
-use super::{Failure, chosen_by, plan};
+use super::{Failure, chosen_by, help, plan};
 use crate::Flow;
 use std::ffi::OsString;
 use std::os::unix::process::CommandExt;
@@ -22,7 +22,7 @@ pub(super) fn call(flow: &Flow, verb: &str, flags: &[String]) -> Failure {
     optimizer.arg(verb);
     match verb {
         "deploy" | "run" => optimizer.arg(own).args(flags),
-        "upgrade" | "migrate" if named.is_none() && !flags.iter().any(|flag| flag == "--help") => {
+        "upgrade" | "migrate" if named.is_none() && !help::is_requested(flags) => {
             let help =
                 format!("`cargo run -- {verb} DIR`, with the folder that was given to `run --data`; flags follow it");
             return Failure::new(format!("{verb} needs the folder with the state"), help);

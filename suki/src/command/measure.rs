@@ -2,22 +2,22 @@
 
 use super::fleet::{Fleet, Setting};
 use super::kept::Kept;
-use super::{Failure, application, as_written, form};
+use super::{Failure, application, as_written, form, help};
 use crate::Flow;
 use crate::clients::Clients;
 use crate::native::Executable;
 use suki_runtime::client::drive::drive;
-use suki_runtime::client::load::{Load, USAGE};
+use suki_runtime::client::load::Load;
 use suki_runtime::client::report::Report;
 use suki_runtime::log;
 
 /// Requests that wait for answers at a time, unless a flag says otherwise.
-const OUTSTANDING: u32 = 32;
+pub(super) const OUTSTANDING: u32 = 32;
 /// The same where two programs are compared: enough that processes are what limits them.
-const OUTSTANDING_TO_COMPARE: u32 = 500;
+pub(super) const OUTSTANDING_TO_COMPARE: u32 = 500;
 
 /// The share of a core that each process has where two programs are compared, as if it had a small machine of its own.
-const CPU: f64 = 0.05;
+pub(super) const CPU: f64 = 0.05;
 
 /// Runs a program, and says what came of it.
 pub(super) fn run(flow: &Flow, one: &Executable, is_planned: bool, flags: &[String]) -> Result<(), Failure> {
@@ -28,7 +28,7 @@ pub(super) fn run(flow: &Flow, one: &Executable, is_planned: bool, flags: &[Stri
 
 /// Drives processes that are already running, like the `client` of a generated workspace.
 pub(super) fn drive_running(flow: &Flow, flags: Vec<String>) -> Result<(), Failure> {
-    let load = read_load(flow, flags)?;
+    let load = read_load(flow, flags, help::drive)?;
     let kept = Kept::read_from(flow, &application::plan(flow, &load.membership))?;
     let one = kept.map_or_else(|| as_written(flow), |kept| kept.executable(flow))?;
     let report = measure(Clients::new(flow, &one), load)?;
@@ -61,19 +61,20 @@ fn driven(flow: &Flow, one: &Executable, cpu: Option<f64>, flags: &[String]) -> 
     let outstanding = if cpu.is_some() { OUTSTANDING_TO_COMPARE } else { OUTSTANDING };
     let defaults = ["--outstanding".to_string(), outstanding.to_string(), "--seconds".into(), "3".into()];
     let folder = ["--membership".to_string(), "addresses".into()];
-    let mut load = read_load(flow, folder.into_iter().chain(defaults).chain(flags.iter().cloned()))?;
+    let usage: fn() -> String = if cpu.is_some() { help::bench } else { help::run };
+    let mut load = read_load(flow, folder.into_iter().chain(defaults).chain(flags.iter().cloned()), usage)?;
     let mut fleet = Fleet::start(flow, one, &Setting { cpu, ..Setting::default() })?;
     load.membership = fleet.addresses();
     let clients = Clients::new(flow, one);
     Ok((fleet.during(move || measure(clients, load))??, fleet.len()))
 }
 
-fn read_load(flow: &Flow, flags: impl IntoIterator<Item = String>) -> Result<Load, Failure> {
+fn read_load(flow: &Flow, flags: impl IntoIterator<Item = String>, usage: fn() -> String) -> Result<Load, Failure> {
     if flow.workload.drives.is_empty() {
         let help = "say how clients make them: `clients.drive(\"requests\", |i, rng| Request { .. });`";
         return Err(Failure::new("nothing says which requests clients send", help));
     }
-    Load::read(flags.into_iter()).map_err(|error| Failure::new(error, USAGE))
+    Load::read(flags.into_iter()).map_err(|error| Failure::new(error, usage()))
 }
 
 fn measure(clients: Clients, load: Load) -> Result<Report, Failure> {

@@ -1,10 +1,11 @@
-//! The command line of a program, and whatever reads and writes files.
+//! The command line of a program, and all file I/O of this crate.
 
 mod application;
 mod delegated;
 mod excerpt;
 mod fleet;
 mod gateway;
+mod help;
 mod kept;
 mod measure;
 mod plan;
@@ -20,26 +21,6 @@ use kept::Kept;
 use serve::Serving;
 use std::process::ExitCode;
 use suki_runtime::log;
-
-/// What a user can ask for.
-const USAGE: &str = "\
-cargo run -- ir                 the program as the optimizer reads it
-cargo run -- check              what is wrong or doubtful about it
-cargo run -- plan [FLAGS]       spreads it over machines with `suki-opt`, and keeps the plan beside the source
-cargo run -- run [FLAGS]        runs all processes on this machine, drives them, and checks what they answer
-cargo run -- run --serve DIR    runs them for applications until Ctrl-C, their addresses going to this folder
-cargo run -- run --http PORT    the same for callers in any language: HTTP and JSON; `--data DIR` keeps the state
-cargo run -- upgrade DIR        takes over the state of another version or plan; `--dry-run` says what would become of it
-cargo run -- migrate DIR --live the same for a service that runs, which changes over to this program
-cargo run -- quarantine list DIR  messages that crash durable processes; `quarantine skip DIR ID` drops one
-cargo run -- gateway [FLAGS]    serves HTTP and JSON for processes that run elsewhere
-cargo run -- drive [FLAGS]      drives processes that run elsewhere, and checks what they answer
-cargo run -- simulate [FLAGS]   runs them under simulated faults, seed after seed
-cargo run -- bench [FLAGS]      runs the program as written and as planned
-cargo run -- deploy [FLAGS]     runs it on Kubernetes with `suki-opt`; `status` shows how it does there, `undeploy` ends it
-
-`run`, `simulate` and `bench` use the plan that is kept; `--as-written` as the first flag leaves it aside.
-A flag that does not exist lists those that do.";
 
 /// Ends with this code when the program is wrong, or a check has failed.
 const FAILED: u8 = 1;
@@ -65,7 +46,10 @@ impl Failure {
     }
 }
 
-/// The whole command line of a program.
+/// Runs the command line of `program`, and returns the exit code. Call this from `main`.
+///
+/// The commands include `plan`, `run`, `simulate` and `deploy`; `cargo run -- --help` lists them all. The exit code is 0 on
+/// success, 1 if the program has errors or a check fails, and 2 if the command could not run.
 ///
 /// ```no_run
 /// # use suki::prelude::*;
@@ -97,6 +81,10 @@ fn start(built: Result<Flow, Problems>) -> ExitCode {
     }
     let mut arguments: Vec<String> = std::env::args().skip(1).collect();
     let verb = if arguments.is_empty() { String::new() } else { arguments.remove(0) };
+    if let Some(text) = help::of_command(&verb).filter(|_| help::is_requested(&arguments)) {
+        log::product(&text);
+        return ExitCode::SUCCESS;
+    }
     let done = match verb.as_str() {
         "ir" => {
             log::product(flow.program.to_string().trim_end());
@@ -123,10 +111,10 @@ fn start(built: Result<Flow, Problems>) -> ExitCode {
         }
         "describe" => delegated::describe(&flow, arguments),
         "" | "help" | "--help" | "-h" => {
-            log::product(USAGE);
+            log::product(help::COMMANDS);
             Ok(())
         }
-        other => Err(Failure::new(format!("there is no command `{other}`"), USAGE)),
+        other => Err(Failure::new(format!("there is no command `{other}`"), help::COMMANDS)),
     };
     done.map_or_else(failed, |()| ExitCode::SUCCESS)
 }

@@ -11,6 +11,9 @@ use suki_runtime::log;
 /// Names another `suki-opt` than that in the path.
 const OPTIMIZER: &str = "SUKI_OPT";
 
+/// The variable that gives `suki-opt` a name for the program on its standard input.
+const STDIN_NAME: &str = "SUKI_STDIN_NAME";
+
 /// `suki-opt`, without arguments.
 pub(super) fn optimizer() -> Command {
     Command::new(std::env::var_os(OPTIMIZER).unwrap_or_else(|| "suki-opt".into()))
@@ -28,7 +31,7 @@ pub(super) fn plan(flow: &Flow, flags: &[String]) -> Result<(), Failure> {
     let made = path.with_extension("plan.tmp");
     let emit = format!("plan,ir={}", made.display());
     let mut command = optimizer();
-    command.args(["-", "--for-rust", "--emit", &emit]).args(flags).stdin(Stdio::piped());
+    command.args(["-", "--for-rust", "--emit", &emit]).args(flags).env(STDIN_NAME, &flow.name).stdin(Stdio::piped());
     let mut child = command.spawn().map_err(|error| missing(&command, &error))?;
     if let Some(mut input) = child.stdin.take() {
         // If it ends early, it says itself why.

@@ -76,6 +76,43 @@ fn what_cannot_be_done_is_said() {
     check(&["check"], &[], 0, &["begin: no errors, 0 warnings"]);
 }
 
+#[test]
+fn commands_print_their_own_help() {
+    let without_optimizer = [("SUKI_OPT", "/nowhere/suki-opt")];
+    let commands: [(&str, &[&str]); 8] = [
+        ("run", &["--as-written", "--serve DIR", "--http", "--data DIR", "--seconds S", "per client (32)"]),
+        ("bench", &["--seconds S", "per client (500)"]),
+        ("drive", &["--membership PATH", "--seconds S"]),
+        ("simulate", &["--as-written", "--seeds N", "--faults KINDS"]),
+        ("gateway", &["--listen HOST:PORT"]),
+        ("plan", &["--max-machines N"]),
+        ("check", &[]),
+        ("ir", &[]),
+    ];
+    for (command, flags) in commands {
+        let usage = format!("Usage: cargo run -- {command}");
+        for help in ["--help", "-h"] {
+            check(&[command, help], &without_optimizer, 0, &[&[usage.as_str()], flags].concat());
+        }
+    }
+    assert!(!run(&["simulate", "--help"], &[]).0.contains("--mutant"));
+    check(&["run", "--http", "0", "--help"], &[], 0, &["Usage: cargo run -- run"]);
+    check(&["run", "--speed", "9"], &[], 2, &["--serve DIR", "--http"]);
+}
+
+/// The help of `run` is separate from its parsers. The last argument is invalid, so nothing starts.
+#[test]
+fn every_flag_in_the_help_of_run_exists() {
+    let (help, _) = run(&["run", "--help"], &[]);
+    let flags = help.lines().filter(|line| line.starts_with("--")).filter_map(|line| line.split(' ').next());
+    let flags: Vec<&str> = flags.filter(|flag| *flag != "--as-written").collect();
+    assert!(flags.len() >= 15, "{help}");
+    for flag in flags {
+        let (text, code) = run(&["run", flag, "1", "--no-such-flag"], &[]);
+        assert!(code == Some(2) && !text.contains(&format!("there is no flag {flag}")), "{flag}: {text}");
+    }
+}
+
 /// Status line and body.
 fn http(address: &str, path: &str, body: &str) -> (String, String) {
     let mut stream = TcpStream::connect(address).expect("it listens");
