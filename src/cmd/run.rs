@@ -36,15 +36,15 @@ use suki_ir::Program;
 /// How often it is looked whether all is well.
 const BEAT: Duration = Duration::from_millis(50);
 
-/// Builds a program, runs all its locations on this machine, drives them with its workload, and checks what they answer
+/// Build a program and run all of its processes on this machine, either under its workload or as a service
 #[derive(Debug, clap::Args)]
 #[group(id = "run")]
 pub struct Args {
-    /// The program or plan, an .ir file; `-` reads standard input. With --serve or --http also a program in Rust, compiled
+    /// The program or plan (.ir); `-` reads standard input. With --serve or --http, also the executable of a Rust program
     #[arg(value_name = "FILE")]
     file: PathBuf,
 
-    /// What to run: the best `optimised` plan, or the `source` as it is written
+    /// Run the `optimised` plan, or the `source` as written
     #[arg(long, value_name = "WHICH", default_value = "optimised")]
     plan: Which,
 
@@ -60,7 +60,8 @@ pub struct Args {
     #[command(flatten)]
     fault: fault::Args,
 
-    /// Plays the inputs in a file instead of the workload, prints the outputs; lines of JSON: port, client, value
+    /// Send the inputs in this file instead of the workload, and print the outputs; each line is JSON with port, client and
+    /// value
     #[arg(long, value_name = "FILE")]
     script: Option<PathBuf>,
 
@@ -68,23 +69,23 @@ pub struct Args {
     #[command(flatten)]
     serve: serve::Args,
 
-    /// Makes all processes durable: their state is kept in this folder, and a killed one is started again
+    /// Make all processes durable: store their state in this directory, and restart them after a crash
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
 
-    /// How much log each of them keeps beside its snapshots, unless its state is larger
+    /// Log size that each durable process retains beside its snapshots; a larger state raises the limit
     #[arg(long, value_name = "BYTES", requires = "data")]
     log_bytes: Option<u64>,
 
-    /// Where the generated code goes [default: a cache, $SUKI_CACHE or ~/.cache/suki]
+    /// Directory for the generated code [default: a cache in $SUKI_CACHE or ~/.cache/suki]
     #[arg(short, long, value_name = "DIR")]
     out: Option<PathBuf>,
 
-    /// Connects processes by TCP instead of Unix sockets
+    /// Connect processes over TCP instead of Unix sockets
     #[arg(long)]
     tcp: bool,
 
-    /// Compiles for speed, quickly, or for figures
+    /// Build profile
     #[arg(long, value_name = "PROFILE", default_value = "release")]
     build: Profile,
 }
@@ -92,10 +93,10 @@ pub struct Args {
 /// What is run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Which {
-    /// What planning finds.
+    /// The best plan found
     #[value(alias = "optimized")]
     Optimised,
-    /// What the file says.
+    /// The file as written
     Source,
 }
 

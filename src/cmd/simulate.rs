@@ -31,15 +31,15 @@ const BEAT: Duration = Duration::from_millis(20);
 /// The program that is built.
 const SIMULATION: &str = "simulation";
 
-/// Runs all processes of a program in one, under virtual time, a seeded scheduler and faults, and checks what clients see
+/// Simulate a program deterministically, with virtual time and injected faults, and check what its clients observe
 #[derive(Debug, clap::Args)]
 #[group(id = "simulate")]
 pub struct Args {
-    /// The programs or plans, .ir files, which are compiled together; `-` reads standard input
+    /// The programs or plans (.ir), which are compiled together; `-` reads standard input
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
 
-    /// What to simulate: the `source` as it is written, the best `optimised` plan, or `both`
+    /// Simulate the `source` as written, the `optimised` plan, or `both`
     #[arg(long, value_name = "WHICH", default_value = "both")]
     plan: Which,
 
@@ -47,48 +47,48 @@ pub struct Args {
     #[command(flatten)]
     search: Search,
 
-    /// How many seeds
+    /// Number of seeds
     #[arg(long, value_name = "N", default_value_t = 1_000)]
     seeds: u64,
 
-    /// The first of them
+    /// The first seed
     #[arg(long, value_name = "S", default_value_t = 0)]
     first_seed: u64,
 
-    /// This seed alone
+    /// Run only this seed
     #[arg(long, value_name = "S", conflicts_with_all = ["seeds", "first_seed"])]
     seed: Option<u64>,
 
-    /// Prints all that happens in the first seed
+    /// Print every event of the first seed
     #[arg(long)]
     trace: bool,
 
-    /// What may go wrong: none, or some of crash, restart, pause, partition, drift, delay, loss, reset, link, burst, churn,
+    /// Faults to inject: none, or any of crash, restart, pause, partition, drift, delay, loss, reset, link, burst, churn,
     /// extreme [default: all]
     #[arg(long, value_name = "KINDS")]
     faults: Option<String>,
 
-    /// Members of a location that may crash or be cut off without any request being lost; may be repeated
+    /// Declare that N members of a location may crash or be cut off without any request being lost; may be repeated
     #[arg(long, value_name = "NAME=N")]
     survives: Vec<String>,
 
-    /// A location whose state must not grow with the number of departed clients; may be repeated
+    /// Check that the state of this location does not grow with the number of departed clients; may be repeated
     #[arg(long, value_name = "NAME")]
     bounded: Vec<String>,
 
-    /// Gives a constant of the program another value, so that rare things happen soon; may be repeated
+    /// Override a constant of the program, for example to make rare events more frequent; may be repeated
     #[arg(long, value_name = "CONST=VALUE")]
     set: Vec<String>,
 
-    /// Seeds that are simulated at a time [default: as many as there are cores]
+    /// Number of seeds to simulate in parallel [default: the number of cores]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     jobs: Option<u32>,
 
-    /// The seeded bug that is switched on, in a program with a function `mutant(number: u64) -> bool`
+    /// Enable this seeded bug, in a program that has a function `mutant(number: u64) -> bool`
     #[arg(long, value_name = "K", default_value_t = 0, hide = true)]
     mutant: u64,
 
-    /// Compiles for speed, or quickly
+    /// Build profile
     #[arg(long, value_name = "PROFILE", default_value = "release")]
     build: Profile,
 }
@@ -96,12 +96,12 @@ pub struct Args {
 /// What is simulated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Which {
-    /// What the file says.
+    /// The file as written
     Source,
-    /// What planning finds.
+    /// The best plan found
     #[value(alias = "optimized")]
     Optimised,
-    /// The one after the other.
+    /// The source, then the plan
     Both,
 }
 

@@ -27,18 +27,19 @@ pub use states::Successor;
 use std::path::{Path, PathBuf};
 use suki_codegen::{Manifest, rust, served};
 
-/// Lets another version of a program, or another plan of it, go on with the state in DIR; says first what becomes of each
-/// stream
+/// Migrate the state in DIR, in place, to another version or plan of the program
 ///
-/// It plans with the defaults of `--emit rust`, for processes that you start yourself; `run` migrates the state by itself.
-/// The processes must have stopped: it waits for them. What was there stays in DIR/before, for --back.
+/// The command waits for the processes to stop, and reports the effect on each stream before it changes anything. The previous
+/// state is saved in DIR/before, from which --back restores it.
+///
+/// It plans with the defaults of `--emit rust`, for processes that you start yourself. `run` migrates the state automatically.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The folder with the states, as given to `run --data`
+    /// The data directory, as passed to `run --data`
     #[arg(value_name = "DIR")]
     data: PathBuf,
 
-    /// The new program or plan, an .ir file; or a program in Rust, compiled
+    /// The new program or plan (.ir), or the executable of a Rust program
     #[arg(value_name = "FILE", required_unless_present = "back")]
     file: Option<PathBuf>,
 
@@ -46,11 +47,11 @@ pub struct Args {
     #[command(flatten)]
     new: NewProgram,
 
-    /// Only says what would become of the state
+    /// Report the effect on each stream without migrating
     #[arg(long)]
     dry_run: bool,
 
-    /// Brings back the state before the last upgrade; what has happened since is kept in its place
+    /// Roll back to the state before the last upgrade; the current state is saved in its place
     #[arg(long, conflicts_with_all = ["file", "dry_run", "drop", "rename"])]
     back: bool,
 }
@@ -59,7 +60,7 @@ pub struct Args {
 #[derive(Debug, clap::Args)]
 #[group(id = "new_program")]
 pub struct NewProgram {
-    /// What will run: the best `optimised` plan, or the `source` as it is written
+    /// Migrate to the `optimised` plan, or to the `source` as written
     #[arg(long, value_name = "WHICH", default_value = "optimised")]
     plan: Which,
 
@@ -71,7 +72,7 @@ pub struct NewProgram {
     #[command(flatten)]
     missing: MissingStreams,
 
-    /// Compiles for speed, quickly, or for figures
+    /// Build profile
     #[arg(long, value_name = "PROFILE", default_value = "release")]
     build: Profile,
 }
@@ -80,12 +81,12 @@ pub struct NewProgram {
 #[derive(Clone, Debug, Default, clap::Args, Serialize, Deserialize)]
 #[group(id = "missing_streams")]
 pub struct MissingStreams {
-    /// A stream whose state is to be forgotten: the program has it no more, or a wrong plan wrote it; may be repeated
+    /// Discard the state of this stream, which was removed from the program or written by an incorrect plan; may be repeated
     #[arg(long, value_name = "NAME")]
     #[serde(rename = "drops")]
     pub drop: Vec<String>,
 
-    /// A stream that is called otherwise, and whose closures have changed, too; may be repeated
+    /// Move the state of stream OLD to stream NEW; needed only if its closures changed as well; may be repeated
     #[arg(long, value_name = "OLD=NEW", value_parser = renaming)]
     #[serde(rename = "renames", default)]
     pub rename: Vec<String>,

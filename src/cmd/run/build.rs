@@ -15,11 +15,11 @@ const COMPLAINTS_MAX: usize = 5;
 /// How to compile.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Profile {
-    /// Fast code.
+    /// Optimized code
     Release,
-    /// Quickly compiled code, for trying things out.
+    /// Fastest build, for development
     Dev,
-    /// The fastest code, for figures; it takes long to compile.
+    /// Fully optimized code for benchmarks; slowest build
     Measure,
 }
 

@@ -25,35 +25,35 @@ const LOOK: Duration = Duration::from_secs(1);
 #[derive(Clone, Debug, clap::Args)]
 #[group(id = "load")]
 pub struct Args {
-    /// How long to measure, after one second of warm-up
+    /// Measured duration in seconds, after one second of warm-up
     #[arg(long, value_name = "S", default_value_t = 5.0)]
     pub seconds: f64,
 
-    /// Asks for so many in all instead, and measures all of them
+    /// Send and measure this total number of requests, instead of running for a fixed time
     #[arg(long, value_name = "N")]
     requests: Option<u64>,
 
-    /// Clients, each with connections of its own
+    /// Number of clients, each with its own connections
     #[arg(long, value_name = "C", default_value_t = 10)]
     connections: u32,
 
-    /// Requests of one client that wait for their answers at a time
+    /// Requests in flight per client
     #[arg(long, value_name = "N", default_value_t = 20)]
     outstanding: u32,
 
-    /// Requests per second of all clients, answered or not, instead of a new one for each answer
+    /// Send this total number of requests per second (open loop), instead of one new request per reply
     #[arg(long, value_name = "R")]
     rate: Option<f64>,
 
-    /// How long to wait for answers that are still due at the end, since the last one
+    /// Seconds to wait for missing replies at the end, counted from the last reply
     #[arg(long, value_name = "S", default_value_t = 10.0)]
     settle: f64,
 
-    /// For the numbers that the workload draws
+    /// Seed for the workload's random numbers
     #[arg(long, value_name = "N", default_value_t = 0)]
     seed: u64,
 
-    /// The share of keys whose histories are checked, where the workload says `linearizable`
+    /// Fraction of keys whose histories are checked for a `linearizable` clause
     #[arg(long, value_name = "Q", default_value_t = 1.0)]
     check_share: f64,
 }

@@ -9,11 +9,12 @@ use suki_codegen::{Manifest, ProcessEntry};
 #[derive(Clone, Debug, Default, clap::Args)]
 #[group(id = "fault", multiple = false)]
 pub struct Args {
-    /// Kills this process when half of the time is over, with --data `all` too; the others have to go on
+    /// Kill this process halfway through the run, and check that the service continues; with --data, `all` kills every
+    /// process
     #[arg(long, value_name = "NAME/MEMBER/PART", conflicts_with_all = ["requests", "script"])]
     kill: Option<String>,
 
-    /// Stops this process for ever when half of the time is over (SIGSTOP); the others have to go on
+    /// Freeze this process (SIGSTOP) halfway through the run, and check that the service continues
     #[arg(long, value_name = "NAME/MEMBER/PART", conflicts_with_all = ["requests", "script"])]
     freeze: Option<String>,
 }

@@ -20,11 +20,11 @@ use suki_codegen::Manifest;
 #[derive(Clone, Debug, clap::Args)]
 #[group(id = "serving")]
 pub struct Args {
-    /// Runs the processes for applications until Ctrl-C, instead of driving them; their addresses go to this folder
+    /// Serve Rust clients until Ctrl-C instead of running the workload, and write the process addresses to this directory
     #[arg(long, value_name = "DIR", conflicts_with_all = ["script", "fault"])]
     serve: Option<PathBuf>,
 
-    /// The same for callers in any language: serves HTTP and JSON at this port of this machine, or at HOST:PORT
+    /// Serve HTTP and JSON until Ctrl-C instead of running the workload, on this localhost port or on HOST:PORT
     #[arg(long, value_name = "PORT", value_parser = address, conflicts_with_all = ["script", "fault"])]
     http: Option<String>,
 }
