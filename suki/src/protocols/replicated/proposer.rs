@@ -126,11 +126,11 @@ impl<P: Members, A: Members, Request: Data + Repeated> Reign<P, A, Request> {
         }
         // At the start, the acceptors may come later than the proposers.
         let is_starting = self.ballot.num == 1 && !self.leads && self.now < self.entered + TERM;
-        let vouches = self.owns_ballot() && (self.hears_majority() || is_starting);
+        let vouches = self.is_owner() && (self.hears_majority() || is_starting);
         if vouches {
             out.push(Shift::Beat(self.ballot));
         }
-        if (self.owns_ballot() || self.suspects()) && self.now >= self.next_ping {
+        if (self.is_owner() || self.suspects()) && self.now >= self.next_ping {
             self.next_ping = self.now + PING;
             out.push(Shift::Ping(Ping { from: self.me, ballot: self.ballot, vouches }));
         }
@@ -143,12 +143,12 @@ impl<P: Members, A: Members, Request: Data + Repeated> Reign<P, A, Request> {
         out.push(Shift::Campaign(self.ballot));
     }
 
-    fn owns_ballot(&self) -> bool {
+    fn is_owner(&self) -> bool {
         self.ballot.owner == self.me && self.ballot.num > 0
     }
 
     fn suspects(&self) -> bool {
-        !self.owns_ballot() && (self.silent > self.patience() || self.now < self.doubted_until)
+        !self.is_owner() && (self.silent > self.patience() || self.now < self.doubted_until)
     }
 
     fn hears_majority(&self) -> bool {
