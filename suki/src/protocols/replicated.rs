@@ -66,7 +66,7 @@ fn keyed<K, State, Request, Value>(
 ) -> (Orders<Request>, Machine<BTreeMap<K, State>, Request, Value>)
 where
     K: Key + Ord,
-    State: Default + PartialEq,
+    State: crate::State + Default + PartialEq,
 {
     let key = Arc::new(key);
     let key_of = key.clone();
@@ -78,7 +78,9 @@ where
         let key = key_of(&request);
         let state = states.entry(key.clone()).or_default();
         let value = apply(state, request);
-        if *state == State::default() {
+        // `==` alone would take -0.0 for 0.0.
+        let encoded = |state: &State| suki_runtime::wire::pieces(state, usize::MAX);
+        if *state == State::default() && encoded(state) == encoded(&State::default()) {
             states.remove(&key); // as if it had never been there
         }
         value

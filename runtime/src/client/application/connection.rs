@@ -270,6 +270,7 @@ async fn retry(shared: Arc<Shared>) {
         ticks.tick().await;
         shared.state().retry();
         if shared.state().adapt_window() {
+            shared.state().trim();
             shared.changed.notify_waiters();
         }
     }

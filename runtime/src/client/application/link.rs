@@ -142,6 +142,11 @@ impl Link {
         }
     }
 
+    /// Frees the spare memory of the queue.
+    pub fn trim(&mut self) {
+        self.session.outbox.trim();
+    }
+
     /// Appends an encoded request.
     pub fn put(&mut self, channel: u16, payload: &[u8]) {
         let bytes = message::append_payload(self.session.outbox.end(), channel, payload);

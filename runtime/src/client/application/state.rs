@@ -177,6 +177,11 @@ impl State {
         self.window.tick(self.waiting.len(), self.now_ns())
     }
 
+    /// Frees the spare memory of queues that were long.
+    pub fn trim(&mut self) {
+        self.links.iter_mut().for_each(Link::trim);
+    }
+
     /// Returns how long a call should wait for room in the queue of `link` before it leaves the request to a retry, which may go
     /// to another process. `None` if requests are not retried.
     pub fn room_patience(&self, link: usize) -> Option<Duration> {

@@ -109,3 +109,14 @@ fn a_store_is_not_sent_again_while_it_is_in_flight() {
     let news = [News::Chosen(0, None), stuck_at(0), News::Chosen(1, None), stuck_at(0), stuck_at(1)];
     assert_eq!(news.map(&mut sends_store), [false, true, false, false, true]);
 }
+
+#[test]
+fn a_key_is_freed_only_if_its_state_is_identical_to_the_default() {
+    let (_, serve) = keyed(|_: &f64| 1_u64, |state: &mut f64, new| *state = new);
+    let mut states = BTreeMap::new();
+    let keys_after = [1.0, -0.0, 0.0].map(|new| {
+        serve(&mut states, new);
+        states.len()
+    });
+    assert_eq!(keys_after, [1, 1, 0]);
+}
