@@ -130,7 +130,8 @@ pub fn main(manifest: &Manifest) -> String {
     }
     text.push_str("asked\n}\n\nfn beat(&mut self, rng: &mut Rng) -> bool {\n");
     text.push_str("if self.beats >= client::BEATS { return false; }\nself.beats += 1;\nlet _ = rng;\n");
-    for timer in &manifest.timers {
+    // All timers fire equally often here, so a slow one would expire sessions in the middle of a request.
+    for timer in manifest.timers.iter().filter(|timer| timer.period_ms <= 1_000) {
         let krate = krate(role(&timer.role));
         let name = &timer.name;
         let fire = if timer.is_random { format!("{name}.push(rng.below(9))") } else { format!("{name} += 1") };

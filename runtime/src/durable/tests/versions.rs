@@ -68,8 +68,8 @@ fn check_refused(plan: &'static Plan, folder: &Folder, why: &str) {
 #[test]
 fn the_log_of_another_executable_is_never_extended() {
     let other = written_by(|writer| writer.executable = Some(1));
-    let heads: [(&dyn Fn(&Head) -> Vec<u8>, &str); 2] =
-        [(&first_head, "adder-0000000000000005"), (&other, "adder-0000000000000005-0000000000000001")];
+    let first: &dyn Fn(&Head) -> Vec<u8> = &first_head;
+    let heads = [(first, "adder-0000000000000005"), (&other, "adder-0000000000000005-0000000000000001")];
     for (head, name) in heads {
         let (folder, state) = crashed(name, &PLAN, head);
         let data = folder.0.join("data");
