@@ -23,8 +23,8 @@ pub(super) struct Undrained {
 
 impl Undrained {
     pub fn crashing(crash: Problem) -> Self {
-        let help = "upgrade first to a version that only fixes the panic, with the same plan and messages; or drop the \
-                    message with `suki-opt quarantine list DIR` and `suki-opt quarantine skip DIR ID`";
+        let help = "upgrade first to a version that only fixes the panic, with the same plan and messages (after an \
+                    update of suki-opt, fix a copy of DIR/plan.ir and run it with `--plan source`); or drop the message with `suki-opt quarantine list DIR` and `suki-opt quarantine skip DIR ID`";
         Undrained { problem: crash.help(help), cause: "one of them crashes the old version" }
     }
 
