@@ -23,7 +23,7 @@ fn wrong_splits_stop_at_a_guard() {
     let files = WRONG.map(|(name, ..)| root().join(format!("tests/simulation/programs/wrong/{name}.ir")));
     let simulations = built_ending_with(1, "source", &[], &files, "wrong");
     for (simulation, (name, stream, cause)) in simulations.iter().zip(WRONG) {
-        let shown = shown(simulation, &["--seeds", "10", "--faults", "none"]);
+        let shown = shown(simulation, &["--seeds", "50", "--faults", "none"]);
         let why = shown["violations"][0]["why"].as_str().unwrap_or_default();
         let expected = [&format!("wrong plan: `{stream}` (scan, {name}.ir:"), cause, "`--plan source` is safe"];
         assert!(expected.iter().all(|part| why.contains(part)), "{name}: {:?}", violation(&shown));

@@ -99,9 +99,11 @@ fn find(is_wanted: impl Fn(&Mutant) -> bool, seeds_max: u64) -> String {
         for (number, mutant) in mutants.iter().enumerate().filter(|(_, mutant)| is_wanted(mutant)) {
             let found = match &mutant.bounded {
                 Some(location) => {
-                    let run = |number| run_bounded(&simulation.program, location, number);
+                    // Another bug uses the order of a hash map, which rules out the snapshots that this check reads.
+                    let file = scratch(&format!("bounded-bugs-{name}"), with_bugs(program, &[mutant]));
+                    let run = |number| run_bounded(&file.display().to_string(), location, number);
                     assert_eq!(violation(&run(0)), None, "{program} without bugs");
-                    run(number + 1)
+                    run(1)
                 }
                 None => run(number + 1, seeds_max),
             };
