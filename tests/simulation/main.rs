@@ -48,7 +48,11 @@ fn options(files: &[PathBuf]) -> &'static [&'static str] {
 
 /// Who may crash.
 fn survives(program: &str) -> &'static [&'static str] {
-    if ["paxos", "documents", "settings", "locks"].iter().any(|name| program.contains(name)) {
+    if program.contains("bugs-paxos.plan") {
+        // This plan has a simpler Paxos than the library, whose leader stays even if it is cut off.
+        const FAULTS: &str = "crash,delay,drift,partition,pause,reset";
+        &["--survives", "proposers=1", "--survives", "acceptors=1", "--survives", "replicas=1", "--faults", FAULTS]
+    } else if ["paxos", "documents", "settings", "locks"].iter().any(|name| program.contains(name)) {
         &["--survives", "proposers=1", "--survives", "acceptors=1", "--survives", "replicas=1"]
     } else if program.contains("who_leads") {
         &["--survives", "nodes=1"]
