@@ -52,7 +52,8 @@ pub enum Condition {
     WatermarkBehindData,
     /// The items of a `source_iter` are not moved on their way to an operator that depends on timing.
     ItemsFirst,
-    /// A sequence that leaves a process loses its order only if the program could deliver whatever survives a crash of the sender.
+    /// A sequence that leaves a process loses its order, or reaches several partitions, only if the program could deliver
+    /// whatever survives a crash of the sender.
     GapsUnobservable,
     /// A `merge` is partitioned only if its readers make the same of the partitions' joins as of the whole join.
     ReadersDistribute,

@@ -78,6 +78,15 @@ pub fn traps() -> Vec<Trap> {
             wrong: sender_discards_order,
         },
         Trap {
+            name: "consecutive numbers are sent to several partitions, and a crash leaves a gap",
+            text: UNORDERED_NUMBERS,
+            conditions: &[Condition::GapsUnobservable],
+            wrong: |world| {
+                let enters = |choice| matches!(world.logical(choice), Some(Logical::Hop { .. }));
+                world.choices().any(|(site, it)| enters(it) && split(site) && world.family(site) == world.location("b"))
+            },
+        },
+        Trap {
             name: "the client merges the joins of partitions without a field that is not sent",
             text: SKIPPED,
             conditions: &[Condition::TransparentTypes],

@@ -4,7 +4,7 @@ use super::Encoded;
 use super::delivery::Restricted;
 use super::logs::Logs;
 use super::merges::Merges;
-use super::unread_order::sent_in_place;
+use super::unread_order::{sent_in_place, single_channels};
 use crate::Role;
 use crate::language::PlaceId;
 use crate::ticks::{self, Split};
@@ -20,6 +20,7 @@ pub(super) struct PlacementIndex {
     pub(super) merges: Merges,
     pub(super) restricted: Restricted,
     pub(super) sent_in_place: FxHashSet<Id>,
+    pub(super) single_channels: FxHashSet<(LocationId, LocationId)>,
     /// By tick.
     pub(super) splits: Vec<Vec<Split>>,
     /// The ticks that every partition may run.
@@ -54,6 +55,7 @@ impl Encoded {
             merges: Merges::of(self),
             restricted: Restricted::of(self),
             sent_in_place: sent_in_place(self),
+            single_channels: single_channels(self),
             splits: (0..self.program().ticks.len()).map(|tick| ticks::splits(self, TickId::new(tick))).collect(),
             stateless: (0..program.ticks.len()).map(TickId::new).filter(is_stateless).collect(),
             roles: (0..self.program().locations.len()).map(|family| self.roles_of(LocationId::new(family))).collect(),

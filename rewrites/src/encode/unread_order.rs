@@ -2,17 +2,18 @@
 //!
 //! Such an order still decides what a crash of the sender loses: the receiver has a prefix. If several partitions send, it has a
 //! prefix from each. That is allowed where the program could have produced these elements first, because an `arrival_order` of the
-//! sender chose the order and nothing else has seen it.
+//! sender chose the order and nothing else has seen it. Likewise, if several partitions receive, each has a prefix of its share.
 
 use super::Encoded;
 use super::logs::reached;
-use super::structure::variables;
+use super::structure::{is_lossy, variables};
 use crate::Logical;
 use crate::condition::Condition;
 use crate::placement::scan::entries;
 use egg::Id;
 use rustc_hash::FxHashSet;
-use suki_ir::{LocationKind, Op, OperatorId, Order};
+use std::cell::LazyCell;
+use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Order};
 
 /// A `send` whose order may be discarded by the sender.
 pub(super) struct UnreadOrder {
@@ -42,6 +43,26 @@ pub(super) fn unread_orders(encoded: &Encoded) -> Vec<UnreadOrder> {
         true => unread.filter_map(|hop| with_free_order(encoded, &readers, hop)).collect(),
         false => unread.map(|hop| UnreadOrder { hop, scan: None }).collect(),
     }
+}
+
+/// Returns each process and location between which some sequence must arrive at one instance, because no order of arrival could
+/// explain its gaps.
+pub(super) fn single_channels(encoded: &Encoded) -> FxHashSet<(LocationId, LocationId)> {
+    let (program, streams) = (encoded.program(), encoded.streams());
+    let readers = LazyCell::new(|| encoded.needed_readers());
+    let ends = |hop: OperatorId| {
+        let operator = program.operator(hop);
+        let is_reliable = operator.op.kind() == Kind::Hop && !is_lossy(operator) && encoded.is_needed(hop);
+        let sent = &streams[operator.inputs.first().filter(|_| is_reliable)?.index()];
+        let is_sequence = sent.order == Order::Total && program.location(sent.at).kind == LocationKind::Process;
+        // Each receiver of a `broadcast` or `demux` could have other gaps.
+        let is_free = || {
+            matches!(operator.op, Op::Send { .. })
+                && with_free_order(encoded, &readers, hop).is_some_and(|free| free.scan.is_none())
+        };
+        (is_sequence && !is_free()).then_some((sent.at, streams[hop.index()].at))
+    };
+    program.operator_ids().filter_map(ends).collect()
 }
 
 /// Returns whether all paths from a stream reach an operator on bags through stateless operators only.
@@ -111,6 +132,11 @@ impl Encoded {
     /// Returns whether a stream must reach its `send` in the order in which each partition of a scan has produced it.
     pub(crate) fn is_sent_in_place(&self, stream: Id) -> bool {
         self.settled.sent_in_place.contains(&stream)
+    }
+
+    /// Returns whether the sequences that `from` sends to `to` must each arrive at one instance.
+    pub(crate) fn needs_single_channel(&self, from: LocationId, to: LocationId) -> bool {
+        self.settled.single_channels.contains(&(from, to))
     }
 
     /// Returns for each operator the readers that some output needs.

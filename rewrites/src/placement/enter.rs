@@ -2,11 +2,12 @@
 
 use crate::condition::Condition;
 use crate::encode::Encoded;
-use crate::placement::{may_send, operators};
+use crate::placement::{may_send, operators, within_group_key};
 use crate::rule::{Apply, Demand, Means, Need, Offer, Rule, Strength};
-use crate::{Logical, Role, Sort};
+use crate::{Distribution, Logical, Role, Sort};
+use egg::Id;
 use smallvec::smallvec;
-use suki_ir::LocationKind;
+use suki_ir::{LocationId, LocationKind, Order};
 
 pub(crate) const RULE: Rule = Rule {
     name: "enter",
@@ -25,12 +26,30 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     if matches!(demand.place.role, Role::Home(_)) { arrivals(encoded, demand) } else { Vec::new() }
 }
 
+/// Returns whether a crash of `from` could leave the partitions that receive `sent` with gaps that the program cannot have.
+fn leaves_gaps(encoded: &Encoded, from: LocationId, sent: Id, demand: &Demand) -> bool {
+    let Distribution::Hash(key) = &demand.place.distribution else { return false };
+    let to = demand.place.role.family();
+    let is_from_process = from != to && encoded.program().location(from).kind == LocationKind::Process;
+    is_from_process
+        && encoded.conditions.hold(Condition::GapsUnobservable)
+        && match encoded.graph[sent].data.stream().order {
+            Order::Total => encoded.needs_single_channel(from, to),
+            Order::PerKey => !within_group_key(key),
+            // The plan has discarded the order of a scan's results.
+            Order::None => encoded.is_sent_in_place(sent),
+        }
+}
+
 /// All ways in which a hop can arrive at the demanded place.
 pub(crate) fn arrivals(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let mut offers = Vec::new();
     let order = encoded.graph[demand.stream].data.stream().order;
     for (id, logical, children) in operators(encoded, demand) {
         let Logical::Hop { from, .. } = logical else { continue };
+        if leaves_gaps(encoded, *from, children[0], demand) {
+            continue;
+        }
         let external = matches!(encoded.program().location(*from).kind, LocationKind::External);
         let changes_clients = external && !matches!(demand.place.role, Role::Home(_));
         if changes_clients

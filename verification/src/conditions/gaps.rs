@@ -1,9 +1,11 @@
 //! Sequences that a plan sends without their order.
 //!
 //! After a crash of the sender, the receiver of a sequence has a prefix. If several partitions send it, the receiver has a prefix
-//! from each. The source must be able to produce exactly these elements first.
+//! from each. If several partitions receive it, each has a prefix of its share. The source must be able to produce exactly these
+//! elements first.
 
 use super::Placing;
+use crate::encode::is_lossy;
 use crate::operators::{TermKind, properties};
 use crate::refusal::Refusal;
 use std::collections::BTreeSet;
@@ -13,8 +15,8 @@ use suki_rewrites::{Certificate, Instance, Logical, Term};
 impl Placing<'_> {
     /// Returns the hops of the plan whose gaps could be observed, with the reason.
     ///
-    /// These hops are examined: each that several partitions of a process send a sequence by, and each that follows an
-    /// `arrival_order` whose order is `discarded` before it is sent.
+    /// These hops are examined: each that several partitions of a process send a sequence by, each by which a process
+    /// spreads a sequence over partitions, and each that follows an `arrival_order` whose order is `discarded` before it is sent.
     pub(super) fn observable_gaps(&self, discarded: &BTreeSet<OperatorId>) -> Vec<(OperatorId, String)> {
         let plan = self.view.program;
         let is_hop = |id: &OperatorId| properties(self.op(*id)).term == TermKind::Hop;
@@ -22,7 +24,8 @@ impl Placing<'_> {
             let sent = self.stream(self.inputs(*hop)[0]);
             self.is_split(sent.at) && sent.order == Order::Total && self.is_process(self.inputs(*hop)[0])
         };
-        let mut hops: BTreeSet<OperatorId> = plan.operator_ids().filter(is_hop).filter(is_sent_by_parts).collect();
+        let is_examined = |hop: &OperatorId| is_sent_by_parts(hop) || self.spreads_sequence(*hop);
+        let mut hops: BTreeSet<OperatorId> = plan.operator_ids().filter(is_hop).filter(is_examined).collect();
         if hops.is_empty() && discarded.is_empty() {
             return Vec::new();
         }
@@ -43,12 +46,34 @@ impl Placing<'_> {
         hops.into_iter().filter_map(refused).collect()
     }
 
+    /// Returns whether a process sends a sequence, or that of one key, to several partitions of another fault domain.
+    fn spreads_sequence(&self, hop: OperatorId) -> bool {
+        let sent = self.inputs(hop)[0];
+        self.is_process(sent)
+            && self.reaches_other_partitions(hop)
+            && !is_lossy(self.view.program, hop)
+            && match self.stream(sent).order {
+                Order::None => false,
+                Order::PerKey => {
+                    self.keys.over(&self.stream(hop).element);
+                    !self.hash(hop).is_ok_and(|key| self.keys.determined_by_first(key).is_ok())
+                }
+                Order::Total => true,
+            }
+    }
+
+    /// Returns whether the receivers of a hop are several partitions that survive a crash of its sender.
+    fn reaches_other_partitions(&self, hop: OperatorId) -> bool {
+        let family = |id: OperatorId| self.view.program.family(self.stream(id).at);
+        self.is_split(self.place(hop)) && family(hop) != family(self.inputs(hop)[0])
+    }
+
     fn is_process(&self, stream: OperatorId) -> bool {
         let plan = self.view.program;
         plan.location(plan.family(self.stream(stream).at)).kind == LocationKind::Process
     }
 
-    /// Checks that any prefixes of what the partitions send by `hop` are a prefix for some order of arrival.
+    /// Checks that any prefixes of the channels of `hop` are a prefix for some order of arrival.
     fn has_free_order(&self, hop: OperatorId, readers: &[Vec<OperatorId>]) -> Result<(), &'static str> {
         let (plan, mut id) = (self.view.program, self.inputs(hop)[0]);
         if !matches!(self.op(hop), Op::Send { .. }) {
@@ -60,7 +85,7 @@ impl Placing<'_> {
             return Err("one end recovers");
         }
         // Whether the operators behind `id` keep the order of each instance, and whether one of them is a scan.
-        let (mut is_in_order, mut has_scan) = (true, false);
+        let (mut is_in_order, mut has_scan) = (!self.reaches_other_partitions(hop), false);
         for _ in &plan.operators {
             let (Some(input), 1) = (self.inputs(id).first().copied(), readers[id.index()].len()) else { break };
             match self.op(id) {

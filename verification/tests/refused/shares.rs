@@ -157,6 +157,33 @@ fn push_down_discards_only_free_orders() {
 }
 
 #[test]
+fn only_free_orders_are_sent_to_partitions() {
+    let spread = |stage: &str, (receiver, hop): (&str, &str), key: &str| {
+        let text = |helper: &str, target: &str| {
+            format!(
+                r#"process a; {receiver}; external clients; {helper}
+                let got = clients.input::<u64>("in").send(a).{stage}.{hop}({target});
+                clients.output("out", got); workload {{ observe("out", bag); }}"#
+            )
+        };
+        let plan = text("helper parts of b[2];", &format!("parts, |x| x.{key}.clone()"));
+        Case::new(&text("", "b"), &plan, &[("got", by(key))])
+    };
+    let (send, broadcast) = (("process b", "send"), ("cluster b[2]", "broadcast"));
+    let (free, keyed) = ("arrival_order().map(|x| x)", "arrival_order().key_by(|x| x.0)");
+    let numbered = "arrival_order().scan(|| 0u64, |n, x, out| { *n += 1; out.push((x.0, *n)); })";
+    spread(free, send, "1").accepted();
+    spread("map(|x| x)", broadcast, "1").accepted();
+    spread(keyed, send, "0").accepted();
+    all_refused(vec![
+        ("two results", spread("arrival_order().flat_map(|x| [x, x])", send, "1"), "could leave gaps"),
+        ("numbers", spread(numbered, send, "1"), "could leave gaps"),
+        ("several receivers", spread(free, broadcast, "1"), "could leave gaps"),
+        ("another key", spread(keyed, send, "1.1"), "could leave gaps"),
+    ]);
+}
+
+#[test]
 fn prefixes_of_partitions() {
     totals(("", "")).accepted();
     let recovers = r#"clients.output("old", front.recover::<(ClientId, u64)>("log"));
