@@ -20,6 +20,19 @@ pub mod quarantine {
     pub use crate::durable::quarantine::{EXIT_CODE, FORMAT, HELD, MARKER, Record, SKIPPED};
 }
 
+/// Access to the files of a durable process without its program, for backups and for printing state.
+#[cfg(feature = "durable")]
+pub mod offline {
+    pub use crate::durable::offline::{
+        ClosedLog, Snapshot, check_sessions, checksum, close_log, reinstate, replay_args, state_files,
+    };
+}
+
+/// The file that keeps a restored service apart from its original.
+pub mod service_id {
+    pub use crate::service_id::{FILE, generate};
+}
+
 /// The response to `GET /stage`: the progress of a process in a live plan change.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StageStatus {

@@ -23,6 +23,8 @@ mod memory;
 #[cfg(feature = "durable")]
 mod names;
 #[cfg(feature = "durable")]
+pub(crate) mod offline;
+#[cfg(feature = "durable")]
 mod programs;
 pub(crate) mod quarantine;
 mod replay;

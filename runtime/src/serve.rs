@@ -157,7 +157,7 @@ fn serve_boxed(plan: &'static Plan, process: u16, text: Option<&str>, node: Make
 }
 
 /// The first argument where this program only makes a snapshot for itself.
-const SETTLE: &str = "--settle";
+pub(crate) const SETTLE: &str = "--settle";
 
 /// This program with the same arguments.
 fn settle_command() -> Command {
@@ -247,6 +247,7 @@ async fn start(
         }
         node.start(&recovered)?;
     }
+    options.data.iter().try_for_each(|data| crate::service_id::apply(&mut net, data))?;
     types.write()?;
     for Cut { path, bytes, kept } in &net.journal.cuts {
         let kept = kept.as_ref().map_or("zeros".into(), |kept| kept.display().to_string());

@@ -54,7 +54,10 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     }
     let (report, _) = args.new.migrate(&args.to, &args.data, out, ui)?;
     ui.show(&report)?;
-    let checked = report.check();
+    let mut checked = report.check();
+    if !report.is_own {
+        checked = checked.and_then(|()| suki_supervisor::backup::copy_service_id(&args.data, out));
+    }
     if checked.is_err() {
         // The output is incomplete.
         let _ = std::fs::remove_dir_all(out);

@@ -1,6 +1,7 @@
 //! The commands: what is done in which order, and what ends a run.
 
 mod as_placed;
+mod backup;
 pub mod bench;
 mod cache;
 mod calibrate;
@@ -33,10 +34,12 @@ pub mod read;
 mod recheck;
 mod refused;
 mod request;
+mod restore;
 mod rules;
 pub mod run;
 mod scratch;
 pub mod simulate;
+mod state;
 mod status;
 pub mod suggest;
 mod supervisor;
@@ -71,6 +74,7 @@ macro_rules! verbs {
 }
 
 verbs! {
+    backup: Backup,
     bench: Bench,
     calibrate: Calibrate,
     certificates: Certificates,
@@ -91,9 +95,11 @@ verbs! {
     profile: Profile,
     quarantine: Quarantine,
     recheck: Recheck,
+    restore: Restore,
     rules: Rules,
     run: Run,
     simulate: Simulate,
+    state: State,
     status: Status,
     undeploy: Undeploy,
     upgrade: Upgrade,

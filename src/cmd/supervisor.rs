@@ -3,6 +3,7 @@
 use crate::problem::{Exit, Problem};
 use crate::ui::Ui;
 use std::cell::RefCell;
+use suki_supervisor::backup::Failure;
 use suki_supervisor::{Context, Error, Outlook, Progress, RunDirectory, StopSignal};
 
 /// Returns a context that reports to `ui`.
@@ -86,6 +87,7 @@ pub fn advice(error: &Error) -> (Exit, Option<String>) {
             "the plan change is unfinished, but no state is lost: `migrate --live` with either plan completes it, and so does \
              the next `run` or `upgrade`"
         }
+        Error::Backup(failure) => return backup_advice(failure),
         Error::Remote(failure) => return (Exit::CouldNotRun, failure.help.clone()),
         Error::FallbackFailed { error, .. } => return advice(error),
         Error::Interrupted(_)
@@ -95,6 +97,34 @@ pub fn advice(error: &Error) -> (Exit, Option<String>) {
         | Error::Migrate(_) => {
             return (Exit::CouldNotRun, None);
         }
+    };
+    (Exit::CouldNotRun, Some(help.into()))
+}
+
+fn backup_advice(failure: &Failure) -> (Exit, Option<String>) {
+    let help = match failure {
+        Failure::NotEmpty(_) => "choose an empty or a new directory; nothing is ever overwritten",
+        Failure::Unfinished(_) => "unless that command is still running, remove the directory and repeat the command",
+        Failure::NoSpace { .. } => "free some space, or choose another disk; `state` writes to $SUKI_CACHE",
+        Failure::Upgrading(_) => {
+            "retry when it has finished; if it was interrupted, `run` with this --data completes it"
+        }
+        Failure::NoInstant { .. } => "retry when the load is lower",
+        Failure::Unreadable(_) => {
+            "the path may be that of a temporary copy; check the file of that name in the original"
+        }
+        Failure::NoExecutable { .. } => "start the service with the same version, which stores its executables again",
+        Failure::Replay { .. } => "the service is unaffected, but this process may also fail to recover after a crash",
+        Failure::MissingState(_) => {
+            "a backup needs the directory of every durable process; if the service is just starting, retry"
+        }
+        Failure::Inconsistent(_) => {
+            "the directory of a process was lost, or replaced by a copy; `suki-opt state DIR` still prints the state"
+        }
+        Failure::NoBackup(_) => "pass the directory that `suki-opt backup` has written",
+        Failure::LaterFormat { .. } => "use that version of suki-opt",
+        Failure::Damaged { .. } => return (Exit::Failed, Some("copy it again, or use another backup".into())),
+        Failure::NotStartable(_) => "`suki-opt restore BACKUP --data DIR` creates a data directory from it",
     };
     (Exit::CouldNotRun, Some(help.into()))
 }

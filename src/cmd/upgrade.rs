@@ -132,6 +132,11 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
 }
 
 impl NewProgram {
+    /// Returns whether any flag asks for a certain plan or for changes to streams.
+    pub fn has_flags(&self) -> bool {
+        self.plan.is_some() || self.search != Search::with(&[]) || !self.missing.changes().is_empty()
+    }
+
     /// Builds the program in `file`, and migrates the state in `data` to `out`.
     ///
     /// If `run` has used `data`, migrated state keeps its plan, whose text is also returned.

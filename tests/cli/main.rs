@@ -6,6 +6,7 @@
 mod applications;
 mod arguments;
 mod as_placed;
+mod backup;
 mod bench;
 mod book;
 mod browser;

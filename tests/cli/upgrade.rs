@@ -3,7 +3,7 @@
 mod compiled;
 mod families;
 mod poison;
-mod service;
+pub mod service;
 mod tables;
 mod versions;
 mod wrong_plans;

@@ -45,6 +45,12 @@ impl Folder {
         Folder(data.join(name.replace('/', "-")))
     }
 
+    /// Returns the folder at `path`.
+    #[cfg(feature = "durable")]
+    pub fn at(path: &Path) -> Folder {
+        Folder(path.into())
+    }
+
     /// Those of all processes that have a state in `data`.
     ///
     /// # Errors

@@ -104,6 +104,23 @@ impl Writer {
         self.end()
     }
 
+    /// Copies the section at `position` of another file, without decoding its entries.
+    pub fn copy(&mut self, from: &mut Saved, position: usize) -> Result<(), BlockError> {
+        self.begin(&from.sections[position].title)?;
+        self.output.buffer.append(&mut self.title);
+        from.file.seek(SeekFrom::Start(from.sections[position].at))?;
+        while let Some((length, count)) = from.block()? {
+            self.output.buffer.extend(length.to_le_bytes().into_iter().chain(count.to_le_bytes()));
+            for start in (0..length).step_by(PIECE_BYTES) {
+                let mut piece = vec![0; (length - start).min(PIECE_BYTES as u64) as usize];
+                from.file.read_exact(&mut piece)?;
+                self.output.append(&piece)?;
+                self.output.spill()?;
+            }
+        }
+        Ok(self.end()?)
+    }
+
     /// Writes the end and the checksum, and syncs the file.
     pub fn finish(mut self) -> io::Result<()> {
         self.output.buffer.extend(0_u32.to_le_bytes());
@@ -127,7 +144,7 @@ fn unwritten(error: impl ToString) -> KeepError {
 }
 
 /// Reads the first `length` bytes of a file, and returns their checksum.
-fn checksum(file: &mut File, length: u64) -> io::Result<[u8; SUM_BYTES]> {
+pub fn checksum(file: &mut File, length: u64) -> io::Result<[u8; SUM_BYTES]> {
     let (mut rest, mut sum, mut piece) = (length, 0, vec![0; PIECE_BYTES]);
     file.rewind()?;
     while rest > 0 {

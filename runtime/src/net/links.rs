@@ -54,6 +54,21 @@ impl PeerLink {
     pub fn received(&self) -> u64 {
         self.received
     }
+
+    /// Returns the position up to which the peer has acknowledged.
+    pub fn acknowledged(&self) -> u64 {
+        self.sent.0
+    }
+
+    /// Returns the incarnation of the peer, if the two have met.
+    pub fn met(&self) -> Option<u64> {
+        self.met
+    }
+
+    /// Returns whether the peer was given up.
+    pub fn is_failed(&self) -> bool {
+        self.is_failed
+    }
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -75,6 +90,11 @@ impl Links {
     /// The identity of its first client, and whether there were others.
     pub fn identities(&self) -> (Option<u64>, bool) {
         self.identities
+    }
+
+    /// Removes the sessions of all clients.
+    pub fn end_client_sessions(&mut self) {
+        self.clients.clear();
     }
 
     /// Its session with a peer, by the position of that one.

@@ -44,6 +44,7 @@ impl RunDirectory {
         if let Some(both) = data.as_ref().filter(|_| data == addresses) {
             return Err(Error::SameDirectory(both.clone()));
         }
+        data.as_deref().map_or(Ok(()), crate::backup::check_startable)?;
         let parent = std::env::temp_dir();
         remove_abandoned(&parent);
         let path = parent.join(format!("{PREFIX}{}", std::process::id()));

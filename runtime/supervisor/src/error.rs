@@ -58,6 +58,8 @@ pub enum Error {
     Commit { data: PathBuf, cause: io::Error },
     #[error("no service is running on {}", .0.display())]
     NoService(PathBuf),
+    #[error(transparent)]
+    Backup(#[from] crate::backup::Failure),
     /// A live plan change has stopped while messages are still rerouted.
     #[error("{0}")]
     SwitchUnfinished(Box<Error>),
@@ -80,6 +82,7 @@ impl Error {
             | Error::Refused { streams: lines, .. }
             | Error::NotDrained { in_flight: lines, .. }
             | Error::Remote(RemoteFailure { notes: lines, .. }) => lines.clone(),
+            Error::Backup(failure) => failure.details(),
             Error::Timeout { processes, .. } => vec![processes.join(", ")],
             Error::CrashWhileDraining(error) | Error::SwitchUnfinished(error) => error.details(),
             Error::FallbackFailed { error, fallback, cause } => {

@@ -4,11 +4,12 @@
 //! the processes, and a [`Service`] adds the HTTP gateway and live plan changes. A [`Migration`] converts the state in a data
 //! directory to another version or plan.
 //!
-//! **Scope**: process lifetimes, the restart policy, the layout of data directories, and quarantined messages.
+//! **Scope**: process lifetimes, the restart policy, the layout of data directories, backups, and quarantined messages.
 //! **Out of scope**: planning and compiling; Kubernetes (`suki-deploy`); terminal output and advice. Failures are returned as
 //! an [`Error`], and [`Progress`] goes to a callback.
 
 pub mod admin;
+pub mod backup;
 mod child;
 mod directory;
 mod error;

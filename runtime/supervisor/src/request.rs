@@ -12,7 +12,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 
 /// The file that the supervisor keeps locked. It states whether the service has a gateway.
-const SERVICE: &str = "service";
+pub(crate) const SERVICE: &str = "service";
 const REQUEST: &str = "service.wanted";
 const RESPONSE: &str = "service.answer";
 

@@ -1,5 +1,5 @@
 //! Commands that `suki-opt` carries out with this very program, which is all of its processes: `deploy`, `status` and `undeploy` on a
-//! cluster, `upgrade`, `migrate` and `quarantine` of a state, `run` as a service, and `bench` in the mode of a service.
+//! cluster, `upgrade`, `backup` and the other commands for stored state, `run` as a service, and `bench` in the mode of a service.
 
 use super::kept::Kept;
 use super::{Failure, chosen_by, help, plan};
@@ -29,12 +29,12 @@ pub(super) fn call(flow: &Flow, verb: &str, flags: &[String]) -> Failure {
         }
         "upgrade" if flags.iter().any(|flag| flag == "--back") => optimizer.args(flags),
         "upgrade" => optimizer.args(before).arg(own).args(after),
-        "quarantine" => optimizer.args(flags),
-        "migrate" => optimizer.args(flags).arg("--to").arg(own),
+        "quarantine" | "backup" | "state" => optimizer.args(flags),
+        "migrate" | "restore" => optimizer.args(flags).arg("--to").arg(own),
         _ => optimizer.args(named.is_none().then_some(&flow.name)).args(flags),
     };
     let is_unplanned = |flag: &String| ["source", "--plan=source", "--back", "--help", "-h"].contains(&flag.as_str());
-    if ["deploy", "upgrade", "migrate"].contains(&verb)
+    if ["deploy", "upgrade", "migrate", "restore"].contains(&verb)
         && !flags.iter().any(is_unplanned)
         && let Err(failure) = Kept::read_checked(flow)
     {

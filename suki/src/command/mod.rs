@@ -109,6 +109,7 @@ fn start(built: Result<Flow, Problems>) -> ExitCode {
         "deploy" | "status" | "undeploy" | "upgrade" | "migrate" | "quarantine" => {
             Err(delegated::call(&flow, &verb, &arguments))
         }
+        "backup" | "restore" | "state" => Err(delegated::call(&flow, &verb, &arguments)),
         "describe" => delegated::describe(&flow, arguments),
         "" | "help" | "--help" | "-h" => {
             log::product(help::COMMANDS);

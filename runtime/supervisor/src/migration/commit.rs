@@ -11,14 +11,14 @@ use std::path::{Path, PathBuf};
 use suki_runtime::control::STAGE_FILE;
 
 /// The marker file. It contains the name of a [`Step`], or [`DELETING`] followed by directory names.
-pub(super) const MARKER: &str = "upgrading";
+pub(crate) const MARKER: &str = "upgrading";
 const DELETING: &str = "family ";
 /// The staging directory for migrated state.
 pub(super) const NEXT: &str = "next";
 /// The rollback copy.
-pub(super) const BEFORE: &str = "before";
+pub(crate) const BEFORE: &str = "before";
 /// The executables that wrote the state, which are needed until it is drained.
-pub(super) const PROGRAMS: &str = "programs";
+pub(crate) const PROGRAMS: &str = "programs";
 /// The file in [`BEFORE`] that shows that no process has run on the current state yet.
 const UNSTARTED: &str = "unstarted";
 
@@ -113,8 +113,9 @@ pub fn roll_back(data: &Path) -> Result<()> {
     typed(data, remove(&staging(data)).and_then(|()| run_steps(data, Step::Back)))
 }
 
-/// Completes an interrupted commit or rollback, if there is one.
+/// Completes an interrupted commit or rollback, if there is one. Fails if `data` is a backup or an unfinished restore.
 pub fn recover(data: &Path) -> Result<()> {
+    crate::backup::check_startable(data)?;
     let Ok(marker) = std::fs::read_to_string(data.join(MARKER)) else { return Ok(()) };
     match (marker.strip_prefix(DELETING), STEPS.iter().find(|(_, name)| *name == marker.trim())) {
         (Some(dirs), _) => typed(data, replace(data, dirs)),
@@ -163,7 +164,7 @@ fn move_all(from: &Path, to: &Path) -> io::Result<()> {
 }
 
 /// Returns whether `path` is the directory of a process, a log, or the stage file. Users may keep other files beside them.
-pub(super) fn is_state(path: &Path) -> bool {
+pub(crate) fn is_state(path: &Path) -> bool {
     let name = |path: &Path| path.file_name().map_or(String::new(), |name| name.to_string_lossy().into_owned());
     match std::fs::read_dir(path) {
         Ok(mut entries) => entries.any(|entry| entry.is_ok_and(|entry| name(&entry.path()).starts_with("turns."))),

@@ -1,0 +1,38 @@
+//! The service id, which keeps a restored service apart from the one that its backup was taken from.
+//!
+//! Both have the same plan and the same sessions, so nothing else would stop their processes from connecting to each other. The id is
+//! part of the hash that peers compare in the handshake. A data directory without the file has the id 0, which leaves that hash as
+//! earlier releases compute it.
+
+use crate::ServeError;
+use crate::ids::random_id;
+use crate::net::Net;
+use std::io::ErrorKind;
+use std::path::Path;
+
+/// The file in a data directory that contains the id.
+pub const FILE: &str = "service-id";
+/// The name and version of the format. The id follows in hexadecimal.
+const MARKER: &str = "suki-service-1 ";
+
+/// Returns the contents of [`FILE`] for a new service.
+pub fn generate() -> String {
+    format!("{MARKER}{:016x}\n", random_id())
+}
+
+/// Makes `net` refuse the processes of other services than the one in `data`.
+pub(crate) fn apply(net: &mut Net, data: &Path) -> Result<(), ServeError> {
+    let path = data.join(FILE);
+    let id = match std::fs::read_to_string(&path) {
+        Ok(text) => parse(&text).ok_or_else(|| "it is damaged, or a later version of suki-opt wrote it".into()),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(0),
+        Err(error) => Err(error.to_string()),
+    };
+    let id = id.map_err(|why| ServeError::State { path, why })?;
+    net.peers.all.iter_mut().for_each(|peer| peer.agreement ^= id);
+    Ok(())
+}
+
+fn parse(text: &str) -> Option<u64> {
+    u64::from_str_radix(text.strip_prefix(MARKER)?.trim_end(), 16).ok()
+}

@@ -1,0 +1,168 @@
+//! Backups of a data directory, and access to the state in either.
+//!
+//! A durable process sends nothing before its cause is in the log. The files of all processes *at one instant* are therefore a
+//! consistent cut, even for effects that travel through clients: they are what a crash of all processes would leave. A [`Source`]
+//! copies that state, and is the only part that depends on where the service runs. The executables that wrote the logs then
+//! replay the copy into snapshots, which are checked against each other.
+//!
+//! A backup is a directory with a manifest, and the files that it lists in `files/`. The manifest is written last.
+
+mod failure;
+mod local;
+mod manifest;
+mod replay;
+mod restore;
+mod target;
+
+pub use failure::Failure;
+pub use local::DataDirectory;
+pub use manifest::{BackupManifest, StoredFile};
+pub use restore::Restoration;
+pub(crate) use restore::check_startable;
+pub use suki_runtime::control::offline::Snapshot;
+
+use crate::directory::{entries, entry, plan_file};
+use crate::migration::commit::PROGRAMS;
+use crate::{Error, IoContext, Result, StopSignal};
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+use suki_runtime::control::{offline, service_id};
+use target::Target;
+
+/// The directory in a backup with everything but the manifest.
+const FILES: &str = "files";
+/// The two files of each process. No process recognizes these names, so a backup cannot be started by mistake.
+const SNAPSHOT: &str = "snapshot";
+const LOG_HEADER: &str = "log-header";
+
+/// The place where a service stores its state.
+pub trait Source {
+    /// Copies the state to the empty directory `to`, in the layout of a data directory, as it was at one instant during the call.
+    fn copy_state(&self, to: &Path, stop: &StopSignal) -> Result<()>;
+
+    /// Returns a local data directory whose `programs` has the executables that wrote the state.
+    fn executables(&self) -> &Path;
+}
+
+/// A complete backup.
+#[derive(Debug)]
+pub struct Backup {
+    dir: PathBuf,
+    /// Its contents.
+    pub manifest: BackupManifest,
+}
+
+impl Backup {
+    /// Writes a backup to `out`, which must be empty or not exist. `without_disk` names the locations that are not durable.
+    ///
+    /// # Errors
+    /// Fails if a log cannot be replayed, or the state is incomplete or inconsistent. `out` is then as before.
+    pub fn take(source: &dyn Source, out: &Path, without_disk: &[String], stop: &StopSignal) -> Result<Backup> {
+        let mut target = Target::claim(out)?;
+        let work = target.work_directory()?;
+        let taken_at = SystemTime::now();
+        source.copy_state(&work, stop)?;
+        let mut snapshots = Vec::new();
+        for log in replay::replay_all(&work, source.executables(), stop)? {
+            let dir = entry(&work, &log.process);
+            std::fs::rename(&log.snapshot, dir.join(SNAPSHOT)).context("rename", &log.snapshot)?;
+            std::fs::rename(&log.empty_log, dir.join(LOG_HEADER)).context("rename", &log.empty_log)?;
+            let is_needed = |path: &PathBuf| path.ends_with(SNAPSHOT) || path.ends_with(LOG_HEADER);
+            for path in entries(&dir)?.iter().filter(|path| !is_needed(path)) {
+                std::fs::remove_file(path).context("remove", path)?;
+            }
+            copy_executable(&source.executables().join(PROGRAMS).join(&log.executable), &work.join(PROGRAMS))?;
+            snapshots.push(Snapshot::open(&dir.join(SNAPSHOT))?);
+        }
+        let without_state = verify(&snapshots, without_disk)?;
+        let processes = snapshots.iter().map(|snapshot| snapshot.process().into()).collect();
+        let manifest = BackupManifest::describe(&work, taken_at, processes, without_state)?;
+        stop.check()?;
+        target.install(&work, FILES)?;
+        manifest.write(&target.own(manifest::FILE))?;
+        target.keep();
+        Ok(Backup { dir: out.into(), manifest })
+    }
+
+    /// Returns whether `dir` has the manifest of a backup.
+    pub fn is_at(dir: &Path) -> bool {
+        dir.join(manifest::FILE).exists()
+    }
+
+    /// Opens the backup in `dir`, and checks all its files against the manifest.
+    pub fn open(dir: &Path) -> Result<Backup> {
+        if !Backup::is_at(dir) {
+            check_finished(dir)?;
+            return Err(Failure::NoBackup(dir.into()).into());
+        }
+        let manifest = BackupManifest::read(dir)?;
+        let problems = manifest.mismatches(&dir.join(FILES));
+        if !problems.is_empty() {
+            return Err(Failure::Damaged { backup: dir.into(), problems }.into());
+        }
+        Ok(Backup { dir: dir.into(), manifest })
+    }
+
+    /// Opens the snapshots of all processes.
+    pub fn snapshots(&self) -> Result<Vec<Snapshot>> {
+        let open = |name: &String| Ok(Snapshot::open(&entry(&self.dir.join(FILES), name).join(SNAPSHOT))?);
+        self.manifest.processes.iter().map(open).collect()
+    }
+}
+
+/// Returns snapshots of the current state in `source`, including its logs. They are written to the empty directory `scratch`.
+///
+/// Unlike a backup, this accepts state from which processes are missing.
+pub fn current_snapshots(source: &dyn Source, scratch: &Path, stop: &StopSignal) -> Result<Vec<Snapshot>> {
+    source.copy_state(scratch, stop)?;
+    let logs = replay::replay_all(scratch, source.executables(), stop)?;
+    logs.iter().map(|log| Ok(Snapshot::open(&log.snapshot)?)).collect()
+}
+
+/// Gives the data directory `to` the service id of `from`, if that has one.
+pub fn copy_service_id(from: &Path, to: &Path) -> Result<()> {
+    let (from, to) = (from.join(service_id::FILE), to.join(service_id::FILE));
+    if !from.exists() {
+        return Ok(());
+    }
+    std::fs::read(&from).and_then(|id| crate::directory::write_atomically(&to, id)).context("copy", &from)
+}
+
+/// Fails if `dir` has the remains of a backup or a restore that has not finished.
+fn check_finished(dir: &Path) -> Result<()> {
+    let is_unfinished = entries(dir)?.iter().any(|path| target::is_work_directory(path));
+    if is_unfinished { Err(Failure::Unfinished(dir.into()).into()) } else { Ok(()) }
+}
+
+/// Checks that the snapshots are complete and consistent. Returns the processes that need none, because they have no disk.
+fn verify(snapshots: &[Snapshot], without_disk: &[String]) -> Result<Vec<String>> {
+    let all = snapshots.first().into_iter().flat_map(Snapshot::plan_processes);
+    let absent = all.filter(|(name, _)| snapshots.iter().all(|snapshot| snapshot.process() != *name));
+    let (mut missing, mut without_state) = (Vec::new(), Vec::new());
+    for (name, locations) in absent {
+        let has_disk = locations.iter().any(|location| without_disk.iter().all(|other| other != location));
+        if has_disk { &mut missing } else { &mut without_state }.push(name.to_string());
+    }
+    if !missing.is_empty() {
+        return Err(Failure::MissingState(missing).into());
+    }
+    let conflicts = offline::check_sessions(snapshots);
+    if conflicts.is_empty() { Ok(without_state) } else { Err(Failure::Inconsistent(conflicts).into()) }
+}
+
+/// Copies an executable and its plan file into `dir`. There is none after an upgrade, which leaves no message in flight.
+fn copy_executable(executable: &Path, dir: &Path) -> Result<()> {
+    for from in [executable.into(), plan_file(executable)] {
+        let to = dir.join(from.file_name().unwrap_or_default());
+        if from.exists() && !to.exists() {
+            std::fs::create_dir_all(dir).and_then(|()| std::fs::copy(&from, &to)).context("copy", &from)?;
+        }
+    }
+    Ok(())
+}
+
+impl From<suki_runtime::ServeError> for Error {
+    fn from(error: suki_runtime::ServeError) -> Error {
+        Failure::Unreadable(error.to_string()).into()
+    }
+}

@@ -1,0 +1,53 @@
+//! Turns the logs in a private copy of a data directory into snapshots.
+
+use super::Failure;
+use crate::child::{self, ChildProcess};
+use crate::directory::entries;
+use crate::migration::commit::PROGRAMS;
+use crate::{FAST_POLL, IoContext, Result, StopSignal};
+use std::path::Path;
+use suki_runtime::ProcessArgs;
+use suki_runtime::control::offline::{self, ClosedLog};
+
+/// Writes a snapshot for each process in `copy`, with the executables of the data directory `data`. Returns them sorted by process.
+///
+/// The processes replay one after the other, because each needs as much memory as its original.
+pub fn replay_all(copy: &Path, data: &Path, stop: &StopSignal) -> Result<Vec<ClosedLog>> {
+    let mut logs = Vec::new();
+    for dir in entries(copy)?.iter().filter(|path| path.is_dir()) {
+        let log = offline::close_log(dir)?;
+        if !log.snapshot.exists() {
+            replay(&log, copy, &data.join(PROGRAMS).join(&log.executable), stop)?;
+        }
+        logs.push(log);
+    }
+    logs.sort_by(|a, b| a.process.cmp(&b.process));
+    Ok(logs)
+}
+
+fn replay(log: &ClosedLog, copy: &Path, executable: &Path, stop: &StopSignal) -> Result<()> {
+    let process = log.process.clone();
+    if !executable.exists() {
+        return Err(Failure::NoExecutable { process, executable: executable.into() }.into());
+    }
+    let name: Vec<&str> = log.process.split('/').collect();
+    let [member, part] = [1, 2].map(|at| name.get(at).and_then(|index| index.parse().ok()).unwrap_or(0));
+    let (membership, data) = (copy.into(), Some(copy.into()));
+    let args = ProcessArgs { member, part, membership, data, durable: true, ..ProcessArgs::default() };
+    let mut command = child::command(executable, Some(name[0]));
+    command.args(offline::replay_args(&args));
+    let errors = log.snapshot.with_file_name("replay.stderr");
+    let mut child = ChildProcess::spawn(process.clone(), command, errors).context("start", executable)?;
+    let status = loop {
+        stop.check()?;
+        match child.exit_status() {
+            Some(status) => break status,
+            None => std::thread::sleep(FAST_POLL),
+        }
+    };
+    if status.success() && log.snapshot.exists() {
+        return Ok(());
+    }
+    let exit = format!("{} {}", executable.display(), child::describe_exit(status));
+    Err(Failure::Replay { process, log: [vec![exit], child.log_tail()].concat() }.into())
+}

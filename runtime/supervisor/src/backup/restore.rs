@@ -1,0 +1,73 @@
+//! Turns a backup into the data directory of a new service.
+
+use super::target::Target;
+use super::{Backup, FILES, Failure, LOG_HEADER, SNAPSHOT, check_finished};
+use crate::directory::{entries, entry, write_atomically};
+use crate::migration::commit::{BEFORE, MARKER};
+use crate::{IoContext, Result, StopSignal};
+use std::fs::DirBuilder;
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
+use suki_runtime::control::{offline, service_id};
+
+/// Restored state that is not yet in its place. Dropping it leaves the target as it was.
+#[derive(Debug)]
+pub struct Restoration {
+    target: Target,
+    /// The file that keeps processes from starting, empty, on the unfinished target.
+    marker: PathBuf,
+    work: PathBuf,
+}
+
+impl Restoration {
+    /// Unpacks `backup` below `data`, which must be empty or not exist. The state gets a new service id, and no client sessions.
+    pub fn prepare(backup: &Backup, data: &Path, stop: &StopSignal) -> Result<Restoration> {
+        let mut target = Target::claim(data)?;
+        let (work, marker) = (target.work_directory()?, target.own(MARKER));
+        std::fs::write(&marker, "restore").context("write", &marker)?;
+        target.sync()?;
+        for file in &backup.manifest.files {
+            stop.check()?;
+            let (from, to) = (backup.dir.join(FILES).join(&file.name), work.join(&file.name));
+            let created = DirBuilder::new().recursive(true).mode(0o700).create(to.parent().unwrap_or(&work));
+            let copied = created.and_then(|()| std::fs::copy(&from, &to));
+            copied.and_then(|_| std::fs::set_permissions(&to, file.permissions())).context("write", &to)?;
+        }
+        for process in &backup.manifest.processes {
+            stop.check()?;
+            let dir = entry(&work, process);
+            offline::reinstate(&dir.join(SNAPSHOT), &dir.join(LOG_HEADER), &dir)?;
+            std::fs::remove_file(dir.join(SNAPSHOT)).context("remove", dir.join(SNAPSHOT))?;
+        }
+        let id = work.join(service_id::FILE);
+        write_atomically(&id, service_id::generate()).context("write", &id)?;
+        Ok(Restoration { target, marker, work })
+    }
+
+    /// Returns the data directory that has the state for now. The caller may upgrade it.
+    pub fn path(&self) -> &Path {
+        &self.work
+    }
+
+    /// Moves the state into place, and lets processes start on it.
+    pub fn finish(mut self) -> Result<()> {
+        // The backup takes the place of the rollback copy that an upgrade leaves.
+        for path in entries(&self.work)?.iter().filter(|path| !path.ends_with(BEFORE)) {
+            self.target.install(path, path.file_name().unwrap_or_default())?;
+        }
+        self.target.sync()?;
+        std::fs::remove_file(&self.marker).context("remove", &self.marker)?;
+        std::fs::remove_dir_all(&self.work).context("remove", &self.work)?;
+        self.target.sync()?;
+        self.target.keep();
+        Ok(())
+    }
+}
+
+/// Fails if `data` is a backup, or the target of an unfinished backup or restore. A service would start empty there.
+pub(crate) fn check_startable(data: &Path) -> Result<()> {
+    if Backup::is_at(data) {
+        return Err(Failure::NotStartable(data.into()).into());
+    }
+    if data.is_dir() { check_finished(data) } else { Ok(()) }
+}

@@ -1,0 +1,90 @@
+//! The directory that a backup or a restore writes to.
+
+use super::{Failure, check_finished};
+use crate::directory::entries;
+use crate::migration::files::sync_disk;
+use crate::{IoContext, Result};
+use rustix::fs::{FlockOperation, flock};
+use rustix::io::Errno;
+use std::fs::{DirBuilder, File};
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
+
+/// The prefix of the directory for unfinished work. The process id follows, because children of a killed command may still write.
+const WORK: &str = "incomplete-";
+
+/// An empty directory, reserved for this process. Dropping it without [`Target::keep`] removes what was written.
+///
+/// It may be a mount point, so it is filled in place rather than renamed.
+#[derive(Debug)]
+pub struct Target {
+    path: PathBuf,
+    /// The paths to remove after a failure, in the order of their creation.
+    owned: Vec<PathBuf>,
+    is_new: bool,
+    _lock: File,
+}
+
+impl Target {
+    /// Creates the directory with access for its owner only, or accepts an empty one.
+    pub fn claim(path: &Path) -> Result<Target> {
+        let is_new = !path.exists();
+        DirBuilder::new().recursive(true).mode(0o700).create(path).context("create", path)?;
+        let lock = File::open(path).context("open", path)?;
+        // Some file systems have no locks.
+        if flock(&lock, FlockOperation::NonBlockingLockExclusive) == Err(Errno::WOULDBLOCK) {
+            return Err(Failure::Unfinished(path.into()).into());
+        }
+        check_finished(path)?;
+        if entries(path)?.iter().any(|entry| !entry.ends_with("lost+found")) {
+            return Err(Failure::NotEmpty(path.into()).into());
+        }
+        Ok(Target { path: path.into(), owned: Vec::new(), is_new, _lock: lock })
+    }
+
+    /// Returns the path for a new entry, which is removed after a failure.
+    pub fn own(&mut self, name: impl AsRef<Path>) -> PathBuf {
+        self.owned.push(self.path.join(&name));
+        self.path.join(name)
+    }
+
+    /// Creates a private directory whose name marks the target as unfinished.
+    pub fn work_directory(&mut self) -> Result<PathBuf> {
+        let work = self.own(format!("{WORK}{}", std::process::id()));
+        DirBuilder::new().mode(0o700).create(&work).context("create", &work)?;
+        std::path::absolute(&work).context("resolve", &work)
+    }
+
+    /// Moves `from` to the entry `name`.
+    pub fn install(&mut self, from: &Path, name: impl AsRef<Path>) -> Result<()> {
+        std::fs::rename(from, self.own(name)).context("move", from)
+    }
+
+    /// Flushes everything to disk, including the name of the directory itself.
+    pub fn sync(&self) -> Result<()> {
+        sync_disk(&self.path).context("sync", &self.path)
+    }
+
+    /// Keeps the contents.
+    pub fn keep(mut self) {
+        (self.owned, self.is_new) = (Vec::new(), false);
+    }
+}
+
+impl Drop for Target {
+    fn drop(&mut self) {
+        // The marks of unfinished work are created first, so they go last.
+        for path in self.owned.iter().rev() {
+            let _ = std::fs::remove_dir_all(path).or_else(|_| std::fs::remove_file(path));
+        }
+        if self.is_new {
+            let _ = std::fs::remove_dir(&self.path);
+        }
+    }
+}
+
+/// Returns whether `path` is a [`Target::work_directory`].
+pub fn is_work_directory(path: &Path) -> bool {
+    let id = path.file_name().and_then(|name| name.to_str()?.strip_prefix(WORK));
+    id.is_some_and(|id| id.parse::<u32>().is_ok())
+}

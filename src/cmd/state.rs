@@ -1,0 +1,96 @@
+//! `suki-opt state`: prints the stored state of a backup or a data directory as JSON lines.
+
+use super::read::reason;
+use super::scratch::Scratch;
+use super::suggest::mend;
+use crate::problem::Problem;
+use crate::ui::Ui;
+use serde_json::json;
+use std::collections::BTreeSet;
+use std::io::{self, BufWriter, ErrorKind, Write};
+use std::path::PathBuf;
+use suki_supervisor::backup::{Backup, DataDirectory, Snapshot, current_snapshots};
+use suki_supervisor::{Error, StopSignal};
+
+/// Print the state in a backup or a data directory, as one line of JSON for each entry
+///
+/// The service of a data directory may be running. The output then shows all processes at one instant, including the writes that are
+/// only in their logs. The directory is not modified.
+#[derive(Debug, clap::Args)]
+#[group(id = "state")]
+pub struct Args {
+    /// A backup, or a data directory as passed to `run --data`
+    #[arg(value_name = "DIR")]
+    dir: PathBuf,
+
+    /// Print only the state of this stream, and of the operators within its statement
+    #[arg(long, value_name = "NAME")]
+    stream: Option<String>,
+
+    /// Print only the state of these processes: `acceptors`, `acceptors/1` or `acceptors/1/0`
+    #[arg(long, value_name = "NAME")]
+    process: Option<String>,
+}
+
+/// Prints the selected entries.
+pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
+    let stop = StopSignal::listen()?;
+    let mut snapshots = if Backup::is_at(&args.dir) {
+        Backup::open(&args.dir)?.snapshots()?
+    } else {
+        // Open snapshots remain readable after their directory is removed.
+        let source = DataDirectory { path: &args.dir, only: args.process.as_deref() };
+        current_snapshots(&source, Scratch::new("state")?.path(), &stop)?
+    };
+    // Nothing remains to be cleaned up, and a pager may block the output for long.
+    stop.make_fatal();
+    stop.check()?;
+    let nothing = |what: &str, name: &str| {
+        Problem::could_not_run(format!("{} has no state of the {what} `{name}`", args.dir.display()))
+    };
+    snapshots.retain(|snapshot| is_within(snapshot.process(), args.process.as_deref(), '/'));
+    if let Some(name) = args.process.as_ref().filter(|_| snapshots.is_empty()) {
+        return Err(nothing("process", name).help("without --process, each line names its process"));
+    }
+    let streams: BTreeSet<String> = snapshots.iter().flat_map(Snapshot::streams).map(|(_, it)| it.name).collect();
+    if let Some(name) = &args.stream
+        && !streams.iter().any(|stream| is_within(stream, Some(name), '.'))
+    {
+        let known: Vec<&str> = streams.iter().map(String::as_str).collect();
+        return Err(nothing("stream", name).help(mend(name, "streams with state", &known)));
+    }
+    match print(&mut snapshots, args.stream.as_deref(), BufWriter::new(ui.stream()))? {
+        Err(error) if error.kind() != ErrorKind::BrokenPipe => {
+            Err(Problem::could_not_run(format!("could not write to standard output: {}", reason(&error))))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Returns whether `name` is `prefix`, or continues it after a `separator`.
+fn is_within(name: &str, prefix: Option<&str>, separator: char) -> bool {
+    prefix.is_none_or(|it| name.strip_prefix(it).is_some_and(|rest| rest.is_empty() || rest.starts_with(separator)))
+}
+
+/// Writes the lines. The outer result is that of reading, the inner one that of writing.
+fn print(snapshots: &mut [Snapshot], stream: Option<&str>, mut out: impl Write) -> Result<io::Result<()>, Error> {
+    for snapshot in snapshots {
+        for (position, header) in snapshot.streams().iter().filter(|(_, it)| is_within(&it.name, stream, '.')) {
+            let fields = [snapshot.process(), &header.location, &header.name, &header.op, &header.part];
+            let [process, location, name, operator, part] = fields.map(|text| json!(text));
+            let start = format!(
+                r#"{{"process":{process},"location":{location},"stream":{name},"operator":{operator},"section":{part},"entry":"#
+            );
+            let mut written = Ok(());
+            snapshot.entries_as_json(*position, &mut |entry| {
+                if written.is_ok() {
+                    written = [start.as_bytes(), entry, b"}\n"].iter().try_for_each(|piece| out.write_all(piece));
+                }
+            })?;
+            if written.is_err() {
+                return Ok(written);
+            }
+        }
+    }
+    Ok(out.flush())
+}
