@@ -71,8 +71,9 @@ pub fn measure(cluster: &Cluster, options: &RunOptions<'_>) -> Result<Run, Error
     let Driven { outcome, seconds, mut used, core_speed } = driven;
 
     let client_cores = used.pop().map_or(0.0, |used| used.cpu_ns as f64 / 1e9 / seconds);
-    let locations: Vec<Location> =
+    let mut locations: Vec<Location> =
         servers.iter().zip(&used).map(|(server, used)| location(&server.spec, used, seconds)).collect();
+    share_quotas(&mut locations, &cluster.servers);
     let busiest = locations.iter().max_by(|one, other| one.utilisation.total_cmp(&other.utilisation));
     let bottleneck = busiest.cloned().unwrap_or_default();
     let kept_by = match (limited, groups.as_ref()) {
@@ -154,7 +155,7 @@ fn last_log_lines(cluster: &Cluster, name: &str) -> String {
 
 fn isolation(groups: Option<&Groups>, spec: &Spec) -> Result<Isolation, Error> {
     match groups {
-        Some(groups) => Ok(Isolation::Group(groups.group(&spec.name, spec.quota)?)),
+        Some(groups) => Ok(Isolation::Group(groups.group(spec.host.as_ref().unwrap_or(&spec.name), spec.quota)?)),
         None => Ok(Isolation::SlowCpu),
     }
 }
@@ -169,6 +170,16 @@ fn location(spec: &Spec, used: &Usage, seconds: f64) -> Location {
         cpu_ns: used.cpu_ns,
         counters: used.counters,
         periods_throttled: used.periods_throttled,
+    }
+}
+
+/// Counts the quota of a shared machine once, and adds the utilisation of its guest to that of its host.
+fn share_quotas(locations: &mut [Location], specs: &[Spec]) {
+    for (guest, spec) in specs.iter().enumerate().filter(|(_, spec)| spec.quota.is_some()) {
+        if let Some(host) = specs.iter().position(|other| Some(&other.name) == spec.host.as_ref()) {
+            locations[host].utilisation += locations[guest].utilisation;
+            locations[guest].quota = None;
+        }
     }
 }
 

@@ -64,10 +64,10 @@ impl Generated {
         &mut self.mode
     }
 
-    /// Number of servers, including gateways.
+    /// Returns the number of emulated machines, including gateways.
     #[must_use]
     pub fn locations(&self) -> usize {
-        self.manifest.instances().count() + self.mode.gateways as usize
+        self.manifest.instances().filter(|it| self.manifest.host_of(it).is_none()).count() + self.mode.gateways as usize
     }
 
     /// Its processes, connected over TCP like the baselines. The second result must outlive the run.
@@ -85,8 +85,10 @@ impl Generated {
             ..ProcessArgs::default()
         };
         let instances = self.manifest.instances().zip(free_addresses(self.manifest.instances().count()));
-        let processes = instances.map(|(Instance { kind, member, part }, admin)| {
-            let name = format!("{}-{member}-{part}", kind.name);
+        let processes = instances.map(|(instance, admin)| {
+            let name_of = |it: Instance<'_>| format!("{}-{}-{}", it.kind.name, it.member, it.part);
+            let Instance { kind, member, part } = instance;
+            let (name, host) = (name_of(instance), self.manifest.host_of(&instance).map(name_of));
             let args = ProcessArgs {
                 member,
                 part,
@@ -96,13 +98,21 @@ impl Generated {
                 ..args.clone()
             };
             let (program, args) = self.command(Some(&kind.name), args.to_args());
-            Spec { name, role: kind.roles.join("+"), program, args, quota, admin: Some(admin) }
+            Spec { name, role: kind.roles.join("+"), program, args, quota, host, admin: Some(admin) }
         });
         let addresses = free_addresses(self.mode.gateways as usize);
         let gateways = addresses.iter().enumerate().map(|(number, address)| {
             let listen = flags(&[("--listen", &address.to_string()), ("--scratch", &scratch.path(""))]);
             let (program, args) = self.command(None, [self.connection_flags(&scratch), listen].concat());
-            Spec { name: format!("gateway-{number}"), role: "gateway".into(), program, args, quota, admin: None }
+            Spec {
+                name: format!("gateway-{number}"),
+                role: "gateway".into(),
+                program,
+                args,
+                quota,
+                host: None,
+                admin: None,
+            }
         });
         let cluster = Cluster {
             servers: processes.chain(gateways).collect(),
@@ -152,7 +162,7 @@ impl Generated {
             _ => (HTTP_LOAD, vec![gateways.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")]),
         };
         let (program, args) = self.command(Some(name), [destination, args].concat());
-        Spec { name: "client".into(), role: "client".into(), program, args, quota: None, admin: None }
+        Spec { name: "client".into(), role: "client".into(), program, args, quota: None, host: None, admin: None }
     }
 
     /// Runs it once, with files in a temporary folder.

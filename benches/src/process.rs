@@ -23,6 +23,8 @@ pub struct Spec {
     pub args: Vec<String>,
     /// Its CPU quota, if it has one.
     pub quota: Option<Quota>,
+    /// The name of another process on whose machine it runs. The two have one quota together.
+    pub host: Option<String>,
     /// The address of its counters, if it has any.
     pub admin: Option<SocketAddr>,
 }

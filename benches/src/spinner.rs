@@ -42,6 +42,7 @@ impl Spinner {
             program: PathBuf::from("sh"),
             args: vec!["-c".into(), SPIN.into()],
             quota: None,
+            host: None,
             admin: None,
         };
         let isolation = Isolation::Group(groups.idle());

@@ -9,6 +9,9 @@ const BOTTLENECK_UTILISATION_MIN: f64 = 0.97;
 /// The same for emulated quotas, since a process sleeps a little too long.
 const SLOW_CPU_UTILISATION_MIN: f64 = 0.9;
 
+/// Largest utilisation of a machine whose processes each emulate the whole quota.
+const SLOW_CPU_UTILISATION_MAX: f64 = 1.1;
+
 /// A busier client may be the bottleneck itself.
 const CLIENT_CORES_MAX: f64 = 0.9;
 
@@ -62,6 +65,13 @@ fn faults(run: &Run, cores: usize, paced: bool) -> Vec<String> {
         let percent = run.bottleneck.utilisation * 100.0;
         faults.push(format!(
             "the busiest location, {}, used {percent:.1} % of its quota: it is not the bottleneck",
+            run.bottleneck.name
+        ));
+    }
+    if run.kept_by == Quotas::Processes && run.bottleneck.utilisation > SLOW_CPU_UTILISATION_MAX {
+        let percent = run.bottleneck.utilisation * 100.0;
+        faults.push(format!(
+            "the machine of {} used {percent:.1} % of its quota: only control groups limit two processes together",
             run.bottleneck.name
         ));
     }
@@ -135,6 +145,14 @@ mod tests {
         let slow = "the core ran at 60 % of its speed in one of two runs: it is shared";
         check([Some(500.0), Some(300.0)], &[slow]);
         check([Some(300.0), Some(500.0)], &[slow]);
+    }
+
+    #[test]
+    fn two_processes_that_emulate_one_quota_must_not_exceed_it() {
+        check(
+            |run| (run.kept_by, run.bottleneck.utilisation) = (Quotas::Processes, 1.5),
+            &["the machine of leader-0 used 150.0 % of its quota: only control groups limit two processes together"],
+        );
     }
 
     #[test]

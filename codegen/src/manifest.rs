@@ -81,6 +81,7 @@ fn resources(plan: &Plan, process: &Process) -> ResourceRequest {
         machine: wishes().find_map(|[own, home]| own.machine.clone().or_else(|| home.machine.clone())),
         region: wishes().find_map(|[own, home]| own.region.clone().or_else(|| home.region.clone())),
         durable: program.names_durable() && is_durable(plan, process),
+        with_root: wishes().any(|[own, _]| own.with_root),
     }
 }
 

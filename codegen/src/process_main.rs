@@ -221,8 +221,8 @@ impl Glue<'_> {
     fn log_keys(&self) -> Option<TokenStream> {
         let keys = self.entries().filter_map(|(id, _)| {
             let Op::RecoverPart { key, at, .. } = self.plan.op(id) else { return None };
-            let (log, text, state) =
-                (Literal::u16_unsuffixed(self.plan.topology.log(id)?), key.text(), self.role(*at).state);
+            let (log, state) = (Literal::u16_unsuffixed(self.plan.topology.log(id)?), self.role(*at).state);
+            let text = self.plan.topology.partitions(*at).log_key(key);
             let (part, value) = (log_part(self.plan, id), self.plan.forms.read(self.plan.types.element(id)));
             Some(quote!(suki_runtime::LogKey::new(#log, #text, |payload| Ok(self.#state.#part(&#value)))))
         });

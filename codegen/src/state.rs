@@ -14,6 +14,6 @@ pub(crate) use guards::{Guarded, guards};
 pub(crate) use hops::{Hop, Variant, hops};
 pub(crate) use log_types::log_types;
 pub(crate) use route::Routes;
-pub(crate) use share::{Share, reference};
+pub(crate) use share::{Share, part_of, reference};
 
 pub(crate) use suki_ir::{HASH_START, hash_text};

@@ -93,6 +93,23 @@ fn processes_avoid_each_other_and_members_most() {
 }
 
 #[test]
+fn a_root_process_joins_the_first_partition_of_its_member_if_the_plan_says_so() {
+    let machines = |attribute: &str| -> Vec<String> {
+        let plan = format!(
+            "cluster c[2]; external clients; {attribute} helper h of c[2];
+             let asked = clients.input::<(MemberId<c>, u64)>(\"in\").demux(c);
+             clients.output(\"out\", asked.exchange(h, |x| x.1.clone()));"
+        );
+        let objects = objects("roots.ir", &plan);
+        let label = |(_, pod): (_, &Value)| text(pod, "/metadata/labels/suki-opt~1machine").to_string();
+        pods(&objects).into_iter().map(label).collect()
+    };
+    let apart = machines("");
+    assert_eq!(apart.iter().collect::<BTreeSet<_>>().len(), 6);
+    assert_eq!(machines("#[with_root]"), [2, 4, 2, 3, 4, 5].map(|process| apart[process].clone()));
+}
+
+#[test]
 fn another_plan_replaces_what_runs_and_keeps_its_data() {
     let [one, other] = [VOTING, include_str!("../../examples/voting.ir")].map(|text| objects("voting.ir", text));
     assert!(

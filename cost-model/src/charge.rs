@@ -79,7 +79,7 @@ pub(crate) struct Message {
 }
 
 impl Costs<'_> {
-    /// The load of each role, in the order of the roles.
+    /// Returns the load of each role. That of a helper includes the root process on its machine.
     pub fn loads(&self) -> Vec<RoleLoad> {
         let idle = |role: &Role| RoleLoad {
             name: role.name.clone(),
@@ -94,6 +94,11 @@ impl Costs<'_> {
         let mut loads: Vec<RoleLoad> = self.roles.roles.iter().map(idle).collect();
         for charge in self.charges() {
             self.charge(&mut loads, &charge);
+        }
+        for (root, host) in self.roles.sharing(self.target) {
+            let (root_ns, calls) = (loads[root].instance_ns(), loads[root].calls);
+            loads[host].fixed_ns += root_ns;
+            loads[host].calls += calls;
         }
         loads
     }

@@ -64,7 +64,9 @@ pub struct RoleEstimate {
     pub members: u32,
     /// Instances for each member.
     pub parts: u32,
-    /// CPU of its hottest instance per unit of workload.
+    /// The number of machines: one for each instance, except for root processes that run on the machine of a partition.
+    pub machines: u64,
+    /// CPU of its hottest instance per unit of workload, including a root process on the same machine.
     pub load_ns: f64,
     /// Its hottest instance's load as a fraction of the hottest of all, 0 to 1.
     pub load: f64,
@@ -111,7 +113,8 @@ pub fn estimate_within(
     let keys = &KeySpread::of_plan(program, streams, &rates, target);
     let mut costs =
         Costs { program, streams, rates: &rates, target, flush, per_s: 0.0, roles: &roles, connections, keys };
-    let instances: u64 = roles.roles.iter().map(|role| u64::from(role.members) * u64::from(role.parts)).sum();
+    let machines = roles.machines(target);
+    let instances: u64 = machines.iter().sum();
     let spare = machines_max.saturating_sub(u32::try_from(instances).unwrap_or(u32::MAX)).max(1);
     let gateway = Gateway::of(program, &rates, target);
     let mut loads = paced_loads(&mut costs, gateway.map(|gateway| gateway.role_load(spare)));
@@ -136,6 +139,7 @@ pub fn estimate_within(
         name: role.name.clone(),
         members: role.members,
         parts: role.parts,
+        machines: machines[at],
         load_ns: found.loads_ns[at],
         load: relative_load(&found, at),
         operators: role.operators,
@@ -193,12 +197,12 @@ fn free_closures(program: &Program, rates: &Rates, profile: &Profile) -> Option<
     Some(Assumption { operator, sentence: "closures are assumed to cost nothing; set #[cost_ns]".into() })
 }
 
-/// Each instance has a machine where it stands. One box costs what it costs, however many processes it runs.
+/// Each machine has the price of its region. One box costs what it costs, however many processes it runs.
 fn price_per_hour(program: &Program, target: &Target, roles: &Roles, gateways: u32) -> Option<f64> {
     let region = |at: &LocationId| program.location(program.family(*at)).wishes.region.as_deref();
-    let prices = roles.roles.iter().map(|role| {
+    let prices = roles.roles.iter().zip(roles.machines(target)).map(|(role, machines)| {
         let each = target.price_per_hour_in(role.locations.iter().find_map(region))?;
-        Some(each * f64::from(role.members) * f64::from(role.parts))
+        Some(each * machines as f64)
     });
     if target.isolation == Isolation::Machine {
         return Some(prices.sum::<Option<f64>>()? + target.machine.price_per_hour? * f64::from(gateways));

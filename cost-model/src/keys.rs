@@ -1,10 +1,8 @@
 //! The distribution of keys over partitions: the share of the hottest partition, and which partitions are aligned.
 
-use crate::limits::{HASHED_KEYS_MAX, HASHED_PARTS_MAX};
 use crate::{Rates, Target};
 use std::collections::BTreeSet;
-use suki_ir::{Fact, Kind, LocationId, Op, OperatorId, Program, Stream, Ty};
-use twox_hash::XxHash3_64;
+use suki_ir::{Fact, Kind, LocationId, Op, OperatorId, Program, Shape, Stream, Ty};
 
 /// The distribution of the key by which a fault domain partitions its work. The default is many equally frequent values.
 ///
@@ -13,14 +11,18 @@ use twox_hash::XxHash3_64;
 pub struct KeySpread {
     /// The number of values, from `#[keys]`.
     count: Option<u64>,
-    /// The result of [`keys_of_fullest`] for that number.
-    fullest: Option<[u16; HASHED_PARTS_MAX]>,
+    /// Whether the keys are striped over the partitions instead of hashed.
+    is_striped: bool,
+    /// Whether the keys are known not to be integers, so that striping hashes them too.
+    is_compound: bool,
     /// The share of the most frequent value, from `#[hot_key]`.
     hot_share: f64,
 }
 
 impl KeySpread {
-    /// Returns the declared distribution for each location of `program`.
+    /// Returns the declared distribution for each location of `program`. Keys are taken to be the integers from 0.
+    ///
+    /// A helper states whether it is striped. Any other location gets the distribution that a plan would give to its partitions.
     pub fn by_location(program: &Program) -> Vec<Self> {
         let mut by_family = vec![Self::default(); program.locations.len()];
         for id in program.operator_ids() {
@@ -35,14 +37,39 @@ impl KeySpread {
                 }
             }
         }
-        by_family.iter_mut().for_each(|spread| spread.fullest = spread.count.and_then(keys_of_fullest));
-        program.location_ids().map(|at| by_family[program.family(at).index()]).collect()
+        let spread = |at: LocationId| {
+            let spread = by_family[program.family(at).index()];
+            let is_helper = program.family(at) != at;
+            Self {
+                is_striped: if is_helper { program.location(at).wishes.striped } else { spread.count.is_some() },
+                ..spread
+            }
+        };
+        program.location_ids().map(spread).collect()
+    }
+
+    /// Returns the distributions of [`by_location`](Self::by_location), corrected for fault domains whose keyed streams all have
+    /// strings, lists or tuples as keys.
+    pub fn with_types(program: &Program, streams: &[Stream]) -> Vec<Self> {
+        let mut are_compound: Vec<Option<bool>> = vec![None; program.locations.len()];
+        for stream in streams.iter().filter(|stream| stream.shape == Shape::Keyed) {
+            *are_compound[program.family(stream.at).index()].get_or_insert(true) &= has_compound_key(&stream.element);
+        }
+        let spreads = program.location_ids().zip(Self::by_location(program));
+        spreads
+            .map(|(at, it)| Self { is_compound: are_compound[program.family(at).index()] == Some(true), ..it })
+            .collect()
+    }
+
+    /// Returns whether the keys are striped over the partitions instead of hashed.
+    pub fn is_striped(&self) -> bool {
+        self.is_striped
     }
 
     /// Returns the distribution for each location of a plan. Behind a gateway, which is one client, a location that is
     /// partitioned by `ClientId` does all its work in one partition. The search avoids that, but a stored plan may have it.
     pub(crate) fn of_plan(program: &Program, streams: &[Stream], rates: &Rates, target: &Target) -> Vec<Self> {
-        let mut spreads = Self::by_location(program);
+        let mut spreads = Self::with_types(program, streams);
         let is_busy = |id: &OperatorId| target.has_gateway() && rates.of(*id).total > 0.0;
         for id in program.operator_ids().filter(is_busy) {
             if is_routed_by_client(&program.operator(id).op, &streams[id.index()].element) {
@@ -59,8 +86,8 @@ impl KeySpread {
         let parts = parts.max(1);
         let skewed = self.hot_share + (1.0 - self.hot_share) / f64::from(parts);
         let Some(count) = self.count else { return skewed };
-        let hashed = self.fullest.as_ref().map(|fullest| fullest[(parts as usize).min(HASHED_PARTS_MAX) - 1].into());
-        skewed.max(hashed.unwrap_or(count.div_ceil(parts.into())) as f64 / count as f64)
+        let hashed = if self.is_striped && !self.is_compound { 0.0 } else { hashed_share(count, parts) };
+        skewed.max(hashed).max(count.div_ceil(parts.into()) as f64 / count as f64)
     }
 
     /// Returns the load of the hottest of so many partitions relative to their mean.
@@ -73,9 +100,10 @@ impl KeySpread {
     }
 
     /// Returns whether two fault domains are assumed to partition by the same key, because they declare the same number of
-    /// values. With equally many partitions, partition `i` of one then talks only to partition `i` of the other.
+    /// values. With equally many partitions that are both striped or both hashed, partition `i` of one then talks only to partition
+    /// `i` of the other.
     pub fn is_aligned_with(&self, other: &Self) -> bool {
-        self.count.is_some() && self.count == other.count
+        self.count.is_some() && self.count == other.count && self.is_striped == other.is_striped
     }
 }
 
@@ -92,23 +120,24 @@ fn location_of(program: &Program, id: OperatorId) -> Option<LocationId> {
     None
 }
 
-/// Returns the number of keys in the fullest partition, for 1, 2, .. partitions, or `None` if the keys are spread evenly.
+/// Returns the expected share of `count` hashed keys that the fullest of `parts` partitions gets.
 ///
-/// This mirrors `suki_runtime::route::part_of`, which hashes keys, for the keys `0..count` as `u32`. For other keys it is a
-/// typical outcome. Where an additional partition would make the fullest one fuller, the lower figure stays: a search that takes
-/// the fewest partitions for a throughput then never picks that number.
-fn keys_of_fullest(count: u64) -> Option<[u16; HASHED_PARTS_MAX]> {
-    const SEED: u64 = 0x7375_6b69;
-    let count = u32::try_from(count).ok().filter(|count| *count <= HASHED_KEYS_MAX)?;
-    let hashes: Vec<u64> =
-        (0..count).map(|key| XxHash3_64::oneshot_with_seed(SEED, &key.to_le_bytes()) >> 32).collect();
-    let mut least = u16::MAX;
-    Some(std::array::from_fn(|last| {
-        let mut keys = [0; HASHED_PARTS_MAX];
-        hashes.iter().for_each(|hash| keys[((hash * (last as u64 + 1)) >> 32) as usize] += 1);
-        least = least.min(keys.into_iter().max().unwrap_or(0));
-        least
-    }))
+/// The sizes of the partitions are about normally distributed. The expected maximum of `n` standard normal variables is within 5 % of
+/// `sqrt(2 ln n) - 0.62` for `n` from 2 to 256.
+fn hashed_share(count: u64, parts: u32) -> f64 {
+    let parts = f64::from(parts);
+    let deviations = ((2.0 * parts.ln()).sqrt() - 0.62).max(0.0);
+    (1.0 / parts + deviations / (count as f64 * parts).sqrt()).min(1.0)
+}
+
+/// Returns whether the key of an element `(K, V)` is a string, a list or a tuple.
+fn has_compound_key(element: &Ty) -> bool {
+    let Ty::Tuple(fields) = element.peeled() else { return false };
+    match fields.first().map(Ty::peeled) {
+        Some(Ty::Path(name, _)) => ["String", "str", "Vec"].contains(&name.as_str()),
+        Some(Ty::Tuple(_) | Ty::Array(..)) => true,
+        _ => false,
+    }
 }
 
 /// Returns whether `op` picks the partition by the client in an element `(ClientId, ..)`, with the key that plans use for it.
@@ -131,13 +160,31 @@ mod tests {
     use super::*;
 
     fn spread(count: u64, hot_share: f64) -> KeySpread {
-        KeySpread { count: Some(count), fullest: keys_of_fullest(count), hot_share }
+        KeySpread { count: Some(count), hot_share, ..KeySpread::default() }
     }
 
     #[test]
     fn few_hashed_keys_match_the_measured_partitions() {
         // The 32 shards of `std::replicated`: the fullest of 4 partitions has 11, and the fullest of 8 has 7.
-        assert_eq!([1, 4, 8].map(|parts| 32.0 * spread(32, 0.0).hottest_share(parts)), [32.0, 11.0, 7.0]);
+        assert_eq!(
+            [1, 4, 8].map(|parts| 32.0 * spread(32, 0.0).hottest_share(parts)).map(f64::round),
+            [32.0, 11.0, 7.0]
+        );
+    }
+
+    #[test]
+    fn striped_integers_spread_evenly() {
+        let striped = KeySpread { is_striped: true, ..spread(32, 0.0) };
+        assert_eq!([1, 4, 5, 8, 40].map(|parts| 32.0 * striped.hottest_share(parts)), [32.0, 8.0, 7.0, 4.0, 1.0]);
+        assert_eq!(KeySpread { is_compound: true, ..striped }.hottest_share(4), spread(32, 0.0).hottest_share(4));
+    }
+
+    #[test]
+    fn one_more_key_changes_the_share_little() {
+        for (count, is_striped) in (200..2_000).flat_map(|count| [(count, false), (count, true)]) {
+            let share = |count| KeySpread { is_striped, ..spread(count, 0.0) }.hottest_share(8);
+            assert!((share(count + 1) / share(count) - 1.0).abs() < 0.04, "{count} keys");
+        }
     }
 
     #[test]

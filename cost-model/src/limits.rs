@@ -34,7 +34,3 @@ pub const UNDRIVEN_INPUT_RATE: f64 = 0.001;
 pub const GATEWAY_CONNECTIONS_MAX: f64 = 10.0;
 /// Rate of an operator's feedback, relative to its first input, from which on the round trip counts in the median latency.
 pub const ROUND_TRIP_SHARE_MIN: f64 = 0.5;
-/// Keys up to which the model computes how the hash spreads them. More are assumed to spread evenly.
-pub const HASHED_KEYS_MAX: u32 = 256;
-/// Partitions up to which it does so. More partitions are assumed to spread so few keys no better.
-pub const HASHED_PARTS_MAX: usize = 64;

@@ -1,6 +1,6 @@
 //! Which locations are processes of their own, and how many instances they have.
 
-use crate::{LocalShare, Rate};
+use crate::{Isolation, LocalShare, Rate, Target};
 use suki_ir::{AffinityKind, LocationId, LocationKind, Op, OperatorId, Program, Stream};
 
 /// Locations that share their processes: one location, or a fused group.
@@ -14,6 +14,8 @@ pub(crate) struct Role {
     pub parts: u32,
     /// Operators that live there.
     pub operators: usize,
+    /// The role whose first partitions share their machines with this root process.
+    pub host: Option<usize>,
 }
 
 /// The roles of a program that have something to do.
@@ -56,9 +58,34 @@ impl Roles {
                 parts: group.iter().map(|id| program.parts(*id)).max().unwrap_or(1),
                 operators: group.iter().map(|id| operators[id.index()]).sum(),
                 locations: group,
+                host: None,
             });
         }
+        for helper in program.location_ids().filter(|id| program.location(*id).wishes.with_root) {
+            // The root process may run only locations that are fused with the helper's own.
+            let family = program.family(helper);
+            let mut fused = groups.iter().filter(|group| group.contains(&family)).flatten();
+            if let Some(root) = roles.role(family).or_else(|| fused.find_map(|id| roles.role(*id))) {
+                roles.roles[root].host = roles.role(helper).filter(|host| *host != root);
+            }
+        }
         roles
+    }
+
+    /// Returns each root process that shares a machine, with the role of the helper there. On one box, every process has its own
+    /// share of the cores.
+    pub fn sharing(&self, target: &Target) -> impl Iterator<Item = (usize, usize)> + '_ {
+        let has_machines = target.isolation == Isolation::Machine;
+        self.roles.iter().enumerate().filter(move |_| has_machines).filter_map(|(root, role)| Some((root, role.host?)))
+    }
+
+    /// Returns the number of machines of each role. A shared machine counts for the helper.
+    pub fn machines(&self, target: &Target) -> Vec<u64> {
+        let mut machines: Vec<u64> = self.roles.iter().map(|it| u64::from(it.members) * u64::from(it.parts)).collect();
+        for (root, host) in self.sharing(target) {
+            machines[root] = machines[root].saturating_sub(self.roles[host].members.into());
+        }
+        machines
     }
 
     /// The role of a location; none for clients.

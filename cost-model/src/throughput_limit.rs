@@ -40,6 +40,9 @@ fn network(costs: &Costs) -> Option<Ceiling> {
         let imbalance = if charge.is_replicated { 1.0 } else { costs.imbalance(charge.at) };
         bytes[role][way] += costs.at_instance(charge) * imbalance * each;
     }
+    for (root, host) in costs.roles.sharing(costs.target) {
+        bytes[host] = [0, 1].map(|way| bytes[host][way] + bytes[root][way]);
+    }
     let most = bytes.iter().map(|[sent, received]| sent.max(*received)).enumerate();
     let (role, bytes) = most.max_by(|one, other| one.1.total_cmp(&other.1)).filter(|(_, bytes)| *bytes > 0.0)?;
     Some(Ceiling { per_s: 1e9 / (bytes * ns_per_byte), bound: Bound::Network, role })

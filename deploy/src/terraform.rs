@@ -22,11 +22,11 @@ pub enum Warning {
     SeveralRegions { provider: Provider, regions: String },
 }
 
-/// The processes of a location, a helper or colocated locations. Each gets a node, as the prediction assumes.
+/// The processes of a location, a helper or colocated locations. They get a node for each machine of the prediction.
 struct Role {
     /// The location that it belongs to.
     name: String,
-    processes: u32,
+    machines: u32,
     /// The cores that one process requests explicitly.
     cores: f64,
     /// The machine type and the region that the locations request.
@@ -75,7 +75,7 @@ pub fn configuration(
         let region = roles.first().and_then(|role| role.region.clone());
         roles.push(Role {
             name: Gateway::NAME.into(),
-            processes: estimate.gateways(),
+            machines: estimate.gateways(),
             cores: 0.0,
             machine: None,
             region,
@@ -115,27 +115,27 @@ fn roles(program: &Program, estimate: &Estimate) -> Vec<Role> {
         let wishes = || group.iter().map(|at| &program.location(*at).wishes);
         Role {
             name: program.location(group[0]).name.clone(),
-            processes: role.members * role.parts,
+            machines: u32::try_from(role.machines).unwrap_or(u32::MAX),
             cores: program.location(root).wishes.cpu_milli.map_or(0.0, |milli| f64::from(milli) / 1e3),
             machine: wishes().find_map(|it| it.machine.clone()),
             region: wishes().find_map(|it| it.region.clone()),
         }
     };
-    estimate.roles.iter().map(role).collect()
+    estimate.roles.iter().filter(|role| role.machines > 0).map(role).collect()
 }
 
-/// Returns pools with a node for each process.
+/// Returns pools with a node for each machine of the plan.
 fn pools(program: &str, roles: &[Role], cloud: &Cloud, target: &Target, warnings: &mut Vec<Warning>) -> Vec<Pool> {
     let mut nodes: BTreeMap<(Option<&str>, &str), u32> = BTreeMap::new();
     let mut too_large = BTreeSet::new();
-    for Role { name, processes, cores, machine, region } in roles {
+    for Role { name, machines, cores, machine, region } in roles {
         let machine = machine.as_deref().unwrap_or(&cloud.machine);
         // The core count is known only for the target's machine type. Kubernetes reserves a part of it.
         if machine == cloud.machine && *cores >= target.machine.cores && too_large.insert(name) {
             let (location, available) = (name.clone(), target.machine.cores);
             warnings.push(Warning::NodeTooSmall { location, cores: *cores, machine: machine.into(), available });
         }
-        *nodes.entry((region.as_deref(), machine)).or_default() += processes;
+        *nodes.entry((region.as_deref(), machine)).or_default() += machines;
     }
     let region = |place: &str| region_of_zone(place).unwrap_or(place).to_string();
     let regions: BTreeSet<String> = nodes.keys().filter_map(|(place, _)| place.map(region)).collect();

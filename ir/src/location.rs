@@ -38,6 +38,12 @@ pub struct Wishes {
     /// `#[durable]`: a disk that keeps the whole state, so that a crash is only a pause.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub durable: bool,
+    /// `#[striped]`, on a helper: consecutive integer keys go to different partitions, so that few keys spread evenly.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub striped: bool,
+    /// `#[with_root]`, on a helper: its first partition shares a machine with the root process.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub with_root: bool,
 }
 
 /// The kinds of location.

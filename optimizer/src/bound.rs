@@ -121,6 +121,8 @@ pub struct Resources<'a> {
     relaxation: &'a Relaxation<'a>,
     /// Machines that every plan has for hosts of one part.
     certain: f64,
+    /// The number of those that no partition can use. Root processes may share theirs.
+    reserved: f64,
     /// By slot the resources that it keeps busy, at least, as a part of what there is of them.
     of_slots: IdVec<SlotId, Vec<(u32, Weight)>>,
 }
@@ -129,7 +131,8 @@ impl<'a> Resources<'a> {
     /// The resources of a problem.
     pub fn of(relaxation: &'a Relaxation<'a>) -> Self {
         let certain = relaxation.problem.machines_certain(&relaxation.order) as f64;
-        let mut resources = Self { relaxation, certain, of_slots: IdVec::default() };
+        let reserved = if relaxation.problem.root_of.is_empty() { certain } else { 0.0 };
+        let mut resources = Self { relaxation, certain, reserved, of_slots: IdVec::default() };
         resources.of_slots = resources.weights();
         resources
     }
@@ -149,7 +152,7 @@ impl<'a> Resources<'a> {
 
     /// What there is of each.
     fn pool(&self) -> f64 {
-        (f64::from(self.problem().machines.instances_max) - self.certain).max(0.0)
+        (f64::from(self.problem().machines.instances_max) - self.reserved).max(0.0)
     }
 
     fn binds(&self, resource: usize) -> bool {
@@ -214,7 +217,7 @@ impl<'a> Resources<'a> {
     /// The fewest instances with which all that costs `least` is done once in `period_ns`.
     pub fn instances(&self, prices: &NsPrices, least: f64, period_ns: f64) -> f64 {
         let share = self.problem().machines.share;
-        let fixed = share * (prices.host.iter().sum::<f64>() - prices.pool * self.certain)
+        let fixed = share * (prices.host.iter().sum::<f64>() - prices.pool * self.reserved)
             + prices.cores * self.problem().machines.cores;
         let each = share * (prices.pool + prices.machine);
         if each > 0.0 { ((least / period_ns - fixed) / each).max(0.0) } else { 0.0 }

@@ -17,6 +17,7 @@ mod disjoint_sets;
 mod duplicate_sends;
 pub mod extract;
 mod goal;
+mod helpers;
 mod inference;
 mod latency;
 pub mod limits;
@@ -32,6 +33,7 @@ mod stop;
 pub mod volume;
 
 pub use goal::{ConstraintViolation, Constraints, Goal, Interrupt, Objective};
+pub use helpers::configure_helpers;
 pub use optimize::{
     Check, Failure, Objection, RefusedCandidate, certificate_as_written, fusions, optimize, optimize_by,
     optimize_checked,

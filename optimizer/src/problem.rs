@@ -31,6 +31,9 @@ pub struct Problem {
     pub hosts: IdVec<HostId, Host>,
     /// The key distribution of each host. If it is empty, all are even.
     pub keys: IdVec<HostId, suki_cost_model::KeySpread>,
+    /// For each partitioned helper, the root process that may share the machine of its first partition, or [`HostId::NONE`]. If it is
+    /// empty, none may.
+    pub(crate) root_of: IdVec<HostId, HostId>,
     /// What costs are added up in.
     pub slots: IdVec<SlotId, Slot>,
     /// The streams at their places.

@@ -1,11 +1,13 @@
 //! What a plan does, with the parts that suit it best, and which of two plans is better.
 
 mod processes;
+mod sizing;
 
 use crate::goal::{Constraints, Objective};
 use crate::limits::MACHINES_DEFAULT;
 use crate::problem::{HostId, Id, IdVec, Plan, Problem, SiteId, Slot, SlotId, WayId};
 pub use processes::Processes;
+use sizing::Sizing;
 
 /// A plan's figures: what extraction compares.
 #[derive(Clone, Debug, PartialEq)]
@@ -22,7 +24,9 @@ pub struct Score {
     pub tie_break_cost: u64,
     /// Parts of each host; 0 for hosts that the plan does not use.
     pub parts: IdVec<HostId, u32>,
-    /// CPU of the hottest instance of each host's process per unit of workload.
+    /// The helpers whose first partition shares a machine with the root process.
+    pub with_root: Vec<HostId>,
+    /// CPU of the hottest instance of each host's process per unit of workload, including a root process on the same machine.
     pub loads_ns: IdVec<HostId, f64>,
     /// The host that binds.
     pub bottleneck: HostId,
@@ -224,6 +228,10 @@ impl Tally {
     ///
     /// More parts of one host never make less work for another, so the fewest are found from below.
     pub fn parts_within(&self, problem: &Problem, limit_ns: f64, instances_max: u64) -> Option<IdVec<HostId, u32>> {
+        self.sizing_within(problem, limit_ns, instances_max).map(|sizing| sizing.parts)
+    }
+
+    fn sizing_within(&self, problem: &Problem, limit_ns: f64, instances_max: u64) -> Option<Sizing> {
         let members = self.members(problem);
         let ones = members.iter().map(|members| u32::from(*members > 0)).collect();
         self.parts_from(problem, (&members, ones), limit_ns, instances_max)
@@ -236,10 +244,11 @@ impl Tally {
         (members, mut parts): (&IdVec<HostId, u32>, IdVec<HostId, u32>),
         limit_ns: f64,
         instances_max: u64,
-    ) -> Option<IdVec<HostId, u32>> {
+    ) -> Option<Sizing> {
         const SLACK: f64 = 1e-12;
+        let processes_max = instances_max.saturating_add(Sizing::savings_max(problem, members));
         loop {
-            if instances(&parts, members) > instances_max {
+            if instances(&parts, members) > processes_max {
                 return None;
             }
             let loads = self.loads(problem, &parts, limit_ns / problem.machines.share);
@@ -261,7 +270,8 @@ impl Tally {
             }
             if !grows {
                 let fits = !problem.machines.is_one_box || cores_ns(problem, &loads) <= limit_ns * (1.0 + SLACK);
-                return fits.then_some(parts);
+                let sizing = Sizing::packed(problem, (members, parts), &loads, limit_ns * (1.0 + SLACK));
+                return (fits && sizing.machines(members) <= instances_max).then_some(sizing);
             }
         }
     }
@@ -274,11 +284,11 @@ impl Tally {
         let mut now_ns = limit_ns(instances(&parts, &members));
         loop {
             let Some(needed) = self.parts_from(problem, (&members, parts), now_ns, instances_max) else { return false };
-            let next_ns = limit_ns(instances(&needed, &members));
+            let next_ns = limit_ns(needed.machines(&members));
             if next_ns >= now_ns {
                 return self.period_ns_min * problem.machines.share <= now_ns;
             }
-            (parts, now_ns) = (needed, next_ns);
+            (parts, now_ns) = (needed.parts, next_ns);
         }
     }
 
@@ -342,11 +352,18 @@ impl Tally {
     }
 
     /// The least limit that instances keep to with the very parts with which they keep to `limit_ns`.
-    fn least_limit_ns(&self, problem: &Problem, parts: &IdVec<HostId, u32>, mut limit_ns: f64) -> f64 {
+    fn least_limit_ns(&self, problem: &Problem, sizing: &Sizing, mut limit_ns: f64) -> f64 {
         /// Limits that differ by less are the same.
         const SAME: f64 = 1e-11;
         let most = |loads_ns: &[f64]| loads_ns.iter().copied().fold(0.0, f64::max);
-        let loads_within = |limit_ns: f64| self.loads_ns(problem, parts, limit_ns / problem.machines.share);
+        let loads_within = |limit_ns: f64| {
+            let loads = self.loads(problem, &sizing.parts, limit_ns / problem.machines.share);
+            let mut loads_ns = sizing.hottest_ns(problem, &loads);
+            if problem.machines.is_one_box {
+                loads_ns.push(cores_ns(problem, &loads));
+            }
+            loads_ns
+        };
         let mut loads_ns = loads_within(limit_ns);
         loop {
             let next_ns = most(&loads_ns);
@@ -372,20 +389,15 @@ impl Tally {
 
     /// The parts that suit the constraints best, and how long the hottest instance is busy then; none when there are not enough
     /// machines.
-    fn allot(
-        &self,
-        problem: &Problem,
-        constraints: &Constraints,
-        mut instances_max: u64,
-    ) -> Option<(IdVec<HostId, u32>, f64)> {
+    fn allot(&self, problem: &Problem, constraints: &Constraints, mut instances_max: u64) -> Option<(Sizing, f64)> {
         /// Limits that differ by less are the same.
         const SAME: f64 = 1e-11;
         /// Between limits that differ by less there are few others.
         const NEAR: f64 = 1.1;
         if matches!(constraints.objective, Objective::Machines | Objective::Price) {
             let asked_ns = constraints.period_ns_max * problem.machines.share;
-            if let Some(parts) = self.parts_within(problem, asked_ns, instances_max) {
-                instances_max = instances(&parts, &self.members(problem));
+            if let Some(sizing) = self.sizing_within(problem, asked_ns, instances_max) {
+                instances_max = sizing.machines(&self.members(problem));
             }
         }
         let members = self.members(problem);
@@ -395,8 +407,8 @@ impl Tally {
         let least = loads.entries().map(|(host, load)| load.instance_ns(most_parts(host)));
         let cores_ns = if problem.machines.is_one_box { cores_ns(problem, &loads) } else { 0.0 };
         let mut low = least.fold(cores_ns, f64::max).max(self.period_ns_min * problem.machines.share);
-        if let Some(parts) = self.parts_within(problem, low, instances_max) {
-            return Some((parts, low));
+        if let Some(sizing) = self.sizing_within(problem, low, instances_max) {
+            return Some((sizing, low));
         }
         let mut high = self.loads_ns(problem, &ones, f64::MAX).iter().copied().fold(low, f64::max);
         let mut best = self.parts_from(problem, (&members, ones), high, instances_max)?;
@@ -407,8 +419,8 @@ impl Tally {
             was_below = !was_below && high < low * NEAR;
             let next = if was_below { high * (1.0 - SAME) } else { f64::midpoint(low, high) };
             // With less time for each nobody has fewer parts.
-            match self.parts_from(problem, (&members, best.clone()), next, instances_max) {
-                Some(parts) => (high, best) = (next, parts),
+            match self.parts_from(problem, (&members, best.parts.clone()), next, instances_max) {
+                Some(sizing) => (high, best) = (next, sizing),
                 None if was_below => break,
                 None => low = next,
             }
@@ -426,9 +438,9 @@ impl Tally {
         let allotted = self.allot(problem, constraints, instances_max);
         let feasible = allotted.is_some();
         let members = self.members(problem);
-        let (parts, busy_ns) = allotted.unwrap_or_else(|| (IdVec::filled(0, members.len()), 0.0));
-        let loads = self.loads(problem, &parts, busy_ns / problem.machines.share);
-        let loads_ns: IdVec<HostId, f64> = hottest_ns(&loads, &parts).collect();
+        let (sizing, busy_ns) = allotted.unwrap_or_else(|| (Sizing::apart(IdVec::filled(0, members.len())), 0.0));
+        let loads = self.loads(problem, &sizing.parts, busy_ns / problem.machines.share);
+        let loads_ns = sizing.hottest_ns(problem, &loads);
         let total_ns: f64 = loads.iter().map(|load| load.total_ns).sum();
         let hottest = first_maximum(loads_ns.iter().copied());
         let mut busy_ns = loads_ns.find(hottest).copied().unwrap_or(0.0);
@@ -441,11 +453,12 @@ impl Tally {
         let per_s = if period_ns > 0.0 { 1e9 / period_ns } else { f64::INFINITY };
         Score {
             per_s: if feasible { per_s } else { 0.0 },
-            machines: instances(&parts, &members),
+            machines: sizing.machines(&members),
             latency_ns: 0.0,
             total_ns,
             tie_break_cost: self.tie_break_cost,
-            parts,
+            parts: sizing.parts,
+            with_root: sizing.with_root,
             loads_ns,
             bottleneck,
         }

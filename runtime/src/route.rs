@@ -25,6 +25,23 @@ pub(crate) const FIRST_FINGERPRINT: u64 = 16_281_728_222_161_309_779;
 /// assert_eq!(part_of(&42u64, 1), 0);
 /// ```
 pub fn part_of<K: Serialize + ?Sized>(key: &K, parts: u32) -> u32 {
+    by_encoding(key, parts, part_of_encoded)
+}
+
+/// Returns the partition, below `parts`, that handles `key` in a `#[striped]` helper.
+///
+/// The integers `0..n` spread evenly: the partitions differ by at most one key.
+///
+/// ```
+/// use suki_runtime::route::striped_part_of;
+/// assert_eq!((0..32_u32).filter(|shard| striped_part_of(shard, 4) == 0).count(), 8);
+/// ```
+pub fn striped_part_of<K: Serialize + ?Sized>(key: &K, parts: u32) -> u32 {
+    by_encoding(key, parts, striped_part_of_encoded)
+}
+
+#[inline]
+fn by_encoding<K: Serialize + ?Sized>(key: &K, parts: u32, part: impl Fn(&[u8], u32) -> u32) -> u32 {
     thread_local!(static SCRATCH: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) });
     if parts <= 1 {
         return 0;
@@ -32,7 +49,7 @@ pub fn part_of<K: Serialize + ?Sized>(key: &K, parts: u32) -> u32 {
     SCRATCH.with_borrow_mut(|scratch| {
         scratch.clear();
         // A key without an encoding cannot have been received; such keys go to the first part.
-        if Wire::encode(key, scratch).is_err() { 0 } else { part_of_encoded(scratch, parts) }
+        if Wire::encode(key, scratch).is_err() { 0 } else { part(scratch, parts) }
     })
 }
 
@@ -41,6 +58,19 @@ pub fn part_of_encoded(key: &[u8], parts: u32) -> u32 {
     let hash = XxHash3_64::oneshot_with_seed(if parts == u32::MAX { STABLE_SEED } else { SEED }, key);
     // Multiply and shift: even for any number of parts, without a division.
     (((hash >> 32) * u64::from(parts)) >> 32) as u32
+}
+
+/// Returns the partition that handles a key with this encoding in a `#[striped]` helper.
+///
+/// An encoding of up to 8 bytes is read as an integer, and longer ones are hashed. Each stripe of `parts` consecutive integers covers
+/// all partitions. The hash of the stripe's number rotates it, so that multiples of `parts` do not all go to one partition.
+pub fn striped_part_of_encoded(key: &[u8], parts: u32) -> u32 {
+    let mut bytes = [0; 8];
+    let Some(low) = bytes.get_mut(..key.len()) else { return part_of_encoded(key, parts) };
+    low.copy_from_slice(key);
+    let (number, width) = (u64::from_le_bytes(bytes), u64::from(parts.max(1)));
+    let rotation = part_of_encoded(&(number / width).to_le_bytes(), parts);
+    ((number % width + u64::from(rotation)) % width) as u32
 }
 
 /// Identifies the partition hash by its results for sample keys.
@@ -63,6 +93,35 @@ mod tests {
             counts[part_of(&key, 3) as usize] += 1;
         }
         assert!(counts.iter().all(|count| (9_500..10_500).contains(count)), "{counts:?}");
+    }
+
+    fn fullest(keys: impl Iterator<Item = u64>, parts: u32) -> u64 {
+        let mut counts = vec![0; parts as usize];
+        keys.for_each(|key| counts[striped_part_of(&key, parts) as usize] += 1);
+        counts.into_iter().max().unwrap_or(0)
+    }
+
+    #[test]
+    fn consecutive_keys_are_striped_evenly() {
+        for (count, parts) in (1..70).flat_map(|count| (1..20).map(move |parts| (count, parts))) {
+            assert_eq!(fullest(0..count, parts), count.div_ceil(parts.into()), "{count} keys, {parts} partitions");
+        }
+    }
+
+    #[test]
+    fn striping_spreads_other_keys_like_a_hash() {
+        for step in [2, 4, 100, 1 << 32, u64::MAX / 4_000] {
+            assert!(fullest((0..4_000).map(|key| key * step), 4) < 1_100, "multiples of {step}");
+        }
+        for key in ["a", "ab", "a longer key"] {
+            assert_eq!(striped_part_of(key, 1_000), part_of(key, 1_000));
+        }
+    }
+
+    #[test]
+    fn stripes_never_change() {
+        let keys = [0_u64, 1, 999, 1_000, 2_500];
+        assert_eq!(keys.map(|key| striped_part_of(&key, 1_000)), [515, 516, 514, 230, 67]);
     }
 
     #[test]

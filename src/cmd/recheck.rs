@@ -146,8 +146,9 @@ fn options_of(source: &Program, stored: &Program) -> Options {
     // A root process without operators needs no machine of its own.
     let streams = suki_ir::infer(stored).0;
     let is_busy = |locations: &&Vec<LocationId>| streams.iter().any(|stream| locations.contains(&stream.at));
-    let mut options =
-        Options::default().within(dataflow::processes(stored).iter().filter(is_busy).map(instances).sum());
+    let processes: u32 = dataflow::processes(stored).iter().filter(is_busy).map(instances).sum();
+    let shared = stored.location_ids().filter(|at| stored.location(*at).wishes.with_root).map(|at| stored.members(at));
+    let mut options = Options::default().within(processes.saturating_sub(shared.sum()));
     let fixed = |program: &Program| {
         program
             .operators

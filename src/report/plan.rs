@@ -98,6 +98,8 @@ pub struct Location {
     pub members: u32,
     /// Instances for each of them.
     pub count: u32,
+    /// The number of machines. A root process on the machine of a partition has none of its own.
+    pub machines: u64,
     /// Its hottest instance's load over that of the hottest of all, 0 to 1.
     pub load: f64,
     /// CPU of its hottest instance for one unit of workload.
@@ -251,6 +253,7 @@ fn locations(planned: &CostedProgram<'_>, certificate: &Certificate) -> Vec<Loca
             kind,
             members: role.members,
             count: role.parts,
+            machines: role.machines,
             load: role.load,
             load_ns: role.load_ns,
             operators: role.operators,

@@ -210,6 +210,9 @@ fn locations(planned: &CheckedPlan, report: &Report) -> Table {
 
 /// The right half of a row.
 fn after(location: &Location) -> [String; 4] {
+    if location.machines == 0 {
+        return [String::new(), "-".into(), percent(location.load), "shares a machine with a helper".into()];
+    }
     let how = match location.key_names.as_slice() {
         [] if location.name != location.source && location.kind == Kind::Source => "in one process".to_string(),
         [] => String::new(),

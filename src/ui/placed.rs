@@ -57,7 +57,7 @@ impl Render for PlacedPage<'_> {
         let mut locations = table();
         locations.set_header(["location", "machines", "load"]);
         for role in &after.roles {
-            let machines = grouped(u64::from(role.members) * u64::from(role.parts));
+            let machines = if role.machines == 0 { "shared".into() } else { grouped(role.machines) };
             locations.add_row([role.name.clone(), machines, percent(role.load)]);
         }
         if let Some(gateway) = after.gateway {

@@ -272,7 +272,10 @@ fn check_schema(report: &Value) {
         }
     }
     let number = |location: &Value, field: &str| location[field].as_u64().expect("it is a number");
-    let machines: u64 = locations.iter().map(|at| number(at, "count") * number(at, "members")).sum();
+    for location in locations.iter().filter(|at| at["kind"] != "source" || number(at, "machines") > 0) {
+        assert_eq!(number(location, "machines"), number(location, "count") * number(location, "members"));
+    }
+    let machines: u64 = locations.iter().map(|at| number(at, "machines")).sum();
     assert_eq!(report["after"]["machines"].as_u64(), Some(machines));
     assert!(machines <= number(report, "machines_max"));
     for rule in list(report, "rules") {

@@ -78,6 +78,7 @@ fn files_are_named_as_they_are_written() {
     let text = r#"
 process feeder; process shop; external clients;
 enum Event { Sold(u64), Asked(ClientId, u64) }
+#[rate(1.0)]
 let sold = feeder.read_from::<u64>(csv("sold.csv")).send(shop).write_to(json_lines("kept.jsonl"));
 let asked = clients.input::<u64>("asked").send(shop);
 #[rate(1.0)]

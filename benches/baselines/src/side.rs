@@ -124,6 +124,7 @@ impl ByHand {
             program: program.into(),
             args: process.args.into_iter().chain(flush()).collect(),
             quota,
+            host: None,
             admin: Some(process.admin),
         };
         let numbers = [
@@ -139,6 +140,7 @@ impl ByHand {
             program: program.into(),
             args: processes.client.into_iter().chain(flags).chain(flush()).collect(),
             quota: None,
+            host: None,
             admin: None,
         };
         let logs = std::env::temp_dir().join("suki-cluster-log");

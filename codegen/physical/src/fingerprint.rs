@@ -32,7 +32,7 @@ pub fn generated_channels(plan: &PhysicalPlan, element: impl Fn(OperatorId) -> T
     let fingerprint = |channel: &Channel| {
         let mut hash = HASH_START;
         let mut add = |text: &str| hash = hash_text(hash_text(hash, text), ";");
-        add(&format!("{} {} {}", channel.number, channel.name, plan.op(channel.id).name()));
+        add(&format!("{} {} {}", channel.number, channel.name, operator(plan, channel)));
         for at in [channel.from, channel.to] {
             add(&format!("{} {} {}", at.index(), plan.location_name(at), topology.members(at)));
             if let Some(number) = topology.roles[at.index()].process {
@@ -93,7 +93,7 @@ impl Native {
             (role, plan.location_name(at), topology.members(at), process)
         };
         let fingerprint = |channel @ Channel { id, number, name, .. }: &Channel| {
-            let (op, ends) = (plan.op(*id).name(), channel.roles.map(endpoint));
+            let (op, ends) = (operator(plan, channel), channel.roles.map(endpoint));
             let keys: Vec<&str> = channel.key().iter().map(|key| key.text()).collect();
             hash_text(HASH_START, &format!("{number} {name} {op} {ends:?} {keys:?} {}", elements[id]))
         };
@@ -105,6 +105,11 @@ impl Native {
     pub fn state<'a>(&self, pieces: impl Iterator<Item = [&'a str; 4]>) -> u64 {
         pieces.fold(self.types, |hash, piece| hash_text(hash, &format!("{};", piece.join(" "))))
     }
+}
+
+/// Returns the name of a channel's operator, with the way in which the receiver assigns keys to partitions.
+fn operator(plan: &PhysicalPlan, channel: &Channel) -> String {
+    format!("{}{}", plan.op(channel.id).name(), plan.topology.partitions(channel.to).marker())
 }
 
 fn types(plan: &PhysicalPlan) -> TokenStream {

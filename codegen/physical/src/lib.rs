@@ -26,4 +26,4 @@ pub use plan::PhysicalPlan;
 pub use state::{Partitioning, State, StateLayout, WAITING, WATERMARK};
 pub use suki_ir::dataflow::Edge;
 pub use ticks::{BuildSideRule, TickOperator, TickPlan};
-pub use topology::{Log, Process, Role, Timer, Topology, role};
+pub use topology::{Log, Partitions, Process, Role, Timer, Topology, role};

@@ -80,6 +80,9 @@ pub struct ResourceRequest {
     /// Whether the program explicitly requests a disk for the whole state.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub durable: bool,
+    /// Whether partition 0 of each member shares its machine with the member's root process.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub with_root: bool,
 }
 
 fn yes() -> bool {
@@ -250,6 +253,13 @@ impl Manifest {
         self.processes.iter().flat_map(|kind| {
             (0..kind.members).flat_map(move |member| (0..kind.parts).map(move |part| Instance { kind, member, part }))
         })
+    }
+
+    /// Returns the partition with which the plan has a root process share its machine.
+    pub fn host_of(&self, root: &Instance<'_>) -> Option<Instance<'_>> {
+        let mut helpers = self.processes.iter().filter(|kind| kind.wishes.with_root && root.member < kind.members);
+        let kind = helpers.find(|kind| self.root(kind).name == root.kind.name)?;
+        Some(Instance { kind, member: root.member, part: 0 })
     }
 
     /// Returns the names of all processes in start order.

@@ -62,6 +62,25 @@ fn routes_select_members_and_partitions() {
 }
 
 #[test]
+fn striping_changes_the_fingerprints_of_the_channels_to_the_helper() {
+    let [hashed, striped] =
+        [NETWORK, &NETWORK.replace("helper h", "#[striped] helper h")].map(|text| PhysicalPlan::of(&parse(text)));
+    let helper = striped.program.location_named("h").unwrap();
+    let generated = |plan| fingerprint::generated_channels(plan, |_| Default::default());
+    let (before, after) = (generated(&hashed), generated(&striped));
+    for (position, channel) in striped.topology.channels.iter().enumerate() {
+        assert_eq!(before[position] != after[position], channel.to == helper, "{}", channel.name);
+    }
+    let spread = striped.topology.channel(named(&striped, "spread"));
+    let [before, after] =
+        [&hashed, &striped].map(|plan| fingerprint::Native::of(plan).channels[usize::from(spread.number)]);
+    assert_ne!(before, after);
+    let [before, after] =
+        [&hashed, &striped].map(|plan| plan.topology.partitions(helper).log_key(spread.key().unwrap()));
+    assert_eq!([before, after], ["|x| x.0.clone()", "|x| x.0.clone() striped"]);
+}
+
+#[test]
 fn processes_and_logs_are_numbered() {
     let plan = PhysicalPlan::of(&parse(NETWORK));
     let topology = &plan.topology;

@@ -2,7 +2,7 @@
 
 use crate::{Channel, PhysicalPlan};
 use suki_ir::check::transparency::declared_channels;
-use suki_ir::{Kind, LocationId, Op, OperatorId, dataflow};
+use suki_ir::{Closure, Kind, LocationId, Op, OperatorId, dataflow};
 
 /// The processes of a plan and their connections.
 ///
@@ -44,7 +44,31 @@ pub struct Role {
     /// Whether it can restart after a crash, because it recovers its state from logs.
     pub is_restartable: bool,
     members: u32,
-    parts: u32,
+    partitions: Partitions,
+}
+
+/// The partitions of each member of a location, and the assignment of keys to them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Partitions {
+    /// The number of partitions.
+    pub count: u32,
+    /// Whether keys are striped over them instead of hashed.
+    pub is_striped: bool,
+}
+
+impl Partitions {
+    /// One partition, which has all keys.
+    pub const ONE: Self = Self { count: 1, is_striped: false };
+
+    /// Returns the text that identifies how `key` splits a log. Files that were split in another way are redistributed.
+    pub fn log_key(self, key: &Closure) -> String {
+        format!("{}{}", key.text(), self.marker())
+    }
+
+    /// Returns the text that fingerprints include. It is empty for hashed keys, whose fingerprints are already stored.
+    pub(crate) fn marker(self) -> &'static str {
+        if self.is_striped { " striped" } else { "" }
+    }
 }
 
 /// An interval or a random source.
@@ -93,7 +117,7 @@ impl Topology {
             family: role(program.family(at)),
             is_restartable: dataflow::is_restartable(program, plan.order(), at),
             members: program.members(at),
-            parts: program.parts(at),
+            partitions: Partitions { count: program.parts(at), is_striped: program.location(at).wishes.striped },
         });
         let roles: Vec<Role> = roles.collect();
         let declared = declared_channels(program, &plan.streams);
@@ -118,7 +142,12 @@ impl Topology {
 
     /// Returns the number of partitions of each member of a location.
     pub fn parts(&self, at: LocationId) -> u32 {
-        self.roles[at.index()].parts
+        self.partitions(at).count
+    }
+
+    /// Returns the partitions of a location, with the way in which keys are assigned to them.
+    pub fn partitions(&self, at: LocationId) -> Partitions {
+        self.roles[at.index()].partitions
     }
 
     /// Returns the channel of a network operator, an exchange or an output.

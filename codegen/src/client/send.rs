@@ -135,13 +135,13 @@ fn sent(plan: &Plan, to: &Channel, member: TokenStream) -> TokenStream {
         return quote!(out.send(#channel, Instance::new(#role, #member, 0), #element););
     }
     let route = closures::name(plan, id, "route");
-    let parts = Literal::u32_unsuffixed(plan.topology.parts(to.to));
+    let part = crate::state::part_of(&quote!(&closures::#route(&arrived)), plan.topology.partitions(to.to));
     let element = written(quote!(arrived.1));
     let check = plan.round_trip(id, &quote!(element));
     quote! {
         #check
         let arrived = (client, element);
-        let part = suki_runtime::route::part_of(&closures::#route(&arrived), #parts);
+        let part = #part;
         out.send(#channel, Instance::new(#role, #member, part), #element);
     }
 }

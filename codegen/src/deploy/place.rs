@@ -92,13 +92,17 @@ pub(super) fn home<'a>(manifest: &'a Manifest, kind: &'a str) -> &'a str {
     }
 }
 
-/// Returns the process on whose machine `it` runs: itself, unless it is idle.
+/// Returns the process on whose machine `it` runs: itself, unless it is a root process that shares one.
 ///
-/// A root process whose work has all moved to helpers has no machine in the prediction, so it joins its first helper.
+/// A root process whose work has all moved to helpers has no machine in the prediction, so it joins its first helper. A plan
+/// may also put a working root process on the machine of a partition.
 pub fn machine_owner<'a>(manifest: &'a Manifest, it: &Instance<'a>) -> Instance<'a> {
     let is_busy = |kind: &ProcessEntry| {
         manifest.channels.iter().any(|channel| kind.roles.contains(&channel.from) || kind.roles.contains(&channel.to))
     };
+    if let Some(host) = manifest.host_of(it) {
+        return host;
+    }
     if is_busy(it.kind) {
         return *it;
     }

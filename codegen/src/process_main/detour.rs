@@ -84,7 +84,7 @@ impl Glue<'_> {
             return (channel.tag == Some(Tag::Client)).then_some(checked);
         }
         let ((pattern, element), route) = (self.arrival(channel), closures::name(plan, channel.id, "route"));
-        let parts = Literal::u32_unsuffixed(plan.topology.parts(channel.to));
-        Some(quote!(#pattern => Ok(suki_runtime::route::part_of(&::closures::#route(&#element), #parts)),))
+        let part = crate::state::part_of(&quote!(&::closures::#route(&#element)), plan.topology.partitions(channel.to));
+        Some(quote!(#pattern => Ok(#part),))
     }
 }

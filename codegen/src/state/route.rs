@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 use suki_ir::op::builtin_aggregate;
 use suki_ir::state::copied_side;
 use suki_ir::{Closure, Op, OperatorId};
+use suki_physical::Partitions;
 use suki_rewrites::Key;
 use suki_rewrites::lineage::{Absent, EntryKey, Memo, TABLES, Value, call, fields, key_of, result, substitute};
 
@@ -63,19 +64,19 @@ impl<'a> Routes<'a> {
             Op::Unique | Op::Delta | Op::Persist | Op::DeferTick { .. } => self.share(id, inputs[0], &Key::whole()),
             Op::AntiJoin => self.share(id, inputs[0], &first).or(|| self.share(id, inputs[1], &Key::whole())),
             Op::Join { .. } => self.share(id, inputs[0], &first).or(|| self.share(id, inputs[1], &first)),
-            Op::CrossProduct if self.parts(id) > 1 => Share::Unknown,
+            Op::CrossProduct if self.partitions(id).count > 1 => Share::Unknown,
             Op::CrossProduct => Share::All,
             _ => self.share(id, inputs[0], &first),
         };
         match (found, copied_side(self.plan.program, &self.plan.streams, id)) {
             // An element of the other side finds all partners at any part.
-            (Share::All | Share::Unknown, Some(_)) => Share::Of(Key::whole(), self.parts(id)),
+            (Share::All | Share::Unknown, Some(_)) => Share::Of(Key::whole(), self.partitions(id)),
             (found, _) => found,
         }
     }
 
-    fn parts(&self, id: OperatorId) -> u32 {
-        self.plan.topology.parts(self.plan.at(id))
+    fn partitions(&self, id: OperatorId) -> Partitions {
+        self.plan.topology.partitions(self.plan.at(id))
     }
 
     /// The share of an operator that keeps one state for each `part` of the elements of `input`.
@@ -111,7 +112,7 @@ impl<'a> Routes<'a> {
     }
 
     fn known(&self, id: OperatorId, input: OperatorId, mut keys: impl Iterator<Item = Known>) -> Share {
-        if self.parts(id) <= 1 {
+        if self.partitions(id).count <= 1 {
             return Share::All;
         }
         let found = keys.find_map(|key| {
@@ -121,7 +122,7 @@ impl<'a> Routes<'a> {
         });
         match found {
             Some(Found::Copies) => Share::All,
-            Some(Found::Route(route)) => Share::Of(route, self.parts(id)),
+            Some(Found::Route(route)) => Share::Of(route, self.partitions(id)),
             None => Share::Unknown,
         }
     }

@@ -2,6 +2,7 @@
 
 use proc_macro2::{Literal, TokenStream};
 use quote::{ToTokens, quote};
+use suki_physical::Partitions;
 use suki_rewrites::Key;
 
 /// The partition of an entry of a state. As tokens it is a `suki_runtime::keep::Share`, computed from the variable `key`.
@@ -9,8 +10,8 @@ use suki_rewrites::Key;
 pub(crate) enum Share {
     /// Each part.
     All,
-    /// One of so many parts, by these fields of its key.
-    Of(Key, u32),
+    /// One of these partitions, by these fields of its key.
+    Of(Key, Partitions),
     /// It cannot be read from the key.
     Unknown,
 }
@@ -38,13 +39,24 @@ impl ToTokens for Share {
     fn to_tokens(&self, tokens: &mut TokenStream) {
         tokens.extend(match self {
             Share::All => quote!(suki_runtime::keep::Share::All),
-            Share::Of(key, parts) => {
-                let (key, parts) = (reference(key), Literal::u32_unsuffixed(*parts));
+            Share::Of(key, partitions) if partitions.is_striped => {
+                let part = part_of(&reference(key), *partitions);
+                quote!(suki_runtime::keep::Share::Part(#part))
+            }
+            Share::Of(key, partitions) => {
+                let (key, parts) = (reference(key), Literal::u32_unsuffixed(partitions.count));
                 quote!(suki_runtime::keep::Share::of(#key, #parts))
             }
             Share::Unknown => quote!(suki_runtime::keep::Share::Unknown),
         });
     }
+}
+
+/// Returns an expression for the partition that handles a `key`, which is given as a reference.
+pub(crate) fn part_of(key: &TokenStream, partitions: Partitions) -> TokenStream {
+    let function = if partitions.is_striped { quote!(striped_part_of) } else { quote!(part_of) };
+    let count = Literal::u32_unsuffixed(partitions.count);
+    quote!(suki_runtime::route::#function(#key, #count))
 }
 
 /// A reference to fields of the variable `key`.

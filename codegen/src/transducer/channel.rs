@@ -3,6 +3,7 @@
 use super::Transducer;
 use super::element::Element;
 use crate::closures::payload;
+use crate::state::part_of;
 use proc_macro2::TokenStream;
 use quote::quote;
 use suki_ir::{Op, OperatorId};
@@ -26,7 +27,6 @@ impl Transducer<'_> {
     pub(super) fn leave(&self, id: OperatorId, element: &Element, ty: &Type) -> TokenStream {
         let (field, whole, channel) = (self.plan.outgoing(id), self.take(element, ty), self.plan.topology.channel(id));
         let Some(key) = channel.key() else { return quote!(outputs.#field.push(#whole);) };
-        let parts = proc_macro2::Literal::u32_unsuffixed(self.plan.topology.parts(channel.to));
         let member = (channel.route.members == Members::Addressed).then(|| quote!(member,));
         let me = (channel.tag == Some(Tag::Member)).then(|| self.me());
         // The key is computed from the element as it arrives: with its sender, without its receiver.
@@ -37,10 +37,11 @@ impl Transducer<'_> {
             (Some(_), Some(me)) => quote!(let (member, sent) = #whole; let sent = (#me, sent);),
         };
         let route = self.call(id, "route", key, &[quote!(&sent)]);
+        let part = part_of(&quote!(&#route), self.plan.topology.partitions(channel.to));
         let sent = if me.is_some() { quote!(sent.1) } else { quote!(sent) };
         quote! {
             #bind
-            let part = suki_runtime::route::part_of(&#route, #parts);
+            let part = #part;
             outputs.#field.push((#member part, #sent));
         }
     }
@@ -50,11 +51,12 @@ impl Transducer<'_> {
         let methods = self.plan.entries(self.at).into_iter().filter_map(|id| {
             let Op::RecoverPart { log, key, .. } = self.plan.op(id) else { return None };
             let (name, ty) = (super::log_part(self.plan, id), self.element_type(id));
-            let (key, parts) = (self.call(id, "route", key, &[quote!(element)]), self.plan.topology.parts(self.at));
+            let key = self.call(id, "route", key, &[quote!(element)]);
+            let part = part_of(&quote!(&#key), self.plan.topology.partitions(self.at));
             let docs = format!(" The part that has an element in its log `{log}`.");
             Some(quote! {
                 #[doc = #docs]
-                pub fn #name(&self, element: &#ty) -> u32 { suki_runtime::route::part_of(&#key, #parts) }
+                pub fn #name(&self, element: &#ty) -> u32 { #part }
             })
         });
         methods.collect()

@@ -4,8 +4,8 @@
 
 use super::Transducer;
 use crate::program_items::items;
-use crate::state::reference;
-use proc_macro2::{Ident, Literal, TokenStream};
+use crate::state::{part_of, reference};
+use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 use std::collections::BTreeMap;
 use suki_ir::OperatorId;
@@ -48,8 +48,7 @@ impl Transducer<'_> {
     /// Returns a closure that computes the part of a key from the input at `position`. The routed key is at `place` within it.
     fn owner(&self, id: OperatorId, position: usize, place: &[String]) -> Option<TokenStream> {
         let routed = reference(self.plan.guards().get(&id)?.keys.get(position)?.as_ref()?);
-        let (place, parts) = (members(place), Literal::u32_unsuffixed(self.plan.topology.parts(self.at)));
-        let part = quote!(suki_runtime::route::part_of(#routed, #parts));
+        let (place, part) = (members(place), part_of(&routed, self.plan.topology.partitions(self.at)));
         Some(if place.is_empty() { quote!(|key| #part) } else { quote!(|key| { let key = &key #(.#place)*; #part }) })
     }
 

@@ -7,8 +7,8 @@ use super::memo::Memo;
 use super::place::Clock;
 use super::vocabulary::Vocabulary;
 use super::{
-    affinity, bound, connector, cycle, dead, durable, element, expect, fact, import, key_type, log, loss, message,
-    observation, order, place, purity, recover, replica, resolve, retries, timer, unused, workload,
+    affinity, bound, connector, cycle, dead, durable, element, expect, fact, helper, import, key_type, log, loss,
+    message, observation, order, place, purity, recover, replica, resolve, retries, timer, unused, workload,
 };
 use crate::limits::DIAGNOSTICS_MAX;
 use crate::{Code, Diagnostic, LocationId, Program, Shape, Stream};
@@ -63,6 +63,7 @@ pub fn infer_by(program: &Program, vocabulary: &Vocabulary, memo: &mut Memo) -> 
     diagnostics.extend(fact::check(&graph, vocabulary, &types));
     diagnostics.extend(affinity::check(program));
     diagnostics.extend(durable::check(program));
+    diagnostics.extend(helper::check(program));
     diagnostics.extend(purity::check(program, vocabulary));
     diagnostics.extend(resolve::check(program, vocabulary));
     diagnostics.extend(import::check(program, vocabulary));

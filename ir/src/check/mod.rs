@@ -22,6 +22,7 @@ mod fact;
 mod field;
 mod graph;
 mod growth;
+mod helper;
 mod hint;
 mod import;
 mod infer;

@@ -82,7 +82,10 @@ fn declared_as(program: &Program, id: crate::LocationId) -> String {
         LocationKind::Process => "process".to_string(),
         LocationKind::Cluster { members, .. } => format!("cluster of {members}"),
         LocationKind::External => "external".to_string(),
-        LocationKind::Helper { of, parts } => format!("{parts} helpers of `{}`", program.location(*of).name),
+        LocationKind::Helper { of, parts } => {
+            let striped = if location.wishes.striped { "striped " } else { "" };
+            format!("{parts} {striped}helpers of `{}`", program.location(*of).name)
+        }
     };
     let wishes = &location.wishes;
     let said: Vec<String> = [
@@ -91,6 +94,7 @@ fn declared_as(program: &Program, id: crate::LocationId) -> String {
         wishes.cpu_milli.map(|milli| format!("{} cores", f64::from(milli) / 1_000.0)),
         wishes.memory_mib.map(|mib| format!("{mib} MiB")),
         wishes.durable.then(|| "a durable disk".to_string()),
+        wishes.with_root.then(|| "the machine of the root process and others".to_string()),
     ]
     .into_iter()
     .flatten()

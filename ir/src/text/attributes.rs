@@ -34,6 +34,8 @@ const WISHES: [(&str, &str); 5] = [
     ("memory_mib", "#[memory_mib(512)]"),
     ("durable", "#[durable]"),
 ];
+/// The attributes that only the helpers of a plan have.
+const OF_HELPERS: [(&str, &str); 2] = [("striped", "#[striped]"), ("with_root", "#[with_root]")];
 /// What may stand on a closure.
 const HINTS: [&str; 4] = ["commutative", "idempotent", "monotone", "cost_ns"];
 
@@ -100,6 +102,8 @@ impl Reader {
                 }
             }
             "durable" => std::mem::replace(&mut wishes.durable, attribute.bare(true)?),
+            "striped" => std::mem::replace(&mut wishes.striped, attribute.bare(true)?),
+            "with_root" => std::mem::replace(&mut wishes.with_root, attribute.bare(true)?),
             _ => return Err(unknown(&attribute.name, WISHES.iter().map(|(name, _)| *name), "a location")),
         };
         if stated { Err(wrong(span, "duplicate resource request").code(Code::RepeatedFact)) } else { Ok(()) }
@@ -196,8 +200,12 @@ impl<'a> Attribute<'a> {
     }
 
     fn malformed(&self, at: Span) -> Diagnostic {
-        let example =
-            FACTS.iter().chain(&WISHES).find(|(name, _)| *name == self.name.text).map_or("", |(_, example)| *example);
+        let example = FACTS
+            .iter()
+            .chain(&WISHES)
+            .chain(&OF_HELPERS)
+            .find(|(name, _)| *name == self.name.text)
+            .map_or("", |(_, example)| *example);
         wrong(at, format!("malformed `#[{}]` attribute", self.name.text)).help(format!("write it as `{example}`"))
     }
 }

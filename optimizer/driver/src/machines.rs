@@ -20,7 +20,7 @@ pub struct Machines {
 pub struct MachineKind {
     /// The name of the location. Locations that share processes are joined with `+`.
     pub name: String,
-    /// The number of machines, or `None` for external clients.
+    /// The number of machines, or `None` for external clients. It is 0 for root processes on the machines of partitions.
     pub count: Option<u64>,
     /// The load of the busiest of these machines relative to the bottleneck, from 0 to 1.
     pub load: f64,
@@ -69,7 +69,7 @@ impl Machines {
             .collect();
         kinds.extend(costed.estimate.roles.iter().map(|role| MachineKind {
             name: role.name.clone(),
-            count: Some(u64::from(role.members) * u64::from(role.parts)),
+            count: Some(role.machines),
             load: role.load,
             helps: helped(program, &role.name),
         }));

@@ -34,8 +34,16 @@ pub(super) fn climb(
     let mut draft = IncrementalPlan::of(relaxation, plan, cheapest_beside(relaxation, plan, &relaxation.possible));
     let period_ns = 1e9 / score.per_s;
     let busy_ns = (period_ns * problem.machines.share).max(f64::MIN_POSITIVE);
+    // A root process that shares a machine counts as load of the helper there.
+    let mut owners: IdVec<HostId, HostId> = problem.hosts.iter().map(|host| host.process).collect();
+    for helper in &score.with_root {
+        owners.iter_mut().filter(|owner| **owner == problem.root_of[*helper]).for_each(|owner| *owner = *helper);
+    }
     let load = |draft: &IncrementalPlan, process: HostId| {
-        processes.loads_ns((&draft.totals.tally, problem), process, &score.parts, period_ns).map(|ns| ns / busy_ns)
+        let of = |process| processes.loads_ns((&draft.totals.tally, problem), process, &score.parts, period_ns);
+        let root = if score.with_root.contains(&process) { of(problem.root_of[process]) } else { [0.0; 2] };
+        let own = of(process);
+        [0, 1].map(|figure| (own[figure] + root[figure]) / busy_ns)
     };
     let mut loads: IdVec<HostId, [f64; 2]> = problem.hosts.ids().map(|process| load(&draft, process)).collect();
     let unused: Vec<HostId> =
@@ -45,8 +53,7 @@ pub(super) fn climb(
     while std::mem::take(&mut is_improved) {
         let mut sites: Vec<SiteId> = problem.sites.ids().filter(|site| draft.ways[*site] != WayId::NONE).collect();
         // The limit on steps may end a round early, so the busiest processes come first.
-        let heat =
-            |site: &SiteId| problem.hosts.find(problem.sites[*site].host).map_or(0.0, |host| loads[host.process][0]);
+        let heat = |site: &SiteId| owners.find(problem.sites[*site].host).map_or(0.0, |owner| loads[*owner][0]);
         sites.sort_by(|one, other| heat(other).total_cmp(&heat(one)));
         for site in sites {
             if draft.ways[site] == WayId::NONE || tried > CLIMB_STEPS_MAX {
@@ -61,7 +68,7 @@ pub(super) fn climb(
                     continue;
                 }
                 changed.clear();
-                for process in draft.totals.touched().map(|slot| problem.hosts[problem.slots[slot].host].process) {
+                for process in draft.totals.touched().map(|slot| owners[problem.slots[slot].host]) {
                     if changed.iter().all(|(known, _)| *known != process) {
                         changed.push((process, load(&draft, process)));
                     }

@@ -53,6 +53,8 @@ struct Sketch {
     divided_ns: f64,
     single_instances: usize,
     split_instances: usize,
+    /// The number of single instances that may share their machines with partitions.
+    shared_instances: usize,
     tally: OnceCell<Tally>,
 }
 
@@ -90,14 +92,16 @@ impl Sketch {
             }
         }
         let (single_instances, split_instances) = (instances(false), instances(true));
-        Self { fixed_ns, divided_ns, single_instances, split_instances, tally: OnceCell::new() }
+        let roots = members.keys().filter_map(|helper| members.get(problem.root_of.find(*helper)?));
+        let shared_instances = roots.sum::<usize>().min(single_instances);
+        Self { fixed_ns, divided_ns, single_instances, split_instances, shared_instances, tally: OnceCell::new() }
     }
 
     fn bound_per_s(&self, problem: &Problem, instances: usize) -> f64 {
         if instances < self.single_instances + self.split_instances {
             return 0.0;
         }
-        let partitions = (instances - self.single_instances).max(1) as f64;
+        let partitions = (instances - self.single_instances + self.shared_instances).max(1) as f64;
         1e9 * problem.machines.share / self.fixed_ns.max(self.divided_ns / partitions)
     }
 }

@@ -6,6 +6,7 @@ use super::{Choice, Failure, Objection, certificate_as_written};
 use crate::duplicate_sends::sends_copies;
 use crate::extract::staircase::{Step, choose, gap, stop};
 use crate::goal::{ConstraintViolation, Constraints, Goal, Objective};
+use crate::helpers::configure_helpers;
 use crate::outcome::{EGraphReport, ExtractionReport, Outcome};
 use crate::saturate::Saturated;
 use crate::score::Score;
@@ -199,7 +200,8 @@ impl Choice<'_> {
             return None;
         }
         let layout = Layout { parts, fused, rates: &rates, piggyback };
-        let decoded = decode(encoded, space, selection, &layout);
+        let mut decoded = decode(encoded, space, selection, &layout);
+        configure_helpers(&mut decoded.program, &fusion.problem, &step.found.score);
         let certificate = certify(encoded, derivations, space, selection, &decoded);
         let (profile, carried) = (self.profile, self.volumes.carried(&decoded.streams));
         let made_of = Some(MadeOf { selection: selection.clone(), streams: decoded.streams });

@@ -9,6 +9,7 @@ use crate::charge::{Charges, NetworkWeights, Prices};
 use crate::extract::Task;
 use crate::extract::staircase::{Bounds, Staircase, Step};
 use crate::goal::{Constraints, Objective};
+use crate::helpers::configure_helpers;
 use crate::limits::THROUGHPUT_MAX;
 use crate::problem::{Plan, Problem, Source};
 use crate::relaxation::Relaxation;
@@ -91,7 +92,8 @@ impl Choice<'_> {
             let (selection, parts) = fusion.resolve(plan, score);
             let rates = |stream| self.volumes.get(stream).rate.total;
             let layout = Layout { parts: &parts, fused: &fusion.fused, rates: &rates, piggyback: &fusion.piggyback };
-            let plan = decode(encoded, space, &selection, &layout).program;
+            let mut plan = decode(encoded, space, &selection, &layout).program;
+            configure_helpers(&mut plan, &fusion.problem, score);
             self.inference.of(&plan, |streams, _, items| {
                 // At low load each message has its own calls.
                 estimate_by(&plan, &streams, items, self.profile, self.target, Flush::Each).latency_ns_p50

@@ -10,8 +10,8 @@ use crate::lists::Lists;
 use egg::Id;
 use rustc_hash::{FxHashMap, FxHashSet};
 use suki_cost_model::limits::LATENCY_RATE_MIN;
-use suki_cost_model::{Flush, Gateway, Isolation, Target};
-use suki_ir::Op;
+use suki_cost_model::{Flush, Gateway, Isolation, KeySpread, Target};
+use suki_ir::{Op, Program};
 use suki_rewrites::encode::Encoded;
 use suki_rewrites::space::{Choice, Site, Space};
 use suki_rewrites::{Distribution, Logical, Role, lineage, rule};
@@ -57,7 +57,12 @@ impl Problem {
         };
         let hosts = charges.roles.iter().zip(&charges.process).map(host).collect();
         let mut problem = Problem::new(hosts, machines);
-        problem.keys = charges.keys.iter().copied().collect();
+        let keys = KeySpread::with_types(encoded.program(), encoded.streams());
+        problem.keys = charges.roles.iter().map(|role| keys[role.family().index()]).collect();
+        if !machines.is_one_box {
+            problem.root_of =
+                charges.roles.iter().map(|role| movable_root(encoded.program(), charges, *role)).collect();
+        }
         let mut streams: FxHashMap<Id, StreamId> = FxHashMap::default();
         let mut number = |site: &Site| {
             *streams.entry(site.stream).or_insert_with(|| {
@@ -165,6 +170,22 @@ impl Problem {
         }
         amounts
     }
+}
+
+/// Returns the root process that may share a machine with the first partition of `helper`, or [`HostId::NONE`].
+///
+/// Requests for CPU or memory hold for each process, and two of them may not fit one machine. Fused locations may also request other
+/// machines than the helper's location does.
+fn movable_root(program: &Program, charges: &Charges, helper: Role) -> HostId {
+    let Some(home) = charges.role(Role::Home(helper.family())).filter(|_| helper.is_split()) else {
+        return HostId::NONE;
+    };
+    let (root, own) = (charges.process[home], &program.location(helper.family()).wishes);
+    let fused = charges.roles.iter().zip(&charges.process).filter(|(_, process)| **process == root);
+    let fits = fused.map(|(role, _)| &program.location(role.family()).wishes).all(|it| {
+        it.cpu_milli.is_none() && it.memory_mib.is_none() && (&it.machine, &it.region) == (&own.machine, &own.region)
+    });
+    if fits { HostId::new(root) } else { HostId::NONE }
 }
 
 /// The sites in the order in which they are filled: whoever goes through all of a large problem then goes through memory

@@ -13,7 +13,7 @@ const BEST: [(&str, [(f64, u64); 2]); 14] = [
     ("voting", [(18_770.0, 20), (1_497_731.0, 20)]),
     ("two_pc", [(6_312.0, 17), (79_166.0, 18)]),
     ("kvs", [(137_299.0, 20), (12_694_192.0, 20)]),
-    ("paxos", [(4_631.0, 20), (194_714.0, 20)]),
+    ("paxos", [(4_631.0, 20), (232_278.0, 19)]),
     ("echo", [(137_446.0, 20), (13_577_844.0, 20)]),
     ("reliable_broadcast", [(10_916.0, 18), (418_417.0, 18)]),
     ("primary_backup", [(3_491.0, 5), (427_905.0, 7)]),
@@ -58,7 +58,7 @@ fn plans_are_as_good_as_the_best_known() {
 /// These plans need two locations to grow at once.
 #[test]
 fn paxos_reaches_each_known_step() {
-    for (machines, per_s) in [(15, 134_000.0), (18, 147_000.0), (19, 147_000.0), (20, 194_000.0), (33, 247_000.0)] {
+    for (machines, per_s) in [(15, 134_000.0), (18, 147_000.0), (19, 147_000.0), (20, 232_000.0), (33, 247_000.0)] {
         let found = plan("paxos", within(machines)).after.throughput_per_s;
         assert!(found >= per_s, "{found} with {machines} machines");
     }
@@ -115,8 +115,13 @@ fn fastest(text: &str, machines: u32) -> (f64, u64) {
 fn the_fastest_plan_is_within_five_percent_of_its_bound() {
     let examples = EXAMPLES.into_iter().chain(["documents"]).map(|name| (name, fastest(&example(name), 20).0));
     let cycle = ("bound_cycle", fastest(include_str!("../bounds/bound_cycle.ir"), 6).0);
-    // Its keys give the dynamic program too many states, and the bound that ignores keys misses all repartitioning.
-    let gap_max = |name: &str| if name == "transitive_closure" { 0.4 } else { 0.05 };
+    let gap_max = |name: &str| match name {
+        // Its keys give the dynamic program too many states, and the bound that ignores keys misses all repartitioning.
+        "transitive_closure" => 0.4,
+        // Merging similar labels raises its bound by 4 %. A thorough search shows that the plan is within 2 %.
+        "paxos" => 0.055,
+        _ => 0.05,
+    };
     let loose: Vec<_> = examples.chain([cycle]).filter(|(name, gap)| !(-1e-9..=gap_max(name)).contains(gap)).collect();
     assert_eq!(loose, []);
 }
@@ -149,6 +154,13 @@ fn a_distant_optimum_is_found() {
     let text = include_str!("../../../tests/simulation/programs/settings.ir");
     let Outcome { before, after, .. } = plan_text(text, Goal { flush: Flush::Turn, ..Goal::default() });
     assert!(after.throughput_per_s > 3.0 * before.throughput_per_s, "{}", after.throughput_per_s);
+}
+
+#[test]
+#[ignore = "slow: a thorough search of Paxos"]
+fn the_default_plan_of_paxos_is_within_two_percent_of_the_thorough_bound() {
+    let [default, thorough] = [false, true].map(|prove| plan("paxos", Goal { prove, ..within(20) }));
+    assert!(default.after.throughput_per_s >= 0.98 * thorough.extraction.bound, "{:?}", thorough.extraction);
 }
 
 #[test]

@@ -22,6 +22,7 @@ mod prices;
 mod refused;
 mod relays;
 mod renaming;
+mod roots;
 mod sequences;
 mod services;
 mod ticks;

@@ -126,8 +126,8 @@ fn plans_scale_the_gateway_within_the_budget() {
     assert_eq!((before.gateways(), before.machines, before.bottleneck.as_str()), (1, 9, "gateway"));
     // Through one gateway, 1,370 to 1,820 requests per second were measured.
     assert_near(before.throughput_per_s, 1_600.0, 0.15);
-    let instances: u32 = after.roles.iter().map(|role| role.members * role.parts).sum();
-    assert_eq!(after.machines, u64::from(instances + after.gateways()));
+    let machines: u64 = after.roles.iter().map(|role| role.machines).sum();
+    assert_eq!(after.machines, machines + u64::from(after.gateways()));
     assert!(after.machines <= 20 && gain(&outcome) >= 2.5, "{after:#?}");
     assert_eq!(f64::from(after.gateways()), (gain(&outcome) - 1e-6).ceil());
 }
@@ -157,10 +157,17 @@ fn few_or_skewed_keys_limit_the_gain() {
     // With few turns, moving system calls off the partitions gains nothing.
     let mut target = cluster();
     target.link.turn.turns_per_s = 1.0;
-    for (facts, expected) in [("", 4.0), ("#[keys(32)]", 32.0 / 11.0), ("#[hot_key(0.2)]", 2.5)] {
+    for (facts, expected) in [("", 4.0), ("#[keys(32)]", 4.0), ("#[keys(10)]", 10.0 / 3.0), ("#[hot_key(0.2)]", 2.5)] {
         let outcome = plan(&counters(facts), &target, 4);
         assert_near(gain(&outcome), expected, 0.02);
+        assert_eq!(outcome.plan.to_string().contains("#[striped]"), facts.contains("keys"), "{}", outcome.plan);
     }
+    // Strings are hashed, and so are the keys of a plan that is not striped.
+    let names = counters("#[keys(32)]").replace("input::<u64>", "input::<String>").replace("*key", "key.clone()");
+    assert_near(gain(&plan(&names, &target, 4)), 32.0 / 11.0, 0.02);
+    let Outcome { before, plan, .. } = plan(&counters("#[keys(32)]"), &target, 4);
+    let hashed = predict(&plan.to_string().replace("#[striped]", ""), &target);
+    assert_near(hashed.throughput_per_s / before.throughput_per_s, 32.0 / 11.0, 0.02);
 }
 
 #[test]

@@ -41,6 +41,14 @@ fn cases_come_close_to_their_tuned_versions() {
 }
 
 #[test]
+fn three_members_that_address_each_other_scale_with_their_partitions() {
+    for name in ["variants", "self_demux"] {
+        let outcome = planned(&case(name));
+        assert!(gain(&outcome) >= 5.3, "{name}: {}\n{}", gain(&outcome), outcome.plan);
+    }
+}
+
+#[test]
 fn traps_keep_their_state_on_one_instance() {
     let twice = changed(&case("dead_order"), "*total += 1;", "*total += 1; out.push((client, (0, 0)));");
     let read =

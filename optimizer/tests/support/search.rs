@@ -73,6 +73,7 @@ impl Search {
         let layout = Layout { parts: &parts, fused: &self.fused, rates: &rates, piggyback: &[] };
         let Decoded { program: mut plan, streams: carries, .. } =
             decode(encoded, space, &plan.selection(problem), &layout);
+        suki_optimizer::configure_helpers(&mut plan, problem, score);
         let (streams, diagnostics) = infer(&plan);
         annotate(&mut plan, &streams, &Profile::default(), &volumes.carried(&carries));
         let errors: Vec<_> = diagnostics.iter().filter(|diagnostic| diagnostic.is_error()).collect();

@@ -60,7 +60,9 @@ pub fn run(args: &Args, limits: Limits, stop: &StopSignal, ui: &Ui) -> Result<()
     let name = args.name.clone().unwrap_or_else(|| read::stem(&args.file));
     let running = match Deployed::find(&kubectl, &name) {
         Err(Error::NotDeployed { .. }) => None,
-        found => Some(found?.manifest).map(|manifest| (manifest.hash.clone(), manifest.instances().count() as u64)),
+        found => Some(found?.manifest).map(|manifest| {
+            (manifest.hash.clone(), manifest.instances().filter(|it| manifest.host_of(it).is_none()).count() as u64)
+        }),
     };
     let at = initial_size(&sizes, running);
     deploy_size(at)?;

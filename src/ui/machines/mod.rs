@@ -70,6 +70,7 @@ fn machine(text: &mut String, kind: &MachineKind, (x, y): Point) {
     let _ = writeln!(text, "<text class=\"name\" x=\"{:.0}\" y=\"{:.0}\">{name}</text>", left + 12.0, top + 23.0);
     let what = match (kind.count, &kind.helps) {
         (None, _) => "outside".to_string(),
+        (Some(0), _) => "on a helper's machine".to_string(),
         (Some(1), None) => "1 machine".to_string(),
         (Some(1), Some(of)) => format!("1 machine for {of}"),
         (Some(count), None) => format!("{} machines", grouped(count)),

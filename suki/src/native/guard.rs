@@ -7,13 +7,14 @@ use serde::Serialize;
 use std::fmt::{self, Debug};
 use suki_ir::state::{Guarded, is_spread, names};
 use suki_ir::{Closure, Span};
+use suki_physical::Partitions;
 use suki_runtime::guard::{Guard, Step, Visitor, numbers, path_text, visit};
 use suki_runtime::value::{Shown, Value};
 
 /// Computes the part of a key.
 struct Owner {
     picks: Picks,
-    parts: u32,
+    parts: Partitions,
 }
 
 impl Owner {
@@ -121,7 +122,7 @@ impl Site<'_, '_> {
     fn owner(&self, position: usize, place: &[String]) -> Option<Owner> {
         let text = self.guarded()?.keys.get(position)?.clone()?;
         let picks = Picks::of(&Closure::from_canonical(text, Span::NONE))?.behind(place);
-        Some(Owner { picks, parts: self.builder.plan.topology.parts(self.builder.at) })
+        Some(Owner { picks, parts: self.builder.plan.topology.partitions(self.builder.at) })
     }
 
     /// Returns the guard of the keys from the input at `position`. It needs the plan's metadata.

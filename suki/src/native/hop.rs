@@ -10,7 +10,7 @@ use super::site::Site;
 use serde::Serialize;
 use std::marker::PhantomData;
 use std::rc::Rc;
-use suki_physical::{Channel, Members, Parts, Route, Tag};
+use suki_physical::{Channel, Members, Partitions, Parts, Route, Tag};
 use suki_runtime::{Instance, MemberId, Net, Sender};
 
 /// Gives an element the form in which it arrives.
@@ -118,7 +118,7 @@ struct Router {
     role: u16,
     /// The key by which a plan chooses a part.
     key: Option<Picks>,
-    parts: u32,
+    parts: Partitions,
     /// By part: who gets an element that does not name its member.
     to: Vec<Vec<Instance>>,
     /// The sending member.
@@ -155,7 +155,8 @@ impl Router {
         };
         let (sender, declared) =
             (Sender::Peer(Instance::new(roles[0], me, place.part)), channel.declared_types.clone());
-        Router { channel: channel.number, role: roles[1], key, parts: count, to, me, sender, is_here, declared }
+        let parts = topology.partitions(channel.to);
+        Router { channel: channel.number, role: roles[1], key, parts, to, me, sender, is_here, declared }
     }
 
     /// Returns the part that gets an element which is about to be sent.

@@ -4,7 +4,7 @@ use super::code::decode;
 use super::data::Element;
 use super::hop;
 use super::op;
-use super::pick::Picks;
+use super::pick::{Picks, owner};
 use super::site::Site;
 use super::untyped::Untyped;
 use crate::problem::Place;
@@ -12,7 +12,7 @@ use std::any::TypeId;
 use std::fmt;
 use std::sync::Arc;
 use suki_ir::Op;
-use suki_runtime::route::part_of_encoded;
+use suki_physical::Partitions;
 #[cfg(test)]
 use suki_runtime::value::{Value, ValueError};
 use suki_runtime::wire::WireError;
@@ -141,9 +141,9 @@ impl Type {
     ///
     /// # Errors
     /// Fails if `payload` does not encode this type.
-    pub fn part(&self, payload: &[u8], key: &Picks, parts: u32) -> Result<u32, WireError> {
+    pub fn part(&self, payload: &[u8], key: &Picks, parts: Partitions) -> Result<u32, WireError> {
         let invalid = || WireError::Message(format!("the payload is not a valid `{}`", self.name));
-        Ok(part_of_encoded(&(self.key)(payload, key).ok_or_else(invalid)?, parts))
+        Ok(owner(&(self.key)(payload, key).ok_or_else(invalid)?, parts))
     }
 }
 

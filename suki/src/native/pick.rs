@@ -6,7 +6,8 @@ use std::cell::RefCell;
 // The only error is that the element has no such field.
 use std::fmt::Error as Absent;
 use suki_ir::Closure;
-use suki_runtime::route::part_of_encoded;
+use suki_physical::Partitions;
+use suki_runtime::route::{part_of_encoded, striped_part_of_encoded};
 use suki_runtime::{ser_compounds, ser_methods};
 
 /// A key made of fields: `|x| (x.1.slot.clone(), x.0)`.
@@ -95,21 +96,21 @@ impl Picks {
         Some(key)
     }
 
-    /// The part, below `parts`, that handles an element. Elements without the field all go to the first part.
-    pub fn part<T: Serialize + ?Sized>(&self, element: &T, parts: u32) -> u32 {
+    /// Returns the partition that handles an element. Elements without the field all go to the first part.
+    pub fn part<T: Serialize + ?Sized>(&self, element: &T, parts: Partitions) -> u32 {
         self.part_if_present(element, parts).unwrap_or(0)
     }
 
-    /// Returns the part, below `parts`, that handles an element, unless the element lacks a field.
+    /// Returns the partition that handles an element, unless the element lacks a field.
     #[inline]
-    pub fn part_if_present<T: Serialize + ?Sized>(&self, element: &T, parts: u32) -> Option<u32> {
+    pub fn part_if_present<T: Serialize + ?Sized>(&self, element: &T, parts: Partitions) -> Option<u32> {
         thread_local!(static SCRATCH: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) });
-        if parts <= 1 {
+        if parts.count <= 1 {
             return Some(0);
         }
         SCRATCH.with_borrow_mut(|key| {
             key.clear();
-            self.write(element, key).ok().map(|()| part_of_encoded(key, parts))
+            self.write(element, key).ok().map(|()| owner(key, parts))
         })
     }
 
@@ -122,6 +123,12 @@ impl Picks {
             Picks::Sender(Sender::Client) => Field { path: &[], key }.leaf(&client::sending().number().to_le_bytes()),
         }
     }
+}
+
+/// Returns the partition that handles a key with this encoding.
+#[inline]
+pub(super) fn owner(key: &[u8], parts: Partitions) -> u32 {
+    if parts.is_striped { striped_part_of_encoded(key, parts.count) } else { part_of_encoded(key, parts.count) }
 }
 
 /// The items of a tuple's text.
@@ -256,7 +263,7 @@ mod tests {
     use super::*;
     use serde::{Deserialize, Serialize};
     use suki_ir::{Quoted, Span};
-    use suki_runtime::route::part_of;
+    use suki_runtime::route::{part_of, striped_part_of};
 
     #[derive(Clone, Serialize, Deserialize)]
     struct Vote {
@@ -272,7 +279,7 @@ mod tests {
     fn a_picked_key_has_the_part_of_the_compiled_one() {
         type Votes = (u32, Vote);
         type Part = fn(&Votes) -> u32;
-        let parts = 1_000;
+        let parts = Partitions { count: 1_000, is_striped: false };
         let keys: [(&str, Part); 5] = [
             ("|x| x.1.slot.clone()", |x| part_of(&x.1.slot, 1_000)),
             ("|x| x.0", |x| part_of(&x.0, 1_000)),
@@ -286,6 +293,14 @@ mod tests {
                 let vote = (7, Vote { slot, text: format!("number {slot}") });
                 assert_eq!(picks.part(&vote, parts), compiled(&vote), "{text}");
             }
+        }
+    }
+
+    #[test]
+    fn a_picked_key_is_striped_like_the_compiled_one() {
+        let (picks, parts) = (picks("|x| x.slot.clone()").unwrap(), Partitions { count: 7, is_striped: true });
+        for slot in 0..20 {
+            assert_eq!(picks.part(&Vote { slot, text: String::new() }, parts), striped_part_of(&slot, 7));
         }
     }
 

@@ -11,7 +11,7 @@ use std::rc::Rc;
 use std::sync::{Arc, OnceLock};
 use suki_ir::state::Annex;
 use suki_ir::{Op, OperatorId};
-use suki_physical::{PhysicalPlan, WAITING, fingerprint};
+use suki_physical::{Partitions, PhysicalPlan, WAITING, fingerprint};
 use suki_runtime::keep::{KeepError, Parts, Stream};
 use suki_runtime::wire::WireError;
 use suki_runtime::{Hop, LogKey, Net, Node, Place, Plan, Recovered, Sender};
@@ -111,8 +111,11 @@ impl Node for Process {
         let Shared { plan, makes, .. } = &*self.shared;
         let keys = self.entries().filter_map(|(id, _)| {
             let Op::RecoverPart { key, at, .. } = plan.op(*id) else { return None };
-            let (picks, ty, parts) = (Picks::of(key)?, makes[id.index()].as_ref()?.element, plan.topology.parts(*at));
-            Some(LogKey::new(plan.topology.log(*id)?, key.text(), move |element| ty.part(element, &picks, parts)))
+            let (picks, ty, parts) =
+                (Picks::of(key)?, makes[id.index()].as_ref()?.element, plan.topology.partitions(*at));
+            Some(LogKey::new(plan.topology.log(*id)?, &parts.log_key(key), move |element| {
+                ty.part(element, &picks, parts)
+            }))
         });
         keys.collect()
     }
@@ -144,9 +147,9 @@ impl Node for Process {
             Sender::Client(client) => pick::Sender::OtherClient(client.number()),
         };
         match hop::key(channel, sender) {
-            Some(key) => carried.part(payload, &key, plan.topology.parts(channel.to)),
+            Some(key) => carried.part(payload, &key, plan.topology.partitions(channel.to)),
             // The payload is still checked.
-            None => carried.part(payload, &Picks::Tuple(Vec::new()), 1),
+            None => carried.part(payload, &Picks::Tuple(Vec::new()), Partitions::ONE),
         }
     }
 
@@ -160,10 +163,11 @@ impl Node for Process {
         parts.clients(fingerprint::clients(plan, &fingerprints.channels))?;
         parts.form(fingerprints.state(kept.iter().map(|(_, it, _)| [it.name, it.part, it.op, it.key])))?;
         kept.into_iter().try_for_each(|(id, stream, kept)| {
-            let (partitioning, count) = (plan.partitioning(id, stream.part), plan.topology.parts(plan.at(id)));
+            let (partitioning, partitions) =
+                (plan.partitioning(id, stream.part), plan.topology.partitions(plan.at(id)));
             let route = annex.get().and_then(|annex| annex.routes.get(&id.0));
             parts.of(stream);
-            kept.keep(parts, &Partitioner::new(partitioning, count, route))
+            kept.keep(parts, &Partitioner::new(partitioning, partitions, route))
         })
     }
 }

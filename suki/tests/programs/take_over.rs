@@ -208,6 +208,21 @@ fn states_by_key_and_tables_in_a_scan_are_divided_anew() {
 }
 
 #[test]
+fn states_move_between_hashed_and_striped_partitions() {
+    let flow = suki::build(tables).expect("it is right");
+    let hashed = planned(&flow, 4);
+    let mut striped = hashed.clone();
+    striped.locations.last_mut().expect("it has a helper").wishes.striped = true;
+    let mut sizes = [0; 4];
+    for item in 0..32 {
+        let ask = Ask { id: 0, item, buyer: 0 };
+        executable(&flow, &striped).send("asks", ClientId::new(0), &ask, |_, to, _| sizes[to.part as usize] += 1);
+    }
+    assert_eq!(sizes, [8; 4], "{striped}");
+    check(&flow, &[hashed.clone(), striped, hashed]);
+}
+
+#[test]
 fn aggregates_keep_their_state_when_combiners_come_and_go() {
     for flow in [suki::build(counted), suki::build(summed_by_key), suki::build(lowest_by_key)] {
         let flow = flow.expect("it is right");

@@ -1,4 +1,4 @@
-//! A table whose keys are only partly known goes from one instance to partitions, and back.
+//! A table whose keys are only partly known goes from one instance to hashed and striped partitions, and back.
 
 use super::{played, states};
 use crate::support::{command, run, scratch};
@@ -32,9 +32,10 @@ fn entries_with_partly_known_keys_follow_their_partitions() {
     let plan = run(&mut command(&[super::path(&one), "--emit", "ir", "--max-machines", "3"])).stdout;
     assert!(plan.contains("helper meter_part of meter["), "{plan}");
     let several = scratch("meters3.ir", &plan);
+    let striped = scratch("meters3_striped.ir", plan.replace("helper meter_part", "#[striped] helper meter_part"));
     let input = |tenant: u64| json!({"port": "uses", "value": {"tenant": tenant, "hours": [1, 2]}, "wait": true});
     let inputs: Vec<_> = (0..12).map(input).collect();
-    for (round, file) in (1_u64..).zip([&one, &several, &several, &one]) {
+    for (round, file) in (1_u64..).zip([&one, &several, &several, &striped, &striped, &several, &one]) {
         assert_eq!(played(file, &data, &inputs)["totals"], vec![json!(2 * round); 12], "round {round}");
     }
 }

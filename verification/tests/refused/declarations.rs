@@ -45,6 +45,8 @@ fn declarations() {
             voting_with("cluster participants[N]", "cluster participants[4]"),
             "has no counterpart",
         ),
+        ("striped root", changed(voting(), |case| case.plan.locations[0].wishes.striped = true), "S0007"),
+        ("root with a root", changed(voting(), |case| case.plan.locations[0].wishes.with_root = true), "S0007"),
         ("workload", changed(voting(), |case| case.plan.workload = None), "workloads"),
         ("fused without a word", with("fuse(leader, other);", ""), "without `colocate`"),
         (

@@ -25,7 +25,7 @@ impl Manifest {
     }
 
     /// Returns the kind of the root process: the one with the location that `process` is or helps.
-    fn root<'a>(&'a self, process: &'a ProcessEntry) -> &'a ProcessEntry {
+    pub(super) fn root<'a>(&'a self, process: &'a ProcessEntry) -> &'a ProcessEntry {
         let role = self.roles.iter().find(|role| process.roles.contains(&role.name));
         let root = role.and_then(|role| self.processes.iter().find(|root| root.roles.contains(&role.family)));
         root.unwrap_or(process)

@@ -182,6 +182,7 @@ fn declarations() -> Program {
         cpu_milli: (choice == 2).then_some(1_500),
         memory_mib: (choice != 1).then_some(512),
         durable: choice == 1,
+        ..Wishes::default()
     };
     let cluster = |count: &str, members| LocationKind::Cluster { count: quoted(count), members };
     let helper = |of, parts| LocationKind::Helper { of: LocationId(of), parts };

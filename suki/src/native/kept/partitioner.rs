@@ -1,18 +1,17 @@
 //! Computes the partition that owns an entry of a state.
 
-use crate::native::pick::Picks;
+use crate::native::pick::{Picks, owner};
 use serde::Serialize;
 use suki_ir::state::Route;
 use suki_ir::{Closure, Span};
-use suki_physical::Partitioning;
+use suki_physical::{Partitioning, Partitions};
 use suki_runtime::keep::Share;
-use suki_runtime::route::part_of_encoded;
 
 /// The partitioning of one state, with its key.
 #[derive(Clone)]
 pub(in crate::native) struct Partitioner {
-    /// The number of partitions that have different entries.
-    parts: u32,
+    /// The partitions that have different entries.
+    parts: Partitions,
     /// The fields of a key that the part is computed from.
     key: Option<Picks>,
     /// See [`Route::tables`].
@@ -21,8 +20,8 @@ pub(in crate::native) struct Partitioner {
 
 impl Partitioner {
     /// Combines the partitioning with the `route` from key lineage analysis. Without a route, the owner of a key is unknown.
-    pub fn new(partitioning: Partitioning, parts: u32, route: Option<&Route>) -> Self {
-        let parts = if partitioning == Partitioning::Replicated { 1 } else { parts };
+    pub fn new(partitioning: Partitioning, parts: Partitions, route: Option<&Route>) -> Self {
+        let parts = if partitioning == Partitioning::Replicated { Partitions::ONE } else { parts };
         let Route { key, tables } = route.filter(|_| partitioning == Partitioning::ByKey).cloned().unwrap_or_default();
         let key = key.and_then(|text| Picks::of(&Closure::from_canonical(text, Span::NONE)));
         Partitioner { parts, key, tables }
@@ -30,7 +29,7 @@ impl Partitioner {
 
     /// Whether there are several parts.
     pub fn is_divided(&self) -> bool {
-        self.parts > 1
+        self.parts.count > 1
     }
 
     /// Returns the owner of the entry with this key.
@@ -39,7 +38,7 @@ impl Partitioner {
             return Share::All;
         }
         let picked = self.key.as_ref().and_then(|picks| picks.encoded(key));
-        picked.map_or(Share::Unknown, |picked| Share::Part(part_of_encoded(&picked, self.parts)))
+        picked.map_or(Share::Unknown, |picked| Share::Part(owner(&picked, self.parts)))
     }
 
     /// Returns the partitioner for values that contain the key at the path `fields`.

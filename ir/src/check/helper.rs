@@ -1,0 +1,71 @@
+//! The attributes that plans give to helpers: `#[striped]` and `#[with_root]`.
+
+use crate::{AffinityKind, Code, Diagnostic, Location, LocationId, LocationKind, Program};
+use std::collections::BTreeMap;
+
+/// Reports these attributes on other locations, and root processes that would have to run on two machines.
+pub(super) fn check(program: &Program) -> Vec<Diagnostic> {
+    let mut diagnostics = Vec::new();
+    let mut hosts: BTreeMap<LocationId, &str> = BTreeMap::new();
+    for Location { name, kind, wishes, span } in &program.locations {
+        let mut report = |message: String, help: &str| {
+            diagnostics.push(Diagnostic::new(Code::WrongLocation, *span, message).help(help));
+        };
+        let LocationKind::Helper { of, .. } = *kind else {
+            for (_, attribute) in
+                [(wishes.striped, "striped"), (wishes.with_root, "with_root")].iter().filter(|it| it.0)
+            {
+                report(format!("`{name}` is not a helper, so it cannot be `#[{attribute}]`"), "remove the attribute");
+            }
+            continue;
+        };
+        let Some(root) = program.locations.get(of.index()).filter(|_| wishes.with_root) else { continue };
+        let differs = |own: &Option<String>, of_root: &Option<String>| own.is_some() && own != of_root;
+        if differs(&wishes.machine, &root.wishes.machine) || differs(&wishes.region, &root.wishes.region) {
+            let message =
+                format!("`{name}` shares a machine with `{}`, but requests another kind of machine", root.name);
+            report(message, "remove `#[with_root]`, or the helper's `#[machine(..)]` and `#[region(..)]`");
+        }
+        let fused = program.groups(AffinityKind::Fuse).into_iter().find(|group| group.contains(&of));
+        if let Some(other) = hosts.insert(fused.map_or(of, |group| group[0]), name) {
+            let message = format!("the root process of `{name}` already shares a machine with `{other}`");
+            report(message, "keep `#[with_root]` on one of the two helpers");
+        }
+    }
+    diagnostics
+}
+
+#[cfg(test)]
+mod tests {
+    #[track_caller]
+    fn check(declarations: &str, expected: &[&str]) {
+        let (program, diagnostics) = crate::parse(declarations);
+        assert_eq!(diagnostics, []);
+        let messages: Vec<String> = super::check(&program).into_iter().map(|found| found.message).collect();
+        assert_eq!(messages, expected);
+    }
+
+    #[test]
+    fn only_helpers_take_the_attributes() {
+        check("process p; #[striped] #[with_root] helper h of p[2];", &[]);
+        check("#[striped] process p;", &["`p` is not a helper, so it cannot be `#[striped]`"]);
+        check("#[with_root] cluster c[2];", &["`c` is not a helper, so it cannot be `#[with_root]`"]);
+    }
+
+    #[test]
+    fn a_root_process_runs_on_one_machine() {
+        let helpers = "process p; process q; #[with_root] helper a of p[2]; #[with_root] helper b of q[2];";
+        check(helpers, &[]);
+        let twice = ["the root process of `b` already shares a machine with `a`"];
+        check(&helpers.replace("of q", "of p"), &twice);
+        check(&format!("{helpers} fuse(p, q);"), &twice);
+        let far = ["`h` shares a machine with `p`, but requests another kind of machine"];
+        check("process p; #[region(\"eu\")] #[with_root] helper h of p[2];", &far);
+    }
+
+    #[test]
+    fn the_attributes_are_printed() {
+        let text = "process p;\n#[striped] #[with_root]\nhelper h of p[2];\n";
+        assert_eq!(crate::parse(text).0.to_string(), text);
+    }
+}

@@ -1,0 +1,81 @@
+//! Root processes that share a machine with a partition.
+
+use crate::sequences::checked;
+use crate::support::plan::{Ask, gain};
+use crate::support::read;
+use suki_cost_model::{Estimate, Flush, Profile, Target, estimate};
+use suki_ir::Op;
+use suki_optimizer::Outcome;
+
+const IDLE: &str = include_str!("../cases/idle_home.ir");
+
+fn planned(text: &str, machines: u32) -> Outcome {
+    checked(&Ask { flush: Flush::Turn, ..Ask::machines(machines) }, text)
+}
+
+fn predict(text: &str, target: &str) -> Estimate {
+    let (program, streams) = read(text);
+    estimate(&program, &streams, &Profile::default(), &Target::shipped(target).unwrap(), Flush::Turn)
+}
+
+fn shares(outcome: &Outcome) -> bool {
+    outcome.plan.locations.iter().any(|location| location.wishes.with_root)
+}
+
+#[test]
+fn a_timer_needs_no_machine_of_its_own() {
+    let (outcome, tuned) = (planned(IDLE, 20), planned(include_str!("../cases/idle_home_by_hand.ir"), 20));
+    assert!(shares(&outcome) && gain(&outcome) >= 0.99 * gain(&tuned), "{}\n{}", gain(&outcome), outcome.plan);
+    assert_eq!(outcome.after.roles.iter().map(|role| role.machines).collect::<Vec<_>>(), [0, 20]);
+}
+
+#[test]
+fn the_timer_still_fires_once_for_each_member() {
+    let plan = planned(IDLE, 20).plan;
+    let timers =
+        plan.operators.iter().filter_map(|it| if let Op::Interval { at, .. } = it.op { Some(at) } else { None });
+    assert_eq!(timers.collect::<Vec<_>>(), [plan.location_named("zones").unwrap()]);
+}
+
+#[test]
+fn a_root_process_that_is_the_bottleneck_keeps_its_machine() {
+    let text = r#"process server; external clients;
+        #[fixed_address] let asked = clients.input::<u64>("in").send(server);
+        clients.output("out", asked.map(#[cost_ns(200)] |x| x));
+        workload { observe("out", bag); }"#;
+    let outcome = planned(text, 20);
+    assert!(gain(&outcome) > 5.0 && !shares(&outcome), "{}\n{}", gain(&outcome), outcome.plan);
+}
+
+#[test]
+fn processes_with_resource_requests_keep_their_machines() {
+    for request in ["#[cpu(3.0)]", "#[memory_mib(8192)]"] {
+        let outcome = planned(&IDLE.replace("cluster zones", &format!("{request} cluster zones")), 20);
+        assert!(!shares(&outcome) && outcome.after.machines == 20, "{}", outcome.plan);
+    }
+}
+
+#[test]
+fn the_loads_of_one_machine_add_up() {
+    let apart = r#"process server; external clients; helper parts of server[3];
+        let moved = clients.input::<u64>("in").send(server).exchange(parts, |x| x.1.clone());
+        clients.output("out", moved.map(#[cost_ns(3000)] |x| x));"#;
+    let shared = apart.replace("helper parts", "#[with_root] helper parts");
+    let [before, after] = [apart, &shared].map(|text| predict(text, "emulated-cluster"));
+    assert_eq!([before.machines, after.machines], [4, 3]);
+    let sum_ns = after.roles[0].load_ns + before.roles[1].load_ns;
+    assert!((after.roles[1].load_ns / sum_ns - 1.0).abs() < 0.02, "{before:#?} {after:#?}");
+    assert!(after.throughput_per_s < 0.95 * before.throughput_per_s);
+    assert_eq!(predict(&shared, "loopback"), predict(apart, "loopback"), "one box has no machines to share");
+}
+
+#[test]
+fn sharing_is_monotone_and_within_the_bound() {
+    let mut last = 0.0;
+    for budget in 5..=30 {
+        let Outcome { after, extraction, .. } = planned(IDLE, budget);
+        assert!((last..=extraction.bound).contains(&after.throughput_per_s), "{budget}: {after:?} {extraction:?}");
+        assert!(after.machines <= budget.into() && extraction.gap < 0.05, "{budget}: {after:?} {extraction:?}");
+        last = after.throughput_per_s;
+    }
+}
