@@ -26,6 +26,7 @@ thread_local! {
     static UNSYNCED: RefCell<Vec<Arc<SinkFile>>> = const { RefCell::new(Vec::new()) };
     static ARE_EXPECTED: Cell<bool> = const { Cell::new(false) };
     static ARE_HELD: Cell<bool> = const { Cell::new(false) };
+    static IS_QUIET: Cell<bool> = const { Cell::new(false) };
     static IS_SIMULATED: Cell<bool> = const { Cell::new(false) };
 }
 
@@ -79,7 +80,14 @@ pub fn is_logged() -> bool {
 
 /// Whether the current turn is replayed from the log.
 pub(crate) fn is_repeated() -> bool {
-    TURN.with(|turn| turn.try_borrow().is_ok_and(|turn| matches!(*turn, Turn::Repeated(_))))
+    IS_QUIET.get() || TURN.with(|turn| turn.try_borrow().is_ok_and(|turn| matches!(*turn, Turn::Repeated(_))))
+}
+
+/// Replays a turn of a lazy process, whose log has no answers. Failures that the turn has logged before are not logged again.
+pub(crate) fn without_reports(turn: impl FnOnce()) {
+    IS_QUIET.set(true);
+    turn();
+    IS_QUIET.set(false);
 }
 
 /// For how long closures on this thread have waited for answers.

@@ -15,6 +15,7 @@ mod first_form;
 mod fleet;
 mod folder;
 mod head;
+pub(crate) mod lazy;
 #[cfg(feature = "durable")]
 mod loading;
 mod log_writer;
@@ -35,6 +36,8 @@ mod settle;
 #[cfg(feature = "durable")]
 mod snapshot;
 mod start;
+#[cfg(feature = "durable")]
+mod succession;
 #[cfg(feature = "durable")]
 mod take_over;
 #[cfg(all(test, feature = "durable"))]
@@ -139,6 +142,11 @@ impl TurnLog {
         self.said = (self.said ^ to ^ XxHash3_64::oneshot(frame)).wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(29);
     }
 
+    /// Makes a turn due for the entries so far.
+    pub fn ask_for_turn(&mut self) {
+        self.is_due |= self.is_live();
+    }
+
     /// Checks whether an entry waits for a turn.
     pub fn is_due(&self) -> bool {
         self.is_due
@@ -219,6 +227,13 @@ impl TurnLog {
         }
         Ok(())
     }
+
+    /// Waits for the snapshot of [`TurnLog::start_last_snapshot`].
+    fn await_last_snapshot(&mut self, log: &Logger) -> Result<(), String> {
+        let Some(settling) = &mut self.settling else { return Ok(()) };
+        settling.wait(log);
+        settling.has_snapshot().then_some(()).ok_or_else(|| "the final snapshot failed: see `no_snapshot`".into())
+    }
 }
 
 /// Writes a snapshot of all turns. Another version of the program can resume from it, because it need not replay them.
@@ -226,15 +241,13 @@ impl TurnLog {
 /// # Errors
 /// Fails if there is no such snapshot, although the state can be saved.
 pub(crate) fn settle_last(node: &mut dyn Node, net: &mut Net) -> Result<(), String> {
-    let Some(log) = &mut net.durable else { return Ok(()) };
+    let Some(log) = &mut net.durable else { return lazy::finish(node, net) };
     log.start_last_snapshot(net.plan, &net.log)?;
     save_if_pending(node, net);
     if let Some(why) = net.ended.take() {
         return Err(why.to_string());
     }
-    let Some(settling) = net.durable.as_mut().and_then(|log| log.settling.as_mut()) else { return Ok(()) };
-    settling.wait(&net.log);
-    settling.has_snapshot().then_some(()).ok_or_else(|| "the final snapshot failed: see `no_snapshot`".into())
+    net.durable.as_mut().map_or(Ok(()), |log| log.await_last_snapshot(&net.log))
 }
 
 /// Writes a snapshot that no second process can write. Returns whether it has tried, which may leave a turn due.
@@ -255,18 +268,25 @@ pub(crate) fn save_if_pending(node: &mut dyn Node, net: &mut Net) -> bool {
     else {
         return true;
     };
-    match settling.next_file(net.plan) {
-        Ok(file) => {
-            let mut tail = shared.lock();
-            (tail.file, tail.file_bytes) = (Some(file), 0);
-            settling.save(node, net);
-        }
-        Err(error) => net.fail(unwritten(&error)),
-    }
+    settling.save_live(&shared, node, net);
     if let Some(log) = &mut net.durable {
         log.settling = Some(settling);
     }
     true
+}
+
+impl Settling {
+    /// Begins the next file of turns, and saves the running state as the snapshot before it. All turns must be on disk.
+    fn save_live(&mut self, shared: &Shared, node: &mut dyn Node, net: &mut Net) {
+        match self.next_file(net.plan) {
+            Ok(file) => {
+                let mut tail = shared.lock();
+                (tail.file, tail.file_bytes) = (Some(file), 0);
+                self.save(node, net);
+            }
+            Err(error) => net.fail(unwritten(&error)),
+        }
+    }
 }
 
 /// Begins the next file of turns, and has a snapshot made of everything before.
@@ -347,6 +367,7 @@ pub(crate) fn settle_turns(node: &mut dyn Node, net: &mut Net) -> bool {
 /// The part of a turn that is the same when it is computed again.
 fn step(node: &mut dyn Node, net: &mut Net) {
     net.go_on_with_detour();
+    net.announce(node);
     net.deliver_own(node);
     node.turn(net);
     net.send_notices();

@@ -6,6 +6,7 @@
 use crate::keep::KeepError;
 use crate::net::Net;
 use crate::notice::{self, Kind, Notice};
+use crate::rejoin::{Change, Incarnation, self_incarnation, set_self_incarnation};
 use crate::wire::WireError;
 use crate::wire::frame::Frame;
 use crate::{ClientId, ExitReason, Node, Place, Plan, Recovered, Sender};
@@ -43,6 +44,7 @@ pub struct Host {
     node: Box<dyn Node>,
     net: Net,
     notices: Vec<Notice>,
+    own: Incarnation,
 }
 
 /// The receiver of a message.
@@ -55,7 +57,8 @@ pub enum Receiver {
 }
 
 impl Host {
-    /// Starts a process at `me`, with sessions to all peers and to the `clients` of external locations.
+    /// Starts a process at `me`, with sessions to all peers and to the `clients` of external locations. The process keeps
+    /// the current [`self_incarnation`].
     ///
     /// # Errors
     /// The records on disk have another type than the program writes.
@@ -71,7 +74,31 @@ impl Host {
         node.start(disk)?;
         let mut net = Net::hosted(plan, me, incarnation);
         clients.iter().for_each(|(role, client)| net.meet_client(*role, *client));
-        Ok(Host { node, net, notices: Vec::new() })
+        net.join(node.layout(), true);
+        Ok(Host { node, net, notices: Vec::new(), own: self_incarnation() })
+    }
+
+    /// Changes the incarnation of the following turns, for the replay of a lazy process.
+    pub fn set_incarnation(&mut self, incarnation: Incarnation) {
+        self.own = incarnation;
+    }
+
+    /// Ends the replay of a lazy process, which continues as `incarnation`.
+    pub fn end_replay(&mut self, incarnation: Incarnation) {
+        self.own = incarnation;
+        set_self_incarnation(incarnation);
+        self.node.reset_volatile();
+    }
+
+    /// Passes on a change of the `#[rejoin]` cluster with this role, which the process observes. A turn should follow.
+    pub fn observe(&mut self, cluster: u16, change: &Change<()>) {
+        set_self_incarnation(self.own);
+        self.node.observe(cluster, change);
+    }
+
+    /// Returns the highest version that was passed to [`Net::ready`] since the last call.
+    pub fn take_ready(&mut self) -> Option<u64> {
+        self.net.members.as_mut()?.view.completed.take()
     }
 
     /// Receives a message; the next turn handles it.
@@ -80,17 +107,20 @@ impl Host {
     /// It is no message of this channel.
     #[inline]
     pub fn receive(&mut self, channel: u16, from: Sender, payload: &[u8]) -> Result<(), WireError> {
+        set_self_incarnation(self.own);
         self.node.receive(channel, from, payload)
     }
 
     /// Fires a timer. A turn should follow.
     pub fn fire(&mut self, timer: u16) {
+        set_self_incarnation(self.own);
         self.node.fire(timer);
     }
 
     /// Runs a turn and passes on the messages sent. Returns whether another turn is needed.
     #[inline]
     pub fn turn(&mut self, sent: impl FnMut(Receiver, Frame<'_>)) -> bool {
+        set_self_incarnation(self.own);
         self.node.turn(&mut self.net);
         self.notices = notice::take();
         self.net.take_sent(sent);

@@ -2,7 +2,8 @@
 //!
 //! **Scope**: `serve` the event loop of a process (a [`Node`] handles arrived messages in turns and sends
 //! through [`Net`]); `session` exactly-once delivery across reconnections; `wire` frames, codecs, handshake;
-//! `transport` TCP and Unix sockets, read into a `read_buffer`; `tls` who may connect; `membership` addresses; `client` the load driver, and what
+//! `transport` TCP and Unix sockets, read into a `read_buffer`; `tls` who may connect; `membership` addresses; `rejoin` members
+//! that come and go; `client` the load driver, and what
 //! applications call a program with; `journal` logs on disk, `durable` processes that survive crashes, both in
 //! `block_file`s; `service_id` separates a restored service from its original; `stage` how running processes change to another plan; `answers` what programs and files say to closures; `keep` what snapshots save, `msgpack` in which form; `op`, `lattice` the state of operators; `guard` run-time checks of split states; `value` untyped values; `counters`,
 //! `metrics`, `log` monitoring; `control` the interface to supervisors; `poison` rollback of requests that panic; `release` how clients free retained answers; `notice` messages
@@ -49,6 +50,7 @@ mod plan;
 pub mod poison;
 pub mod profile;
 mod read_buffer;
+pub mod rejoin;
 pub mod release;
 pub mod route;
 mod serde_impls;
@@ -76,5 +78,6 @@ pub use net::Net;
 pub use node::Node;
 pub use options::{Flush, Options, Stop};
 pub use plan::{Channel, Hop, Log, Place, Plan, Process, Reach, Role, Timer};
+pub use rejoin::{Change, Incarnation, self_incarnation};
 pub use serve::{install_panic_hook, run, serve, serve_compiled};
 pub use transport::{Address, AddressError, Reading, Writing, bind_tcp, clients_max, connect, raise_descriptors};

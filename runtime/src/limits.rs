@@ -18,6 +18,8 @@ pub const QUEUE_BYTES_DURABLE_MAX: usize = 256 << 20;
 pub const LOG_BYTES: u64 = 128 << 20;
 /// Bytes that a durable process takes while it waits for its disk. Beyond it nothing is read and no turn begins.
 pub const UNLOGGED_BYTES_MAX: usize = 16 << 20;
+/// Bytes of log above which a lazy process syncs before the next maintenance round, although no element waits for that.
+pub const LAZY_BLOCK_BYTES: usize = 1 << 20;
 /// Unwritten bytes for a peer that is still reading. Above it clients and timers are delayed, until half of it is left.
 pub const QUEUE_BYTES_HIGH: usize = 4 << 20;
 /// Undelivered replies of a client above which its requests wait.
@@ -75,6 +77,10 @@ pub const MAINTENANCE_MS: u64 = 250;
 pub const SILENT_ROUNDS_MAX: u32 = 12;
 /// Rounds without a connection to a process of the same location before it is declared failed.
 pub const FAMILY_AWAY_ROUNDS_MAX: u32 = 4;
+/// Rounds without a connection or without a byte, after which a session with a `#[rejoin]` member ends.
+pub const SESSION_ROUNDS_MAX: u32 = 12;
+/// How often the limit on rounds without a byte is doubled for a member that comes back after it was silent.
+pub const SILENCE_DOUBLINGS_MAX: u32 = 8;
 /// Rounds without a connection to a peer that comes first in the plan, and so connects, before this process does it.
 pub const DIAL_ROUNDS_MAX: u32 = 4;
 /// Rounds without a connection to any other peer before it was declared failed.

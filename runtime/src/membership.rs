@@ -3,6 +3,7 @@
 mod directory;
 mod fixed;
 
+use crate::rejoin::Wanted;
 use crate::{Address, AddressError, Place, Plan};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -92,6 +93,19 @@ impl Membership {
     /// Whether a process has announced the address of `place` before. False where nobody knows.
     pub(crate) fn is_announced(&self, plan: &Plan, place: Place) -> bool {
         matches!(self, Membership::Directory(_)) && self.address(plan, place).is_ok_and(|address| address.is_some())
+    }
+
+    /// Returns whether it is certain that no process has run at `place` with this membership.
+    pub(crate) fn is_first_start(&self, plan: &Plan, place: Place) -> bool {
+        matches!(self, Membership::Directory(_)) && matches!(self.address(plan, place), Ok(None))
+    }
+
+    /// Returns the path of the file with the wanted slots.
+    pub(crate) fn wanted_path(&self) -> PathBuf {
+        match self {
+            Membership::Fixed(fixed) => fixed.path.with_file_name(Wanted::FILE),
+            Membership::Directory(directory) => directory.path.join(Wanted::FILE),
+        }
     }
 
     /// Whether the process that has announced the address of `place` has not ended. False where nobody knows.

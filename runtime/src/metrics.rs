@@ -2,7 +2,7 @@
 
 use crate::cpu_throttle::process_cpu_ns;
 use crate::log::escape;
-use crate::net::{Net, Peer, State};
+use crate::net::{Bond, Net, Peer, State};
 use crate::profile;
 use crate::wire::hello::Refusal;
 use std::fmt::{Display, Write as _};
@@ -144,9 +144,9 @@ fn by_number(sums: impl Iterator<Item = (usize, u64)>) -> String {
 }
 
 /// Whether the others can rely on the process: it has met all its peers, and its family is complete. Peers that are away
-/// later change nothing.
+/// later change nothing, and neither do `#[rejoin]` members.
 pub fn is_ready(net: &Net) -> bool {
-    let has_met = |peer: &Peer| peer.met.is_some() || peer.state == State::Failed;
+    let has_met = |peer: &Peer| peer.met.is_some() || peer.state == State::Failed || peer.bond == Bond::Open;
     !net.stopping && net.peers.family_stands() && net.peers.all.iter().all(|peer| !peer.wanted || has_met(peer))
 }
 

@@ -8,12 +8,15 @@ mod earlier;
 mod hosted;
 #[cfg(feature = "durable")]
 mod links;
+mod members;
 mod notices;
+mod open;
 mod peers;
 mod pressure;
 mod replies;
 mod requests;
 mod send_queue;
+mod synced;
 
 pub(crate) use clients::Admission;
 #[cfg(feature = "durable")]
@@ -23,9 +26,11 @@ pub(crate) use earlier::Earlier;
 pub(crate) use earlier::{EarlierPlace, EarlierPlan, FIRST_ROLE, Port};
 #[cfg(feature = "durable")]
 pub(crate) use links::Links;
+pub(crate) use open::Bond;
 pub(crate) use peers::{Peer, State};
 pub(crate) use requests::Gate;
 pub(crate) use send_queue::{Connection, SendQueue};
+pub(crate) use synced::Lazy;
 
 use crate::counters::Counters;
 use crate::durable::TurnLog;
@@ -37,6 +42,7 @@ use crate::wire::{WireError, frame};
 use crate::{ExitReason, Flush, Instance, Place, Plan};
 use clients::Clients;
 use detour::Detour;
+use members::Members;
 use peers::Peers;
 use pressure::{Pace, Pressure};
 use send_queue::Flushed;
@@ -64,6 +70,10 @@ pub struct Net {
     pub(crate) journal: Journal,
     /// What comes in and goes out, in a durable process.
     pub(crate) durable: Option<TurnLog>,
+    /// The log of a lazy process.
+    pub(crate) lazy: Option<Box<Lazy>>,
+    /// The view of the `#[rejoin]` clusters, if the program has any.
+    pub(crate) members: Option<Box<Members>>,
     /// The size limit of requests and replies. `None` while turns of an earlier release are replayed: these logs record no limit,
     /// and their turns dropped clients and peers with long queues.
     pub(crate) message_limit: Option<usize>,
@@ -75,7 +85,7 @@ pub struct Net {
     pub(crate) counters: Counters,
     pub(crate) log: Logger,
     inlets: Vec<arrival::Inlet>,
-    flush: Flush,
+    pub(crate) flush: Flush,
     /// Targets with unwritten messages at the end of the turn.
     dirty: Vec<Target>,
     /// The block of a durable process's log that was begun last, and the targets of its turns.
@@ -114,6 +124,8 @@ impl Net {
             clients: Clients::default(),
             journal,
             durable: None,
+            lazy: None,
+            members: None,
             message_limit: Some(MESSAGE_BYTES),
             screening: Screening::Off,
             heard: Vec::new(),
@@ -210,7 +222,7 @@ impl Net {
         let Some(index) = self.peers.index(to) else { return self.counters.dropped += 1 };
         if index == self.peers.own {
             self.own.extend_from_slice(frame);
-            self.again = true;
+            self.again |= !self.holds(None, channel, bytes);
             return;
         }
         let peer = &mut self.peers.all[index];
@@ -222,9 +234,9 @@ impl Net {
     }
 
     fn send_own<T: Serialize>(&mut self, channel: u16, value: &T) {
-        self.again = true;
-        if let Err(error) = frame::append_element(&mut self.own, channel, value) {
-            self.unsendable(channel, &error);
+        match frame::append_element(&mut self.own, channel, value) {
+            Ok(bytes) => self.again |= !self.holds(None, channel, bytes),
+            Err(error) => self.unsendable(channel, &error),
         }
     }
 
@@ -245,9 +257,14 @@ impl Net {
     /// Writes a line of the program into the logs.
     pub fn log(&self, line: &str) {
         // Turns that are computed again have been logged; who says nothing has nothing to say.
-        if !line.is_empty() && self.durable.as_ref().is_none_or(TurnLog::is_live) {
+        if !line.is_empty() && self.turn_log().is_none_or(TurnLog::is_live) {
             self.log.line(Level::Info, "inspect", &[("line", &line)]);
         }
+    }
+
+    /// Returns the log of a durable or lazy process.
+    pub(crate) fn turn_log(&self) -> Option<&TurnLog> {
+        self.durable.as_ref().or(self.lazy.as_ref().map(|lazy| &lazy.log))
     }
 
     #[inline]
@@ -258,6 +275,8 @@ impl Net {
                 return self.divert(index, bytes);
             }
             self.say(Target::Peer(index), bytes);
+        } else if self.holds(Some(Target::Peer(index)), channel, bytes) {
+            return;
         }
         if self.peers.all[index].queue.outbox.kept_bytes() > QUEUE_BYTES_MAX && self.overflows(index) {
             return self.give_up(index, "its queue is full");
@@ -361,11 +380,12 @@ impl Net {
         self.own.shrink_to(READ_BYTES_MAX);
         self.clients.trim();
         self.durable.iter_mut().for_each(TurnLog::trim);
+        self.lazy.iter_mut().for_each(|lazy| lazy.trim());
     }
 
     /// The peers that should be connected and are not.
     pub(crate) fn missing(&self) -> impl Iterator<Item = &Peer> {
-        self.peers.all.iter().filter(|peer| peer.wanted && peer.state != State::Connected)
+        self.peers.all.iter().filter(|peer| peer.wanted && peer.state != State::Connected && !peer.open.is_vacant)
     }
 
     /// Whether another turn was requested.
@@ -385,6 +405,7 @@ impl Net {
         };
         !self.again
             && self.durable.as_ref().is_none_or(TurnLog::is_idle)
+            && self.lazy.as_ref().is_none_or(|lazy| lazy.is_idle())
             && self.peers.all.iter().all(|peer| idle(&peer.queue))
             && self.clients.all().all(|client| idle(&client.queue))
     }

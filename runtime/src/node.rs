@@ -1,6 +1,7 @@
 //! The interface between generated code and the runtime.
 
 use crate::keep::{KeepError, Parts};
+use crate::rejoin::{Change, Layout};
 use crate::wire::WireError;
 use crate::{Hop, LogKey, Net, Recovered, Sender};
 
@@ -69,6 +70,17 @@ pub trait Node {
         Err(WireError::Control)
     }
 
+    /// Returns the `#[rejoin]` clusters of the plan and their uses.
+    fn layout(&self) -> Layout {
+        Layout::NONE
+    }
+
+    /// Adds a change of the cluster with the role `cluster` to the inputs of the next turn, for each `members(..)` of it in this process.
+    fn observe(&mut self, _cluster: u16, _change: &Change<()>) {}
+
+    /// Resets the state of all volatile operators. A lazy process calls it after it has replayed its log, before its first turn.
+    fn reset_volatile(&mut self) {}
+
     /// Passes everything that it remembers between two turns to `parts`, which saves it or replaces it by what was saved.
     ///
     /// # Errors
@@ -112,6 +124,15 @@ impl<N: Node + ?Sized> Node for Box<N> {
     }
     fn translate(&self, signature: u64, payload: &[u8], out: &mut Vec<u8>) -> Result<Option<u16>, WireError> {
         (**self).translate(signature, payload, out)
+    }
+    fn layout(&self) -> Layout {
+        (**self).layout()
+    }
+    fn observe(&mut self, cluster: u16, change: &Change<()>) {
+        (**self).observe(cluster, change);
+    }
+    fn reset_volatile(&mut self) {
+        (**self).reset_volatile();
     }
     fn keep(&mut self, parts: &mut Parts<'_>) -> Result<(), KeepError> {
         (**self).keep(parts)

@@ -13,6 +13,7 @@ mod pacing;
 mod panics;
 mod pending;
 mod reader;
+mod rejoin;
 mod requests;
 #[cfg(test)]
 pub(crate) mod simulated;
@@ -201,13 +202,15 @@ pub fn run(plan: &'static Plan, process: u16, options: Options, node: Box<dyn No
 async fn start(
     plan: &'static Plan,
     process: u16,
-    options: Options,
+    mut options: Options,
     mut node: Box<dyn Node>,
 ) -> Result<ExitReason, ServeError> {
     let me = Place { process, member: options.member, part: options.part };
     if !plan.has(me) {
         return Err(ServeError::Place(plan.name(me)));
     }
+    let (layout, has_disks) = (node.layout(), options.durable);
+    let stored = rejoin::prepare(plan, me, &layout, &mut options)?;
     let own = || instance_name(plan.program, &plan.name(me));
     let tls = options.tls.as_deref().map(|folder| Tls::open(folder, own())).transpose()?;
     if let Some(data) = options.data.as_deref().filter(|_| options.durable) {
@@ -238,16 +241,23 @@ async fn start(
     let mut net = Net::new(plan, me, random_id(), options.flush, journal);
     net.agree(node.forms());
     net.message_limit = Some(options.message_bytes());
+    net.join(layout, has_disks);
+    let rejoins = layout.cluster_at(plan, me).is_some();
     if options.durable {
         let folder = options.data.as_deref().ok_or(JournalError::NoFolder)?;
+        net.resume_as(stored);
         durable::open(&mut *node, &mut net, &recovered, folder, &options)?;
     } else {
-        if let Some(data) = &options.data {
+        if let Some(data) = options.data.as_deref().filter(|_| !has_disks) {
             durable::Folder::new(data, &plan.name(me)).check_unused()?;
         }
-        node.start(&recovered)?;
+        // A diskless member starts its node when it has its incarnation.
+        if !rejoins {
+            node.start(&recovered)?;
+        }
     }
     options.data.iter().try_for_each(|data| crate::service_id::apply(&mut net, data))?;
+    rejoin::start(&mut *node, &mut net, &options, has_disks)?;
     types.write()?;
     for Cut { path, bytes, kept } in &net.journal.cuts {
         let kept = kept.as_ref().map_or("zeros".into(), |kept| kept.display().to_string());
@@ -257,7 +267,7 @@ async fn start(
             &[("file", &path.display()), ("bytes", bytes), ("now_in", &kept)],
         );
     }
-    if !options.durable && !plan.is_restartable(me) && options.membership.is_announced(plan, me) {
+    if !options.durable && !rejoins && !plan.is_restartable(me) && options.membership.is_announced(plan, me) {
         let help = "start it with `--durable yes` to preserve its state";
         net.log.line(Level::Warn, "starts_without_its_state", &[("help", &help)]);
     }
@@ -278,7 +288,7 @@ async fn start(
     timers::start(&core);
     spawn_local(maintenance::maintain(core.clone()));
     spawn_local(turn::turns(core.clone()));
-    let log = core.net.borrow().durable.as_ref().and_then(TurnLog::shared);
+    let log = core.net.borrow().turn_log().and_then(TurnLog::shared);
     if let Some(log) = log {
         spawn_local(turn::logged_turns(core.clone(), log));
     }
@@ -289,6 +299,7 @@ async fn start(
     let end = core.net.borrow().end.clone();
     end.notified().await;
     let mut net = core.net.borrow_mut();
+    rejoin::finish(&core, &net);
     let ended = net.ended.take().unwrap_or(ExitReason::Stopped);
     if ended == ExitReason::Stopped
         && let Err(why) = durable::settle_last(&mut **core.node.borrow_mut(), &mut net)

@@ -61,7 +61,7 @@ pub struct Args {
     trace: bool,
 
     /// Faults to inject: none, or any of crash, restart, pause, partition, drift, delay, loss, reset, link, burst, churn,
-    /// extreme [default: all]
+    /// extreme, wipe, zombie, resize, blackout [default: all]
     #[arg(long, value_name = "KINDS")]
     faults: Option<String>,
 

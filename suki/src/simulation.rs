@@ -59,7 +59,8 @@ impl Simulation {
     }
 
     /// Selects the faults to inject: `none`, or a comma-separated list of `crash`, `restart`, `pause`, `partition`, `drift`,
-    /// `delay`, `loss`, `reset`, `link`, `burst`, `churn` and `extreme`. All are enabled by default.
+    /// `delay`, `loss`, `reset`, `link`, `burst`, `churn`, `extreme`, `wipe`, `zombie`, `resize` and `blackout`. All are enabled
+    /// by default.
     pub fn faults(mut self, kinds: &str) -> Self {
         self.flags.extend(["--faults".into(), kinds.into()]);
         self

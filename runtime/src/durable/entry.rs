@@ -2,9 +2,10 @@
 //!
 //! An entry is a byte for its kind and its fields, little-endian. Bytes follow their `u32` length.
 
-use crate::ClientId;
+use crate::rejoin::{Greeting, Incarnation};
 use crate::stage::Stage;
 use crate::wire::fields::Fields;
+use crate::{ClientId, Instance, Sender};
 
 /// One event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,6 +36,16 @@ pub enum Entry<'a> {
     GivenUp { index: u32 },
     /// The next element is in quarantine: it is acknowledged, but not delivered.
     Skip,
+    /// An open session has begun with the peer that has `token`.
+    Met { index: u32, token: u64, greeting: Greeting },
+    /// An open session has ended.
+    Lost { index: u32 },
+    /// The process has read a new version of the wanted slots.
+    Wanted { json: &'a [u8] },
+    /// The first entry of each block of a lazy process: the incarnation that has run its turns.
+    Incarnation(Incarnation),
+    /// An element has arrived on a logged channel of a lazy process.
+    Element { channel: u16, sender: Sender, payload: &'a [u8] },
 }
 
 impl<'a> Entry<'a> {
@@ -69,6 +80,22 @@ impl<'a> Entry<'a> {
             Entry::Limit { message_bytes } => put(16, &[&message_bytes.to_le_bytes()]),
             Entry::GivenUp { index } => put(17, &[&index.to_le_bytes()]),
             Entry::Skip => put(32, &[]),
+            Entry::Met { index, token, greeting } => {
+                put(40, &[&index.to_le_bytes(), &token.to_le_bytes(), &greeting.encode()]);
+            }
+            Entry::Lost { index } => put(41, &[&index.to_le_bytes()]),
+            Entry::Wanted { json } => put(42, &[&(json.len() as u32).to_le_bytes(), json]),
+            Entry::Incarnation(Incarnation { generation, id }) => {
+                put(43, &[&generation.to_le_bytes(), &id.to_le_bytes()]);
+            }
+            Entry::Element { channel, sender: Sender::Peer(Instance { role, member, part }), payload } => {
+                let (channel, length) = (channel.to_le_bytes(), (payload.len() as u32).to_le_bytes());
+                put(44, &[&channel, &role.to_le_bytes(), &member.to_le_bytes(), &part.to_le_bytes(), &length, payload]);
+            }
+            Entry::Element { channel, sender: Sender::Client(client), payload } => {
+                let length = (payload.len() as u32).to_le_bytes();
+                put(45, &[&channel.to_le_bytes(), &client.number().to_le_bytes(), &length, payload]);
+            }
         }
     }
 
@@ -93,6 +120,17 @@ impl<'a> Entry<'a> {
             16 => Entry::Limit { message_bytes: rest.u32()? },
             17 => Entry::GivenUp { index: rest.u32()? },
             32 => Entry::Skip,
+            40 => Entry::Met { index: rest.u32()?, token: rest.u64()?, greeting: Greeting::decode(&mut rest)? },
+            41 => Entry::Lost { index: rest.u32()? },
+            42 => Entry::Wanted { json: rest.bytes()? },
+            43 => Entry::Incarnation(Incarnation { generation: rest.u64()?, id: rest.u64()? }),
+            44 => {
+                let (channel, from) = (rest.u16()?, Instance::new(rest.u16()?, rest.u32()?, rest.u32()?));
+                Entry::Element { channel, sender: Sender::Peer(from), payload: rest.bytes()? }
+            }
+            45 => {
+                Entry::Element { channel: rest.u16()?, sender: Sender::Client(rest.client()?), payload: rest.bytes()? }
+            }
             _ => return None,
         };
         *bytes = rest.0;
@@ -121,6 +159,12 @@ mod tests {
             Entry::Limit { message_bytes: 1 << 20 },
             Entry::GivenUp { index: 3 },
             Entry::Skip,
+            Entry::Met { index: 1, token: 2, greeting: Greeting { incarnation: None, starts: 3, nonce: 4 } },
+            Entry::Lost { index: 5 },
+            Entry::Wanted { json: b"{}" },
+            Entry::Incarnation(Incarnation { generation: 6, id: 7 }),
+            Entry::Element { channel: 8, sender: Sender::Peer(Instance::new(1, 2, 3)), payload: b"one" },
+            Entry::Element { channel: 9, sender: Sender::Client(client), payload: b"" },
         ];
         let mut bytes = Vec::new();
         all.iter().for_each(|entry| entry.append(&mut bytes));

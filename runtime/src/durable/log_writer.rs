@@ -6,6 +6,7 @@ use crate::answers::SinkFile;
 use crate::block_file::BlockFile;
 use crate::limits::READ_BYTES_MAX;
 use std::io;
+use std::path::PathBuf;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
 use tokio::sync::Notify;
@@ -29,6 +30,12 @@ pub struct Tail {
     pub file_bytes: u64,
     /// Whether the thread writes the blocks.
     is_handed_over: bool,
+    /// Whether the thread writes only the blocks that are handed over, and not also those that follow them.
+    pub is_lazy: bool,
+    /// The path, the magic number and the first block of a file that the thread begins before it writes the next block.
+    next_file: Option<(PathBuf, [u8; 8], Vec<u8>)>,
+    /// Whether that file is still to be begun.
+    is_rotating: bool,
     /// The process needs the file itself: the next block waits.
     pub is_wanted: bool,
     /// Why nothing is written any more.
@@ -50,7 +57,13 @@ impl Tail {
 
     /// Whether the thread has something to write.
     fn has_next(&self) -> bool {
-        self.is_handed_over && !self.block.is_empty() && !self.is_wanted && self.error.is_none()
+        let has_block = self.is_handed_over && !self.block.is_empty() && !self.is_wanted;
+        (has_block || self.next_file.is_some()) && self.error.is_none()
+    }
+
+    /// Returns whether the file of the last call of [`Shared::rotate`] has been begun.
+    pub fn has_rotated(&self) -> bool {
+        !self.is_rotating
     }
 
     /// Notes how a write has ended.
@@ -84,6 +97,12 @@ impl Shared {
     /// Has everything written while the process goes on.
     pub fn hand_over(&self, tail: &mut Tail) {
         tail.is_handed_over |= !tail.block.is_empty();
+        self.wake(tail);
+    }
+
+    /// Has the thread continue in a new file, which begins with the block `first`.
+    pub fn rotate(&self, tail: &mut Tail, path: PathBuf, magic: [u8; 8], first: Vec<u8>) {
+        (tail.next_file, tail.is_rotating) = (Some((path, magic, first)), true);
         self.wake(tail);
     }
 
@@ -122,6 +141,19 @@ impl Shared {
         loop {
             tail = self.wait_while(tail, |tail| !tail.has_next() && !tail.is_over);
             let Some(mut file) = tail.file.take().filter(|_| !tail.is_over) else { return };
+            if let Some((path, magic, mut first)) = tail.next_file.take() {
+                drop(tail);
+                let begun = BlockFile::begin(&path, magic, &mut first);
+                tail = self.lock();
+                match begun {
+                    Ok(next) => (tail.file, tail.file_bytes, tail.is_rotating) = (Some(next), 0, false),
+                    Err(error) => tail.error = Some(error),
+                }
+                self.changed.notify_all();
+                self.done.notify_one();
+                continue;
+            }
+            tail.is_handed_over &= !tail.is_lazy;
             let spare = std::mem::take(&mut tail.spare);
             let mut block = std::mem::replace(&mut tail.block, spare);
             let sinks = std::mem::take(&mut tail.sinks);
@@ -133,7 +165,7 @@ impl Shared {
             tail = self.lock();
             tail.spare = block;
             tail.end_write(file, written);
-            tail.is_handed_over = !tail.block.is_empty();
+            tail.is_handed_over &= !tail.block.is_empty();
             self.changed.notify_all();
             self.done.notify_one();
         }

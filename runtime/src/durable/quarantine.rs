@@ -11,7 +11,7 @@
 //! A stack overflow or a failed allocation runs no panic hook. Therefore the marker names the suspect while its turn runs, and the
 //! next start holds what it finds there. That is never skipped automatically: the process may simply have been killed.
 
-use super::{Entry, Folder, settle_turns, turn};
+use super::{Entry, Folder, TURNS_AT_ONCE_MAX, lazy, settle_turns, turn};
 use crate::Node;
 use crate::block_file::sync_folder;
 use crate::limits::{QUARANTINE_BYTES_MAX, QUARANTINE_SKIPPED_MAX, SCREENING_MS};
@@ -185,6 +185,16 @@ fn alone(
 
 /// Runs the turns that are due, and waits for the disk if they have to.
 fn run_turns(node: &mut dyn Node, net: &mut Net) {
+    if net.lazy.is_some() {
+        for _ in 0..TURNS_AT_ONCE_MAX {
+            net.take_again();
+            lazy::turn(node, net);
+            if !net.wants_again() {
+                break;
+            }
+        }
+        return;
+    }
     turn(node, net);
     if net.durable.as_ref().is_some_and(|log| log.is_due) {
         settle_turns(node, net);
@@ -194,6 +204,8 @@ fn run_turns(node: &mut dyn Node, net: &mut Net) {
 impl Net {
     fn set_origin(&mut self, from: Option<Target>) {
         let origin = from.map(|from| match from {
+            // No session of a lazy process survives a crash. A message comes back only as a retry, at another position.
+            _ if self.lazy.is_some() => (from, 0),
             Target::Peer(index) => (from, self.peers.all[index].inbox.received()),
             Target::Client(at) => {
                 let session = self.clients.get(at).and_then(|client| client.session.as_ref());

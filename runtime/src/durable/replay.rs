@@ -2,7 +2,7 @@
 
 use super::folder::Folder;
 use super::quarantine::Screening;
-use super::{Entry, Head, SAID_BYTES, snapshot, step};
+use super::{Entry, Head, SAID_BYTES, lazy, snapshot, step};
 use crate::block_file::{self, BlockError};
 use crate::host::choose_random;
 use crate::net::{Net, Target};
@@ -12,6 +12,9 @@ use std::path::Path;
 
 /// "suki", and the version of the file format.
 pub const MAGIC: [u8; 8] = *b"sukitrn1";
+
+/// The reason for refusing a log that was written under another `#[durable]` attribute.
+pub const CHANGED_STORAGE: &str = "it was written with a different kind of durability. Migrate it with `suki-opt upgrade`, or start the program that wrote it";
 
 /// A process whose state is being computed.
 pub struct Replay<'a> {
@@ -67,6 +70,7 @@ impl Replay<'_> {
     pub fn block(&mut self, block: &[u8], is_first: bool) -> Result<(), BlockError> {
         if !is_first {
             self.turns += 1;
+            let replay = if self.net.is_lazy() { lazy::replay } else { replay };
             return replay(self.node, self.net, block)
                 .map_err(|why| BlockError::Refused(format!("turn {}: {why}", self.turns)));
         }
@@ -180,6 +184,10 @@ fn happen(node: &mut dyn Node, net: &mut Net, entry: Entry<'_>) -> Result<(), St
         Entry::Limit { message_bytes } => net.message_limit = Some(message_bytes as usize),
         Entry::GivenUp { index } => net.give_up(peer(net, index)?, "its queue is full"),
         Entry::Skip => net.screening = Screening::SkipNext,
+        Entry::Met { index, token, greeting } => net.begin_open(peer(net, index)?, token, greeting),
+        Entry::Lost { index } => net.end_open(peer(net, index)?, ""),
+        Entry::Wanted { json } => net.want(serde_json::from_slice(json).map_err(|error| error.to_string())?),
+        Entry::Incarnation(_) | Entry::Element { .. } => return Err(CHANGED_STORAGE.into()),
         // It is no event, but stands between them.
         Entry::Turn => {}
     }

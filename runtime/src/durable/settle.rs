@@ -9,11 +9,12 @@ use crate::block_file::{self, BlockError, BlockFile, FILE_HEADER_BYTES};
 use crate::journal::{self, Journal};
 use crate::log::{Level, Logger};
 use crate::net::Net;
+use crate::rejoin::Identity;
 use crate::{Flush, JournalError, Node, Options, Place, Plan, Recovered, ServeError};
 use rustix::process::{getppid, nice};
 use std::fs::File;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
@@ -78,10 +79,18 @@ impl Settling {
     /// # Errors
     /// It cannot be written. Nobody knows then what is on disk.
     pub fn next_file(&mut self, plan: &Plan) -> io::Result<BlockFile> {
-        let mut block = first_block(&self.head.next(plan)).map_err(io::Error::other)?;
-        let file = BlockFile::begin(&self.folder.turns(self.number + 1), MAGIC, &mut block)?;
+        let (path, mut block) = self.next_header(plan)?;
+        BlockFile::begin(&path, MAGIC, &mut block)
+    }
+
+    /// Returns the path and the first block of the next file of turns, which the caller must begin.
+    ///
+    /// # Errors
+    /// Fails if the head cannot be encoded.
+    pub fn next_header(&mut self, plan: &Plan) -> io::Result<(PathBuf, Vec<u8>)> {
+        let block = first_block(&self.head.next(plan)).map_err(io::Error::other)?;
         self.number += 1;
-        Ok(file)
+        Ok((self.folder.turns(self.number), block))
     }
 
     /// Starts the second process, or leaves the snapshot to [`Settling::save`]. After a failure, the log grows until the next attempt.
@@ -202,6 +211,9 @@ pub fn settle(plan: &'static Plan, process: u16, options: &Options, mut node: Bo
     };
     let mut net = Net::new(plan, me, 0, Flush::Turn, Journal::noted());
     net.log = Logger::silent();
+    net.join(node.layout(), true);
+    let identity = Identity::read(data, &plan.name(me)).map_err(|error| refused(folder.path(), error.into()))?;
+    net.resume_as(identity.unwrap_or_default().incarnation);
     net.make_durable(node.hops());
     let mut replay = Replay {
         node: &mut *node,

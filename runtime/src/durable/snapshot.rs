@@ -24,6 +24,7 @@ pub const FORMS: &str = "forms of channels";
 pub const PORTS: &str = "ports of clients";
 pub const EARLIER: &str = "earlier plans";
 pub const DETOUR: &str = "the detour";
+const MEMBERS: &str = "members";
 const LIMIT: &str = "limit of messages";
 pub const GENERATION: &str = "generation of sessions";
 
@@ -45,6 +46,9 @@ pub fn save(folder: &Folder, number: u64, head: &Head, node: &mut dyn Node, net:
     writer.value(DETOUR, &net.saved_detour())?;
     writer.value(LIMIT, &net.message_limit)?;
     writer.value(GENERATION, &net.clients.generation)?;
+    if let Some(members) = net.saved_members() {
+        writer.value(MEMBERS, &members)?;
+    }
     node.keep(&mut Parts::save(&mut writer))?;
     writer.finish()?;
     std::fs::rename(&beside, &path)?;
@@ -112,6 +116,7 @@ pub fn load(path: &Path, node: &mut dyn Node, net: &mut Net) -> Result<(Head, bo
             net.clients.generation = saved.value(GENERATION).unwrap_or_default();
             net.restore(saved.value(NETWORK)?).map_err(BlockError::Refused)?;
             net.restore_detour(saved.value(DETOUR).unwrap_or_default()).map_err(BlockError::Refused)?;
+            net.restore_members(saved.value(MEMBERS).ok());
             net.earlier = saved.value(EARLIER).unwrap_or_default();
             let (callers, clients_form) = (callers(&mut saved), saved.value(CLIENTS_FORM).ok());
             // Where messages are the same, states may change. Other code for the same plan may also name or lay them out differently.

@@ -2,7 +2,7 @@
 
 use super::folder::Folder;
 use super::replay::{MAGIC, Replay, refused};
-use super::{Head, LogWriter, Settling, TurnLog, quarantine};
+use super::{Head, LogWriter, Settling, TurnLog, lazy, quarantine};
 use crate::block_file::{self, BLOCK_HEADER_BYTES, BlockFile};
 use crate::keep::Parts;
 use crate::log::Level;
@@ -97,10 +97,13 @@ pub(crate) fn open(
         settling.start(&net.log);
     }
     let writer = LogWriter::new(file).map_err(|error| refused(&path, error.into()))?;
-    net.go_on(
-        TurnLog { writer: Some(writer), settling, _lock: Some(lock), ..TurnLog::default() },
-        options.message_bytes(),
-    );
+    writer.shared.lock().is_lazy = net.is_lazy();
+    let log = TurnLog { writer: Some(writer), settling, _lock: Some(lock), ..TurnLog::default() };
+    if net.is_lazy() {
+        lazy::go_live(net, log, turns == 0 && extent.snapshot.is_none(), options.message_bytes());
+    } else {
+        net.go_on(log, options.message_bytes());
+    }
     Ok(())
 }
 

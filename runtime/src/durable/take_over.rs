@@ -6,6 +6,7 @@ use super::folder::Folder;
 use super::loading::{Loading, StateMigration, old_titles};
 use super::replay::{MAGIC, refused};
 use super::start::first_block;
+use super::succession::{self, Succession};
 use super::{Head, Names, callers, programs, snapshot};
 use crate::block_file::{self, BlockError, BlockFile};
 use crate::journal::Journal;
@@ -156,7 +157,28 @@ pub fn take_over(
     }
     let mut net = Net::new(plan, me, 0, Flush::Turn, Journal::noted());
     net.log = Logger::silent();
+    net.join(node.layout(), true);
     net.make_durable(node.hops());
+    let identity = match node.layout().cluster_at(plan, me) {
+        None => None,
+        Some(cluster) => match succession::identity(plan, me, cluster, &old, &from.folder).map_err(failed)? {
+            Succession::State(identity) => Some(identity),
+            Succession::Unused(identity) => {
+                identity.iter().try_for_each(|it| it.create(data, &plan.name(me))).map_err(|it| failed(it.into()))?;
+                return Ok(ProcessMigration {
+                    process: plan.name(me),
+                    taken: Vec::new(),
+                    before: Vec::new(),
+                    clients: 0,
+                });
+            }
+        },
+    };
+    if let Some(identity) = identity {
+        net.resume_as(identity.incarnation);
+        // The node creates its initial state here, now that it can read its incarnation.
+        node.start(&Recovered::default())?;
+    }
     let mut head = Head::new(plan, me, &Recovered::default());
     if !from.family.is_empty() {
         // If the change is interrupted before this process has started, only this program can receive what others have for it.
@@ -186,6 +208,7 @@ pub fn take_over(
     let mut write = || -> Result<(), BlockError> {
         // It makes the folder, and keeps others away.
         let _lock = block_file::open_locked(&folder.lock())?;
+        identity.iter().try_for_each(|identity| identity.write(data, &plan.name(me)))?;
         snapshot::save(&folder, FIRST, &head, &mut *node, &net)?;
         let mut first = first_block(&head).map_err(|error| BlockError::Refused(error.to_string()))?;
         BlockFile::begin(&folder.turns(FIRST), MAGIC, &mut first)?;

@@ -33,6 +33,10 @@ impl Settling {
         match *self {}
     }
 
+    pub fn next_header(&mut self, _: &Plan) -> io::Result<(std::path::PathBuf, Vec<u8>)> {
+        match *self {}
+    }
+
     pub fn start(&mut self, _: &Logger) {
         match *self {}
     }

@@ -12,7 +12,7 @@ use std::sync::{Mutex, PoisonError};
 /// The folder.
 #[derive(Debug)]
 pub struct Directory {
-    path: PathBuf,
+    pub(super) path: PathBuf,
     /// The files that this process has written, locked.
     own: Mutex<Vec<File>>,
 }

@@ -7,12 +7,13 @@ use crate::limits::MEMBERSHIP_BYTES_MAX;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::io::Read;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// All addresses, by the process's name.
 #[derive(Debug)]
 pub struct Fixed {
     addresses: BTreeMap<String, Address>,
+    pub(super) path: PathBuf,
 }
 
 #[derive(Deserialize)]
@@ -38,7 +39,7 @@ impl Fixed {
             let address = text.parse().map_err(|error| MembershipError::Address { path: path.into(), error })?;
             addresses.insert(name, address);
         }
-        Ok(Fixed { addresses })
+        Ok(Fixed { addresses, path: path.into() })
     }
 
     /// The names in the list.

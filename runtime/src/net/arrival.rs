@@ -1,6 +1,6 @@
 //! Checks and counts received frames, and passes them to the node.
 
-use super::{Net, Target};
+use super::{Bond, Net, Target};
 use crate::counters::Traffic;
 use crate::durable::quarantine::Screening;
 use crate::wire::envelope::{self, Envelope};
@@ -109,7 +109,11 @@ impl Net {
         let stream_bytes = at - control_bytes;
         self.peers.all[index].pieces = pieces;
         self.acknowledge(index, stream_bytes);
-        self.note_frames(Target::Peer(index), &bytes[..at], stream_bytes);
+        let peer = &self.peers.all[index];
+        let is_special = peer.bond == Bond::Open && (stream_bytes == 0 || peer.open.awaits_frame);
+        if !is_special || self.open_arrivals(index, &bytes[..at]) {
+            self.note_frames(Target::Peer(index), &bytes[..at], stream_bytes);
+        }
         (at, result)
     }
 
@@ -145,7 +149,11 @@ impl Net {
     #[inline]
     pub(super) fn deliver(&mut self, node: &mut dyn Node, sender: Sender, frame: Frame<'_>) -> Result<(), WireError> {
         count_in(&mut self.counters.channels[frame.channel as usize], frame);
-        node.receive(frame.channel, sender, frame.payload)
+        node.receive(frame.channel, sender, frame.payload)?;
+        if let Some(lazy) = &mut self.lazy {
+            lazy.arrived(sender, frame);
+        }
+        Ok(())
     }
 
     fn control(&mut self, index: usize, frame: Frame<'_>) -> Result<(), WireError> {

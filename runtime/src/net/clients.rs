@@ -182,6 +182,7 @@ impl Net {
             // The family has to be heard.
             Target::Peer(index) if self.peers.family_waits() && !self.peers.all[index].family => Admission::Peers,
             _ if self.durable.as_ref().is_some_and(TurnLog::is_behind) => Admission::Peers,
+            _ if self.lazy.as_ref().is_some_and(|lazy| lazy.is_behind()) => Admission::Peers,
             Target::Client(_) if self.stopping => Admission::Never,
             Target::Client(_) if self.peers.are_slow() || self.peers.family_waits() => Admission::Peers,
             Target::Peer(_) | Target::Client(_) => Admission::Open,

@@ -1,7 +1,7 @@
 //! The network of a durable process: it notes what comes in, and sends only what is on disk.
 
 use super::clients::Client;
-use super::{Connection, Net, State, Target};
+use super::{Connection, Lazy, Net, State, Target};
 use crate::counters::Counters;
 use crate::durable::{self, Entry, Tail, TurnLog};
 use crate::limits::{CLIENT_AWAY_ROUNDS_MAX, SESSIONS_EVICTED, SESSIONS_MAX};
@@ -28,8 +28,12 @@ pub(crate) struct Session {
 }
 
 impl Net {
-    /// Makes this the network of a durable process, which computes its state again.
+    /// Makes this the network of a durable or lazy process that replays its log.
     pub(crate) fn make_durable(&mut self, hops: &'static [Hop]) {
+        if let Some(members) = self.members.as_ref().filter(|_| self.is_lazy()) {
+            self.lazy = Some(Box::new(Lazy::new(self.plan, &members.layout)));
+            return self.mute(true);
+        }
         self.find_homes(hops);
         self.durable = Some(TurnLog::default());
         self.message_limit = None;

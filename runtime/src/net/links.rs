@@ -8,7 +8,7 @@ use crate::wire::frame::Pieces;
 use serde::{Deserialize, Serialize};
 
 /// The part of a network that is the same when its turns are computed again.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Links {
     /// By their position in the plan.
     peers: Vec<PeerLink>,
@@ -23,7 +23,7 @@ pub(crate) struct Links {
 }
 
 /// The session with a peer.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct PeerLink {
     met: Option<u64>,
     received: u64,
@@ -104,7 +104,7 @@ impl Links {
 }
 
 /// Frames that are not acknowledged, and their position in the stream.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct Sent(u64, Vec<u8>);
 
 impl Sent {
@@ -120,6 +120,11 @@ impl Sent {
 impl Net {
     /// Returns the links of a process that has handled all its log entries.
     pub(crate) fn links(&self) -> Links {
+        let identities = (self.clients.identity, self.clients.have_others);
+        if self.is_lazy() {
+            let peers = vec![PeerLink::default(); self.plan.places().count()];
+            return Links { peers, identities, ..Links::default() };
+        }
         let peers = self.peers.all.iter().take(self.plan.places().count()).map(PeerLink::of);
         let clients = self.clients.all().filter_map(|client| {
             let session = client.session.as_ref()?;
@@ -136,7 +141,7 @@ impl Net {
             clients: clients.collect(),
             own: self.own.clone(),
             again: self.again,
-            identities: (self.clients.identity, self.clients.have_others),
+            identities,
             logs: Vec::new(),
         }
     }
@@ -148,6 +153,9 @@ impl Net {
     pub(crate) fn restore(&mut self, mut links: Links) -> Result<(), String> {
         if links.peers.len() != self.plan.places().count() {
             return Err("it has a different number of processes".into());
+        }
+        if self.is_lazy() {
+            links = Links { identities: links.identities, ..Links::default() };
         }
         for (index, link) in std::mem::take(&mut links.peers).into_iter().enumerate() {
             self.restore_peer(index, link);
@@ -178,6 +186,9 @@ impl Net {
         links: &Links,
         mut role: impl FnMut(u16) -> Option<u16>,
     ) -> Result<(), String> {
+        if self.is_lazy() {
+            return Ok(());
+        }
         for link in &links.clients {
             let Some(role) = role(link.role) else { continue };
             let resumed = self.client_resumed((role, link.client), link.incarnation, [0, 0], None);

@@ -1,9 +1,11 @@
 //! The other processes of the program and their state.
 
-use super::{Connection, Net, Pace, Pressure, SendQueue};
+use super::open::OpenSession;
+use super::{Bond, Connection, Net, Pace, Pressure, SendQueue};
 use crate::durable::Entry;
 use crate::limits::{DIAL_ROUNDS_MAX, FAMILY_AWAY_ROUNDS_MAX, SILENT_ROUNDS_MAX};
 use crate::log::Level;
+use crate::rejoin::Storage;
 use crate::session::Inbox;
 use crate::wire::frame::{self, Pieces};
 use crate::wire::hello::Refusal;
@@ -50,6 +52,9 @@ pub(crate) struct Peer {
     pub state: State,
     /// The incarnation of the current session.
     pub met: Option<u64>,
+    pub bond: Bond,
+    /// Unused unless its bond is open.
+    pub open: OpenSession,
     /// What it must have alike to be spoken with.
     pub agreement: u64,
     /// Whether this process has a session with it at the present stage.
@@ -84,7 +89,7 @@ pub(crate) enum State {
     Disconnected,
     /// It is connected.
     Connected,
-    /// It has been declared failed, and gets no more messages.
+    /// It has been declared failed, and gets no more messages. With an open bond, that lasts until the next session begins.
     Failed,
 }
 
@@ -174,6 +179,8 @@ impl Peer {
             pieces: Pieces::default(),
             state: State::Disconnected,
             met: None,
+            bond: Bond::Fixed,
+            open: OpenSession::default(),
             agreement: plan.hash,
             wanted: family || sends(me, place) || sends(place, me),
             is_dialled: me < place,
@@ -200,7 +207,7 @@ impl Peer {
 
     /// Whether this process has a session with it at some stage.
     pub fn is_known(&self) -> bool {
-        self.family || self.feeds || self.is_fed
+        self.family || self.feeds || self.is_fed || self.bond == Bond::Open
     }
 
     /// Whether messages to it are dropped: it has failed, or its queue is long and the channel is lossy.
@@ -218,7 +225,11 @@ impl Peer {
 
     /// Whether this process should connect to it.
     pub fn is_missed(&self) -> bool {
-        self.wanted && self.state != State::Connected && (self.is_dialled || self.away_rounds > DIAL_ROUNDS_MAX)
+        let is_left = self.open.pause_rounds > 0 || (self.open.is_vacant && self.met.is_none());
+        self.wanted
+            && !is_left
+            && self.state != State::Connected
+            && (self.is_dialled || self.away_rounds > DIAL_ROUNDS_MAX)
     }
 
     /// The incarnation that a hello to it names. For one that is given up that is none of its own: it has lost messages.
@@ -231,7 +242,7 @@ impl Peer {
 
     /// Whether it may connect again.
     pub fn may_come(&self) -> bool {
-        self.state != State::Failed || (self.restartable && !self.family)
+        self.state != State::Failed || (self.restartable && !self.family) || self.bond == Bond::Open
     }
 
     /// Continues the session with `incarnation`, which has received everything before `position`, or begins it.
@@ -285,6 +296,11 @@ fn agreement(plan: &Plan, forms: &[u64], a: Place, b: Place) -> u64 {
     XxHash3_64::oneshot(&shared.flatten().collect::<Vec<u8>>())
 }
 
+/// Returns whether a channel leads from one of two places to the other.
+pub(super) fn is_linked(plan: &Plan, a: Place, b: Place) -> bool {
+    plan.channels.iter().any(|channel| leads(plan, channel, a, b) || leads(plan, channel, b, a))
+}
+
 /// Whether a channel leads from one place to another.
 fn leads(plan: &Plan, channel: &crate::Channel, from: Place, to: Place) -> bool {
     let at = |place, role| plan.roles_at(place).any(|(index, _)| index == role);
@@ -313,7 +329,9 @@ impl Net {
         let is_new = peer.met != Some(incarnation);
         let has_more = !is_new && position > peer.queue.outbox.acknowledged();
         if let Err(refusal) = peer.resume(incarnation, position) {
-            if has_more && self.durable.is_some() {
+            if has_more && self.members.as_ref().is_some_and(|members| members.storage == Some(Storage::Durable)) {
+                self.fence_old_copy(index);
+            } else if has_more && self.durable.is_some() {
                 let why = format!(
                     "{} has received more than this process has sent: --data is an older copy. Restore the latest one",
                     peer.name
@@ -322,13 +340,16 @@ impl Net {
             }
             return Err(refusal);
         }
-        self.counters.reconnects += u64::from(!is_new);
+        self.counters.reconnects += u64::from(!is_new && !peer.open.awaits_frame);
         peer.queue.close();
         peer.queue.connection = Some(connection);
         (peer.silent_rounds, peer.away_rounds, peer.misses_others) = (0, 0, false);
         self.log.line(Level::Info, "peer_connected", &[("peer", &peer.name)]);
         self.peers.set(index, State::Connected);
         self.begin_pace(index);
+        if self.peers.all[index].bond == Bond::Open {
+            self.ping_open(index);
+        }
         self.note(Entry::Connected { index: index as u32, incarnation, position }, false);
         Ok(())
     }
@@ -361,7 +382,7 @@ impl Net {
     /// A peer cannot go on, or not with this process. A durable one may do so later, when somebody has helped it.
     #[cold]
     pub(crate) fn crash(&mut self, index: usize, why: &str) {
-        if self.durable.is_none() {
+        if self.durable.is_none() || self.peers.all[index].bond == Bond::Open {
             return self.give_up(index, why);
         }
         let peer = &mut self.peers.all[index];
@@ -377,6 +398,9 @@ impl Net {
     #[cold]
     pub(crate) fn give_up(&mut self, index: usize, why: &str) {
         let peer = &mut self.peers.all[index];
+        if peer.bond == Bond::Open {
+            return self.end_open(index, why);
+        }
         if peer.state == State::Failed {
             return;
         }
@@ -399,6 +423,10 @@ impl Net {
         for index in 0..self.peers.all.len() {
             self.check_durable_backlog(index);
             let peer = &mut self.peers.all[index];
+            if peer.bond == Bond::Open {
+                self.check_open(index);
+                continue;
+            }
             if !peer.wanted || peer.state == State::Failed {
                 continue;
             }

@@ -5,7 +5,7 @@
 //! slowly, and tells the processes that send to it, which do the same. What it tells is the distance to the slow process.
 //! Distances have an upper bound, so that a report ends that goes around a circle.
 
-use super::{Net, Peer, Peers, State, Target};
+use super::{Bond, Net, Peer, Peers, State, Target};
 use crate::answers;
 use crate::durable::Entry;
 use crate::limits::{
@@ -119,6 +119,8 @@ impl Peer {
     /// Whether it may still read what waits for it, so that it is worth waiting for.
     fn is_awaited(&self) -> bool {
         match self.state {
+            // The other members must not wait for one that is stalled or away.
+            _ if self.bond == Bond::Open => self.state == State::Connected && self.pace.stalled_rounds == 0,
             // Not all processes of a program start at the same time.
             State::Disconnected if self.met.is_none() => self.away_rounds < START_ROUNDS_MAX,
             // Where processes are durable, one of the family comes back.

@@ -61,6 +61,9 @@ impl Net {
             Err(error) => return self.unsendable(channel, &error),
         };
         self.count_out(channel, bytes);
+        if self.holds(Some(Target::Client(at)), channel, bytes) {
+            return;
+        }
         self.replied(at, bytes);
         if !has_session && !self.earlier.0.is_empty() {
             // When the turn is computed again, a client without a session is not known.

@@ -1,10 +1,11 @@
 //! Accepts connections and their handshakes.
 
-use super::{Core, reader, turn};
+use super::{Core, reader, rejoin, turn};
 use crate::control::CLOSED_FILE;
 use crate::durable::Folder;
 use crate::limits::{HANDSHAKES_MAX, HELLO_MS_MAX, READ_BYTES_MIN};
 use crate::net::{Connection, Net, Target};
+use crate::rejoin::Greeting;
 use crate::tls::{self, Door, Guest};
 use crate::transport::{Listener, Reading, Writing};
 use crate::wire::hello::{From, HELLO_BYTES, Hello, Refusal, Terms, Welcome, encode_answer};
@@ -45,10 +46,14 @@ pub(super) fn admit(core: &Rc<Core>, halves: (Reading, Writing)) {
         core.handshakes.remove(number);
         let Ok(handle) = receiver.await else { return };
         match hello {
-            Ok(hello) => {
+            Ok((hello, greeting)) => {
                 let connection = Rc::new(Connection::new(writing, handle));
-                match greet(&core, &hello, &guest, &connection) {
+                match greet(&core, &hello, greeting, &guest, &connection) {
                     Ok(target) => reader::read(core, target, connection, reading).await,
+                    // These ask a peer to try again, which is part of the protocol.
+                    Err(refusal @ (Refusal::Stopping | Refusal::Resume)) if greeting.is_some() => {
+                        answer(&connection.writing, refusal);
+                    }
                     Err(refusal) if is_question(&core, &hello, refusal) => answer(&connection.writing, refusal),
                     Err(refusal) => refuse(&core, &connection.writing, refusal, &format!("{from}, {guest}")),
                 }
@@ -96,13 +101,14 @@ async fn meet(core: &Core, from: &str, halves: (Reading, Writing)) -> Option<(Re
 }
 
 /// Reads a handshake. None: it did not arrive in time.
-async fn hello(reading: &mut Reading) -> Result<Hello, Option<Refusal>> {
-    let mut bytes = [0; HELLO_BYTES];
-    let read = tokio::time::timeout(Duration::from_millis(HELLO_MS_MAX), reading.read_exact(&mut bytes)).await;
-    match read {
-        Ok(Ok(_)) => Hello::decode(&bytes).map_err(Some),
-        Ok(Err(_)) | Err(_) => Err(None),
-    }
+async fn hello(reading: &mut Reading) -> Result<(Hello, Option<Greeting>), Option<Refusal>> {
+    let read = async {
+        let mut bytes = [0; HELLO_BYTES];
+        reading.read_exact(&mut bytes).await.map_err(|_| None)?;
+        let (hello, is_greeted) = Hello::decode_any(bytes).map_err(Some)?;
+        Ok((hello, rejoin::read_greeting(reading, is_greeted).await.map_err(|_| None)?))
+    };
+    tokio::time::timeout(Duration::from_millis(HELLO_MS_MAX), read).await.unwrap_or(Err(None))
 }
 
 /// Who says a hello.
@@ -150,15 +156,24 @@ fn caller(net: &Net, hello: &Hello, guest: &Guest) -> Result<Caller, Refusal> {
 
 /// Checks the handshake, answers, and sets the connection of the peer or client. This is one synchronous step, so
 /// nothing can happen in between.
-fn greet(core: &Core, hello: &Hello, guest: &Guest, connection: &Rc<Connection>) -> Result<Target, Refusal> {
+fn greet(
+    core: &Core,
+    hello: &Hello,
+    greeting: Option<Greeting>,
+    guest: &Guest,
+    connection: &Rc<Connection>,
+) -> Result<Target, Refusal> {
     let caller = caller(&core.net.borrow(), hello, guest)?;
     turn::settle(core);
+    if let (From::Peer { incarnation, met, .. }, Caller::Peer(index)) = (hello.from, caller) {
+        rejoin::meet(core, index, greeting, incarnation, met)?;
+    }
     let mut net = core.net.borrow_mut();
     if net.stopping || net.ended.is_some() {
         return Err(Refusal::Stopping);
     }
     let is_client = matches!(hello.from, From::Client { .. } | From::Session { .. });
-    if is_client && is_closed(core) {
+    if is_client && (is_closed(core) || (net.awaits_incarnation() && matches!(caller, Caller::Client(_)))) {
         // Clients retry after this refusal, including those of earlier releases.
         return Err(Refusal::Stopping);
     }
@@ -174,11 +189,11 @@ fn greet(core: &Core, hello: &Hello, guest: &Guest, connection: &Rc<Connection>)
             // It has met another process at this place. If that was an earlier one, which must not come back, this process
             // will be refused itself when it connects: anybody can say such a hello.
             let is_new = core.plan.is_restartable(core.me) && net.peers.all[index].met != Some(incarnation);
-            if met != 0 && met != net.incarnation && !is_new {
+            if met != 0 && met != net.token(index) && !is_new {
                 return Err(Refusal::Resume);
             }
             // An earlier incarnation of this process has sent those bytes.
-            let received = if met == net.incarnation { received } else { 0 };
+            let received = if met == net.token(index) { received } else { 0 };
             net.peer_connected(index, incarnation, received, connection.clone())?;
             (Target::Peer(index), net.peers.all[index].inbox.received())
         }
@@ -197,14 +212,17 @@ fn greet(core: &Core, hello: &Hello, guest: &Guest, connection: &Rc<Connection>)
         _ => return Err(Refusal::Stranger),
     };
     let incarnation = match target {
-        Target::Peer(_) => net.incarnation,
+        Target::Peer(index) => net.token(index),
         Target::Client(at) => {
             let session = net.clients.get(at).and_then(|client| client.session.as_ref());
             let generation = session.map_or(0, |session| session.generation);
             Terms { message_bytes: net.message_bytes(), generation }.encode()
         }
     };
-    let answer = encode_answer(Ok(Welcome { incarnation, received }));
+    let mut answer = encode_answer(Ok(Welcome { incarnation, received })).to_vec();
+    if let Target::Peer(index) = target {
+        answer.extend(rejoin::greeting(&net, index).iter().flat_map(Greeting::encode));
+    }
     // A new connection accepts these few bytes at once; otherwise it is broken.
     if connection.writing.try_write(&answer).ok() != Some(answer.len()) {
         connection.reader.abort();

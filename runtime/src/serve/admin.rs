@@ -1,9 +1,9 @@
-//! `/metrics`, `/counters`, `/health`, `/live`, `/ready` and `/stage` over HTTP: one request for each connection, as Prometheus and probes
+//! `/metrics`, `/counters`, `/health`, `/live`, `/ready`, `/members` and `/stage` over HTTP: one request for each connection, as Prometheus and probes
 //! make them. Nothing can be changed. In a process with certificates, others than those on the same machine have to show one;
 //! both HTTP and HTTPS are spoken, since probes have none.
 
 use super::pending::Pending;
-use super::{Core, change};
+use super::{Core, change, turn};
 use crate::limits::{ADMIN_CONNECTIONS_MAX, HELLO_MS_MAX, REQUEST_BYTES_MAX};
 use crate::metrics;
 use crate::net::Net;
@@ -59,6 +59,11 @@ async fn one(core: &Core, halves: (Reading, Writing)) {
     let is_trusted = is_here || guest.may_read(core.plan.program, &bytes);
     let (status, kind, body) = match is_trusted && bytes.starts_with(b"GET /stage ") {
         true => ("200 OK", JSON, change::status(core)),
+        false if is_trusted && bytes.starts_with(b"GET /members ") => {
+            // A durable process reports only what is on disk.
+            turn::settle(core);
+            ("200 OK", JSON, serde_json::to_string(&core.net.borrow().members_status()).unwrap_or_default())
+        }
         false => respond(&core.net.borrow(), &bytes, is_trusted),
     };
     let length = body.len();

@@ -12,6 +12,10 @@ use tokio::task::spawn_local;
 /// Goes on to the stage that the file names, if there is one.
 pub fn follow_file(core: &Core) {
     let Some(data) = core.options.data.as_deref().filter(|_| core.options.durable) else { return };
+    // Rerouting needs sessions that never end.
+    if core.net.borrow().members.is_some() {
+        return;
+    }
     let named = std::fs::read_to_string(data.join(stage::FILE)).ok().and_then(|name| Stage::named(name.trim()));
     if named.is_some_and(|stage| core.net.borrow_mut().ask_for_stage(stage)) {
         core.turn.notify_one();

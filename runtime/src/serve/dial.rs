@@ -1,10 +1,11 @@
 //! Outgoing connections: of two peers, the one that comes first in the plan connects. The other one does it too if it
 //! has waited in vain, since it may have been refused and does not know.
 
-use super::{Core, reader, turn};
+use super::{Core, reader, rejoin, turn};
 use crate::ExitReason;
 use crate::limits::{HELLO_MS_MAX, MAINTENANCE_MS, REDIAL_MS};
-use crate::net::{Connection, Peer, Target};
+use crate::net::{Bond, Connection, Peer, Target};
+use crate::rejoin::Greeting;
 use crate::tls::{connect, is_refusal};
 use crate::transport::Reading;
 use crate::wire::hello::{From, Hello, Refusal, WELCOME_BYTES, Welcome, decode_answer};
@@ -56,6 +57,9 @@ async fn dial(core: Rc<Core>, index: usize) {
 
 /// Runs one connection from handshake to end; returns whether there was one.
 async fn run_connection(core: Rc<Core>, index: usize, handle: AbortHandle) -> bool {
+    if !rejoin::may_meet(&core.net.borrow(), index) {
+        return false;
+    }
     let place = core.net.borrow().peers.all[index].place;
     let address = match core.options.membership.address(core.plan, place) {
         Ok(Some(address)) => address,
@@ -70,7 +74,7 @@ async fn run_connection(core: Rc<Core>, index: usize, handle: AbortHandle) -> bo
         Err(error) => return not_met(&core, index, &error),
     };
     turn::settle(&core);
-    let (hello, before) = {
+    let (hello, greeting, before) = {
         let net = core.net.borrow();
         if net.ended.is_some() || !net.peers.all[index].wanted {
             return false;
@@ -78,16 +82,16 @@ async fn run_connection(core: Rc<Core>, index: usize, handle: AbortHandle) -> bo
         let peer = &net.peers.all[index];
         let from = From::Peer {
             place: core.me,
-            incarnation: net.incarnation,
+            incarnation: net.token(index),
             met: peer.remembered(),
             received: peer.inbox.received(),
         };
-        (Hello { plan: peer.agreement, to: place, from }, progress(peer))
+        (Hello { plan: peer.agreement, to: place, from }, rejoin::greeting(&net, index), progress(peer))
     };
-    if writing.write_all(&hello.encode()).await.is_err() {
+    if writing.write_all(&hello.encode_with(greeting)).await.is_err() {
         return false;
     }
-    let answer = match answer(&mut reading).await {
+    let answer = match answer(&mut reading, greeting.is_some()).await {
         Ok(answer) => answer,
         Err(error) => return not_met(&core, index, &error),
     };
@@ -97,8 +101,8 @@ async fn run_connection(core: Rc<Core>, index: usize, handle: AbortHandle) -> bo
         return false;
     }
     match answer {
-        Ok(welcome) => {
-            if !welcomed(&core, index, welcome, &connection) {
+        Ok((welcome, greeting)) => {
+            if !welcomed(&core, index, welcome, greeting, &connection) {
                 return false;
             }
             reader::read(core, Target::Peer(index), connection, reading).await;
@@ -111,13 +115,24 @@ async fn run_connection(core: Rc<Core>, index: usize, handle: AbortHandle) -> bo
     }
 }
 
-/// What has arrived from a peer: bytes of its stream, and acknowledgements.
-fn progress(peer: &Peer) -> [u64; 2] {
-    [peer.inbox.received(), peer.queue.outbox.acknowledged()]
+/// Returns the positions in the session with a peer, and the number of open sessions with it that have ended.
+fn progress(peer: &Peer) -> [u64; 3] {
+    [peer.inbox.received(), peer.queue.outbox.acknowledged(), peer.open.ended]
 }
 
 /// Handles an accepted handshake; returns whether the connection is used.
-fn welcomed(core: &Core, index: usize, welcome: Welcome, connection: &Rc<Connection>) -> bool {
+fn welcomed(
+    core: &Core,
+    index: usize,
+    welcome: Welcome,
+    greeting: Option<Greeting>,
+    connection: &Rc<Connection>,
+) -> bool {
+    // The peer has accepted the token in the hello, so the session is stale if that changes.
+    let token = core.net.borrow().token(index);
+    if rejoin::meet(core, index, greeting, welcome.incarnation, token).is_err() {
+        return false;
+    }
     let mut net = core.net.borrow_mut();
     let met = net.peer_connected(index, welcome.incarnation, welcome.received, connection.clone());
     match met {
@@ -127,10 +142,16 @@ fn welcomed(core: &Core, index: usize, welcome: Welcome, connection: &Rc<Connect
     met.is_ok()
 }
 
-async fn answer(reading: &mut Reading) -> io::Result<Result<Welcome, Refusal>> {
-    let mut bytes = [0; WELCOME_BYTES];
-    tokio::time::timeout(Duration::from_millis(HELLO_MS_MAX), reading.read_exact(&mut bytes)).await??;
-    Ok(decode_answer(&bytes))
+async fn answer(reading: &mut Reading, is_greeted: bool) -> io::Result<Result<(Welcome, Option<Greeting>), Refusal>> {
+    let read = async {
+        let mut bytes = [0; WELCOME_BYTES];
+        reading.read_exact(&mut bytes).await?;
+        match decode_answer(&bytes) {
+            Ok(welcome) => Ok(Ok((welcome, rejoin::read_greeting(reading, is_greeted).await?))),
+            Err(refusal) => Ok(Err(refusal)),
+        }
+    };
+    tokio::time::timeout(Duration::from_millis(HELLO_MS_MAX), read).await?
 }
 
 /// There is no connection: false. Whoever does not accept a certificate does so until somebody mends it.
@@ -145,6 +166,12 @@ fn not_met(core: &Core, index: usize, error: &io::Error) -> bool {
 
 fn refused(core: &Core, index: usize, refusal: Refusal) {
     let mut net = core.net.borrow_mut();
+    let bond = net.peers.all[index].bond;
+    match bond {
+        Bond::Open if rejoin::refused(core, &mut net, index, refusal) => return,
+        Bond::Inner if refusal == Refusal::Stopping => return,
+        _ => {}
+    }
     net.counters.refuse(refusal);
     let name = net.peers.all[index].name.clone();
     let fields: [(&str, &dyn Display); 2] = [("peer", &name), ("why", &refusal)];

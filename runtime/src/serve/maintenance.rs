@@ -1,7 +1,7 @@
 //! Periodic maintenance, independent of arriving messages.
 
-use super::{Core, change};
-use crate::durable::TurnLog;
+use super::{Core, change, rejoin};
+use crate::durable::{TurnLog, lazy};
 use crate::limits::{FRAME_ROUNDS_MAX, MAINTENANCE_MS};
 use crate::log::Level;
 use crate::tls::Tls;
@@ -31,12 +31,17 @@ pub async fn maintain(core: Rc<Core>) {
         if let Some(why) = core.tls.as_ref().and_then(Tls::warning) {
             net.log.once("certificate", &[("why", &why)]);
         }
+        rejoin::follow_wanted(&core, &mut net);
         net.check_peers();
         net.check_clients(FRAME_ROUNDS_MAX);
         net.check_settling();
+        lazy::maintain(&mut **core.node.borrow_mut(), &mut net);
         crate::poison::expire_checkpoints();
         net.trim();
-        if net.durable.as_ref().is_some_and(TurnLog::is_due) {
+        if net.durable.as_ref().is_some_and(TurnLog::is_due)
+            || net.has_changes()
+            || (net.is_lazy() && net.wants_again())
+        {
             core.turn.notify_one();
         }
         net.log.end_round();

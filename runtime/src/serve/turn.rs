@@ -36,12 +36,16 @@ pub async fn turns(core: Rc<Core>) {
     }
 }
 
-/// Sends what turns of a durable process have said, whenever they are on disk.
+/// Sends what turns of a durable or lazy process have said, whenever they are on disk.
 pub async fn logged_turns(core: Rc<Core>, log: Arc<durable::Shared>) {
     loop {
         log.done.notified().await;
-        core.net.borrow_mut().turns_written(false);
-        core.turn.notify_one();
+        let mut net = core.net.borrow_mut();
+        net.turns_written(false);
+        durable::lazy::written(&mut net);
+        if net.durable.is_some() || net.wants_again() {
+            core.turn.notify_one();
+        }
     }
 }
 
@@ -78,6 +82,19 @@ fn turn(core: &Core) -> bool {
     let mut net = core.net.borrow_mut();
     if net.durable.is_some() {
         return durable::turn(&mut **node, &mut net);
+    }
+    if net.members.is_some() {
+        if net.awaits_incarnation() {
+            return false;
+        }
+        net.take_again();
+        if net.lazy.is_some() {
+            let start = Instant::now();
+            durable::lazy::turn(&mut **node, &mut net);
+            core.turn_bytes.set(next_turn_bytes(core.turn_bytes.get(), start.elapsed()));
+            return net.take_again();
+        }
+        net.announce(&mut **node);
     }
     net.deliver_own(&mut **node);
     let start = Instant::now();

@@ -7,6 +7,7 @@ use super::fields::Fields;
 use super::frame::{self, CONTROL};
 use crate::ClientId;
 use crate::notice::{Kind, Notice};
+use crate::rejoin::{Contact, Incarnation};
 
 /// The channel of all envelopes.
 pub const CHANNEL: u16 = CONTROL - 1;
@@ -28,6 +29,8 @@ pub enum Envelope<'a> {
     Passed { by: u32 },
     /// A notice for a client, from a process of the same fault domain that has no clients.
     Notice(Notice),
+    /// From a helper to its root process: the state of its sessions with another member. Both are named by their positions in the plan.
+    Contact { from: u32, root: u32, contact: Contact },
 }
 
 impl<'a> Envelope<'a> {
@@ -50,6 +53,15 @@ impl<'a> Envelope<'a> {
             Envelope::Notice(Notice { kind, client, seq }) => {
                 put(&[&[6], &kind.channel().to_le_bytes(), &client.number().to_le_bytes(), &seq.to_le_bytes()])
             }
+            Envelope::Contact { from, root, contact } => {
+                let (state, Incarnation { generation, id }) = match contact {
+                    Contact::Pending => (0, Incarnation::FOUNDER),
+                    Contact::Up(incarnation) => (1, incarnation),
+                    Contact::Down => (2, Incarnation::FOUNDER),
+                };
+                let (from, root) = (from.to_le_bytes(), root.to_le_bytes());
+                put(&[&[16], &from, &root, &generation.to_le_bytes(), &id.to_le_bytes(), &[state]])
+            }
         }
     }
 
@@ -70,6 +82,12 @@ impl<'a> Envelope<'a> {
                 [6] => {
                     let kind = Kind::of(u16::from_le_bytes(rest.take()?))?;
                     Envelope::Notice(Notice { kind, client: rest.client()?, seq: rest.u64()? })
+                }
+                [16] => {
+                    let (from, root) = (rest.u32()?, rest.u32()?);
+                    let up = Contact::Up(Incarnation { generation: rest.u64()?, id: rest.u64()? });
+                    let contact = *[Contact::Pending, up, Contact::Down].get(usize::from(rest.take::<1>()?[0]))?;
+                    Envelope::Contact { from, root, contact }
                 }
                 _ => return None,
             })
@@ -94,6 +112,8 @@ mod tests {
             Envelope::Barrier { from: 5, to: 6 },
             Envelope::Passed { by: 8 },
             Envelope::Notice(Notice { kind: Kind::Retained, client, seq: 10 }),
+            Envelope::Contact { from: 1, root: 2, contact: Contact::Up(Incarnation { generation: 3, id: 4 }) },
+            Envelope::Contact { from: 1, root: 2, contact: Contact::Down },
         ] {
             let (mut bytes, mut count) = (Vec::new(), 0);
             assert_eq!(envelope.append(&mut bytes), bytes.len());

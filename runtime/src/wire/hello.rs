@@ -3,6 +3,7 @@
 //! The connecting side sends a [`Hello`], the other answers with a [`Welcome`]. Both have a fixed length, so that other
 //! protocols are detected after a few bytes. Integers are little-endian.
 
+use crate::rejoin::Greeting;
 use crate::{ClientId, Place};
 
 /// "suki" on the wire.
@@ -13,6 +14,13 @@ pub const VERSION: u16 = 1;
 pub const HELLO_BYTES: usize = 60;
 /// Length of a [`Welcome`].
 pub const WELCOME_BYTES: usize = 24;
+
+/// The position of the kind in a hello.
+const KIND_AT: usize = 6;
+/// The kind of a peer's hello that a greeting follows. Earlier releases refuse it.
+const GREETED: u8 = 4;
+/// The kind of any other peer's hello.
+const PEER: u8 = 2;
 
 /// The message of the connecting side.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,7 +74,7 @@ impl From {
     fn kind(&self) -> u8 {
         match self {
             From::Client { .. } => 1,
-            From::Peer { .. } => 2,
+            From::Peer { .. } => PEER,
             From::Session { .. } => 3,
         }
     }
@@ -214,6 +222,25 @@ impl Hello {
         out.bytes
     }
 
+    /// Encodes the hello of a peer, and the greeting that follows it if one of the two belongs to a `#[rejoin]` member.
+    pub(crate) fn encode_with(&self, greeting: Option<Greeting>) -> Vec<u8> {
+        let mut bytes = self.encode().to_vec();
+        if let Some(greeting) = greeting {
+            bytes[KIND_AT] = GREETED;
+            bytes.extend(greeting.encode());
+        }
+        bytes
+    }
+
+    /// Decodes a hello of any kind, and returns whether a greeting follows it.
+    pub(crate) fn decode_any(mut bytes: [u8; HELLO_BYTES]) -> Result<(Hello, bool), Refusal> {
+        let is_greeted = bytes[KIND_AT] == GREETED;
+        if is_greeted {
+            bytes[KIND_AT] = PEER;
+        }
+        Ok((Hello::decode(&bytes)?, is_greeted))
+    }
+
     /// Decodes a handshake.
     ///
     /// # Errors
@@ -226,7 +253,7 @@ impl Hello {
         let to = input.place();
         let from = match (kind, zero) {
             (0, 0) => return Err(Refusal::Version),
-            (2, 0) => From::Peer {
+            (PEER, 0) => From::Peer {
                 place: input.place(),
                 incarnation: u64::from_le_bytes(input.take()),
                 met: u64::from_le_bytes(input.take()),

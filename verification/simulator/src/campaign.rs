@@ -106,7 +106,7 @@ where
     S: Spec<Request = P::Request, Reply = P::Reply>,
 {
     host::choose_mutant(flags.mutant);
-    let topology = Topology::new(simulated.plan);
+    let topology = Topology::new(simulated.plan, simulated.layout());
     let Flags { kinds, survives, bounded, durable, .. } = flags;
     let setting = Setting { simulated, topology: &topology, program, kinds, survives, bounded, durable };
     keep_messages();
@@ -119,7 +119,8 @@ where
     });
     let Progress { failed, mut report, .. } = shared.into_inner().unwrap_or_else(|poisoned| poisoned.into_inner());
     let fault_counts = fault_counts.into_inner().unwrap_or_else(|poisoned| poisoned.into_inner());
-    report.faults = FaultKind::ALL.into_iter().map(|kind| (kind.as_str(), fault_counts.of(kind))).collect();
+    let kinds = FaultKind::ALL.into_iter().filter(|kind| topology.has_rejoin() || !kind.needs_rejoin());
+    report.faults = kinds.map(|kind| (kind.as_str(), fault_counts.of(kind))).collect();
     if let Some(failed) = failed {
         report.violations.push(minimized(&setting, spec, failed));
     }

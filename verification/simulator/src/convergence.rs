@@ -32,6 +32,11 @@ impl LatestValues {
         }
     }
 
+    /// Forgets the values of a process that has lost its state.
+    pub fn forget(&mut self, from: u32) {
+        self.last.values_mut().for_each(|last| drop(last.remove(&from)));
+    }
+
     /// How often a value differed from the one before it; none if no channel has values that are joined.
     pub fn changes(&self) -> Option<u64> {
         (!self.last.is_empty()).then_some(self.changes)

@@ -24,6 +24,20 @@ pub enum Event {
     Fault(u32),
     /// Crashed processes restart.
     Restart(u32),
+    /// Two fault domains begin a session.
+    Connect(u32, u32),
+    /// A fault domain notices that it has no session with another one.
+    Expire { observer: u32, other: u32 },
+    /// The sessions that are blocked now end.
+    Timeout,
+    /// A fault domain sees its next change of members, unless it has crashed meanwhile.
+    Change { domain: u32, epoch: u32 },
+    /// The first turns of a lazy log have reached the disk; all for a periodic sync.
+    LazySync { place: u32, epoch: u32, turns: Option<u32> },
+    /// A member that has been replaced stops.
+    Fence(u32),
+    /// The operator checks whether a change of members is complete.
+    Poll,
     /// A period of waiting ends.
     Wake,
 }

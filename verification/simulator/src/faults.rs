@@ -31,11 +31,19 @@ pub enum FaultKind {
     Churn,
     /// The workload often draws the ends of its ranges, so that values are empty or as large as it allows.
     Extreme,
+    /// A `#[rejoin]` member loses its disk, and is replaced by an empty one.
+    Wipe,
+    /// A `#[rejoin]` member is replaced while it keeps running.
+    Zombie,
+    /// The number of wanted slots of a `#[rejoin]` cluster changes.
+    Resize,
+    /// All processes with a disk and all `#[rejoin]` members crash at once; unsynced log tails are cut.
+    Blackout,
 }
 
 impl FaultKind {
     /// All kinds, in the order in which they are printed.
-    pub const ALL: [FaultKind; 12] = [
+    pub const ALL: [FaultKind; 16] = [
         FaultKind::Crash,
         FaultKind::Restart,
         FaultKind::Pause,
@@ -48,7 +56,16 @@ impl FaultKind {
         FaultKind::Burst,
         FaultKind::Churn,
         FaultKind::Extreme,
+        FaultKind::Wipe,
+        FaultKind::Zombie,
+        FaultKind::Resize,
+        FaultKind::Blackout,
     ];
+
+    /// Returns whether it occurs only in programs with a `#[rejoin]` cluster.
+    pub fn needs_rejoin(self) -> bool {
+        matches!(self, FaultKind::Wipe | FaultKind::Zombie | FaultKind::Resize | FaultKind::Blackout)
+    }
 
     /// Its name.
     pub fn as_str(self) -> &'static str {
@@ -65,6 +82,10 @@ impl FaultKind {
             FaultKind::Burst => "burst",
             FaultKind::Churn => "churn",
             FaultKind::Extreme => "extreme",
+            FaultKind::Wipe => "wipe",
+            FaultKind::Zombie => "zombie",
+            FaultKind::Resize => "resize",
+            FaultKind::Blackout => "blackout",
         }
     }
 }

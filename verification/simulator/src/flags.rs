@@ -10,7 +10,7 @@ pub const USAGE: &str = "\
 --first-seed S      the first seed (0)
 --jobs N            number of seeds to simulate in parallel (1)
 --faults KINDS      none, or any of crash, restart, pause, partition, drift, delay, loss, reset, link, burst, churn,
-                    extreme (all)
+                    extreme, wipe, zombie, resize, blackout (all)
 --survives NAME=N   N members of a location may crash or be cut off without any request being lost; may be repeated
 --bounded NAME      the state of a location must not grow with the number of departed clients; may be repeated
 --durable yes|no    processes recover their whole state after a crash (no)

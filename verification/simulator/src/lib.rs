@@ -2,7 +2,7 @@
 //! choices, and all choices come from a seed.
 //!
 //! **Scope**: `choices` the stream of choices, drawn or replayed; `scenario` the parameters that a seed draws
-//! first; `simulation` processes, messages and clients, event by event; `facts` checks of what the program claims of
+//! first; `simulation` processes, messages, clients and changes of members, event by event; `facts` checks of what the program claims of
 //! its streams; `faults` kinds of faults; `links` partial partitions; `oracle` kinds of violations; `convergence` values
 //! that must become equal; `shrink` smaller failing runs; `campaign` many seeds; `limits`.
 //! **Out of scope**: sockets, threads of processes, clocks, files; programs and plans (generated code passes a

@@ -46,3 +46,11 @@ pub const WHY_CHARS_MAX: usize = 4_000;
 pub const TRACE_LINES_MAX: usize = 10_000;
 /// Seeds that a thread takes at a time.
 pub const SEEDS_PER_TURN: u64 = 8;
+/// Time without a session after which an observer of a `#[rejoin]` cluster sees `Lost`, at most.
+pub const SESSION_TIMEOUT_US: u64 = 3_000_000;
+/// Time after which a lazy process syncs a log that no element waits for.
+pub const LAZY_SYNC_US: u64 = 250_000;
+/// Time until a process reads a new version of the wanted slots, at most.
+pub const WANTED_DELAY_US_MAX: u32 = 250_000;
+/// Interval at which the simulated operator checks whether a change of members is complete.
+pub const OPERATOR_POLL_US: u64 = 20_000;

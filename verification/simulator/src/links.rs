@@ -46,6 +46,13 @@ impl Cut {
         cut
     }
 
+    /// Cuts the same links of another fault domain instead.
+    pub fn move_to(&mut self, domain: u32) {
+        self.domain = domain;
+        self.outbound.retain(|other| *other != domain);
+        self.inbound.retain(|other| *other != domain);
+    }
+
     /// Checks whether no link is cut.
     pub fn is_empty(&self) -> bool {
         self.outbound.is_empty() && self.inbound.is_empty()

@@ -18,6 +18,8 @@ pub enum Oracle {
     Stalled,
     /// The state of a location that is declared bounded grows with the number of departed clients.
     Retained,
+    /// A replacement or a resize of a `#[rejoin]` cluster does not complete on a calm network.
+    Settled,
     /// No order of the operations explains the replies.
     Linearizable,
     /// An invariant of the workload does not hold.
@@ -45,6 +47,7 @@ impl Oracle {
             Oracle::Lost => "lost",
             Oracle::Stalled => "stalled",
             Oracle::Retained => "retained",
+            Oracle::Settled => "settled",
             Oracle::Linearizable => "linearizable",
             Oracle::Invariant => "invariant",
             Oracle::Atomic => "atomic",

@@ -5,6 +5,8 @@ use crate::trace::shortened;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::fmt::{Debug, Write};
+use std::panic::AssertUnwindSafe;
+use suki_runtime::rejoin::Layout;
 use suki_runtime::wire::{Codec, Wire, decode};
 use suki_runtime::{Node, Place, Plan};
 
@@ -48,6 +50,12 @@ pub fn encoded<T: Serialize>(value: &T) -> Vec<u8> {
 }
 
 impl SimulatedProgram {
+    /// Asks a node for the `#[rejoin]` clusters of the plan. If creating it panics, the first seed reports that.
+    pub(crate) fn layout(&self) -> Layout {
+        let ask = || self.plan.places().next().map(|place| (self.node)(place).layout());
+        std::panic::catch_unwind(AssertUnwindSafe(ask)).ok().flatten().unwrap_or(Layout::NONE)
+    }
+
     /// An element for one line of a trace.
     pub(crate) fn shown(&self, channel: u16, payload: &[u8]) -> String {
         shortened((self.show)(channel, payload), SHOWN_CHARS_MAX)

@@ -179,7 +179,7 @@ impl Scenario {
         let span_us = active_us + choices.pick(&[0_u64, 4, 10]) * topology.period_us_max;
         let lags = kinds.has(FaultKind::Delay) && choices.chance(250);
         let mut lags_us: Vec<u32> = topology.domains.iter().map(|_| if lags { lag_us(choices) } else { 0 }).collect();
-        let restartable = durable || topology.domains.iter().any(|domain| domain.restartable);
+        let restartable = durable || topology.has_rejoin() || topology.domains.iter().any(|domain| domain.restartable);
         let mut faults = faults(choices, topology, kinds, [retries, restartable], span_us);
         if kinds.has(FaultKind::Partition) && choices.chance(250) {
             faults.extend(repeated_partitions(choices, span_us));
@@ -248,6 +248,7 @@ fn faults(
         FaultKind::Link => topology.domains.len() > 1,
         FaultKind::Drift | FaultKind::Delay | FaultKind::Loss => false,
         FaultKind::Burst | FaultKind::Churn | FaultKind::Extreme => false,
+        FaultKind::Wipe | FaultKind::Zombie | FaultKind::Resize | FaultKind::Blackout => topology.has_rejoin(),
     };
     let event_kinds: Vec<FaultKind> =
         FaultKind::ALL.into_iter().filter(|kind| kinds.has(*kind) && is_event(*kind)).collect();

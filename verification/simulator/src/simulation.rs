@@ -3,10 +3,13 @@
 mod convergence;
 mod durable;
 mod fault_injection;
+mod lazy;
 mod logs;
+mod members;
 mod progress;
 mod requests;
 mod retention;
+mod sessions;
 mod turn;
 
 use crate::choices::Choices;
@@ -25,11 +28,14 @@ use crate::topology::{Topology, client_id};
 use crate::trace::Trace;
 use durable::{Entry, Strike, Turn};
 use fault_injection::Partition;
+use lazy::LazyLog;
+use members::{Life, Members};
 use std::collections::BTreeMap;
-use suki_runtime::ClientId;
 use suki_runtime::client::check::Spec;
 use suki_runtime::client::program::{Collected, Program};
 use suki_runtime::host::Host;
+use suki_runtime::rejoin::{Storage, set_self_incarnation};
+use suki_runtime::{ClientId, Incarnation};
 
 /// The end of a partition that lasts until its requests are answered.
 const FOREVER: u64 = u64::MAX;
@@ -60,6 +66,11 @@ impl<P: Program> Setting<'_, P> {
             let count = lost.iter().filter(|other| locations(**other).contains(location)).count() as u32;
             self.survives.get(location).is_some_and(|survived| count < *survived)
         })
+    }
+
+    fn storage(&self, domain: u32) -> Storage {
+        let fixed = if self.durable { Storage::Durable } else { Storage::None };
+        self.topology.domains[domain as usize].cluster.map_or(fixed, |cluster| cluster.storage)
     }
 
     fn repertoire(&self) -> Repertoire<'_> {
@@ -107,6 +118,8 @@ struct Process {
     turns: Vec<Turn>,
     entries: Vec<Entry>,
     strike: Option<Strike>,
+    storage: Storage,
+    lazy: LazyLog,
 }
 
 struct Simulation<'a, P: Program, S: Spec> {
@@ -128,6 +141,7 @@ struct Simulation<'a, P: Program, S: Spec> {
     parked: Vec<Event>,
     /// By fault domain, then by client: its side of the last partition of a series.
     sides: Vec<u32>,
+    members: Members,
     facts: Facts,
     latest_values: LatestValues,
     now_us: u64,
@@ -159,7 +173,11 @@ where
     let mut simulation = Simulation {
         clients: Clients::new(setting.program, spec, &scenario),
         network: Network::new(topology.plan.channels.len(), endpoints),
-        processes: topology.places.iter().map(|_| Process::default()).collect(),
+        processes: topology
+            .domain_of
+            .iter()
+            .map(|it| Process { storage: setting.storage(*it), ..Process::default() })
+            .collect(),
         checks_retries: vec![false; scenario.all_clients as usize],
         leaving: Vec::new(),
         setting,
@@ -170,6 +188,7 @@ where
         cuts: Vec::new(),
         parked: Vec::new(),
         sides: Vec::new(),
+        members: Members::default(),
         facts: Facts::default(),
         latest_values: LatestValues::default(),
         now_us: 0,
@@ -192,9 +211,13 @@ where
     S: Spec<Request = P::Request, Reply = P::Reply>,
 {
     fn begin(&mut self) -> Result<(), Violation> {
-        for place in 0..self.processes.len() as u32 {
-            self.start(place)?;
+        self.found();
+        for (place, domain) in (0..).zip(&self.setting.topology.domain_of) {
+            if self.members.domains[*domain as usize].life == Life::Member {
+                self.start(place)?;
+            }
         }
+        self.connect_founders();
         (0..self.scenario.clients).for_each(|client| self.schedule_request(client));
         if self.scenario.has_extremes {
             self.record.fault_counts.count(FaultKind::Extreme);
@@ -215,7 +238,10 @@ where
         process.epoch += 1;
         process.disk.resize(topology.plan.logs.len(), Vec::new());
         let disk = suki_runtime::Recovered::new(process.disk.clone());
-        let host = self.host(place, &disk)?;
+        let mut host = self.host(place, &disk)?;
+        if self.processes[place as usize].storage == Storage::Lazy {
+            self.replay_lazily(place, &mut host)?;
+        }
         let process = &mut self.processes[place as usize];
         process.host = Some(host);
         (process.is_due, process.is_syncing, process.paused_until_us) = (false, false, 0);
@@ -236,10 +262,15 @@ where
         let clients: Vec<(u16, ClientId)> =
             (0..self.scenario.all_clients).map(|number| (role, client_id(number))).collect();
         let at = topology.places[place as usize];
+        set_self_incarnation(self.incarnation(place).at_start(self.processes[place as usize].storage));
         let node = (self.setting.simulated.node)(at);
         let epoch = u64::from(self.processes[place as usize].epoch);
         Host::start(topology.plan, at, epoch, node, disk, &clients)
             .map_err(|error| Violation::new(Oracle::Failed, format!("{}: {error}", topology.name(place))))
+    }
+
+    fn incarnation(&self, place: u32) -> Incarnation {
+        self.members.domains[self.setting.topology.domain_of[place as usize] as usize].incarnation
     }
 
     fn period_us(&self, place: u32, timer: u16) -> u64 {
@@ -253,6 +284,7 @@ where
     fn run(&mut self) -> Result<(), Violation> {
         self.await_answers(Oracle::Lost)?;
         self.scenario.faults_end_us = self.scenario.faults_end_us.min(self.now_us);
+        self.check_settled()?;
         self.check_progress()?;
         self.check_retention()?;
         // Some violations show only after the last answer: duplicate replies, different logs, values that timers have
@@ -315,6 +347,13 @@ where
             Event::RetryCheck(client) => self.check_retries(client)?,
             Event::Fault(number) => self.fault(number as usize)?,
             Event::Restart(domain) => self.restart(domain)?,
+            Event::Connect(one, other) => self.connect(one, other),
+            Event::Expire { observer, other } => self.expire(observer, other),
+            Event::Timeout => self.time_out_sessions(),
+            Event::Change { domain, epoch } => self.deliver_change(domain, epoch),
+            Event::LazySync { place, epoch, turns } => self.lazy_synced(place, epoch, turns)?,
+            Event::Fence(domain) => self.fence(domain),
+            Event::Poll => self.poll(),
             Event::Wake => {}
         }
         Ok(true)
@@ -384,11 +423,18 @@ where
         host.receive(message.channel, sender, &message.payload)
             .map_err(|error| Violation::new(Oracle::Failed, format!("{}: {error}", topology.name(message.to))))?;
         let to = message.to;
-        self.note(to, || Entry::Received {
-            channel: message.channel,
-            sender,
-            payload: message.payload.as_slice().to_vec(),
-        });
+        let is_logged = match process.storage {
+            Storage::None => false,
+            Storage::Durable => true,
+            Storage::Lazy => topology.layout.logged.contains(&message.channel),
+        };
+        if is_logged {
+            process.entries.push(Entry::Received {
+                channel: message.channel,
+                sender,
+                payload: message.payload.clone(),
+            });
+        }
         self.network.recycle(message);
         self.schedule_turn(to);
         Ok(())

@@ -1,5 +1,7 @@
 //! A register written by hand, without and with bugs: each bug is found and shrunk, with the same result every time.
 
+mod members;
+
 use crate::campaign::campaign;
 use crate::faults::FaultKind;
 use crate::flags::Flags;

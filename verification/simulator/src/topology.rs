@@ -1,7 +1,8 @@
 //! Processes and clients by number, and which processes fail together.
 
 use crate::limits::{CLIENTS_MAX, PERIOD_US_MAX};
-use suki_runtime::{ClientId, Instance, Place, Plan, Sender};
+use suki_runtime::rejoin::{Cluster, Layout};
+use suki_runtime::{ClientId, Instance, Place, Plan, Reach, Sender};
 
 /// The upper half of the ids of clients that arrive later. It is arbitrary, and makes these ids recognizable in a snapshot.
 const LATE_CLIENT_MARK: u64 = 0x5c1e_a7d3 << 32;
@@ -22,8 +23,14 @@ pub fn late_clients_in(snapshot: &[u8]) -> impl Iterator<Item = u32> {
 pub struct Topology {
     /// The plan.
     pub plan: &'static Plan,
+    /// Its `#[rejoin]` clusters.
+    pub layout: Layout,
     /// All processes. Endpoints below `places.len()` are processes, those above are clients.
+    ///
+    /// The processes of `#[rejoin]` members occur a second time at the end, so that a member and its replacement can run together.
     pub places: Vec<Place>,
+    /// By process: its other copy, or itself.
+    pub twin_of: Vec<u32>,
     /// By kind of process: the position of its first member in `places`.
     first: Vec<u32>,
     /// By process: its fault domain.
@@ -45,19 +52,40 @@ pub struct FaultDomain {
     pub locations: Vec<u16>,
     /// Whether all of it recovers from disk.
     pub restartable: bool,
+    /// Its root process.
+    pub root: u32,
+    /// Its member number.
+    pub member: u32,
+    /// Its `#[rejoin]` cluster, if it has one, and the other fault domain of the same slot.
+    pub cluster: Option<Cluster>,
+    pub twin: Option<u32>,
+    /// The fault domains with which it has sessions that can end.
+    pub neighbors: Vec<u32>,
+    /// Whether clients send to it or receive from it.
+    pub has_clients: bool,
+    /// Whether it has a `ready` sink.
+    pub reports_ready: bool,
 }
 
 impl Topology {
     /// Derives the tables of a plan.
-    pub fn new(plan: &'static Plan) -> Topology {
-        let places: Vec<Place> = plan.places().collect();
+    pub fn new(plan: &'static Plan, layout: Layout) -> Topology {
+        let mut places: Vec<Place> = plan.places().collect();
+        let mut twin_of: Vec<u32> = (0..places.len() as u32).collect();
+        for (number, place) in plan.places().enumerate().filter(|(_, place)| layout.cluster_at(plan, *place).is_some())
+        {
+            twin_of[number] = places.len() as u32;
+            twin_of.push(number as u32);
+            places.push(place);
+        }
         let first = (0..plan.processes.len() as u16)
             .map(|process| places.iter().position(|place| place.process == process).unwrap_or(0) as u32);
         let timers = places.iter().map(|place| {
             let roles: Vec<u16> = plan.roles_at(*place).map(|(role, _)| role).collect();
             (0..plan.timers.len() as u16).filter(|timer| roles.contains(&plan.timers[*timer as usize].role)).collect()
         });
-        let (domain_of, domains) = domains(plan, &places);
+        let (domain_of, mut domains) = domains(plan, &places);
+        add_members(plan, &layout, &places, &twin_of, &domain_of, &mut domains);
         let periods_us = plan.timers.iter().map(|timer| timer.period_ms * 1_000);
         Topology {
             plan,
@@ -72,7 +100,25 @@ impl Topology {
             domain_of,
             domains,
             places,
+            layout,
+            twin_of,
         }
+    }
+
+    /// Returns whether the program has a `#[rejoin]` cluster.
+    #[inline]
+    pub fn has_rejoin(&self) -> bool {
+        !self.layout.clusters.is_empty()
+    }
+
+    /// Returns the first fault domain of the slot that `domain` belongs to.
+    pub fn slot_of(&self, domain: u32) -> u32 {
+        self.domains[domain as usize].twin.map_or(domain, |twin| twin.min(domain))
+    }
+
+    /// Returns whether the endpoints `from` and `to` are in the fault domains `one` and `other`, in this order.
+    pub fn connects(&self, from: u32, to: u32, one: u32, other: u32) -> bool {
+        self.domain_of.get(from as usize) == Some(&one) && self.domain_of.get(to as usize) == Some(&other)
     }
 
     /// The process in which an instance runs.
@@ -115,10 +161,11 @@ impl Topology {
         self.name(self.domains[domain as usize].places[0])
     }
 
-    /// The name of an endpoint in traces.
+    /// The name of an endpoint in traces. The second copy of a process has an apostrophe.
     pub fn name(&self, endpoint: u32) -> String {
         match self.as_client(endpoint) {
             Some(client) => format!("client {client}"),
+            None if self.twin_of[endpoint as usize] < endpoint => self.plan.name(self.places[endpoint as usize]) + "'",
             None => self.plan.name(self.places[endpoint as usize]),
         }
     }
@@ -126,9 +173,10 @@ impl Topology {
 
 /// Merges two processes into one domain if both run parts of the same member of a location.
 fn domains(plan: &Plan, places: &[Place]) -> (Vec<u32>, Vec<FaultDomain>) {
-    let families: Vec<Vec<(u16, u32)>> = places
-        .iter()
-        .map(|place| plan.roles_at(*place).map(|(_, role)| (role.family, place.member)).collect())
+    let originals = plan.places().count();
+    let families: Vec<Vec<(u16, u32, bool)>> = (0..)
+        .zip(places)
+        .map(|(at, place)| plan.roles_at(*place).map(|(_, role)| (role.family, place.member, at < originals)).collect())
         .collect();
     let mut domain_of: Vec<u32> = (0..places.len() as u32).collect();
     for one in 0..places.len() {
@@ -154,4 +202,42 @@ fn domains(plan: &Plan, places: &[Place]) -> (Vec<u32>, Vec<FaultDomain>) {
             .extend(plan.roles_at(*place).filter(|(index, role)| *index == role.family).map(|(index, _)| index));
     }
     (domain_of, domains)
+}
+
+/// Fills in the fields of the fault domains that concern `#[rejoin]` clusters.
+fn add_members(
+    plan: &Plan,
+    layout: &Layout,
+    places: &[Place],
+    twin_of: &[u32],
+    domain_of: &[u32],
+    domains: &mut [FaultDomain],
+) {
+    let location = |role: u16| plan.roles[role as usize].family;
+    let hops = plan.channels.iter().filter(|channel| channel.reach == Reach::Everyone).map(|it| (it.from, it.to));
+    let hops = hops.chain(layout.observers.iter().copied()).map(|(from, to)| (location(from), location(to)));
+    let links: Vec<(u16, u16)> = hops.flat_map(|(from, to)| [(from, to), (to, from)]).collect();
+    for domain in domains.iter_mut() {
+        let place = |number: &u32| places[*number as usize];
+        let is_root =
+            |it: &&u32| place(it).part == 0 && plan.roles_at(place(it)).any(|(index, _)| index == location(index));
+        domain.root = *domain.places.iter().find(is_root).unwrap_or(&domain.places[0]);
+        domain.member = place(&domain.root).member;
+        domain.cluster = layout.cluster_at(plan, place(&domain.root));
+        domain.twin = domain.cluster.map(|_| domain_of[twin_of[domain.root as usize] as usize]);
+        domain.reports_ready = domain.places.iter().any(|number| layout.reports_ready(plan, place(number)));
+        domain.has_clients = links
+            .iter()
+            .any(|(from, to)| domain.locations.contains(from) && plan.roles[*to as usize].process.is_none());
+    }
+    for own in (0..domains.len()).filter(|_| !layout.clusters.is_empty()) {
+        let is_neighbor = |number: &u32| {
+            let (one, other) = (&domains[own], &domains[*number as usize]);
+            *number as usize != own
+                && one.twin != Some(*number)
+                && one.cluster.or(other.cluster).is_some()
+                && links.iter().any(|(from, to)| one.locations.contains(from) && other.locations.contains(to))
+        };
+        domains[own].neighbors = (0..domains.len() as u32).filter(is_neighbor).collect();
+    }
 }

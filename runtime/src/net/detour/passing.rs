@@ -20,7 +20,7 @@ impl Net {
         envelope: Envelope<'_>,
     ) -> Result<(), WireError> {
         let (homes, own) = (&self.detour.homes, self.peers.own);
-        if !homes.exist() && !matches!(envelope, Envelope::Notice(_)) {
+        if !homes.exist() && !matches!(envelope, Envelope::Notice(_) | Envelope::Contact { .. }) {
             return Err(REFUSED);
         }
         let known = |hop| homes.channel(hop).ok_or(REFUSED);
@@ -44,6 +44,7 @@ impl Net {
                 crate::notice::post(notice);
                 return Ok(());
             }
+            Envelope::Contact { from, root, contact } => return self.contact_reported(from, root, contact),
             Envelope::Barrier { from, .. } if from as usize >= homes.links().start => return Err(REFUSED),
             Envelope::Barrier { to, .. } if to as usize != own => {
                 let next = homes.towards(to as usize).filter(|_| homes.is_home()).ok_or(REFUSED)?;
@@ -91,7 +92,8 @@ impl Net {
                 }
                 Ok(Envelope::Adopted { client }) => self.forget_direct_client(client),
                 // They were delivered when they came.
-                Ok(Envelope::Element { .. } | Envelope::Request { .. } | Envelope::Notice(_)) | Err(_) => {}
+                Ok(Envelope::Element { .. } | Envelope::Request { .. } | Envelope::Notice(_)) => {}
+                Ok(Envelope::Contact { .. }) | Err(_) => {}
             });
         }
     }

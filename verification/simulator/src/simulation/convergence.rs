@@ -1,6 +1,7 @@
 //! Checks that all processes have sent equal lattice values to their observers in the end.
 
 use super::Simulation;
+use super::members::Life;
 use crate::limits::ROUNDS_UNCHANGED_MAX;
 use crate::oracle::Violation;
 use suki_runtime::client::check::Spec;
@@ -41,7 +42,10 @@ where
             let role = topology.plan.channels[channel as usize].from;
             let sends = |place: &u32| {
                 let is_there = topology.plan.roles_at(topology.places[*place as usize]).any(|(index, _)| index == role);
-                is_there && self.processes[*place as usize].host.is_some()
+                let process = &self.processes[*place as usize];
+                let is_member = self.members.domains[topology.domain_of[*place as usize] as usize].life == Life::Member;
+                // A replay drops its output, so the last value that such a process has sent may not be the one that it has.
+                is_there && is_member && process.host.is_some() && !process.lazy.has_replayed
             };
             let is_whole = topology.plan.roles[role as usize].parts == 1;
             (0..topology.places.len() as u32).filter(|place| is_whole && sends(place)).collect()

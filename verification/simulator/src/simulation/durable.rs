@@ -7,12 +7,13 @@ use crate::oracle::{Oracle, Violation};
 use crate::random;
 use crate::scenario::Fault;
 use std::hash::{DefaultHasher, Hash, Hasher};
-use suki_runtime::Sender;
 use suki_runtime::client::check::Spec;
 use suki_runtime::client::program::Program;
 use suki_runtime::client::rng::Rng;
 use suki_runtime::host::{Host, Receiver};
+use suki_runtime::rejoin::Storage;
 use suki_runtime::wire::frame::Frame;
+use suki_runtime::{Change, Sender};
 
 /// Something that the next turn handles.
 pub(super) enum Entry {
@@ -22,6 +23,8 @@ pub(super) enum Entry {
     Fired { timer: u16, numbers: Rng },
     /// Elements of logs are on disk.
     Persisted,
+    /// A change of a `#[rejoin]` cluster.
+    Observed { cluster: u16, change: Change<()> },
 }
 
 /// One turn on disk.
@@ -66,10 +69,10 @@ where
     P: Program,
     S: Spec<Request = P::Request, Reply = P::Reply>,
 {
-    /// Notes what has happened to a process, if processes are durable.
+    /// Notes what has happened to a process, if it is durable.
     #[inline]
     pub(super) fn note(&mut self, place: u32, entry: impl FnOnce() -> Entry) {
-        if self.setting.durable {
+        if self.processes[place as usize].storage == Storage::Durable {
             self.processes[place as usize].entries.push(entry());
         }
     }
@@ -133,7 +136,7 @@ where
 }
 
 /// Lets everything happen again that was logged.
-fn repeat(host: &mut Host, entries: &[Entry]) -> Result<(), String> {
+pub(super) fn repeat(host: &mut Host, entries: &[Entry]) -> Result<(), String> {
     for entry in entries {
         match entry {
             Entry::Received { channel, sender, payload } => {
@@ -144,6 +147,7 @@ fn repeat(host: &mut Host, entries: &[Entry]) -> Result<(), String> {
                 host.fire(*timer);
             }
             Entry::Persisted => host.persisted(),
+            Entry::Observed { cluster, change } => host.observe(*cluster, change),
         }
     }
     Ok(())

@@ -51,7 +51,10 @@ where
             return Ok(());
         }
         let fault = self.scenario.faults[number];
+        let fault = Fault { domain: self.occupant(fault.domain), ..fault };
+        let rejoins = self.setting.topology.domains[fault.domain as usize].cluster.is_some();
         match fault.kind {
+            FaultKind::Crash | FaultKind::Restart if rejoins => self.crash_member(fault)?,
             FaultKind::Crash | FaultKind::Restart if self.setting.durable => self.crash_durable(fault)?,
             FaultKind::Crash => self.crash(fault),
             FaultKind::Restart => self.crash_and_restart(fault),
@@ -61,8 +64,16 @@ where
             FaultKind::Link => self.cut_links(fault),
             FaultKind::Burst => self.burst(fault)?,
             FaultKind::Churn => self.churn(fault)?,
+            FaultKind::Wipe | FaultKind::Zombie | FaultKind::Resize => self.request_step(fault),
+            FaultKind::Blackout => self.blackout(fault)?,
             // These are no events: they apply to messages, clocks and values during the whole simulation.
             FaultKind::Drift | FaultKind::Delay | FaultKind::Loss | FaultKind::Extreme => {}
+        }
+        // Real sessions end after seconds, or when a queue is full. These end sooner, because the faults are short.
+        let blocks = matches!(fault.kind, FaultKind::Pause | FaultKind::Partition | FaultKind::Link);
+        if blocks && self.setting.topology.has_rejoin() && self.record.choices.chance(500) {
+            let delay_us = u64::from(self.record.choices.below(fault.duration_us as u32));
+            self.event_queue.push(self.now_us + delay_us, Event::Timeout);
         }
         Ok(())
     }
@@ -205,15 +216,16 @@ where
     pub(super) fn crashed_domains(&self) -> Vec<u32> {
         let domains = &self.setting.topology.domains;
         let is_down = |place: &u32| self.processes[*place as usize].host.is_none();
-        (0..domains.len() as u32).filter(|domain| domains[*domain as usize].places.iter().any(is_down)).collect()
+        self.occupants().filter(|domain| domains[*domain as usize].places.iter().any(is_down)).collect()
     }
 
     fn crash_and_restart(&mut self, fault: Fault) {
         let topology = self.setting.topology;
         let domains: Vec<u32> = (0..topology.domains.len() as u32)
             .filter(|domain| topology.domains[*domain as usize].restartable)
+            .filter(|domain| topology.domains[*domain as usize].cluster.is_none())
             .collect();
-        let domain = domains[fault.selector as usize % domains.len()];
+        let Some(domain) = domains.get(fault.selector as usize % domains.len().max(1)).copied() else { return };
         if self.stop_domain(domain) {
             self.may_lose |= self.retry_us().is_none();
             self.record.fault_counts.count(FaultKind::Restart);
@@ -223,7 +235,7 @@ where
 
     /// Stops all processes of a fault domain; part of their messages and of their unwritten log records is lost.
     /// Returns false if one was down already.
-    fn stop_domain(&mut self, domain: u32) -> bool {
+    pub(super) fn stop_domain(&mut self, domain: u32) -> bool {
         let topology = self.setting.topology;
         let places = &topology.domains[domain as usize].places;
         if places.iter().any(|place| self.processes[*place as usize].host.is_none()) {
@@ -237,19 +249,30 @@ where
                 let kept = self.record.choices.below(records.len() as u32 + 1) as usize;
                 process.disk[log as usize].extend(records.into_iter().take(kept));
             }
-            self.record.trace.push(self.now_us, || (topology.name(*place), "crashes", String::new()));
+            process.entries.clear();
+            let lost = process.lazy.crash(|count| self.record.choices.below(count as u32 + 1) as usize);
+            let details = || if lost > 0 { format!("and loses {lost} unsynced turns") } else { String::new() };
+            self.record.trace.push(self.now_us, || (topology.name(*place), "crashes", details()));
         }
         let choices = &mut self.record.choices;
         self.network.drop_some(|from, _| places.contains(&from), |count| choices.below(count as u32 + 1) as usize);
+        self.disconnect(domain);
         true
     }
 
     pub(super) fn restart(&mut self, domain: u32) -> Result<(), Violation> {
         let topology = self.setting.topology;
-        for place in &topology.domains[domain as usize].places {
-            self.record.trace.push(self.now_us, || (topology.name(*place), "restarts", String::new()));
+        if !self.begin_restart(domain) {
+            return Ok(());
+        }
+        let own = &topology.domains[domain as usize];
+        for place in &own.places {
+            let incarnation = self.incarnation(*place);
+            let details = || own.cluster.map_or_else(String::new, |_| format!("as {incarnation:?}"));
+            self.record.trace.push(self.now_us, || (topology.name(*place), "restarts", details()));
             self.start(*place)?;
         }
+        self.end_restart(domain);
         Ok(())
     }
 

@@ -25,7 +25,7 @@ where
                     if topology.plan.roles_at(*place).any(|(index, _)| index == log.role) {
                         is_whole &= process.host.is_some();
                         let name = format!("log {} of {location} {}", log.name, place.member);
-                        logs.entry(name).or_default().extend(process.disk[number].iter().cloned());
+                        logs.entry(name).or_default().extend(process.disk.get(number).into_iter().flatten().cloned());
                     }
                 }
             }

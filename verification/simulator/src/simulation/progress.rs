@@ -5,8 +5,9 @@
 //! some of its peers. A program that tolerates no crash promises nothing, and is not checked.
 
 use super::{FOREVER, Simulation};
+use crate::event_queue::Event;
 use crate::faults::FaultKind;
-use crate::limits::SETTLE_US_MAX;
+use crate::limits::{SESSION_TIMEOUT_US, SETTLE_US_MAX};
 use crate::links::Cut;
 use crate::oracle::{Oracle, Violation};
 use crate::scenario::LastingPartition;
@@ -16,7 +17,7 @@ use suki_runtime::client::program::Program;
 /// Requests of each client in one round.
 const REQUESTS: u32 = 2;
 /// Lines of the trace that are shown from the start of a round that stalls.
-const STALL_LINES: usize = 150;
+pub(super) const STALL_LINES: usize = 150;
 
 impl<P, S> Simulation<'_, P, S>
 where
@@ -44,6 +45,9 @@ where
             self.trace(topology.domain_name(cut.domain), "no links", details);
             self.cuts.push((cut, FOREVER));
         }
+        if topology.has_rejoin() {
+            self.event_queue.push(self.now_us + SESSION_TIMEOUT_US, Event::Timeout);
+        }
         self.await_progress(&cause)?;
         for pause_us in pauses_us {
             self.run_for(pause_us)?;
@@ -59,7 +63,8 @@ where
     /// Selects the cuts of fault domains that could all crash, in addition to those that are down.
     fn tolerated(&self, mut cuts: Vec<Cut>) -> Vec<Cut> {
         let mut lost = self.crashed_domains();
-        cuts.retain(|cut| {
+        cuts.retain_mut(|cut| {
+            cut.move_to(self.occupant(cut.domain));
             let is_kept = !cut.is_empty() && !lost.contains(&cut.domain) && self.setting.tolerates(cut.domain, &lost);
             lost.extend(is_kept.then_some(cut.domain));
             is_kept

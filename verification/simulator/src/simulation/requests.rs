@@ -130,6 +130,14 @@ where
         Ok(())
     }
 
+    /// Returns the process that a client reaches for `place`. Like the client library, it skips vacant slots.
+    fn connected(&self, place: u32) -> u32 {
+        let topology = self.setting.topology;
+        let domain = topology.domain_of[place as usize];
+        let [asked, reached] = [domain, self.occupant(domain)].map(|it| &topology.domains[it as usize].places);
+        asked.iter().position(|it| *it == place).and_then(|at| reached.get(at)).copied().unwrap_or(place)
+    }
+
     /// Sends the requests in the outbox of a client.
     fn send_requests(&mut self, client: u32) -> Result<(), Violation> {
         let setting = self.setting;
@@ -137,6 +145,7 @@ where
         // A request without an encoding is not sent, and is reported as lost.
         for (to, channel, payload) in std::mem::take(&mut self.outbox).messages {
             let Some(to) = setting.topology.endpoint(to) else { continue };
+            let to = self.connected(to);
             self.record.trace.push(self.now_us, || {
                 let (name, to) = (setting.topology.plan.channels[channel as usize].name, setting.topology.name(to));
                 let shown = setting.simulated.shown(channel, &payload);

@@ -2,12 +2,14 @@
 
 use super::Simulation;
 use super::durable::{Entry, Said};
+use super::lazy::Output;
 use crate::event_queue::Event;
 use crate::network::Message;
 use crate::oracle::{Oracle, Violation};
 use suki_runtime::client::check::Spec;
 use suki_runtime::client::program::Program;
 use suki_runtime::host::Receiver;
+use suki_runtime::rejoin::Storage;
 
 impl<P, S> Simulation<'_, P, S>
 where
@@ -43,10 +45,12 @@ where
             return Ok(());
         }
         self.record.trace.push(self.now_us, || (topology.name(place), "steps", String::new()));
+        let incarnation = self.incarnation(place);
         let (network, outgoing) = (&mut self.network, &mut self.outgoing);
         let process = &mut self.processes[place as usize];
         let Some(host) = process.host.as_mut() else { return Ok(()) };
-        let (mut said, is_durable) = (Said::default(), setting.durable);
+        let (mut said, is_durable) = (Said::default(), process.storage == Storage::Durable);
+        let is_lazy = process.storage == Storage::Lazy;
         let again = host.turn(|receiver, frame| {
             let to = match receiver {
                 Receiver::Place(place) => topology.number(place),
@@ -63,31 +67,38 @@ where
         }
         host.failures().iter().try_for_each(|(client, seq)| self.clients.failed(*client, *seq))?;
         host.retained().into_iter().for_each(|(client, seq)| self.clients.retained(client, seq));
+        let ready = host.take_ready();
         process.pending = host.take_records();
         process.is_due = false;
         process.is_syncing = !process.pending.is_empty();
         let is_syncing = process.is_syncing;
         if is_durable {
             process.log_turn(&said);
+        } else if is_lazy {
+            process.lazy.log_turn(incarnation, std::mem::take(&mut process.entries));
+        }
+        match ready {
+            Some(version) if is_lazy => process.lazy.hold(Output::Ready(version)),
+            Some(version) => self.report_ready(place, version),
+            None => {}
         }
         let mut outgoing = std::mem::take(&mut self.outgoing);
         let interrupted = self.is_interrupted(place, outgoing.len())?;
         for (number, mut message) in outgoing.drain(..).enumerate() {
             self.held_us = interrupted.filter(|(left, _)| number >= *left).map_or(0, |(_, later_us)| later_us);
-            message.epoch = self.processes.get(message.to as usize).map_or(0, |process| process.epoch);
-            if let Some(client) = topology.as_client(message.to) {
-                let (channel, payload) = (message.channel, message.payload.as_slice());
-                self.latest_values.record(channel, place, client, payload, || self.clients.joins(channel, payload));
+            let Some(to) = self.route(place, message.to) else { continue };
+            (message.to, message.epoch) = (to, self.processes.get(to as usize).map_or(0, |process| process.epoch));
+            if is_lazy && topology.layout.synced.contains(&message.channel) {
+                self.processes[place as usize].lazy.hold(Output::Message(message));
+            } else {
+                self.emit(message)?;
             }
-            self.record.trace.push(self.now_us, || {
-                let (name, to) = (topology.plan.channels[message.channel as usize].name, topology.name(message.to));
-                let shown = setting.simulated.shown(message.channel, &message.payload);
-                (topology.name(place), "sends", format!("{name} to {to}: {shown}"))
-            });
-            self.send(message)?;
         }
         self.outgoing = outgoing;
         self.held_us = 0;
+        if is_lazy {
+            self.end_lazy_turn(place, epoch)?;
+        }
         if is_syncing {
             let sync_us = self.record.choices.below(self.scenario.sync_us + 1);
             self.event_queue.push(self.now_us + u64::from(sync_us), Event::Synced { place, epoch });
@@ -95,6 +106,35 @@ where
             self.schedule_turn(place);
         }
         Ok(())
+    }
+
+    /// Sends a message of a process.
+    #[inline]
+    pub(super) fn emit(&mut self, message: Message) -> Result<(), Violation> {
+        let (setting, place) = (self.setting, message.from);
+        let topology = setting.topology;
+        if let Some(client) = topology.as_client(message.to) {
+            let (channel, payload) = (message.channel, message.payload.as_slice());
+            self.latest_values.record(channel, place, client, payload, || self.clients.joins(channel, payload));
+        }
+        self.record.trace.push(self.now_us, || {
+            let (name, to) = (topology.plan.channels[message.channel as usize].name, topology.name(message.to));
+            let shown = setting.simulated.shown(message.channel, &message.payload);
+            (topology.name(place), "sends", format!("{name} to {to}: {shown}"))
+        });
+        self.send(message)
+    }
+
+    /// Records that a member has completed a version of the wanted slots.
+    pub(super) fn report_ready(&mut self, place: u32, version: u64) {
+        let topology = self.setting.topology;
+        let ready = &mut self.members.domains[topology.domain_of[place as usize] as usize].ready;
+        if *ready < Some(version) {
+            *ready = Some(version);
+            self.record
+                .trace
+                .push(self.now_us, || (topology.name(place), "is ready", format!("for version {version}")));
+        }
     }
 
     pub(super) fn synced(&mut self, place: u32, epoch: u32) {
@@ -133,11 +173,12 @@ where
     /// Fires a timer once, if its process is up.
     pub(super) fn fire_now(&mut self, place: u32, timer: u16) {
         let topology = self.setting.topology;
-        let Some(host) = self.processes[place as usize].host.as_mut() else { return };
+        let process = &mut self.processes[place as usize];
+        let Some(host) = process.host.as_mut() else { return };
         self.record.trace.push(self.now_us, || {
             (topology.name(place), "fires", topology.plan.timers[timer as usize].name.to_string())
         });
-        let numbers = self.setting.durable.then(crate::random::numbers);
+        let numbers = (process.storage == Storage::Durable).then(crate::random::numbers);
         host.fire(timer);
         if let Some(numbers) = numbers {
             self.note(place, || Entry::Fired { timer, numbers });

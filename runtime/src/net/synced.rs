@@ -1,0 +1,167 @@
+//! The network of a lazy process: it holds the elements of synced channels until the log is on disk.
+
+use super::{Net, Target};
+use crate::ClientId;
+use crate::durable::{Entry, TurnLog};
+use crate::limits::{QUEUE_BYTES_MAX, READ_BYTES_MAX, UNLOGGED_BYTES_MAX};
+use crate::rejoin::Layout;
+use crate::wire::frame::Frame;
+use crate::{Plan, Sender};
+use std::collections::VecDeque;
+
+/// The log of a lazy process, and the elements that wait for it.
+#[derive(Debug)]
+pub(crate) struct Lazy {
+    pub log: TurnLog,
+    /// Whether the next turn is logged even without an element. The first one is, because it runs the initial sources.
+    pub logs_next: bool,
+    /// Whether the writer has been asked to begin the next file.
+    pub is_rotating: bool,
+    /// By channel.
+    logged: Vec<bool>,
+    synced: Vec<bool>,
+    /// The frames of `held`, in order.
+    frames: Vec<u8>,
+    held: VecDeque<Held>,
+}
+
+/// An element that waits for the disk.
+#[derive(Debug)]
+struct Held {
+    to: Receiver,
+    bytes: usize,
+    /// The number of log blocks that must be on disk; [`CURRENT`] until its turn has ended.
+    blocks: u64,
+}
+
+const CURRENT: u64 = u64::MAX;
+
+#[derive(Clone, Copy, Debug)]
+enum Receiver {
+    /// A peer, and the number of sessions with it that had ended. The element is dropped with its session.
+    Peer(usize, u64),
+    Client(u16, ClientId),
+    Own,
+    /// It is no element, but a call of [`Net::ready`].
+    Ready(u64),
+}
+
+impl Lazy {
+    pub fn new(plan: &Plan, layout: &Layout) -> Lazy {
+        let table = |list: &[u16]| (0..plan.channels.len() as u16).map(|channel| list.contains(&channel)).collect();
+        let (logged, synced) = (table(layout.logged), table(layout.synced));
+        let (log, frames, held) = (TurnLog::default(), Vec::new(), VecDeque::new());
+        Lazy { log, logs_next: false, is_rotating: false, logged, synced, frames, held }
+    }
+
+    /// Logs an element that has arrived, if its channel is logged.
+    #[inline]
+    pub fn arrived(&mut self, sender: Sender, frame: Frame<'_>) {
+        if self.logged[frame.channel as usize] {
+            self.log.note(Entry::Element { channel: frame.channel, sender, payload: frame.payload }, true);
+        }
+    }
+
+    #[inline]
+    fn is_synced(&self, channel: u16) -> bool {
+        self.synced.get(channel as usize) == Some(&true)
+    }
+
+    /// Moves the last `bytes` of `buffer` to the held elements.
+    fn hold(&mut self, to: Receiver, buffer: &mut Vec<u8>, bytes: usize) {
+        let start = buffer.len() - bytes;
+        self.frames.extend_from_slice(&buffer[start..]);
+        buffer.truncate(start);
+        self.held.push_back(Held { to, bytes, blocks: CURRENT });
+    }
+
+    pub(super) fn hold_ready(&mut self, version: u64) {
+        self.held.push_back(Held { to: Receiver::Ready(version), bytes: 0, blocks: CURRENT });
+    }
+
+    /// Ends a turn, after which the log has this many blocks. Returns whether the turn has held anything.
+    pub fn end_turn(&mut self, blocks: u64) -> bool {
+        let current = self.held.iter_mut().rev().take_while(|held| held.blocks == CURRENT);
+        current.map(|held| held.blocks = blocks).count() > 0
+    }
+
+    /// Drops all held elements.
+    pub fn discard(&mut self) {
+        self.frames.clear();
+        self.held.clear();
+    }
+
+    /// Returns whether no element waits for the disk.
+    pub fn is_idle(&self) -> bool {
+        self.held.is_empty()
+    }
+
+    /// Returns whether so much waits for the disk that nothing more should come in.
+    pub fn is_behind(&self) -> bool {
+        self.log.is_behind() || self.frames.len() > UNLOGGED_BYTES_MAX
+    }
+
+    /// Frees the memory that long messages have left in the buffers.
+    pub fn trim(&mut self) {
+        self.log.trim();
+        self.frames.shrink_to(READ_BYTES_MAX);
+    }
+}
+
+impl Net {
+    /// Holds the last `bytes` for `target`, or for this process itself, if they are an element of a synced channel.
+    #[inline]
+    pub(super) fn holds(&mut self, target: Option<Target>, channel: u16, bytes: usize) -> bool {
+        let Some(lazy) = self.lazy.as_mut().filter(|lazy| lazy.is_synced(channel)) else { return false };
+        match target {
+            None => lazy.hold(Receiver::Own, &mut self.own, bytes),
+            Some(Target::Peer(index)) => {
+                let peer = &mut self.peers.all[index];
+                lazy.hold(Receiver::Peer(index, peer.open.ended), peer.queue.outbox.end(), bytes);
+            }
+            Some(Target::Client(at)) => {
+                if let Some(client) = self.clients.get(at) {
+                    lazy.hold(Receiver::Client(client.role, client.id), client.queue.outbox.end(), bytes);
+                }
+            }
+        }
+        true
+    }
+
+    /// Queues the held elements that waited for at most `written` blocks of the log.
+    pub(crate) fn release_synced(&mut self, written: u64) {
+        let Some(mut lazy) = self.lazy.take_if(|lazy| lazy.held.front().is_some_and(|held| held.blocks <= written))
+        else {
+            return;
+        };
+        let count = lazy.held.partition_point(|held| held.blocks <= written);
+        let mut at = 0;
+        for held in lazy.held.drain(..count) {
+            self.release_one(held.to, &lazy.frames[at..at + held.bytes]);
+            at += held.bytes;
+        }
+        lazy.frames.drain(..at);
+        self.lazy = Some(lazy);
+    }
+
+    fn release_one(&mut self, to: Receiver, frames: &[u8]) {
+        let target = match to {
+            Receiver::Peer(index, ended) => (self.peers.all[index].open.ended == ended).then_some(Target::Peer(index)),
+            Receiver::Client(role, id) => self.clients.find(role, id).map(Target::Client),
+            Receiver::Own => {
+                self.again = true;
+                return self.own.extend_from_slice(frames);
+            }
+            Receiver::Ready(version) => return self.ready(version),
+        };
+        let Some((target, queue)) = target.and_then(|target| Some((target, self.queue(target)?))) else {
+            return self.counters.dropped += 1;
+        };
+        queue.outbox.end().extend_from_slice(frames);
+        let is_long = queue.outbox.kept_bytes() > QUEUE_BYTES_MAX;
+        match target {
+            Target::Peer(index) if is_long && self.overflows(index) => self.give_up(index, "its queue is full"),
+            _ => self.mark(target),
+        }
+    }
+}

@@ -1,0 +1,112 @@
+//! Clusters whose members come and go (`#[rejoin]`).
+//!
+//! Such a cluster has a fixed number of *slots*. A slot is vacant, or holds a member with an [`Incarnation`]. The operator states in
+//! the [`Wanted`] file which slots should be occupied, and each process with a disk records its member in an [`Identity`] file.
+//!
+//! A session with a member can end, which discards the messages in flight. Observers learn of it through a [`Change`]: after any loss
+//! comes `Lost` or `Joined`, and elements sent after the last `Joined` arrive.
+
+mod change;
+mod greeting;
+mod identity;
+mod layout;
+mod status;
+mod wanted;
+
+pub use change::Change;
+pub(crate) use greeting::{Contact, GREETING_BYTES, Greeting};
+pub use identity::Identity;
+pub use layout::{Cluster, Layout, Storage};
+pub use status::{MembersStatus, SlotStatus};
+pub use wanted::Wanted;
+
+use crate::block_file::sync_folder;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use std::cell::Cell;
+use std::fs::File;
+use std::io::{self, ErrorKind, Read, Write};
+use std::path::Path;
+
+/// The version of the formats of [`Identity`], [`Wanted`] and [`MembersStatus`].
+pub(crate) const FORMAT: u32 = 1;
+
+thread_local! {
+    static OWN: Cell<Incarnation> = const { Cell::new(Incarnation::FOUNDER) };
+}
+
+/// One life of the member in a slot. A member and its helpers have the same one.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Incarnation {
+    /// Rises with each start that loses state or sessions, and with each replacement.
+    pub generation: u64,
+    /// Names the storage of the member: 0 for founders, otherwise random. A member without a disk draws one at each start.
+    pub id: u64,
+}
+
+impl Incarnation {
+    /// The incarnation of the members that were created with the service, and of locations without `#[rejoin]`.
+    pub const FOUNDER: Incarnation = Incarnation { generation: 0, id: 0 };
+
+    /// Returns the incarnation under which a process with this storage creates its initial state.
+    ///
+    /// A lazy process creates it again at each start until it has a snapshot, so the generation must not matter.
+    pub fn at_start(self, storage: Storage) -> Incarnation {
+        if storage == Storage::Lazy { Incarnation { generation: 0, ..self } } else { self }
+    }
+}
+
+/// Returns the incarnation of the member whose closure is running.
+#[inline]
+pub fn self_incarnation() -> Incarnation {
+    OWN.get()
+}
+
+/// Sets the result of [`self_incarnation`] on this thread. The runtime calls it, and so do interpreters.
+#[inline]
+pub fn set_self_incarnation(incarnation: Incarnation) {
+    OWN.set(incarnation);
+}
+
+/// A value with the version of its format.
+#[derive(Serialize)]
+struct Versioned<'a, T> {
+    format: u32,
+    #[serde(flatten)]
+    value: &'a T,
+}
+
+/// Reads a JSON file with a version marker. Returns `None` if it does not exist. Errors name the file.
+fn read_file<T: DeserializeOwned>(path: &Path) -> io::Result<Option<T>> {
+    let read = || {
+        let mut text = String::new();
+        match File::open(path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+            file => file?.take(crate::limits::MEMBERSHIP_BYTES_MAX).read_to_string(&mut text)?,
+        };
+        let value: serde_json::Value = serde_json::from_str(&text)?;
+        if value.get("format").and_then(serde_json::Value::as_u64) != Some(FORMAT.into()) {
+            let why = format!("expected `\"format\": {FORMAT}`; a later version of suki-opt may have written the file");
+            return Err(io::Error::new(ErrorKind::InvalidData, why));
+        }
+        Ok(Some(serde_json::from_value(value)?))
+    };
+    read().map_err(|error| named(path, &error))
+}
+
+/// Replaces a JSON file atomically, and syncs it. Errors name the file.
+fn write_file<T: Serialize>(path: &Path, value: &T) -> io::Result<()> {
+    let write = || {
+        let beside = path.with_extension("new");
+        let mut file = File::create(&beside)?;
+        file.write_all((serde_json::to_string(&Versioned { format: FORMAT, value })? + "\n").as_bytes())?;
+        file.sync_all()?;
+        std::fs::rename(beside, path)?;
+        sync_folder(path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new(".")))
+    };
+    write().map_err(|error| named(path, &error))
+}
+
+fn named(path: &Path, error: &io::Error) -> io::Error {
+    io::Error::new(error.kind(), format!("{}: {error}", path.display()))
+}

@@ -1,0 +1,78 @@
+//! The file `identity` in the folder of a durable or lazy `#[rejoin]` process.
+
+use super::{Incarnation, named, read_file, write_file};
+use crate::block_file::sync_folder;
+use crate::durable::Folder;
+use crate::ids::random_id;
+use serde::{Deserialize, Serialize};
+use std::io::{self, ErrorKind};
+use std::path::Path;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+/// The member whose state is in a folder. All processes of a member are created with the same value.
+///
+/// A process does not start without it, because an empty folder may be a volume that is not mounted.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Identity {
+    /// The incarnation of the last start. The root process of a lazy member raises the generation at each start.
+    pub incarnation: Incarnation,
+    /// The number of starts of this process. A peer that has seen a later start knows that the folder is an old copy.
+    pub starts: u64,
+    /// Whether a peer has shown that the folder is an old copy. The process does not start again.
+    pub is_outdated: bool,
+}
+
+impl Identity {
+    /// The name of the file.
+    pub const FILE: &str = "identity";
+
+    /// Returns the identity of a member that is created with its service.
+    pub fn founder() -> Identity {
+        Identity::default()
+    }
+
+    /// Draws the identity of a replacement or an added member.
+    ///
+    /// Its generation is the time in microseconds, and above `after`: pass the highest generation that the slot is known to have had, or 0.
+    pub fn draw(after: u64) -> Identity {
+        let now_us = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_micros() as u64);
+        let incarnation = Incarnation { generation: now_us.max(after.saturating_add(1)), id: random_id() };
+        Identity { incarnation, ..Identity::default() }
+    }
+
+    /// Reads the identity of the process called `process` (`nodes/1/0`) in the data directory `data`.
+    ///
+    /// A folder with state and without the file is a founder's. Returns `None` if the folder is missing or has neither.
+    ///
+    /// # Errors
+    /// Fails if the file cannot be read, or is not valid.
+    pub fn read(data: &Path, process: &str) -> io::Result<Option<Identity>> {
+        let folder = Folder::new(data, process);
+        let found = read_file(&folder.path().join(Self::FILE))?;
+        Ok(found.or_else(|| folder.check_unused().is_err().then(Identity::founder)))
+    }
+
+    /// Creates the folder of a process that has none yet, with this identity.
+    ///
+    /// # Errors
+    /// Fails with [`ErrorKind::AlreadyExists`] if the process has an identity or state, or if the folder cannot be written.
+    pub fn create(&self, data: &Path, process: &str) -> io::Result<()> {
+        let folder = Folder::new(data, process);
+        if Identity::read(data, process)?.is_some() {
+            let error = io::Error::new(ErrorKind::AlreadyExists, "the folder already belongs to a member");
+            return Err(named(folder.path(), &error));
+        }
+        let created = std::fs::create_dir_all(folder.path()).and_then(|()| sync_folder(data));
+        created.map_err(|error| named(folder.path(), &error))?;
+        self.write(data, process)
+    }
+
+    /// Replaces the file in an existing folder atomically, and syncs it.
+    ///
+    /// # Errors
+    /// Fails if the folder cannot be written.
+    pub fn write(&self, data: &Path, process: &str) -> io::Result<()> {
+        write_file(&Folder::new(data, process).path().join(Self::FILE), self)
+    }
+}
