@@ -12,7 +12,8 @@ pub(crate) fn of(plan: &Plan) -> Manifest {
     let program = plan.program;
     let name = |at| plan.location_name(at).to_string();
     let processes = plan.topology.processes.iter().map(|process| ProcessEntry {
-        durable: is_durable(plan, process),
+        durable: process.is_durable,
+        rejoin: process.rejoin,
         wishes: resources(plan, process),
         name: process.name.clone(),
         members: process.members,
@@ -80,14 +81,9 @@ fn resources(plan: &Plan, process: &Process) -> ResourceRequest {
         memory_mib: wishes().filter_map(|[own, home]| own.memory_mib.or(home.memory_mib)).reduce(u64::saturating_add),
         machine: wishes().find_map(|[own, home]| own.machine.clone().or_else(|| home.machine.clone())),
         region: wishes().find_map(|[own, home]| own.region.clone().or_else(|| home.region.clone())),
-        durable: program.names_durable() && is_durable(plan, process),
+        durable: program.names_durable() && process.is_durable,
         with_root: wishes().any(|[own, _]| own.with_root),
     }
-}
-
-/// Returns whether a process is durable when it has a state directory, which is the case if one of its locations is.
-fn is_durable(plan: &Plan, process: &Process) -> bool {
-    process.locations.iter().any(|at| plan.program.is_durable(*at))
 }
 
 fn channel(plan: &Plan, channel: &Channel) -> ChannelEntry {

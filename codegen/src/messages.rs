@@ -3,7 +3,7 @@
 use crate::hashed::FixedOrder;
 use crate::plan::Plan;
 use crate::print;
-use crate::program_items::{derives, items};
+use crate::program_items::{Declared, derives, items};
 use crate::types::{SCALARS, arguments};
 use quote::{ToTokens, quote};
 use std::collections::{BTreeMap, BTreeSet};
@@ -50,6 +50,13 @@ pub(crate) fn file(plan: &Plan, is_simulated: bool) -> String {
             pub use suki_connectors::*;
         )
     });
+    let membership = Declared::of(plan.program).runtime.map(|names| {
+        let imports = names.types().map(|(ty, name)| {
+            let (own, long) = (print::ident(ty.name), print::ident(ty.long_name));
+            if name == ty.name { quote!(#own, #own as #long) } else { quote!(#own as #long) }
+        });
+        quote!(pub use suki_runtime::{#(#imports,)* self_incarnation};)
+    });
     print::file(
         quote! {
             #![doc = #docs]
@@ -58,6 +65,7 @@ pub(crate) fn file(plan: &Plan, is_simulated: bool) -> String {
             pub use suki_runtime::hashed::Hashed as _;
             pub use suki_runtime::lattice::*;
             pub use suki_runtime::{ClientId, MemberId};
+            #membership
             #connectors
             use ::serde::{Deserialize, Serialize};
             #(#markers)*

@@ -129,7 +129,18 @@ impl<'a> Plan<'a> {
         self.order().any(|id| self.at(id) == at && matches!(self.op(id), Op::Inspect(_)))
     }
 
-    /// Returns the field of `Outputs` for a channel or a log.
+    /// Returns the `ready` operators of a location.
+    pub fn reports_at(&self, at: LocationId) -> impl Iterator<Item = OperatorId> + '_ {
+        self.order().filter(move |id| self.at(*id) == at && *self.op(*id) == Op::Ready)
+    }
+
+    /// Returns the `deal` operators of a location that skip vacant slots, each with its cluster.
+    pub fn dealers_at(&self, at: LocationId) -> impl Iterator<Item = (OperatorId, LocationId)> + '_ {
+        let dealers = self.order().filter(move |id| self.at(*id) == at && matches!(self.op(*id), Op::Deal { .. }));
+        dealers.filter_map(|id| Some((id, self.observed(id)?)))
+    }
+
+    /// Returns the field of `Outputs` for a channel, a log or a `ready`.
     pub fn outgoing(&self, id: OperatorId) -> proc_macro2::Ident {
         crate::print::ident(&channel_name(self.program, &self.names, id))
     }

@@ -4,6 +4,7 @@
 //! next turn, as are elements that an instance sends to itself.
 
 mod detour;
+mod membership;
 
 use crate::names::crate_name;
 use crate::plan::Plan;
@@ -72,7 +73,8 @@ impl Glue<'_> {
         });
         let persisted = (!written.is_empty()).then(|| quote!(fn persisted(&mut self) { #(#back)* }));
         let log_keys = self.log_keys();
-        let node = quote!(#receive #fire #start #log_keys #turn #persisted);
+        let membership = self.membership();
+        let node = quote!(#receive #fire #start #log_keys #turn #persisted #membership);
         let asks = names_in(node.clone());
         let keep = matches!(used, Use::Process(_) | Use::Simulation).then(|| self.keep(&roles));
         let detour = matches!(used, Use::Process(_)).then(|| self.detour());
@@ -303,7 +305,11 @@ impl Glue<'_> {
             let outputs = self.role(*at).outputs;
             quote!(for line in self.#outputs.log.drain(..) { net.log(&line); })
         });
-        let says = quote!(#(#sends)* #(#logs)*);
+        let versions = self.process.locations.iter().flat_map(|at| self.plan.reports_at(*at)).map(|id| {
+            let (outputs, field) = (self.role(self.plan.at(id)).outputs, self.plan.outgoing(id));
+            quote!(if let Some(version) = self.#outputs.#field.take() { net.ready(version); })
+        });
+        let says = quote!(#(#sends)* #(#logs)* #(#versions)*);
         // A location may send nothing itself if its helpers do.
         let net = if names_in(says.clone()).contains("net") { quote!(net) } else { quote!(_net) };
         quote!(fn turn(&mut self, #net: &mut Net) { #(#steps)* #says })

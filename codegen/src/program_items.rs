@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 pub(crate) use suki_calls::items;
 use suki_ir::Program;
+use suki_ir::check::Vocabulary;
+use suki_ir::membership::RuntimeNames;
 
 /// Names that need no import.
 const PRELUDE: &[&str] = &[
@@ -20,6 +22,8 @@ pub(crate) struct Declared {
     pub functions: BTreeSet<String>,
     /// Types that derive `Copy`.
     pub copies: BTreeSet<String>,
+    /// The names of the runtime's membership types, if the program uses them.
+    pub runtime: Option<RuntimeNames>,
 }
 
 impl Declared {
@@ -48,7 +52,10 @@ impl Declared {
             }
         }
         names.extend(own.iter().cloned());
-        Self { names, own, functions, copies }
+        let runtime = Vocabulary::of(program).runtime_names();
+        names.extend(runtime.into_iter().flat_map(RuntimeNames::types).map(|(_, name)| name.to_string()));
+        copies.extend(runtime.map(|names| names.incarnation.to_string()));
+        Self { names, own, functions, copies, runtime }
     }
 }
 

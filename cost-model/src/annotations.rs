@@ -138,7 +138,7 @@ pub(crate) fn selects(op: &Op) -> bool {
 fn passes_all(op: &Op) -> bool {
     match op {
         Op::Entries | Op::Inspect(_) | Op::Unordered | Op::ArrivalOrder | Op::PersistTo { .. } | Op::Sort => true,
-        Op::Batch(_) | Op::AllTicks | Op::AllTicksAtomic | Op::EndAtomic | Op::Persist => true,
+        Op::Batch(_) | Op::AllTicks | Op::AllTicksAtomic | Op::EndAtomic | Op::Persist | Op::Ready => true,
         op => matches!(op.kind(), Kind::Hop | Kind::Move | Kind::Sink),
     }
 }

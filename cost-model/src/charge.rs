@@ -7,6 +7,7 @@ use crate::{
     message_calls, op_ns,
 };
 use std::collections::BTreeMap;
+use suki_ir::durability::Durability;
 use suki_ir::{Fact, Kind, LocationId, LocationKind, Op, OperatorId, Program, Stream};
 
 /// A program with its rates, on a target.
@@ -23,6 +24,7 @@ pub(crate) struct Costs<'a> {
     pub connections: &'a [f64],
     /// The key distribution of each location.
     pub keys: &'a [KeySpread],
+    pub durability: &'a Durability,
 }
 
 /// CPU for one element.
@@ -135,7 +137,9 @@ impl Costs<'_> {
                 let there = (at, self.rates.of(id));
                 let receiving = charge(What::Receive, there, message.receive, replicated[id.index()]);
                 charges.extend(with_calls(receiving, message.receive_calls));
-                logged.extend(LogCost::at(self.program, self.target, at).map(|log| (receiving, message.remote, log)));
+                let is_logged = !self.program.is_lazy(at) || self.durability.is_logged(id);
+                let log = LogCost::at(self.program, self.target, at).filter(|_| is_logged);
+                logged.extend(log.map(|log| (receiving, message.remote, log)));
             }
         }
         charges.extend(self.log_charges(&logged));

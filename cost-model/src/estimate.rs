@@ -111,8 +111,19 @@ pub fn estimate_within(
     let roles = Roles::of(program, streams);
     let connections = &sharing(program, streams, &rates, target, flush);
     let keys = &KeySpread::of_plan(program, streams, &rates, target);
-    let mut costs =
-        Costs { program, streams, rates: &rates, target, flush, per_s: 0.0, roles: &roles, connections, keys };
+    let durability = &suki_ir::durability::Durability::of(program, streams);
+    let mut costs = Costs {
+        program,
+        streams,
+        rates: &rates,
+        target,
+        flush,
+        per_s: 0.0,
+        roles: &roles,
+        connections,
+        keys,
+        durability,
+    };
     let machines = roles.machines(target);
     let instances: u64 = machines.iter().sum();
     let spare = machines_max.saturating_sub(u32::try_from(instances).unwrap_or(u32::MAX)).max(1);

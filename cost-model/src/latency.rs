@@ -170,9 +170,11 @@ fn service_ns(costs: &Costs, id: OperatorId) -> f64 {
         (Op::PersistTo { .. }, _) => work_ns + costs.target.operators.disk_delay_ns_p50,
         (_, Some(message)) => {
             // A copy that leaves the process is slower than one that stays.
-            let log = op.target().and_then(|to| LogCost::at(costs.program, costs.target, to));
-            let sync_ns = log.map_or(0.0, |log| log.delay_ns);
-            let delay_ns = if message.leaves_process { delay_ns(costs, id) + sync_ns } else { 0.0 };
+            let input = costs.program.operator(id).inputs.first().filter(|_| costs.durability.waits_for_sync(id));
+            let (sender, receiver) = (input.map(|input| costs.streams[input.index()].at), op.target());
+            let sync_ns =
+                LogCost::wait_ns(costs.program, costs.target, sender, receiver.filter(|_| message.leaves_process));
+            let delay_ns = if message.leaves_process { delay_ns(costs, id) } else { 0.0 } + sync_ns;
             work_ns + message.send.average_ns + delay_ns + message.receive.average_ns
         }
         (op, None) if op.kind() == Kind::Source => 0.0,

@@ -60,8 +60,8 @@ impl Runtime {
 
 /// The costs of the write-ahead log of a durable process.
 ///
-/// The process logs every message from another process, and syncs once per turn. Another thread waits for the disk, so a sync
-/// delays messages but takes no capacity beyond its CPU time.
+/// The process logs every message from another process, or only those of logged channels if it is lazy, and syncs once per turn.
+/// Another thread waits for the disk, so a sync delays messages but takes no capacity beyond its CPU time.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct LogCost {
     fixed_ns: f64,
@@ -90,6 +90,20 @@ impl LogCost {
             syncs_per_s: target.link.turn.turns_per_s,
             delay_ns: target.link.sync_ns,
         })
+    }
+
+    /// Returns the time that a message waits for disks.
+    ///
+    /// A lazy sender, `synced_at`, delays only its synced channels. A receiver in another process, `received_at`, syncs before it
+    /// acts on the message, unless it is lazy.
+    pub fn wait_ns(
+        program: &Program,
+        target: &Target,
+        synced_at: Option<LocationId>,
+        received_at: Option<LocationId>,
+    ) -> f64 {
+        let waiting = synced_at.into_iter().chain(received_at.filter(|at| !program.is_lazy(*at)));
+        waiting.filter_map(|at| Self::at(program, target, at)).fold(0.0, |sum, log| sum + log.delay_ns)
     }
 
     /// Returns the CPU time for logging one message, and for replaying it into the next snapshot.

@@ -4,6 +4,7 @@ use crate::charge::{Costs, What, sharing};
 use crate::role::Roles;
 use crate::{Flush, KeySpread, Profile, Rates, Target};
 use serde::Serialize;
+use suki_ir::durability::Durability;
 use suki_ir::{Fact, OperatorId, Program, Stream};
 
 /// What one operator costs per unit of workload, over all instances together. Clients cost nothing.
@@ -65,7 +66,8 @@ pub fn shares(
     let roles = Roles::of(program, streams);
     let connections = &sharing(program, streams, rates, target, flush);
     let keys = &KeySpread::of_plan(program, streams, rates, target);
-    let costs = Costs { program, streams, rates, target, flush, per_s, roles: &roles, connections, keys };
+    let durability = &Durability::of(program, streams);
+    let costs = Costs { program, streams, rates, target, flush, per_s, roles: &roles, connections, keys, durability };
     let mut shares = vec![Share::default(); program.operators.len()];
     for charge in costs.charges().iter().filter(|charge| roles.role(charge.at).is_some()) {
         let share = &mut shares[charge.operator.index()];
@@ -122,6 +124,7 @@ mod tests {
                 flush,
                 per_s,
                 roles: &roles,
+                durability: &Durability::default(),
                 connections,
                 keys,
             };

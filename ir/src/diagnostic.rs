@@ -313,4 +313,14 @@ codes! {
     UnknownKey = "S0097", Warning;
     /// Members that confirm what they do not keep.
     KeepsNothing = "S0098", Warning;
+    /// A `#[rejoin]` cluster that is passed to a flow which needs fixed members.
+    FixedMembers = "S0099", Error;
+    /// A quorum of the votes of a `#[rejoin]` cluster.
+    RejoinQuorum = "S0100", Error;
+    /// State or an effect at a lazy location that cannot be restored from a prefix of the log.
+    LazyState = "S0101", Error;
+    /// Clients of a `#[rejoin]` cluster that do not retry.
+    NoRetries = "S0102", Warning;
+    /// A flow that takes the founders of a cluster for all its members.
+    CountsFounders = "S0103", Warning;
 }

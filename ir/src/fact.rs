@@ -40,4 +40,8 @@ pub enum Fact {
     Keys(u64),
     /// `#[hot_key(0.1)]`: the most frequent value of that key has this share of the elements. An estimate.
     HotKey(f64),
+    /// `#[synced]`: at a lazy location, the elements of this hop leave only once the log up to their turn is on disk.
+    Synced,
+    /// `#[volatile]`: at a lazy location, the elements of this stream and the state of its operator need not survive a crash.
+    Volatile,
 }

@@ -13,6 +13,7 @@
 //! | [`mod@check`] | analysis | data |
 //! | [`combiner`] | the names and closures of partial aggregation | data |
 //! | [`delivery`] | the order of each sender, and streams that stay in step | data |
+//! | [`membership`], [`durability`] | members that come and go, and the streams that a lazy location logs | data |
 //! | [`dataflow`] | what is needed to run it | data, analysis |
 //! | [`state`] | what its saved states are | data, syntax |
 //! | `reading` | both, for a program with its files | syntax, analysis |
@@ -28,6 +29,7 @@ pub mod connectors;
 pub mod dataflow;
 pub mod delivery;
 mod diagnostic;
+pub mod durability;
 mod explain;
 mod fact;
 mod hash;
@@ -37,6 +39,7 @@ pub mod json;
 mod library;
 pub mod limits;
 mod location;
+pub mod membership;
 pub mod op;
 mod placed;
 mod positions;

@@ -38,6 +38,15 @@ pub struct Wishes {
     /// `#[durable]`: a disk that keeps the whole state, so that a crash is only a pause.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub durable: bool,
+    /// `#[durable(lazy)]`: the log is synced in the background, so a crash may lose recent state. It implies `durable`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lazy: bool,
+    /// `#[rejoin]`: members of the cluster may leave, and come back with less state or none.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub rejoin: bool,
+    /// `#[slots(7)]`: the number of members that a `#[rejoin]` cluster can grow to.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub slots: Option<u32>,
     /// `#[striped]`, on a helper: consecutive integer keys go to different partitions, so that few keys spread evenly.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub striped: bool,

@@ -227,6 +227,15 @@ pub enum Op {
         /// The key of an element, by which the `persist_to` is spread, too.
         key: Closure,
     },
+    /// `loc.members(c)`: the changes of `c`'s membership that `loc` observes, as `Change<c>`. No inputs.
+    Members {
+        /// The observer.
+        at: LocationId,
+        /// The observed cluster.
+        of: LocationId,
+    },
+    /// `versions.ready()`: the same elements, each of which reports that this member has completed that version of its cluster.
+    Ready,
 }
 
 /// What an operator names besides its inputs.
@@ -261,6 +270,7 @@ macro_rules! closures {
             Op::Persist | builtin_aggregate!() | Op::First | Op::Last | Op::Sort | Op::Delta => Vec::new(),
             Op::AntiJoin | Op::Enumerate | Op::UnwrapOr | Op::CrossSingleton => Vec::new(),
             Op::FilterIfSome | Op::FilterIfNone | Op::Gather { .. } | Op::Replicate { .. } => Vec::new(),
+            Op::Members { .. } | Op::Ready => Vec::new(),
         }
     };
 }
@@ -273,6 +283,7 @@ impl Op {
             | Op::Interval { at, .. }
             | Op::SourceIter { at, .. }
             | Op::Random { at, .. }
+            | Op::Members { at, .. }
             | Op::Recover { at, .. }
             | Op::RecoverPart { at, .. }
             | Op::Output { to: at, .. } => Named::At(*at),
@@ -293,7 +304,7 @@ impl Op {
             builtin_aggregate!() | Op::First | Op::Last | Op::Sort | Op::Delta | Op::AntiJoin => Named::Nothing,
             Op::AllTicks | Op::AllTicksAtomic | Op::EndAtomic | Op::Persist | Op::Enumerate => Named::Nothing,
             Op::UnwrapOr | Op::DeferTick { .. } | Op::CrossSingleton => Named::Nothing,
-            Op::FilterIfSome | Op::FilterIfNone => Named::Nothing,
+            Op::FilterIfSome | Op::FilterIfNone | Op::Ready => Named::Nothing,
         }
     }
 

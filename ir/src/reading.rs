@@ -1,6 +1,6 @@
 //! Reading a program with its files: its syntax by `text`, what follows from it by `check`.
 
-use crate::check::{infer_whole, is_own_growth};
+use crate::check::{implicitly_lossy_hop, infer_whole, is_own_growth};
 use crate::positions::written_out;
 use crate::source::Sources;
 use crate::text::{self, Load, Read};
@@ -46,7 +46,11 @@ pub fn read(name: &str, text: &str, load: &mut Load) -> Reading {
     let follows = |found: &Diagnostic| is_partial && (!found.is_error() || found.code.is_of_the_whole());
     let placed = |found| sources.at_use(text::narrowed(sources.resolved(found), &sources));
     let is_in_library = |found: &Diagnostic| sources.is_library(sources.resolved(found.clone()).span);
-    let is_hidden = |found: &Diagnostic| follows(found) || is_own_growth(&program, found) && is_in_library(found);
+    let is_tolerated =
+        |found: &Diagnostic| implicitly_lossy_hop(&program, found).is_some_and(|hop| sources.tolerates_rejoin(hop));
+    let is_hidden = |found: &Diagnostic| {
+        follows(found) || is_own_growth(&program, found) && is_in_library(found) || is_tolerated(found)
+    };
     diagnostics.extend(found.into_iter().filter(|found| !is_hidden(found)).map(placed));
     diagnostics.sort_by_key(|diagnostic| (diagnostic.span.start, !diagnostic.is_error()));
     diagnostics

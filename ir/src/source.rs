@@ -35,6 +35,8 @@ struct FlowUse {
     body: u32,
     /// Where it is used; within another use, perhaps.
     used_at: Span,
+    /// Whether a parameter of the flow has `#[rejoin]`.
+    tolerates_rejoin: bool,
 }
 
 impl Sources {
@@ -90,11 +92,16 @@ impl Sources {
     }
 
     /// Gives the use of a flow whose body is at `body` places of its own; tells how far they are from the body.
-    pub(crate) fn used(&mut self, name: &str, body: Span, used_at: Span) -> u32 {
+    pub(crate) fn used(&mut self, name: &str, body: Span, used_at: Span, tolerates_rejoin: bool) -> u32 {
         let start = self.end();
         let length = body.end - body.start;
-        self.uses.push(FlowUse { name: name.to_string(), start, length, body: body.start, used_at });
+        self.uses.push(FlowUse { name: name.to_string(), start, length, body: body.start, used_at, tolerates_rejoin });
         start - body.start
+    }
+
+    /// Returns whether a place is in the use of a flow that has a `#[rejoin]` parameter.
+    pub(crate) fn tolerates_rejoin(&self, span: Span) -> bool {
+        self.use_at(span.start).is_some_and(|one| one.tolerates_rejoin)
     }
 
     /// The use of a flow that a place belongs to.

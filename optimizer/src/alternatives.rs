@@ -91,7 +91,7 @@ pub fn changes(program: &Program, goal: &Goal, machines_max: u32) -> Vec<Change>
     for (position, one) in places.iter().enumerate() {
         for other in &places[position + 1..] {
             let both = |group: &Vec<_>| group.contains(one) && group.contains(other);
-            if !separated.iter().chain(&allowed).any(both) {
+            if !separated.iter().chain(&allowed).any(both) && program.rejoin_alike(*one, *other) {
                 let locations = [one, other].map(|id| program.location(*id).name.clone()).to_vec();
                 changes.push(Change::Colocate { locations });
             }

@@ -275,7 +275,8 @@ impl Charges {
         let mut charges: Vec<Charge> = sending.map(|charge| Charge { sends: true, ..charge }).into_iter().collect();
         if receives {
             charges.extend(self.end(to, arrives, ends.receive_ns, within, site, replicas));
-            if let Some(log) = LogCost::at(prices.encoded.program(), prices.target, to.family()) {
+            let log = LogCost::at(prices.encoded.program(), prices.target, to.family());
+            if let Some(log) = log.filter(|_| prices.encoded.is_logged(site.stream)) {
                 let logged_ns = ends.remote.map(|share| share * log.message_ns(sent.bytes));
                 charges.extend(self.end(to, arrives, logged_ns, within, site, replicas));
                 let remote = if within && to.is_split() { [1.0; 3] } else { ends.remote };
@@ -391,8 +392,9 @@ impl Charges {
         let ends = self.ends(space, prices, site, choice);
         let [from, to] = [&space.sites[choice.needs[0]], site].map(|site| site.place.role.family());
         let (program, target) = (prices.encoded.program(), prices.target);
-        let sync_ns = LogCost::at(program, target, to).map_or(0.0, |log| log.delay_ns);
-        let link_ns = if ends.leaves_process { link_delay_ns(program, target, from, to) + sync_ns } else { 0.0 };
+        let is_synced = matches!(choice.means, Means::Enter(_)) && prices.encoded.waits_for_sync(site.stream);
+        let link_ns = if ends.leaves_process { link_delay_ns(program, target, from, to) } else { 0.0 }
+            + LogCost::wait_ns(program, target, is_synced.then_some(from), ends.leaves_process.then_some(to));
         // An output carries the delay of the gateway for both directions.
         let gateway_ns = if matches!(choice.means, Means::Execute(_)) { gateway_delay_ns(target) } else { 0.0 };
         ends.send_ns[2] + link_ns + ends.receive_ns[2] + gateway_ns

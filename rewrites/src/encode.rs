@@ -7,6 +7,7 @@
 mod constraints;
 mod declared;
 mod delivery;
+mod lazy;
 pub(crate) mod live_fields;
 mod logs;
 mod merges;
@@ -31,9 +32,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 pub(crate) use structure::dependences;
 pub use structure::variables;
-use structure::{
-    Crossing, TickOperators, home_op, is_lossy, is_made_by_entry, own_equality, recovering, shared, ticks,
-};
+use structure::{Crossing, TickOperators, home_op, is_made_by_entry, own_equality, recovering, shared, ticks};
 use suki_ir::check::{Closedness, Transparency, Vocabulary};
 use suki_ir::delivery::Delivery;
 use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Order, Program, Shape, Stream, TickId, Ty};
@@ -114,7 +113,7 @@ impl Encoded {
 
     /// Whether it is a hop that may lose elements.
     pub(crate) fn may_be_lost(&self, hop: OperatorId) -> bool {
-        is_lossy(self.program().operator(hop))
+        self.program().may_lose(self.streams(), hop)
     }
 
     /// The ways to split a tick group by a key.

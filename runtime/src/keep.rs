@@ -172,6 +172,18 @@ impl<'a> Parts<'a> {
         self.stream = Some(stream);
     }
 
+    /// Leaves out the section that [`Parts::of`] has announced, because its state is volatile. A migration discards the saved state.
+    pub fn skip(&mut self) {
+        #[cfg(feature = "durable")]
+        if let (Mode::Load(from), Some(stream)) = (&mut self.mode, self.stream)
+            && from.is_take_over()
+            && from.is_saved(&stream.into())
+        {
+            from.drop_streams(&[stream.name.to_string()]);
+        }
+        self.stream = None;
+    }
+
     #[cfg(feature = "durable")]
     fn title(&mut self, name: &str) -> SectionHeader {
         self.stream.take().map_or_else(|| SectionHeader::plain(name), SectionHeader::from)

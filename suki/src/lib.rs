@@ -28,8 +28,8 @@ pub use command::run;
 pub use data::{Data, Key, State};
 pub use lower::{Flow, build};
 pub use native::{Ref, self_id};
+pub use place::{AnyCluster, Observer, colocate, separate};
 pub use place::{Cluster, IsCluster, IsExternal, IsProcess, Kind, Location, Nobody, Place, Process, Protocol, Tick};
-pub use place::{colocate, separate};
 pub use problem::{Problem, Problems};
 pub use simulation::{Simulation, simulate};
 pub use stream::{
@@ -41,7 +41,7 @@ pub use suki_ir::View;
 pub use suki_macros::{cluster, data, external, flow, process, tick};
 pub use suki_runtime::client::application::{Error, Options, Watch};
 pub use suki_runtime::client::rng::Rng;
-pub use suki_runtime::{ClientId, MemberId, lattice, poison};
+pub use suki_runtime::{Change, ClientId, Incarnation, MemberId, lattice, poison, self_incarnation};
 
 #[doc(hidden)]
 pub use inventory;
@@ -53,6 +53,7 @@ pub use suki_runtime::wire::form;
 /// The types and traits that most programs need.
 pub mod prelude {
     pub use crate::lattice::{Lattice, Lww, MapUnion, Max, Min, Pair, SetUnion};
+    pub use crate::{AnyCluster, Change, Incarnation, Observer as _, self_incarnation};
     pub use crate::{ClientId, Data, Keyed, MemberId, Optional, Ref, Singleton, Stream, View, later, self_id};
     pub use crate::{Cluster, External, Location, Place, Process, Tick};
     pub use std::time::Duration;

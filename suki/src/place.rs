@@ -5,7 +5,7 @@ use crate::stream::{self, Optional, Source, SourceConnector, Stream};
 use crate::{Data, native};
 use std::time::Duration;
 use suki_ir::{AffinityKind, LocationKind, Op};
-use suki_runtime::{ClientId, MemberId, Sender};
+use suki_runtime::{Change, ClientId, MemberId, Sender};
 
 /// The place of a stream: a location, or a tick of a location.
 ///
@@ -145,17 +145,58 @@ impl Kind for IsExternal {
 )]
 pub trait Process: Location<Kind = IsProcess> {}
 
-/// A location with a fixed number of members, declared with [`#[suki::cluster]`](macro@crate::cluster).
+/// A location with fixed members, declared with [`#[suki::cluster]`](macro@crate::cluster) without `rejoin`.
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` is not a cluster",
-    label = "not a `#[suki::cluster(..)]`",
-    note = "use `.send(..)` to send to a process"
+    message = "`{Self}` is not a cluster with fixed members",
+    label = "not a `#[suki::cluster(..)]` without `rejoin`",
+    note = "a flow that tolerates members which lose their state uses the bound `AnyCluster`"
 )]
 pub trait Cluster: Location<Kind = IsCluster> {
     /// Returns the number of members.
     #[doc(hidden)]
     fn members() -> usize;
 }
+
+/// Any cluster: a [`Cluster`], or one declared with `rejoin`, whose members come and go.
+///
+/// A flow with this bound must tolerate the loss of messages, and members that come back without their state.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` is not a cluster",
+    label = "not a `#[suki::cluster(..)]`",
+    note = "use `.send(..)` to send to a process"
+)]
+pub trait AnyCluster: Location<Kind = IsCluster> {
+    /// Returns the number of members with which the cluster is created.
+    fn founders() -> usize;
+    /// Returns the number of members that it can grow to. Every [`MemberId`] is below it.
+    fn slots() -> usize;
+}
+
+#[diagnostic::do_not_recommend]
+impl<C: Cluster> AnyCluster for C {
+    fn founders() -> usize {
+        <C as Cluster>::members()
+    }
+    fn slots() -> usize {
+        <C as Cluster>::members()
+    }
+}
+
+/// The method `members` of every [`Location`] `L`: `front.members(workers)`.
+pub trait Observer<L: Location>: Sized {
+    /// Emits the changes of a `rejoin` cluster as this location sees them, beginning with the wanted slots.
+    ///
+    /// After any loss of elements between the observer and a member comes a `Lost` or `Joined`, and elements sent after the last
+    /// `Joined` arrive. For a cluster with fixed members the stream is empty.
+    #[track_caller]
+    fn members<C: AnyCluster>(self, _: C) -> Stream<Change<C>, L> {
+        let (at, of) = (lower::location::<L>(), lower::location::<C>());
+        lower::operator(Source::caller(), &[], native::members::<C>(), |_| Op::Members { at, of })
+    }
+}
+
+// Implementing it for `L` itself would make `Participants::members()` ambiguous.
+impl<L: Location> Observer<L> for &L {}
 
 /// A logical clock of a location, declared with [`#[suki::tick]`](macro@crate::tick).
 ///

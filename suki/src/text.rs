@@ -105,6 +105,24 @@ impl Declaration {
         self.wishes.memory_mib = Some(memory_mib);
         self
     }
+
+    /// Lets the members of a cluster come and go.
+    pub fn rejoin(mut self) -> Self {
+        self.wishes.rejoin = true;
+        self
+    }
+
+    /// Sets the number of members that a cluster can grow to.
+    pub fn slots(mut self, slots: u64) -> Self {
+        self.wishes.slots = Some(u32::try_from(slots).unwrap_or(u32::MAX));
+        self
+    }
+
+    /// Gives the location a disk, which it syncs in the background if it `is_lazy`.
+    pub fn durable(mut self, is_lazy: bool) -> Self {
+        (self.wishes.durable, self.wishes.lazy) = (true, is_lazy);
+        self
+    }
 }
 
 /// Returns the caller's source position. `#[suki::flow]` places the call at the name of a method.

@@ -7,7 +7,7 @@ use syn::parse::Parser;
 use syn::visit::{self, Visit};
 
 /// Transparent types that [`is_known_path`] does not list, if their arguments are transparent.
-const PRELUDE: [&str; 7] = [
+const PRELUDE: [&str; 8] = [
     "core::option::Option",
     "core::result::Result",
     "alloc::vec::Vec",
@@ -15,9 +15,11 @@ const PRELUDE: [&str; 7] = [
     "alloc::string::String",
     "std::hash::random::RandomState",
     "suki_runtime::ids::ClientId",
+    "suki_runtime::rejoin::Incarnation",
 ];
 /// Types whose arguments are only markers.
-const MARKED: [&str; 2] = ["suki_runtime::ids::MemberId", "core::marker::PhantomData"];
+const MARKED: [&str; 3] =
+    ["suki_runtime::ids::MemberId", "suki_runtime::rejoin::change::Change", "core::marker::PhantomData"];
 /// The module of the built-in lattices.
 const LATTICES: &str = "suki_runtime::lattice::";
 

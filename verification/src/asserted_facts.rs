@@ -139,7 +139,7 @@ fn ends(source: &Program, view: &View<'_>, id: OperatorId) -> Option<(LocationId
 
 impl Same<'_> {
     /// The class of a stream, whether or not its order is forgotten: facts speak of elements.
-    fn bag(&mut self, term: TermId) -> TermId {
+    pub fn bag(&mut self, term: TermId) -> TermId {
         match (self.terms.head(term), self.terms.children(term)) {
             (Logical::Forget, [ordered]) => self.classes.class(*ordered),
             _ => self.classes.class(term),

@@ -209,6 +209,7 @@ fn check_equivalence(
     refusals.extend(unused_instances(certificate, (&terms, &table), (&logic, &planned, &unseen), &mut classes));
     let mut same = Same { terms: &terms, classes, source, plan, logic: &logic, planned: &planned };
     let twins = (conditions::votes(&mut same), Classes::of(&mut same));
+    refusals.extend(conditions::changed_volatility(&mut same));
     refusals.extend(asserted_facts::check(same));
     let compared = Compared::new((source, &logic), (plan, &planned), (&terms, &table), certificate, &equalities)?;
     refusals.extend(compared.check());

@@ -177,6 +177,7 @@ table! {
     Op::Interval { .. } =>               0      Source       Outside     Always   First  Begin Agree;
     Op::SourceIter { .. } =>             0      Source       Outside     Always   First  End   Agree;
     Op::Random { .. } =>                 0      Source       Outside     Always   First  Begin Agree;
+    Op::Members { .. } =>                0      Source       Outside     Always   First  Begin Agree;
     Op::Recover { .. } =>                0      Source       Outside     Always   First  End   Agree;
     Op::RecoverPart { .. } =>            0      Source       Outside     Always   First  End   Agree;
     Op::Send { .. } =>                   1      Hop          Outside     Always   First  End   Agree;
@@ -193,6 +194,7 @@ table! {
     Op::Entries =>                       1      Stateless    Same        Always   First  Pass  Agree;
     Op::Unordered =>                     1      Stateless    Same        Always   First  Pass  Agree;
     Op::Inspect(_) =>                    1      Effect       Same        IfSilent First  Pass  Agree;
+    Op::Ready =>                         1      Effect       Outside     IfSilent First  Pass  Agree;
     Op::PersistTo { .. } =>              1      Effect       Outside     IfSilent First  Pass  Agree;
     Op::Join { until: None } =>          2      Keyed        Same        Always   Either End   Agree;
     Op::Join { until: Some(_) } =>       3      Keyed        Same        Always   Either End   Differ;

@@ -86,6 +86,9 @@ fn shape(program: &Program, id: OperatorId) -> Result<(), &'static str> {
         Op::Interval { at, .. } | Op::SourceIter { at, .. } | Op::Random { at, .. } | Op::Recover { at, .. } => {
             kind(*at) != Some(&LocationKind::External)
         }
+        Op::Members { at, of } => {
+            kind(*at) != Some(&LocationKind::External) && matches!(kind(*of), Some(LocationKind::Cluster { .. }))
+        }
         Op::Send { to, key } => home(*to) == Some(&LocationKind::Process) && key.is_some() == is_helper(*to),
         Op::Broadcast { to, key } | Op::Demux { to, key } => {
             matches!(home(*to), Some(LocationKind::Cluster { .. })) && key.is_some() == is_helper(*to)

@@ -30,7 +30,7 @@ pub struct Channel {
     pub is_exchange: bool,
     /// Whether both locations run in the same kind of process.
     pub is_within_process: bool,
-    /// Whether elements may be dropped.
+    /// Whether elements may be dropped under load. The sessions of `#[rejoin]` clusters lose elements without this flag.
     pub is_lossy: bool,
     /// Whether elements wait for the next write to the same process.
     pub is_piggyback: bool,
@@ -117,6 +117,8 @@ impl Channel {
         };
         let [sender, receiver] = [from, to].map(|at| roles[at.index()].process);
         let (is_hop, is_within_process) = (op.kind() == Kind::Hop, sender.is_some() && sender == receiver);
+        // A lazy process logs, delays and replays the elements for itself like any others.
+        let is_local = is_hop && is_within_process && parts == Parts::First && !plan.program.is_lazy(from);
         Self {
             id,
             number,
@@ -124,7 +126,7 @@ impl Channel {
             from,
             to,
             roles: [from, to].map(|at| role(plan.clients().filter(|_| plan.is_external(at)).unwrap_or(at))),
-            route: Route { is_local: is_hop && is_within_process && parts == Parts::First, members, parts },
+            route: Route { is_local, members, parts },
             tag: plan.tag(from).filter(|_| is_hop),
             is_exchange: op.kind() == Kind::Move,
             is_within_process,

@@ -2,7 +2,8 @@
 //!
 //! `suki-codegen` prints a [`PhysicalPlan`] as Rust, and `suki::native` instantiates it as boxed operators.
 //!
-//! **Scope**: processes, channels and routes ([`Topology`]), incremental evaluation of ticks ([`TickPlan`]), the identity and
+//! **Scope**: processes, channels and routes ([`Topology`]), members that come and go ([`Membership`]),
+//! incremental evaluation of ticks ([`TickPlan`]), the identity and
 //! partitioning of state ([`StateLayout`]), the hashes in handshakes and snapshots ([`fingerprint`]), and the [`manifest`].
 //! **Out of scope**: token generation, I/O, key lineage, and the order of evaluation within a tick. The reference semantics and
 //! the certificate checker must not use this crate, because a mistake here affects both back ends and only they can reveal it.
@@ -11,6 +12,7 @@ mod channel;
 pub mod fingerprint;
 pub mod manifest;
 mod meanings;
+mod membership;
 mod operators;
 mod plan;
 mod state;
@@ -21,6 +23,7 @@ mod topology;
 
 pub use channel::{Channel, Claim, Members, Parts, Route, Tag};
 pub use meanings::meanings;
+pub use membership::{Cluster, Membership};
 pub use operators::{Evaluation, Storage};
 pub use plan::PhysicalPlan;
 pub use state::{Partitioning, State, StateLayout, WAITING, WATERMARK};

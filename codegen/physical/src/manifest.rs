@@ -42,7 +42,7 @@ pub struct Manifest {
 pub struct ProcessEntry {
     /// Its name: that of its crate and binary.
     pub name: String,
-    /// Members.
+    /// Members, including vacant slots.
     pub members: u32,
     /// Processes for each member.
     pub parts: u32,
@@ -54,6 +54,18 @@ pub struct ProcessEntry {
     /// The resources that it requests.
     #[serde(default, skip_serializing_if = "ResourceRequest::is_empty")]
     pub wishes: ResourceRequest,
+    /// The attributes of its `#[rejoin]` cluster, if it runs or helps one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rejoin: Option<Rejoin>,
+}
+
+/// The attributes of a cluster whose members come and go.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rejoin {
+    /// The number of slots that are occupied when the service is created. They are the first ones.
+    pub founders: u32,
+    /// Whether the members sync their logs in the background.
+    pub lazy: bool,
 }
 
 /// The resources and the placement that a program requests for a process.
@@ -123,7 +135,7 @@ pub struct RoleEntry {
     pub family: String,
     /// Whether its source location is a cluster: elements then arrive with the id of the sending member.
     pub is_cluster: bool,
-    /// Members of the source program; 0 for clients.
+    /// Members of the source program, including vacant slots; 0 for clients.
     pub members: u32,
     /// Parts of each member.
     pub parts: u32,
@@ -279,6 +291,11 @@ impl Manifest {
 }
 
 impl ProcessEntry {
+    /// Returns the number of members that run when the service is created.
+    pub fn founders(&self) -> u32 {
+        self.rejoin.map_or(self.members, |rejoin| rejoin.founders)
+    }
+
     /// Returns whether it writes `persist_to` logs.
     pub fn has_logs(&self, manifest: &Manifest) -> bool {
         manifest.logs.iter().any(|log| self.roles.contains(&log.role))

@@ -62,6 +62,7 @@ pub(crate) fn row(op: &Op) -> (Evaluation, Storage) {
         Op::Send { .. } | Op::Broadcast { .. } | Op::Demux { .. } | Op::Output { .. } => (E::Other, S::None),
         Op::Exchange { .. } | Op::Gather { .. } | Op::Replicate { .. } | Op::ArrivalOrder => (E::Other, S::None),
         Op::Batch(_) | Op::AllTicks | Op::AllTicksAtomic | Op::EndAtomic => (E::Other, S::None),
+        Op::Members { .. } | Op::Ready => (E::Other, S::None),
         Op::UnwrapOr | Op::CrossSingleton | Op::FilterIfSome | Op::FilterIfNone => (E::Other, S::None),
     }
 }

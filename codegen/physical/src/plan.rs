@@ -2,6 +2,7 @@
 
 use crate::{BuildSideRule, Edge, Evaluation, Storage, TickPlan, Topology, operators};
 use suki_ir::dataflow::Dataflow;
+use suki_ir::durability::Durability;
 use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Program, Shape, Stream, TickId};
 
 /// A checked program with the decisions about its execution.
@@ -16,6 +17,7 @@ pub struct PhysicalPlan {
     /// The evaluation of operators in ticks.
     pub ticks: TickPlan,
     dataflow: Dataflow,
+    pub(crate) durability: Durability,
 }
 
 impl PhysicalPlan {
@@ -28,7 +30,8 @@ impl PhysicalPlan {
     pub fn with_rule(program: &Program, rule: BuildSideRule) -> Self {
         let streams = suki_ir::infer(program).0;
         let (dataflow, (topology, ticks)) = (Dataflow::of(program, &streams), Default::default());
-        let mut plan = Self { program: program.clone(), streams, topology, ticks, dataflow };
+        let durability = Durability::of(program, &streams);
+        let mut plan = Self { program: program.clone(), streams, topology, ticks, dataflow, durability };
         (plan.topology, plan.ticks) = (Topology::of(&plan), TickPlan::of(&plan, rule));
         plan
     }

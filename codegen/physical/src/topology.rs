@@ -1,5 +1,6 @@
 //! Processes, roles, channels, timers and logs. The position of each is its number in the runtime and on the wire.
 
+use crate::manifest::Rejoin;
 use crate::{Channel, PhysicalPlan};
 use suki_ir::check::transparency::declared_channels;
 use suki_ir::{Closure, Kind, LocationId, Op, OperatorId, dataflow};
@@ -28,10 +29,14 @@ pub struct Process {
     pub name: String,
     /// Its locations.
     pub locations: Vec<LocationId>,
-    /// The number of members of its largest location.
+    /// The number of members of its largest location, including vacant slots.
     pub members: u32,
     /// The number of partitions of each member.
     pub parts: u32,
+    /// Whether it persists its state when it has a data directory, which is the case if one of its locations does.
+    pub is_durable: bool,
+    /// The attributes of its `#[rejoin]` cluster, if it runs or helps one.
+    pub rejoin: Option<Rejoin>,
 }
 
 /// A location as the runtime sees it.
@@ -107,8 +112,13 @@ impl Topology {
         let program = &plan.program;
         let process = |locations: Vec<LocationId>| Process {
             name: locations.iter().map(|at| plan.location_name(*at)).collect::<Vec<_>>().join("_"),
-            members: locations.iter().map(|at| program.members(*at)).max().unwrap_or(1),
+            members: locations.iter().map(|at| program.slots(*at)).max().unwrap_or(1),
             parts: program.parts(locations[0]),
+            is_durable: locations.iter().any(|at| program.is_durable(*at)),
+            rejoin: locations
+                .iter()
+                .find(|at| program.rejoins(**at))
+                .map(|at| Rejoin { founders: program.members(*at), lazy: program.is_lazy(*at) }),
             locations,
         };
         let processes: Vec<Process> = dataflow::processes(program).into_iter().map(process).collect();
@@ -116,7 +126,7 @@ impl Topology {
             process: processes.iter().position(|process| process.locations.contains(&at)).map(number),
             family: role(program.family(at)),
             is_restartable: dataflow::is_restartable(program, plan.order(), at),
-            members: program.members(at),
+            members: program.slots(at),
             partitions: Partitions { count: program.parts(at), is_striped: program.location(at).wishes.striped },
         });
         let roles: Vec<Role> = roles.collect();
@@ -135,7 +145,7 @@ impl Topology {
         Self { channels: channels.collect(), timers: timers.collect(), logs: logs.collect(), processes, roles }
     }
 
-    /// Returns the number of members of a location: 1 for a process, 0 for clients.
+    /// Returns the number of members of a location, including vacant slots: 1 for a process, 0 for clients.
     pub fn members(&self, at: LocationId) -> u32 {
         self.roles[at.index()].members
     }

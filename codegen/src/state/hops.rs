@@ -9,6 +9,7 @@ use crate::closures::{payload, uses_self_id};
 use crate::plan::Plan;
 use crate::types::borrows;
 use quote::ToTokens;
+use suki_ir::membership::SELF_INCARNATION;
 use suki_ir::state::{Items, unmoved};
 use suki_ir::{Clause, Kind, Op, OperatorId, View};
 
@@ -87,7 +88,8 @@ fn stages(plan: &Plan, id: OperatorId) -> Vec<OperatorId> {
             input = unmoved(plan.program, plan.input(input, 0));
         }
         let (Op::Map(f) | Op::Filter(f) | Op::FilterMap(f)) = plan.op(input) else { return None };
-        (!uses_self_id(f) && !borrows(plan.types.element(plan.input(input, 0)))).then_some(input)
+        (!uses_self_id(f) && !f.text().contains(SELF_INCARNATION) && !borrows(plan.types.element(plan.input(input, 0))))
+            .then_some(input)
     };
     let mut stages: Vec<OperatorId> = std::iter::successors(before(&id), before).take(STAGES_MAX).collect();
     stages.reverse();

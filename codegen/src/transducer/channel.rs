@@ -77,6 +77,7 @@ impl Transducer<'_> {
                     (format!("Found in log `{log}` at the start"), list)
                 }
                 Op::Random { period_ms, .. } => (format!("A random number every {period_ms} ms"), quote!(Vec<u64>)),
+                Op::Members { of, .. } => (format!("Changes of `{}`", self.plan.location_name(*of)), list),
                 Op::SourceIter { .. } => ("Set before the first step, which emits the items".into(), quote!(bool)),
                 _ => (format!("Arrived from `{}`", self.plan.location_name(self.plan.from(id))), list),
             };
@@ -113,6 +114,10 @@ impl Transducer<'_> {
             let docs = format!(" {what}, {place}.");
             quote!(#[doc = #docs] pub #name: Vec<#ty>)
         });
+        let versions = self.plan.reports_at(self.at).map(|id| {
+            let name = self.plan.outgoing(id);
+            quote!(#[doc = " The latest version of the cluster that this member has completed."] pub #name: Option<u64>,)
+        });
         let log = self
             .plan
             .inspects(self.at)
@@ -120,7 +125,7 @@ impl Transducer<'_> {
         quote! {
             #[doc = " The outputs of all steps since it was last emptied."]
             #[derive(Clone, Debug, Default)]
-            pub struct Outputs { #(#fields,)* #log }
+            pub struct Outputs { #(#fields,)* #(#versions)* #log }
         }
     }
 }

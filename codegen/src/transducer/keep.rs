@@ -64,7 +64,7 @@ impl Transducer<'_> {
     }
 
     /// The operator of each field that has a state, and which of its states that is.
-    fn owners(&self) -> BTreeMap<Ident, (OperatorId, &'static str)> {
+    pub(super) fn owners(&self) -> BTreeMap<Ident, (OperatorId, &'static str)> {
         let here = self.plan.order().filter(|id| self.plan.at(*id) == self.at);
         let states = here.filter(|id| self.plan.storage(*id) != Storage::None);
         let names = states.flat_map(|id| {
@@ -94,7 +94,7 @@ impl Transducer<'_> {
             _ => self.saved_entries(field, id, section, routes),
         };
         let descriptor = descriptor(self.plan, id, section, entry);
-        quote!(#descriptor #saved)
+        if self.plan.is_transient(id) { quote!(#descriptor parts.skip();) } else { quote!(#descriptor #saved) }
     }
 
     /// Returns the type of a section's entries, and the code that saves or loads them.

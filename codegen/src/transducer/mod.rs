@@ -10,6 +10,7 @@ mod element;
 mod freeing;
 mod guard;
 mod keep;
+mod membership;
 mod pipeline;
 mod running;
 mod schedule;
@@ -90,6 +91,7 @@ impl<'a> Transducer<'a> {
         let (methods, log_parts) = (self.methods(), self.log_parts());
         let tick_methods = ticks.iter().map(|tick| &tick.method);
         let (inputs, outputs, keep) = (self.inputs(), self.outputs(), self.keep());
+        let membership = self.membership();
         let [guards, guards_made, guarded] = self.guards();
         let home = self.plan.program.family(self.at);
         let (family, imports) = (self.plan.marker(home), self.plan.imports());
@@ -126,6 +128,7 @@ impl<'a> Transducer<'a> {
                 #(#tick_methods)*
                 #methods
                 #log_parts
+                #membership
             }
 
             #keep

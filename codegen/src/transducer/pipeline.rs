@@ -130,6 +130,11 @@ impl Transducer<'_> {
             Op::Exchange { .. } | Op::Gather { .. } | Op::Replicate { .. } => self.leave(reader, element, ty),
             Op::Join { .. } => self.join(reader, position, element, ty),
             Op::CrossProduct => self.cross_product(reader, position, element, ty),
+            Op::Ready => {
+                let (field, version) = (self.plan.outgoing(reader), self.take(&element.shared(), ty));
+                let next = self.emit(reader, element);
+                quote!(outputs.#field = outputs.#field.max(Some(#version)); #next)
+            }
             Op::Merge => self.merge(reader, element, ty),
             Op::Deal { .. } => self.deal(reader, element, ty),
             Op::Fold { .. } | Op::Reduce(_) | builtin_aggregate!() => self.running(reader, element, ty),
@@ -155,6 +160,7 @@ impl Transducer<'_> {
             | Op::Interval { .. }
             | Op::SourceIter { .. }
             | Op::Random { .. }
+            | Op::Members { .. }
             | Op::Recover { .. }
             | Op::RecoverPart { .. }
             | Op::FirstTick(_) => TokenStream::new(),

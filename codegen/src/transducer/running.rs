@@ -178,9 +178,15 @@ impl Transducer<'_> {
     /// Code that sends an element to the next member in turn.
     pub(super) fn deal(&self, id: OperatorId, element: &Element, ty: &Type) -> TokenStream {
         let Op::Deal { among } = self.plan.op(id) else { return TokenStream::new() };
-        let turn = self.field(self.plan.names.get(id), quote!(u32), quote!(0));
-        let members = Literal::u32_unsuffixed(self.plan.topology.members(*among));
         let (whole, name) = (self.take(element, ty), self.ident(id));
+        let members = Literal::u32_unsuffixed(self.plan.program.members(*among));
+        if self.plan.observed(id).is_some() {
+            let dealer = quote!(suki_runtime::op::Dealer);
+            let dealer = self.field(self.plan.names.get(id), dealer.clone(), quote!(#dealer::new(#members)));
+            let next = self.emit(id, &Element::owned(&name));
+            return quote!(let #name = (MemberId::new(self.#dealer.deal()), #whole); #next);
+        }
+        let turn = self.field(self.plan.names.get(id), quote!(u32), quote!(0));
         let next = self.emit(id, &Element::owned(&name));
         quote! {
             let #name = (MemberId::new(self.#turn), #whole);

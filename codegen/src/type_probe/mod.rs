@@ -7,6 +7,7 @@ mod read;
 mod standard;
 mod statement;
 
+use crate::program_items::Declared;
 use crate::{connectors, messages};
 use quote::ToTokens;
 use statement::Statements;
@@ -108,8 +109,17 @@ pub fn type_probe(program: &Program) -> TypeProbe {
     if uses_wire || crate::workspace::uses_guards(program) {
         text.push(Span::NONE, RUNTIME);
     }
+    let runtime = Declared::of(program).runtime;
+    if let Some(names) = runtime {
+        text.push(Span::NONE, &names.definitions());
+        for (ty, name) in names.types().into_iter().filter(|(ty, name)| ty.long_name != *name) {
+            text.push(Span::NONE, &format!("use self::{name} as {};", ty.long_name));
+        }
+    }
     for location in &program.locations {
-        text.push(location.span, &format!("pub enum {} {{}}", location.name));
+        // The probe's `Change` derives its traits, so it needs them of its argument.
+        let derives = runtime.map_or("", |_| "#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)] ");
+        text.push(location.span, &format!("{derives}pub enum {} {{}}", location.name));
     }
     for (item, span) in messages::probe_items(program) {
         text.push(span, &item);

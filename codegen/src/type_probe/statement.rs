@@ -88,6 +88,10 @@ impl<'a> Statements<'a> {
             }
             Op::Interval { .. } | Op::FirstTick(_) => text.push(span, "crate::rt::source::<()>()"),
             Op::Random { .. } => text.push(span, "crate::rt::source::<u64>()"),
+            Op::Members { .. } => {
+                text.push(span, &format!("crate::rt::source::<{}>()", self.streams[id.index()].element))
+            }
+            Op::Ready => text.push(span, &format!("{own}.union(crate::rt::source::<u64>())")),
             Op::Send { key, .. } | Op::Broadcast { key, .. } => {
                 text.push(span, &format!("{own}{}", self.sender(id)));
                 self.route(id, key.as_ref(), text);

@@ -11,6 +11,7 @@ use super::place::Place;
 use super::resolve;
 use super::transfer::{component, reference};
 use super::type_error as error;
+use crate::membership::CHANGE;
 use crate::op::builtin_aggregate;
 use crate::slots::is_in_order;
 use crate::{Closure, Diagnostic, ElementType, LocationKind, Op, OperatorId, Shape, Ty};
@@ -151,7 +152,11 @@ impl<'a> Pass<'a> {
             }
             Op::Interval { .. } | Op::FirstTick(_) => Ty::unit(),
             Op::SourceIter { items, .. } => item_of(&self.call(id, items, &[])),
-            Op::Random { .. } => Ty::path("u64"),
+            Op::Random { .. } | Op::Ready => Ty::path("u64"),
+            Op::Members { of, .. } => {
+                let name = self.vocabulary.runtime_names().map_or(CHANGE.name, |names| names.change);
+                Ty::Path(name.into(), vec![Ty::path(graph.location_name(*of))])
+            }
             Op::Send { key, .. } | Op::Broadcast { key, .. } => self.arrived(id, key.as_ref(), first),
             Op::Demux { to, key } => self.demuxed(id, *to, key.as_ref(), &first),
             Op::Map(f) => self.call(id, f, &[first]),

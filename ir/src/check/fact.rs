@@ -24,6 +24,8 @@ pub(super) fn check(graph: &Graph, vocabulary: &Vocabulary, types: &[Ty]) -> Vec
                 Fact::Balanced => diagnostics.extend(balanced(graph, id)),
                 Fact::AtLeastOnce => diagnostics.extend(at_least_once(graph, id)),
                 Fact::Lossy => diagnostics.extend(of_hop(graph, id, "lossy", &[Kind::Hop])),
+                Fact::Synced => diagnostics.extend(of_hop(graph, id, "synced", &[Kind::Hop])),
+                Fact::Volatile => diagnostics.extend(volatile(graph, id)),
                 Fact::Piggyback => diagnostics.extend(of_hop(graph, id, "piggyback", &[Kind::Hop, Kind::Move])),
                 Fact::Selectivity(share) => diagnostics.extend(selectivity(graph, id, *share)),
                 Fact::InFlight(most) => diagnostics.extend(in_flight(graph, id, *most)),
@@ -104,6 +106,13 @@ fn of_hop(graph: &Graph, id: OperatorId, fact: &str, kinds: &[Kind]) -> Option<D
             .label("expected `send`, `broadcast` or `demux`")
             .help("put it on `let x = y.send(..);`"),
     )
+}
+
+fn volatile(graph: &Graph, id: OperatorId) -> Option<Diagnostic> {
+    (graph.op(id).op.kind() == Kind::Sink).then(|| {
+        Diagnostic::new(Code::MisplacedFact, graph.span(id), "`#[volatile]` does not apply to an output")
+            .help("put it on the `let` of a stream")
+    })
 }
 
 /// How many elements come out for each that goes in is known of some operators.

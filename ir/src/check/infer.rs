@@ -8,7 +8,7 @@ use super::place::Clock;
 use super::vocabulary::Vocabulary;
 use super::{
     affinity, bound, connector, cycle, dead, durable, element, expect, fact, helper, import, key_type, log, loss,
-    message, observation, order, place, purity, recover, replica, resolve, retries, timer, unused, workload,
+    message, observation, order, place, purity, recover, rejoin, replica, resolve, retries, timer, unused, workload,
 };
 use crate::limits::DIAGNOSTICS_MAX;
 use crate::{Code, Diagnostic, LocationId, Program, Shape, Stream};
@@ -58,12 +58,13 @@ pub fn infer_by(program: &Program, vocabulary: &Vocabulary, memo: &mut Memo) -> 
     diagnostics.extend(message::check(&graph, &data, &types, &broken));
     diagnostics.extend(key_type::check(&graph, &data, &types, &broken));
     diagnostics.extend(timer::check(&graph, &places));
-    let losses = loss::losses(&graph);
-    diagnostics.extend(loss::check(&graph));
+    let losses = loss::losses(&graph, &places);
+    diagnostics.extend(loss::check(&graph, &places));
     diagnostics.extend(fact::check(&graph, vocabulary, &types));
     diagnostics.extend(affinity::check(program));
     diagnostics.extend(durable::check(program));
     diagnostics.extend(helper::check(program));
+    diagnostics.extend(rejoin::check(&graph, &places, &types));
     diagnostics.extend(purity::check(program, vocabulary));
     diagnostics.extend(resolve::check(program, vocabulary));
     diagnostics.extend(import::check(program, vocabulary));
@@ -92,6 +93,9 @@ pub fn infer_by(program: &Program, vocabulary: &Vocabulary, memo: &mut Memo) -> 
         };
         let (at, shape) = (place.at.unwrap_or(LocationId(0)), place.shape.unwrap_or(Shape::Collection));
         streams.push(Stream { at, clock, shape, atomic, order, retries, lossy, element });
+    }
+    if !diagnostics.iter().any(Diagnostic::is_error) {
+        diagnostics.extend(rejoin::lazy_state(&graph, &streams));
     }
     (streams, in_textual_order(diagnostics))
 }

@@ -131,6 +131,7 @@ impl Keys {
             Op::FilterIfSome
             | Op::FilterIfNone
             | Op::Inspect(_)
+            | Op::Ready
             | Op::Unordered
             | Op::Entries
             | Op::Sort
@@ -152,7 +153,7 @@ impl Keys {
             Op::Scan { .. } | Op::Output { .. } | Op::Snapshot(_) | Op::Persist | Op::Delta => Vec::new(),
             Op::UnwrapOr | Op::DeferTick { .. } => Vec::new(),
             Op::Input { .. } | Op::Interval { .. } | Op::SourceIter { .. } | Op::Random { .. } => Vec::new(),
-            Op::Recover { .. } | Op::RecoverPart { .. } | Op::FirstTick(_) => Vec::new(),
+            Op::Recover { .. } | Op::RecoverPart { .. } | Op::FirstTick(_) | Op::Members { .. } => Vec::new(),
         }
     }
 
@@ -161,6 +162,8 @@ impl Keys {
         match places[input.index()].at.and_then(|from| graph.family(from)) {
             None => Vec::new(),
             Some((_, LocationKind::External)) => keys.iter().map(|key| within("1", key)).collect(),
+            // The next incarnation of a member may send the same again.
+            Some((from, _)) if graph.program.rejoins(from) => Vec::new(),
             Some((_, LocationKind::Cluster { .. })) => {
                 let sender = vec![String::from("0")];
                 keys.iter().map(|key| within("1", key).into_iter().chain([sender.clone()]).collect()).collect()

@@ -28,6 +28,7 @@ pub(super) fn check(graph: &Graph, data: &Data, types: &[Ty], broken: &[bool]) -
                 Op::Exchange { .. } | Op::Gather { .. } | Op::Replicate { .. } => None,
                 Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::FlatMap(_) | Op::Union => None,
                 Op::Values | Op::Keys | Op::Entries | Op::Unordered | Op::Inspect(_) | Op::PersistTo { .. } => None,
+                Op::Members { .. } | Op::Ready => None,
                 Op::CrossProduct | Op::ArrivalOrder | Op::Scan { .. } | Op::Deal { .. } | Op::Merge => None,
                 Op::Fold { .. } | Op::Reduce(_) | builtin_aggregate!() | Op::First | Op::Last | Op::Enumerate => None,
                 Op::Batch(_) | Op::Snapshot(_) | Op::AllTicks | Op::AllTicksAtomic | Op::EndAtomic => None,

@@ -2,14 +2,16 @@
 
 use super::graph::Graph;
 use super::hint::step_has_attribute;
+use super::place::Place;
 use crate::op::OnLoss;
-use crate::{Code, Diagnostic, Fact, Kind, Op, OperatorId};
+use crate::{Code, Diagnostic, Fact, Kind, LocationId, Op, OperatorId, Program, Span};
 use std::collections::{HashMap, VecDeque};
 
 /// Whether each operator's result may lack elements that a lossy hop has lost.
-pub(super) fn losses(graph: &Graph) -> Vec<bool> {
+pub(super) fn losses(graph: &Graph, places: &[Place]) -> Vec<bool> {
     let mut lossy = vec![false; graph.program.operators.len()];
-    let mut reached: Vec<OperatorId> = graph.program.operator_ids().filter(|id| is_lossy(graph, *id)).collect();
+    let may_lose = |id: &OperatorId| is_lossy(graph, *id) || rejoining_ends(graph, places, *id).next().is_some();
+    let mut reached: Vec<OperatorId> = graph.program.operator_ids().filter(may_lose).collect();
     while let Some(id) = reached.pop() {
         if !std::mem::replace(&mut lossy[id.index()], true) {
             reached.extend(graph.consumers(id).iter().filter(|next| !tolerates(&graph.op(**next).op)));
@@ -22,6 +24,26 @@ fn is_lossy(graph: &Graph, id: OperatorId) -> bool {
     graph.op(id).facts.contains(&Fact::Lossy) && graph.op(id).op.kind() == Kind::Hop
 }
 
+/// Returns the `#[rejoin]` clusters whose members take the elements of a hop with them when they leave.
+fn rejoining_ends<'a>(
+    graph: &'a Graph,
+    places: &[Place],
+    id: OperatorId,
+) -> impl Iterator<Item = LocationId> + use<'a> {
+    let (program, op) = (graph.program, &graph.op(id).op);
+    let from = graph.input(id, 0).filter(|_| op.kind() == Kind::Hop).and_then(|input| places[input.index()].at);
+    let ends = from.zip(op.target()).filter(|(from, to)| program.ends_with_member(*from, *to));
+    let ends = ends.into_iter().flat_map(<[LocationId; 2]>::from).filter(|at| program.rejoins(*at));
+    ends.map(|at| program.family(at))
+}
+
+/// Returns the position of the hop if `found` warns of a loss that only `#[rejoin]` causes.
+pub(crate) fn implicitly_lossy_hop(program: &Program, found: &Diagnostic) -> Option<Span> {
+    let (span, _) = found.notes.first().filter(|_| found.code == Code::RestsOnLoss)?;
+    let mut there = program.operators.iter().filter(|operator| operator.span == *span);
+    there.all(|operator| !operator.facts.contains(&Fact::Lossy)).then_some(*span)
+}
+
 /// Whether an operator's result is right whatever was lost, as long as something comes again.
 fn tolerates(op: &Op) -> bool {
     match op.properties().on_loss {
@@ -32,8 +54,17 @@ fn tolerates(op: &Op) -> bool {
 }
 
 /// Warns of the operators nearest to lossy hops that need every element, each once.
-pub(super) fn check(graph: &Graph) -> Vec<Diagnostic> {
-    let hops: Vec<OperatorId> = graph.program.operator_ids().filter(|id| is_lossy(graph, *id)).collect();
+///
+/// A program that reads `members` of a `#[rejoin]` cluster learns of each loss there, and is trusted to handle it.
+pub(super) fn check(graph: &Graph, places: &[Place]) -> Vec<Diagnostic> {
+    let sources = graph.program.operators.iter().filter(|operator| operator.op.kind() == Kind::Source);
+    let observed: Vec<LocationId> = sources.filter_map(|source| graph.program.observed(&source.op)).collect();
+    let is_unhandled = |id: OperatorId| {
+        let ends: Vec<LocationId> = rejoining_ends(graph, places, id).collect();
+        !ends.is_empty() && !ends.iter().any(|end| observed.contains(end))
+    };
+    let hops: Vec<OperatorId> =
+        graph.program.operator_ids().filter(|id| is_lossy(graph, *id) || is_unhandled(*id)).collect();
     let mut from: HashMap<OperatorId, OperatorId> = hops.iter().map(|hop| (*hop, *hop)).collect();
     let mut queue = VecDeque::from(hops);
     let mut diagnostics = Vec::new();
@@ -72,5 +103,10 @@ fn report(graph: &Graph, hop: OperatorId, needs: OperatorId) -> Diagnostic {
     )
     .label("a lost element never arrives here")
     .note(graph.span(hop), "this channel may lose elements")
-    .help("retry until acknowledged and read with `.unique()`, `.quorum(..)` or `.merge()`, or remove `#[lossy]`")
+    .help(match is_lossy(graph, hop) {
+        true => "retry until acknowledged and read with `.unique()`, `.quorum(..)` or `.merge()`, or remove `#[lossy]`",
+        false => {
+            "members of a `#[rejoin]` cluster may leave: resend when `.members(..)` reports it, as `std::pool` does"
+        }
+    })
 }

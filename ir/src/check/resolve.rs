@@ -5,6 +5,7 @@
 
 use super::vocabulary::{Vocabulary, parsed};
 use crate::connectors::FUNCTIONS;
+use crate::membership::CHANGE;
 use crate::suggest::closest;
 use crate::{Code, Diagnostic, Program, Span};
 use std::collections::BTreeSet;
@@ -81,9 +82,10 @@ fn missing(vocabulary: &Vocabulary, visit: impl FnOnce(&mut Finder)) -> Vec<Miss
     if vocabulary.is_open {
         return Vec::new();
     }
-    let mut finder = Finder::default();
+    let change = vocabulary.runtime_names().map(|names| [names.change, CHANGE.long_name]);
+    let mut finder = Finder { change, ..Finder::default() };
     visit(&mut finder);
-    let Finder { bound, binds_all, used } = finder;
+    let Finder { bound, binds_all, used, .. } = finder;
     if binds_all {
         return Vec::new();
     }
@@ -123,6 +125,8 @@ struct Finder {
     /// Whether a `use ..::*` may bind any name.
     binds_all: bool,
     used: BTreeSet<Missing>,
+    /// The names of the runtime's `Change`, whose argument is a location like that of `MemberId`.
+    change: Option<[&'static str; 2]>,
 }
 
 impl Finder {
@@ -180,7 +184,9 @@ impl<'ast> Visit<'ast> for Finder {
     }
 
     fn visit_path_segment(&mut self, segment: &'ast syn::PathSegment) {
-        if let (true, syn::PathArguments::AngleBracketed(list)) = (segment.ident == "MemberId", &segment.arguments) {
+        let takes_location =
+            segment.ident == "MemberId" || self.change.iter().flatten().any(|name| segment.ident == name);
+        if let (true, syn::PathArguments::AngleBracketed(list)) = (takes_location, &segment.arguments) {
             for argument in &list.args {
                 if let syn::GenericArgument::Type(syn::Type::Path(path)) = argument
                     && let Some(name) = path.path.get_ident().filter(|name| *name != "_")

@@ -38,7 +38,7 @@ pub(super) fn accepted(op: &Op, clock: Clock, position: usize) -> &'static [Shap
         Op::Recover { .. } | Op::RecoverPart { .. } | Op::FirstTick(_) | Op::Batch(_) => COLLECTION,
         Op::KeyBy(_) | Op::Join { .. } | Op::Quorum { .. } | Op::Unique => COLLECTION,
         Op::CrossProduct | Op::AntiJoin | Op::Deal { .. } | Op::Sort | Op::Delta => COLLECTION,
-        Op::Persist | Op::First | Op::Last | Op::Enumerate => COLLECTION,
+        Op::Persist | Op::First | Op::Last | Op::Enumerate | Op::Members { .. } | Op::Ready => COLLECTION,
     }
 }
 
@@ -81,6 +81,8 @@ pub(super) fn result(op: &Op, clock: Clock, first: Option<Shape>, second: Option
         | Op::Interval { .. }
         | Op::SourceIter { .. }
         | Op::Random { .. }
+        | Op::Members { .. }
+        | Op::Ready
         | Op::Recover { .. }
         | Op::RecoverPart { .. }
         | Op::Batch(_)

@@ -10,6 +10,7 @@
 use super::data::Data;
 use super::signature::generics;
 use super::vocabulary::{self, Vocabulary, parsed_items};
+use crate::membership::{CHANGE, RuntimeNames};
 use crate::{Kind, OperatorId, Program, Stream, Ty, dependencies};
 use quote::ToTokens;
 use std::collections::{BTreeMap, BTreeSet};
@@ -89,6 +90,8 @@ struct Named {
     is_bound: bool,
     is_declared: bool,
     is_empty: bool,
+    /// Whether its argument is a location, which is only a marker.
+    takes_location: bool,
     flaw: Option<Cause>,
     /// The types of fields, with `u8` in place of each type parameter.
     parts: Vec<Ty>,
@@ -120,6 +123,12 @@ impl Transparency {
         let files = parsed_items(program);
         let items = || files.iter().flatten().flat_map(|file| &file.items);
         items().for_each(|item| found.read_item(item));
+        for (ty, name) in vocabulary.runtime_names().into_iter().flat_map(RuntimeNames::types) {
+            for name in [name, ty.long_name] {
+                let named = found.names.entry(name.to_string()).or_default();
+                (named.is_bound, named.takes_location) = (true, ty == CHANGE);
+            }
+        }
         let data = Data::of(vocabulary);
         for name in vocabulary.structs.keys().chain(vocabulary.enums.keys()) {
             let traits = data.traits(&Ty::path(name));
@@ -171,7 +180,8 @@ impl Transparency {
             if has(COLLECTIONS, name) && !arguments.is_empty() && arguments.iter().all(|item| self.is_empty(item)) {
                 return opaque(Cause::Unsendable);
             }
-            if !matches!(name.as_str(), "MemberId" | "PhantomData") {
+            let takes_location = self.names.get(name).is_some_and(|named| named.takes_location);
+            if !takes_location && !matches!(name.as_str(), "MemberId" | "PhantomData") {
                 open.extend(arguments);
             }
             if !seen.insert(name) {

@@ -4,6 +4,7 @@ use super::constant::constants;
 use super::field::FieldSearch;
 use super::signature::{Signature, erased, generics, read_functions};
 use crate::limits::ITEMS_PARSED_MAX;
+use crate::membership::RuntimeNames;
 use crate::{Program, Ty};
 use std::borrow::Borrow;
 use std::cell::RefCell;
@@ -48,6 +49,7 @@ pub struct Vocabulary {
     pub(super) is_basic: bool,
     /// What `type` items and `use .. as ..` rename.
     aliases: BTreeMap<String, Ty>,
+    runtime_names: Option<RuntimeNames>,
 }
 
 thread_local! {
@@ -94,6 +96,7 @@ impl Vocabulary {
         for item in &items {
             vocabulary.read_aliases(item);
         }
+        vocabulary.read_runtime_types(program, &items);
         for item in &items {
             vocabulary.read_type(item);
         }
@@ -103,6 +106,34 @@ impl Vocabulary {
         }
         vocabulary.constants = constants(&items);
         vocabulary
+    }
+
+    /// Returns the program's names of the runtime's membership types, or `None` if it does not use them.
+    pub fn runtime_names(&self) -> Option<RuntimeNames> {
+        self.runtime_names
+    }
+
+    fn read_runtime_types(&mut self, program: &Program, items: &[&syn::Item]) {
+        let is_declared = |name: &str| {
+            let defines = |item: &&syn::Item| match item {
+                syn::Item::Struct(syn::ItemStruct { ident, .. }) | syn::Item::Enum(syn::ItemEnum { ident, .. }) => {
+                    ident == name
+                }
+                _ => false,
+            };
+            self.imported.contains(name) || self.locations.contains(name) || items.iter().any(defines)
+        };
+        let Some(names) = RuntimeNames::of(program, is_declared) else { return };
+        self.runtime_names = Some(names);
+        for (ty, name) in names.types().into_iter().filter(|(ty, name)| ty.long_name != *name) {
+            self.imported.insert(ty.long_name.to_string());
+            self.aliases.insert(ty.long_name.to_string(), Ty::path(name));
+        }
+        let Some(definitions) = parsed(&names.definitions()) else { return };
+        for item in &definitions.items {
+            self.read_type(item);
+            read_functions(self, item);
+        }
     }
 
     /// Returns whether merging points of a lattice type calls a `merge` or a comparison that the program implements.

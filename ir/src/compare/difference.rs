@@ -93,7 +93,8 @@ fn declared_as(program: &Program, id: crate::LocationId) -> String {
         wishes.region.as_ref().map(|region| format!("region {region}")),
         wishes.cpu_milli.map(|milli| format!("{} cores", f64::from(milli) / 1_000.0)),
         wishes.memory_mib.map(|mib| format!("{mib} MiB")),
-        wishes.durable.then(|| "a durable disk".to_string()),
+        wishes.durable.then(|| if wishes.lazy { "a lazily synced disk" } else { "a durable disk" }.to_string()),
+        wishes.rejoin.then(|| format!("{} slots that members rejoin", program.slots(id))),
         wishes.with_root.then(|| "the machine of the root process and others".to_string()),
     ]
     .into_iter()

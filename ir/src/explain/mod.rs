@@ -151,6 +151,11 @@ pages! {
     S0096: affinity_names,
     S0097: unknown_key,
     S0098: keeps_nothing,
+    S0099: fixed_members,
+    S0100: rejoin_quorum,
+    S0101: lazy_state,
+    S0102: no_retries,
+    S0103: counts_founders,
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use crate::{Op, Program};
 use serde_json::{Map, Value};
 
 /// Fields that name a location.
-const LOCATIONS: [&str; 3] = ["at", "to", "among"];
+const LOCATIONS: [&str; 4] = ["at", "to", "among", "of"];
 /// The only parameter of rows that have no names for theirs.
 const TICK: &str = "tick";
 const CLOSURE: &str = "closure";

@@ -205,6 +205,7 @@ table! {
     Op::Interval { .. } =>         "interval"         Source    Outside     Total    Never  Once    Never  Lacks  Nothing Beats;
     Op::SourceIter { .. } =>       "source_iter"      Source    Outside     Total    Never  Once    Never  Lacks  Nothing Later;
     Op::Random { .. } =>           "random"           Source    Outside     Total    Never  Once    Never  Lacks  Nothing Beats;
+    Op::Members { .. } =>          "members"          Source    Outside     Total    Never  Once    Never  Lacks  Nothing Beats;
     Op::Recover { .. } =>          "recover"          Source    Outside     Total    Never  Again   Never  Lacks  Nothing Later;
     Op::RecoverPart { .. } =>      "recover_part"     Source    Outside     Total    Never  Again   Never  Lacks  Nothing Later;
     Op::Send { .. } =>             "send"             Hop       Outside     Hop      Never  Inputs  Never  Lacks  Nothing Later;
@@ -221,6 +222,7 @@ table! {
     Op::Entries =>                 "entries"          Stateless Any         None     Never  Inputs  Never  Lacks  Nothing AtOnce;
     Op::Unordered =>               "unordered"        Stateless Any         None     Never  Inputs  Never  Lacks  Nothing AtOnce;
     Op::Inspect(_) =>              "inspect"          Effect    Any         Same     Never  Inputs  Never  Lacks  Nothing AtOnce;
+    Op::Ready =>                   "ready"            Effect    Outside     Same     Never  Inputs  Never  Lacks  Nothing AtOnce;
     Op::PersistTo { .. } =>        "persist_to"       Effect    Outside     Same     Never  Inputs  Never  Needs  Nothing AtOnce;
     Op::Join { until: None } =>    "join"             Keyed     Both        None     Never  Inputs  Never  Needs  Outside OfState;
     Op::Join { until: Some(_) } => "join"             Keyed     Outside     None     Never  Inputs  Never  Needs  Outside OfState;

@@ -2,6 +2,7 @@
 
 use super::Items;
 use crate::connectors::FUNCTIONS;
+use crate::membership::SELF_INCARNATION;
 use crate::{Op, OperatorId, Program, text};
 use quote::ToTokens;
 
@@ -10,6 +11,13 @@ use quote::ToTokens;
 /// Closures have no other side effects, so such an initializer gives the same value in every call at one member.
 pub fn has_pure_initializer(program: &Program, id: OperatorId) -> bool {
     let Op::Scan { init, .. } = &program.operator(id).op else { return false };
+    // After a restart, a lazy member has its old state and a new incarnation.
+    if program.locations.iter().any(|location| location.wishes.lazy) {
+        let reached = Items::of(program).with_items(init.closure().into_token_stream());
+        if reached.into_iter().any(|tokens| text::tokens(tokens).contains(SELF_INCARNATION)) {
+            return false;
+        }
+    }
     if !program.items.iter().any(|item| calls_connector(&item.text)) {
         return !calls_connector(init.text());
     }

@@ -60,6 +60,7 @@ pub fn own_meaning(program: &Program, streams: &[Stream], items: &Items, id: Ope
     let port = match op {
         Op::Input { port, .. } | Op::Output { port, .. } => port,
         Op::PersistTo { log } | Op::Recover { log, .. } => log,
+        Op::Members { of, .. } => &program.location(*of).name,
         _ => "",
     };
     let start = hash_text(start, port);

@@ -5,12 +5,12 @@ use super::fragment::{self, Expression};
 use super::lex::{Delimiter, Lexical};
 use super::literal::text;
 use super::reader::Reader;
-use crate::limits::CPU_MILLI_MAX;
+use crate::limits::{CPU_MILLI_MAX, MEMBERS_MAX};
 use crate::suggest::closest;
 use crate::{Code, Diagnostic, Fact, Span, Wishes};
 
 /// What may stand on a `let` or an output, with how it is written.
-const FACTS: [(&str, &str); 14] = [
+const FACTS: [(&str, &str); 16] = [
     ("rate", "#[rate(1.0)]"),
     ("selectivity", "#[selectivity(0.5)]"),
     ("bytes", "#[bytes(64)]"),
@@ -25,14 +25,18 @@ const FACTS: [(&str, &str); 14] = [
     ("piggyback", "#[piggyback]"),
     ("keys", "#[keys(32)]"),
     ("hot_key", "#[hot_key(0.1)]"),
+    ("synced", "#[synced]"),
+    ("volatile", "#[volatile]"),
 ];
 /// What may stand on a location, with how it is written.
-const WISHES: [(&str, &str); 5] = [
+const WISHES: [(&str, &str); 7] = [
     ("machine", "#[machine(\"n2-standard-4\")]"),
     ("region", "#[region(\"us-east1\")]"),
     ("cpu", "#[cpu(2.0)]"),
     ("memory_mib", "#[memory_mib(512)]"),
-    ("durable", "#[durable]"),
+    ("rejoin", "#[rejoin]"),
+    ("slots", "#[slots(7)]"),
+    ("durable", "#[durable]` or `#[durable(lazy)]"),
 ];
 /// The attributes that only the helpers of a plan have.
 const OF_HELPERS: [(&str, &str); 2] = [("striped", "#[striped]"), ("with_root", "#[with_root]")];
@@ -101,7 +105,20 @@ impl Reader {
                     None => false,
                 }
             }
-            "durable" => std::mem::replace(&mut wishes.durable, attribute.bare(true)?),
+            "rejoin" => std::mem::replace(&mut wishes.rejoin, attribute.bare(true)?),
+            "slots" => match self.constants.members(&attribute.expression()?, MEMBERS_MAX)? {
+                Some(slots) => wishes.slots.replace(slots).is_some(),
+                None => false,
+            },
+            "durable" => {
+                if let Some(Group { mut inner, span }) = attribute.arguments {
+                    if !inner.keyword("lazy") || !inner.is_empty() {
+                        return Err(attribute.malformed(span));
+                    }
+                    wishes.lazy = true;
+                }
+                std::mem::replace(&mut wishes.durable, true)
+            }
             "striped" => std::mem::replace(&mut wishes.striped, attribute.bare(true)?),
             "with_root" => std::mem::replace(&mut wishes.with_root, attribute.bare(true)?),
             _ => return Err(unknown(&attribute.name, WISHES.iter().map(|(name, _)| *name), "a location")),
@@ -140,6 +157,8 @@ impl Reader {
             "at_least_once" => Some(attribute.bare(Fact::AtLeastOnce)?),
             "lossy" => Some(attribute.bare(Fact::Lossy)?),
             "piggyback" => Some(attribute.bare(Fact::Piggyback)?),
+            "synced" => Some(attribute.bare(Fact::Synced)?),
+            "volatile" => Some(attribute.bare(Fact::Volatile)?),
             _ => return Err(unknown(&attribute.name, FACTS.iter().map(|(name, _)| *name), "a stream")),
         };
         Ok(fact)

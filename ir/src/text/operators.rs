@@ -113,7 +113,7 @@ pub(super) const READ_FROM: &str = "read_from";
 pub(super) const IN_ORDER: &str = "in_order";
 const RECOVER_PART: &str = "recover_part";
 /// Operators that are newer than flows with their names, which are used where a program has them.
-const YIELDING: [&str; 5] = ["through", READ_FROM, "write_to", IN_ORDER, RECOVER_PART];
+const YIELDING: [&str; 7] = ["through", READ_FROM, "write_to", IN_ORDER, RECOVER_PART, "members", "ready"];
 /// Operators that are written for others.
 #[cfg(test)]
 pub(super) const WRITTEN_OUT: [&str; 5] = [ROUND_ROBIN, IN_ORDER, "through", READ_FROM, "write_to"];
@@ -166,6 +166,12 @@ static OPERATORS: &[Spec] = &[
         })
     },
     Spec {
+        starts_at: StartsAt::Location,
+        ..row!("members", [Argument::Location], "leader.members(workers)", |v| {
+            Some(Op::Members { at: v.at?, of: v.location? })
+        })
+    },
+    Spec {
         starts_at: StartsAt::Tick,
         ..row!("first_tick", [], "round.first_tick()", |v| Some(Op::FirstTick(v.tick?)))
     },
@@ -203,6 +209,7 @@ static OPERATORS: &[Spec] = &[
     row!("keys", [], "x.keys()", |_| Some(Op::Keys)),
     row!("entries", [], "x.entries()", |_| Some(Op::Entries)),
     row!("inspect", [F1], "x.inspect(|element| format!(\"saw {element:?}\"))", |v| Some(Op::Inspect(v.closure()?))),
+    row!("ready", [], "versions.ready()", |_| Some(Op::Ready)),
     row!("unordered", [], "x.unordered()", |_| Some(Op::Unordered)),
     row!("join", [Argument::Chain], "x.join(y)", |v| Some(Op::Join { until: v.closure() })),
     row!("quorum", [F1, Argument::Count], "votes.quorum(|vote| .., 2)", |v| {

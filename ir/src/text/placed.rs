@@ -11,6 +11,12 @@ impl Reader {
     /// When it does not, with what to use instead.
     pub(super) fn placed(&self, op: &Op, place: &Name) -> Result<(), Diagnostic> {
         let wrong = |message: String| Diagnostic::new(Code::WrongLocation, place.span, message);
+        if let Op::Members { of, .. } = op
+            && !matches!(self.program.location(*of).kind, LocationKind::Cluster { .. })
+        {
+            let message = format!("`members` observes a cluster, but `{}` is {}", place.text, self.noun(*of));
+            return Err(wrong(message).help("pass a cluster"));
+        }
         if let Some(at) = op.stands_at() {
             let wants_external = matches!(op, Op::Input { .. } | Op::Output { .. });
             let external = self.program.location(at).kind == LocationKind::External;

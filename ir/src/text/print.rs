@@ -106,13 +106,15 @@ pub(crate) fn affinity_word(kind: AffinityKind) -> &'static str {
 
 /// The attributes of a location, in one order, on a line of their own.
 fn wishes(wishes: &Wishes) -> String {
-    let Wishes { machine, region, cpu_milli, memory_mib, durable, striped, with_root } = wishes;
+    let Wishes { machine, region, cpu_milli, memory_mib, durable, lazy, rejoin, slots, striped, with_root } = wishes;
     let attributes: Vec<String> = [
         machine.as_ref().map(|machine| format!("#[machine({machine:?})]")),
         region.as_ref().map(|region| format!("#[region({region:?})]")),
         cpu_milli.map(|cpu_milli| format!("#[cpu({:?})]", f64::from(cpu_milli) / 1_000.0)),
         memory_mib.map(|memory_mib| format!("#[memory_mib({memory_mib})]")),
-        durable.then(|| "#[durable]".to_string()),
+        rejoin.then(|| "#[rejoin]".to_string()),
+        slots.map(|slots| format!("#[slots({slots})]")),
+        (*durable || *lazy).then(|| if *lazy { "#[durable(lazy)]" } else { "#[durable]" }.to_string()),
         striped.then(|| "#[striped]".to_string()),
         with_root.then(|| "#[with_root]".to_string()),
     ]

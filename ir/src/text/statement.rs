@@ -185,7 +185,7 @@ impl<'a> Statements<'a> {
             Op::Send { to, key } | Op::Broadcast { to, key } | Op::Demux { to, key } => place(to, key.as_ref()),
             Op::Exchange { to, key } => place(to, Some(key)),
             Op::Gather { to } | Op::Replicate { to } => place(to, None),
-            Op::Deal { among } => place(among, None),
+            Op::Deal { among } | Op::Members { of: among, .. } => place(among, None),
             Op::Join { .. } => second.collect(),
             Op::Quorum { key, count, .. } => vec![Argument::Text(key.to_string()), Argument::Text(count.to_string())],
             Op::PersistTo { log } | Op::Recover { log, .. } => text(format!("{log:?}")),
@@ -232,5 +232,7 @@ pub(crate) fn fact(fact: &Fact) -> String {
         Fact::AtLeastOnce => "#[at_least_once]".into(),
         Fact::Lossy => "#[lossy]".into(),
         Fact::Piggyback => "#[piggyback]".into(),
+        Fact::Synced => "#[synced]".into(),
+        Fact::Volatile => "#[volatile]".into(),
     }
 }

@@ -9,7 +9,7 @@ pub fn call(program: &Program, id: OperatorId) -> String {
         Op::Input { port, .. } | Op::Output { port, .. } => vec![format!("{port:?}")],
         Op::Recover { log, .. } | Op::RecoverPart { log, .. } | Op::PersistTo { log } => vec![format!("{log:?}")],
         Op::Interval { period_ms, .. } | Op::Random { period_ms, .. } => vec![format!("{period_ms}ms")],
-        Op::Deal { among } => vec![program.location(*among).name.clone()],
+        Op::Deal { among } | Op::Members { of: among, .. } => vec![program.location(*among).name.clone()],
         _ => Vec::new(),
     };
     arguments.extend(op.target().map(|to| program.location(to).name.clone()));

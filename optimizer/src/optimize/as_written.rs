@@ -44,7 +44,7 @@ fn rule(program: &Program, streams: &[Stream], id: OperatorId) -> &'static str {
         Op::ArrivalOrder => "implement-arrival-order",
         Op::Scan { .. } => "implement-scan",
         Op::PersistTo { .. } => "implement-persist",
-        Op::Inspect(_) => "implement-inspect",
+        Op::Inspect(_) | Op::Ready => "implement-inspect",
         Op::Merge | Op::CrossProduct | Op::Deal { .. } => "implement-whole",
         op if op.kind() == Kind::Aggregate => "implement-whole",
         Op::Output { .. } => "implement-sink",

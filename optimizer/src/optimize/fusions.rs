@@ -34,7 +34,8 @@ pub fn fusions(program: &Program, goal: &Goal, conditions: Conditions) -> Result
         let forbidden = |separate: &Vec<LocationId>| separate.iter().filter(|id| group.contains(id)).count() > 1;
         let mut regions = group.iter().filter_map(|id| program.location(*id).wishes.region.as_ref());
         let far = regions.next().is_some_and(|first| regions.any(|other| other != first));
-        group.len() > 1 && !far && !separated.iter().any(forbidden)
+        let is_alike = group.iter().all(|id| program.rejoin_alike(group[0], *id));
+        group.len() > 1 && !far && is_alike && !separated.iter().any(forbidden)
     });
     if !allowed.is_empty() {
         let opaque = opaque_hops(program, conditions);

@@ -15,6 +15,7 @@ mod gains;
 mod grounded;
 mod large;
 mod less;
+mod members;
 mod oracles;
 mod paxos;
 mod places;

@@ -1,7 +1,7 @@
 //! Stateless operators that cross a hop, and facts about feedback.
 
 use super::Trap;
-use crate::support::world::{World, by, home};
+use crate::support::world::{World, by};
 use suki_ir::Op;
 use suki_rewrites::Logical;
 use suki_rewrites::condition::Condition;
@@ -31,19 +31,37 @@ fn runs_at(world: &World, location: &str, fits: fn(&Op) -> bool) -> bool {
     })
 }
 
+fn is_referred_by_replicas(world: &World) -> bool {
+    let is_replicated =
+        |site: &suki_rewrites::space::Site| site.place.distribution == suki_rewrites::Distribution::Replicated;
+    world.choices().any(|(site, choice)| matches!(choice.means, Means::Refer(_)) && is_replicated(site))
+}
+
 pub fn traps() -> Vec<Trap> {
     vec![
         Trap {
-            name: "what one hop loses another one brings: two readers see what no run of the program shows",
+            name: "a lossy hop to every partition: each loses other elements, and together they show what no run of the program does",
             text: r#"
                 process a; process b; external clients;
                 let x = clients.input::<u64>("in").send(a);
                 #[lossy]
                 let told = x.send(b);
-                clients.output("out", told.unique());
+                let asked = clients.input::<u64>("asked").send(b);
+                clients.output("out", asked.join(told).map(|(client, (m, n))| (client, m.max(n))));
             "#,
             conditions: &[Condition::OneOracleOneMachine],
-            wrong: |world| world.choices().any(|(site, choice)| matches!(choice.means, Means::Refer(_)) && !home(site)),
+            wrong: is_referred_by_replicas,
+        },
+        Trap {
+            name: "a hop to a member that may leave is sent to every partition, and each loses other elements",
+            text: r#"
+                process a; #[rejoin] cluster b[2]; external clients;
+                let told = clients.input::<u64>("in").send(a).broadcast(b);
+                let asked = clients.input::<u64>("asked").broadcast(b);
+                clients.output("out", asked.join(told).map(|(client, (m, n))| (client, m.max(n))));
+            "#,
+            conditions: &[Condition::OneOracleOneMachine],
+            wrong: is_referred_by_replicas,
         },
         Trap {
             name: "flat_map at the sender: the receiver crashes between two outputs of one element and shows one",
@@ -67,6 +85,21 @@ pub fn traps() -> Vec<Trap> {
             conditions: &[Condition::OwnIdStays, Condition::TotalClosures],
             wrong: |world| {
                 runs_at(world, "a", |op| op.closures().iter().any(|closure| closure.text().contains("self_id")))
+            },
+        },
+        Trap {
+            name: "the sender asks for its own incarnation in the place of the member",
+            text: r#"
+                process a; cluster m[3]; external clients;
+                let x = clients.input::<u64>("in").send(a);
+                let signed = x.broadcast(m).map(|(client, n)| (client, n + self_incarnation().generation));
+                clients.output("out", signed);
+            "#,
+            conditions: &[Condition::OwnIdStays, Condition::TotalClosures],
+            wrong: |world| {
+                runs_at(world, "a", |op| {
+                    op.closures().iter().any(|closure| closure.text().contains("self_incarnation"))
+                })
             },
         },
         Trap {

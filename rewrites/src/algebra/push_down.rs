@@ -8,6 +8,7 @@ use crate::rule::{Apply, Derived, Rule, Side, Strength};
 use crate::{HopKind, Logical, Sort, algebra};
 use smallvec::smallvec;
 use suki_ir::check::Closedness;
+use suki_ir::membership::SELF_INCARNATION;
 use suki_ir::op::ResultOrder;
 use suki_ir::{LocationKind, Op, Order};
 
@@ -103,6 +104,9 @@ pub(super) fn crosses(encoded: &Encoded, stage: &Op) -> bool {
         Op::FlatMap(_) => !encoded.conditions.hold(Condition::OneOutputPerInput),
         _ => false,
     };
-    let own_id = stage.closures().iter().any(|closure| closure.text().contains("self_id"));
+    let own_id = stage
+        .closures()
+        .iter()
+        .any(|closure| ["self_id", SELF_INCARNATION].iter().any(|own| closure.text().contains(own)));
     one_output && !(own_id && encoded.conditions.hold(Condition::OwnIdStays))
 }

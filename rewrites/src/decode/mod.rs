@@ -75,6 +75,7 @@ pub fn decode(encoded: &Encoded, space: &Space, selection: &Selection, layout: &
     decoder.define();
     decoder.keep_inputs();
     names::preserve_key_facts(encoded, &mut decoder.plan);
+    names::preserve_durability(encoded.program(), &mut decoder.plan, &decoder.origins);
     decoder.finish()
 }
 

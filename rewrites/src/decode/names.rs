@@ -1,7 +1,7 @@
 //! Names and facts of the source, for the streams of a plan that are the same.
 
-use crate::Logical;
 use crate::encode::Encoded;
+use crate::{Logical, Origin};
 use egg::Id;
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::mem::discriminant;
@@ -74,7 +74,8 @@ impl Names {
             | Fact::Piggyback => !moved && source.op.name() == operator.op.name(),
             Fact::Keys(_) | Fact::HotKey(_) => !moved,
             // Said of the hop that is the origin, and of no other that carries the same.
-            Fact::Lossy => false,
+            Fact::Lossy | Fact::Synced => false,
+            Fact::Volatile => !moved && !encoded.is_definition(stream),
             Fact::Rate(_) | Fact::Bytes(_) | Fact::InFlight(_) | Fact::Fd { .. } | Fact::Unique(_) => true,
         };
         operator.facts = source.facts.iter().filter(kept).cloned().collect();
@@ -99,6 +100,20 @@ impl Names {
     /// Gives a stateless operator the selectivity that the source states of the same operator.
     pub fn stage_facts(&self, operator: &mut Operator) {
         operator.facts.extend(self.selectivities.get(&operator.op).cloned());
+    }
+}
+
+/// Gives each operator the `#[synced]` and `#[volatile]` of the source operator that it is.
+pub(super) fn preserve_durability(source: &Program, plan: &mut Program, origins: &[Origin]) {
+    for origin in origins {
+        let facts = &mut plan.operators[origin.plan.index()].facts;
+        for fact in
+            source.operator(origin.source).facts.iter().filter(|fact| matches!(fact, Fact::Synced | Fact::Volatile))
+        {
+            if !facts.contains(fact) {
+                facts.push(fact.clone());
+            }
+        }
     }
 }
 

@@ -41,7 +41,7 @@ impl Restricted {
 
 impl Encoded {
     /// Returns whether an equality may be used. The paths of a [`Bundle`] stay as they are written: a stage that moved before
-    /// their common hop would travel on a channel of its own.
+    /// their common hop would travel on a channel of its own. So do the readers at the borders of volatile streams.
     pub fn may_rewrite(&self, derived: &Derived) -> bool {
         let Side { outer, .. } = &derived.left;
         let is_read = |class: Id| {
@@ -53,7 +53,8 @@ impl Encoded {
 
     /// The classes whose readers [`Self::may_rewrite`] leaves alone.
     pub(super) fn frozen_classes(&self) -> Vec<Id> {
-        let streams = self.bundles().flat_map(|bundle| &bundle.streams).flat_map(|id| self.classes_of(*id));
+        let streams = self.bundles().flat_map(|bundle| &bundle.streams).copied().chain(self.volatile_borders());
+        let streams = streams.flat_map(|id| self.classes_of(id));
         streams.flat_map(|class| self.with_forgotten(class)).collect()
     }
 
@@ -146,12 +147,12 @@ impl Encoded {
     }
 
     /// The class of an operator's stream, and for a feedback variable also that of its definition.
-    fn classes_of(&self, id: OperatorId) -> impl Iterator<Item = Id> {
+    pub(super) fn classes_of(&self, id: OperatorId) -> impl Iterator<Item = Id> {
         self.classes[id.index()].into_iter().chain(self.definition(id)).map(|class| self.graph.find(class))
     }
 
     /// A class, and the class of the same elements without their order.
-    fn with_forgotten(&self, class: Id) -> impl Iterator<Item = Id> {
+    pub(super) fn with_forgotten(&self, class: Id) -> impl Iterator<Item = Id> {
         let forgets = move |reader: &Id| {
             let is_it = |node: &Node| {
                 self.logical(node) == Some(&Logical::Forget) && self.graph.find(node.children[0]) == class

@@ -2,6 +2,7 @@
 
 use super::Encoded;
 use super::delivery::Restricted;
+use super::lazy::DiskUse;
 use super::logs::Logs;
 use super::merges::Merges;
 use super::unread_order::{sent_in_place, single_channels};
@@ -17,6 +18,7 @@ pub(super) struct PlacementIndex {
     pub(super) definitions: FxHashSet<Id>,
     pub(super) routed: FxHashSet<Id>,
     pub(super) logs: Logs,
+    pub(super) disk: DiskUse,
     pub(super) merges: Merges,
     pub(super) restricted: Restricted,
     pub(super) sent_in_place: FxHashSet<Id>,
@@ -52,6 +54,7 @@ impl Encoded {
             definitions: self.definitions.iter().map(|(_, definition)| graph.find(*definition)).collect(),
             routed: routed.difference(&fixed).copied().collect(),
             logs: Logs::of(self),
+            disk: DiskUse::of(self),
             merges: Merges::of(self),
             restricted: Restricted::of(self),
             sent_in_place: sent_in_place(self),

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use suki_ir::check::parsed_items;
 use suki_ir::op::{Ticks, Timing};
-use suki_ir::{Fact, Kind, LocationId, Op, Operator, OperatorId, Program, Stream, Ty};
+use suki_ir::{Kind, LocationId, Op, OperatorId, Program, Stream, Ty};
 
 /// The types for which some item implements equality, order or hashing by hand.
 pub(super) fn own_equality(program: &Program) -> BTreeSet<String> {
@@ -89,7 +89,7 @@ pub(super) fn ticks(program: &Program, streams: &[Stream]) -> Vec<TickOperators>
 /// it depends on all that enters it.
 pub fn variables(program: &Program, streams: &[Stream]) -> Vec<bool> {
     let count = program.operators.len();
-    let mut cut: Vec<bool> = program.operators.iter().map(is_lossy).collect();
+    let mut cut: Vec<bool> = program.operator_ids().map(|id| program.may_lose(streams, id)).collect();
     for through_ticks in [false, true] {
         let graph = dependences(program, streams, &cut, through_ticks);
         for component in petgraph::algo::kosaraju_scc(&graph) {
@@ -102,11 +102,6 @@ pub fn variables(program: &Program, streams: &[Stream]) -> Vec<bool> {
         }
     }
     cut
-}
-
-/// Whether it is a hop that may lose elements.
-pub(crate) fn is_lossy(operator: &Operator) -> bool {
-    operator.op.kind() == Kind::Hop && operator.facts.contains(&Fact::Lossy)
 }
 
 /// What each operator depends on, but for those that are `cut`. With `through_ticks` the ticks stand behind the operators:

@@ -1,6 +1,7 @@
 //! Unions: one of unions is one union.
 
 use super::Encoder;
+use super::lazy::is_marked;
 use crate::Logical;
 use crate::language::{Head, Node};
 use egg::Id;
@@ -10,8 +11,10 @@ use suki_ir::check::Closedness;
 impl Encoder {
     pub(super) fn union(&mut self, inputs: &[OperatorId]) -> Id {
         let mut children = Vec::new();
-        for class in self.all_forgotten(inputs) {
-            let nested = self.graph[class].nodes.iter().find(|node| self.is_union(node)).cloned();
+        for (input, class) in inputs.iter().zip(self.all_forgotten(inputs)) {
+            // A volatile union has to stay in the plan, to carry its mark.
+            let is_volatile = is_marked(&self.program, &self.graph.analysis.streams, *input);
+            let nested = self.graph[class].nodes.iter().find(|node| self.is_union(node) && !is_volatile).cloned();
             // The annotation of an inner union may decide the type of its inputs.
             match nested.filter(|_| self.graph[class].data.stream().constraints.closedness != Closedness::Annotated) {
                 Some(node) => children.extend(node.children),

@@ -6,7 +6,7 @@
 
 use super::Encoded;
 use super::logs::reached;
-use super::structure::{is_lossy, variables};
+use super::structure::variables;
 use crate::Logical;
 use crate::condition::Condition;
 use crate::placement::scan::entries;
@@ -52,7 +52,7 @@ pub(super) fn single_channels(encoded: &Encoded) -> FxHashSet<(LocationId, Locat
     let readers = LazyCell::new(|| encoded.needed_readers());
     let ends = |hop: OperatorId| {
         let operator = program.operator(hop);
-        let is_reliable = operator.op.kind() == Kind::Hop && !is_lossy(operator) && encoded.is_needed(hop);
+        let is_reliable = operator.op.kind() == Kind::Hop && !encoded.may_be_lost(hop) && encoded.is_needed(hop);
         let sent = &streams[operator.inputs.first().filter(|_| is_reliable)?.index()];
         let is_sequence = sent.order == Order::Total && program.location(sent.at).kind == LocationKind::Process;
         // Each receiver of a `broadcast` or `demux` could have other gaps.

@@ -4,15 +4,15 @@ use crate::condition::Condition;
 use crate::encode::Encoded;
 use crate::placement::operators;
 use crate::rule::{Apply, Demand, Means, Offer, Rule, Strength};
-use crate::{Logical, Role, Sort};
+use crate::{Distribution, Logical, Sort};
 use smallvec::smallvec;
 
 pub(crate) const RULE: Rule = Rule {
     name: "refer",
     strength: Strength::Equal,
     statement: "at(L, d, variable c) = the stream that the definition of c yields at (L, d)",
-    condition: "the definition is required at the same place; it is a network operator, which buffers; a lossy one is \
-                read at the root process",
+    condition: "the definition is required at the same place; it is a network operator, which buffers; a lossy one \
+                sends each element to one instance",
     reason: "Equal functions have equal least fixpoints, so a variable may be read from any copy of its definition.",
     counter_example: "If the variable shares a class with its body, extraction returns the variable as its own definition.",
     theorem: "refer",
@@ -25,9 +25,9 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let mut offers = Vec::new();
     for (_, logical, _) in operators(encoded, demand) {
         let Logical::Variable { origin } = logical else { continue };
-        // Two hops for one would lose different elements.
+        // The copies for several partitions would be lost independently. An element with one route is lost or not, as in the source.
         let is_one = encoded.may_be_lost(*origin) && encoded.conditions.hold(Condition::OneOracleOneMachine);
-        if is_one && !matches!(demand.place.role, Role::Home(_)) {
+        if is_one && demand.place.distribution == Distribution::Replicated {
             continue;
         }
         offers.extend(

@@ -4,7 +4,7 @@ use crate::condition::Condition;
 use crate::encode::Encoded;
 use crate::placement::{in_place, operators};
 use crate::rule::{Apply, Demand, Offer, Rule, Strength};
-use crate::{Distribution, Logical, Sort};
+use crate::{Distribution, Logical, Role, Sort};
 
 pub(crate) const RULE: Rule = Rule {
     name: "implement-whole",
@@ -24,7 +24,9 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     if demand.place.distribution != Distribution::One && !anywhere {
         return Vec::new();
     }
-    let wholes = operators(encoded, demand)
-        .filter(|(_, logical, _)| matches!(logical, Logical::Whole(_) | Logical::Deal { .. }));
+    let wholes = operators(encoded, demand).filter(|(_, logical, _)| match logical {
+        Logical::Deal { op, .. } => matches!(demand.place.role, Role::Home(_)) || !encoded.program().needs_root(op),
+        other => matches!(other, Logical::Whole(_)),
+    });
     wholes.map(|(id, _, children)| in_place(demand, id, children)).collect()
 }

@@ -5,6 +5,7 @@
 //! **Out of scope**: the elements and their routing; that is generated code.
 
 pub mod aggregate;
+mod dealer;
 mod delta;
 mod groups;
 mod initial;
@@ -18,6 +19,7 @@ mod unique;
 mod unique_join;
 mod until;
 
+pub use dealer::Dealer;
 pub use delta::Delta;
 pub use groups::Groups;
 pub use join::Join;

@@ -7,7 +7,7 @@ use proc_macro2::{Span, TokenStream};
 use quote::{ToTokens, quote, quote_spanned};
 use syn::spanned::Spanned;
 use syn::visit_mut::{self, VisitMut};
-use syn::{Attribute, Expr, ExprMethodCall, Ident, ItemFn, Lit, Local, Pat, Stmt, parse_quote};
+use syn::{Attribute, Expr, ExprMethodCall, Ident, ItemFn, Lit, Local, Pat, Stmt, parse_quote, parse_quote_spanned};
 
 /// Methods that lead from streams to ordinary iterators: closures behind them are no part of a program.
 const ITERATORS: &[&str] = &[
@@ -147,8 +147,9 @@ impl VisitMut for Reader {
                 Expr::Closure(closure) => self.visit_expr_mut(&mut closure.body),
                 Expr::Path(path) if is_ours && path.path.get_ident().is_some() => {
                     let Some(parameter) = self.parameter(&path.path) else { continue };
-                    let inner = &*argument;
-                    *argument = parse_quote!({ ::suki::text::pass(#callee, #at, #parameter); #inner });
+                    // A type error in the argument points at the block, so the block has the argument's position.
+                    let (span, inner) = (argument.span(), &*argument);
+                    *argument = parse_quote_spanned!(span=> { ::suki::text::pass(#callee, #at, #parameter); #inner });
                 }
                 _ => self.visit_expr_mut(argument),
             }

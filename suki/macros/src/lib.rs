@@ -42,15 +42,18 @@ pub fn data(arguments: TokenStream, item: TokenStream) -> TokenStream {
 ///
 /// Optional arguments describe its machine:
 /// `#[suki::process(machine = "n2-standard-4", region = "us-east1", cpu = 2.0, memory_mib = 512)]`. `name = ".."` overrides
-/// the location's name, which is otherwise derived from the struct's name.
+/// the location's name, which is otherwise derived from the struct's name. With `durable`, only the locations so marked keep their
+/// state on disk.
 #[proc_macro_attribute]
 pub fn process(arguments: TokenStream, item: TokenStream) -> TokenStream {
     finished(place::expand(place::Kind::Process, arguments.into(), item.into()))
 }
 
-/// Declares a location with a fixed number of members: `#[suki::cluster(3)] struct Participants;`.
+/// Declares a location with several members: `#[suki::cluster(3)] struct Participants;`.
 ///
-/// The optional arguments of [`macro@process`] may follow the number.
+/// The optional arguments of [`macro@process`] may follow the number. The members are fixed unless the cluster has `rejoin`:
+/// `#[suki::cluster(3, rejoin, slots = 7, durable = lazy)]` starts with three members, can grow to seven, and syncs its log in the
+/// background.
 #[proc_macro_attribute]
 pub fn cluster(arguments: TokenStream, item: TokenStream) -> TokenStream {
     finished(place::expand(place::Kind::Cluster, arguments.into(), item.into()))

@@ -30,23 +30,24 @@ impl Kind {
     /// What can be said of it by name.
     fn options(self) -> &'static [&'static str] {
         match self {
-            Kind::Process | Kind::Cluster => &["name", "machine", "region", "cpu", "memory_mib"],
+            Kind::Process => &["name", "machine", "region", "cpu", "memory_mib", "durable"],
+            Kind::Cluster => &["name", "machine", "region", "cpu", "memory_mib", "durable", "rejoin", "slots"],
             Kind::External | Kind::Tick => &["name"],
         }
     }
 }
 
-/// `machine = "n2-standard-4"`.
+/// `machine = "n2-standard-4"`, or an option without a value.
 struct Choice {
     name: Ident,
-    value: Lit,
+    value: Option<Expr>,
 }
 
 impl Parse for Choice {
     fn parse(input: ParseStream) -> syn::Result<Self> {
         let name = input.parse()?;
-        input.parse::<Token![=]>()?;
-        Ok(Self { name, value: input.parse()? })
+        let value = input.parse::<Option<Token![=]>>()?.map(|_| input.parse()).transpose()?;
+        Ok(Self { name, value })
     }
 }
 
@@ -60,7 +61,8 @@ impl Parse for Arguments {
     fn parse(input: ParseStream) -> syn::Result<Self> {
         let mut arguments = Self { first: None, choices: Vec::new() };
         while !input.is_empty() {
-            let is_choice = input.peek(Ident) && input.peek2(Token![=]) && !input.peek2(Token![==]);
+            let is_flag = input.fork().parse::<Ident>().is_ok_and(|name| name == "rejoin" || name == "durable");
+            let is_choice = is_flag || input.peek(Ident) && input.peek2(Token![=]) && !input.peek2(Token![==]);
             match is_choice {
                 true => arguments.choices.push(input.parse()?),
                 false if arguments.first.is_none() && arguments.choices.is_empty() => {
@@ -102,15 +104,16 @@ pub fn expand(kind: Kind, arguments: TokenStream, item: TokenStream) -> syn::Res
         (first, _) => first,
     };
     let name = &item.ident;
-    let Choices { word, wishes } = Choices::read(kind, words::snake(&name.to_string()), &choices)?;
+    let choices = Choices::read(kind, words::snake(&name.to_string()), &choices)?;
+    let word = &choices.word;
     let (at, tick, code) = match kind {
         Kind::Tick => {
             let at: Path = syn::parse2(first.to_token_stream())?;
             (quote!(#at), quote!(::core::option::Option::Some(#word)), quote!(impl ::suki::Tick for #name {}))
         }
-        Kind::Process => (quote!(#name), quote!(::core::option::Option::None), location(name, &word, &wishes, None)),
+        Kind::Process => (quote!(#name), quote!(::core::option::Option::None), location(name, &choices, None)),
         Kind::Cluster => {
-            (quote!(#name), quote!(::core::option::Option::None), location(name, &word, &wishes, first.as_ref()))
+            (quote!(#name), quote!(::core::option::Option::None), location(name, &choices, first.as_ref()))
         }
         Kind::External => {
             let here = quote_spanned!(name.span()=> ::suki::text::here());
@@ -141,7 +144,8 @@ pub fn expand(kind: Kind, arguments: TokenStream, item: TokenStream) -> syn::Res
     })
 }
 
-fn location(name: &Ident, word: &str, wishes: &TokenStream, members: Option<&Expr>) -> TokenStream {
+fn location(name: &Ident, choices: &Choices, members: Option<&Expr>) -> TokenStream {
+    let Choices { word, wishes, rejoins, slots } = choices;
     let here = quote_spanned!(name.span()=> ::suki::text::here());
     let (kind, role, count) = match members {
         None => (quote!(IsProcess), quote!(impl ::suki::Process for #name {}), TokenStream::new()),
@@ -149,11 +153,21 @@ fn location(name: &Ident, word: &str, wishes: &TokenStream, members: Option<&Exp
             let text = members.to_token_stream().to_string();
             let notes = notes(&constants_of(members), &[], 0);
             let count = quote!(.of_members(#text, (#members) as u64, || { #notes }));
-            let role = quote! {
-                impl ::suki::Cluster for #name {
+            let slots = slots.as_ref().unwrap_or(members);
+            let role = match rejoins {
+                true => quote! {
                     #[allow(clippy::unnecessary_cast)]
-                    fn members() -> usize { (#members) as usize }
-                }
+                    impl ::suki::AnyCluster for #name {
+                        fn founders() -> usize { (#members) as usize }
+                        fn slots() -> usize { (#slots) as usize }
+                    }
+                },
+                false => quote! {
+                    impl ::suki::Cluster for #name {
+                        #[allow(clippy::unnecessary_cast)]
+                        fn members() -> usize { (#members) as usize }
+                    }
+                },
             };
             (quote!(IsCluster), role, count)
         }
@@ -173,17 +187,42 @@ struct Choices {
     word: String,
     /// Calls of methods of `Declaration`.
     wishes: TokenStream,
+    rejoins: bool,
+    slots: Option<Expr>,
 }
 
 impl Choices {
     fn read(kind: Kind, word: String, choices: &[Choice]) -> syn::Result<Self> {
-        let mut read = Self { word, wishes: TokenStream::new() };
+        let mut read = Self { word, wishes: TokenStream::new(), rejoins: false, slots: None };
         for Choice { name, value } in choices {
             let option = name.to_string();
             if !kind.options().contains(&option.as_str()) {
                 let message = format!("unknown option `{option}`{}", words::suggestion(&option, kind.options()));
                 return words::error(name.span(), message);
             }
+            let value = match (option.as_str(), value) {
+                ("rejoin", None) => {
+                    read.rejoins = true;
+                    read.wishes.extend(quote!(.rejoin()));
+                    continue;
+                }
+                ("slots", Some(slots)) => {
+                    read.slots = Some(slots.clone());
+                    read.wishes.extend(quote!(.slots((#slots) as u64)));
+                    continue;
+                }
+                ("durable", value)
+                    if value.as_ref().is_none_or(|value| value.to_token_stream().to_string() == "lazy") =>
+                {
+                    let is_lazy = value.is_some();
+                    read.wishes.extend(quote!(.durable(#is_lazy)));
+                    continue;
+                }
+                ("durable", _) => return words::error(name.span(), "write `durable` or `durable = lazy`"),
+                ("rejoin", _) => return words::error(name.span(), "`rejoin` takes no value"),
+                (_, Some(Expr::Lit(ExprLit { lit, .. }))) => lit,
+                (_, value) => return Err(syn::Error::new_spanned(value, "expected literal")),
+            };
             let expected = match (option.as_str(), value) {
                 ("name", Lit::Str(text)) if is_name(&text.value()) => {
                     read.word = text.value();

@@ -19,6 +19,8 @@ const FACTS: &[&str] = &[
     "piggyback",
     "keys",
     "hot_key",
+    "synced",
+    "volatile",
 ];
 /// What can be said of a closure.
 const HINTS: &[&str] = &["commutative", "idempotent", "monotone", "cost_ns"];

@@ -8,7 +8,7 @@ use crate::clients::Clients;
 use crate::native::Executable;
 use std::process::ExitCode;
 use suki_physical::manifest::HTTP_LOAD;
-use suki_runtime::{Plan, host, log};
+use suki_runtime::{host, log};
 use suki_supervisor::{
     CLIENT, Context, Error, IoContext, Manifest, ProcessEntry, Progress, ResourceRequest, RunDirectory, StopSignal,
 };
@@ -55,7 +55,7 @@ pub(super) fn install(
     dir: RunDirectory,
     stop: StopSignal,
 ) -> Result<(Manifest, Context), Error> {
-    let (manifest, own) = (manifest(executable.plan()), std::env::current_exe().context("locate", "this executable")?);
+    let (manifest, own) = (manifest(executable), std::env::current_exe().context("locate", "this executable")?);
     dir.check_addresses(&manifest)?;
     let aliases = suki_supervisor::executables(&manifest, Some(GATEWAY.into()));
     dir.install_rust_program(&own, &flow.name, &aliases, &Kept::text_of(flow, executable))?;
@@ -69,18 +69,19 @@ pub(super) fn install(
 }
 
 /// Returns a manifest with only the processes. The rest is needed for plan changes, which `suki-opt` performs.
-fn manifest(plan: &Plan) -> Manifest {
-    let processes = plan.processes.iter().map(|process| ProcessEntry {
-        name: process.name.into(),
+fn manifest(executable: &Executable) -> Manifest {
+    let processes = executable.physical().topology.processes.iter().map(|process| ProcessEntry {
+        name: process.name.clone(),
         members: process.members,
         parts: process.parts,
         roles: Vec::new(),
-        durable: true,
+        durable: process.is_durable,
+        rejoin: process.rejoin,
         wishes: ResourceRequest::default(),
     });
     Manifest {
         format: Manifest::FORMAT,
-        program: plan.program.into(),
+        program: executable.plan().program.into(),
         processes: processes.collect(),
         ..Manifest::default()
     }

@@ -13,6 +13,7 @@ use proc_macro2::{Group, Punct, Spacing, TokenStream, TokenTree};
 use quote::{ToTokens, format_ident, quote};
 use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::limits::MEMBERS_MAX;
+use suki_ir::membership::{CHANGE, INCARNATION};
 use suki_ir::{Closure, Op, Quoted, Span};
 
 /// What stands in front of a name whose value or type is put there: as `suki-macros` writes it.
@@ -220,7 +221,9 @@ impl<'a> Texts<'a> {
     fn qualified(&mut self, name: &'static str, written: &Written) -> Option<(&'static str, String)> {
         // Types of the program's text are told apart by their paths.
         let is_data = |definition: &Definition| (definition.path)().rsplit("::").next() == Some(name);
-        if is_standard(name) || inventory::iter::<Definition>.into_iter().any(is_data) {
+        let is_membership =
+            [CHANGE, INCARNATION].iter().any(|ty| ty.name == name && self.naming.types.standard.contains_key(name));
+        if is_standard(name) || is_membership || inventory::iter::<Definition>.into_iter().any(is_data) {
             return None;
         }
         let (bare, module) = match name.strip_prefix("fn ") {

@@ -5,13 +5,14 @@ use super::closure::{Naming, printed};
 use super::encoding;
 use super::instances::{LIBRARY, is_generic};
 use super::places::Places;
-use super::types::Types;
+use super::types::{Types, runtime_type};
 use crate::problem::Problem;
 use crate::text::Definition;
 use proc_macro2::{TokenStream, TokenTree};
 use quote::ToTokens;
 use std::collections::BTreeSet;
 use std::fmt::Write;
+use suki_ir::membership::{CHANGE, INCARNATION, SELF_INCARNATION};
 use suki_ir::{OperatorId, Program};
 
 /// Adds constants, types and facts.
@@ -54,7 +55,14 @@ pub(super) fn add(
     naming.imported.extend(named);
     declared.extend(naming.constants.iter().map(|(name, ..)| name.to_string()));
     let types_of_places = &naming.types;
-    let is_elsewhere = |name: &&String| !declared.contains(*name) && !types_of_places.is_place(name);
+    let uses_membership = naming.types.standard.values().any(|path| runtime_type(path).is_some())
+        || program.operators.iter().flat_map(|it| it.op.closures()).any(|it| it.text().contains(SELF_INCARNATION));
+    let is_membership = |name: &String| {
+        let is_listed = [CHANGE, INCARNATION].iter().any(|ty| name == ty.name || name == ty.long_name);
+        uses_membership && is_listed && !types_of_places.names.values().any(|own| own == name)
+    };
+    let is_elsewhere =
+        |name: &&String| !declared.contains(*name) && !types_of_places.is_place(name) && !is_membership(name);
     text.push_str(&imports(naming.imported.iter().filter(is_elsewhere), &naming.types));
     for (path, name) in naming.types.names.iter().filter(|(_, name)| is_standard(name) && is_elsewhere(name)) {
         // The text cannot tell it from the standard type of this name.

@@ -1,9 +1,11 @@
 //! Types as the program's text writes them, from what rustc calls them.
 
 use super::instances::{Instances, LIBRARY};
+use crate::text::Definition;
 use proc_macro2::{Group, TokenStream, TokenTree};
 use quote::{ToTokens, format_ident};
 use std::collections::BTreeMap;
+use suki_ir::membership::{CHANGE, INCARNATION, RuntimeType};
 use suki_ir::{LocationId, TickId};
 use syn::visit_mut::{self, VisitMut};
 use syn::{GenericArgument, Path, PathArguments, Type};
@@ -57,6 +59,14 @@ impl Types {
     fn name(&mut self, path: &str) -> String {
         let last = path.rsplit("::").next().unwrap_or(path).to_string();
         let is_everywhere = !path.contains("::") || EVERYWHERE.iter().any(|root| path.split("::").next() == Some(root));
+        if let Some(ty) = runtime_type(path) {
+            // The text must tell it from a type of the author's.
+            let is_own = |path: &str| path.rsplit("::").next() == Some(ty.name);
+            let is_taken = self.names.values().any(|name| name == ty.name)
+                || inventory::iter::<Definition>.into_iter().any(|definition| is_own((definition.path)()));
+            self.standard.insert(last, path.to_string());
+            return if is_taken { ty.long_name } else { ty.name }.to_string();
+        }
         if is_everywhere {
             self.standard.insert(last.clone(), path.to_string());
             return last;
@@ -102,11 +112,18 @@ impl Types {
                 other => other,
             };
             let continues = matches!(&tree, TokenTree::Punct(punct) if punct.as_char() != '>');
-            is_open = matches!(&tree, TokenTree::Ident(name) if name == "MemberId") || is_open && continues;
+            is_open = matches!(&tree, TokenTree::Ident(name) if name == "MemberId" || name == CHANGE.name)
+                || is_open && continues;
             made.push(tree);
         }
         made.into_iter().collect()
     }
+}
+
+/// Returns the membership type of the runtime that a path names.
+pub(super) fn runtime_type(path: &str) -> Option<RuntimeType> {
+    let name = path.strip_prefix("suki_runtime::")?.rsplit("::").next()?;
+    [CHANGE, INCARNATION].into_iter().find(|ty| ty.name == name)
 }
 
 /// Writes paths as the text does.
@@ -147,11 +164,12 @@ impl VisitMut for Shortened<'_> {
 
     fn visit_path_mut(&mut self, path: &mut Path) {
         let name = whole(path);
-        if name.ends_with("::MemberId")
+        if (name.ends_with("::MemberId") || runtime_type(&name) == Some(CHANGE))
             && let Some(location) = Self::inner(path).and_then(|inner| self.location(&inner))
         {
-            let location = format_ident!("{location}");
-            *path = syn::parse_quote!(MemberId<#location>);
+            let name = if name.ends_with("::MemberId") { "MemberId".to_string() } else { self.0.name(&name) };
+            let (name, location) = (format_ident!("{name}"), format_ident!("{location}"));
+            *path = syn::parse_quote!(#name<#location>);
             return;
         }
         if name.starts_with(LIBRARY)

@@ -45,22 +45,27 @@ pub(super) fn bind(
     let source = Source { physical: source, makes };
     let mut bound: Vec<Option<Make>> = vec![None; plan.program.operators.len()];
     let mut open: Vec<OperatorId> = plan.order().collect();
-    // As long as types of arguments become known others may follow. In a cycle one operator has to be found by what is
-    // known of its arguments.
-    let mut needs_all = true;
-    while !open.is_empty() {
+    // Types spread from operator to operator. In a cycle, one operator has to be bound before the types of its inputs are known:
+    // preferably one that its closures identify, because the hops between two locations differ only in their types.
+    loop {
         let before = open.len();
         open.retain(|id| {
-            let inputs: Vec<Option<Type>> = plan.inputs(*id).iter().map(|input| element(&bound, *input)).collect();
-            if needs_all == inputs.iter().all(Option::is_some) {
+            let inputs = input_types(plan, &bound, *id);
+            if inputs.iter().all(Option::is_some) {
                 bound[id.index()] = source.find(plan, *id, &inputs);
-                needs_all |= bound[id.index()].is_some();
             }
             bound[id.index()].is_none()
         });
-        if open.len() == before && !std::mem::take(&mut needs_all) {
-            break;
+        if open.len() < before {
+            continue;
         }
+        let waiting = open.iter().map(|id| (*id, input_types(plan, &bound, *id)));
+        let waiting = waiting.filter(|(_, inputs)| inputs.contains(&None));
+        let identified = waiting.clone().filter(|(id, inputs)| source.identifies(plan, *id, inputs));
+        let guess = identified.chain(waiting).find_map(|(id, inputs)| Some((id, source.find(plan, id, &inputs)?)));
+        let Some((id, make)) = guess else { break };
+        bound[id.index()] = Some(make);
+        open.retain(|other| *other != id);
     }
     let fits = |id: &OperatorId| {
         let taken = bound[id.index()].as_ref().map(|make| &make.inputs);
@@ -83,7 +88,29 @@ fn element(bound: &[Option<Make>], id: OperatorId) -> Option<Type> {
     bound[id.index()].as_ref().map(|make| make.element)
 }
 
+fn input_types(plan: &PhysicalPlan, bound: &[Option<Make>], id: OperatorId) -> Vec<Option<Type>> {
+    plan.inputs(id).iter().map(|input| element(bound, *input)).collect()
+}
+
 impl Source<'_> {
+    /// Returns the operators of the source that an operator of the plan may be, given the known types of its inputs.
+    fn candidates(&self, plan: &PhysicalPlan, id: OperatorId, inputs: &[Option<Type>]) -> Vec<OperatorId> {
+        let fits = |other: &OperatorId| {
+            let taken = &self.makes[other.index()].inputs;
+            is_same(plan, id, self.physical, *other)
+                && inputs.iter().zip(taken).all(|(input, taken)| input.is_none_or(|input| input == *taken))
+        };
+        self.physical.program.operator_ids().filter(fits).collect()
+    }
+
+    /// Returns whether the closures of an operator determine its types.
+    fn identifies(&self, plan: &PhysicalPlan, id: OperatorId, inputs: &[Option<Type>]) -> bool {
+        let types = |other: OperatorId| (&self.makes[other.index()].inputs, self.makes[other.index()].element);
+        !plan.is_channel(id)
+            && !plan.op(id).closures().is_empty()
+            && self.candidates(plan, id, inputs).windows(2).all(|pair| types(pair[0]) == types(pair[1]))
+    }
+
     fn find(&self, plan: &PhysicalPlan, id: OperatorId, inputs: &[Option<Type>]) -> Option<Make> {
         let op = plan.op(id);
         match op {
@@ -92,12 +119,7 @@ impl Source<'_> {
             Op::FirstTick(_) => return Some(first_tick()),
             _ => {}
         }
-        let fits = |other: &OperatorId| {
-            let taken = &self.makes[other.index()].inputs;
-            is_same(plan, id, self.physical, *other)
-                && inputs.iter().zip(taken).all(|(input, taken)| input.is_none_or(|input| input == *taken))
-        };
-        let mut candidates: Vec<OperatorId> = self.physical.program.operator_ids().filter(fits).collect();
+        let mut candidates = self.candidates(plan, id, inputs);
         // Of two functions with one text the one with the same name is meant.
         let name = &plan.program.operator(id).name;
         candidates.sort_by_key(|other| self.physical.program.operator(*other).name != *name);
@@ -129,6 +151,9 @@ fn is_same(plan: &PhysicalPlan, id: OperatorId, source: &PhysicalPlan, other: Op
     };
     match (op, known) {
         (Op::Input { port, .. }, Op::Input { port: known, .. }) => port == known,
+        (Op::Members { of, .. }, Op::Members { of: known, .. }) => {
+            plan.location_name(*of) == source.location_name(*known)
+        }
         (Op::Recover { log, .. } | Op::RecoverPart { log, .. }, Op::Recover { log: known, .. }) => log == known,
         (Op::Send { .. } | Op::Broadcast { .. }, Op::Send { .. } | Op::Broadcast { .. })
         | (Op::Demux { .. }, Op::Demux { .. }) => sender(plan, id) == sender(source, other),

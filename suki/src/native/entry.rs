@@ -2,7 +2,7 @@
 
 use super::code;
 use super::data::Element;
-use super::kept::{Kept, Partitioner};
+use super::kept::{Kept, Partitioner, twin};
 use super::push::Outlet;
 use super::site::Site;
 use std::any::{Any, type_name};
@@ -11,7 +11,7 @@ use std::marker::PhantomData;
 use std::rc::Rc;
 use suki_runtime::keep::{KeepError, Parts};
 use suki_runtime::wire::WireError;
-use suki_runtime::{Net, Recovered, Sender};
+use suki_runtime::{Change, Net, Recovered, Sender};
 
 /// Elements that do not come from other operators of the instance.
 pub(super) trait Entry {
@@ -30,6 +30,9 @@ pub(super) trait Entry {
 
     /// A timer has fired; random sources take a number.
     fn fire(&self, _: fn() -> u64) {}
+
+    /// The cluster that the operator observes has changed.
+    fn observe(&self, _: &Change<()>) {}
 
     /// The process starts, with what is on its disk.
     ///
@@ -112,6 +115,10 @@ impl<T: Element> Kept for Queue<T> {
         }
         Ok(())
     }
+
+    fn reset(&self, initial: &dyn Kept) {
+        self.arrived.swap(&twin::<Self>(initial).arrived);
+    }
 }
 
 /// The receiving end of a hop or move: elements `T` that arrive as `S`.
@@ -155,6 +162,22 @@ impl Entry for Beats {
 
     fn release(&self, net: &mut Net) {
         (0..self.count.take()).for_each(|_| self.next.push((), net));
+    }
+}
+
+/// The changes of the cluster `C`.
+pub(super) struct Changes<C> {
+    pub queue: Queue<Change<C>>,
+    pub next: Outlet<Change<C>>,
+}
+
+impl<C> Entry for Changes<C> {
+    fn observe(&self, change: &Change<()>) {
+        self.queue.arrived.borrow_mut().push(change.cast());
+    }
+
+    fn release(&self, net: &mut Net) {
+        self.queue.release(&self.next, net);
     }
 }
 

@@ -42,7 +42,7 @@ impl Executable {
             logs.iter().map(|log| log.id).collect(),
         ];
         let (constant, (descriptors, annex, hops)) = (network::constant(&plan, name), Default::default());
-        let shared = Shared { plan, makes, constant, descriptors, annex, hops };
+        let shared = Shared { layout: network::layout(&plan), plan, makes, constant, descriptors, annex, hops };
         Ok(Executable { shared: Arc::new(shared), operators })
     }
 
@@ -94,7 +94,7 @@ impl Executable {
         self.shared.annex.get()
     }
 
-    pub(super) fn physical(&self) -> &PhysicalPlan {
+    pub(crate) fn physical(&self) -> &PhysicalPlan {
         &self.shared.plan
     }
 

@@ -9,7 +9,7 @@ pub(super) use partitioner::Partitioner;
 pub(super) use scanned::Scanned;
 
 use super::data::{Element, Key, State};
-use std::any::type_name;
+use std::any::{Any, type_name};
 use std::cell::RefCell;
 use std::rc::Rc;
 use suki_ir::OperatorId;
@@ -18,12 +18,20 @@ use suki_runtime::keep::{KeepError, Parts, Table};
 use suki_runtime::op::{Delta, Groups, Join, Keyed, Unique, UniqueJoin, Until};
 
 /// A state that operators share.
-pub(super) trait Kept {
+pub(super) trait Kept: Any {
     /// What rustc calls its entries.
     fn entry(&self) -> &'static str;
 
     /// Saves it, or adds what was saved and belongs to this part.
     fn keep(&self, parts: &mut Parts<'_>, partitioner: &Partitioner) -> Result<(), KeepError>;
+
+    /// Replaces it by `initial`, the state of the same operator in a new process.
+    fn reset(&self, initial: &dyn Kept);
+}
+
+/// Returns the state of the same operator in another process as the type that it has.
+pub(super) fn twin<K: Kept>(other: &dyn Kept) -> &K {
+    (other as &dyn Any).downcast_ref().expect("an operator has the same type of state in every process")
 }
 
 /// A state with its operator, and which of the operator's states it is: empty for the main one.
@@ -47,6 +55,10 @@ impl<S: Saved> Kept for RefCell<S> {
 
     fn keep(&self, parts: &mut Parts<'_>, partitioner: &Partitioner) -> Result<(), KeepError> {
         self.borrow_mut().keep(parts, partitioner)
+    }
+
+    fn reset(&self, initial: &dyn Kept) {
+        self.swap(twin(initial));
     }
 }
 

@@ -1,6 +1,7 @@
 //! The topology as a constant for the runtime.
 
 use suki_physical::{self as physical, PhysicalPlan, fingerprint, role};
+use suki_runtime::rejoin::{Cluster, Layout, Storage};
 use suki_runtime::{Channel, Log, Plan, Process, Reach, Role, Timer};
 
 /// Returns the runtime's view of a plan. It is leaked, because the runtime needs it as long as the process lives.
@@ -35,6 +36,26 @@ pub(super) fn constant(plan: &PhysicalPlan, name: &str) -> &'static Plan {
         timers: Box::leak(topology.timers.iter().map(timer).collect()),
         logs: Box::leak(topology.logs.iter().map(log).collect()),
     }))
+}
+
+/// Returns the runtime's view of the `#[rejoin]` clusters of a plan, which is leaked too.
+pub(super) fn layout(plan: &PhysicalPlan) -> Layout {
+    let physical::Membership { clusters, observers, reporters, logged, synced } = plan.membership();
+    let cluster = |physical::Cluster { role, founders, is_durable, is_lazy }| {
+        let storage = match (is_durable, is_lazy) {
+            (_, true) => Storage::Lazy,
+            (true, false) => Storage::Durable,
+            (false, false) => Storage::None,
+        };
+        Cluster { role, founders, storage }
+    };
+    Layout {
+        clusters: Box::leak(clusters.into_iter().map(cluster).collect()),
+        observers: observers.leak(),
+        reporters: reporters.leak(),
+        logged: logged.leak(),
+        synced: synced.leak(),
+    }
 }
 
 fn text(text: &str) -> &'static str {

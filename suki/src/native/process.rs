@@ -11,10 +11,11 @@ use std::rc::Rc;
 use std::sync::{Arc, OnceLock};
 use suki_ir::state::Annex;
 use suki_ir::{Op, OperatorId};
-use suki_physical::{Partitions, PhysicalPlan, WAITING, fingerprint};
+use suki_physical::{Partitions, PhysicalPlan, WAITING, fingerprint, role};
 use suki_runtime::keep::{KeepError, Parts, Stream};
+use suki_runtime::rejoin::Layout;
 use suki_runtime::wire::WireError;
-use suki_runtime::{Hop, LogKey, Net, Node, Place, Plan, Recovered, Sender};
+use suki_runtime::{Change, Hop, LogKey, Net, Node, Place, Plan, Recovered, Sender};
 
 /// What all processes of a program share.
 pub(super) struct Shared {
@@ -23,6 +24,7 @@ pub(super) struct Shared {
     pub makes: Vec<Option<Make>>,
     /// The topology, for the runtime.
     pub constant: &'static Plan,
+    pub layout: Layout,
     /// Created on demand, because most simulations do not need them.
     pub descriptors: OnceLock<Descriptors>,
     /// The metadata of the plan, if it has any.
@@ -130,6 +132,25 @@ impl Node for Process {
         self.entries().for_each(|(_, entry)| entry.persisted());
     }
 
+    fn layout(&self) -> Layout {
+        self.shared.layout
+    }
+
+    fn observe(&mut self, cluster: u16, change: &Change<()>) {
+        let observers = self.entries().filter(|(id, _)| self.shared.plan.observed(*id).map(role) == Some(cluster));
+        observers.for_each(|(_, entry)| entry.observe(change));
+    }
+
+    fn reset_volatile(&mut self) {
+        let initial = Process::new(self.shared.clone(), self.me, self.random);
+        let [own, initial] = [&*self, &initial].map(|process| process.instances.iter().flat_map(|it| &it.kept));
+        for ((id, _, own), (_, _, initial)) in own.zip(initial) {
+            if self.shared.plan.is_transient(*id) {
+                own.reset(&**initial);
+            }
+        }
+    }
+
     fn forms(&self) -> &'static [u64] {
         &self.shared.descriptors().fingerprints.channels
     }
@@ -167,6 +188,10 @@ impl Node for Process {
                 (plan.partitioning(id, stream.part), plan.topology.partitions(plan.at(id)));
             let route = annex.get().and_then(|annex| annex.routes.get(&id.0));
             parts.of(stream);
+            if plan.is_transient(id) {
+                parts.skip();
+                return Ok(());
+            }
             kept.keep(parts, &Partitioner::new(partitioning, partitions, route))
         })
     }

@@ -1,7 +1,7 @@
 //! What is there during a tick: batches, values and tables.
 
 use super::data::{Element, Key, Ref};
-use super::kept::{Kept, Partitioner};
+use super::kept::{Kept, Partitioner, twin};
 use super::push::Push;
 use std::any::type_name;
 use std::cell::{Cell, RefCell};
@@ -112,6 +112,10 @@ impl<T: Element> Kept for Batch<T> {
     fn keep(&self, parts: &mut Parts<'_>, partitioner: &Partitioner) -> Result<(), KeepError> {
         self.elements.keep(parts, partitioner)
     }
+
+    fn reset(&self, initial: &dyn Kept) {
+        self.swap(twin(initial));
+    }
 }
 
 /// One value, or none.
@@ -204,6 +208,10 @@ impl<T: Element> Kept for Slot<T> {
         self.value.replace(value.map(Ref::into_shared));
         Ok(())
     }
+
+    fn reset(&self, initial: &dyn Kept) {
+        self.swap(twin(initial));
+    }
 }
 
 impl<T: Element> Held for Slot<T> {
@@ -226,6 +234,10 @@ impl<K: Key, A: Element> Kept for Table<K, A> {
 
     fn keep(&self, parts: &mut Parts<'_>, partitioner: &Partitioner) -> Result<(), KeepError> {
         self.0.keep(parts, partitioner)
+    }
+
+    fn reset(&self, initial: &dyn Kept) {
+        self.0.swap(&twin::<Self>(initial).0);
     }
 }
 

@@ -20,7 +20,7 @@ mod register;
 mod replicated;
 mod store;
 
-use crate::Cluster;
+use crate::{AnyCluster, Cluster};
 use serde::{Serialize, de::DeserializeOwned};
 use std::fmt::Debug;
 use std::hash::Hash;
@@ -116,7 +116,17 @@ pub trait Storing<Key, Op>: Repeated {
     fn op(&self) -> Op;
 }
 
-/// A cluster that can be used in a protocol. Every type declared with `#[suki::cluster(..)]` implements it.
+/// A cluster with fixed members that can be used in a protocol: any `#[suki::cluster(..)]` without `rejoin`.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` is not a cluster with fixed members",
+    label = "this protocol needs members that never come back empty",
+    note = "declare it with `#[suki::cluster(..)]`, without `rejoin`"
+)]
 pub trait Members: Cluster + Debug + Ord + Hash + Serialize + DeserializeOwned {}
 #[diagnostic::do_not_recommend]
 impl<C: Cluster + Debug + Ord + Hash + Serialize + DeserializeOwned> Members for C {}
+
+/// A cluster that can be used in a protocol which tolerates members that come and go: any `#[suki::cluster(..)]`.
+pub trait AnyMembers: AnyCluster + Debug + Ord + Hash + Serialize + DeserializeOwned {}
+#[diagnostic::do_not_recommend]
+impl<C: AnyCluster + Debug + Ord + Hash + Serialize + DeserializeOwned> AnyMembers for C {}

@@ -97,6 +97,15 @@ fn enumerate<From: Handle, To: Handle, T: Data, P: Place>(from: From, at: crate:
     lower::operator(at, &[from.id()], make, |texts| texts.counting())
 }
 
+impl<P: Location> Stream<u64, P> {
+    /// Reports each element as a version of [`Change::Wanted`](crate::Change::Wanted) that this member has completed,
+    /// and passes it on. Has no effect in a program without a `rejoin` cluster.
+    #[track_caller]
+    pub fn ready(self) -> Self {
+        lower::operator(Source::caller(), &[self.id()], native::ready(), |_| Op::Ready)
+    }
+}
+
 impl<K: crate::Key, V: Data, P: Place> Keyed<K, V, P> {
     /// Writes the string that `f` returns for each pair to the process's diagnostic log, and passes the pair on.
     #[track_caller]

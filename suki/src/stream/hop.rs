@@ -3,7 +3,7 @@
 
 use super::{Handle, Keyed, Source, Stream};
 use crate::lower;
-use crate::{Cluster, Data, IsProcess, Key, Kind, Location, MemberId, Process, native};
+use crate::{AnyCluster, Data, IsProcess, Key, Kind, Location, MemberId, Process, native};
 use suki_ir::Op;
 
 /// The type as which a `T` from location `P` arrives.
@@ -21,26 +21,26 @@ impl<T: Data, P: Location> Stream<T, P> {
 
     /// Sends each element to every member of a cluster. Senders are identified as in [`send`](Self::send).
     #[track_caller]
-    pub fn broadcast<To: Cluster>(self, _: To) -> Stream<Sent<P, T>, To> {
+    pub fn broadcast<To: AnyCluster>(self, _: To) -> Stream<Sent<P, T>, To> {
         let (to, make) = (lower::location::<To>(), native::broadcast(P::Kind::sent::<P, T>));
         lower::operator(Source::caller(), &[self.id()], make, |_| Op::Broadcast { to, key: None })
     }
 
     /// Pairs the elements with the members of a cluster in round-robin order. Use `.demux(..)` to send them.
     #[track_caller]
-    pub fn deal<C: Cluster>(self, _: C) -> Stream<(MemberId<C>, T), P> {
+    pub fn deal<C: AnyCluster>(self, _: C) -> Stream<(MemberId<C>, T), P> {
         let among = lower::location::<C>();
         lower::operator(Source::caller(), &[self.id()], native::deal::<C, T>(), |_| Op::Deal { among })
     }
 
-    /// Sends the elements to the members of a cluster in round-robin order.
+    /// Sends the elements to the members of a cluster in round-robin order. Vacant and lost slots are skipped.
     #[track_caller]
-    pub fn round_robin<To: Cluster>(self, to: To) -> Stream<Sent<P, T>, To> {
+    pub fn round_robin<To: AnyCluster>(self, to: To) -> Stream<Sent<P, T>, To> {
         self.deal(to).demux(to)
     }
 }
 
-impl<C: Cluster, T: Data, P: Location> Stream<(MemberId<C>, T), P> {
+impl<C: AnyCluster, T: Data, P: Location> Stream<(MemberId<C>, T), P> {
     /// Sends each `(member, element)` to that member.
     #[track_caller]
     pub fn demux(self, _: C) -> Stream<Sent<P, T>, C> {
@@ -59,13 +59,13 @@ impl<K: Key, V: Data, P: Location<Kind = IsProcess>> Keyed<K, V, P> {
 
     /// Sends each element with its key to every member of a cluster.
     #[track_caller]
-    pub fn broadcast<To: Cluster>(self, _: To) -> Keyed<K, V, To> {
+    pub fn broadcast<To: AnyCluster>(self, _: To) -> Keyed<K, V, To> {
         let (to, make) = (lower::location::<To>(), native::broadcast(IsProcess::sent::<P, (K, V)>));
         lower::operator(Source::caller(), &[self.id()], make, |_| Op::Broadcast { to, key: None })
     }
 }
 
-impl<C: Cluster, V: Data, P: Location<Kind = IsProcess>> Keyed<MemberId<C>, V, P> {
+impl<C: AnyCluster, V: Data, P: Location<Kind = IsProcess>> Keyed<MemberId<C>, V, P> {
     /// Sends each element to the member that its key names.
     #[track_caller]
     pub fn demux(self, _: C) -> Stream<V, C> {

@@ -80,6 +80,7 @@ mod command;
 mod errors;
 mod freeing;
 mod guards;
+mod members;
 mod outside;
 mod plans;
 mod protocols;

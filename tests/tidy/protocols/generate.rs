@@ -5,7 +5,8 @@
 //!
 //! 1. The type parameters and clusters of a flow become generic parameters of the items that depend on them. A cluster is
 //!    named by its initial.
-//! 2. `acceptors::COUNT` becomes `A::members()`, and a constant that depends on it becomes a function.
+//! 2. `acceptors::COUNT` becomes `A::members()`, and a constant that depends on it becomes a function. For a `#[rejoin]`
+//!    parameter, it becomes `A::founders()`, and `acceptors::SLOTS` becomes `A::slots()`.
 //! 3. A field of a `request` becomes an accessor: `request.seq` becomes `request.seq()`.
 //! 4. A closure parameter, which an item binds with `let f: fn(..) -> .. = parameter;`, gets a wrapper type and is looked up
 //!    with `given`.
@@ -191,7 +192,9 @@ impl Translator<'_> {
         let name = &mention.name;
         let text = match (&mention.role, self.generic(name)) {
             (Role::Type, Some(generic)) => generic,
-            (Role::Count, Some(cluster)) => format!("{cluster}::members()"),
+            (Role::Count, Some(cluster)) if self.scope.rejoining.contains(name) => format!("{cluster}::founders()"),
+            (Role::Slots, Some(cluster)) if self.scope.rejoining.contains(name) => format!("{cluster}::slots()"),
+            (Role::Count | Role::Slots, Some(cluster)) => format!("{cluster}::members()"),
             (Role::RequestField, _) => format!("{name}()"),
             (Role::Closure(signature), Some(_)) => {
                 let arguments: Vec<String> = (0..signature.inputs.len()).map(|index| format!("x{index}")).collect();
@@ -260,7 +263,7 @@ impl Translator<'_> {
     fn reach(&self, mentions: &[Mention], reached: &mut BTreeSet<String>) {
         for mention in mentions {
             let item = self.definition(mention);
-            let is_dependency = item.is_some() || matches!(mention.role, Role::Type | Role::Count);
+            let is_dependency = item.is_some() || matches!(mention.role, Role::Type | Role::Count | Role::Slots);
             if is_dependency
                 && reached.insert(mention.name.clone())
                 && let Some(item) = item
@@ -274,7 +277,9 @@ impl Translator<'_> {
     fn bounded(&self, generics: &[String]) -> String {
         let listed = self.settings.bounds.get(&self.scope.name);
         let with_bound = |name: &String| {
-            let default = if self.scope.type_parameters.contains(name) { "'static" } else { "Members" };
+            let rejoins = self.scope.rejoining.iter().any(|cluster| self.generic(cluster).as_ref() == Some(name));
+            let cluster = if rejoins { "AnyMembers" } else { "Members" };
+            let default = if self.scope.type_parameters.contains(name) { "'static" } else { cluster };
             format!("{name}: {}", listed.and_then(|bounds| bounds.get(name)).map_or(default, String::as_str))
         };
         angled(&generics.iter().map(with_bound).collect::<Vec<_>>())

@@ -17,6 +17,8 @@ pub struct Scope {
     pub type_parameters: Vec<String>,
     /// The streams, locations, closures and values that the flow takes.
     pub parameters: Vec<String>,
+    /// The parameters with `#[rejoin]`.
+    pub rejoining: Vec<String>,
     pub items: Vec<Item>,
 }
 
@@ -41,11 +43,18 @@ fn items(input: ParseStream, flows: &mut Vec<Scope>) -> syn::Result<Vec<Item>> {
             let (parameters, body);
             syn::parenthesized!(parameters in input);
             syn::braced!(body in input);
-            let parameters = Punctuated::<Ident, Token![,]>::parse_terminated(&parameters)?;
+            let parameter =
+                |input: ParseStream| Ok((!Attribute::parse_outer(input)?.is_empty(), input.parse::<Ident>()?));
+            let parameters = Punctuated::<_, Token![,]>::parse_terminated_with(&parameters, parameter)?;
             let scope = Scope {
                 name: name.to_string(),
                 type_parameters: generics.type_params().map(|parameter| parameter.ident.to_string()).collect(),
-                parameters: parameters.iter().map(Ident::to_string).collect(),
+                parameters: parameters.iter().map(|(_, name)| name.to_string()).collect(),
+                rejoining: parameters
+                    .iter()
+                    .filter(|(rejoins, _)| *rejoins)
+                    .map(|(_, name)| name.to_string())
+                    .collect(),
                 items: items(&body, flows)?,
             };
             flows.push(scope);
@@ -73,6 +82,8 @@ pub enum Role {
     Value,
     /// The cluster in `cluster::COUNT`.
     Count,
+    /// The cluster in `cluster::SLOTS`.
+    Slots,
     /// The field in `request.field`.
     RequestField,
     /// The right side of `let f: fn(..) -> .. = name;`, with that type.
@@ -135,8 +146,9 @@ impl Visit<'_> for Mentions {
     fn visit_expr_path(&mut self, path: &syn::ExprPath) {
         match path.path.segments.iter().map(|segment| &segment.ident).collect::<Vec<_>>()[..] {
             [name] => self.add(name, Role::Value),
-            [cluster, count] if count == "COUNT" => {
-                self.0.push(Mention { name: cluster.to_string(), role: Role::Count, range: range(path) });
+            [cluster, size] if size == "COUNT" || size == "SLOTS" => {
+                let role = if size == "COUNT" { Role::Count } else { Role::Slots };
+                self.0.push(Mention { name: cluster.to_string(), role, range: range(path) });
             }
             _ => visit::visit_expr_path(self, path),
         }

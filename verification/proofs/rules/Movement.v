@@ -300,12 +300,26 @@ Section Movement.
     - intros. apply same_refl.
   Qed.
 
+  (** Loss commutes with partitioning: each element has one route, so one choice [kept] decides whether it arrives. *)
+  Lemma loss_commutes {A} n key (o : order A) (kept : A -> bool) s x :
+    held n (Hash key) o s x -> held n (Hash key) o (fun p => filter kept (s p)) (filter kept x).
+  Proof.
+    intros (S & P). split.
+    - destruct o as [|k|]; simpl in *.
+      + rewrite whole_filter. now apply perm_filter.
+      + intro v. destruct (S v) as (p & L & E & O). exists p. unfold of_key in *. split; [exact L | split].
+        * now rewrite !(filter_filter _ kept), E.
+        * intros q Q D. now rewrite (filter_filter _ kept), (O q Q D).
+      + exact S.
+    - intros p a L I. apply filter_In in I. now apply (P p a L).
+  Qed.
+
   (** If the definition, read with the variable held at (L, d), is held at (L, d), then reading the variable from it
       yields, in each approximation, the variable at (L, d); and equal definitions have equal approximations. What a hop may
-      lose is a choice [w]: at home it is that of the program. *)
+      lose is a choice [w]: at one instance it is that of the program, and partitions lose what it does. *)
   (** rule: refer *)
   (** statement: at(L, d, variable c) = the stream that the definition of c yields at (L, d) *)
-  (** condition: the definition is required at the same place; it is a network operator, which buffers; a lossy one is read at the root process *)
+  (** condition: the definition is required at the same place; it is a network operator, which buffers; a lossy one sends each element to one instance *)
   (** needs: one-oracle-one-machine *)
   Theorem refer {A} n (d : distribution A) (o : order A) (F : list A -> list A) (F_at : family A -> family A)
       (ws : nat -> unit -> list A -> list A) (w : unit -> list A -> list A) :
@@ -314,13 +328,15 @@ Section Movement.
     (forall i, held n d o (located_approximation F_at i) (approximation F i)) /\
     (forall G, (forall x y, same o x y -> same o (F x) (F y)) -> (forall x, same o (F x) (G x)) ->
        forall i, same o (approximation F i) (approximation G i)) /\
-    (forall x, ws 0 tt x = w tt x).
+    (forall x, ws 0 tt x = w tt x) /\
+    (forall key kept s x, held n (Hash key) o s x -> held n (Hash key) o (fun p => filter kept (s p)) (filter kept x)).
   Proof.
-    intros N L T H. split; [|split].
+    intros N L T H. split; [|split; [|split]].
     - induction i; simpl; auto. now apply held_nothing.
     - intros G P E. induction i; simpl; [apply same_refl|].
       apply same_trans with (F (approximation G i)); auto.
     - intro x. pose proof (L tt) as E. simpl in E. now rewrite E.
+    - intros key kept s x X. now apply loss_commutes.
   Qed.
 
   (** A fact of the variable holds of every approximation; see [without_inductive_facts] for one that only its limit

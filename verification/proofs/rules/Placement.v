@@ -73,7 +73,7 @@ Section Placement.
   (** People are shown what each part has, where it is. *)
   (** rule: implement-inspect *)
   (** statement: at(L, d, inspect(x)) = inspect at L of at(L, d, x) *)
-  (** condition: d is not replicated *)
+  (** condition: d is not replicated; ready runs at the root process *)
   (** needs: none *)
   Theorem implement_inspect {A} n d (o : order A) (line : A -> nat) s x : d <> Replicated -> held n d o s x ->
     held n d o s x /\

@@ -12,7 +12,7 @@ use instances::{instances, recover};
 use readers::{decides, is_recovered, readers};
 use rustc_hash::FxHashMap;
 use suki_ir::delivery::Delivery;
-use suki_ir::{Clause, Fact, Kind, LocationId, Op, OperatorId, Order, Program, Shape, Stream, TickId, View};
+use suki_ir::{Clause, Kind, LocationId, Op, OperatorId, Order, Program, Shape, Stream, TickId, View};
 
 /// Position in `Layout::instances`.
 pub(crate) type InstanceIx = usize;
@@ -352,7 +352,7 @@ impl<'p> Layout<'p> {
             return Err(InterpretError::new(format!("more than {CHANNELS_MAX} channels between instances")));
         }
         let slot = self.slot();
-        let lossy = position.is_none() && self.program.operator(id).facts.contains(&Fact::Lossy);
+        let lossy = position.is_none() && self.program.may_lose(&self.streams, id);
         let is_free = self.mode == SchedulingMode::Interleaved;
         let has_lanes = is_free && in_order && self.delivery.by_sender[stream.index()];
         // Only a queue at the side of a bundle stands before an operator that ignores order and chooses nothing.

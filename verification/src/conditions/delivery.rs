@@ -88,7 +88,7 @@ fn flow(op: &Op) -> Flow {
         Op::Input { .. } => Flow::Input,
         Op::SourceIter { .. } => Flow::Items,
         Op::Recover { .. } | Op::RecoverPart { .. } => Flow::Recover,
-        Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::FlatMap(_) | Op::KeyBy(_) => Flow::Each,
+        Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::FlatMap(_) | Op::KeyBy(_) | Op::Ready => Flow::Each,
         Op::Inspect(_) => Flow::Inspect,
         Op::PersistTo { .. } => Flow::Log,
         any_aggregate!() => Flow::Running,
@@ -108,7 +108,7 @@ fn flow(op: &Op) -> Flow {
         Op::Quorum { until: None, .. } | Op::Unique | Op::Merge => Flow::Other,
         Op::AllTicks | Op::AllTicksAtomic | Op::EndAtomic | Op::FirstTick(_) | Op::Persist | Op::Sort => Flow::Other,
         Op::Delta | Op::AntiJoin | Op::UnwrapOr | Op::DeferTick { .. } | Op::CrossSingleton => Flow::Other,
-        Op::FilterIfSome | Op::FilterIfNone => Flow::Other,
+        Op::FilterIfSome | Op::FilterIfNone | Op::Members { .. } => Flow::Other,
     }
 }
 

@@ -1,8 +1,8 @@
 //! Hops and moves: what changes places.
 
 use super::Placing;
-use crate::encode::is_lossy;
-use suki_ir::{Closure, Kind, LocationKind, Op, OperatorId, Order, Shape};
+use crate::encode::{is_lossy, may_lose};
+use suki_ir::{Closure, Fact, Kind, LocationKind, Op, OperatorId, Order, Shape};
 use suki_rewrites::Distribution;
 
 impl Placing<'_> {
@@ -16,6 +16,7 @@ impl Placing<'_> {
             self.within_family(id, input)?;
         }
         self.lossy(id)?;
+        self.synced(id, input)?;
         self.order_across(id, input)?;
         match self.op(id) {
             Op::Send { key: Some(key), .. }
@@ -48,10 +49,24 @@ impl Placing<'_> {
             return Err("it differs from the source in whether the channel is lossy".into());
         }
         let same = plan.operator_ids().filter(|other| self.view.variable(*other) == origin);
-        if is_said && same.count() > 1 {
+        if may_lose(plan, self.view.streams, id) && same.count() > 1 {
             return Err("a lossy channel is duplicated".into());
         }
         Ok(())
+    }
+
+    /// A hop from a lazy location waits for the disk if it does so in the source. Such a hop is lossy, so it names its origin.
+    fn synced(&self, id: OperatorId, input: OperatorId) -> Result<(), String> {
+        let plan = self.view.program;
+        let is_lazy = plan.location(plan.family(self.stream(input).at)).wishes.lazy;
+        if !is_lazy || self.op(id).kind() != Kind::Hop || plan.operator(id).facts.contains(&Fact::Synced) {
+            return Ok(());
+        }
+        match self.view.variable(id) {
+            Some(origin) if !self.source.operator(origin).facts.contains(&Fact::Synced) => Ok(()),
+            Some(_) => Err("the source declares #[synced], but the plan does not".into()),
+            None => Err("a network operator of a lazy location has no origin".into()),
+        }
     }
 
     fn within_family(&self, id: OperatorId, input: OperatorId) -> Result<(), String> {

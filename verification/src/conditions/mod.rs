@@ -13,6 +13,7 @@ mod logs;
 mod merges;
 mod rows;
 mod timer;
+mod volatility;
 
 use crate::encode::View;
 use crate::operators::{TermKind, any_aggregate, properties};
@@ -27,6 +28,7 @@ use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Order, Program, St
 use suki_rewrites::{Certificate, Distribution, Key};
 use suki_subset::Subset;
 use timer::Timers;
+pub use volatility::changed_volatility;
 
 /// A plan with its claims.
 pub(crate) struct Placing<'a> {
@@ -114,7 +116,7 @@ fn rules(op: &Op, in_group: bool, to_helper: bool) -> &'static [&'static str] {
         Op::Enumerate | Op::UnwrapOr | Op::DeferTick { .. } | Op::CrossSingleton => REGION,
         Op::FilterIfSome | Op::FilterIfNone => REGION,
         Op::Input { .. } | Op::Interval { .. } | Op::SourceIter { .. } => &["implement-source"],
-        Op::Random { .. } | Op::Recover { .. } => &["implement-source"],
+        Op::Random { .. } | Op::Recover { .. } | Op::Members { .. } => &["implement-source"],
         Op::RecoverPart { .. } => &["split-log"],
         Op::Send { .. } | Op::Broadcast { .. } | Op::Demux { .. } if !to_helper => &["enter"],
         Op::Send { .. } | Op::Broadcast { .. } | Op::Demux { .. } | Op::Exchange { .. } => &["decouple", "partition"],
@@ -129,7 +131,7 @@ fn rules(op: &Op, in_group: bool, to_helper: bool) -> &'static [&'static str] {
         Op::ArrivalOrder => &["implement-arrival-order"],
         Op::Scan { .. } => &["implement-scan"],
         Op::PersistTo { .. } => &["implement-persist"],
-        Op::Inspect(_) => &["implement-inspect"],
+        Op::Inspect(_) | Op::Ready => &["implement-inspect"],
         Op::Merge => &["implement-whole", "split-merge"],
         Op::Deal { .. } => &["implement-whole"],
         any_aggregate!() => &["implement-whole", "implement-running"],

@@ -50,6 +50,7 @@ impl Placing<'_> {
             Op::Values | Op::Keys | Op::Entries | Op::Unordered => self.stateless(id),
             Op::Input { .. } | Op::Interval { .. } | Op::SourceIter { .. } | Op::Random { .. } => Err(NO_ROW.into()),
             Op::Recover { .. } | Op::RecoverPart { .. } | Op::Output { .. } => Err(NO_ROW.into()),
+            Op::Members { .. } | Op::Ready => Err(NO_ROW.into()),
             Op::Send { .. } | Op::Broadcast { .. } | Op::Demux { .. } => Err(NO_ROW.into()),
             Op::Exchange { .. } | Op::Gather { .. } | Op::Replicate { .. } => Err(NO_ROW.into()),
             Op::Batch(_) | Op::Snapshot(_) | Op::AllTicks | Op::AllTicksAtomic | Op::EndAtomic => Err(NO_ROW.into()),

@@ -3,13 +3,13 @@
 use crate::operators::{Clock, TermKind, properties};
 use petgraph::algo::kosaraju_scc;
 use petgraph::graph::DiGraph;
-use suki_ir::{Fact, Kind, OperatorId, Program, Stream};
+use suki_ir::{Fact, Kind, LocationId, LocationKind, OperatorId, Program, Stream};
 
 /// Whether each operator is a hop that may lose elements, so that what arrives is its choice; or on a cycle of operators; or, where all of these are cut, on one through a tick, of which
 /// everything that leaves needs everything that enters.
 pub fn variables(program: &Program, streams: &[Stream]) -> Vec<bool> {
     let inputs = |id: OperatorId| program.operator(id).inputs.iter().map(move |input| (input.index(), id.index()));
-    let mut hops: Vec<bool> = program.operator_ids().map(|id| is_lossy(program, id)).collect();
+    let mut hops: Vec<bool> = program.operator_ids().map(|id| may_lose(program, streams, id)).collect();
     let whole = |id: &OperatorId| !hops[id.index()];
     cut(program, program.operator_ids().filter(whole).flat_map(inputs).collect(), &mut hops);
     let tick = |id: OperatorId| streams[id.index()].group().map(|tick| program.operators.len() + tick.index());
@@ -35,7 +35,18 @@ pub fn variables(program: &Program, streams: &[Stream]) -> Vec<bool> {
     hops
 }
 
-/// Whether it is a hop that may lose elements.
+/// Returns whether an operator is a lossy hop, or one between a `#[rejoin]` cluster and anything but clients.
+pub fn may_lose(program: &Program, streams: &[Stream], id: OperatorId) -> bool {
+    let operator = program.operator(id);
+    let root = |at: LocationId| program.location(program.family(at));
+    let rejoins = |input: &OperatorId| {
+        let (from, to) = (root(streams[input.index()].at), root(streams[id.index()].at));
+        from.kind != LocationKind::External && (from.wishes.rejoin || to.wishes.rejoin)
+    };
+    is_lossy(program, id) || operator.op.kind() == Kind::Hop && operator.inputs.iter().any(rejoins)
+}
+
+/// Whether it is a hop that is declared `#[lossy]`.
 pub fn is_lossy(program: &Program, id: OperatorId) -> bool {
     let operator = program.operator(id);
     operator.op.kind() == Kind::Hop && operator.facts.contains(&Fact::Lossy)

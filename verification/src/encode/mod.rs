@@ -11,7 +11,7 @@ use crate::kernel::structure::translated;
 use crate::kernel::terms::{TermId, Terms};
 use crate::operators::{TermKind, decides_type, properties};
 use crate::refusal::{Refusal, Side, Site};
-pub use feedback::{is_lossy, variables};
+pub use feedback::{is_lossy, may_lose, variables};
 pub use order::children_first;
 use suki_ir::{Op, OperatorId, Order, Shape, TickId};
 use suki_rewrites::{HopKind, Logical};

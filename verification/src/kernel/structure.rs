@@ -33,6 +33,7 @@ pub fn translated(op: &Op, families: &[LocationId], ticks: &[TickId]) -> Op {
         Op::Recover { element, log, at } | Op::RecoverPart { element, log, at, .. } => {
             Op::Recover { element: element.clone(), log: log.clone(), at: family(at) }
         }
+        Op::Members { at, of } => Op::Members { at: family(at), of: family(of) },
         Op::Deal { among } => Op::Deal { among: family(among) },
         Op::Output { port, to } => Op::Output { port: port.clone(), to: family(to) },
         Op::Send { to, .. } => Op::Send { to: family(to), key: None },
@@ -45,7 +46,7 @@ pub fn translated(op: &Op, families: &[LocationId], ticks: &[TickId]) -> Op {
         Op::Values | Op::Keys | Op::Entries | Op::Inspect(_) | Op::Unordered | Op::PersistTo { .. } => op.clone(),
         Op::Join { .. } | Op::Quorum { .. } | Op::CrossProduct | Op::Unique | Op::Merge | Op::AntiJoin => op.clone(),
         Op::ArrivalOrder | Op::Scan { .. } | any_aggregate!() | Op::DeferTick { .. } => op.clone(),
-        Op::First | Op::Last | Op::Sort | Op::Delta | Op::UnwrapOr => op.clone(),
+        Op::First | Op::Last | Op::Sort | Op::Delta | Op::UnwrapOr | Op::Ready => op.clone(),
         Op::AllTicks | Op::AllTicksAtomic | Op::EndAtomic | Op::Persist | Op::Enumerate => op.clone(),
         Op::CrossSingleton | Op::FilterIfSome | Op::FilterIfNone => op.clone(),
         // They are no part of what a plan means, and no operator of a source is compared with them.

@@ -21,7 +21,7 @@ pub enum Type {
     Char,
     /// `String` or `str`, which are compared and encoded alike.
     Text,
-    /// `ClientId` or `MemberId`.
+    /// `ClientId`, `MemberId` or `Incarnation`.
     Id(&'static str),
     /// A tuple.
     Tuple(Vec<Type>),
@@ -74,6 +74,8 @@ impl Type {
             "f64" => return Type::Float(Some("f64")),
             "ClientId" => return Type::Id("ClientId"),
             "MemberId" => return Type::Id("MemberId"),
+            "Incarnation" => return Type::Id("Incarnation"),
+            "MemberIncarnation" => return Type::Id("MemberIncarnation"),
             "Box" => return arguments.pop().map_or(Type::Other, Type::reference),
             "Option" => (Container::Option, 1),
             "Vec" => (Container::Vec, 1),

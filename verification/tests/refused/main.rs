@@ -16,6 +16,7 @@ mod dependencies;
 mod edges;
 mod instances;
 mod meaning;
+mod members;
 mod order_and_keys;
 mod rows;
 mod shares;

@@ -2,7 +2,7 @@
 #![allow(dead_code, missing_docs)]
 
 use std::collections::BTreeMap;
-use suki_ir::{Fact, Kind, LocationKind, Op, OperatorId, Program, infer, parse};
+use suki_ir::{Kind, LocationKind, Op, OperatorId, Program, infer, parse};
 use suki_rewrites::{Certificate, Distribution, FORMAT_VERSION, Instance, Key, Logical, Origin, Placement, Term};
 use suki_verification::{Checked, Permissions, Refusal, check_with};
 
@@ -101,7 +101,7 @@ pub fn key(path: &str) -> Key {
 
 /// The hops of `program` that lie on a cycle or may lose elements.
 fn feedback(program: &Program) -> Vec<OperatorId> {
-    let consumers = program.consumers();
+    let (consumers, (streams, _)) = (program.consumers(), infer(program));
     let on_cycle = |id: &OperatorId| {
         let (mut seen, mut open) = (vec![false; program.operators.len()], consumers[id.index()].clone());
         while let Some(next) = open.pop() {
@@ -109,8 +109,7 @@ fn feedback(program: &Program) -> Vec<OperatorId> {
                 open.extend(&consumers[next.index()]);
             }
         }
-        let operator = program.operator(*id);
-        (seen[id.index()] || operator.facts.contains(&Fact::Lossy)) && operator.op.kind() == Kind::Hop
+        (seen[id.index()] || program.may_lose(&streams, *id)) && program.operator(*id).op.kind() == Kind::Hop
     };
     program.operator_ids().filter(on_cycle).collect()
 }
@@ -176,7 +175,7 @@ fn placements(plan: &Program, spread: &BTreeMap<&str, &Distribution>) -> Vec<Pla
             Op::ArrivalOrder => "implement-arrival-order",
             Op::Scan { .. } => "implement-scan",
             Op::PersistTo { .. } => "implement-persist",
-            Op::Inspect(_) => "implement-inspect",
+            Op::Inspect(_) | Op::Ready => "implement-inspect",
             op if op.kind() == Kind::Aggregate => "implement-whole",
             Op::Merge | Op::CrossProduct | Op::Deal { .. } => "implement-whole",
             Op::Output { .. } => "implement-sink",

@@ -15,6 +15,7 @@ mod places;
 mod programs;
 mod purity;
 mod recover;
+mod rejoin;
 mod retries;
 mod robust;
 mod running;

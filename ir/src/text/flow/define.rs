@@ -103,7 +103,10 @@ impl Reader {
             Part::Tick { .. } | Part::Item { .. } => None,
         });
         let operators = lets.chain(&results).map(operators).sum();
-        Some(Definition { signature: signature.clone(), body, results, span: block.span, operators })
+        let reads = |parameter: &str, constant: &str| inner.source().contains(&format!("{parameter}::{constant}"));
+        let counted = signature.rejoining.iter().filter(|name| reads(name, "COUNT") && !reads(name, "SLOTS"));
+        let counted = counted.cloned().collect();
+        Some(Definition { signature: signature.clone(), body, results, span: block.span, operators, counted })
     }
 
     /// One statement of a flow; `own` are the words that mean something else at each use.
@@ -200,15 +203,31 @@ fn signature(cursor: &mut Cursor) -> Result<Signature, Diagnostic> {
         return Err(expected("the parameters, as in `flow f(x, members) { .. }`", cursor));
     };
     let mut inner = group.inner;
-    let mut parameters: Vec<Name> = Vec::new();
+    let (mut parameters, mut rejoining): (Vec<Name>, Vec<String>) = Default::default();
     while !inner.is_empty() {
+        let rejoins = has_rejoin(&mut inner)?;
         let parameter = listed(&mut inner, "the name of a parameter", &parameters)?;
+        rejoining.extend(rejoins.then(|| parameter.text.clone()));
         parameters.push(parameter);
         if !inner.is_empty() && !inner.punct(",") {
             return Err(expected("`,` or `)`", &inner));
         }
     }
-    Ok(Signature { name, types, parameters })
+    Ok(Signature { name, types, parameters, rejoining })
+}
+
+/// Reads the attribute of a parameter, and returns whether it has one.
+fn has_rejoin(cursor: &mut Cursor) -> Result<bool, Diagnostic> {
+    let start = cursor.span();
+    if !cursor.punct("#") {
+        return Ok(false);
+    }
+    let Some(mut group) = cursor.group(Delimiter::Bracket) else { return Err(expected("`[rejoin]`", cursor)) };
+    if group.inner.keyword("rejoin") && group.inner.is_empty() {
+        return Ok(true);
+    }
+    let error = Diagnostic::new(Code::UnknownAttribute, start.to(group.span), "unknown attribute on a parameter");
+    Err(error.help("the only one is `#[rejoin]`"))
 }
 
 /// The position after `<..>`, if that comes next.

@@ -214,7 +214,8 @@ impl<'a, 't> Expander<'a, 't> {
             self.suits(definition, &parameter.text, &meaning, at)?;
             meanings.insert(parameter.text.clone(), meaning);
         }
-        let shift = self.sources.used(&definition.signature.name.text, definition.span, call.span);
+        let (name, rejoins) = (&definition.signature.name.text, !definition.signature.rejoining.is_empty());
+        let shift = self.sources.used(name, definition.span, call.span, rejoins);
         let keeps_names = self.sources.is_library(definition.span);
         let mut one = Use { definition, meanings, substitution: Substitution::default(), shift, keeps_names };
         one.write_arguments();

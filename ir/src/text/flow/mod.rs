@@ -25,6 +25,8 @@ pub(super) struct Signature {
     /// What stands for types, in `<..>`.
     pub(super) types: Vec<Name>,
     pub(super) parameters: Vec<Name>,
+    /// The parameters with `#[rejoin]`, which accept a cluster whose members come and go.
+    rejoining: Vec<String>,
 }
 
 /// A flow as written.
@@ -36,6 +38,8 @@ pub(super) struct Definition<'t> {
     span: Span,
     /// Operators of the body, without those of the flows that it uses.
     operators: usize,
+    /// The parameters whose `COUNT` the body reads, but not their `SLOTS`.
+    counted: Vec<String>,
 }
 
 /// One statement of a flow.

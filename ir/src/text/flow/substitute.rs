@@ -1,5 +1,6 @@
 //! Writes the arguments of a flow into the closures, types, constants and items of its body.
 
+use crate::membership::CHANGE;
 use crate::text::bounds;
 use crate::text::fragment::Expression;
 use crate::text::groups::Tokens;
@@ -15,8 +16,8 @@ use syn::visit::Visit;
 pub(super) struct Substitution {
     /// Locations: they stand in types, `MemberId<members>`.
     pub(super) locations: HashMap<String, String>,
-    /// How many members locations have: what `members::COUNT` is.
-    pub(super) counts: HashMap<String, String>,
+    /// How many members locations have: the texts of `members::COUNT` and `members::SLOTS`.
+    pub(super) counts: HashMap<String, [String; 2]>,
     pub(super) constants: HashMap<String, Expression>,
     pub(super) types: HashMap<String, String>,
     /// Items of the flow whose name something else has, with their names at this use.
@@ -167,12 +168,12 @@ impl Finder<'_> {
         }
     }
 
-    /// The size of a location: `members::COUNT`.
+    /// The size of a location: `members::COUNT` or `members::SLOTS`.
     fn count(&self, path: &syn::Path) -> Option<(Range<usize>, String)> {
         let (first, second) = (path.segments.first()?, path.segments.get(1)?);
-        let count = self.substitution.counts.get(&first.ident.to_string())?;
-        let is_count = path.segments.len() == 2 && second.ident == "COUNT";
-        is_count.then(|| (first.ident.span().byte_range().start..second.ident.span().byte_range().end, count.clone()))
+        let counts = self.substitution.counts.get(&first.ident.to_string()).filter(|_| path.segments.len() == 2)?;
+        let count = &counts[["COUNT", "SLOTS"].iter().position(|name| second.ident == name)?];
+        Some((first.ident.span().byte_range().start..second.ident.span().byte_range().end, count.clone()))
     }
 
     /// Words within the brackets of a macro, of which nothing is known but their neighbours.
@@ -283,7 +284,7 @@ impl<'ast> Visit<'ast> for Finder<'_> {
 
     fn visit_path_segment(&mut self, segment: &'ast syn::PathSegment) {
         if let syn::PathArguments::AngleBracketed(list) = &segment.arguments
-            && segment.ident == "MemberId"
+            && ["MemberId", CHANGE.name, CHANGE.long_name].iter().any(|name| segment.ident == name)
         {
             for argument in &list.args {
                 if let syn::GenericArgument::Type(syn::Type::Path(path)) = argument
@@ -316,7 +317,7 @@ mod tests {
         let locations = HashMap::from([("members".to_string(), "acceptors".to_string())]);
         let types = HashMap::from([("T".to_string(), "Vec<u64>".to_string())]);
         let items = HashMap::from([("Log".to_string(), "Log2".to_string())]);
-        let counts = HashMap::from([("members".to_string(), "(2 * F)".to_string())]);
+        let counts = HashMap::from([("members".to_string(), ["(2 * F)".to_string(), "7".to_string()])]);
         let substitution = Substitution { locations, counts, constants, types, items };
         let check = |text: &str, expect: &str| {
             let closure = Quoted::from_canonical(text, Span::NONE);
@@ -334,6 +335,7 @@ mod tests {
         check("|x| x.kk", "|x| x.kk");
         check("|x: T| T::from([members::COUNT])", "|x: Vec<u64>| <Vec<u64>>::from([(2 * F)])");
         check("|x| Log::new(Other::Log, x.Log)", "|x| Log2::new(Other::Log, x.Log)");
+        check("|x: Change<members>| members::SLOTS", "|x: Change<acceptors>| 7");
         check("|x| Log { next: 0 }", "|x| Log2 { next: 0 }");
         let item = "/// One.\nimpl Log { fn new(k: u64, x: T) -> Self { Log { k, x } } }";
         let expect = "/// One.\nimpl Log2 { fn new(k: u64, x: Vec<u64>) -> Self { Log2 { k, x } } }";

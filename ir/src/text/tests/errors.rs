@@ -304,7 +304,7 @@ fn attributes() {
     check("#[rat(1)]", "S0087 rat: unknown attribute `rat` on a stream (did you mean `rate`?)");
     check(
         "#[x]",
-        "S0087 x: unknown attribute `x` on a stream (expected one of `rate`, `selectivity`, `bytes`, `in_flight`, `fd`, `unique`, `routed`, `fixed_address`, `balanced`, `at_least_once`, `lossy`, `piggyback`, `keys`, `hot_key`)",
+        "S0087 x: unknown attribute `x` on a stream (expected one of `rate`, `selectivity`, `bytes`, `in_flight`, `fd`, `unique`, `routed`, `fixed_address`, `balanced`, `at_least_once`, `lossy`, `piggyback`, `keys`, `hot_key`, `synced`, `volatile`)",
     );
     check("#[rate]", "S0014 #[rate]: malformed `#[rate]` attribute (write it as `#[rate(1.0)]`)");
     check("#[rate()]", "S0014 ): malformed `#[rate]` attribute (write it as `#[rate(1.0)]`)");
@@ -320,11 +320,11 @@ fn attributes() {
     check("#[bytes(1 - 2)]", "S0091 1 - 2: this is -1; it must be between 0 and 18446744073709551615");
     wishes(
         "#[big]",
-        "S0087 big: unknown attribute `big` on a location (expected one of `machine`, `region`, `cpu`, `memory_mib`, `durable`)",
+        "S0087 big: unknown attribute `big` on a location (expected one of `machine`, `region`, `cpu`, `memory_mib`, `rejoin`, `slots`, `durable`)",
     );
     wishes(
         "#[memory(1)]",
-        "S0087 memory: unknown attribute `memory` on a location (expected one of `machine`, `region`, `cpu`, `memory_mib`, `durable`)",
+        "S0087 memory: unknown attribute `memory` on a location (expected one of `machine`, `region`, `cpu`, `memory_mib`, `rejoin`, `slots`, `durable`)",
     );
     wishes("#[region]", "S0014 #[region]: malformed `#[region]` attribute (write it as `#[region(\"us-east1\")]`)");
     wishes(

@@ -25,7 +25,7 @@ const PROCESS_HELPERS: [u32; 2] = [5, 6];
 const CLUSTER_HELPER: u32 = 7;
 
 /// How many rows the match of operators has.
-const ROWS: u8 = 57;
+const ROWS: u8 = 59;
 
 /// Random numbers from which one operator is made.
 #[derive(Clone, Debug)]
@@ -39,7 +39,7 @@ struct Seed {
 }
 
 fn seed() -> impl Strategy<Value = Seed> {
-    let facts = prop::collection::vec((0u8..13, prop_oneof![Just(0.0), Just(1.0), 0.0..1e12, 0.0..1e-6]), 0..3);
+    let facts = prop::collection::vec((0u8..15, prop_oneof![Just(0.0), Just(1.0), 0.0..1e12, 0.0..1e-6]), 0..3);
     (any::<u8>(), any::<u8>(), any::<[prop::sample::Index; 3]>(), any::<bool>(), facts, prop::bool::weighted(0.1))
         .prop_map(|(op, choice, inputs, named, facts, annotated)| {
             let facts = if choice.is_multiple_of(4) { facts } else { Vec::new() };
@@ -145,6 +145,8 @@ impl Seed {
                 let at = self.place(&PROCESS_HELPERS, &[]).0;
                 (Op::RecoverPart { element: quoted(TYPES[0]), log: self.text(), at, key: f(1) }, 0)
             }
+            56 => (Op::Members { at: self.place(&PROCESSES, &[]).0, of: self.place(&CLUSTERS, &[]).0 }, 0),
+            57 => (Op::Ready, 1),
             _ => (Op::Map(f(1)), 1),
         }
     }
@@ -166,6 +168,8 @@ impl Seed {
                 9 => Fact::Piggyback,
                 10 => Fact::InFlight(*number as u64),
                 11 => Fact::FixedAddress,
+                12 => Fact::Synced,
+                13 => Fact::Volatile,
                 _ => Fact::Balanced,
             };
             let repeated = facts.iter().any(|other| std::mem::discriminant(other) == std::mem::discriminant(&fact));
@@ -181,7 +185,10 @@ fn declarations() -> Program {
         region: (choice < 2).then(|| "us-east1".into()),
         cpu_milli: (choice == 2).then_some(1_500),
         memory_mib: (choice != 1).then_some(512),
-        durable: choice == 1,
+        durable: choice > 0,
+        lazy: choice == 2,
+        rejoin: choice == 2,
+        slots: (choice == 2).then_some(7),
         ..Wishes::default()
     };
     let cluster = |count: &str, members| LocationKind::Cluster { count: quoted(count), members };

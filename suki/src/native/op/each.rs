@@ -1,4 +1,4 @@
-//! `map`, `filter`, `filter_map`, `flat_map`, `inspect`: one element at a time.
+//! `map`, `filter`, `filter_map`, `flat_map`, `inspect`, `ready`: one element at a time.
 
 use crate::native::data::Element;
 use crate::native::make::{Make, Type};
@@ -67,6 +67,14 @@ pub fn filter<T: Element>(f: impl Fn(&T) -> bool + Send + Sync + 'static) -> Mak
 pub fn inspect<T: Element>(f: impl Fn(&T) -> String + Send + Sync + 'static) -> Make {
     sift(move |element, net| {
         net.log(&f(element));
+        true
+    })
+}
+
+/// `versions.ready()`.
+pub fn ready() -> Make {
+    sift(|version: &u64, net| {
+        net.ready(*version);
         true
     })
 }

@@ -1,7 +1,7 @@
 //! `merge`: the join of all points so far.
 
 use crate::native::data::Element;
-use crate::native::kept::{Kept, Partitioner};
+use crate::native::kept::{Kept, Partitioner, twin};
 use crate::native::make::{Make, Type};
 use crate::native::push::Store;
 use crate::native::site::Site;
@@ -40,6 +40,10 @@ impl<T: Element + Lattice> Kept for Merged<T> {
             self.0.set(join);
         }
         Ok(())
+    }
+
+    fn reset(&self, initial: &dyn Kept) {
+        self.0.swap(&twin::<Self>(initial).0);
     }
 }
 

@@ -1,12 +1,13 @@
-//! `input`, `interval`, `source_iter`, `random`: elements from outside and from time.
+//! `input`, `interval`, `source_iter`, `random`, `members`: elements from outside and from time.
 
 use crate::native::data::Element;
-use crate::native::entry::{Beats, Source};
+use crate::native::entry::{Beats, Changes, Queue, Source};
 use crate::native::make::{Make, Type};
 use crate::native::untyped;
 use std::cell::Cell;
 use std::rc::Rc;
 use std::sync::Arc;
+use suki_runtime::Change;
 
 /// `clients.input::<T>(port)`: runs at the clients.
 pub fn input<T: Element>() -> Make {
@@ -24,6 +25,14 @@ pub fn interval() -> Make {
 /// `place.random(period)`.
 pub fn random() -> Make {
     Make::new([], Type::of::<u64>(), |site| Source::<u64>::build(site, |_| Ok(Vec::new())))
+}
+
+/// `place.members(cluster)`.
+pub fn members<C: 'static>() -> Make {
+    Make::new([], Type::of::<Change<C>>(), |site| {
+        let next = site.readers();
+        site.enters(Rc::new(Changes::<C> { queue: Queue::default(), next }));
+    })
 }
 
 /// `place.source_iter(items)`.

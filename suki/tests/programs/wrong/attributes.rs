@@ -71,3 +71,6 @@ struct Full { //~ this must be a unit struct: `#[suki::process] struct Leader;`
 type Alias = u64; //~ `#[suki::data]` applies only to structs and enums
 
 fn main() {}
+
+#[suki::cluster(3, rejoin, durable = eager)] //~ write `durable` or `durable = lazy`
+struct Nodes;

@@ -137,3 +137,11 @@ fn main() {
     suki::run(with_a_number); //~ this is not a program
     suki::run("shop"); //~ this is not a program
 }
+
+#[suki::cluster(3, rejoin)]
+struct Guests;
+
+#[suki::flow]
+fn elected_among_guests(guests: Guests) {
+    suki::protocols::election(guests, Duration::from_millis(20)); //~ `Guests` is not a cluster with fixed members
+}

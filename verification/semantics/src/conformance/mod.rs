@@ -137,7 +137,12 @@ fn side_by_side(
         let visible: Vec<&Sent> = sent.iter().filter(|sent| generated.has(sent.id) && !schedule.stays(sent)).collect();
         let reference = visible.into_iter().map(|sent| message(machine, sent, context)).collect();
         let place = next.place;
-        let generated_messages = generated.turn(place, &arrivals)?;
+        let mut generated_messages = generated.turn(place, &arrivals)?;
+        // The runtime drops the messages for vacant slots.
+        generated_messages.retain(|message| {
+            let to = program.operator(message.operator).op.target();
+            to.is_none_or(|to| !(program.members(to)..program.slots(to)).contains(&message.to.0))
+        });
         let (reference, generated_messages) = (ordered(machine, reference), ordered(machine, generated_messages));
         comparison.turns += 1;
         comparison.letters += reference.len();

@@ -222,5 +222,8 @@ fn stays(machine: &Machine, processes: &[Process], id: OperatorId, from: Instanc
         machine.layout.op(id),
         Op::Send { key: None, .. } | Op::Broadcast { key: None, .. } | Op::Demux { key: None, .. }
     );
-    is_plain && processes.iter().any(|process| process.instances.contains(&from) && process.instances.contains(&to))
+    let is_lazy = machine.layout.program.is_lazy(machine.layout.runs_at(id));
+    is_plain
+        && !is_lazy
+        && processes.iter().any(|process| process.instances.contains(&from) && process.instances.contains(&to))
 }

@@ -130,6 +130,8 @@ pub(crate) fn outside(evaluator: &mut Evaluator, slot: &mut ValueId, position: u
         Op::Input { .. } | Op::Interval { .. } | Op::SourceIter { .. } | Op::Random { .. } => Ok(vec![x]),
         Op::Send { .. } | Op::Broadcast { .. } | Op::Demux { .. } | Op::Output { .. } => Ok(vec![x]),
         Op::Exchange { .. } | Op::Gather { .. } | Op::Replicate { .. } => Ok(vec![x]),
+        // The founders are the only members here, and `members` is never told of them.
+        Op::Members { .. } | Op::Ready => Ok(vec![x]),
         Op::Recover { .. }
         | Op::RecoverPart { .. }
         | Op::FirstTick(_)

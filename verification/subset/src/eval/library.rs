@@ -219,7 +219,7 @@ pub(super) fn find(receiver: &Type, name: &str) -> Option<&'static Method> {
         Type::Char => &[LETTERS, ASCII],
         Type::Text => &[TEXTS],
         Type::Id("MemberId") => &[MEMBERS],
-        Type::Id(_) => &[CLIENTS],
+        Type::Id("ClientId") => &[CLIENTS],
         Type::Std(container, arguments) => match container {
             Container::Option => &[OPTIONS, SEQUENCES],
             Container::Result => &[RESULTS],

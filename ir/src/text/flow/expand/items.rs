@@ -2,7 +2,8 @@
 //! has.
 
 use super::{Expander, Meaning, Use, shifted};
-use crate::text::flow::Part;
+use crate::membership::{CHANGE, INCARNATION};
+use crate::text::flow::{Definition, Part};
 use crate::text::items::{format, item_key};
 use crate::text::names::Entity;
 use crate::{Code, Diagnostic, LocationKind, Quoted};
@@ -23,7 +24,17 @@ impl Expander<'_, '_> {
                 LocationKind::Cluster { count, .. } => format!("({count})"),
                 LocationKind::Helper { .. } | LocationKind::External => continue,
             };
-            one.substitution.counts.insert(parameter.text.clone(), count);
+            let slots = self.reader.program.location(id).wishes.slots.map_or(count.clone(), |slots| slots.to_string());
+            one.substitution.counts.insert(parameter.text.clone(), [count, slots]);
+        }
+        // The library means the types of the runtime, whatever the program calls by their names.
+        for ty in [CHANGE, INCARNATION].into_iter().filter(|_| one.keeps_names) {
+            let is_taken = self.reader.item_names.contains_key(&item_key(ty.name, false))
+                || self.reader.names.get(ty.name).is_some_and(|entity| entity != Entity::Stream)
+                || self.definitions.iter().flatten().any(|definition| definition.declares(ty.name));
+            if is_taken && !one.definition.declares(ty.name) {
+                one.substitution.items.insert(ty.name.to_string(), ty.long_name.to_string());
+            }
         }
         for part in &one.definition.body {
             let Part::Item { declared: Some(declared), text, span } = part else { continue };
@@ -75,6 +86,14 @@ impl Expander<'_, '_> {
             }
         }
         Some(())
+    }
+}
+
+impl Definition<'_> {
+    fn declares(&self, name: &str) -> bool {
+        self.body
+            .iter()
+            .any(|part| matches!(part, Part::Item { declared: Some(declared), .. } if declared.name == name))
     }
 }
 

@@ -4,16 +4,19 @@ use super::{Expander, Meaning};
 use crate::text::chain::{Chain, Value};
 use crate::text::flow::{Definition, Given, Part};
 use crate::text::names::Entity;
-use crate::{Code, Diagnostic, LocationKind, Span};
+use crate::{Code, Diagnostic, LocationId, LocationKind, Span};
 
 impl Expander<'_, '_> {
     /// Reports a process where the flow sends to members, and a cluster where it sends to one process.
     pub(super) fn suits(&mut self, definition: &Definition, parameter: &str, given: &Meaning, at: Span) -> Option<()> {
         let Meaning::Name(name) = given else { return Some(()) };
         let Some(Entity::Location(id)) = self.reader.names.get(name) else { return Some(()) };
+        if self.reader.program.rejoins(id) {
+            self.tolerates(definition, parameter, id, at)?;
+        }
         let location = self.reader.program.location(id);
         let (is, due, help) = match (&location.kind, definition.hop_to(parameter)) {
-            (LocationKind::Process, Some("broadcast" | "demux" | "deal")) => {
+            (LocationKind::Process, Some("broadcast" | "demux" | "deal" | "members")) => {
                 ("process", "cluster", format!("give it members: `cluster {name}[3];`"))
             }
             (LocationKind::Cluster { .. }, Some("send")) => {
@@ -27,6 +30,36 @@ impl Expander<'_, '_> {
         let error = error.note(location.span, "declared here").help(help);
         self.reader.report(error);
         None
+    }
+
+    /// Reports a `#[rejoin]` cluster that is passed for a parameter without that attribute.
+    fn tolerates(&mut self, definition: &Definition, parameter: &str, id: LocationId, at: Span) -> Option<()> {
+        let program = &self.reader.program;
+        let (flow, cluster) = (&definition.signature.name, program.location(id));
+        let is_library = self.sources.is_library(definition.span);
+        if !definition.signature.rejoining.iter().any(|name| name == parameter) {
+            let message = format!("`{}` needs fixed members, but `{}` has `#[rejoin]`", flow.text, cluster.name);
+            let help = match is_library {
+                true => {
+                    "remove `#[rejoin]` from the cluster; with `#[durable]` alone, its members survive crashes".into()
+                }
+                false => format!("if the flow tolerates members that lose their state, write `#[rejoin] {parameter}`"),
+            };
+            let error = Diagnostic::new(Code::FixedMembers, at, message).label("a member may come back empty");
+            self.reader.report(error.note(cluster.span, "declared here").help(help));
+            return None;
+        }
+        let (founders, slots) = (program.members(id), program.slots(id));
+        if !is_library && founders != slots && definition.counted.iter().any(|name| name == parameter) {
+            let message = format!("`{}` reads `{parameter}::COUNT`, but `{}` can grow", flow.text, cluster.name);
+            let warning = Diagnostic::new(Code::CountsFounders, at, message)
+                .label(format!("{founders} founders in {slots} slots"))
+                .help(format!(
+                    "use `{parameter}::SLOTS` for the capacity, or `members({parameter})` for the present members"
+                ));
+            self.reader.report(warning);
+        }
+        Some(())
     }
 }
 
