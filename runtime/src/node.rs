@@ -78,6 +78,10 @@ pub trait Node {
     /// Adds a change of the cluster with the role `cluster` to the inputs of the next turn, for each `members(..)` of it in this process.
     fn observe(&mut self, _cluster: u16, _change: &Change<()>) {}
 
+    /// Creates the initial state again, because initializers may read [`self_incarnation`](crate::self_incarnation), which is not known
+    /// yet when the node is created. The process of a `#[rejoin]` member calls it once, before it starts the node or loads its state.
+    fn renew(&mut self) {}
+
     /// Resets the state of all volatile operators. A lazy process calls it after it has replayed its log, before its first turn.
     fn reset_volatile(&mut self) {}
 
@@ -130,6 +134,9 @@ impl<N: Node + ?Sized> Node for Box<N> {
     }
     fn observe(&mut self, cluster: u16, change: &Change<()>) {
         (**self).observe(cluster, change);
+    }
+    fn renew(&mut self) {
+        (**self).renew();
     }
     fn reset_volatile(&mut self) {
         (**self).reset_volatile();

@@ -245,7 +245,7 @@ async fn start(
     let rejoins = layout.cluster_at(plan, me).is_some();
     if options.durable {
         let folder = options.data.as_deref().ok_or(JournalError::NoFolder)?;
-        net.resume_as(stored);
+        net.resume_as(&mut *node, stored);
         durable::open(&mut *node, &mut net, &recovered, folder, &options)?;
     } else {
         if let Some(data) = options.data.as_deref().filter(|_| !has_disks) {

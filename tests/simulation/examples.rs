@@ -72,6 +72,14 @@ fn plans_do_nothing_wrong() {
     built(&files, "plans").iter().for_each(|simulation| check(simulation, seeds()));
 }
 
+#[test]
+fn initial_state_sees_the_incarnation_of_its_member() {
+    for simulation in built(&[root().join("tests/simulation/programs/incarnations.ir")], "incarnations") {
+        let shown = shown(&simulation, &["--seeds", "100"]);
+        assert!(violation(&shown).is_none() && shown["faults"]["wipe"].as_u64() > Some(0), "{shown}");
+    }
+}
+
 /// Its helpers come back with it, and what it has on disk is answered again.
 #[test]
 #[ignore = "slow: simulates 2,000 seeds"]

@@ -6,13 +6,24 @@ use quote::quote;
 use suki_physical::{Cluster, Membership, role};
 
 impl Glue<'_> {
-    /// Returns `layout`, `observe` and `reset_volatile`, as far as the process needs them.
+    /// Returns `layout`, `observe`, `renew` and `reset_volatile`, as far as the process needs them.
     pub(super) fn membership(&self) -> TokenStream {
         if !self.plan.program.has_rejoin() {
             return TokenStream::new();
         }
         let (layout, observe, reset) = (layout(&self.plan.membership()), self.observe(), self.reset_volatile());
-        quote!(fn layout(&self) -> suki_runtime::rejoin::Layout { #layout } #observe #reset)
+        let renew = self.renew();
+        quote!(fn layout(&self) -> suki_runtime::rejoin::Layout { #layout } #observe #renew #reset)
+    }
+
+    fn renew(&self) -> Option<TokenStream> {
+        self.process.rejoin?;
+        let states = self.process.locations.iter().map(|at| {
+            let Role { krate, state, family, .. } = self.role(*at);
+            let guarded = self.plan.guarded_at(*at).next().map(|_| quote!(.guarded_as_part(self.me.part)));
+            quote!(self.#state = ::#krate::State::new(MemberId::<messages::#family>::new(self.me.member)) #guarded;)
+        });
+        Some(quote!(fn renew(&mut self) { #(#states)* }))
     }
 
     fn observe(&self) -> Option<TokenStream> {

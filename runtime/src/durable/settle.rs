@@ -213,7 +213,7 @@ pub fn settle(plan: &'static Plan, process: u16, options: &Options, mut node: Bo
     net.log = Logger::silent();
     net.join(node.layout(), true);
     let identity = Identity::read(data, &plan.name(me)).map_err(|error| refused(folder.path(), error.into()))?;
-    net.resume_as(identity.unwrap_or_default().incarnation);
+    net.resume_as(&mut *node, identity.unwrap_or_default().incarnation);
     net.make_durable(node.hops());
     let mut replay = Replay {
         node: &mut *node,

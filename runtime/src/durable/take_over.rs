@@ -175,9 +175,7 @@ pub fn take_over(
         },
     };
     if let Some(identity) = identity {
-        net.resume_as(identity.incarnation);
-        // The node creates its initial state here, now that it can read its incarnation.
-        node.start(&Recovered::default())?;
+        net.resume_as(&mut *node, identity.incarnation);
     }
     let mut head = Head::new(plan, me, &Recovered::default());
     if !from.family.is_empty() {

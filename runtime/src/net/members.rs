@@ -110,11 +110,12 @@ impl Net {
         self.members = Some(Box::new(members));
     }
 
-    /// Sets the incarnation under which a member with a disk replays its log.
-    pub(crate) fn resume_as(&mut self, stored: Incarnation) {
+    /// Sets the incarnation under which a member with a disk creates its initial state and replays its log.
+    pub(crate) fn resume_as(&mut self, node: &mut dyn Node, stored: Incarnation) {
         if let Some(Members { storage: Some(storage), greeting, .. }) = self.members.as_deref_mut() {
             greeting.incarnation = Some(stored);
             set_self_incarnation(stored.at_start(*storage));
+            node.renew();
         }
     }
 

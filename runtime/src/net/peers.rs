@@ -408,7 +408,8 @@ impl Net {
         peer.queue.outbox.reset();
         self.counters.crashed += 1;
         self.log.line(Level::Warn, "peer_crashed", &[("peer", &peer.name), ("why", &why)]);
-        let (name, family) = (peer.name.clone(), peer.family);
+        // No change would tell the observers of a `#[rejoin]` member about a loss between two of its helpers.
+        let (name, family) = (peer.name.clone(), peer.family || (peer.bond == Bond::Inner && self.durable.is_none()));
         self.peers.set(index, State::Failed);
         self.end_pace(index);
         // While the whole program is stopping, the first processes to end are no failure.

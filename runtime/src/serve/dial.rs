@@ -55,7 +55,7 @@ async fn dial(core: Rc<Core>, index: usize) {
     }
 }
 
-/// Runs one connection from handshake to end; returns whether there was one.
+/// Runs one connection from handshake to end; returns whether the next attempt should follow at once.
 async fn run_connection(core: Rc<Core>, index: usize, handle: AbortHandle) -> bool {
     if !rejoin::may_meet(&core.net.borrow(), index) {
         return false;
@@ -110,7 +110,8 @@ async fn run_connection(core: Rc<Core>, index: usize, handle: AbortHandle) -> bo
         }
         Err(refusal) => {
             refused(&core, index, refusal);
-            false
+            // The peer is there, and accepts the next hello, which begins a new session.
+            refusal == Refusal::Resume && core.net.borrow().peers.all[index].bond == Bond::Open
         }
     }
 }

@@ -100,6 +100,7 @@ fn incarnate(node: &mut dyn Node, net: &mut Net, incarnation: Incarnation) {
     match members.storage {
         None | Some(Storage::Durable) => {}
         Some(Storage::None) => {
+            node.renew();
             if let Err(error) = node.start(&Recovered::default()) {
                 net.fail(error.to_string());
             }
@@ -136,12 +137,16 @@ pub async fn read_greeting(reading: &mut Reading, is_expected: bool) -> std::io:
     Ok(Greeting::decode(&mut Fields(&bytes)))
 }
 
+/// Returns whether this process or the peer at `index` is the root process of this member.
+fn has_root(net: &Net, index: usize) -> bool {
+    [net.me, net.peers.all[index].place].contains(&net.plan.home(net.me))
+}
+
 /// Returns whether a handshake with a peer is possible yet. A member begins open sessions only while it has all its processes.
 pub fn may_meet(net: &Net, index: usize) -> bool {
-    let peer = &net.peers.all[index];
-    match peer.bond {
+    match net.peers.all[index].bond {
         Bond::Fixed => true,
-        Bond::Inner => peer.family || !net.awaits_incarnation(),
+        Bond::Inner => has_root(net, index) || !net.awaits_incarnation(),
         Bond::Open => net.peers.family_stands(),
     }
 }
@@ -183,7 +188,7 @@ pub fn meet(core: &Core, index: usize, greeting: Option<Greeting>, token: u64, m
 fn meet_inner(core: &Core, net: &mut Net, index: usize, other: Greeting, token: u64, met: u64) -> Result<(), Refusal> {
     let peer = &net.peers.all[index];
     let own = net.members.as_ref().and_then(|members| members.greeting.incarnation);
-    if net.durable.is_some() || !peer.family {
+    if net.durable.is_some() || !has_root(net, index) {
         if own != other.incarnation && net.durable.is_some() {
             let name = peer.name.clone();
             net.log.once("peer_refused", &[("peer", &name), ("why", &"its folder belongs to another member")]);
@@ -198,11 +203,7 @@ fn meet_inner(core: &Core, net: &mut Net, index: usize, other: Greeting, token: 
     if met != 0 && met != net.incarnation {
         return Err(Refusal::Resume);
     }
-    let incarnation = match (own, other.incarnation) {
-        (Some(own), Some(other)) if own != other => return Err(Refusal::Stopping),
-        (None, Some(incarnation)) if peer.place == core.plan.home(core.me) => incarnation,
-        _ => return Ok(()),
-    };
+    let (None, Some(incarnation)) = (own, other.incarnation) else { return Ok(()) };
     if let Some(data) = core.options.data.as_deref().filter(|_| net.is_lazy()) {
         let stored = Identity::read(data, &core.plan.name(core.me)).ok().flatten();
         if stored.is_none_or(|stored| stored.incarnation.id != incarnation.id) {

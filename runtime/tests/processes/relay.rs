@@ -92,6 +92,8 @@ struct Relay {
     version: Option<u64>,
     /// The sum, and the generations under which its terms were added.
     state: (u64, u64),
+    /// The storage ID that the initial state has read.
+    created_as: u64,
 }
 
 impl Node for Relay {
@@ -116,6 +118,10 @@ impl Node for Relay {
         self.layout
     }
 
+    fn renew(&mut self) {
+        self.created_as = self_incarnation().id;
+    }
+
     fn observe(&mut self, _: u16, change: &Change<()>) {
         if let Change::Wanted { version, .. } = change {
             self.version = Some(*version);
@@ -137,6 +143,7 @@ impl Node for Relay {
         for (next, (client, slot, mut number, mut padding)) in self.arrived.drain(..) {
             let Channel { from, to, .. } = self.plan.channels[next as usize];
             if from == WORKERS {
+                assert_eq!(self.created_as, self_incarnation().id);
                 self.state = (self.state.0 + number, self.state.1 + self_incarnation().generation * number);
                 (number, padding) = (self.state.0, self.state.1.to_string());
             }
@@ -191,7 +198,7 @@ impl Service {
     fn parts(&self, me: Place) -> (impl FnOnce(&mut Options) + Send + 'static, Relay) {
         let (plan, layout, shared) = (self.cluster.plan, self.layout, self.shared.clone());
         let (data, has_disks) = (self.has_disks.then(|| self.data()), self.has_disks);
-        let node = Relay { plan, layout, me, shared, arrived: Vec::new(), version: None, state: (0, 0) };
+        let node = Relay { plan, layout, me, shared, arrived: Vec::new(), version: None, state: (0, 0), created_as: 0 };
         (move |options: &mut Options| (options.data, options.durable) = (data, has_disks), node)
     }
 

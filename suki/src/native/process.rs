@@ -141,6 +141,10 @@ impl Node for Process {
         observers.for_each(|(_, entry)| entry.observe(change));
     }
 
+    fn renew(&mut self) {
+        *self = Process::new(self.shared.clone(), self.me, self.random);
+    }
+
     fn reset_volatile(&mut self) {
         let initial = Process::new(self.shared.clone(), self.me, self.random);
         let [own, initial] = [&*self, &initial].map(|process| process.instances.iter().flat_map(|it| &it.kept));

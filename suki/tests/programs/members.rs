@@ -67,6 +67,29 @@ fn clusters_know_their_sizes() {
     assert_eq!([Fixed::members(), Fixed::founders(), Fixed::slots()], [3; 3]);
 }
 
+#[suki::flow]
+fn incarnations(front: Front, nodes: Nodes, clients: Clients) {
+    let asked = clients.input::<u64>("asked").send(front);
+    let checked = asked.broadcast(nodes).arrival_order().scan(
+        || self_incarnation().id,
+        |id, asked, out| {
+            assert_eq!(*id, self_incarnation().id);
+            out.push(asked);
+        },
+    );
+    clients.output("checked", checked);
+    clients.output("answers", asked);
+    clients.drive("asked", |i, _| i);
+    clients.answer("asked", "answers", |asked: &u64, answer: &u64| asked == answer);
+    clients.observe("answers", View::Set);
+    clients.retry_after(Duration::from_millis(200));
+}
+
+#[test]
+fn initial_state_sees_the_incarnation_of_its_member() {
+    suki::simulate(incarnations).faults("wipe,resize").seeds(50).check();
+}
+
 #[suki::data]
 struct Add {
     seq: u64,

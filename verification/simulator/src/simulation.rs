@@ -262,8 +262,13 @@ where
         let clients: Vec<(u16, ClientId)> =
             (0..self.scenario.all_clients).map(|number| (role, client_id(number))).collect();
         let at = topology.places[place as usize];
-        set_self_incarnation(self.incarnation(place).at_start(self.processes[place as usize].storage));
-        let node = (self.setting.simulated.node)(at);
+        // As in a real process, the node exists before its incarnation is known.
+        set_self_incarnation(Incarnation::FOUNDER);
+        let mut node = (self.setting.simulated.node)(at);
+        if topology.twin_of[place as usize] != place {
+            set_self_incarnation(self.incarnation(place).at_start(self.processes[place as usize].storage));
+            node.renew();
+        }
         let epoch = u64::from(self.processes[place as usize].epoch);
         Host::start(topology.plan, at, epoch, node, disk, &clients)
             .map_err(|error| Violation::new(Oracle::Failed, format!("{}: {error}", topology.name(place))))
