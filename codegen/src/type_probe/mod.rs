@@ -42,6 +42,22 @@ const RUNTIME: &str = "pub mod suki_runtime {
         pub const CLOSED: u64 = u64::MAX;
         pub fn expect(_: crate::rt::ClientId, _: u64) {}
     }
+    pub mod sequence {
+        #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+        pub struct SequenceMap<V>(std::collections::BTreeMap<u64, V>);
+        impl<V> Default for SequenceMap<V> { fn default() -> Self { SequenceMap(Default::default()) } }
+        impl<V> SequenceMap<V> {
+            pub fn new() -> Self { Self::default() }
+            pub fn len(&self) -> usize { 0 }
+            pub fn is_empty(&self) -> bool { true }
+            pub fn keys(&self) -> impl DoubleEndedIterator<Item = &u64> { self.0.keys() }
+            pub fn values(&self) -> impl DoubleEndedIterator<Item = &V> { self.0.values() }
+            pub fn get(&self, _: &u64) -> Option<&V> { None }
+            pub fn get_or_insert_with(&mut self, key: u64, init: impl FnOnce() -> V) -> &mut V { self.0.entry(key).or_insert_with(init) }
+            pub fn insert(&mut self, _: u64, _: V) -> Option<V> { None }
+            pub fn remove_below(&mut self, _: u64) {}
+        }
+    }
     pub mod route { pub fn part_of<K>(_: &K, _: u32) -> u32 { 0 } }
 }";
 
@@ -105,8 +121,8 @@ pub fn type_probe(program: &Program) -> TypeProbe {
     text.push(Span::NONE, "use crate::connectors::*;");
     text.push(Span::NONE, "use crate::rt::{ClientId, MemberId};");
     text.push(Span::NONE, "use crate::lattice::*;");
-    let uses_wire = program.items.iter().any(|item| item.text.contains("suki_runtime::wire::"));
-    if uses_wire || crate::workspace::uses_guards(program) {
+    let uses = |path: &str| program.items.iter().any(|item| item.text.contains(path));
+    if uses("suki_runtime::wire::") || uses("suki_runtime::sequence::") || crate::workspace::uses_guards(program) {
         text.push(Span::NONE, RUNTIME);
     }
     let runtime = Declared::of(program).runtime;
