@@ -96,6 +96,10 @@ const ROOM_BYTES: usize = BLOCK_HEADER_BYTES + SAID_BYTES;
 const SPARE_BYTES_MAX: usize = 4 << 20;
 /// Turns that follow one another without anything coming in, and are written together.
 const TURNS_AT_ONCE_MAX: usize = 16;
+/// The size up to which turns without any effect outside the process wait for another turn to be written.
+const POSTPONED_BYTES_MAX: usize = 16 << 10;
+/// The maintenance rounds for which they wait at most: five seconds.
+const POSTPONED_ROUNDS_MAX: u32 = 20;
 
 /// The log of a durable process, as its network sees it. Turns go on while others are written, and are then written together.
 #[derive(Debug, Default)]
@@ -106,6 +110,11 @@ pub(crate) struct TurnLog {
     entries: Vec<u8>,
     /// Whether one of them needs a turn.
     is_due: bool,
+    /// Whether all that need one are timer events.
+    is_due_by_timers: bool,
+    /// Whether they begin with turns that have run, and the maintenance rounds since these were last written for their age.
+    has_postponed: bool,
+    postponed_rounds: u32,
     /// The checksum of everything that the turns in the next block have said.
     said: u64,
     /// Bytes of the turns that are not being written yet.
@@ -132,7 +141,10 @@ impl TurnLog {
     pub fn note(&mut self, entry: Entry<'_>, is_due: bool) {
         if self.is_live() {
             entry.append(&mut self.entries);
-            self.is_due |= is_due;
+            if is_due {
+                self.is_due_by_timers = matches!(entry, Entry::Timer { .. }) && (self.is_due_by_timers || !self.is_due);
+                self.is_due = true;
+            }
         }
     }
 
@@ -145,6 +157,7 @@ impl TurnLog {
     /// Makes a turn due for the entries so far.
     pub fn ask_for_turn(&mut self) {
         self.is_due |= self.is_live();
+        self.is_due_by_timers = false;
     }
 
     /// Checks whether an entry waits for a turn.
@@ -164,7 +177,7 @@ impl TurnLog {
 
     /// Begins a turn in the next block. It handles the entries so far.
     fn begin(&mut self, block: &mut Vec<u8>) {
-        self.is_due = false;
+        (self.is_due, self.is_due_by_timers, self.has_postponed) = (false, false, false);
         if block.is_empty() {
             self.said = 0;
             block.resize(ROOM_BYTES, 0);
@@ -187,8 +200,32 @@ impl TurnLog {
         self.unlogged_bytes = block.len();
     }
 
-    /// Looks whether a snapshot is there.
+    /// Moves the turns in `block`, which had no effect outside the process, back in front of the entries of the next turn.
+    ///
+    /// A crash loses them, which no peer or client can tell from an earlier crash.
+    fn postpone(&mut self, block: &mut Vec<u8>) {
+        if self.said == 0 && self.entries.is_empty() && block.len() <= POSTPONED_BYTES_MAX {
+            self.entries.extend_from_slice(&block[ROOM_BYTES..]);
+            Entry::Turn.append(&mut self.entries);
+            block.clear();
+            (self.unlogged_bytes, self.has_postponed) = (0, true);
+        }
+    }
+
+    /// Makes a turn due that writes the postponed ones. Returns whether there are any.
+    fn end_postponement(&mut self) -> bool {
+        if self.has_postponed {
+            (self.is_due, self.is_due_by_timers, self.postponed_rounds) = (true, false, 0);
+        }
+        self.has_postponed
+    }
+
+    /// Ends a maintenance round: checks whether a snapshot is complete, and whether postponed turns have waited long enough.
     pub fn check_settling(&mut self, log: &Logger) {
+        self.postponed_rounds += u32::from(self.has_postponed);
+        if self.postponed_rounds >= POSTPONED_ROUNDS_MAX {
+            self.end_postponement();
+        }
         if let Some(settling) = &mut self.settling {
             settling.check(log);
         }
@@ -241,6 +278,9 @@ impl TurnLog {
 /// # Errors
 /// Fails if there is no such snapshot, although the state can be saved.
 pub(crate) fn settle_last(node: &mut dyn Node, net: &mut Net) -> Result<(), String> {
+    if net.durable.as_mut().is_some_and(TurnLog::end_postponement) {
+        settle_turns(node, net);
+    }
     let Some(log) = &mut net.durable else { return lazy::finish(node, net) };
     log.start_last_snapshot(net.plan, &net.log)?;
     save_if_pending(node, net);
@@ -315,6 +355,7 @@ pub(crate) fn turn(node: &mut dyn Node, net: &mut Net) -> bool {
         let again = net.wants_again();
         let due = net.durable.as_mut().filter(|log| (again || log.is_due) && !log.is_behind());
         let Some(log) = due else { break };
+        let has_only_timers = log.is_due_by_timers && !again && tail.block.is_empty();
         log.begin(&mut tail.block);
         net.take_again();
         answers::log();
@@ -331,6 +372,10 @@ pub(crate) fn turn(node: &mut dyn Node, net: &mut Net) -> bool {
             log.end(&mut tail.block);
         }
         net.acknowledge_all();
+        let is_unseen = has_only_timers && answers.is_empty() && tail.sinks.is_empty() && net.is_silent();
+        if let Some(log) = net.durable.as_mut().filter(|_| is_unseen) {
+            log.postpone(&mut tail.block);
+        }
     }
     shared.wake(&tail);
     drop(tail);

@@ -145,6 +145,11 @@ impl Net {
         }
     }
 
+    /// Checks that no message waits for the next block of the log, and that no further turn was requested.
+    pub(crate) fn is_silent(&self) -> bool {
+        self.dirty.is_empty() && !self.again
+    }
+
     /// Sends what may leave.
     pub(crate) fn flush_released(&mut self) {
         if !self.released.is_empty() {
