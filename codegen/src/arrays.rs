@@ -67,6 +67,11 @@ impl Forms {
         Self { aliases: items.iter().filter_map(alias).collect() }
     }
 
+    /// Returns whether values of `ty` are serialized through a form.
+    pub(crate) fn has_form(&self, ty: &Type) -> bool {
+        self.form(ty).is_some()
+    }
+
     /// A reference to `x`, of type `ty`, that serde can serialize.
     pub(crate) fn written(&self, ty: &Type, x: &TokenStream) -> TokenStream {
         match self.tokens(ty) {

@@ -338,6 +338,11 @@ impl Glue<'_> {
             let number = Literal::u16_unsuffixed(channel.number);
             return quote!(for (client, x) in #drain { net.reply(#number, client, #x); });
         }
+        let is_broadcast = channel.route.members == Members::All && !is_tuple && !channel.route.is_local;
+        if is_broadcast && !plan.forms.has_form(&plan.wire_type(id)) {
+            let (number, list) = (Literal::u16_unsuffixed(channel.number), format_ident!("to_{}", channel.name));
+            return quote!(net.send_each_to_all(#number, &self.#list, #drain););
+        }
         let (pattern, route) = (if is_tuple { quote!((#member #part x)) } else { quote!(x) }, self.route(channel, &x));
         quote!(for #pattern in #drain { #route })
     }

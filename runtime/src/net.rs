@@ -1,6 +1,7 @@
 //! Sends the messages of a process. Elements are encoded directly into the send queue of their receiver.
 
 mod arrival;
+mod broadcast;
 mod clients;
 mod detour;
 mod durable;

@@ -20,12 +20,30 @@ pub use codec::{Codec, WireError};
 pub use postcard::Postcard;
 pub use round_trip::check_round_trip;
 
+use std::cell::Cell;
+
 /// The codec that this build uses for messages.
 #[cfg(not(feature = "postcard"))]
 pub type Wire = Bincode;
 /// The codec that this build uses for messages.
 #[cfg(feature = "postcard")]
 pub type Wire = Postcard;
+
+/// Passes the encoding of `value` to `take`, in a buffer that the thread reuses for short values.
+#[inline]
+pub(crate) fn with_encoded<T: serde::Serialize + ?Sized>(value: &T, take: impl FnOnce(&[u8])) -> Result<(), WireError> {
+    const SPARE_BYTES_MAX: usize = 16 << 10;
+    thread_local!(static SPARE: Cell<Vec<u8>> = const { Cell::new(Vec::new()) });
+    // A client may send its last messages while the thread ends.
+    let mut bytes = SPARE.try_with(Cell::take).unwrap_or_default();
+    bytes.clear();
+    Wire::encode(value, &mut bytes)?;
+    take(&bytes);
+    if bytes.capacity() <= SPARE_BYTES_MAX {
+        let _ = SPARE.try_with(|spare| spare.set(bytes));
+    }
+    Ok(())
+}
 
 /// A value in pieces of at most so many bytes, to be sent one by one however large it is: at least one. [`whole`] puts them
 /// together.

@@ -115,6 +115,9 @@ impl Building {
         let mut flags = vec!["--profile", profile.as_str()];
         flags.extend(self.is_durable.then_some("--features=durable"));
         flags.extend(self.has_tls.then_some("--features=tls"));
+        if profile == Profile::Measure && self.folder.join("client").is_dir() {
+            flags.push("--features=suki-runtime/typed-driver");
+        }
         if self.is_incremental && profile == Profile::Release {
             // The runtime keeps its settings, so that one build of it serves all workspaces.
             flags.extend(["--config", "profile.release.incremental=true"]);

@@ -1,5 +1,7 @@
-//! How long planning takes, in instructions, which no other load on a machine changes. Needs valgrind, which `.ci/run`
-//! installs; without it nothing is checked.
+//! Bounds the instructions of planning and of requests, which other load on a machine does not change. The tests need Valgrind,
+//! which `.ci/run` installs; without it they check nothing.
+
+mod requests;
 
 use crate::support::root;
 use std::process::Command;

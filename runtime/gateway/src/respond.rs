@@ -7,8 +7,10 @@ use hyper::body::Incoming;
 use hyper::header::{ALLOW, CACHE_CONTROL, CONNECTION, CONTENT_TYPE, HOST, HeaderMap, LOCATION, ORIGIN};
 use hyper::{Method, Request, Response, StatusCode};
 use serde_json::{Value, json};
+use std::borrow::Cow;
 use std::convert::Infallible;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use suki_runtime::client::application::Error;
 
 /// The path of the description.
@@ -31,8 +33,12 @@ pub struct Gateway {
 /// Why there is no answer: the status, and an object that says it.
 pub type Refused = (StatusCode, Value);
 
-/// Responds to one request.
-pub async fn respond(server: Arc<Server>, request: Request<Incoming>) -> Result<Response<Content>, Infallible> {
+/// Responds to one request, and sets `is_uploading` while it reads the body.
+pub async fn respond(
+    server: &Server,
+    request: Request<Incoming>,
+    is_uploading: &AtomicBool,
+) -> Result<Response<Content>, Infallible> {
     if let Some(mut throttle) = server.throttle.as_ref().and_then(|throttle| throttle.lock().ok()) {
         throttle.throttle();
     }
@@ -47,7 +53,7 @@ pub async fn respond(server: Arc<Server>, request: Request<Incoming>) -> Result<
         tokio::time::sleep(relay.moment).await;
         return Ok(sent_on(request.uri().path()));
     }
-    let responded = answer(&server, request).await;
+    let responded = answer(server, request, is_uploading).await;
     Ok(responded.unwrap_or_else(|(status, problem)| {
         let mut response = text(status, problem.to_string());
         if status == StatusCode::METHOD_NOT_ALLOWED {
@@ -68,7 +74,11 @@ fn sent_on(place: &str) -> Response<Content> {
     response
 }
 
-async fn answer(server: &Server, request: Request<Incoming>) -> Result<Response<Content>, Refused> {
+async fn answer(
+    server: &Server,
+    request: Request<Incoming>,
+    is_uploading: &AtomicBool,
+) -> Result<Response<Content>, Refused> {
     let gateway = &server.gateway;
     let name = decoded(request.uri().path().trim_start_matches('/'));
     let input = gateway.inputs.iter().position(|input| *input == name);
@@ -77,7 +87,10 @@ async fn answer(server: &Server, request: Request<Incoming>) -> Result<Response<
         (&Method::GET, _, _) if name == DOCUMENT => Ok(text(StatusCode::OK, gateway.document)),
         (&Method::POST, Some(input), _) => {
             check_origin(request.headers())?;
-            let (body, _memory) = server.uploads.read(request.into_body()).await?;
+            is_uploading.store(true, Ordering::Relaxed);
+            let uploaded = server.uploads.read(request.into_body()).await;
+            is_uploading.store(false, Ordering::Relaxed);
+            let (body, _memory) = uploaded?;
             match gateway.service.call(input, &body).await {
                 Ok(Some(answer)) => answered(answer),
                 Ok(None) => Ok(text(StatusCode::ACCEPTED, "")),
@@ -150,7 +163,10 @@ fn check_origin(headers: &HeaderMap) -> Result<(), Refused> {
 }
 
 /// A path without percent-encoding.
-fn decoded(path: &str) -> String {
+fn decoded(path: &str) -> Cow<'_, str> {
+    if !path.contains('%') {
+        return path.into();
+    }
     let mut bytes = Vec::with_capacity(path.len());
     let mut rest = path.as_bytes();
     while let [first, after @ ..] = rest {
@@ -166,7 +182,7 @@ fn decoded(path: &str) -> String {
             }
         }
     }
-    String::from_utf8_lossy(&bytes).into_owned()
+    String::from_utf8_lossy(&bytes).into_owned().into()
 }
 
 #[cfg(test)]

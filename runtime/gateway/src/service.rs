@@ -87,7 +87,7 @@ where
         Box::pin(async move {
             let element = element.map_err(Failure::Json)?;
             if !is_answered {
-                return client.send(element).await.map(|()| None).map_err(Failure::Call);
+                return Box::pin(client.send(element)).await.map(|()| None).map_err(Failure::Call);
             }
             let answer = client.call(element).await.map_err(Failure::Call)?;
             Ok(Some(program.write_json(&answer).1))

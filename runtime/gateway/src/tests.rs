@@ -9,6 +9,7 @@ struct Echo;
 impl Service for Echo {
     fn call(&self, _: usize, body: &str) -> Answer {
         let answer = match body {
+            "never" => return Box::pin(std::future::pending()),
             "large" => " ".repeat(32 << 20),
             "thread" => format!("{:?}", std::thread::current().id()),
             _ => body.to_string(),
@@ -95,6 +96,38 @@ fn stalled_callers_free_their_connections() {
     let mut response = Vec::new();
     let _ = unread.read_to_end(&mut response);
     assert!(response.len() < 32 << 20, "the response was cut off");
+}
+
+/// With room for one connection, the second caller is served only if the call of the first is cancelled.
+#[test]
+fn a_caller_that_leaves_frees_its_connection() {
+    let address = start(1);
+    for pause_ms in [0, 200] {
+        let waiting = post(address, 5, "never");
+        std::thread::sleep(Duration::from_millis(pause_ms));
+        drop(waiting);
+        check(post(address, 1, "7"), 200, "\r\n\r\n7");
+    }
+}
+
+#[test]
+fn a_truncated_body_gets_a_response() {
+    let address = start(1);
+    // The connection waits to be accepted until its end has arrived too.
+    let first = TcpStream::connect(address).expect("it listens");
+    let truncated = post(address, 9, "7");
+    truncated.shutdown(std::net::Shutdown::Write).expect("it is connected");
+    drop(first);
+    check(truncated, 400, "truncated");
+}
+
+#[test]
+fn pipelined_requests_are_answered_in_order() {
+    let mut stream = TcpStream::connect(start(1)).expect("it listens");
+    let request = |body, more| format!("POST /in HTTP/1.1\r\n{more}Content-Length: 1\r\n\r\n{body}");
+    let all = request('7', "") + &request('8', "Connection: close\r\n");
+    stream.write_all(all.as_bytes()).expect("it reads");
+    check(stream, 200, "\r\n\r\n7HTTP/1.1 200");
 }
 
 #[test]

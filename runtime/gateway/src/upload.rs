@@ -6,6 +6,7 @@ use hyper::body::{Body, Incoming};
 use serde_json::json;
 use std::future::poll_fn;
 use std::pin::Pin;
+use std::task::Poll;
 use std::time::Duration;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{Instant, timeout_at};
@@ -39,8 +40,14 @@ impl Uploads {
         let declared = body.size_hint().exact().map(|bytes| usize::try_from(bytes).unwrap_or(usize::MAX));
         self.check_size(declared.unwrap_or(0))?;
         let (mut bytes, mut permit, mut deadline) = (Vec::new(), None, Instant::now() + self.timeout);
-        loop {
-            let next = timeout_at(deadline, poll_fn(|context| Pin::new(&mut body).poll_frame(context))).await;
+        while !body.is_end_stream() {
+            // Most bodies arrive with their headers, and need no timer.
+            let next = match poll_fn(|context| Poll::Ready(Pin::new(&mut body).poll_frame(context))).await {
+                Poll::Ready(next) => Ok(next),
+                Poll::Pending => {
+                    Box::pin(timeout_at(deadline, poll_fn(|context| Pin::new(&mut body).poll_frame(context)))).await
+                }
+            };
             let Some(frame) = next.map_err(|_| self.late())? else { break };
             let frame =
                 frame.map_err(|error| refused(StatusCode::BAD_REQUEST, &format!("the body is truncated: {error}")))?;
@@ -49,7 +56,7 @@ impl Uploads {
             if permit.is_none() && bytes.len() + data.len() > SMALL_BYTES_MAX {
                 // Reserving all of it at once avoids a deadlock among half-read bodies.
                 let since = Instant::now();
-                permit = Some(self.reserve(declared.unwrap_or(self.bytes_max)).await?);
+                permit = Some(Box::pin(self.reserve(declared.unwrap_or(self.bytes_max))).await?);
                 deadline += since.elapsed();
                 bytes.reserve_exact(declared.map_or(0, |declared| declared - bytes.len()));
             }

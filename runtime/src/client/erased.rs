@@ -7,7 +7,7 @@ use super::check::{Delivery, Invariant, NoSpec, Spec, View};
 use super::program::{Outbox, Program};
 use super::rng::Rng;
 use super::workload::{Call, Meaning, Workload};
-use crate::wire::{Codec, Wire, WireError};
+use crate::wire::{WireError, with_encoded};
 use crate::{ClientId, Instance, Plan};
 use serde::Serialize;
 use std::any::Any;
@@ -195,16 +195,12 @@ impl<O: Outbox> EncodedOutbox for Forward<'_, O> {
 
 struct Encoding<'a> {
     out: &'a mut dyn EncodedOutbox,
-    payload: Vec<u8>,
 }
 
 impl Outbox for Encoding<'_> {
     fn send<T: Serialize + ?Sized>(&mut self, channel: u16, to: Instance, value: &T) {
-        self.payload.clear();
         // A request without an encoding is not sent, and counts as lost.
-        if Wire::encode(value, &mut self.payload).is_ok() {
-            self.out.put(channel, to, &self.payload);
-        }
+        let _ = with_encoded(value, |payload| self.out.put(channel, to, payload));
     }
 
     fn send_encoded(&mut self, channel: u16, to: Instance, payload: &[u8]) {
@@ -293,7 +289,7 @@ where
     P: Program<Request = S::Request, Reply = S::Reply>,
 {
     fn send(&self, client: ClientId, request: &Request, out: &mut dyn EncodedOutbox) {
-        self.0.send(client, request.get(), &mut Encoding { out, payload: Vec::new() });
+        self.0.send(client, request.get(), &mut Encoding { out });
     }
     fn receive(&self, channel: u16, payload: &[u8]) -> Result<Reply, WireError> {
         Ok(Reply(Box::new(self.0.receive(channel, payload)?)))

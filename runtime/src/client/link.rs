@@ -6,7 +6,7 @@ use crate::session;
 use crate::transport::Writing;
 use crate::wire::hello::{From, Welcome};
 use crate::wire::message::{self, Message};
-use crate::wire::{Codec, Wire, WireError};
+use crate::wire::{WireError, with_encoded};
 use crate::{ClientId, Flush, Instance, Place, Plan};
 use serde::Serialize;
 use std::io;
@@ -191,11 +191,8 @@ pub(super) struct ClientOutbox<'a> {
 
 impl Outbox for ClientOutbox<'_> {
     fn send<T: Serialize + ?Sized>(&mut self, channel: u16, to: Instance, value: &T) {
-        let mut payload = Vec::new();
         // A request without an encoding is not sent, and counts as lost.
-        if Wire::encode(value, &mut payload).is_ok() {
-            self.send_encoded(channel, to, &payload);
-        }
+        let _ = with_encoded(value, |payload| self.send_encoded(channel, to, payload));
     }
 
     #[inline]

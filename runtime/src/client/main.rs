@@ -20,11 +20,20 @@ where
     P::Request: 'static,
     P::Reply: 'static,
 {
-    start(erased::program::<P, S>(program), erased::spec(spec))
+    if cfg!(feature = "typed-driver") {
+        start(program, spec)
+    } else {
+        start_erased(erased::program::<P, S>(program), erased::spec(spec))
+    }
 }
 
-/// The same for any program, so that it is compiled with this crate.
-fn start(program: ErasedProgram<dyn ProgramObject>, spec: ErasedSpec) -> ExitCode {
+/// Starts the driver for any program. It is not generic, so that it is compiled with this crate.
+#[inline(never)]
+fn start_erased(program: ErasedProgram<dyn ProgramObject>, spec: ErasedSpec) -> ExitCode {
+    start(program, spec)
+}
+
+fn start<P: Program, S: Spec<Request = P::Request, Reply = P::Reply>>(program: P, spec: S) -> ExitCode {
     let outcome = match Load::read(std::env::args().skip(1)) {
         Ok(load) => run(program, spec, load),
         Err(error) => Err(format!("{error}\n\n{USAGE}")),
@@ -40,7 +49,11 @@ fn start(program: ErasedProgram<dyn ProgramObject>, spec: ErasedSpec) -> ExitCod
 }
 
 /// Returns whether all checks passed.
-fn run(program: ErasedProgram<dyn ProgramObject>, spec: ErasedSpec, mut load: Load) -> Result<bool, String> {
+fn run<P, S>(program: P, spec: S, mut load: Load) -> Result<bool, String>
+where
+    P: Program,
+    S: Spec<Request = P::Request, Reply = P::Reply>,
+{
     crate::transport::raise_descriptors();
     if let Some(folder) = &load.scratch {
         crate::parent_watch::watch(folder).map_err(|error| format!("cannot start a thread: {error}"))?;

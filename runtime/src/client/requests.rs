@@ -376,7 +376,10 @@ impl<W: Workload> Requests<W> {
 
     /// Remembers a request that is no longer outstanding.
     fn is_over(&mut self, waiting: &Waiting<W::Request>, retried: bool, reply: Option<u64>) {
-        if let Ok(nth) = self.numbers.binary_search_by_key(&waiting.i, |(i, _)| *i) {
+        // The numbers are consecutive, unless several clients share a counter.
+        let offset = waiting.i.wrapping_sub(self.first_unanswered().unwrap_or(0)) as usize;
+        let direct = self.numbers.get(offset).filter(|(i, _)| *i == waiting.i).map(|_| offset);
+        if let Some(nth) = direct.or_else(|| self.numbers.binary_search_by_key(&waiting.i, |(i, _)| *i).ok()) {
             self.numbers[nth].1 = true;
         }
         while self.numbers.front().is_some_and(|(_, is_answered)| *is_answered) {

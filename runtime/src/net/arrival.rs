@@ -117,7 +117,8 @@ impl Net {
         (at, result)
     }
 
-    #[inline]
+    // A call costs as many instructions as the checks.
+    #[inline(always)]
     fn data(&mut self, node: &mut dyn Node, source: Source, frame: Frame<'_>) -> Result<(), WireError> {
         if !matches!(self.screening, Screening::Off) && self.is_skipped(frame) {
             return Ok(());

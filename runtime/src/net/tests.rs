@@ -53,6 +53,30 @@ fn piggyback_goes_with_the_next() {
     check(Flush::Turn, [ACCEPT, COMMIT, ACCEPT], [0, 0, 0, 1]);
 }
 
+#[test]
+fn a_batched_broadcast_equals_single_messages() {
+    // A peer, the process itself, and an instance that does not exist.
+    let to = [Instance::new(1, 0, 0), Instance::new(0, 0, 0), Instance::new(1, 9, 0)];
+    let lengths = (0..300).chain([200_000, 1]);
+    let values: Vec<Vec<u64>> = lengths.map(|length| vec![7; length]).collect();
+    let effect = |is_durable: bool, send: &dyn Fn(&mut Net)| {
+        let mut net = Net::hosted(&PLAN, Place { process: 0, member: 0, part: 0 }, 1);
+        if is_durable {
+            net.make_durable(&[]);
+        }
+        send(&mut net);
+        let (traffic, log) = (&net.counters.channels[ACCEPT as usize], format!("{:?}", net.durable));
+        let counts = (traffic.messages_out, traffic.bytes_out, net.counters.dropped, net.dirty.clone(), log);
+        (counts, net.peers.all[1].queue.outbox.kept(), net.take_own())
+    };
+    for is_durable in [false, true] {
+        let batched = effect(is_durable, &|net| net.send_each_to_all(ACCEPT, &to, values.iter()));
+        let single = effect(is_durable, &|net| values.iter().for_each(|value| net.send_all(ACCEPT, &to, value)));
+        assert_eq!(batched.0, single.0);
+        assert!(batched == single && single.0.0 == 302);
+    }
+}
+
 /// Remembers the lengths of what arrives.
 #[derive(Default)]
 struct Lengths(Vec<(u16, usize)>);

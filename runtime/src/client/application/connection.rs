@@ -2,7 +2,7 @@
 
 use super::error::Error;
 use super::options::Options;
-use super::state::{Answer, Greeting, Object, State, Unsent, Watcher};
+use super::state::{Greeting, Object, State, Unsent, Watcher};
 use crate::Membership;
 use crate::client::erased::{Reply, Request};
 use crate::client::greeting::{Access, greet};
@@ -102,28 +102,30 @@ impl Connection {
     pub(super) async fn call(&self, request: Request, patience: Duration) -> Result<Reply, Error> {
         let mut is_sent = false;
         let answered = timeout(patience, async {
-            // So many are under way until this future is dropped.
-            let _permit = self.outstanding.acquire().await;
-            let turn = self.turnstile.acquire().await;
-            self.until(State::admits_call).await;
-            drop(turn);
+            // The futures that wait are boxed, because most calls need none of them and a small future is cheap to move.
+            let _permit = match self.outstanding.try_acquire() {
+                Ok(permit) => Some(permit),
+                Err(_) => Box::pin(self.outstanding.acquire()).await.ok(),
+            };
+            if self.turnstile.available_permits() == 0 || !self.shared.state().admits_call() {
+                Box::pin(self.window()).await;
+            }
             let mut skips_full = false;
             let (i, answer) = loop {
                 let asked = self.shared.state().ask(&request, skips_full);
-                let link = match asked {
+                match asked {
                     Ok(asked) => break asked,
                     Err(Unsent::Failed(error)) => return Err(error),
-                    Err(Unsent::Full(link)) => link,
-                };
-                let room_patience = self.shared.state().room_patience(link);
-                match room_patience {
-                    Some(time) => skips_full = timeout(time, self.room(link)).await.is_err(),
-                    None => self.room(link).await,
+                    Err(Unsent::Full(link)) => skips_full = !Box::pin(self.room_for_call(link)).await,
                 }
             };
             drop(request);
             is_sent = true;
-            Ok(Asked { shared: &self.shared, i, answer }.answer().await)
+            let mut asked = Asked { shared: &self.shared, i: Some(i) };
+            let answer = answer.await.ok();
+            // The reader has removed an answered request, and notified other calls.
+            asked.i.take_if(|_| answer.is_some());
+            Ok(answer)
         });
         match answered.await {
             Ok(Ok(Some(result))) => result,
@@ -146,6 +148,24 @@ impl Connection {
             }
         });
         sent.await.unwrap_or_else(|_| Err(self.busy(patience)))
+    }
+
+    /// Waits for room in the congestion window, behind the calls that came earlier.
+    async fn window(&self) {
+        let _turn = self.turnstile.acquire().await;
+        self.until(State::admits_call).await;
+    }
+
+    /// Waits for [room](Self::room). Returns false if the request should be left to a retry instead.
+    async fn room_for_call(&self, link: usize) -> bool {
+        let patience = self.shared.state().room_patience(link);
+        match patience {
+            Some(time) => timeout(time, self.room(link)).await.is_ok(),
+            None => {
+                self.room(link).await;
+                true
+            }
+        }
     }
 
     /// Waits until a process takes what is sent to it. Requests for other processes do not wait for this one.
@@ -179,20 +199,16 @@ impl Connection {
 /// A request that was sent. It is forgotten when nobody waits any longer.
 struct Asked<'a> {
     shared: &'a Shared,
-    i: u64,
-    answer: Answer,
-}
-
-impl Asked<'_> {
-    async fn answer(mut self) -> Option<Result<Reply, Error>> {
-        (&mut self.answer).await.ok()
-    }
+    /// Its number, until it is answered.
+    i: Option<u64>,
 }
 
 impl Drop for Asked<'_> {
     fn drop(&mut self) {
-        self.shared.state().forget(self.i);
-        self.shared.changed.notify_waiters();
+        if let Some(i) = self.i {
+            self.shared.state().forget(i);
+            self.shared.changed.notify_waiters();
+        }
     }
 }
 

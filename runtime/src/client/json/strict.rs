@@ -117,14 +117,38 @@ impl<'de, A: MapAccess<'de>> MapAccess<'de> for Strict<A> {
 
     fn next_key_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<Option<S::Value>, A::Error> {
         let Some(fields) = self.fields else { return self.inner.next_key_seed(seed) };
-        match self.inner.next_key::<String>()? {
-            Some(name) if !fields.contains(&name.as_str()) => Err(A::Error::unknown_field(&name, fields)),
-            name => name.map(|name| seed.deserialize(name.into_deserializer())).transpose(),
+        match self.inner.next_key_seed(Field(fields))? {
+            Some(Ok(name)) => seed.deserialize(name.into_deserializer()).map(Some),
+            Some(Err(name)) => Err(A::Error::unknown_field(&name, fields)),
+            None => Ok(None),
         }
     }
 
     fn next_value_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<S::Value, A::Error> {
         self.inner.next_value_seed(strict(seed))
+    }
+}
+
+/// A seed that finds a key among the fields of a struct. It copies only a key that is unknown.
+struct Field(Names);
+
+impl<'de> DeserializeSeed<'de> for Field {
+    type Value = Result<&'static str, String>;
+
+    fn deserialize<D: Deserializer<'de>>(self, from: D) -> Result<Self::Value, D::Error> {
+        from.deserialize_str(self)
+    }
+}
+
+impl Visitor<'_> for Field {
+    type Value = Result<&'static str, String>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("the name of a field")
+    }
+
+    fn visit_str<E: Error>(self, key: &str) -> Result<Self::Value, E> {
+        Ok(self.0.iter().copied().find(|field| *field == key).ok_or_else(|| key.into()))
     }
 }
 
