@@ -69,6 +69,11 @@ impl Replay<'_> {
     /// The file belongs to another process, or the program does not do again what it has done.
     pub fn block(&mut self, block: &[u8], is_first: bool) -> Result<(), BlockError> {
         if !is_first {
+            // No checksum of their output would show that other code computes another state from these turns.
+            if self.net.lazy.as_ref().is_some_and(|lazy| lazy.has_other_plan) {
+                let why = "another version of the program wrote it. Migrate it with `suki-opt upgrade`, or start and stop that version";
+                return Err(BlockError::Refused(why.into()));
+            }
             self.turns += 1;
             let replay = if self.net.is_lazy() { lazy::replay } else { replay };
             return replay(self.node, self.net, block)
@@ -76,6 +81,9 @@ impl Replay<'_> {
         }
         let head = Head::decode(block).map_err(BlockError::Refused)?;
         head.fits(self.net.plan, self.net.me, self.has_same_forms).map_err(BlockError::Refused)?;
+        if let Some(lazy) = &mut self.net.lazy {
+            lazy.has_other_plan = head.plan() != self.net.plan.hash;
+        }
         self.is_foreign = !head.is_current(self.net.plan);
         match &self.head {
             Some(known) if known.incarnation != head.incarnation => {

@@ -17,6 +17,8 @@ pub(crate) struct Lazy {
     pub logs_next: bool,
     /// Whether the writer has been asked to begin the next file.
     pub is_rotating: bool,
+    /// Whether another plan has begun the file that is being replayed.
+    pub has_other_plan: bool,
     /// By channel.
     logged: Vec<bool>,
     synced: Vec<bool>,
@@ -51,7 +53,7 @@ impl Lazy {
         let table = |list: &[u16]| (0..plan.channels.len() as u16).map(|channel| list.contains(&channel)).collect();
         let (logged, synced) = (table(layout.logged), table(layout.synced));
         let (log, frames, held) = (TurnLog::default(), Vec::new(), VecDeque::new());
-        Lazy { log, logs_next: false, is_rotating: false, logged, synced, frames, held }
+        Lazy { log, logs_next: false, is_rotating: false, has_other_plan: false, logged, synced, frames, held }
     }
 
     /// Logs an element that has arrived, if its channel is logged.

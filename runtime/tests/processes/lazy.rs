@@ -3,8 +3,8 @@
 use crate::cluster::{Folder, eventually};
 use crate::relay::{DIRECT, FRONT, Service, copy_folder, worker};
 use std::time::Duration;
-use suki_runtime::ExitReason;
 use suki_runtime::rejoin::Storage;
+use suki_runtime::{ExitReason, Plan};
 
 /// Two maintenance rounds, in each of which a lazy process syncs its log.
 const ROUNDS: Duration = Duration::from_millis(600);
@@ -75,4 +75,21 @@ fn snapshots_keep_the_log_short() {
     let _zero = service.start(worker(0));
     assert_eq!(service.joined(0).generation, 2);
     assert_eq!(client.ask(0, 1), (0, 102, 103));
+}
+
+#[test]
+fn another_version_resumes_from_a_snapshot_but_replays_no_log() {
+    static CHANGED: Plan = Plan { hash: 13, ..DIRECT };
+    let (old, new) = (Service::new(&DIRECT, Storage::Lazy), Service::new(&CHANGED, Storage::Lazy));
+    let (_front, zero) = (old.start(FRONT), old.start(worker(0)));
+    old.joined(0);
+    assert_eq!(old.client().ask(0, 4).1, 4);
+    copy_folder(&old.folder(0), &new.folder(0));
+    assert!(new.refusal(worker(0)).contains("another version of the program wrote it"));
+
+    assert_eq!(zero.stop(), ExitReason::Stopped);
+    copy_folder(&old.folder(0), &new.folder(0));
+    let _all = [FRONT, worker(0)].map(|place| new.start(place));
+    new.joined(0);
+    assert_eq!(new.client().ask(0, 1).1, 5);
 }
