@@ -63,6 +63,13 @@ fn a_partitioned_plan_preserves_synced_and_volatile() {
     }
 }
 
+/// A lossy hop may have gaps anyway, so a crash of its sender shows nothing new.
+#[test]
+fn a_sequence_from_a_process_may_arrive_partitioned() {
+    let Outcome { plan, .. } = plan(&STORE.replace(".send(front).broadcast", ".send(front).arrival_order().broadcast"));
+    assert!(plan.parts(plan.operator(named(&plan, "writes")).op.target().unwrap()) > 1, "{plan}");
+}
+
 #[test]
 fn members_and_ready_stay_at_the_root() {
     let Outcome { plan, streams, .. } = plan(STORE);
@@ -96,7 +103,6 @@ fn a_lazy_location_pays_only_for_logged_channels() {
     assert!(all_logged > load_ns(STORE) + durable().runtime.log_ns, "{all_logged} {}", load_ns(STORE));
 }
 
-/// The protocol of the example, written out so that every hop between its clusters can be marked.
 #[test]
 fn paxos_keeps_its_gain_with_lossy_hops() {
     let (mut source, streams) = read(&example("paxos"));

@@ -5,7 +5,7 @@
 //! elements first.
 
 use super::Placing;
-use crate::encode::is_lossy;
+use crate::encode::may_lose;
 use crate::operators::{TermKind, properties};
 use crate::refusal::Refusal;
 use std::collections::BTreeSet;
@@ -51,7 +51,7 @@ impl Placing<'_> {
         let sent = self.inputs(hop)[0];
         self.is_process(sent)
             && self.reaches_other_partitions(hop)
-            && !is_lossy(self.view.program, hop)
+            && !may_lose(self.view.program, self.view.streams, hop)
             && match self.stream(sent).order {
                 Order::None => false,
                 Order::PerKey => {

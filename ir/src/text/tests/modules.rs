@@ -8,7 +8,7 @@ use proptest::prelude::*;
 
 /// Steps of chains in flows, every operator on streams among them. What is in capitals is put in: the
 /// parameters of the flow, or what they stand for outside of flows. Other names are those of the program.
-const STEPS: [&str; 54] = [
+const STEPS: [&str; 55] = [
     ".send(HOME)",
     ".send(fan, |v: &(ClientId, u64)| v.1 + COUNT)",
     ".broadcast(FAR)",
@@ -25,6 +25,7 @@ const STEPS: [&str; 54] = [
     ".entries()",
     ".inspect(|v| format!(\"saw {v:?} of {COUNT}\"))",
     ".unordered()",
+    ".ready()",
     ".join(STREAM)",
     ".join(STREAM.unique()).until(STREAM, |k| *k - COUNT)",
     ".quorum(|v| v.1, COUNT)",
@@ -65,12 +66,13 @@ const STEPS: [&str; 54] = [
     ".replicate(fan)",
 ];
 /// Beginnings of chains without an argument.
-const SOURCES: [&str; 7] = [
+const SOURCES: [&str; 8] = [
     "fan.recover_part::<(u64, u64)>(\"log\", |v| v.1 + COUNT)",
     "HOME.interval(20ms)",
     "HOME.source_iter(|| vec![COUNT; 3])",
     "FAR.random(1s)",
     "HOME.recover::<(MemberId<FAR>, u64)>(\"log\")",
+    "HOME.members(FAR)",
     "AT.first_tick()",
     "HOME.read_from::<(MemberId<FAR>, u64)>(csv(\"a.csv\"))",
 ];
