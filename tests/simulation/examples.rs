@@ -92,6 +92,20 @@ fn a_plan_recovers_as_its_source_does() {
     }
 }
 
+/// The workers start as 2, and are resized up to 16, killed, wiped and duplicated.
+#[test]
+fn a_pool_has_one_result_for_each_job() {
+    let files = [root().join("tests/simulation/programs/jobs.ir")];
+    let planned = built_as("optimised", &["--target", "emulated-cluster", "--max-machines", "8"], &files, "jobs-plan");
+    for simulation in built(&files, "jobs").iter().chain(&planned) {
+        let shown = shown(simulation, &["--seeds", "1000", "--jobs", "2"]);
+        assert_eq!(violation(&shown), None);
+        for fault in ["restart", "wipe", "zombie", "resize"] {
+            assert!(shown["faults"][fault].as_u64() >= Some(100), "too few of {fault}: {shown}");
+        }
+    }
+}
+
 #[test]
 fn all_examples_are_simulated() {
     let entries = std::fs::read_dir(root().join("examples")).expect("it is there").flatten();

@@ -2,7 +2,7 @@
 //!
 //! Any node may update them at any time. All nodes converge, even if messages are lost or duplicated.
 
-use super::{Members, gossip};
+use super::{AnyMembers, Members, gossip};
 use crate::prelude::*;
 use crate::{Data, Key};
 
@@ -31,7 +31,7 @@ pub fn counter<N: Members>(changes: Stream<i64, N>, nodes: N, every: Duration) -
 /// lists the contents of the result.
 #[rustfmt::skip] // Closures are written as in the language's library.
 #[suki::flow]
-pub fn set<Item: Data + Ord, N: Members>(edits: Stream<(Item, bool), N>, nodes: N, every: Duration) -> Stream<Edited<Item>, N> {
+pub fn set<Item: Data + Ord, N: AnyMembers>(edits: Stream<(Item, bool), N>, nodes: N, every: Duration) -> Stream<Edited<Item>, N> {
     let own = edits.map(|(item, is_in)| match is_in {
         true => Pair::new(SetUnion::from_one(item), SetUnion::default()),
         false => Pair::new(SetUnion::default(), SetUnion::from_one(item)),

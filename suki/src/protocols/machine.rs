@@ -34,11 +34,14 @@ pub(super) fn step_with<S, T, U>(
     step: impl Fn(&mut S, T, &mut Vec<U>) + Send + Sync + 'static,
     arguments: Arguments,
 ) -> impl Fn(&mut S, T, &mut Vec<U>) + Send + Sync + 'static {
-    move |state, element, out| {
-        let before = CURRENT.replace(Some(arguments.clone()));
-        step(state, element, out);
-        CURRENT.set(before);
-    }
+    move |state, element, out| with(&arguments, || step(state, element, out))
+}
+
+fn with<T>(arguments: &Arguments, run: impl FnOnce() -> T) -> T {
+    let before = CURRENT.replace(Some(arguments.clone()));
+    let result = run();
+    CURRENT.set(before);
+    result
 }
 
 impl<T: Data, P: Place> Stream<T, P> {
@@ -51,6 +54,16 @@ impl<T: Data, P: Place> Stream<T, P> {
         arguments: Arguments,
     ) -> Stream<U, P> {
         self.scan(init, step_with(step, arguments))
+    }
+
+    /// Builds a `map` whose closure can look up `arguments` with [`given`].
+    #[track_caller]
+    pub(super) fn map_with<U: Data>(
+        self,
+        f: impl Fn(T) -> U + Send + Sync + 'static,
+        arguments: Arguments,
+    ) -> Stream<U, P> {
+        self.map(move |element| with(&arguments, || f(element)))
     }
 }
 

@@ -25,6 +25,9 @@ mod echo;
 #[path = "../../examples/gossip_membership.rs"]
 #[rustfmt::skip]
 mod gossip_membership;
+#[path = "../../examples/jobs.rs"]
+#[rustfmt::skip]
+mod jobs;
 #[path = "../../examples/kvs.rs"]
 #[rustfmt::skip]
 mod kvs;
@@ -95,11 +98,12 @@ use suki_ir::{Operator, Program};
 type Build = fn() -> Result<Flow, Problems>;
 
 /// All programs.
-const PROGRAMS: [(&str, Build); 20] = [
+const PROGRAMS: [(&str, Build); 21] = [
     ("cart", || suki::build(cart::cart)),
     ("documents", || suki::build(documents::documents)),
     ("echo", || suki::build(echo::echo)),
     ("gossip_membership", || suki::build(gossip_membership::gossip_membership)),
+    ("jobs", || suki::build(jobs::jobs)),
     ("kvs", || suki::build(kvs::kvs)),
     ("lock_service", || suki::build(lock_service::lock_service)),
     ("locks", || suki::build(locks::locks)),

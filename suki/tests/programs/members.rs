@@ -1,8 +1,8 @@
 //! Clusters whose members come and go, and one cluster in several roles.
 
-use crate::bare;
+use crate::{bare, jobs};
 use suki::prelude::*;
-use suki::protocols::{Redirect, Reply, replicated};
+use suki::protocols::{Redirect, Reply, gossip, pool, replicated};
 
 #[suki::process]
 struct Front;
@@ -131,4 +131,73 @@ fn one_cluster_plays_all_roles_of_a_protocol() {
     let (read, errors) = suki_ir::parse(&program.to_string());
     assert!(!errors.iter().any(suki_ir::Diagnostic::is_error) && read == program, "{errors:?}\n{program}");
     suki::simulate(all_roles).seeds(20).survives(Fixed::given(), 1).check();
+}
+
+#[test]
+fn a_pool_has_one_result_for_each_job() {
+    suki::simulate(jobs::jobs).seeds(300).check();
+}
+
+#[suki::cluster(2, rejoin, slots = 16)]
+struct Workers;
+
+#[suki::flow]
+fn dealt(front: Front, workers: Workers, clients: Clients) {
+    let jobs = clients.input::<u64>("jobs").send(front).arrival_order();
+    clients.output("results", jobs.round_robin(workers).send(front).map(|(_, result)| result));
+    clients.drive("jobs", |i, _| i);
+    clients.answer("jobs", "results", |job: &u64, result: &u64| job == result);
+}
+
+#[test]
+fn round_robin_skips_vacant_slots() {
+    suki::simulate(dealt).faults("none").seeds(20).check();
+}
+
+/// The faults that the pool survives do lose jobs.
+#[test]
+#[should_panic(expected = "lost")]
+fn round_robin_alone_loses_jobs() {
+    suki::simulate(dealt).seeds(300).check();
+}
+
+#[suki::flow]
+fn doubled(front: Front, workers: Fixed, clients: Clients) {
+    let jobs = clients.input::<u64>("jobs").send(front);
+    clients.output("results", pool(jobs, front, workers, |(client, n): (ClientId, u64)| (client, 2 * n)));
+}
+
+/// There are more jobs than the workers take at once.
+#[test]
+fn a_pool_works_with_fixed_members() {
+    let mut results = suki::simulate(doubled).send("jobs", 0..200_u64).replies::<u64>("results");
+    results.sort_unstable();
+    assert_eq!(results, (0..200).map(|n| 2 * n).collect::<Vec<_>>());
+}
+
+#[suki::cluster(2, rejoin, slots = 4)]
+struct Peers;
+
+#[suki::flow]
+fn largest(front: Front, peers: Peers, clients: Clients) {
+    let numbers = clients.input::<u64>("numbers").send(front);
+    let points = numbers.arrival_order().round_robin(peers).map(|(_, n)| Max::new(n));
+    let known = gossip(points, peers, Duration::from_millis(50));
+    clients.output(
+        "largest",
+        known.map(
+            #[monotone]
+            |largest| (ClientId::new(0), largest),
+        ),
+    );
+    clients.output("taken", numbers);
+    clients.drive("numbers", |i, _| i);
+    clients.answer("numbers", "taken", |n: &u64, taken: &u64| n == taken);
+    clients.observe("taken", View::Bag);
+    clients.observe("largest", View::Lattice);
+}
+
+#[test]
+fn gossip_converges_among_members_that_come_and_go() {
+    suki::simulate(largest).seeds(100).check();
 }

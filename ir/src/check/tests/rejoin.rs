@@ -58,9 +58,13 @@ fn losses_are_reported_unless_they_are_handled() {
     let joined = "let back = _work.send(front).map(|(_, n)| (n, ())); let _both = back.join(asked.map(|n| (n, ())));";
     check(joined, &["S0031"]);
     check(&format!("{joined} let _changes = front.members(workers);"), &[]);
-    let tolerant =
-        "flow echo(x, #[rejoin] c) { x.broadcast(c).send(front).map(|(_, n)| (n, ())).join(x.map(|n| (n, ()))) }";
-    check(&format!("{tolerant} let _both = asked.echo(workers);"), &[]);
+    // Only a reading knows the flow that a hop comes from.
+    let in_flow = format!(
+        "{PLACES} flow echo(x, #[rejoin] c) {{ x.broadcast(c).send(front).map(|(_, n)| (n, ())).join(x.map(|n| (n, ()))) }}
+        let _both = asked.echo(workers);"
+    );
+    let found = crate::read("main.ir", &in_flow, &mut |_| Err("no file".into())).diagnostics;
+    assert!(found.iter().all(|found| found.code.as_str() == "S0020"), "{found:#?}");
 }
 
 #[test]
@@ -70,6 +74,22 @@ fn a_flow_must_declare_that_it_tolerates_such_members() {
         "flow spread(x, #[rejoin] c) { x.broadcast(c).map(|n| n + c::SLOTS as u64) } let _all = asked.spread(workers);",
         &[],
     );
+}
+
+#[test]
+fn the_library_accepts_such_members_only_where_it_tolerates_them() {
+    let accepted = [
+        "use std::pool; let _done = asked.pool::<u64, u64>(front, workers, |n| n + 1);",
+        "use std::gossip; let _known = _work.map(|n| Max::new(n)).gossip::<Max<u64>>(workers, 1s);",
+        "use std::lattices; let _known = _kept.map(|n| (n, true)).set::<u64>(nodes, 1s);",
+    ];
+    accepted.iter().for_each(|text| check(text, &[]));
+    let refused = [
+        "use std::election; let _terms = election(workers, 1s);",
+        "use std::lattices; let _known = _work.map(|_| 1).counter(workers, 1s);",
+        "use std::lattices; let _known = _work.map(|n| (n, 1)).cart::<u64>(workers, 1s);",
+    ];
+    refused.iter().for_each(|text| check(text, &["S0099"]));
 }
 
 #[test]
@@ -91,6 +111,9 @@ fn lazy_state_is_a_scan_or_volatile() {
     check("let _seen = _kept.unique();", &["`unique` cannot be restored at `nodes`"]);
     check("#[volatile] let _seen = _kept.unique();", &[]);
     check("let _beats = nodes.interval(1s).unique();", &[]);
-    check("let _sum = _kept.arrival_order().scan(|| 0, |sum, n, out| { *sum += n; out.push(*sum); });", &[]);
-    check(r#"let _log = _kept.arrival_order().persist_to("log");"#, &["`persist_to` cannot be restored at `nodes`"]);
+    check("let _sum = _kept.arrival_order().scan(|| 0, |sum, n, out| { *sum += n; out.push(*sum); });", &["S0031"]);
+    check(
+        r#"let _log = _kept.arrival_order().persist_to("log");"#,
+        &["`persist_to` cannot be restored at `nodes`", "S0031"],
+    );
 }
