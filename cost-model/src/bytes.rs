@@ -88,8 +88,12 @@ pub(crate) fn sizes(
     for i in order.iter().flatten().copied() {
         let operator = &program.operators[i];
         let own = size(vocabulary, &streams[i].element);
+        let selected = selected_variant(vocabulary, &operator.op, &streams[i].element);
         sizes[i] = match (stated.bytes[i], operator.inputs.first()) {
             (Some(bytes), _) => known(bytes),
+            (None, Some(input)) if selected.is_some() && stated.bytes[input.index()].is_none() => {
+                selected.unwrap_or(own)
+            }
             // What is known of a stream holds for what is selected from it or sent; a hop may add who sent it.
             (None, Some(input)) if keeps_elements(&operator.op) && sizes[input.index()].known => {
                 let from_cluster = operator.op.kind() == suki_ir::Kind::Hop
@@ -112,6 +116,13 @@ pub(crate) fn sizes(
 fn only_variant(vocabulary: &Vocabulary, op: &Op, ty: &Ty) -> Option<Size> {
     let (Op::Map(closure) | Op::FilterMap(closure) | Op::FlatMap(closure)) = op else { return None };
     variant_named(vocabulary, closure.text(), ty)
+}
+
+/// Returns the size of the one variant that a `filter` selects with `matches!`.
+fn selected_variant(vocabulary: &Vocabulary, op: &Op, ty: &Ty) -> Option<Size> {
+    let Op::Filter(closure) = op else { return None };
+    let body = closure.text().splitn(3, '|').nth(2)?.trim_start();
+    variant_named(vocabulary, body, ty).filter(|_| body.starts_with("matches!(") && !body.contains("||"))
 }
 
 fn variant_named(vocabulary: &Vocabulary, text: &str, ty: &Ty) -> Option<Size> {
@@ -207,5 +218,10 @@ mod tests {
         assert_eq!(made("|x| Op::Put(x)", "Op"), Some(12.0));
         assert_eq!(made("|x| (x, Op::Put(x))", "(u64, Op)"), Some(20.0));
         assert_eq!(made("|x| (x, op(x))", "(u64, Op)"), None);
+        let selected = |closure: &str| {
+            let filter = Op::Filter(suki_ir::Closure::from_canonical(closure, suki_ir::Span::NONE));
+            selected_variant(&vocabulary, &filter, &ty("Op")).map(|size| size.bytes)
+        };
+        assert_eq!(["|x| matches!(x, Op::Put(_))", "|x| !matches!(x, Op::Put(_))"].map(selected), [Some(12.0), None]);
     }
 }

@@ -74,7 +74,7 @@ fn paxos_streams() {
     };
     check("accepts", 1.0, 1.0);
     check("votes", 3.0, 3.0);
-    check("chosen", 1.0, 0.988);
+    check("chosen", 1.0, 1.0);
     check("committed", 3.0, 1.0);
     check("replies", 1.0, 1.0 / 3.0);
     check("beats", 0.0, 0.0);

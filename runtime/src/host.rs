@@ -142,6 +142,11 @@ impl Host {
         self.noticed(Kind::Retained)
     }
 
+    /// The requests for which the last turn has called [`release::not_retained`](crate::release::not_retained).
+    pub fn not_retained(&self) -> Vec<(ClientId, u64)> {
+        self.noticed(Kind::NotRetained)
+    }
+
     fn noticed(&self, kind: Kind) -> Vec<(ClientId, u64)> {
         self.notices.iter().filter(|notice| notice.kind == kind).map(|notice| (notice.client, notice.seq)).collect()
     }

@@ -17,6 +17,8 @@ pub(crate) enum Kind {
     Failed,
     /// See [`release::expect`](crate::release::expect).
     Retained,
+    /// See [`release::not_retained`](crate::release::not_retained).
+    NotRetained,
 }
 
 impl Kind {
@@ -25,12 +27,13 @@ impl Kind {
         match self {
             Kind::Failed => frame::FAILED,
             Kind::Retained => frame::RETAINED,
+            Kind::NotRetained => frame::NOT_RETAINED,
         }
     }
 
     /// Inverts [`Self::channel`].
     pub fn of(channel: u16) -> Option<Kind> {
-        [Kind::Failed, Kind::Retained].into_iter().find(|kind| kind.channel() == channel)
+        [Kind::Failed, Kind::Retained, Kind::NotRetained].into_iter().find(|kind| kind.channel() == channel)
     }
 }
 

@@ -17,3 +17,10 @@ pub const CLOSED: u64 = u64::MAX;
 pub fn expect(client: ClientId, seq: u64) {
     notice::post(Notice { kind: Kind::Retained, client, seq });
 }
+
+/// Notifies `client` that the answer to its request number `seq` is not retained, so that the answers to its attempts may differ.
+///
+/// That is correct for a read. Call it before the answer to a retry is sent, or else the checks of a workload report a wrong reply.
+pub fn not_retained(client: ClientId, seq: u64) {
+    notice::post(Notice { kind: Kind::NotRetained, client, seq });
+}

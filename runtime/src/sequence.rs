@@ -54,10 +54,30 @@ impl<V> SequenceMap<V> {
         self.0.iter().map(|(_, value)| value)
     }
 
+    /// Consumes the map, and returns the values in the order of their keys.
+    pub fn into_values(self) -> impl Iterator<Item = V> {
+        self.0.into_iter().map(|(_, value)| value)
+    }
+
     /// Returns the value of `key`.
     #[inline]
     pub fn get(&self, key: &u64) -> Option<&V> {
         self.search(*key).ok().map(|at| &self.0[at].1)
+    }
+
+    /// Returns the value of `key` for a change.
+    #[inline]
+    pub fn get_mut(&mut self, key: &u64) -> Option<&mut V> {
+        self.search(*key).ok().map(|at| &mut self.0[at].1)
+    }
+
+    /// Removes `key`, and returns its value. Like [`Self::remove_below`], it frees the memory of a map that is mostly empty.
+    #[inline]
+    pub fn remove(&mut self, key: &u64) -> Option<V> {
+        let at = self.search(*key).ok()?;
+        let entry = if at == 0 { self.0.pop_front() } else { self.0.remove(at) };
+        self.remove_below(0);
+        entry.map(|(_, value)| value)
     }
 
     /// Returns the value of `key`, which becomes the result of `init` if there is none.
@@ -103,6 +123,9 @@ impl<V> SequenceMap<V> {
             return Err(self.0.len());
         }
         let first = self.0[0].0;
+        if key <= first {
+            return if key == first { Ok(0) } else { Err(0) };
+        }
         let spacing = self.0.get(1).map_or(1, |(second, _)| second - first);
         let guess = (key.wrapping_sub(first) / spacing) as usize;
         match self.0.get(guess) {
@@ -151,7 +174,9 @@ mod tests {
                         model = model.split_off(&end);
                     }
                     1..4 => assert_eq!(map.get_or_insert_with(key, || step), model.entry(key).or_insert(step)),
-                    4..6 => assert_eq!(map.get(&key), model.get(&key)),
+                    4 => assert_eq!(map.get(&key), model.get(&key)),
+                    5 => assert_eq!(map.get_mut(&key), model.get_mut(&key)),
+                    6 => assert_eq!(map.remove(&key), model.remove(&key)),
                     _ => assert_eq!(map.insert(key, step), model.insert(key, step)),
                 }
                 assert_eq!(format!("{map:?} {}", map.len()), format!("{model:?} {}", model.len()), "seed {seed}");

@@ -58,7 +58,7 @@ fn fused_paxos_is_linearizable() {
 }
 
 /// Examples that have no more to show than that their answers are right.
-const OTHERS: [&str; 11] = [
+const OTHERS: [&str; 12] = [
     "cart",
     "documents",
     "echo",
@@ -66,6 +66,7 @@ const OTHERS: [&str; 11] = [
     "lock_service",
     "primary_backup",
     "reliable_broadcast",
+    "store",
     "token_ring",
     "total_order",
     "transitive_closure",
@@ -73,7 +74,7 @@ const OTHERS: [&str; 11] = [
 ];
 
 #[test]
-#[ignore = "slow: builds 22 workspaces"]
+#[ignore = "slow: builds 24 workspaces"]
 fn the_other_examples() {
     OTHERS.iter().for_each(|name| drop(both(name, &[])));
 }

@@ -4,7 +4,7 @@ use crate::{Simulation, built, built_as, root, shown, violation};
 use std::path::PathBuf;
 
 /// All examples: as they are written, and as they are planned.
-const EXAMPLES: [&str; 15] = [
+const EXAMPLES: [&str; 16] = [
     "cart",
     "documents",
     "echo",
@@ -14,6 +14,7 @@ const EXAMPLES: [&str; 15] = [
     "paxos",
     "primary_backup",
     "reliable_broadcast",
+    "store",
     "token_ring",
     "total_order",
     "transitive_closure",
@@ -35,7 +36,9 @@ pub fn check(simulation: &Simulation, seeds: u64) {
     let shown = shown(simulation, &["--seeds", &seeds.to_string(), "--jobs", "2"]);
     assert_eq!(violation(&shown), None, "{program}");
     assert_eq!(shown["seeds"], seeds, "{program}: {shown}");
-    for fault in ["crash", "pause", "partition", "drift", "delay", "burst", "extreme"] {
+    let rejoins = crate::is_store(program) || program.contains("rosters");
+    let losses: &[&str] = if rejoins { &["restart", "wipe", "zombie", "resize", "blackout"] } else { &["crash"] };
+    for fault in [losses, &["pause", "partition", "drift", "delay", "burst", "extreme"]].concat() {
         assert!(shown["faults"][fault].as_u64() > Some(0), "{program}: no {fault}: {shown}");
     }
 }
@@ -50,6 +53,7 @@ fn examples_do_nothing_wrong() {
         "names",
         "notices",
         "registers",
+        "rosters",
         "sets",
         "settings",
         "shop",
@@ -115,11 +119,13 @@ fn all_examples_are_simulated() {
     assert_eq!(names, EXAMPLES);
 }
 
-/// As many seeds as `SUKI_SEEDS` says, for Paxos.
+/// As many seeds as `SUKI_SEEDS` says, for Paxos with fixed members and with members that come and go.
 #[test]
 #[ignore = "campaign: runs as long as SUKI_SEEDS specifies"]
 fn a_long_campaign_for_paxos() {
     let seeds = std::env::var("SUKI_SEEDS").ok().and_then(|seeds| seeds.parse().ok()).unwrap_or(1_000_000);
-    let files = ["examples/paxos.ir", "tests/golden/paxos.plan.ir"].map(|file| root().join(file));
+    let stores = ["examples/store.ir", "tests/golden/store.plan.ir", "tests/simulation/programs/rosters.ir"];
+    let files = ["examples/paxos.ir", "tests/golden/paxos.plan.ir"].into_iter().chain(stores);
+    let files: Vec<PathBuf> = files.map(|file| root().join(file)).collect();
     built(&files, "paxos-long").iter().for_each(|simulation| check(simulation, seeds));
 }

@@ -52,13 +52,18 @@ fn survives(program: &str) -> &'static [&'static str] {
         // This plan has a simpler Paxos than the library, whose leader stays even if it is cut off.
         const FAULTS: &str = "crash,delay,drift,partition,pause,reset";
         &["--survives", "proposers=1", "--survives", "acceptors=1", "--survives", "replicas=1", "--faults", FAULTS]
-    } else if ["paxos", "documents", "settings", "locks"].iter().any(|name| program.contains(name)) {
+    } else if ["paxos", "documents", "settings", "locks", "rosters"].iter().any(|name| program.contains(name)) {
         &["--survives", "proposers=1", "--survives", "acceptors=1", "--survives", "replicas=1"]
-    } else if program.contains("who_leads") {
+    } else if program.contains("who_leads") || is_store(program) {
         &["--survives", "nodes=1"]
     } else {
         &[]
     }
+}
+
+/// Checks whether a file is `examples/store.ir`, its plan, or its copy with seeded bugs.
+fn is_store(program: &str) -> bool {
+    ["examples/store.", "golden/store.", "bugs-store."].iter().any(|name| program.contains(name))
 }
 
 /// The command with this cache.

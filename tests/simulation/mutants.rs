@@ -46,7 +46,8 @@ struct Mutant {
 fn with_bugs(program: &str, mutants: &[&Mutant]) -> String {
     let mut text = std::fs::read_to_string(root().join(program)).expect("it is there");
     // Bugs may be in the protocols that it uses.
-    for module in suki_ir::LIBRARY {
+    // `std::store` uses `std::replicated`, which comes before it.
+    for module in suki_ir::LIBRARY.iter().rev() {
         let lines = module.text.lines().filter(|line| !line.starts_with("//!"));
         let flows: String = lines.flat_map(|line| [line, "\n"]).collect();
         text = text.replace(&format!("use std::{};\n", module.name), &flows);

@@ -41,6 +41,7 @@ const RUNTIME: &str = "pub mod suki_runtime {
     pub mod release {
         pub const CLOSED: u64 = u64::MAX;
         pub fn expect(_: crate::rt::ClientId, _: u64) {}
+        pub fn not_retained(_: crate::rt::ClientId, _: u64) {}
     }
     pub mod sequence {
         #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -52,13 +53,20 @@ const RUNTIME: &str = "pub mod suki_runtime {
             pub fn is_empty(&self) -> bool { true }
             pub fn keys(&self) -> impl DoubleEndedIterator<Item = &u64> { self.0.keys() }
             pub fn values(&self) -> impl DoubleEndedIterator<Item = &V> { self.0.values() }
+            pub fn into_values(self) -> impl Iterator<Item = V> { self.0.into_values() }
             pub fn get(&self, _: &u64) -> Option<&V> { None }
+            pub fn get_mut(&mut self, _: &u64) -> Option<&mut V> { None }
+            pub fn remove(&mut self, _: &u64) -> Option<V> { None }
             pub fn get_or_insert_with(&mut self, key: u64, init: impl FnOnce() -> V) -> &mut V { self.0.entry(key).or_insert_with(init) }
             pub fn insert(&mut self, _: u64, _: V) -> Option<V> { None }
             pub fn remove_below(&mut self, _: u64) {}
         }
     }
-    pub mod route { pub fn part_of<K>(_: &K, _: u32) -> u32 { 0 } }
+    pub mod route {
+        pub fn part_of<K>(_: &K, _: u32) -> u32 { 0 }
+        pub fn part_of_encoded(_: &[u8], _: u32) -> u32 { 0 }
+        pub fn stable_hash<T, K>(_: &T, _: impl FnOnce(&T) -> K) -> u64 { 0 }
+    }
 }";
 
 /// The lattices of the runtime.
@@ -122,7 +130,9 @@ pub fn type_probe(program: &Program) -> TypeProbe {
     text.push(Span::NONE, "use crate::rt::{ClientId, MemberId};");
     text.push(Span::NONE, "use crate::lattice::*;");
     let uses = |path: &str| program.items.iter().any(|item| item.text.contains(path));
-    if uses("suki_runtime::wire::") || uses("suki_runtime::sequence::") || crate::workspace::uses_guards(program) {
+    let modules = ["wire", "sequence", "route"];
+    if modules.iter().any(|module| uses(&format!("suki_runtime::{module}::"))) || crate::workspace::uses_guards(program)
+    {
         text.push(Span::NONE, RUNTIME);
     }
     let runtime = Declared::of(program).runtime;

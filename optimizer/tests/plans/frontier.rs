@@ -13,7 +13,7 @@ const BEST: [(&str, [(f64, u64); 2]); 14] = [
     ("voting", [(18_770.0, 20), (1_497_731.0, 20)]),
     ("two_pc", [(6_312.0, 17), (79_166.0, 18)]),
     ("kvs", [(137_299.0, 20), (12_694_192.0, 20)]),
-    ("paxos", [(4_631.0, 20), (232_278.0, 19)]),
+    ("paxos", [(6_765.0, 20), (233_405.0, 17)]),
     ("echo", [(137_446.0, 20), (13_577_844.0, 20)]),
     ("reliable_broadcast", [(10_916.0, 18), (418_417.0, 18)]),
     ("primary_backup", [(3_491.0, 5), (427_905.0, 7)]),
@@ -58,7 +58,7 @@ fn plans_are_as_good_as_the_best_known() {
 /// These plans need two locations to grow at once.
 #[test]
 fn paxos_reaches_each_known_step() {
-    for (machines, per_s) in [(15, 134_000.0), (18, 147_000.0), (19, 147_000.0), (20, 232_000.0), (33, 247_000.0)] {
+    for (machines, per_s) in [(15, 183_000.0), (18, 233_000.0), (19, 233_000.0), (20, 233_000.0), (33, 385_000.0)] {
         let found = plan("paxos", within(machines)).after.throughput_per_s;
         assert!(found >= per_s, "{found} with {machines} machines");
     }

@@ -23,16 +23,16 @@ fn proxies(outcome: &Outcome) -> LocationId {
 fn helpers_of_the_proposers_fan_out_and_count() {
     let outcome = plan();
     let (plan, proxies) = (&outcome.plan, proxies(&outcome));
-    let counts = |op: &Op| matches!(op, Op::Scan { init, .. } if init.text().contains("Tally"));
+    let counts = |op: &Op| matches!(op, Op::Scan { init, .. } if init.text().contains("Sequencer"));
     assert_eq!(operators_at(&outcome, proxies, counts).len(), 1, "{plan}");
     assert!(plan.parts(proxies) > 1, "{plan}");
-    // A proposal is spread once, by what its votes are spread by.
-    let spread = plan.operators.iter().filter_map(|operator| match &operator.op {
-        Op::Exchange { to, key } if *to == proxies => Some(key.text()),
+    // A request is spread once, by what its votes are spread by.
+    let keys = plan.operators.iter().filter_map(|operator| match &operator.op {
+        Op::Exchange { to, key } | Op::Demux { to, key: Some(key) } if *to == proxies => Some(key.text()),
         _ => None,
     });
-    let spread: Vec<&str> = spread.collect();
-    assert!(matches!(spread[..], [key] if key.contains("shard")), "{spread:?}\n{plan}");
+    assert_eq!(keys.filter(|key| key.contains("shard_of(request)")).count(), 1, "{plan}");
+    assert_eq!(outcome.streams[named(plan, "accepts").index()].at, proxies, "{plan}");
 }
 
 #[test]
@@ -54,11 +54,10 @@ fn acceptors_vote_to_the_helper_and_reject_to_the_proposer() {
 }
 
 #[test]
-fn tick_groups_and_stores_stay_at_home() {
+fn elections_and_stores_stay_at_home() {
     let outcome = plan();
     let plan = &outcome.plan;
-    let homes: Vec<&str> = plan.ticks.iter().map(|tick| plan.location(tick.at).name.as_str()).collect();
-    assert_eq!(homes, ["proposers"]);
+    assert_eq!(Some(outcome.streams[named(plan, "shifts").index()].at), plan.location_named("proposers"));
     let replicas = plan.location_named("replicas").unwrap();
     let store = outcome.streams[named(plan, "effects").index()].at;
     assert_eq!(store, replicas, "the store of the replicas");
@@ -70,4 +69,17 @@ fn sources_keep_their_number_of_members() {
     for (name, members) in [("proposers", 2), ("acceptors", 3), ("replicas", 3)] {
         assert_eq!(outcome.plan.members(outcome.plan.location_named(name).unwrap()), members);
     }
+}
+
+/// Clients route by shard, and no stream on the path of a request passes through a root process.
+#[test]
+fn the_store_on_three_nodes_is_as_fast_as_independent_groups() {
+    let text = crate::support::example("store").replace("#[durable(lazy)]", "");
+    let target = suki_cost_model::Target::shipped("emulated-cluster").expect("a shipped target");
+    let goal =
+        suki_optimizer::Goal { flush: suki_cost_model::Flush::Turn, machines_max: Some(12), ..Default::default() };
+    let outcome =
+        suki_optimizer::optimize(&crate::support::read(&text).0, &Default::default(), &target, &goal).unwrap();
+    let gain = outcome.after.throughput_per_s / outcome.before.throughput_per_s;
+    assert!(gain > 3.95, "{gain}\n{}", outcome.plan);
 }

@@ -113,6 +113,7 @@ impl Steps<'_> {
             Some(function) => {
                 self.depth < CALLS_DEPTH_MAX && ends(self.functions, &function.body, self.depth + 1, self.left)
             }
+            None if path.segments.last().is_some_and(|last| last.ident == "stable_hash") => true,
             None => self.functions.makes(path) || is_new("String") || is_new("Vec"),
         }
     }

@@ -254,6 +254,8 @@ where
                 self.reply(client, message.channel, &message.payload, now_ns);
             } else if message.channel == frame::FAILED {
                 self.failed(client, crate::wire::decode(&message.payload)?);
+            } else if message.channel == frame::NOT_RETAINED {
+                self.clients[client as usize].requests.allow_other_answers(crate::wire::decode(&message.payload)?);
             } else if message.channel == frame::RETAINED && self.outputs.is_none() {
                 // The numbers in the requests of a script are not those of its client.
                 let Client { requests, releases, .. } = &mut self.clients[client as usize];

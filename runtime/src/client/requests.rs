@@ -27,6 +27,8 @@ pub struct Waiting<Q> {
     pub is_given_up: bool,
     /// Whether it may stay without an answer.
     pub is_optional: bool,
+    /// Whether the answers to its attempts may differ.
+    may_differ: bool,
     attempt: u64,
     redirects: u32,
     /// Number of timeouts.
@@ -56,6 +58,7 @@ pub enum Outcome<Q> {
 
 /// A request that has been answered.
 struct Answered<Q> {
+    i: u64,
     key: Option<u64>,
     /// The request, if replies have no keys.
     request: Option<Q>,
@@ -240,6 +243,7 @@ impl<W: Workload> Requests<W> {
             sent_ns: now_ns,
             is_given_up: false,
             is_optional: false,
+            may_differ: false,
             attempt: 0,
             redirects: 0,
             retries: 0,
@@ -360,7 +364,7 @@ impl<W: Workload> Requests<W> {
     fn answer(&mut self, slot: usize, payload: &[u8]) -> Outcome<W::Request> {
         let Some(waiting) = self.release(slot) else { return Outcome::Stale };
         let retried = waiting.attempt > 0;
-        self.is_over(&waiting, retried, retried.then(|| hash(payload)));
+        self.is_over(&waiting, retried, (retried && !waiting.may_differ).then(|| hash(payload)));
         self.target = waiting.target;
         Outcome::Answered(waiting)
     }
@@ -371,6 +375,17 @@ impl<W: Workload> Requests<W> {
         if let Some(waiting) = self.slots.iter().position(is_it).and_then(|slot| self.release(slot)) {
             self.has_lost_attempts = true;
             self.is_over(&waiting, true, None);
+        }
+    }
+
+    /// Accepts different answers to the attempts at request `i`, which is a read.
+    pub fn allow_other_answers(&mut self, i: u64) {
+        if let Some(waiting) = self.slots.iter_mut().flatten().find(|waiting| waiting.i == i) {
+            waiting.may_differ = true;
+        } else if let Some(answered) = self.recent.iter_mut().rev().find(|answered| answered.i == i) {
+            answered.reply = None;
+        } else {
+            self.has_forgotten = true;
         }
     }
 
@@ -389,7 +404,7 @@ impl<W: Workload> Requests<W> {
         if self.recent.len() == ANSWERED_MAX {
             self.recent.pop_front();
         }
-        self.recent.push_back(Answered { key: waiting.key, request, retried, reply });
+        self.recent.push_back(Answered { i: waiting.i, key: waiting.key, request, retried, reply });
     }
 
     /// Handles a reply to no outstanding request: a repetition, or a wrong reply.

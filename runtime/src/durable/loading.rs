@@ -201,7 +201,9 @@ impl Loading {
             before.any(|before| is_same(before, title) || before.meaning == title.meaning)
         };
         let sections = self.files.iter().flat_map(|file| &file.sections);
-        let mut lost = sections.filter(|one| one.title.is_stream() && one.entries > 0 && !is_taken(&one.title));
+        let is_needed = |title: &SectionHeader| !title.is_obsolete(sections.clone().map(|one| &one.title));
+        let filled = sections.clone().filter(|one| one.title.is_stream() && one.entries > 0);
+        let mut lost = filled.filter(|one| !is_taken(&one.title) && is_needed(&one.title));
         let name = &lost.next()?.title.name;
         Some(format!("the program no longer has `{name}`: `suki-opt upgrade --drop {name}` discards its state"))
     }

@@ -27,6 +27,8 @@ pub const CLOSE: u16 = CONTROL + 6;
 pub const FAILED: u16 = CONTROL + 8;
 /// Asks a client for [releases](crate::release) on the input of a request. It is encoded and counted like [`FAILED`].
 pub const RETAINED: u16 = CONTROL + 9;
+/// Reports to a client that the answers to the attempts at a request may differ. It is encoded and counted like [`FAILED`].
+pub const NOT_RETAINED: u16 = CONTROL + 10;
 
 /// Whether frames of a channel stand between those of the stream, and are not counted.
 #[inline]

@@ -164,10 +164,14 @@ impl VisitMut for Shortened<'_> {
 
     fn visit_path_mut(&mut self, path: &mut Path) {
         let name = whole(path);
-        if (name.ends_with("::MemberId") || runtime_type(&name) == Some(CHANGE))
+        // The library imports `Change` under its long name.
+        if (name.ends_with("::MemberId") || name == CHANGE.long_name || runtime_type(&name) == Some(CHANGE))
             && let Some(location) = Self::inner(path).and_then(|inner| self.location(&inner))
         {
-            let name = if name.ends_with("::MemberId") { "MemberId".to_string() } else { self.0.name(&name) };
+            let name = match runtime_type(&name) {
+                Some(CHANGE) => self.0.name(&name),
+                _ => name.rsplit("::").next().unwrap_or_default().to_string(),
+            };
             let (name, location) = (format_ident!("{name}"), format_ident!("{location}"));
             *path = syn::parse_quote!(#name<#location>);
             return;

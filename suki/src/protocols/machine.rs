@@ -37,7 +37,8 @@ pub(super) fn step_with<S, T, U>(
     move |state, element, out| with(&arguments, || step(state, element, out))
 }
 
-fn with<T>(arguments: &Arguments, run: impl FnOnce() -> T) -> T {
+/// Calls `run`, which can look up `arguments` with [`given`].
+pub(super) fn with<T>(arguments: &Arguments, run: impl FnOnce() -> T) -> T {
     let before = CURRENT.replace(Some(arguments.clone()));
     let result = run();
     CURRENT.set(before);
@@ -45,6 +46,16 @@ fn with<T>(arguments: &Arguments, run: impl FnOnce() -> T) -> T {
 }
 
 impl<T: Data, P: Place> Stream<T, P> {
+    /// Builds a `key_by` whose closure can look up `arguments` with [`given`].
+    #[track_caller]
+    pub(super) fn key_by_with<K: Key>(
+        self,
+        key: impl Fn(&T) -> K + Send + Sync + 'static,
+        arguments: Arguments,
+    ) -> Keyed<K, T, P> {
+        self.key_by(move |element| with(&arguments, || key(element)))
+    }
+
     /// Builds a `scan` whose step can look up `arguments` with [`given`].
     #[track_caller]
     pub(super) fn scan_with<S: State, U: Data>(

@@ -36,8 +36,8 @@ pub use leases::{LockAnswer, LockAsk, Reply as LockReply, leases};
 pub use locks::{Hold, Lock, LockOp, LockResult};
 pub use pool::pool;
 pub use register::register;
-pub use replicated::{Redirect, Reply, replicated, replicated_by_key};
-pub use store::{StoreOp, store, stored};
+pub use replicated::{Redirect, Reply, replicated, replicated_by_key, replicated_service};
+pub use store::{StoreOp, store, store_service, stored};
 
 /// A request with an ID. `#[suki::data]` implements it for structs with the field `seq: u64`.
 #[diagnostic::on_unimplemented(

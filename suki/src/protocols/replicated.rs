@@ -1,25 +1,32 @@
 //! A replicated state machine (MultiPaxos): clients see one machine, which answers whenever a majority can communicate.
 //!
-//! The proposers elect a leader, which gives each request a slot. A request is chosen once a majority of the acceptors
+//! The proposers elect a leader, which gives each request a slot. A request is chosen once a quorum of the acceptors
 //! has voted for it in one ballot; the replicas apply chosen requests in the order of their slots and answer the
-//! clients. Acceptors forget what enough replicas have applied: a replica that missed it gets the state.
+//! clients. Acceptors forget what enough replicas have applied: a replica that missed it copies the state.
 //!
 //! The slots are dealt to shards, each of which is a log with promises and votes of its own. So the work of proposers
 //! and acceptors is spread by shard. That of replicas is, too, where requests with different keys are independent.
+//!
+//! In `#[rejoin]` clusters, members can be replaced, added and removed. The leader changes the voters between ballots,
+//! with joint quorums.
 
 #![allow(clippy::all, reason = "steps are written as in the language's library")]
 
 mod flow;
+mod operators;
 #[cfg(test)]
 mod tests;
 
 use super::machine::{Arguments, given};
-use super::{Members, Repeated};
-use crate::{ClientId, Data, MemberId, Ref};
-pub use flow::{replicated, replicated_by_key};
+use super::{AnyMembers, Repeated};
+use crate::{Change as MemberChange, ClientId, Data, Incarnation as MemberIncarnation, MemberId, self_incarnation};
+pub(super) use flow::keyed_paxos;
+pub use flow::{replicated, replicated_by_key, replicated_service};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use suki_runtime::hashed::{HashMap, Hashed};
+use suki_runtime::route::stable_hash;
+use suki_runtime::sequence::SequenceMap;
 
 include!("generated/replicated.rs");
 
@@ -29,21 +36,27 @@ fn unkeyed<Request: 'static, State: 'static, Value: 'static>(
 ) -> Arguments {
     Arc::new([
         Box::new(MultiPaxosOrdersIn(Box::new(|_| 1))),
-        Box::new(MultiPaxosOrderOf::<Request>(Box::new(|_| 0))),
+        Box::new(MultiPaxosKey::<Request>(Box::new(|_| 0))),
+        Box::new(MultiPaxosIsRead::<Request>(Box::new(|_| false))),
         Box::new(MultiPaxosApply::<Request, State, Value>(Box::new(apply))),
     ])
 }
 
-/// Returns the closures that [`replicated_by_key`] passes to `multi_paxos`, and its own: each shard has its own order.
+/// Returns the closures that `keyed_paxos` passes to `multi_paxos`, and its own: each shard has its own order.
 fn keyed<Request: 'static, Key: crate::Key + Ord, State: crate::State + Default + PartialEq, Value: 'static>(
     key: impl Fn(&Request) -> Key + Send + Sync + 'static,
     apply: impl Fn(&mut State, Request) -> Value + Send + Sync + 'static,
+    is_read: impl Fn(&Request) -> bool + Send + Sync + 'static,
+    read: impl Fn(&State, Request) -> Value + Send + Sync + 'static,
 ) -> Arguments {
     Arc::new([
         Box::new(MultiPaxosOrdersIn(Box::new(|shards| shards))),
-        Box::new(MultiPaxosOrderOf::<Request>(Box::new(hash::<Request, Key>))),
+        Box::new(MultiPaxosKey::<Request>(Box::new(|request| stable_hash(request, key_of::<Request, Key>)))),
+        Box::new(MultiPaxosIsRead::<Request>(Box::new(is_read))),
         Box::new(MultiPaxosApply(Box::new(serve::<Request, Key, State, Value>))),
-        Box::new(ReplicatedByKeyKey::<Request, Key>(Box::new(key))),
-        Box::new(ReplicatedByKeyApply::<Request, State, Value>(Box::new(apply))),
+        Box::new(KeyedPaxosKey::<Request, Key>(Box::new(key))),
+        Box::new(KeyedPaxosApply::<Request, State, Value>(Box::new(apply))),
+        Box::new(MultiPaxosRead(Box::new(look_up::<Request, Key, State, Value>))),
+        Box::new(KeyedPaxosRead::<Request, State, Value>(Box::new(read))),
     ])
 }

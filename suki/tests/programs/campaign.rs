@@ -22,7 +22,8 @@ fn simulation(name: &str) -> Simulation {
         };
     }
     let simulation = find!(cart documents echo gossip_membership jobs kvs lock_service locks paxos primary_backup
-        registers reliable_broadcast settings shop token_ring total_order transitive_closure two_pc voting who_leads word_count);
+        registers reliable_broadcast settings shop store token_ring total_order transitive_closure two_pc voting who_leads
+        word_count);
     if name != "paxos" {
         return simulation;
     }

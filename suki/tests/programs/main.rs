@@ -55,6 +55,9 @@ mod settings;
 #[path = "../../examples/shop.rs"]
 #[rustfmt::skip]
 mod shop;
+#[path = "../../examples/store.rs"]
+#[rustfmt::skip]
+mod store;
 #[path = "../../examples/token_ring.rs"]
 #[rustfmt::skip]
 mod token_ring;
@@ -98,7 +101,7 @@ use suki_ir::{Operator, Program};
 type Build = fn() -> Result<Flow, Problems>;
 
 /// All programs.
-const PROGRAMS: [(&str, Build); 21] = [
+const PROGRAMS: [(&str, Build); 22] = [
     ("cart", || suki::build(cart::cart)),
     ("documents", || suki::build(documents::documents)),
     ("echo", || suki::build(echo::echo)),
@@ -113,6 +116,7 @@ const PROGRAMS: [(&str, Build); 21] = [
     ("reliable_broadcast", || suki::build(reliable_broadcast::reliable_broadcast)),
     ("settings", || suki::build(settings::settings)),
     ("shop", || suki::build(shop::shop)),
+    ("store", || suki::build(store::store)),
     ("token_ring", || suki::build(token_ring::token_ring)),
     ("total_order", || suki::build(total_order::total_order)),
     ("transitive_closure", || suki::build(transitive_closure::transitive_closure)),
@@ -185,7 +189,9 @@ fn planned(program: &Program) -> (Vec<Operator>, Vec<suki_ir::Location>) {
 fn each_plan_is_that_of_the_text() {
     for (name, build) in PROGRAMS.into_iter().filter(|(name, _)| ["voting", "two_pc", "paxos"].contains(name)) {
         let flow = build().unwrap_or_else(|problems| panic!("{name}:\n{problems}"));
-        let (found, expect) = (planned(&flow.program), planned(&written(name)));
+        // The planner sees no functions of a Rust program, so it cannot route requests by their shard.
+        let text = written(name).to_string().replace("stable_hash", "unknown_hash");
+        let (found, expect) = (planned(&flow.program), planned(&suki_ir::parse(&text).0));
         assert_eq!(found.1, expect.1, "{name}");
         assert_eq!(found.0.len(), expect.0.len(), "{name}");
         if name == "paxos" {

@@ -238,6 +238,13 @@ where
         }
     }
 
+    /// Handles the notice that the answers to request `seq` of a client may differ.
+    pub fn not_retained(&mut self, id: ClientId, seq: u64) {
+        if let Some(client) = self.all.iter_mut().find(|client| client.id == id) {
+            client.requests.allow_other_answers(seq);
+        }
+    }
+
     /// Sends the releases with which a client ends its sessions.
     pub fn close(&self, client: u32, outbox: &mut Collected) {
         let Client { id, requests, releases, .. } = &self.all[client as usize];

@@ -317,6 +317,21 @@ fn total_closures() {
     assert!(!["|x| x.a + 1", "|x| -x.signed", "|x| x.a << x.b", "|x| hash(&x.name)"].into_iter().any(checked));
 }
 
+#[test]
+fn the_stable_hash_of_a_total_key_is_total() {
+    let items = "struct Ask { a: u64, b: u64, size: f64 } fn first(ask: &Ask) -> u64 { ask.a }";
+    let is_total = |more: &str, key: &str| {
+        let item = Item { text: format!("{items} {more}"), span: Span::NONE };
+        let subset = Subset::of(&Program { items: vec![item], ..Program::default() });
+        let closure = format!("|x| suki_runtime::route::stable_hash(x, {key}) % 32");
+        subset.over(&Ty::path("Ask")).total(&closure, Passed::ByReference).is_ok()
+    };
+    assert!(["|ask| ask.a", "(|ask| (ask.a % 3, ask.b))", "first"].iter().all(|key| is_total("", key)));
+    assert!(!["|ask| ask.a / ask.b", "|ask| ask.size", "unknown", "|_| loop {}"].iter().any(|key| is_total("", key)));
+    let deref = "impl std::ops::Deref for Ask { type Target = u64; fn deref(&self) -> &u64 { &self.b } }";
+    assert!(!is_total(deref, "|_| 1u64"));
+}
+
 /// The manual is the specification, so it must name every listed method and state every limit.
 #[test]
 fn the_manual_lists_the_methods_and_limits() {

@@ -279,6 +279,8 @@ impl State {
                 self.reply(message.channel, &message.payload, None)?;
             } else if message.channel == frame::FAILED {
                 self.failed(crate::wire::decode(&message.payload)?);
+            } else if message.channel == frame::NOT_RETAINED {
+                self.requests.allow_other_answers(crate::wire::decode(&message.payload)?);
             } else if message.channel == frame::RETAINED {
                 self.releases.expected(&self.program, &self.requests, crate::wire::decode(&message.payload)?);
             }

@@ -114,6 +114,25 @@ fn redirects_are_followed_and_retries_try_the_next() {
 }
 
 #[test]
+fn the_attempts_at_a_read_may_have_different_answers() {
+    let workload = Numbers { keyed: true, view: View::Bag };
+    for answers_before_notice in [0, 1] {
+        let mut requests = Requests::new(0);
+        requests.issue(&workload, 0, 0, 0, 0);
+        requests.issue(&workload, 1, 0, 0, 0);
+        assert_eq!(requests.overdue(&workload, |_| 4, 5), [0, 1]);
+        let mut outcomes = Vec::new();
+        for (nth, (i, payload)) in [(0, b"one"), (0, b"two"), (1, b"one"), (1, b"two")].into_iter().enumerate() {
+            if nth == answers_before_notice {
+                requests.allow_other_answers(0);
+            }
+            outcomes.push(word(&requests.reply(&workload, &(i, None), payload, 6)));
+        }
+        assert_eq!(outcomes, ["answered 0", "repeated", "answered 1", "wrong"]);
+    }
+}
+
+#[test]
 fn where_repetitions_do_not_count_each_attempt_may_have_its_answer() {
     let workload = Numbers { keyed: true, view: View::Set };
     let mut requests = Requests::new(0);

@@ -156,7 +156,8 @@ fn rows(results: &[ProcessMigration], changes: &StreamChanges) -> Vec<Row> {
         |header: &SectionHeader| !["deal", "first_tick"].contains(&header.op.as_str()) && !is_migrated(header);
     for (header, _) in old.values().filter(|(header, _)| is_lost(header) && entries(header) > 0) {
         let (name, removed) = (&header.name, "the new program does not have this stream");
-        let (outcome, why) = match (changes.drop.contains(name), header.part.as_str()) {
+        let is_dropped = changes.drop.contains(name) || header.is_obsolete(old.values().map(|(header, _)| *header));
+        let (outcome, why) = match (is_dropped, header.part.as_str()) {
             (true, _) => (Outcome::Dropped, String::new()),
             (false, WAITING) => (Outcome::Refused, format!("{removed}, and it has elements in flight")),
             (false, _) => (

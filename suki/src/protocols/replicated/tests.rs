@@ -1,4 +1,4 @@
-//! Tests the lifetime of sessions, and the transfer of stores.
+//! Tests the lifetime of sessions and keys.
 
 use super::*;
 use crate::protocols::machine::step_with;
@@ -26,12 +26,12 @@ impl Counter {
         });
         let mut effects = Vec::<Effect<Replicas, u64>>::new();
         let step = step_with(|store: &mut Store<u64, u64>, command, out| store.execute(command, true, out), arguments);
-        step(&mut self.0, Command { client: ClientId::new(7), request, era }, &mut effects);
+        step(&mut self.0, Command { client: ClientId::new(7), request, era, note: Note::Empty }, &mut effects);
         let describe = |effect: Effect<Replicas, u64>| match effect {
             Effect::Reply(_, Reply { value, .. }) => value.to_string(),
             Effect::Opened(..) => "opened".into(),
             Effect::Failed(..) => "failed".into(),
-            Effect::Mark(..) | Effect::Piece(..) => "other".into(),
+            _ => "other".into(),
         };
         effects.into_iter().map(describe).collect::<Vec<_>>().join(" ")
     }
@@ -94,25 +94,8 @@ fn a_command_of_an_earlier_leader_is_skipped_after_those_of_a_later_one() {
 }
 
 #[test]
-fn a_store_is_not_sent_again_while_it_is_in_flight() {
-    let step = step_with(
-        |replica: &mut Replica<Replicas, Divide, u64, u64>, news, out| replica.step(0, news, out),
-        unkeyed(|_: &mut u64, _: Divide| 0_u64),
-    );
-    let mut replica = Replica::new(MemberId::new(0));
-    let mut sends_store = |news| {
-        let mut effects = Vec::new();
-        step(&mut replica, news, &mut effects);
-        effects.iter().any(|effect| matches!(effect, Effect::Piece(..)))
-    };
-    let stuck_at = |next| News::Mark(MemberId::new(1), Mark { next, stuck: true });
-    let news = [News::Chosen(0, None), stuck_at(0), News::Chosen(1, None), stuck_at(0), stuck_at(1)];
-    assert_eq!(news.map(&mut sends_store), [false, true, false, false, true]);
-}
-
-#[test]
 fn a_key_is_freed_only_if_its_state_is_identical_to_the_default() {
-    let arguments = keyed(|_: &f64| 1_u64, |state: &mut f64, new| *state = new);
+    let arguments = keyed(|_: &f64| 1_u64, |state: &mut f64, new| *state = new, |_| false, |_, _| ());
     let step = step_with(|states, new, _: &mut Vec<()>| serve::<f64, u64, f64, ()>(states, new), arguments);
     let mut states = BTreeMap::new();
     let keys_after = [1.0, -0.0, 0.0].map(|new| {

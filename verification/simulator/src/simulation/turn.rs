@@ -68,6 +68,7 @@ where
         host.failures().iter().try_for_each(|(client, seq)| self.clients.failed(*client, *seq))?;
         host.retained().into_iter().for_each(|(client, seq)| self.clients.retained(client, seq));
         let ready = host.take_ready();
+        host.not_retained().into_iter().for_each(|(client, seq)| self.clients.not_retained(client, seq));
         process.pending = host.take_records();
         process.is_due = false;
         process.is_syncing = !process.pending.is_empty();

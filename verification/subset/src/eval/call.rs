@@ -114,6 +114,7 @@ impl<'a> Evaluator<'a> {
                 let arguments = self.arguments(&path, Vec::new(), arguments)?;
                 self.apply(&path, arguments, at)
             }
+            Resolved::Std(path) if path == "route::stable_hash" => self.stable_hash(arguments, at),
             Resolved::Std(path) => {
                 let hint = if path == "Some" { hint.argument(0) } else { hint.clone() };
                 let inner = if path == "Some" && hint != Type::Other { &hint } else { &Type::Infer };
@@ -126,6 +127,29 @@ impl<'a> Evaluator<'a> {
                 Ok(self.unlisted(unknown::UNLISTED, at))
             }
         }
+    }
+
+    /// Evaluates `stable_hash(&value, key)` of the runtime. Its result is unknown, but it is total if `key` is total and yields a key.
+    fn stable_hash(&mut self, arguments: &[Expr], at: &Expr) -> Evaluated {
+        let [value, key] = arguments else { return Err(unknown::SYNTAX.at(at)) };
+        let value = self.value(value)?;
+        // Type arguments could make rustc convert the value, and `key` would then receive another type.
+        let is_exact =
+            matches!(&value.ty, Type::Ref(ty) if matches!(**ty, Type::Own(_))) && !self.items.declares_method("deref");
+        let key = match key {
+            Expr::Closure(closure) => Some(self.apply_closure(closure, vec![Operand::Value(value)])?),
+            Expr::Path(path) if self.variable(path).is_none() => match self.items.names.resolve(path) {
+                Resolved::Own(path) => Some(self.apply(&path, vec![Operand::Value(value)], at)?),
+                Resolved::Std(_) | Resolved::Other => None,
+            },
+            other => self.value(other).map(|_| None)?,
+        };
+        Ok(match key {
+            Some(key) if is_exact && self.items.is_key(&key.ty) => {
+                Typed::unknown(unknown::UNLISTED, at, Type::Int(Some("u64")))
+            }
+            _ => self.unlisted(unknown::UNLISTED, at),
+        })
     }
 
     /// Evaluates a listed function of the standard library or the runtime.
