@@ -12,6 +12,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use suki_physical::manifest::{HTTP_LOAD, Instance, Manifest};
+use suki_runtime::rejoin::Identity;
 use suki_runtime::{Address, ProcessArgs};
 
 /// A generated workspace that has been built.
@@ -67,7 +68,7 @@ impl Generated {
     /// Returns the number of emulated machines, including gateways.
     #[must_use]
     pub fn locations(&self) -> usize {
-        self.manifest.instances().filter(|it| self.manifest.host_of(it).is_none()).count() + self.mode.gateways as usize
+        self.manifest.founders().filter(|it| self.manifest.host_of(it).is_none()).count() + self.mode.gateways as usize
     }
 
     /// Its processes, connected over TCP like the baselines. The second result must outlive the run.
@@ -84,7 +85,11 @@ impl Generated {
             scratch: Some(scratch.folder.clone()),
             ..ProcessArgs::default()
         };
-        let instances = self.manifest.instances().zip(free_addresses(self.manifest.instances().count()));
+        let has_identity = |it: &Instance<'_>| self.mode.data.is_some() && it.kind.durable && it.kind.rejoin.is_some();
+        for founder in self.manifest.founders().filter(has_identity) {
+            Identity::founder().create(&scratch.data, &founder.name()).map_err(Error::file(&scratch.data))?;
+        }
+        let instances = self.manifest.founders().zip(free_addresses(self.manifest.founders().count()));
         let processes = instances.map(|(instance, admin)| {
             let name_of = |it: Instance<'_>| format!("{}-{}-{}", it.kind.name, it.member, it.part);
             let Instance { kind, member, part } = instance;
@@ -93,7 +98,7 @@ impl Generated {
                 member,
                 part,
                 admin: Some(Address::Tcp(admin.to_string())),
-                durable: kind.durable && self.mode.data.is_some(),
+                durable: (kind.durable || kind.rejoin.is_some()) && self.mode.data.is_some(),
                 tls: self.mode.tls.as_ref().map(|tls| tls.join(&name)),
                 ..args.clone()
             };

@@ -18,6 +18,11 @@ kubectl apply -f deploy/kubernetes.json                  # once the cluster can 
 `deploy/instance@.service` is a systemd unit. If you move instances, update their addresses in `deploy/membership.toml`.
 ";
 
+const NO_CONTAINERS: &str = "
+There are no files for Docker Compose, Kubernetes or systemd, because they do not support `#[rejoin]` clusters yet. `suki-opt run`
+supervises such a program on one machine. \"Runbook\" in the manual describes how to replace and add members that you start yourself.
+";
+
 /// The page.
 pub(crate) fn file(plan: &Plan, form: Form) -> String {
     let manifest = crate::manifest::of(plan);
@@ -62,21 +67,27 @@ fn programs(plan: &Plan, manifest: &Manifest, is_served: bool, page: &mut String
         let name = gateway::name(&manifest.program);
         let _ = writeln!(page, "| `{name}/` | an HTTP and JSON gateway |");
     }
-    page.push_str("| `deploy/` | deployment files, described below |\n");
+    if !manifest.has_rejoin() {
+        page.push_str("| `deploy/` | deployment files, described below |\n");
+    }
     page.push_str(
         "\nEach process writes its address to a shared directory. With `--durable yes`, a process stores its state in\n\
          `data`, so it can be killed and restarted with the same command.\n\n```sh\n\
          cargo build --release --features durable\nmkdir at\n",
     );
-    for ProcessEntry { name, members, parts, durable, .. } in &manifest.processes {
-        let durable = if *durable { " --durable yes" } else { "" };
+    if manifest.processes.iter().any(|kind| kind.rejoin.is_some() && kind.durable) {
+        page.push_str("suki-opt member init data .    # only before the first start\n");
+    }
+    for kind @ ProcessEntry { name, parts, durable, rejoin, .. } in &manifest.processes {
+        let durable = if *durable || rejoin.is_some() { " --durable yes" } else { "" };
         let mut line =
             format!("target/release/{name} --member $member --part $part --membership at --data data{durable} &");
-        for (what, count) in [("part", *parts), ("member", *members)] {
+        for (what, count) in [("part", *parts), ("member", kind.members)] {
             line = match count {
                 1 => line.replace(&format!(" --{what} ${what}"), ""),
                 count => {
-                    format!("for {what} in $(seq 0 {}); do {line} done", count - 1).replace("done done", "done; done")
+                    let last = if what == "member" { kind.founders() } else { count } - 1;
+                    format!("for {what} in $(seq 0 {last}); do {line} done").replace("done done", "done; done")
                 }
             };
         }
@@ -95,7 +106,7 @@ fn programs(plan: &Plan, manifest: &Manifest, is_served: bool, page: &mut String
          `suki-opt certificates .` creates in `tls`. `--profile measure` instead of `--release` takes longer to build, \
          and\ngives the fastest executables. An executable prints its usage when it is given an unknown flag.\n",
     );
-    page.push_str(CONTAINERS);
+    page.push_str(if manifest.has_rejoin() { NO_CONTAINERS } else { CONTAINERS });
 }
 
 fn library(manifest: &Manifest, page: &mut String) {

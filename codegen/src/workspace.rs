@@ -120,7 +120,8 @@ pub(crate) fn files(plan: &Plan, form: Form) -> Files {
         }
         members.push("connectors".into());
     }
-    if has_processes {
+    // The platforms cannot create, replace or add members yet.
+    if has_processes && !plan.program.has_rejoin() {
         for (path, text) in deploy::files(&manifest::of(plan), client::exists(plan)) {
             add(path, text);
         }

@@ -33,7 +33,8 @@ const NEW_FILE_BYTES_MAX: u64 = 4_096;
 const SEARCHED_BYTES_MAX: usize = 2_048;
 
 /// What is said of a file with a damaged block that others follow.
-pub const DAMAGED: &str = "a record in the middle of the file is damaged: restore the file from a backup";
+pub const DAMAGED: &str =
+    "a record in the middle of the file is damaged: replace the member, or restore the service from a backup";
 
 /// What to do about an error, where that is known.
 pub fn advice(error: &io::Error) -> &'static str {
@@ -68,8 +69,8 @@ pub enum BlockError {
     Damaged,
     /// The last block, which begins at this position, was written completely and is damaged.
     #[error(
-        "the last record is damaged, and may hold acknowledged writes: restore the file from a backup, or discard the \
-         record with `truncate -s {0} FILE`"
+        "the last record is damaged, and may hold acknowledged writes: replace the member, restore the service from a backup, \
+         or discard the record with `truncate -s {0} FILE`"
     )]
     DamagedEnd(u64),
     /// Another process has opened the file.

@@ -3,7 +3,9 @@
 //! A supervisor also runs executables of earlier releases, so fields are never renamed, and new ones need a default.
 
 #[cfg(feature = "durable")]
-pub use crate::durable::{Inspection, Origin, Outcome, ProcessMigration, StateMigration, StoredProcess};
+pub use crate::durable::{
+    Inspection, Origin, Outcome, ProcessMigration, StateMigration, StoredLocation, StoredProcess,
+};
 pub use crate::guard::DRAINING;
 pub use crate::keep::SectionHeader;
 pub use crate::stage::{FILE as STAGE_FILE, Stage};

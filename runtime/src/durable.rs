@@ -18,6 +18,8 @@ mod head;
 pub(crate) mod lazy;
 #[cfg(feature = "durable")]
 mod loading;
+#[cfg(feature = "durable")]
+mod locations;
 mod log_writer;
 #[cfg(feature = "durable")]
 mod memory;
@@ -76,6 +78,7 @@ pub(crate) use writer::own_executable;
 pub use {
     fleet::StoredProcess,
     loading::{Outcome, StateMigration},
+    locations::StoredLocation,
     take_over::{Inspection, Origin, ProcessMigration},
 };
 

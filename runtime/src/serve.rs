@@ -111,8 +111,8 @@ fn serve_boxed(plan: &'static Plan, process: u16, text: Option<&str>, node: Make
     let settles = arguments.next_if(|first| first == SETTLE).is_some();
     #[cfg(feature = "durable")]
     if arguments.next_if(|first| first == taking_over::INSPECT).is_some() {
-        let forms = node(Place { process, member: 0, part: 0 }).forms();
-        return taking_over::inspect(plan, forms, &taking_over::origin(&mut arguments, text));
+        let node = node(Place { process, member: 0, part: 0 });
+        return taking_over::inspect(plan, &*node, &taking_over::origin(&mut arguments, text));
     }
     #[cfg(feature = "durable")]
     let from =

@@ -154,10 +154,26 @@ enum Domain {
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let asked = StopSignal::listen()?;
     args.check()?;
+    if args.file.is_file() {
+        // This needs no cluster. A program from a pipe can be read only once, so it is checked after planning.
+        let program = match Compiled::ask(&args.file, true)? {
+            Some(compiled) => compiled.program,
+            None => read::program(&read::source(&args.file)?).program,
+        };
+        check_fixed(&program, "deploy")?;
+    }
     match args.autoscale {
         Some(limits) => autoscale::run(args, limits, &asked, ui),
         None => deploy(args, &asked, ui),
     }
+}
+
+/// Refuses a program with a `#[rejoin]` cluster, whose members Kubernetes would start empty. `verb` names the operation.
+pub(super) fn check_fixed(program: &Program, verb: &str) -> Result<(), Problem> {
+    let Some(cluster) = program.location_ids().find(|at| program.rejoins(*at)) else { return Ok(()) };
+    let name = &program.location(cluster).name;
+    Err(Problem::failed(format!("cannot {verb} the program: `{name}` is `#[rejoin]`, which is not supported on Kubernetes yet"))
+        .help("serve it with `suki-opt run FILE --data DIR --http PORT`, or start the processes of `--emit rust=DIR` yourself"))
 }
 
 /// Plans, builds, applies, waits.
@@ -226,6 +242,7 @@ impl Args {
     /// Plans a program, and generates its code.
     fn generated(&self, cluster: Option<&Kubectl>, asked: &StopSignal, ui: &Ui) -> Result<Prepared, Problem> {
         let Planned { program, source, prediction } = asked.interruptible(|| self.program(cluster, ui))?;
+        check_fixed(&program, "deploy")?;
         self.check_connectors(&program)?;
         let search = (self.plan == Which::Optimised).then(|| self.search());
         let workspace = cache::folder(&self.file, self.plan.as_str(), search.as_ref());

@@ -23,6 +23,7 @@ mod laws;
 mod library;
 mod lsp;
 mod man;
+mod member;
 mod migrate;
 mod new;
 pub mod pareto;
@@ -88,6 +89,7 @@ verbs! {
     library: Library,
     lsp: Lsp,
     man: Man,
+    member: Member,
     migrate: Migrate,
     new: New,
     pareto: Pareto,

@@ -119,6 +119,14 @@ fn product(kind: Product, plan: &CheckedPlan, file: &FileRequest, args: &Args, u
         Product::Rust => {
             let (program, text) = as_text(plan, file.source(), "generate code for", ui)?;
             let form = args.form.unwrap_or(Form::Programs);
+            if program.has_rejoin() && form == Form::Programs {
+                let message =
+                    "the workspace has no `deploy/`: Compose, Kubernetes and systemd do not support `#[rejoin]` yet";
+                ui.warning(
+                    message,
+                    "its README.md shows how to start the processes; `suki-opt run` also supervises them",
+                );
+            }
             let mut files = generate::planned(&program, &text, form, &cache::root(), ui)?;
             cache::tell_apart(&read::stem(Path::new(file.name())), &mut files);
             return Ok(Made::Workspace(files));

@@ -3,8 +3,25 @@
 use crate::problem::{Exit, Problem};
 use crate::ui::Ui;
 use std::cell::RefCell;
+use std::path::Path;
 use suki_supervisor::backup::Failure;
 use suki_supervisor::{Context, Error, Outlook, Progress, RunDirectory, StopSignal};
+
+/// The exit code of a process that its peers refuse.
+const FENCED: i32 = 4;
+
+/// The way from a fixed cluster to one whose members can be replaced.
+pub const ADOPT_REJOIN: &str = "declare the cluster as `#[rejoin] #[slots(7)] #[durable]` (in Rust: `rejoin, slots = 7, durable`) with \
+                                the same size, and upgrade with `suki-opt migrate DIR --to FILE --live` or `suki-opt upgrade DIR FILE`. \
+                                That keeps the state, and works while a member is lost. See \"Runbook\" in the manual";
+
+/// Returns the command that replaces a `member` of the service on `data`, quoted for a shell.
+pub fn replace_command(data: &Path, member: &str) -> String {
+    let path = data.display().to_string();
+    let is_plain = path.chars().all(|it| it.is_ascii_alphanumeric() || "/._-".contains(it));
+    let path = if is_plain { path } else { format!("'{}'", path.replace('\'', "'\\''")) };
+    format!("suki-opt member replace {path} {member}")
+}
 
 /// Returns a context that reports to `ui`.
 pub fn context(dir: RunDirectory, stop: &StopSignal, ui: &Ui) -> Context {
@@ -27,6 +44,13 @@ pub fn context(dir: RunDirectory, stop: &StopSignal, ui: &Ui) -> Context {
                     Outlook::Limited => "it restarts twice; if the cause remains, all processes stop",
                 };
                 ui.warning(failure, help);
+            }
+            Progress::MemberLost { member, why, data, can_rejoin } => {
+                let help = match can_rejoin {
+                    true => format!("mount its volume, or replace it with `{}`", replace_command(data, member)),
+                    false => format!("to replace it, {ADOPT_REJOIN}"),
+                };
+                ui.warning(&format!("{member} is lost: {why}; the other members continue"), &help);
             }
             Progress::Migration(report) => ui.say(&ui.render(report)),
             Progress::DryRunFailed(error) => ui.warning(
@@ -51,6 +75,10 @@ pub fn advice(error: &Error) -> (Exit, Option<String>) {
         Error::SameDirectory(_) => "give --serve and --data different directories",
         Error::DirectoryInUse { .. } => "stop that run, or choose another directory for --serve",
         Error::Listen { .. } => "choose another port; `--http 0` selects a free one and prints it",
+        Error::Exited { status, .. } if status.code() == Some(FENCED) => {
+            "its peers know a later state of it. If it is a cluster member whose folder is empty or an old copy, move that folder out \
+             of the data directory: the service then runs without it"
+        }
         Error::Exited { .. } => "these are the last lines of its log",
         Error::NoFinalSnapshot { .. } => {
             "no acknowledged request is lost; run this version once more and stop it before you upgrade"
@@ -59,10 +87,22 @@ pub fn advice(error: &Error) -> (Exit, Option<String>) {
         Error::Lock { .. } => "the process may have been started again; stop it, then retry",
         Error::Refused { .. } => return (Exit::Failed, None),
         Error::MembersChanged { .. } => {
-            let help = "a new member would lack the state that the others rely on; keep the member counts, or start empty \
-                        with another --data or --name";
+            let help = "a new member would lack the state that the others rely on. Keep the declared member counts: a `#[rejoin]` \
+                        cluster changes its size with `suki-opt member scale`. Or start empty with another --data or --name";
             return (Exit::Failed, Some(help.into()));
         }
+        Error::FixedMemberLost { .. } => return (Exit::Failed, Some(format!("mount its volume, or {ADOPT_REJOIN}"))),
+        Error::NotServing(_) => {
+            "start it with `suki-opt run FILE --data DIR` and --http or --serve, which works while members are lost"
+        }
+        Error::TooFewMembers { .. } => {
+            "mount their volumes or fix the causes; if their state is gone, use `suki-opt restore`"
+        }
+        Error::Init { .. } => {
+            "founders are created once, before the first start. For a replacement or an additional member, move any old folders \
+             away and add --join; under `run`, use `member replace` and `member scale`"
+        }
+        Error::NotRunning(_) => "name a process of an occupied slot",
         Error::NotDrained { .. } => {
             "the program keeps sending with clients and timers stopped. First upgrade to a version with the same plan and \
              messages that ends this loop, which needs no draining; `suki-opt run` with the old version resumes the service"

@@ -73,7 +73,8 @@ pub struct NewProgram {
 #[derive(Clone, Debug, Default, clap::Args)]
 #[group(id = "missing_streams")]
 pub struct MissingStreams {
-    /// Discard the state of this stream, which was removed from the program or written by an incorrect plan; may be repeated
+    /// Discard the state of this stream, which was removed from the program or written by an incorrect plan, or of this
+    /// cluster, which has no disk any more; may be repeated
     #[arg(long, value_name = "NAME")]
     pub drop: Vec<String>,
 

@@ -27,7 +27,9 @@ fn the_plan_of_a_rust_program_shows_its_name() {
 
 #[test]
 fn delegated_commands_print_help_without_a_directory() {
-    for command in ["upgrade", "migrate", "quarantine", "backup", "restore", "state", "deploy", "status", "undeploy"] {
+    for command in
+        ["upgrade", "migrate", "member", "quarantine", "backup", "restore", "state", "deploy", "status", "undeploy"]
+    {
         for flag in ["--help", "-h"] {
             let help = begin("delegated", &[command, flag]);
             assert!(help.code == 0 && help.stdout.contains(&format!("Usage: suki-opt {command}")), "{help:?}");

@@ -32,6 +32,7 @@ mod json;
 mod laws;
 mod logs;
 mod lsp;
+mod members;
 mod new;
 mod pareto;
 mod pictures;

@@ -274,6 +274,16 @@ impl Manifest {
         Some(Instance { kind, member: root.member, part: 0 })
     }
 
+    /// Returns the processes that run when the service is created, in start order.
+    pub fn founders(&self) -> impl Iterator<Item = Instance<'_>> {
+        self.instances().filter(|instance| instance.member < instance.kind.founders())
+    }
+
+    /// Returns whether a cluster is `#[rejoin]`.
+    pub fn has_rejoin(&self) -> bool {
+        self.processes.iter().any(|kind| kind.rejoin.is_some())
+    }
+
     /// Returns the names of all processes in start order.
     pub fn names(&self) -> Vec<String> {
         self.instances().map(|instance| instance.name()).collect()

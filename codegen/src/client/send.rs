@@ -46,6 +46,10 @@ pub(super) fn tokens(plan: &Plan, ports: &Ports) -> TokenStream {
             }
         )
     });
+    let rejoining = (0..).zip(&plan.topology.processes).filter(|(_, process)| process.rejoin.is_some());
+    let rejoining: Vec<Literal> = rejoining.map(|(index, _)| Literal::u16_unsuffixed(index)).collect();
+    let can_rejoin = (!rejoining.is_empty())
+        .then(|| quote!(fn can_rejoin(&self, process: u16) -> bool { [#(#rejoining),*].contains(&process) }));
     // A reference to an enum without variants has no arms to match.
     let sends = if ports.inputs.is_empty() { quote!(match *request {}) } else { quote!(match request { #(#sends)* }) };
     quote! {
@@ -60,6 +64,7 @@ pub(super) fn tokens(plan: &Plan, ports: &Ports) -> TokenStream {
             }
             #atomic
             #names_clients
+            #can_rejoin
             fn read_json(&self, port: &str, value: &str) -> Result<ClientInput, String> {
                 match port { #(#reads,)* _ => Err(format!(#unknown)) }
             }

@@ -10,7 +10,7 @@ use proc_macro2::{Ident, Literal, TokenStream};
 use quote::{format_ident, quote};
 use std::collections::BTreeSet;
 use suki_calls::Keys;
-use suki_ir::{Clause, Closure, LocationKind, Op, View};
+use suki_ir::{Clause, Closure, Op, View};
 use syn::visit_mut::VisitMut;
 
 /// The clauses, with the ports that they refer to.
@@ -385,18 +385,14 @@ fn cluster_of(plan: &Plan, port: &Port) -> Option<syn::Type> {
     Some(plan.marker(cluster))
 }
 
-/// Number of members that clients select from.
+/// Returns the number of slots that clients select from.
 fn targets(plan: &Plan, ports: &Ports) -> u32 {
     let clusters =
         ports.inputs.iter().flat_map(|port| plan.edges(port.id)).filter_map(|edge| match plan.op(edge.reader) {
             Op::Demux { to, .. } => Some(plan.program.family(*to)),
             _ => None,
         });
-    let members = |cluster| match plan.program.location(cluster).kind {
-        LocationKind::Cluster { members, .. } => members,
-        _ => 1,
-    };
-    clusters.map(members).max().unwrap_or(1)
+    clusters.map(|cluster| plan.topology.members(cluster)).max().unwrap_or(1)
 }
 
 /// What is observed of an output: a variant of the runtime's `View`.

@@ -110,7 +110,7 @@ where
 {
     /// Creates the clients without connections.
     pub fn new(program: P, spec: S, load: Load) -> std::io::Result<Self> {
-        let routes = Routes::new(program.plan(), program.role());
+        let routes = Routes::new(&program);
         let count = u64::from(load.connections);
         let drawn = || if program.names_clients() { 0 } else { RandomState::new().hash_one(0) & IDENTITY_MAX };
         let identity = load.identity.unwrap_or_else(drawn);
@@ -216,6 +216,7 @@ where
         if link.touch() {
             self.dirty.push((client, place as u32));
         }
+        self.member_changed(client, place);
         is_usable
     }
 
@@ -235,6 +236,7 @@ where
     pub fn lost(&mut self, client: u32, place: usize) {
         self.clients[client as usize].links[place].lost();
         self.figures.counts.reconnects += 1;
+        self.member_changed(client, place);
     }
 
     /// Handles all complete frames at the start of `bytes`; returns their length.

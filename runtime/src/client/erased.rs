@@ -213,6 +213,7 @@ impl Outbox for Encoding<'_> {
 pub trait ProgramObject: Workload<Request = Request, Reply = Reply> {
     fn plan(&self) -> &'static Plan;
     fn names_clients(&self) -> bool;
+    fn can_rejoin(&self, process: u16) -> bool;
     fn role(&self) -> u16;
     fn send(&self, client: ClientId, request: &Request, out: &mut dyn EncodedOutbox);
     fn receive(&self, channel: u16, payload: &[u8]) -> Result<Reply, WireError>;
@@ -303,6 +304,7 @@ where
 
     forward! {
         fn names_clients(&self) -> bool;
+        fn can_rejoin(&self, process: u16) -> bool;
         fn plan(&self) -> &'static Plan;
         fn role(&self) -> u16;
         fn atomic(&self) -> &'static [&'static [&'static str]];
@@ -377,6 +379,7 @@ impl<O: ProgramObject + ?Sized + 'static> Program for ErasedProgram<O> {
         fn plan(&self) -> &'static Plan;
         fn role(&self) -> u16;
         fn names_clients(&self) -> bool;
+        fn can_rejoin(&self, process: u16) -> bool;
         fn receive(&self, channel: u16, payload: &[u8]) -> Result<Reply, WireError>;
         fn atomic(&self) -> &'static [&'static [&'static str]];
         fn read_json(&self, port: &str, value: &str) -> Result<Request, String>;

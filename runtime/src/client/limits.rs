@@ -61,6 +61,16 @@ pub const EARLY_FACTOR: u64 = 4;
 /// The earliest such repetition, in nanoseconds.
 pub const EARLY_NS_MIN: u64 = 20_000_000;
 
+/// The time for which requests are retried quickly after a `#[rejoin]` member has come or gone, in nanoseconds. It exceeds the time
+/// after which the other processes consider that member lost.
+pub const FAILOVER_NS: u64 = 5_000_000_000;
+
+/// The shortest timeout of a request during that time, in nanoseconds.
+pub const FAILOVER_PATIENCE_NS: u64 = 100_000_000;
+
+/// The longest time between two attempts to connect to a slot of a `#[rejoin]` cluster. A new member's replies are lost until then.
+pub const REJOIN_REDIAL_MAX: Duration = Duration::from_millis(200);
+
 /// How long requests wait until all connections are read that have something, in nanoseconds: they are written together then.
 pub const UNWRITTEN_NS_MAX: u64 = 500_000;
 

@@ -28,6 +28,13 @@ pub trait Program: Workload + 'static {
         false
     }
 
+    /// Returns whether the processes with this index in [`Plan::processes`] belong to a `#[rejoin]` cluster.
+    ///
+    /// Their slots may be vacant, so clients neither wait for them nor queue requests for them.
+    fn can_rejoin(&self, _process: u16) -> bool {
+        false
+    }
+
     /// Groups of logs that must agree on every transaction, by their names.
     fn atomic(&self) -> &'static [&'static [&'static str]] {
         &[]

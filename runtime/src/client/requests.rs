@@ -1,8 +1,11 @@
 //! The outstanding requests of one client. No clock and no network.
 
+mod failover;
+
 use super::limits::{ANSWERED_MAX, OPTIONAL_MAX, OUTSTANDING_MAX};
 use super::rng::Rng;
 use super::workload::{Call, Meaning, Workload};
+use failover::Failover;
 use rustc_hash::{FxHashMap, FxHasher};
 use std::collections::VecDeque;
 use std::hash::Hasher;
@@ -77,6 +80,7 @@ pub struct Requests<W: Workload> {
     /// The numbers of this client's requests from the first unanswered one on, and whether each is answered.
     numbers: VecDeque<(u64, bool)>,
     target: u32,
+    failover: Failover,
     slots: Vec<Option<Waiting<W::Request>>>,
     free: Vec<usize>,
     by_key: FxHashMap<u64, usize>,
@@ -107,6 +111,7 @@ impl<W: Workload> Requests<W> {
             first: 0,
             numbers: VecDeque::new(),
             target: 0,
+            failover: Failover::default(),
             slots: Vec::new(),
             free: Vec::new(),
             by_key: FxHashMap::default(),
@@ -292,7 +297,7 @@ impl<W: Workload> Requests<W> {
             let waiting = self.slots[*slot].as_mut().filter(|waiting| waiting.target == self.target);
             if waiting.is_some() {
                 // No member has answered yet, so the next one is tried.
-                self.target = (self.target + 1) % workload.targets().max(1);
+                self.target = self.failover.next(self.target + 1, workload.targets());
             }
             if let Some(waiting) = &mut self.slots[*slot] {
                 waiting.redirects = 0;
@@ -365,7 +370,9 @@ impl<W: Workload> Requests<W> {
         let Some(waiting) = self.release(slot) else { return Outcome::Stale };
         let retried = waiting.attempt > 0;
         self.is_over(&waiting, retried, (retried && !waiting.may_differ).then(|| hash(payload)));
-        self.target = waiting.target;
+        if !self.failover.is_away(waiting.target) {
+            self.target = waiting.target;
+        }
         Outcome::Answered(waiting)
     }
 
@@ -431,7 +438,8 @@ impl<W: Workload> Requests<W> {
             return Outcome::Stale;
         };
         let Some(waiting) = &mut self.slots[slot] else { return Outcome::Stale };
-        if waiting.target == member || waiting.redirects == REDIRECTS_MAX || member >= workload.targets() {
+        let is_usable = member < workload.targets() && !self.failover.is_away(member);
+        if waiting.target == member || waiting.redirects == REDIRECTS_MAX || !is_usable {
             return Outcome::Stale;
         }
         waiting.redirects += 1;

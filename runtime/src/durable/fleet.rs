@@ -143,12 +143,12 @@ impl Resting {
 }
 
 /// What is on its way between processes that are at rest, in words. `are_all`: otherwise they are one family, whose home keeps what
-/// it has for others.
-pub fn on_their_way(all: &[Resting], are_all: bool) -> Vec<String> {
+/// it has for others. Messages for which `may_lose` holds, given the sender and the name of the receiver, are left out.
+pub fn on_their_way(all: &[Resting], are_all: bool, may_lose: impl Fn(&Resting, &str) -> bool) -> Vec<String> {
     let mut found = Vec::new();
     let named = |name: &str| all.iter().find(|one| one.name == name);
     for from in all {
-        if from.links.has_own() {
+        if from.links.has_own() && !may_lose(from, &from.name) {
             found.push(format!("{} has pending messages to itself", from.name));
         }
         if from.detour.has_barriers() {
@@ -163,7 +163,7 @@ pub fn on_their_way(all: &[Resting], are_all: bool) -> Vec<String> {
         let links = links.map(|(name, link)| (name, link, named(name).and_then(|to| to.detour.links.get(&from.name))));
         for (to, link, back) in direct.chain(links) {
             let bytes = link.sent().saturating_sub(back.map_or(0, |back| back.received()));
-            if bytes > 0 {
+            if bytes > 0 && !may_lose(from, to) {
                 found.push(format!("{bytes} bytes from {} are still in flight to {to}", from.name));
             }
         }

@@ -126,9 +126,10 @@ impl Folder {
         let first = snapshot.unwrap_or(0);
         let is_new = snapshot.is_none() && turns.is_empty();
         match (first..=extent.last.max(first)).find(|number| !turns.contains(number)) {
-            Some(missing) if !is_new => {
-                Err(refused(self.turns(missing), "it is missing: restore it from a backup of the folder".into()))
-            }
+            Some(missing) if !is_new => Err(refused(
+                self.turns(missing),
+                "it is missing: replace the member, or restore the whole service".into(),
+            )),
             _ => Ok(extent),
         }
     }

@@ -55,7 +55,7 @@ pub(crate) fn open(
     let (mut file, cut) = opened.map_err(|error| refused(&path, error))?;
     if is_first && extent.snapshot == Some(extent.last) {
         // It was begun before the snapshot was made.
-        let why = "its header and contents are missing: restore it from a backup of the folder".into();
+        let why = "its header and contents are missing: replace the member, or restore the whole service".into();
         return Err(ServeError::State { path, why });
     }
     if is_first {

@@ -4,18 +4,21 @@
 use super::fleet::{self, Resting, StoredProcess};
 use super::folder::Folder;
 use super::loading::{Loading, StateMigration, old_titles};
+use super::locations::{Locations, StoredLocation};
 use super::replay::{MAGIC, refused};
 use super::start::first_block;
 use super::succession::{self, Succession};
-use super::{Head, Names, callers, programs, snapshot};
+use super::{Head, callers, programs, snapshot};
 use crate::block_file::{self, BlockError, BlockFile};
 use crate::journal::Journal;
 use crate::keep::{Parts, SectionHeader};
 use crate::log::Logger;
 use crate::net::{Net, SavedDetour};
+use crate::rejoin::Layout;
 use crate::stage::{self, Stage};
 use crate::{Flush, JournalError, Node, Options, Place, Plan, Recovered, ServeError};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 /// The number of the first file of turns.
@@ -41,6 +44,9 @@ pub struct Inspection {
     /// Whether a snapshot shows that messages in flight have other forms than the program's.
     #[serde(default)]
     pub has_other_messages: bool,
+    /// The old locations by name. They are known only if the state may need a migration, and all of it is in snapshots.
+    #[serde(default)]
+    pub locations: BTreeMap<String, StoredLocation>,
 }
 
 impl Inspection {
@@ -55,7 +61,7 @@ impl Inspection {
 ///
 /// # Errors
 /// A file cannot be used.
-pub fn inspect(plan: &Plan, from: &Origin) -> Result<Inspection, ServeError> {
+pub fn inspect(plan: &Plan, layout: &Layout, from: &Origin) -> Result<Inspection, ServeError> {
     let processes = fleet::members(&from.folder, &from.family)?;
     let places: Vec<String> = plan.places().map(|place| plan.name(place)).collect();
     // Taking over ends a change of plans that was interrupted.
@@ -70,14 +76,15 @@ pub fn inspect(plan: &Plan, from: &Origin) -> Result<Inspection, ServeError> {
         && !needs_full_stop
         && processes.iter().all(|one| one.plan == plan.hash && places.contains(&one.name));
     let has_other_writer = processes.iter().any(|one| !one.head.is_current(plan));
-    let (mut restless, mut refused) = (Vec::new(), Vec::new());
+    let (mut restless, mut refused, mut locations) = (Vec::new(), Vec::new(), BTreeMap::new());
     if !is_own || has_other_writer {
         let unsettled = processes.iter().filter(|one| !one.is_settled);
         restless.extend(unsettled.map(|one| format!("{} has log entries that are not in a snapshot", one.name)));
         if restless.is_empty() {
             let all = processes.iter().map(Resting::read).collect::<Result<Vec<_>, _>>()?;
-            restless = fleet::on_their_way(&all, from.family.is_empty());
-            refused = all.first().map_or_else(Vec::new, |one| other_members(&one.names, &Names::of(plan)));
+            let (found, are_all) = (Locations::new(&from.folder, &all, plan, layout), from.family.is_empty());
+            restless = fleet::on_their_way(&all, are_all, |from, to| are_all && found.may_lose(from, to));
+            (refused, locations) = (found.conflicts(), found.old);
         }
     }
     Ok(Inspection {
@@ -88,17 +95,8 @@ pub fn inspect(plan: &Plan, from: &Origin) -> Result<Inspection, ServeError> {
         restless,
         refused,
         has_other_messages: false,
+        locations,
     })
-}
-
-/// A cluster of another size is another program: a new member knows nothing of what the others have promised.
-fn other_members(old: &Names, new: &Names) -> Vec<String> {
-    let homes = old.roles.iter().filter(|role| role.name == role.home);
-    let changed = homes.filter_map(|role| {
-        let members = new.members(&role.name).filter(|members| *members != role.members)?;
-        Some(format!("`{}` had {} members and has {members} now", role.name, role.members))
-    });
-    changed.collect()
 }
 
 /// The output of `--take-over`: the migration of one new process.

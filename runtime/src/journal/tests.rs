@@ -114,7 +114,7 @@ fn damage_before_the_end_is_an_error() {
             std::fs::write(file("damaged"), &bytes).expect("it can be written");
             let error = open("damaged", &PLAN).expect_err("it is damaged");
             assert!(
-                error.to_string().contains("a record in the middle of the file is damaged: restore"),
+                error.to_string().contains("a record in the middle of the file is damaged: replace"),
                 "{form}, {at}: {error}"
             );
             assert_eq!(std::fs::read(file("damaged")).expect("it is there"), bytes, "it is unchanged");

@@ -54,8 +54,8 @@ impl Origin {
 }
 
 /// Says what is in a folder.
-pub fn inspect(plan: &Plan, forms: &[u64], from: &Origin) -> ExitCode {
-    answer(durable::inspect(plan, from).map(|found| found.compared_with(forms)))
+pub fn inspect(plan: &Plan, node: &dyn Node, from: &Origin) -> ExitCode {
+    answer(durable::inspect(plan, &node.layout(), from).map(|found| found.compared_with(node.forms())))
 }
 
 /// Takes over what is in a folder, and says what that was.

@@ -1,5 +1,6 @@
 //! A client for the admin endpoint of a process.
 
+use rustix::net::{AddressFamily, SocketAddrUnix, SocketType, connect};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::io::{self, Read, Write};
@@ -7,9 +8,12 @@ use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::time::Duration;
 use suki_runtime::control::StageStatus;
+use suki_runtime::rejoin::MembersStatus;
 
 /// The response time after which a process is considered stuck.
 pub const TIMEOUT: Duration = Duration::from_secs(5);
+/// The time that a process gets to report its members. Crashed processes wait for their restart meanwhile.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The resources that a process has used.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -56,9 +60,22 @@ pub(crate) fn counters(socket: &Path) -> Option<Value> {
     get_json(socket, "/counters")
 }
 
-/// Returns whether a process is connected to all its peers.
-pub(crate) fn is_ready(socket: &Path) -> bool {
-    get_json(socket, "/health").is_some_and(|health: Value| health["ready"] == true)
+/// Returns whether a process is connected to all its peers, except those for which `is_absent` holds.
+pub(crate) fn is_ready(socket: &Path, is_absent: impl Fn(&str) -> bool) -> bool {
+    let Some::<Value>(health) = get_json(socket, "/health") else { return false };
+    let missing = health["missing"].as_array().map_or(&[][..], Vec::as_slice);
+    let misses_only_absent = !missing.is_empty() && missing.iter().all(|peer| peer.as_str().is_some_and(&is_absent));
+    health["ready"] == true || (health["stopping"] == false && misses_only_absent)
+}
+
+/// Returns the view that a process has of the members, if it responds quickly. That of an earlier release is empty.
+pub(crate) fn members(socket: &Path) -> Option<MembersStatus> {
+    let body = get_body(socket, "/members", STATUS_TIMEOUT)?;
+    if body.starts_with("the endpoints are") {
+        Some(MembersStatus::default())
+    } else {
+        serde_json::from_str(&body).ok()
+    }
 }
 
 /// Returns the progress of a process in a plan change, if it responds.
@@ -67,7 +84,14 @@ pub(crate) fn stage(socket: &Path) -> Option<StageStatus> {
 }
 
 fn get_json<T: DeserializeOwned>(socket: &Path, path: &str) -> Option<T> {
-    let stream = UnixStream::connect(socket).ok()?;
-    stream.set_read_timeout(Some(TIMEOUT)).ok()?;
-    serde_json::from_str(&get(stream, path).ok()?).ok()
+    serde_json::from_str(&get_body(socket, path, TIMEOUT)?).ok()
+}
+
+fn get_body(socket: &Path, path: &str, timeout: Duration) -> Option<String> {
+    let stream = UnixStream::from(rustix::net::socket(AddressFamily::UNIX, SocketType::STREAM, None).ok()?);
+    rustix::io::fcntl_setfd(&stream, rustix::io::FdFlags::CLOEXEC).ok()?;
+    // The write timeout also bounds the connection, which blocks once the backlog of a frozen process is full.
+    stream.set_write_timeout(Some(timeout)).and_then(|()| stream.set_read_timeout(Some(timeout))).ok()?;
+    connect(&stream, &SocketAddrUnix::new(socket).ok()?).ok()?;
+    get(stream, path).ok()
 }

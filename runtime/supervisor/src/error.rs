@@ -60,6 +60,16 @@ pub enum Error {
     NoService(PathBuf),
     #[error(transparent)]
     Backup(#[from] crate::backup::Failure),
+    #[error("cannot reach the members of {}: no service is running on it", .0.display())]
+    NotServing(PathBuf),
+    #[error("cannot start the service: too few members of `{cluster}` can run")]
+    TooFewMembers { cluster: String, reasons: Vec<String> },
+    #[error("cannot migrate the state to {program}: {member} has no folder; nothing has changed")]
+    FixedMemberLost { program: String, member: String },
+    #[error("cannot create members in {}: {why}", .data.display())]
+    Init { data: PathBuf, why: String },
+    #[error("cannot inject a fault: {0} is not running, because its member is vacant or lost")]
+    NotRunning(String),
     /// A live plan change has stopped while messages are still rerouted.
     #[error("{0}")]
     SwitchUnfinished(Box<Error>),
@@ -79,6 +89,7 @@ impl Error {
             | Error::Connector { message: lines, .. }
             | Error::NoFinalSnapshot { failures: lines, .. }
             | Error::MembersChanged { changes: lines, .. }
+            | Error::TooFewMembers { reasons: lines, .. }
             | Error::Refused { streams: lines, .. }
             | Error::NotDrained { in_flight: lines, .. }
             | Error::Remote(RemoteFailure { notes: lines, .. }) => lines.clone(),

@@ -1,5 +1,6 @@
 //! The processes of one plan, started, monitored and restarted together.
 
+mod members;
 mod rolling;
 mod stop;
 mod switch;
@@ -7,16 +8,17 @@ mod switch;
 use crate::admin::{self, Usage};
 use crate::child::{self, ChildProcess};
 use crate::directory::entry;
-use crate::restart::{Next, Restarts, has_crashed};
+use crate::restart::{Next, Restarts, has_crashed, was_killed};
 use crate::{Context, Error, FAST_POLL, Flush, IoContext, Manifest, POLL_INTERVAL, Result, RunDirectory, Warning};
 use crate::{quarantine, warnings};
+use members::Members;
 use rustix::process::Signal;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 use suki_physical::manifest::{Instance, ProcessEntry};
-use suki_runtime::{Address, ProcessArgs};
+use suki_runtime::{Address, ExitReason, ProcessArgs};
 
 /// The time that processes get to connect to their peers.
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
@@ -65,6 +67,8 @@ struct Process {
     root: String,
     executable: PathBuf,
     args: ProcessArgs,
+    /// Whether it stores its state.
+    has_disk: bool,
     admin: PathBuf,
     is_ready: bool,
     /// Whether a fault was injected into its fault domain.
@@ -100,21 +104,19 @@ impl Process {
         if self.may_exit { Ok(()) } else { self.child.check_running() }
     }
 
-    fn restart_if_crashed(&mut self, context: &Context) -> Result<()> {
-        if !self.args.durable {
-            return self.check();
-        }
-        match self.restarts.next(&mut self.child, &*context.on_progress) {
-            Next::Wait => Ok(()),
-            Next::GiveUp => self.check(),
-            Next::Restart => {
-                if self.child.exit_status().is_some_and(has_crashed) {
-                    quarantine::request_screening(&context.dir.data(), self.name());
-                }
-                // A full disk can also prevent the start. The restart policy then schedules another attempt.
-                self.restart(&context.dir).or_else(|error| self.restarts.has_served.then_some(()).ok_or(error))
-            }
-        }
+    /// Returns whether it is started again after a crash.
+    fn can_restart(&self) -> bool {
+        self.has_disk || self.kind.rejoin.is_some()
+    }
+
+    /// Returns whether a crash loses its sessions, so that its whole fault domain needs a new incarnation.
+    fn restarts_with_domain(&self) -> bool {
+        self.kind.rejoin.is_some_and(|rejoin| rejoin.lazy || !self.has_disk)
+    }
+
+    /// Describes the failure with which it exits at each start, if it does.
+    fn failure(&self) -> Option<String> {
+        self.restarts.lasting_cause(&self.child).map(|cause| format!("{} {cause}", self.name()))
     }
 
     /// Removes its address files, if they exist.
@@ -129,21 +131,29 @@ impl Process {
 pub struct ProcessGroup<'a> {
     pub(crate) context: &'a Context,
     manifest: Manifest,
+    /// The directory with the executables of that plan.
+    bin: PathBuf,
     options: GroupOptions,
     processes: Vec<Process>,
+    members: Members,
+    /// Whether the processes of that plan have been ready.
+    has_served: bool,
     /// The number of processes created so far, including those of earlier plans. It makes socket names unique.
     spawned: usize,
 }
 
 impl<'a> ProcessGroup<'a> {
-    /// Starts all processes, and waits until each is connected to its peers.
+    /// Starts the processes of all members that are wanted and not lost, and waits until each is connected to its peers.
     pub fn start(manifest: &Manifest, options: GroupOptions, context: &'a Context) -> Result<Self> {
         let _step = context.working("starting");
-        let mut group = Self { context, manifest: manifest.clone(), options, processes: Vec::new(), spawned: 0 };
-        group.spawn(manifest, None)?;
+        let (manifest, bin, members) = (manifest.clone(), context.dir.bin(), Members::default());
+        let mut group =
+            Self { context, manifest, bin, options, processes: Vec::new(), members, has_served: false, spawned: 0 };
+        group.start_members()?;
         // A quarantined message may keep its process and that one's peers from becoming ready. The others serve meanwhile.
         group.wait_until_ready_or(POLL_INTERVAL, |process| process.restarts.is_quarantined)?;
         group.processes.iter_mut().for_each(|process| process.restarts.has_served = true);
+        group.has_served = true;
         Ok(group)
     }
 
@@ -151,19 +161,23 @@ impl<'a> ProcessGroup<'a> {
         self.wait_until_ready_or(FAST_POLL, |_| false)
     }
 
-    /// Waits until all processes are ready, or any process `ends_wait`. Durable processes may crash meanwhile.
+    /// Waits until all processes are ready, or any process `ends_wait`. Durable processes may crash meanwhile, and members may be absent.
     fn wait_until_ready_or(&mut self, interval: Duration, ends_wait: fn(&Process) -> bool) -> Result<()> {
         self.wait_for("become ready", interval, |group| {
             if group.processes.iter().any(ends_wait) {
                 return Vec::new();
             }
+            let absent = group.absent();
             let pending = group.processes.iter_mut().filter(|process| !process.is_ready).filter_map(|process| {
-                process.is_ready = admin::is_ready(&process.admin);
+                let is_absent = absent.contains(process.name());
+                process.is_ready = !is_absent && admin::is_ready(&process.admin, |peer| absent.contains(peer));
                 process.restarts.has_served |= process.is_ready;
-                (!process.is_ready && !process.restarts.is_quarantined).then(|| process.name().to_string())
+                (!process.is_ready && !is_absent && !process.restarts.is_quarantined)
+                    .then(|| process.name().to_string())
             });
             pending.collect()
-        })
+        })?;
+        self.check_members_run()
     }
 
     /// Supervises the processes until `pending` returns no more names. `goal` describes the wait in a timeout error.
@@ -187,20 +201,21 @@ impl<'a> ProcessGroup<'a> {
         }
     }
 
-    /// Starts the processes of a plan, or only the fault domain with this `root`.
-    fn spawn(&mut self, manifest: &Manifest, root: Option<&str>) -> Result<()> {
+    /// Starts the fault domains of a plan whose root process `is_selected`, with the executables in `bin`.
+    fn spawn(&mut self, manifest: &Manifest, bin: &Path, is_selected: impl Fn(&str) -> bool) -> Result<()> {
         let (context, shared) = (self.context, Rc::new(manifest.clone()));
         let (dir, GroupOptions { tcp, flush, log_bytes, cpu_share }) = (&context.dir, self.options);
-        for instance in manifest.instances().filter(|it| root.is_none_or(|root| manifest.home_of(it) == root)) {
+        for instance in manifest.instances().filter(|it| is_selected(&manifest.home_of(it))) {
             let (Instance { kind, member, part }, name) = (instance, instance.name());
             let (args, admin) = dir.process_args(&self.spawned.to_string(), member, part);
             self.spawned += 1;
-            let durable = kind.durable && dir.is_durable();
+            // A `#[rejoin]` process without a disk learns from the flag that others have one.
+            let durable = (kind.durable || kind.rejoin.is_some()) && dir.is_durable();
             let mut args = ProcessArgs { durable, flush, log_bytes, slow_cpu: cpu_share, ..args };
             if tcp {
                 args.listen = Some(Address::Tcp("127.0.0.1:0".into()));
             }
-            let executable = dir.executable(&kind.name);
+            let executable = bin.join(&kind.name);
             self.processes.push(Process {
                 child: spawn(&name, &executable, &kind.name, &args, dir.log(&name))?,
                 manifest: Rc::clone(&shared),
@@ -208,6 +223,7 @@ impl<'a> ProcessGroup<'a> {
                 root: manifest.home_of(&instance),
                 executable,
                 args,
+                has_disk: durable && kind.durable,
                 admin,
                 is_ready: false,
                 may_exit: false,
@@ -224,14 +240,63 @@ impl<'a> ProcessGroup<'a> {
         self.processes.iter_mut().try_for_each(Process::check)
     }
 
-    /// Restarts the durable processes that have exited, as the restart policy decides.
+    /// Restarts the durable and `#[rejoin]` processes that have exited, as the restart policy decides.
     ///
     /// # Errors
     /// Fails if a process has exited for good, or a stop signal has arrived.
     pub(crate) fn restart_crashed(&mut self) -> Result<()> {
         self.forward_logs();
         self.context.stop.check()?;
-        self.processes.iter_mut().try_for_each(|process| process.restart_if_crashed(self.context))
+        let exited = self.processes.iter_mut().filter_map(|it| it.child.exit_status().map(|_| it.name().to_string()));
+        let exited: Vec<String> = exited.collect();
+        if !exited.is_empty() {
+            self.dismiss_lost();
+        }
+        exited.iter().try_for_each(|name| self.restart_if_due(name))
+    }
+
+    /// Applies the restart policy to a process that has exited.
+    fn restart_if_due(&mut self, name: &str) -> Result<()> {
+        let Some(at) = self.processes.iter().position(|process| process.name() == name) else { return Ok(()) };
+        if !self.processes[at].can_restart() {
+            return self.processes[at].check();
+        }
+        if self.processes[at].restarts_with_domain() && self.culprit(at) != Some(at) {
+            return Ok(());
+        }
+        let (context, process) = (self.context, &mut self.processes[at]);
+        match process.restarts.next(&mut process.child, &*context.on_progress) {
+            Next::Wait => Ok(()),
+            Next::GiveUp => process.check(),
+            Next::Restart => {
+                if process.has_disk && process.child.exit_status().is_some_and(has_crashed) {
+                    quarantine::request_screening(&context.dir.data(), name);
+                }
+                // A full disk can also prevent the start. The restart policy then schedules another attempt.
+                let has_served = process.restarts.has_served;
+                self.restart(&[at]).or_else(|error| has_served.then_some(()).ok_or(error))
+            }
+        }
+    }
+
+    /// Returns the process whose exit has ended the fault domain of process `at`. The others exit because they have lost it.
+    fn culprit(&mut self, at: usize) -> Option<usize> {
+        let (root, followed) = (self.processes[at].root.clone(), ExitReason::FamilyLost(String::new()).code().into());
+        let domain = self.processes.iter_mut().enumerate().filter(|(_, process)| process.root == root);
+        let exited = domain.filter_map(|(at, process)| Some((at, process.child.exit_status()?)));
+        let first =
+            exited.min_by_key(|(_, status)| (status.code() == Some(followed), was_killed(*status) || status.success()));
+        first.map(|(at, _)| at)
+    }
+
+    /// Kills and restarts these processes, and those that must restart with them.
+    fn restart(&mut self, hit: &[usize]) -> Result<()> {
+        let whole = hit.iter().map(|at| &self.processes[*at]).filter(|process| process.restarts_with_domain());
+        let roots: Vec<String> = whole.map(|process| process.root.clone()).collect();
+        let all = self.processes.iter_mut().enumerate().filter(|(at, it)| hit.contains(at) || roots.contains(&it.root));
+        let mut all: Vec<&mut Process> = all.map(|(_, process)| process).collect();
+        all.iter_mut().for_each(|process| process.child.kill());
+        all.iter_mut().try_for_each(|process| process.restart(&self.context.dir))
     }
 
     /// Reports new log lines. The log of a process that fails to start appears in the error instead.
@@ -245,15 +310,17 @@ impl<'a> ProcessGroup<'a> {
         self.processes.iter().for_each(|process| process.withdraw(&self.context.dir));
     }
 
-    /// Injects a fault into the process `name`. A killed durable process restarts. Otherwise its fault domain may exit from now on.
+    /// Injects a fault into the process `name`. A killed durable or `#[rejoin]` process restarts. Otherwise its fault domain may exit
+    /// from now on.
     pub fn inject(&mut self, name: &str, fault: Fault) -> Result<()> {
-        let is_hit = |process: &&mut Process| process.args.durable && (name == ALL || process.name() == name);
-        let mut durable: Vec<_> = self.processes.iter_mut().filter(is_hit).collect();
-        if fault == Fault::Kill && !durable.is_empty() {
-            durable.iter_mut().for_each(|process| process.child.kill());
-            return durable.iter_mut().try_for_each(|process| process.restart(&self.context.dir));
+        let is_hit = |process: &Process| process.can_restart() && (name == ALL || process.name() == name);
+        let hit: Vec<usize> = (0..self.processes.len()).filter(|at| is_hit(&self.processes[*at])).collect();
+        if fault == Fault::Kill && !hit.is_empty() {
+            return self.restart(&hit);
         }
-        let Some(target) = self.processes.iter_mut().find(|process| process.name() == name) else { return Ok(()) };
+        let Some(target) = self.processes.iter_mut().find(|process| process.name() == name) else {
+            return Err(Error::NotRunning(name.into()));
+        };
         match fault {
             Fault::Kill => target.child.kill(),
             Fault::Freeze => target.child.signal(Signal::STOP),
@@ -323,21 +390,33 @@ impl<'a> ProcessGroup<'a> {
         self.processes.iter().filter(|process| process.is_root())
     }
 
-    /// Returns whether every fault domain has a root process. A plan change that fails halfway may leave one without.
+    /// Returns the number of its processes.
+    pub fn process_count(&self) -> usize {
+        self.processes.len()
+    }
+
+    /// Returns whether every member has a root process. A plan change that fails halfway may leave one without.
     pub(crate) fn is_complete(&self) -> bool {
-        let exists = |root: String| self.processes.iter().any(|process| process.name() == root);
-        self.manifest.instances().all(|instance| exists(self.manifest.home_of(&instance)))
+        !self.lacks_member()
+    }
+
+    /// Records that all processes run this plan, with the current executables of the run directory.
+    fn adopt(&mut self, manifest: &Manifest) {
+        (self.manifest, self.bin) = (manifest.clone(), self.context.dir.bin());
     }
 
     /// Starts the processes of a `new` plan after [`ProcessGroup::pause`], or the previous ones again.
     pub(crate) fn resume(&mut self, new: Option<&Manifest>) -> Result<()> {
         match new {
             Some(manifest) => {
-                (self.manifest, self.processes) = (manifest.clone(), Vec::new());
-                self.spawn(manifest, None)?;
+                self.adopt(manifest);
+                (self.processes, self.has_served) = (Vec::new(), false);
+                self.start_members()?;
             }
             None => self.processes.iter_mut().try_for_each(|process| process.restart(&self.context.dir))?,
         }
-        self.wait_until_ready()
+        self.wait_until_ready()?;
+        self.has_served = true;
+        Ok(())
     }
 }

@@ -4,7 +4,8 @@
 //! the processes, and a [`Service`] adds the HTTP gateway and live plan changes. A [`Migration`] converts the state in a data
 //! directory to another version or plan.
 //!
-//! **Scope**: process lifetimes, the restart policy, the layout of data directories, backups, and quarantined messages.
+//! **Scope**: process lifetimes, the restart policy, the layout of data directories, changes of [`members`], backups, and
+//! quarantined messages.
 //! **Out of scope**: planning and compiling; Kubernetes (`suki-deploy`); terminal output and advice. Failures are returned as
 //! an [`Error`], and [`Progress`] goes to a callback.
 
@@ -15,6 +16,7 @@ mod directory;
 mod error;
 mod gateway;
 mod group;
+pub mod members;
 pub mod migration;
 pub mod quarantine;
 pub mod request;
@@ -57,6 +59,17 @@ pub enum Progress<'a> {
         failure: &'a str,
         /// The expected course.
         outlook: Outlook,
+    },
+    /// A member cannot run on its folders, and the others continue without it.
+    MemberLost {
+        /// Its name, as `CLUSTER/SLOT`.
+        member: &'a str,
+        /// The folder and its defect.
+        why: &'a str,
+        /// The data directory.
+        data: &'a std::path::Path,
+        /// Whether it can be replaced.
+        can_rejoin: bool,
     },
     /// A process has written a line of plain text to its standard error.
     Output(&'a str),

@@ -6,14 +6,17 @@
 pub mod commit;
 mod drain;
 pub mod files;
+mod members;
 pub mod provisional;
 mod report;
 
 use crate::directory::{entry, lock_file, process_directories};
+use crate::members::{Cluster, folders};
 use crate::{Context, Error, IoContext, Manifest, Progress, Result, admin, child, in_parallel};
 pub use report::{MigrationReport, Row, StreamChanges};
 use rustix::fs::{FlockOperation, flock};
 use serde::de::DeserializeOwned;
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::Path;
 use std::process::Stdio;
@@ -46,18 +49,40 @@ impl Migration<'_> {
         if !self.must_migrate(data, &found)? {
             return Ok(MigrationReport::new(program, true));
         }
+        self.check_record(data)?;
         let found = match self.drain(found, data) {
             Ok(found) => found,
             Err(error) => return self.migrate_undrained(data, out, error),
         };
-        if !found.refused.is_empty() {
-            return Err(Error::MembersChanged { program: program.clone(), changes: found.refused });
-        }
         let _locks = lock(data, &found.processes)?;
         // An earlier attempt may have been interrupted.
         let _ = std::fs::remove_dir_all(out);
-        let results = self.migrate_processes(data, out, changes, None)?;
-        Ok(MigrationReport { _locks, ..MigrationReport::of(program, &results, changes) })
+        let results = self.migrate_processes(data, out, changes, &self.select_members(&found)?, &[])?;
+        members::copy_record(data, out)?;
+        Ok(MigrationReport { _locks, ..self.report(&results, &found, changes) })
+    }
+
+    /// Fails if the new program cannot have the members that `data` records.
+    fn check_record(&self, data: &Path) -> Result<()> {
+        folders::checked_record(data, &self.manifest.program, &Cluster::all(self.manifest, true)).map(drop)
+    }
+
+    /// Returns the root processes of the members that get the state which was `found`.
+    fn select_members(&self, found: &Inspection) -> Result<BTreeSet<String>> {
+        if !found.refused.is_empty() {
+            return Err(Error::MembersChanged {
+                program: self.manifest.program.clone(),
+                changes: found.refused.clone(),
+            });
+        }
+        members::select(self.manifest, found)
+    }
+
+    /// Combines the `results` of all processes, which have migrated the state that was `found`.
+    fn report(&self, results: &[ProcessMigration], found: &Inspection, changes: &StreamChanges) -> MigrationReport {
+        let mut report = MigrationReport::of(&self.manifest.program, results, changes);
+        members::report_diskless(self.manifest, found, changes, &mut report);
+        report
     }
 
     /// Migrates and commits the state in `data` before processes start on it, if another program has written it.
@@ -83,7 +108,7 @@ impl Migration<'_> {
         if in_flight.is_empty() {
             let changes = StreamChanges::default();
             commit::discard(data)?;
-            let results = self.migrate_processes(data, &commit::staging(data), &changes, Some((root, old)))?;
+            let results = self.migrate_processes(data, &commit::staging(data), &changes, &[root.into()].into(), old)?;
             MigrationReport::of(root, &results, &changes).check()?;
         }
         Ok(in_flight)
@@ -97,13 +122,15 @@ impl Migration<'_> {
         if !self.must_migrate(copy, &found)? {
             return Ok(MigrationReport::new(program, true));
         }
+        self.check_record(copy)?;
         self.snapshot_each(&found.processes, copy, |_, _| {})?;
-        let mut results = self.migrate_processes(copy, out, changes, None)?;
+        let found = self.inspect(copy)?;
+        let mut results = self.migrate_processes(copy, out, changes, &self.select_members(&found)?, &[])?;
         for result in &mut results {
             result.taken.retain(|state| state.stream.part != report::WAITING);
             result.before.retain(|(header, _)| header.part != report::WAITING);
         }
-        Ok(MigrationReport::of(program, &results, changes))
+        Ok(self.report(&results, &found, changes))
     }
 
     /// Replays the logs in a `copy` of this plan's own state. Returns the kind and the counters of each process.
@@ -166,22 +193,21 @@ impl Migration<'_> {
         query(&self.context.dir.executable(kind), kind, &origin.inspect_args())
     }
 
-    /// Runs the migration of all new processes, or of one `domain`, given as its root and the names of its old processes.
+    /// Runs the migration of the fault domains with these `roots`. `old` names the processes to read; if it is empty, all are read.
     fn migrate_processes(
         &self,
         data: &Path,
         out: &Path,
         changes: &StreamChanges,
-        domain: Option<(&str, &[String])>,
+        roots: &BTreeSet<String>,
+        old: &[String],
     ) -> Result<Vec<ProcessMigration>> {
         let (manifest, bin) = (self.manifest, self.context.dir.bin());
-        let instances: Vec<_> =
-            manifest.instances().filter(|it| domain.is_none_or(|(root, _)| manifest.home_of(it) == root)).collect();
+        let instances: Vec<_> = manifest.instances().filter(|it| roots.contains(&manifest.home_of(it))).collect();
         let args = ProcessArgs { membership: bin.clone(), data: Some(out.into()), durable: true, ..Default::default() };
         let run = |dropped: Vec<String>| {
             let renamed = changes.renamed().map(|(old, new)| (old.into(), new.into())).collect();
-            let family = domain.unwrap_or_default().1.to_vec();
-            let origin = Origin { folder: data.into(), renamed, dropped, family, text: None };
+            let origin = Origin { folder: data.into(), renamed, dropped, family: old.to_vec(), text: None };
             in_parallel(&instances, cores(), |it| {
                 let args = origin.migrate_args(&ProcessArgs { member: it.member, part: it.part, ..args.clone() });
                 query::<ProcessMigration>(&bin.join(&it.kind.name), &it.kind.name, &args)

@@ -1,4 +1,4 @@
-//! The restart policy for durable processes and the gateway.
+//! The restart policy for durable and `#[rejoin]` processes, and for the gateway.
 //!
 //! A killed process restarts at once. One that fails by itself restarts after a delay that doubles while the cause stays the same,
 //! because a full disk or a held message can be fixed while the other processes continue. A failure ends the run only if the
@@ -100,6 +100,11 @@ impl Restarts {
         // This delay applies if the process cannot even be started.
         self.due = Some(Instant::now() + DELAYS.1);
         Next::Restart
+    }
+
+    /// Returns the cause with which `process` has failed at its last few starts, unless it has been running for long since.
+    pub fn lasting_cause(&self, process: &ChildProcess) -> Option<&str> {
+        (self.repeats >= REPEATS_MAX && process.started_at.elapsed() < HEALTHY).then_some(&self.cause)
     }
 
     /// Records that the process has been started.

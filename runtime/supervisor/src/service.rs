@@ -2,6 +2,7 @@
 
 use crate::directory::write_atomically;
 use crate::gateway::{Gateway, Launch};
+use crate::members::request::Inbox;
 use crate::request::SwitchRequest;
 use crate::{IoContext, Migration, MigrationReport, POLL_INTERVAL, ProcessGroup, Progress, Result, StreamChanges};
 
@@ -9,12 +10,14 @@ use crate::{IoContext, Migration, MigrationReport, POLL_INTERVAL, ProcessGroup, 
 pub struct Service<'a> {
     group: ProcessGroup<'a>,
     gateway: Option<Gateway>,
+    /// Receives the requests of `member` commands, if there is a data directory.
+    inbox: Option<Inbox>,
 }
 
 impl<'a> Service<'a> {
     /// Wraps a running group.
     pub fn new(group: ProcessGroup<'a>) -> Self {
-        Service { group, gateway: None }
+        Service { group, gateway: None, inbox: None }
     }
 
     /// Opens the service to applications. With an `http` address, starts the executable `gateway` there and returns its URL.
@@ -22,6 +25,8 @@ impl<'a> Service<'a> {
     /// The gateway has a single thread unless `threads` is given.
     pub fn open(&mut self, http: Option<&str>, gateway: &str, threads: Option<u32>) -> Result<Option<String>> {
         self.publish_plan()?;
+        let dir = &self.group.context.dir;
+        self.inbox = dir.is_durable().then(|| Inbox::open(&dir.data())).transpose()?;
         let Some(address) = http else { return Ok(None) };
         let launch = Launch { executable: self.group.context.dir.executable(gateway), threads };
         let (gateway, url) = Gateway::start(address, &launch, &mut self.group)?;
@@ -37,7 +42,9 @@ impl<'a> Service<'a> {
         std::fs::read(own).and_then(|plan| write_atomically(&published, plan)).context("write", &published)
     }
 
-    /// Sleeps for one poll interval, and restarts whatever has crashed. Returns false once a stop signal has arrived.
+    /// Sleeps for one poll interval, restarts whatever has crashed, and changes members as requested.
+    ///
+    /// Returns false once a stop signal has arrived.
     pub fn supervise(&mut self) -> Result<bool> {
         let context = self.group.context;
         std::thread::sleep(POLL_INTERVAL);
@@ -47,6 +54,8 @@ impl<'a> Service<'a> {
         }
         restarted?;
         self.gateway.iter_mut().try_for_each(|gateway| gateway.restart_if_crashed(context))?;
+        self.group.maintain_members();
+        self.inbox.iter().for_each(|inbox| inbox.serve(|request| self.group.respond(request)));
         Ok(true)
     }
 
@@ -115,7 +124,8 @@ impl<'a> Service<'a> {
 
     /// Stops the gateway, withdraws the addresses, and stops the processes like [`ProcessGroup::stop`].
     pub fn stop(self) -> Result<()> {
-        let Service { group, gateway } = self;
+        let Service { group, gateway, inbox } = self;
+        drop(inbox);
         if let Some(mut gateway) = gateway {
             gateway.stop();
         }

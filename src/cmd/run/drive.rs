@@ -204,7 +204,7 @@ impl View {
                 Some(_) | None => String::new(),
             };
         }
-        let (rate, processes) = (self.rate_per_s, group.manifest().instances().count());
+        let (rate, processes) = (self.rate_per_s, group.process_count());
         format!("{processes} processes, {rate:.0}/s, {replies} answered{}", self.queue)
     }
 }

@@ -128,13 +128,13 @@ pub(crate) fn inputs(flow: &Flow) -> impl Iterator<Item = (&str, syn::Type, Part
     })
 }
 
-/// The members of the largest cluster that an input is dealt to.
+/// Returns the number of slots of the largest cluster that an input is dealt to.
 fn targets(program: &Source) -> u32 {
     let readers = program.consumers();
     let inputs = program.operator_ids().filter(|id| matches!(program.operator(*id).op, Op::Input { .. }));
     let members = inputs.flat_map(|id| &readers[id.index()]).filter_map(|reader| match program.operator(*reader).op {
         Op::Demux { to, .. } => match program.location(program.family(to)).kind {
-            LocationKind::Cluster { members, .. } => Some(members),
+            LocationKind::Cluster { .. } => Some(program.slots(program.family(to))),
             _ => None,
         },
         _ => None,
@@ -227,6 +227,9 @@ impl Program for Clients {
     }
     fn names_clients(&self) -> bool {
         self.names_clients
+    }
+    fn can_rejoin(&self, process: u16) -> bool {
+        self.executable.physical().topology.processes[usize::from(process)].rejoin.is_some()
     }
     fn atomic(&self) -> &'static [&'static [&'static str]] {
         self.atomic

@@ -29,7 +29,12 @@ pub(super) fn call(flow: &Flow, verb: &str, flags: &[String]) -> Failure {
         }
         "upgrade" if flags.iter().any(|flag| flag == "--back") => optimizer.args(flags),
         "upgrade" => optimizer.args(before).arg(own).args(after),
-        "quarantine" | "backup" | "state" => optimizer.args(flags),
+        "member" if before == ["init"] && !after.is_empty() && !help::is_requested(flags) => {
+            // The program follows the data directory, which is the first argument that is no flag.
+            let end = after.iter().position(|flag| !flag.starts_with('-')).map_or(after.len(), |at| at + 1);
+            optimizer.args(before).args(&after[..end]).arg(own).args(&after[end..])
+        }
+        "member" | "quarantine" | "backup" | "state" => optimizer.args(flags),
         "migrate" | "restore" => optimizer.args(flags).arg("--to").arg(own),
         _ => optimizer.args(named.is_none().then_some(&flow.name)).args(flags),
     };

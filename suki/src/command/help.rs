@@ -16,6 +16,7 @@ cargo run -- gateway [FLAGS]       serve HTTP and JSON for processes that run el
 cargo run -- drive [FLAGS]         run the workload against processes that run elsewhere, and check the replies
 cargo run -- upgrade DIR           migrate the state of a stopped service to this version and plan
 cargo run -- migrate DIR --live    switch a running service to this version and plan
+cargo run -- member list DIR       show the members of a running service; `member replace` and `member scale` change them
 cargo run -- backup DIR OUT        write a verified backup of a running or stopped service
 cargo run -- restore OUT [FLAGS]   restore a backup into `--data DIR`, for this version and plan
 cargo run -- state DIR             print the state in a data directory or a backup as JSON lines

@@ -83,7 +83,7 @@ fn driven(flow: &Flow, one: &Executable, cpu: Option<f64>, flags: &[String]) -> 
         std::thread::sleep(POLL_INTERVAL);
     }
     let report = worker.join().map_err(|_| Failure::new("the load driver panicked", ""))??;
-    Ok((report, manifest.instances().count()))
+    Ok((report, group.process_count()))
 }
 
 fn read_load(flow: &Flow, flags: impl IntoIterator<Item = String>, usage: fn() -> String) -> Result<Load, Failure> {

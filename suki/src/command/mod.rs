@@ -106,7 +106,7 @@ fn start(built: Result<Flow, Problems>) -> ExitCode {
         }
         "bench" if measure::has_mode(&arguments) => Err(delegated::call(&flow, &verb, &arguments)),
         "bench" => measure::bench(&flow, &arguments),
-        "deploy" | "status" | "undeploy" | "upgrade" | "migrate" | "quarantine" => {
+        "deploy" | "status" | "undeploy" | "upgrade" | "migrate" | "member" | "quarantine" => {
             Err(delegated::call(&flow, &verb, &arguments))
         }
         "backup" | "restore" | "state" => Err(delegated::call(&flow, &verb, &arguments)),

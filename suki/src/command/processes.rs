@@ -7,7 +7,7 @@ use crate::Flow;
 use crate::clients::Clients;
 use crate::native::Executable;
 use std::process::ExitCode;
-use suki_physical::manifest::HTTP_LOAD;
+use suki_physical::manifest::{HTTP_LOAD, RoleEntry};
 use suki_runtime::{host, log};
 use suki_supervisor::{
     CLIENT, Context, Error, IoContext, Manifest, ProcessEntry, Progress, ResourceRequest, RunDirectory, StopSignal,
@@ -62,19 +62,40 @@ pub(super) fn install(
     let report = |progress: Progress<'_>| match progress {
         Progress::Restarting { failure, .. } => log::plain(&format!("warning: {failure}; it restarts")),
         Progress::RequestFailed(failure) => log::plain(&format!("warning: {failure}")),
+        Progress::MemberLost { member, why, can_rejoin, .. } => {
+            let fix = if can_rejoin {
+                format!("`cargo run -- member replace DIR {member}`")
+            } else {
+                "`rejoin` on its cluster".into()
+            };
+            log::plain(&format!(
+                "warning: {member} is lost: {why}; the other members continue, and replacing it takes {fix}"
+            ));
+        }
         Progress::Note(text) | Progress::Output(text) => log::plain(text),
         _ => {}
     };
     Ok((manifest, Context { dir, stop, on_progress: Box::new(report) }))
 }
 
-/// Returns a manifest with only the processes. The rest is needed for plan changes, which `suki-opt` performs.
+/// Returns a manifest with only the processes and their locations. The rest is needed for plan changes, which `suki-opt` performs.
 fn manifest(executable: &Executable) -> Manifest {
+    let all = executable.plan().roles;
+    let roles = all.iter().map(|role| RoleEntry {
+        name: role.name.into(),
+        crate_name: role.process.map(|_| role.name.into()),
+        family: all[usize::from(role.family)].name.into(),
+        is_cluster: role.members > 1,
+        members: role.members,
+        parts: role.parts,
+        restartable: role.restartable,
+        inspects: false,
+    });
     let processes = executable.physical().topology.processes.iter().map(|process| ProcessEntry {
         name: process.name.clone(),
         members: process.members,
         parts: process.parts,
-        roles: Vec::new(),
+        roles: process.locations.iter().map(|at| all[at.index()].name.into()).collect(),
         durable: process.is_durable,
         rejoin: process.rejoin,
         wishes: ResourceRequest::default(),
@@ -83,6 +104,7 @@ fn manifest(executable: &Executable) -> Manifest {
         format: Manifest::FORMAT,
         program: executable.plan().program.into(),
         processes: processes.collect(),
+        roles: roles.collect(),
         ..Manifest::default()
     }
 }

@@ -228,7 +228,7 @@ async fn stay_connected(shared: Arc<Shared>, link: usize) {
         }
         shared.changed.notify_waiters();
         sleep(pause).await;
-        pause = (pause * 2).min(REDIAL.1);
+        pause = (pause * 2).min(shared.state().routes().redial_max(link, REDIAL.1));
     }
 }
 

@@ -38,6 +38,8 @@ pub(super) struct Link {
     pub unwritten: Arc<Notify>,
     /// Why there is no connection.
     pub away: Option<String>,
+    /// Whether an attempt to connect has failed, or a connection has ended.
+    pub has_failed: bool,
     /// When the last connection ended, or the queue was begun.
     away_since: Instant,
     /// Whether it has carried requests that expect no answer. No retry replaces those.
@@ -55,6 +57,7 @@ impl Link {
             writing: None,
             unwritten: Arc::new(Notify::new()),
             away: Some("it has not responded yet".into()),
+            has_failed: false,
             away_since: Instant::now(),
             has_one_way: false,
         }
@@ -112,7 +115,7 @@ impl Link {
             (Refusal::Resume, Keeping::Durable) => self.session.restart(),
             (Refusal::Resume, _) => self.begin_anew(self.keeping),
             _ => {
-                self.away = Some(format!("it refused the connection: {refusal}"));
+                (self.away, self.has_failed) = (Some(format!("it refused the connection: {refusal}")), true);
                 return false;
             }
         }
@@ -129,7 +132,7 @@ impl Link {
         if self.is_connected() {
             self.away_since = Instant::now();
         }
-        (self.writing, self.away) = (None, Some(why));
+        (self.writing, self.away, self.has_failed) = (None, Some(why), true);
     }
 
     /// Empties the queue if the process has been unreachable for longer than `age`. Its calls have been retried elsewhere, and their

@@ -70,7 +70,7 @@ pub(super) struct State {
 
 impl State {
     pub fn new(program: Object, client: Option<ClientId>) -> Self {
-        let routes = Routes::new(program.plan(), program.role());
+        let routes = Routes::new(&program);
         let first = random_id() & FIRST_MASK;
         Self {
             client: client.unwrap_or_else(|| ClientId::new(random_id() & CLIENT_MASK)),
@@ -116,7 +116,10 @@ impl State {
     pub fn greeted(&mut self, link: usize, writing: Writing, answer: Result<Welcome, Refusal>) -> Greeting {
         self.message_bytes[link] = answer.ok().map(session::message_bytes).or(self.message_bytes[link]);
         match answer {
-            Ok(welcome) if self.links[link].connected(writing, welcome) => Greeting::Connected,
+            Ok(welcome) if self.links[link].connected(writing, welcome) => {
+                self.member_changed(link);
+                Greeting::Connected
+            }
             Ok(_) => Greeting::Again,
             Err(refusal) => {
                 if matches!(refusal, Refusal::Plan | Refusal::Version) {
@@ -128,7 +131,25 @@ impl State {
     }
 
     pub fn lost(&mut self, link: usize, why: String) {
+        let was_connected = self.links[link].is_connected();
         self.links[link].lost(why);
+        if was_connected {
+            self.member_changed(link);
+        }
+    }
+
+    /// Sends requests elsewhere if the connection `link`, which has begun or ended, is with a `#[rejoin]` member.
+    fn member_changed(&mut self, link: usize) {
+        if self.routes.can_rejoin[link] {
+            let away = self.routes.away(self.program.targets(), |link| self.links[link].is_connected());
+            let stranded = self.requests.members_changed(&self.program, away, self.now_ns());
+            stranded.into_iter().for_each(|slot| self.send_again(slot));
+        }
+    }
+
+    /// Returns whether `link` leads to a `#[rejoin]` slot without a connection. Requests for it are dropped.
+    fn is_gone(&self, link: usize) -> bool {
+        !self.links[link].is_connected() && self.routes.can_rejoin[link]
     }
 
     pub fn unwritten(&self, link: usize) -> Arc<Notify> {
@@ -139,22 +160,30 @@ impl State {
         self.links[link].write()
     }
 
-    /// Whether requests can be sent: all processes are connected, or `has_waited` and each location has one that is.
+    /// Returns whether requests can be sent: each kind of process has a connection, and the others need not be waited for.
+    ///
+    /// Unless the client `has_waited`, it waits for every process that is not `#[rejoin]`, and for one attempt at each other slot.
     pub fn is_ready(&self, has_waited: bool) -> Result<bool, Error> {
         if let Some(link) = self.other_program {
             return Err(Error::OtherProgram { process: self.name(link), program: self.plan().program });
         }
-        let is_there = |process: u16| {
-            let places = self.routes.places.iter().zip(&self.links);
-            places.into_iter().any(|(place, link)| place.process == process && link.is_connected())
-        };
-        let is_complete = self.links.iter().all(Link::is_connected);
-        Ok(is_complete || (has_waited && self.routes.places.iter().all(|place| is_there(place.process))))
+        let is_awaited = |link: usize| !has_waited && !(self.routes.can_rejoin[link] && self.links[link].has_failed);
+        Ok((0..self.links.len())
+            .all(|link| self.links[link].is_connected() || (self.has_kind_of(link) && !is_awaited(link))))
     }
 
-    /// A process without a connection, and why it has none.
+    fn has_kind_of(&self, link: usize) -> bool {
+        self.routes.has_kind_of(link, |other| self.links[other].is_connected())
+    }
+
+    /// Returns a process without a connection, and why it has none. Slots that may always have been vacant are left out.
     pub fn missing(&self) -> Option<(String, String)> {
-        self.links.iter().enumerate().find_map(|(link, it)| Some((self.name(link), it.away.clone()?)))
+        let is_expected = |link: &usize| {
+            !self.routes.can_rejoin[*link] || self.message_bytes[*link].is_some() || !self.has_kind_of(*link)
+        };
+        (0..self.links.len())
+            .filter(is_expected)
+            .find_map(|link| Some((self.name(link), self.links[link].away.clone()?)))
     }
 
     fn name(&self, link: usize) -> String {
@@ -163,7 +192,7 @@ impl State {
 
     /// Checks whether a process takes what is sent to it.
     pub fn has_room(&self, link: usize) -> bool {
-        self.links[link].waiting_bytes() <= QUEUE_BYTES_MAX
+        self.links[link].waiting_bytes() <= QUEUE_BYTES_MAX || self.is_gone(link)
     }
 
     /// Checks whether the congestion window has room for another call.
@@ -240,7 +269,9 @@ impl State {
             return Err(Unsent::Full(link));
         }
         for (to, channel, payload) in &messages {
-            if let Some(link) = self.routes.link(*to).filter(|link| !skips_full || self.has_room(*link)) {
+            if let Some(link) =
+                self.routes.link(*to).filter(|link| !self.is_gone(*link) && (!skips_full || self.has_room(*link)))
+            {
                 self.links[link].put(*channel, payload);
             }
         }
@@ -332,10 +363,13 @@ impl State {
         let Some(after_ms) = self.program.retry_after_ms().filter(|_| !self.waiting.is_empty()) else { return };
         let now_ns = self.now_ns();
         let extension_ns = self.transfers.extension_ns(now_ns);
-        let patience_ns = |retries: u32| ((after_ms * 1_000_000) << retries.min(DOUBLINGS_MAX)) + extension_ns;
+        let failover_ns = self.requests.failover_patience_ns(self.usual_ns, now_ns);
+        let patience_ns = |retries: u32| {
+            ((after_ms * 1_000_000) << retries.min(DOUBLINGS_MAX)).min(failover_ns.unwrap_or(u64::MAX)) + extension_ns
+        };
         let mut late = self.requests.overdue(&self.program, patience_ns, now_ns);
         // Requests that take much longer than usual may be those that the missing process would answer.
-        if !self.links.iter().all(Link::is_connected) {
+        if failover_ns.is_some() || self.routes.lacks_fixed(|link| self.links[link].is_connected()) {
             let early_ns = (EARLY_FACTOR * self.usual_ns).max(EARLY_NS_MIN).min(after_ms * 1_000_000) + extension_ns;
             late.extend(self.requests.repeat_early(&self.program, early_ns, now_ns));
         }

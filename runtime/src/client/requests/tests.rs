@@ -201,3 +201,24 @@ fn who_is_missed_is_not_waited_for() {
     assert_eq!(word(&requests.reply(&workload, &(0, None), b"same", 60)), "answered 0");
     assert_eq!(word(&requests.reply(&workload, &(0, None), b"same", 70)), "repeated");
 }
+
+/// Returns the targets of the requests in `slots`.
+fn targets(requests: &Requests<Numbers>, slots: &[usize]) -> Vec<u32> {
+    slots.iter().filter_map(|slot| requests.request(*slot)).map(|request| request.0).collect()
+}
+
+#[test]
+fn requests_avoid_members_without_a_connection() {
+    let (workload, mut requests) = (Numbers { keyed: true, view: View::Bag }, Requests::new(0));
+    assert!(requests.members_changed(&workload, vec![true, true, false], 0).is_empty());
+    assert!(requests.members_changed(&workload, vec![false, true, false], 0).is_empty());
+    assert_eq!(requests.failover_patience_ns(0, 1), None, "the first connections are no failover");
+    assert_eq!(requests.issue(&workload, 1, 0, 0, 0).map(|request| request.0), Some(0));
+    assert_eq!(word(&requests.reply(&workload, &(1, Some(1)), b"", 1)), "ignored");
+    let late = requests.overdue(&workload, |_| 1, 2);
+    assert_eq!(targets(&requests, &late), [2], "a timeout skips the vacant slot");
+    let stranded = requests.members_changed(&workload, vec![false, true, true], 3);
+    assert_eq!(targets(&requests, &stranded), [0], "a request does not wait for a member that has gone");
+    let patience = |now_ns| requests.failover_patience_ns(0, now_ns).is_some();
+    assert_eq!([patience(4), patience(60_000_000_000)], [true, false]);
+}

@@ -5,15 +5,15 @@
 use super::{Process, ProcessGroup};
 use crate::child::stop_all;
 use crate::restart::Restarts;
-use crate::{Manifest, Result};
+use crate::{Manifest, POLL_INTERVAL, Result};
 use std::path::PathBuf;
 use std::rc::Rc;
 
 impl ProcessGroup<'_> {
     /// Returns whether a rolling restart can switch to `new`.
     pub(crate) fn can_roll(&self, new: &Manifest) -> bool {
-        let is_durable = self.processes.iter().all(|process| process.args.durable);
-        !new.forms.is_empty() && self.manifest.is_similar(new) && is_durable && !self.is_switching()
+        let can_restart = self.processes.iter().all(Process::can_restart);
+        !new.forms.is_empty() && self.manifest.is_similar(new) && can_restart && !self.is_switching()
     }
 
     /// Restarts all processes with the current executables of the run directory, which belong to `new`.
@@ -31,7 +31,7 @@ impl ProcessGroup<'_> {
             }
             self.domain(&root).for_each(|process| process.manifest = Rc::clone(&shared));
         }
-        self.manifest = new.clone();
+        self.adopt(new);
         Ok(())
     }
 
@@ -42,12 +42,17 @@ impl ProcessGroup<'_> {
 
     /// Stops a fault domain, restarts it with these `executables`, and waits until it is ready.
     fn restart_domain(&mut self, root: &str, executables: Vec<PathBuf>) -> Result<()> {
-        let context = self.context;
+        let (context, was_ready) = (self.context, self.ready_members().iter().any(|ready| ready == root));
         stop_all(self.domain(root).map(|process| &mut process.child), || context.stop.check())?;
         for (process, executable) in self.domain(root).zip(executables) {
             (process.executable, process.restarts) = (executable, Restarts::default());
             process.restart(&context.dir)?;
         }
-        self.wait_until_ready()
+        self.wait_until_ready()?;
+        // A `#[rejoin]` member may have lost state, which it must get back before the next one stops.
+        self.wait_for("catch up", POLL_INTERVAL, |group| {
+            let is_behind = was_ready && !group.ready_members().iter().any(|ready| ready == root);
+            is_behind.then(|| root.to_string()).into_iter().collect()
+        })
     }
 }

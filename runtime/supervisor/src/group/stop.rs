@@ -24,7 +24,7 @@ impl ProcessGroup<'_> {
         let deadline = Instant::now() + SNAPSHOT_TIMEOUT;
         self.pause();
         let mut failures = Vec::new();
-        for mut process in self.processes.into_iter().filter(|process| process.args.durable) {
+        for mut process in self.processes.into_iter().filter(|process| process.has_disk) {
             // It may have been down, or still replaying its log, when it was asked to stop.
             for _ in 0..ATTEMPTS {
                 if !process.child.exit_status().is_some_and(|status| status.success()) && Instant::now() < deadline {
@@ -40,14 +40,15 @@ impl ProcessGroup<'_> {
 
     /// Stops all processes so that they can be resumed, and kills those that take too long.
     pub(crate) fn pause(&mut self) {
+        self.dismiss_lost();
         // Frozen processes would never respond.
         self.processes.retain(|process| !process.may_exit);
         self.processes.iter_mut().for_each(|process| process.child.signal(Signal::TERM));
         let (began, mut is_reported) = (Instant::now(), false);
-        for Process { child, args, .. } in &mut self.processes {
-            let timeout = if args.durable { SNAPSHOT_TIMEOUT } else { STOP_TIMEOUT };
+        for Process { child, has_disk, .. } in &mut self.processes {
+            let timeout = if *has_disk { SNAPSHOT_TIMEOUT } else { STOP_TIMEOUT };
             while child.exit_status().is_none() && began.elapsed() < timeout {
-                if args.durable && began.elapsed() > STOP_TIMEOUT && !std::mem::replace(&mut is_reported, true) {
+                if *has_disk && began.elapsed() > STOP_TIMEOUT && !std::mem::replace(&mut is_reported, true) {
                     self.context.report(Progress::Note("waiting for snapshots"));
                 }
                 std::thread::sleep(FAST_POLL);

@@ -36,7 +36,13 @@ impl ProcessGroup<'_> {
         if self.roots().count() == 1 {
             return Err("they form a single fault domain".into());
         }
-        if self.processes.iter().any(|one| !one.args.durable) || new.processes.iter().any(|kind| !kind.durable) {
+        if self.manifest.has_rejoin() || new.has_rejoin() {
+            return Err("a cluster is `#[rejoin]`".into());
+        }
+        if self.members.has_lost() {
+            return Err("a member is lost".into());
+        }
+        if self.processes.iter().any(|one| !one.has_disk) || new.processes.iter().any(|kind| !kind.durable) {
             return Err("some of them are not durable".into());
         }
         self.manifest.check_clients(new)?;
@@ -66,7 +72,7 @@ impl ProcessGroup<'_> {
         if let Err(error) = self.switch_rerouted(order, migration) {
             return Err(if self.is_switching() { Error::SwitchUnfinished(error.into()) } else { error });
         }
-        self.manifest = migration.manifest.clone();
+        self.adopt(migration.manifest);
         commit::remove_other_executables(&self.context.dir.data(), &self.manifest.hash);
         Ok(())
     }
@@ -143,7 +149,7 @@ impl ProcessGroup<'_> {
             if undrained.as_ref().is_ok_and(Vec::is_empty) {
                 old.iter().for_each(|process| process.withdraw(dir));
                 commit::commit_domain(&data, &names)?;
-                self.spawn(migration.manifest, Some(root))?;
+                self.spawn(migration.manifest, &dir.bin(), |other| other == root)?;
                 return self.wait_until_ready();
             }
             let restarted = old.iter_mut().try_for_each(|process| process.restart(dir));

@@ -3,12 +3,14 @@
 //! A marker file records the current step. While it exists no process starts, and [`recover`] completes the remaining steps.
 
 use crate::directory::{PLAN, lock_file, process_directories, write_atomically};
+use crate::members::folders::RECORD;
 use crate::{Error, Result};
 use rustix::fs::{FlockOperation, flock};
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 use suki_runtime::control::STAGE_FILE;
+use suki_runtime::rejoin::Identity;
 
 /// The marker file. It contains the name of a [`Step`], or [`DELETING`] followed by directory names.
 pub(crate) const MARKER: &str = "upgrading";
@@ -150,12 +152,12 @@ fn run_steps(data: &Path, from: Step) -> io::Result<()> {
     sync(data)
 }
 
-/// Moves all state entries, and the plan that they belong to. It can be repeated after an interruption.
+/// Moves all state entries, and the plan and the members that they belong to. It can be repeated after an interruption.
 fn move_all(from: &Path, to: &Path) -> io::Result<()> {
     std::fs::create_dir_all(to)?;
     for entry in std::fs::read_dir(from)? {
         let entry = entry?;
-        if is_state(&entry.path()) || entry.file_name() == PLAN {
+        if is_state(&entry.path()) || entry.file_name() == PLAN || entry.file_name() == RECORD {
             std::fs::rename(entry.path(), to.join(entry.file_name()))?;
         }
     }
@@ -167,6 +169,7 @@ fn move_all(from: &Path, to: &Path) -> io::Result<()> {
 pub(crate) fn is_state(path: &Path) -> bool {
     let name = |path: &Path| path.file_name().map_or(String::new(), |name| name.to_string_lossy().into_owned());
     match std::fs::read_dir(path) {
+        Ok(_) if path.join(Identity::FILE).is_file() => true,
         Ok(mut entries) => entries.any(|entry| entry.is_ok_and(|entry| name(&entry.path()).starts_with("turns."))),
         Err(_) => name(path).contains(".log") || name(path) == STAGE_FILE,
     }

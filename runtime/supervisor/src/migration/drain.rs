@@ -2,6 +2,7 @@
 
 use super::{Migration, MigrationReport, cores, files, kind, lock};
 use crate::child::{self, ChildProcess, stop_all};
+use crate::members::folders;
 use crate::restart::has_crashed;
 use crate::{Error, IoContext, Result, admin, quarantine};
 use std::collections::BTreeSet;
@@ -9,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use suki_runtime::ProcessArgs;
 use suki_runtime::control::{DRAINING, Inspection, StoredProcess};
+use suki_runtime::rejoin::Wanted;
 
 /// The number of runs in which the old processes must become quiescent. Each lasts twice as long as the one before.
 const ATTEMPTS: u32 = 5;
@@ -25,6 +27,11 @@ impl Migration<'_> {
     pub(super) fn drain(&self, mut found: Inspection, data: &Path) -> Result<Inspection> {
         let _step = self.context.working("draining the old processes");
         let mut has_crashed = false;
+        // `#[rejoin]` clusters tolerate the loss of messages, so snapshots are often enough, and they need no peers.
+        if !found.restless.is_empty() && self.manifest.has_rejoin() {
+            self.snapshot_each(&found.processes, data, |_, _| {})?;
+            found = self.inspect(data)?;
+        }
         for attempt in 0..ATTEMPTS {
             if found.restless.is_empty() {
                 break;
@@ -65,7 +72,9 @@ impl Migration<'_> {
     }
 
     fn copy_undrained(&self, old: &[StoredProcess], data: &Path, out: &Path) -> Result<()> {
-        if BTreeSet::from_iter(self.manifest.names()) != old.iter().map(|old| old.name.clone()).collect() {
+        let stored: BTreeSet<String> = old.iter().map(|old| old.name.clone()).collect();
+        let has_all_fixed = self.manifest.instances().all(|it| it.kind.rejoin.is_some() || stored.contains(&it.name()));
+        if !has_all_fixed || !stored.is_subset(&self.manifest.names().into_iter().collect()) {
             return Err(Error::Migrate("the new plan has different processes".into()));
         }
         let snapshot = |processes: &[StoredProcess], data: &Path| self.snapshot_each(processes, data, |_, _| {});
@@ -86,7 +95,11 @@ impl Migration<'_> {
     fn run_together(&self, processes: &[StoredProcess], data: &Path, duration: Duration) -> Result<Option<Error>> {
         let start = |(number, process)| self.start(process, number, data, "old");
         let mut running = processes.iter().enumerate().map(start).collect::<Result<Vec<_>>>()?;
-        let waited = self.wait(&mut running, admin::is_ready).map(|()| std::thread::sleep(duration));
+        // Lost members and those without a disk do not take part.
+        let is_absent =
+            |peer: &str| processes.iter().all(|process| process.name != peer.trim_end_matches(" (rerouted)"));
+        let waited =
+            self.wait(&mut running, |socket| admin::is_ready(socket, is_absent)).map(|()| std::thread::sleep(duration));
         for (child, _) in &mut running {
             if child.exit_status().is_some_and(has_crashed) {
                 quarantine::request_screening(data, &child.name);
@@ -120,6 +133,10 @@ impl Migration<'_> {
         let (dir, name) = (&self.context.dir, &process.name);
         let membership = dir.path().join(addresses);
         std::fs::create_dir_all(&membership).context("create", &membership)?;
+        if let Some(record) = folders::read_record(data)? {
+            let path = Wanted::path(&membership);
+            record.wanted().write(&path).context("write", &path)?;
+        }
         let index = |at: usize| name.split('/').nth(at).and_then(|index| index.parse().ok()).unwrap_or(0);
         let (args, socket) = dir.process_args(&format!("o{number}"), index(1), index(2));
         let args = ProcessArgs {

@@ -2,6 +2,8 @@
 
 use super::commit::{BEFORE, MARKER, NEXT, PROGRAMS};
 use crate::directory::PLAN;
+use crate::members::folders::RETIRED;
+use crate::members::request;
 use crate::{IoContext, Result};
 use std::fs::{File, Metadata};
 use std::io::{self, Read};
@@ -10,7 +12,19 @@ use std::path::Path;
 /// How often a directory is scanned while its files keep disappearing.
 const SCANS_MAX: usize = 100;
 /// The entries of a data directory that are not state.
-const NOT_STATE: [&str; 8] = [NEXT, BEFORE, MARKER, "upgrading.part", "stage.part", PLAN, "plan.part", "lost+found"];
+const NOT_STATE: [&str; 11] = [
+    NEXT,
+    BEFORE,
+    MARKER,
+    "upgrading.part",
+    "stage.part",
+    PLAN,
+    "plan.part",
+    "members.part",
+    RETIRED,
+    request::DIRECTORY,
+    "lost+found",
+];
 
 /// A file or directory as it was during a scan.
 pub struct Entry {

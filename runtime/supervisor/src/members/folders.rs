@@ -1,0 +1,187 @@
+//! The members of a service as a data directory stores them: the record, and a folder for each process.
+
+use super::{Cluster, MemberRecord};
+use crate::directory::{entries, entry, write_atomically};
+use crate::{Error, IoContext, Manifest, Result};
+use serde::{Deserialize, Serialize};
+use std::fs::File;
+use std::io::{self, ErrorKind};
+use std::path::Path;
+use std::time::{SystemTime, UNIX_EPOCH};
+use suki_runtime::rejoin::Identity;
+
+/// The file with the [`MemberRecord`].
+pub const RECORD: &str = "members";
+/// The directory with the last folder that was set aside for each process.
+pub const RETIRED: &str = "retired";
+/// The version of the record's format.
+const FORMAT: u32 = 1;
+
+#[derive(Serialize, Deserialize)]
+struct Stored {
+    format: u32,
+    record: MemberRecord,
+}
+
+/// Reads the record of a data directory, if it has one.
+pub(crate) fn read_record(data: &Path) -> Result<Option<MemberRecord>> {
+    let path = data.join(RECORD);
+    let read = || -> io::Result<Option<MemberRecord>> {
+        let value: serde_json::Value = match std::fs::read(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+            bytes => serde_json::from_slice(&bytes?)?,
+        };
+        if value["format"] != FORMAT {
+            return Err(io::Error::other(format!(
+                "it has format {}, but this version reads format {FORMAT}",
+                value["format"]
+            )));
+        }
+        Ok(Some(serde_json::from_value::<Stored>(value)?.record))
+    };
+    read().context("read", &path)
+}
+
+/// Replaces the record of a data directory atomically and durably.
+pub(crate) fn write_record(data: &Path, record: &MemberRecord) -> Result<()> {
+    let path = data.join(RECORD);
+    let json =
+        serde_json::to_string_pretty(&Stored { format: FORMAT, record: record.clone() }).map_err(io::Error::from);
+    std::fs::create_dir_all(data).and_then(|()| write_atomically(&path, json? + "\n")).context("write", &path)
+}
+
+/// Reads the record like [`read_record`], and fails if a program with these `clusters` cannot continue it.
+pub(crate) fn checked_record(data: &Path, program: &str, clusters: &[Cluster]) -> Result<Option<MemberRecord>> {
+    let record = read_record(data)?;
+    let changes = record.as_ref().map_or_else(Vec::new, |record| record.conflicts(clusters));
+    if changes.is_empty() { Ok(record) } else { Err(Error::MembersChanged { program: program.into(), changes }) }
+}
+
+/// Returns the record with which a program starts on `data`, and stores it.
+pub(crate) fn open_record(data: &Path, program: &str, clusters: &[Cluster]) -> Result<MemberRecord> {
+    let before = checked_record(data, program, clusters)?;
+    let mut record = before.clone().unwrap_or_default();
+    let stored = |cluster: &Cluster, slot| Some(Identity::read(data, &cluster.root(slot)).ok()??.incarnation.id);
+    record.adopt(clusters, !has_members(data)?, stored, || Identity::draw(0));
+    if before.is_none() && !record.has_only_founders() {
+        // The state has seen versions that are unknown now. They count changes, so the time in seconds exceeds them.
+        record.version = SystemTime::now().duration_since(UNIX_EPOCH).map_or(1, |since| since.as_secs());
+    }
+    if record != before.unwrap_or_default() {
+        write_record(data, &record)?;
+    }
+    Ok(record)
+}
+
+/// Returns whether any process has an identity or state in `data`.
+pub(crate) fn has_members(data: &Path) -> Result<bool> {
+    Ok(folder_names(data)?.iter().any(|name| !matches!(Identity::read(data, name), Ok(None))))
+}
+
+fn folder_names(data: &Path) -> Result<Vec<String>> {
+    let all = if data.exists() { entries(data)? } else { Vec::new() };
+    let folders = all.iter().filter(|path| path.is_dir() && !path.ends_with("lost+found"));
+    Ok(folders.filter_map(|path| Some(path.file_name()?.to_str()?.into())).collect())
+}
+
+/// Returns whether the folder of a process is certainly missing or empty.
+pub(crate) fn is_missing(data: &Path, process: &str) -> bool {
+    matches!(Identity::read(data, process), Ok(None))
+}
+
+/// Returns the reason why a member with the storage `id` cannot start on its folders, if there is one.
+pub(crate) fn defect(data: &Path, cluster: &Cluster, slot: u32, id: Option<u64>) -> Option<String> {
+    cluster.processes(slot).iter().find_map(|process| {
+        let what = match Identity::read(data, process) {
+            Err(error) => return Some(format!("could not read {error}")),
+            Ok(None) => "is missing or empty",
+            Ok(Some(found)) if found.is_outdated => "is an old copy",
+            Ok(Some(found)) if id.is_some_and(|id| id != found.incarnation.id) => "belongs to another member",
+            Ok(Some(_)) => return None,
+        };
+        Some(format!("{} {what}", entry(data, process).display()))
+    })
+}
+
+/// Gives all processes of a member that has never started a folder with this `identity`. Other contents are set aside.
+pub(crate) fn create(data: &Path, cluster: &Cluster, slot: u32, identity: Identity) -> Result<()> {
+    for process in cluster.processes(slot) {
+        if Identity::read(data, &process).ok().flatten() != Some(identity) {
+            set_aside(data, &process)?;
+            identity.create(data, &process).context("create the folder of", &process)?;
+        }
+    }
+    Ok(())
+}
+
+/// Moves the contents of a stopped process's folder to [`RETIRED`], in place of those of its predecessor.
+pub(crate) fn set_aside(data: &Path, process: &str) -> Result<()> {
+    let (folder, retired) = (entry(data, process), data.join(RETIRED));
+    let to = entry(&retired, process);
+    let moved = || -> io::Result<()> {
+        let names = match std::fs::read_dir(&folder) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
+            names => names?.map(|name| name.map(|it| it.file_name())).collect::<io::Result<Vec<_>>>()?,
+        };
+        // An empty folder may be a new volume, which has to stay where it is mounted.
+        if names.iter().all(|name| name == "lost+found") {
+            return Ok(());
+        }
+        std::fs::create_dir_all(&retired)?;
+        if to.exists() {
+            std::fs::remove_dir_all(&to)?;
+        }
+        std::fs::rename(&folder, &to)?;
+        File::open(data)?.sync_all()
+    };
+    moved().context("set aside", &folder)
+}
+
+/// Creates the folders of members whose processes are started by hand. Returns the names of the members.
+///
+/// `named` selects members as cluster and slot; if it is empty, all founders are meant. With `joins`, each gets a new identity, as a
+/// replacement or an addition to a running service. Folders that an earlier call has created stay as they are.
+///
+/// # Errors
+/// Fails without a change if a member does not exist or has state, or if it would be a founder of a service that has already run.
+pub fn init(data: &Path, manifest: &Manifest, named: &[(String, u32)], joins: bool) -> Result<Vec<String>> {
+    let refuse = |why: String| Err(Error::Init { data: data.into(), why });
+    let all = Cluster::all(manifest, true);
+    let clusters = || all.iter().filter(|cluster| cluster.has_disk).filter_map(|it| Some((it, it.founders?)));
+    let mut members = Vec::new();
+    for (name, slot) in named {
+        match clusters().find(|(cluster, _)| cluster.is_called(name) && *slot < cluster.slots) {
+            None => return refuse(format!("{name}/{slot} is not a slot of a `#[rejoin]` cluster with a disk")),
+            Some((_, founders)) if !joins && *slot >= founders => {
+                return refuse(format!("{name}/{slot} is no founder"));
+            }
+            Some((cluster, _)) => members.push((cluster, *slot)),
+        }
+    }
+    if named.is_empty() {
+        members.extend(clusters().flat_map(|(cluster, founders)| (0..founders).map(move |slot| (cluster, slot))));
+    }
+    if members.is_empty() {
+        return refuse(
+            "the program has no `#[rejoin]` cluster with a disk, so its processes need no preparation".into(),
+        );
+    }
+    if read_record(data)?.is_some() {
+        return refuse("`suki-opt run` manages its members".into());
+    }
+    let own: Vec<String> = members.iter().flat_map(|(cluster, slot)| cluster.processes(*slot)).collect();
+    let checked = if joins { own } else { folder_names(data)? };
+    // A process locks its folder when it starts.
+    if let Some(used) =
+        checked.iter().map(|name| entry(data, name)).find(|dir| crate::directory::lock_file(dir).exists())
+    {
+        return refuse(format!("a process has already run on {}", used.display()));
+    }
+    std::fs::create_dir_all(data).context("create", data)?;
+    for (cluster, slot) in &members {
+        let earlier = Identity::read(data, &cluster.root(*slot)).context("read the identity in", data)?;
+        let drawn = || earlier.filter(|it| *it != Identity::founder()).unwrap_or_else(|| Identity::draw(0));
+        create(data, cluster, *slot, if joins { drawn() } else { Identity::founder() })?;
+    }
+    Ok(members.iter().map(|(cluster, slot)| cluster.member(*slot)).collect())
+}

@@ -1,0 +1,108 @@
+//! The observed state of members.
+
+use super::Phase;
+use serde::{Deserialize, Serialize};
+use std::fmt;
+use suki_runtime::rejoin::MembersStatus;
+
+/// The condition of a member's processes and folders.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Health {
+    /// A folder is missing or unusable, for this reason. The member is not started.
+    Lost(String),
+    /// A process exits at each start, with this cause.
+    Failing(String),
+    /// Its root process does not respond: it is starting, or stuck.
+    Unreachable,
+    /// It lacks a session with a running member.
+    Connecting,
+    /// It has not completed the current version.
+    Behind,
+    /// It has completed the current version.
+    Ready,
+}
+
+/// One occupied slot.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Member {
+    /// The name of its cluster.
+    pub cluster: String,
+    /// Its slot.
+    pub slot: u32,
+    /// Whether the cluster is `#[rejoin]`.
+    pub can_rejoin: bool,
+    /// The ID of its storage, if it is `#[rejoin]` and has a disk.
+    pub id: Option<u64>,
+    /// Its progress in a change.
+    pub phase: Phase,
+    /// Its condition.
+    pub health: Health,
+}
+
+impl Health {
+    /// Classifies a member whose root process has reported `own`. `views` are the reports of all wanted members that respond.
+    pub fn of(cluster: &str, slot: u32, version: u64, own: &MembersStatus, views: &[&MembersStatus]) -> Health {
+        let id = own.incarnation.map(|incarnation| incarnation.id);
+        let mut seen = views.iter().filter_map(|view| view.clusters.get(cluster)?.iter().find(|it| it.slot == slot));
+        // An observer may not have noticed yet that the previous member of the slot is gone.
+        if seen.any(|seen| !seen.is_joined || seen.incarnation.map(|incarnation| incarnation.id) != id) {
+            Health::Connecting
+        } else if own.has_completed(version) {
+            Health::Ready
+        } else {
+            Health::Behind
+        }
+    }
+
+    /// Returns whether the member will not return without an operator.
+    pub fn is_down(&self) -> bool {
+        matches!(self, Health::Lost(_) | Health::Failing(_))
+    }
+}
+
+impl Member {
+    /// Returns `CLUSTER/SLOT`.
+    pub fn name(&self) -> String {
+        format!("{}/{}", self.cluster, self.slot)
+    }
+
+    /// Returns whether a folder of it is missing or unusable.
+    pub fn is_lost(&self) -> bool {
+        matches!(self.health, Health::Lost(_))
+    }
+
+    /// Returns whether it should stay in its slot.
+    pub fn is_wanted(&self) -> bool {
+        self.phase != Phase::Retiring
+    }
+
+    /// Returns its state in one word.
+    pub fn status(&self) -> &'static str {
+        match (&self.health, self.phase) {
+            (_, Phase::Retiring) => "retiring",
+            (Health::Lost(_), _) => "lost",
+            (Health::Failing(_), _) => "failing",
+            (_, Phase::Starting | Phase::Joining) => "joining",
+            (Health::Unreachable, Phase::Active) => "unreachable",
+            (Health::Connecting, Phase::Active) => "connecting",
+            (Health::Behind, Phase::Active) => "behind",
+            (Health::Ready, Phase::Active) => "ready",
+        }
+    }
+
+    /// Returns the reason why it is lost or failing.
+    pub fn why(&self) -> Option<&str> {
+        match &self.health {
+            Health::Lost(why) | Health::Failing(why) => Some(why),
+            _ => None,
+        }
+    }
+}
+
+impl fmt::Display for Member {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} is {}", self.name(), self.status())?;
+        self.why().map_or(Ok(()), |why| write!(f, ": {why}"))
+    }
+}

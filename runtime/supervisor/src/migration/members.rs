@@ -1,0 +1,70 @@
+//! Selects the members that a migration writes. A vacant or lost slot must get no folder: it would pass for a member that remembers.
+
+use super::{MigrationReport, Outcome, Row, StreamChanges};
+use crate::members::{Cluster, folders};
+use crate::{Error, Manifest, Result};
+use std::collections::BTreeSet;
+use std::path::Path;
+use suki_runtime::control::Inspection;
+
+/// Returns the root processes of the members of `manifest` to which the state that was `found` is migrated.
+///
+/// # Errors
+/// Fails if a member without `#[rejoin]` is lost. Its peers would forget it, and accept an empty process in its place.
+pub(super) fn select(manifest: &Manifest, found: &Inspection) -> Result<BTreeSet<String>> {
+    let mut roots = BTreeSet::new();
+    for cluster in Cluster::all(manifest, true) {
+        let old: Vec<_> = cluster.names.iter().filter_map(|name| found.locations.get(name)).collect();
+        for slot in 0..cluster.slots {
+            let is_selected = match cluster.founders {
+                Some(founders) if old.is_empty() => slot < founders,
+                Some(_) => old.iter().all(|old| old.stored.contains(&slot)),
+                // A location without any state was not durable.
+                None if old
+                    .iter()
+                    .all(|old| old.stored.is_empty() || slot >= old.members || old.stored.contains(&slot)) =>
+                {
+                    true
+                }
+                None => {
+                    return Err(Error::FixedMemberLost {
+                        program: manifest.program.clone(),
+                        member: cluster.member(slot),
+                    });
+                }
+            };
+            roots.extend(is_selected.then(|| cluster.root(slot)));
+        }
+    }
+    Ok(roots)
+}
+
+/// Adds a row for each location that has state and becomes a `#[rejoin]` cluster without a disk. The user must drop it by name.
+pub(super) fn report_diskless(
+    manifest: &Manifest,
+    found: &Inspection,
+    changes: &StreamChanges,
+    report: &mut MigrationReport,
+) {
+    let diskless = Cluster::all(manifest, true).into_iter().filter(|it| it.founders.is_some() && !it.has_disk);
+    let has_state = |name: &String| found.locations.get(name).is_some_and(|old| !old.stored.is_empty());
+    for name in diskless.flat_map(|cluster| cluster.names).filter(has_state) {
+        let entries = report.rows.extract_if(.., |row| row.location == name).map(|row| row.entries).sum();
+        let (outcome, why) = match changes.drop.contains(&name) {
+            true => (Outcome::Dropped, String::new()),
+            false => (
+                Outcome::Refused,
+                format!(
+                    "it would have no disk: declare it `#[durable]`, or discard its state with `upgrade --drop {name}`"
+                ),
+            ),
+        };
+        let (location, op, place) = (name.clone(), "cluster".into(), "all its streams".into());
+        report.rows.push(Row { name, was: None, location, op, place, outcome, why, entries });
+    }
+}
+
+/// Copies the record of the members from `data` to `out`, so that it is committed and rolled back with the state.
+pub(super) fn copy_record(data: &Path, out: &Path) -> Result<()> {
+    folders::read_record(data)?.map_or(Ok(()), |record| folders::write_record(out, &record))
+}

@@ -1,0 +1,234 @@
+//! `suki-opt member`: lists, replaces and adds the members of `#[rejoin]` clusters.
+
+mod page;
+
+use super::compiled::Compiled;
+use super::suggest::mend;
+use super::supervisor::{ADOPT_REJOIN, replace_command};
+use super::workspace;
+use crate::problem::Problem;
+use crate::ui::Ui;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+use suki_supervisor::StopSignal;
+use suki_supervisor::members::request::{Request, Response, Status};
+use suki_supervisor::members::{Health, Member, Phase, Refusal, blocker, folders};
+
+/// The time between two requests for the status.
+const POLL: Duration = Duration::from_millis(100);
+/// The time that running members get to become ready before a change is refused, as they are not right after a start.
+const GRACE: Duration = Duration::from_secs(10);
+/// The time that the supervisor gets to respond. It does not during a live upgrade.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// List, replace, add or remove the members of a running service
+///
+/// `replace` and `scale` need a `#[rejoin]` cluster. The service keeps answering meanwhile, and completes a change even if the
+/// command is interrupted. Repeat the command to wait again.
+#[derive(Debug, clap::Args)]
+pub struct Args {
+    #[command(subcommand)]
+    action: Action,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum Action {
+    /// Show the state of each member
+    List {
+        /// The data directory, as passed to `run --data`
+        #[arg(value_name = "DIR")]
+        data: PathBuf,
+    },
+    /// Replace a member by an empty one, and wait until that has caught up; its folders are moved to DIR/retired
+    Replace {
+        #[command(flatten)]
+        service: Service,
+        /// The member, as printed by `list`
+        #[arg(value_name = "CLUSTER/SLOT", value_parser = member)]
+        member: (String, u32),
+    },
+    /// Change the number of members of a cluster, and wait until the change is complete
+    Scale {
+        #[command(flatten)]
+        service: Service,
+        /// The cluster and its new size, at most its `#[slots]`
+        #[arg(value_name = "CLUSTER=N", value_parser = size)]
+        size: (String, u32),
+    },
+    /// Create the folders of members whose processes you start yourself; `run` does not need this
+    Init {
+        /// The directory that the processes get as --data
+        #[arg(value_name = "DIR")]
+        data: PathBuf,
+        /// A workspace written by `--emit rust`, or the executable of a Rust program
+        #[arg(value_name = "FOLDER")]
+        program: PathBuf,
+        /// The members that run on DIR [default: all founders]
+        #[arg(value_name = "CLUSTER/SLOT", value_parser = member)]
+        members: Vec<(String, u32)>,
+        /// Create members that join an existing service; without this they are founders, which is safe only before its first start
+        #[arg(long, requires = "members")]
+        join: bool,
+    },
+}
+
+#[derive(Debug, clap::Args)]
+struct Service {
+    /// The data directory, as passed to `run --data`
+    #[arg(value_name = "DIR")]
+    data: PathBuf,
+
+    /// Seconds to wait for the change to complete
+    #[arg(long, value_name = "S", default_value = "600")]
+    timeout: u32,
+}
+
+fn member(text: &str) -> Result<(String, u32), &'static str> {
+    name_and_number(text, '/').ok_or("expected a cluster and a slot, such as nodes/1")
+}
+
+fn size(text: &str) -> Result<(String, u32), &'static str> {
+    name_and_number(text, '=').ok_or("expected a cluster and a number of members, such as nodes=5")
+}
+
+fn name_and_number(text: &str, separator: char) -> Option<(String, u32)> {
+    let (name, number) = text.split_once(separator).filter(|(name, _)| !name.is_empty())?;
+    Some((name.into(), number.parse().ok()?))
+}
+
+/// Runs the action.
+pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
+    let stop = &StopSignal::listen()?;
+    let status = match &args.action {
+        Action::List { data } => {
+            send(&Request::List, data, stop)?.map_err(|refusal| refused("list the members", data, refusal))?
+        }
+        Action::Replace { service, member: (cluster, slot) } => {
+            let request = Request::Replace { cluster: cluster.clone(), slot: *slot };
+            service.change(&request, &format!("replace {cluster}/{slot}"), stop, ui)?
+        }
+        Action::Scale { service, size: (cluster, count) } => {
+            let request = Request::Scale { cluster: cluster.clone(), count: *count };
+            service.change(&request, &format!("scale `{cluster}` to {count}"), stop, ui)?
+        }
+        Action::Init { data, program, members, join } => return init(data, program, members, *join, ui),
+    };
+    ui.show(&status)?;
+    if let Action::List { data }
+    | Action::Replace { service: Service { data, .. }, .. }
+    | Action::Scale { service: Service { data, .. }, .. } = &args.action
+    {
+        for member in status.members.iter().filter(|member| member.is_wanted() && member.health.is_down()) {
+            ui.warning(&member.to_string(), &fix(member, data));
+        }
+    }
+    Ok(())
+}
+
+fn init(data: &Path, program: &Path, members: &[(String, u32)], joins: bool, ui: &Ui) -> Result<(), Problem> {
+    let manifest = match Compiled::ask(program, false)? {
+        Some(compiled) => compiled.manifest,
+        None => workspace::manifest(program)
+            .map_err(|problem| problem.help("pass a workspace written by `suki-opt FILE --emit rust=FOLDER`"))?,
+    };
+    let created = folders::init(data, &manifest, members, joins)?;
+    ui.say(&format!("created {} in {}", created.join(", "), data.display()));
+    Ok(())
+}
+
+fn send(request: &Request, data: &Path, stop: &StopSignal) -> Result<Result<Status, Refusal>, Problem> {
+    match request.send(data, Instant::now() + RESPONSE_TIMEOUT, stop)? {
+        Response::Accepted(status) => Ok(Ok(status)),
+        Response::Refused(refusal) => Ok(Err(refusal)),
+        Response::Failed(error) => {
+            Err(Problem::could_not_run(format!("the service could not record the change: {error}")))
+        }
+    }
+}
+
+impl Service {
+    /// Requests a change, and waits until it is complete. `what` describes it, as in "cannot `what`".
+    fn change(&self, request: &Request, what: &str, stop: &StopSignal, ui: &Ui) -> Result<Status, Problem> {
+        let (data, began, live) = (&self.data, Instant::now(), ui.live());
+        let (timeout, mut next) = (Duration::from_secs(self.timeout.into()), request);
+        loop {
+            match send(next, data, stop)? {
+                Err(Refusal::NotReady { others })
+                    if began.elapsed() < GRACE.min(timeout) && !others.iter().any(|it| it.health.is_down()) =>
+                {
+                    live.say(&format!("waiting: {}", others[0]));
+                }
+                Err(refusal) => return Err(refused(what, data, refusal)),
+                Ok(status) => {
+                    let open: Vec<&Member> = status.members.iter().filter(|it| is_open(request, &status, it)).collect();
+                    let Some(first) = open.first() else { return Ok(status) };
+                    if let Some(lost) = open.iter().find_map(|member| blocker(member, &status.members)) {
+                        return Err(Problem::failed(format!("cannot {what} yet: {lost}")).help(fix(lost, data)));
+                    }
+                    if began.elapsed() > timeout {
+                        return Err(unfinished(what, self.timeout, &status));
+                    }
+                    live.say(&first.to_string());
+                    next = &Request::List;
+                }
+            }
+            std::thread::sleep(POLL);
+        }
+    }
+}
+
+/// Returns whether the change that `request` asks for is still in progress at `member`.
+fn is_open(request: &Request, status: &Status, member: &Member) -> bool {
+    let is_in =
+        |name: &String| status.clusters.iter().any(|it| it.names.contains(name) && it.names.contains(&member.cluster));
+    member.phase != Phase::Active
+        && match request {
+            Request::List => false,
+            Request::Replace { cluster, slot } => is_in(cluster) && member.slot == *slot,
+            Request::Scale { cluster, .. } => is_in(cluster),
+        }
+}
+
+fn unfinished(what: &str, seconds: u32, status: &Status) -> Problem {
+    let waiting = status.members.iter().filter(|it| it.phase != Phase::Active || it.health != Health::Ready);
+    let notes = waiting.map(Member::to_string).chain(status.error.clone()).collect();
+    Problem::failed(format!("could not {what} within {seconds} s")).notes(notes).help(
+        "the service continues with the change; repeat the command to wait again. If a replicated service has lost the majority of a \
+         cluster, the change cannot complete: use `suki-opt restore`",
+    )
+}
+
+/// Returns the advice for a member that is lost or failing.
+fn fix(member: &Member, data: &Path) -> String {
+    let command = replace_command(data, &member.name());
+    match member.health {
+        _ if !member.can_rejoin => {
+            format!("it cannot be replaced, because its location is not `#[rejoin]`: {ADOPT_REJOIN}")
+        }
+        Health::Lost(_) => format!("replace it with `{command}`"),
+        _ => format!("fix the cause, or replace it with `{command}`"),
+    }
+}
+
+fn refused(what: &str, data: &Path, refusal: Refusal) -> Problem {
+    let message = format!("cannot {what}: {refusal}");
+    match refusal {
+        Refusal::UnknownCluster { name, known } => {
+            let known: Vec<&str> = known.iter().map(String::as_str).collect();
+            Problem::could_not_run(message).help(mend(&name, "the program has", &known))
+        }
+        Refusal::Fixed { .. } => Problem::failed(message).help(ADOPT_REJOIN),
+        Refusal::Size { .. } => Problem::could_not_run(message)
+            .help("for more members, raise `#[slots(N)]` of the cluster, and upgrade the program with `suki-opt migrate --live`"),
+        Refusal::Vacant { cluster, .. } => {
+            Problem::could_not_run(message).help(format!("`member list` shows the members, and `member scale DIR {cluster}=N` adds some"))
+        }
+        Refusal::NotReady { others } => {
+            let help = match others.iter().find(|member| member.health.is_down()) {
+                Some(member) => format!("repair {} first: {}", member.name(), fix(member, data)),
+                None => "wait until `suki-opt member list` shows all members as ready".into(),
+            };
+            Problem::failed(message).notes(others.iter().map(Member::to_string).collect()).help(help)
+        }
+    }
+}
