@@ -1,5 +1,7 @@
 //! Tests the lifetime of sessions and keys.
 
+mod roles;
+
 use super::*;
 use crate::protocols::machine::step_with;
 use suki_runtime::release::CLOSED;
