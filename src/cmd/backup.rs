@@ -1,11 +1,14 @@
 //! `suki-opt backup`: copies the state of a running or stopped service from a consistent cut.
 
+use super::recheck;
 use crate::problem::Problem;
 use crate::ui::number::{bytes, count};
 use crate::ui::{Paint, Render, Ui};
 use serde_json::json;
 use std::path::{Path, PathBuf};
-use suki_supervisor::backup::{Backup, BackupManifest, DataDirectory};
+use suki_codegen::{Source, compiled_manifest};
+use suki_supervisor::backup::{Absent, Backup, BackupManifest, Coverage, DataDirectory};
+use suki_supervisor::members::Cluster;
 use suki_supervisor::{StopSignal, stored_plan};
 
 /// Write a consistent, verified backup of the state in DIR, whose service may be running
@@ -22,6 +25,10 @@ pub struct Args {
     /// Directory for the backup; it must be empty or not exist
     #[arg(value_name = "OUT")]
     out: PathBuf,
+
+    /// Leave out this member of a `#[rejoin]` cluster, such as `nodes/1`, which is then restored as a lost disk; may be repeated
+    #[arg(long, value_name = "MEMBER")]
+    without: Vec<String>,
 }
 
 struct Taken<'a> {
@@ -31,19 +38,46 @@ struct Taken<'a> {
 
 /// Takes the backup, and prints a summary.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
-    let (stop, without_disk) = (StopSignal::listen()?, locations_without_disk(&args.data)?);
+    let (stop, coverage) = (StopSignal::listen()?, Coverage::new(clusters(&args.data)?, &args.without)?);
     let live = ui.live();
     live.say("copying and verifying the state");
-    let backup = Backup::take(&DataDirectory { path: &args.data, only: None }, &args.out, &without_disk, &stop)?;
+    let manifest = Backup::take(&DataDirectory(&args.data), &args.out, &coverage, &stop)?.manifest;
     drop(live);
-    ui.show(&Taken { out: &args.out, manifest: backup.manifest })
+    warn_of_omissions(&manifest.absent, ui);
+    ui.show(&Taken { out: &args.out, manifest })
 }
 
-/// Returns the locations that the plan in `data` does not make durable.
-fn locations_without_disk(data: &Path) -> Result<Vec<String>, Problem> {
-    let (plan, _) = suki_ir::parse(&stored_plan(data)?.unwrap_or_default());
-    let without_disk = plan.location_ids().filter(|id| !plan.is_durable(*id));
-    Ok(without_disk.map(|id| plan.location(id).name.to_string()).collect())
+/// Returns the clusters of the plan that `data` keeps, or none if it keeps no plan.
+fn clusters(data: &Path) -> Result<Vec<Cluster>, Problem> {
+    let text = stored_plan(data)?.unwrap_or_default();
+    let Some(plan) = recheck::valid(&text).filter(|plan| !plan.operators.is_empty()) else { return Ok(Vec::new()) };
+    let mut manifest = compiled_manifest(&plan, Source { name: "plan.ir", text: &text });
+    // Generated code renames a process whose name no crate can have. A Rust program, which has plan files, does not.
+    let entries = |dir: &Path| std::fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path());
+    let is_rust = entries(&data.join("programs")).any(|path| path.extension().is_some_and(|it| it == "plan"));
+    for process in &mut manifest.processes {
+        let prefix = format!("{}-", process.name);
+        if !is_rust
+            && !entries(data).any(|path| path.file_name().is_some_and(|it| it.to_string_lossy().starts_with(&prefix)))
+        {
+            let crate_name = |name: &String| manifest.roles.iter().find(|role| role.name == *name)?.crate_name.clone();
+            process.name = process.roles.iter().filter_map(crate_name).collect::<Vec<_>>().join("_");
+        }
+    }
+    Ok(Cluster::all(&manifest, true))
+}
+
+/// Warns that a service restored from the backup lacks members.
+pub fn warn_of_omissions(absent: &Absent, ui: &Ui) {
+    for member in &absent.omitted {
+        let help =
+            format!("once the restored service runs, `suki-opt member replace DIR {member}` gives it a new member");
+        ui.warning(&format!("the backup does not have {member}"), &help);
+    }
+    for cluster in &absent.without_majority {
+        let help = "a replicated service cannot resume from it; `suki-opt state` still prints the remaining state";
+        ui.warning(&format!("the backup does not have a majority of `{cluster}`"), help);
+    }
 }
 
 impl Taken<'_> {
@@ -54,7 +88,7 @@ impl Taken<'_> {
 
 impl Render for Taken<'_> {
     fn page(&self, _: Paint) -> String {
-        match self.manifest.without_state.as_slice() {
+        match self.manifest.absent.without_state.as_slice() {
             [] => self.lines(),
             others => format!("{}not durable, and so not in the backup: {}\n", self.lines(), others.join(", ")),
         }
@@ -66,10 +100,10 @@ impl Render for Taken<'_> {
     }
 
     fn json(&self) -> String {
-        let BackupManifest { taken_at_ms, processes, without_state, .. } = &self.manifest;
+        let BackupManifest { taken_at_ms, processes, absent, .. } = &self.manifest;
         let object = json!({
             "reason": "backup", "backup": self.out.to_string_lossy(), "taken_at_ms": taken_at_ms, "bytes": self.bytes(),
-            "processes": processes, "without_state": without_state,
+            "processes": processes, "without_state": absent.without_state, "omitted": absent.omitted,
         });
         format!("{object}\n")
     }

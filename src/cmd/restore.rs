@@ -56,6 +56,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     }
     stop.check()?;
     restoration.finish()?;
+    super::backup::warn_of_omissions(&backup.manifest.absent, ui);
     ui.show(&Restored { data: &args.data, backup })?;
     ui.warning(
         "the restored service has forgotten everything after the backup",

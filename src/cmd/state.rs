@@ -39,8 +39,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         Backup::open(&args.dir)?.snapshots()?
     } else {
         // Open snapshots remain readable after their directory is removed.
-        let source = DataDirectory { path: &args.dir, only: args.process.as_deref() };
-        current_snapshots(&source, Scratch::new("state")?.path(), &stop)?
+        current_snapshots(&DataDirectory(&args.dir), args.process.as_deref(), Scratch::new("state")?.path(), &stop)?
     };
     // Nothing remains to be cleaned up, and a pager may block the output for long.
     stop.make_fatal();

@@ -158,6 +158,11 @@ fn backup_advice(failure: &Failure) -> (Exit, Option<String>) {
         Failure::MissingState(_) => {
             "a backup needs the directory of every durable process; if the service is just starting, retry"
         }
+        Failure::LostMembers(members) => {
+            let help = format!("replace the member first, or add `--without {}`", members.join(" --without "));
+            return (Exit::CouldNotRun, Some(help));
+        }
+        Failure::CannotOmit(_) => "write CLUSTER/SLOT, as `suki-opt member list DIR` prints it",
         Failure::Inconsistent(_) => {
             "the directory of a process was lost, or replaced by a copy; `suki-opt state DIR` still prints the state"
         }

@@ -1,5 +1,6 @@
 //! `backup`, `restore` and `state`, with the shop in `suki/examples/versions.rs`, which needs no build.
 
+mod members;
 mod protocols;
 
 use crate::run::{cache, runs, wait_until};
@@ -220,6 +221,7 @@ fn damaged_backups_and_wrong_directories_are_refused() {
 
     fails(tool(&["restore", &out, "--data", &data]), 2, "not empty");
     fails(tool(&["backup", &data, &out]), 2, "not empty");
+    fails(tool(&["backup", &data, &restored, "--without", "store/0"]), 2, "cannot leave out `store/0`");
     fails(tool(&["backup", &out, &restored]), 2, "it is a backup");
     fails(tool(&["restore", &data, "--data", &restored]), 2, "is not a backup");
     fails(tool(&["restore", &out, "--data", &restored, "--max-machines", "3"]), 2, "require --to");

@@ -7,6 +7,7 @@
 //!
 //! A backup is a directory with a manifest, and the files that it lists in `files/`. The manifest is written last.
 
+mod coverage;
 mod failure;
 mod local;
 mod manifest;
@@ -14,6 +15,7 @@ mod replay;
 mod restore;
 mod target;
 
+pub use coverage::{Absent, Coverage};
 pub use failure::Failure;
 pub use local::DataDirectory;
 pub use manifest::{BackupManifest, StoredFile};
@@ -26,7 +28,8 @@ use crate::migration::commit::PROGRAMS;
 use crate::{Error, IoContext, Result, StopSignal};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
-use suki_runtime::control::{offline, service_id};
+use suki_runtime::control::service_id;
+use suki_runtime::rejoin::Identity;
 use target::Target;
 
 /// The directory in a backup with everything but the manifest.
@@ -38,7 +41,9 @@ const LOG_HEADER: &str = "log-header";
 /// The place where a service stores its state.
 pub trait Source {
     /// Copies the state to the empty directory `to`, in the layout of a data directory, as it was at one instant during the call.
-    fn copy_state(&self, to: &Path, stop: &StopSignal) -> Result<()>;
+    ///
+    /// Leaves out each process whose directory has a name that is not `is_selected`.
+    fn copy_state(&self, to: &Path, is_selected: &dyn Fn(&str) -> bool, stop: &StopSignal) -> Result<()>;
 
     /// Returns a local data directory whose `programs` has the executables that wrote the state.
     fn executables(&self) -> &Path;
@@ -53,30 +58,32 @@ pub struct Backup {
 }
 
 impl Backup {
-    /// Writes a backup to `out`, which must be empty or not exist. `without_disk` names the locations that are not durable.
+    /// Writes a backup to `out`, which must be empty or not exist.
     ///
     /// # Errors
     /// Fails if a log cannot be replayed, or the state is incomplete or inconsistent. `out` is then as before.
-    pub fn take(source: &dyn Source, out: &Path, without_disk: &[String], stop: &StopSignal) -> Result<Backup> {
+    pub fn take(source: &dyn Source, out: &Path, coverage: &Coverage, stop: &StopSignal) -> Result<Backup> {
         let mut target = Target::claim(out)?;
         let work = target.work_directory()?;
         let taken_at = SystemTime::now();
-        source.copy_state(&work, stop)?;
+        let omitted = coverage.omitted_processes();
+        source.copy_state(&work, &|dir| omitted.iter().all(|name| name.replace('/', "-") != dir), stop)?;
+        let absent = coverage.check_members(&work)?;
         let mut snapshots = Vec::new();
         for log in replay::replay_all(&work, source.executables(), stop)? {
             let dir = entry(&work, &log.process);
             std::fs::rename(&log.snapshot, dir.join(SNAPSHOT)).context("rename", &log.snapshot)?;
             std::fs::rename(&log.empty_log, dir.join(LOG_HEADER)).context("rename", &log.empty_log)?;
-            let is_needed = |path: &PathBuf| path.ends_with(SNAPSHOT) || path.ends_with(LOG_HEADER);
+            let is_needed = |path: &PathBuf| [SNAPSHOT, LOG_HEADER, Identity::FILE].iter().any(|it| path.ends_with(it));
             for path in entries(&dir)?.iter().filter(|path| !is_needed(path)) {
                 std::fs::remove_file(path).context("remove", path)?;
             }
             copy_executable(&source.executables().join(PROGRAMS).join(&log.executable), &work.join(PROGRAMS))?;
             snapshots.push(Snapshot::open(&dir.join(SNAPSHOT))?);
         }
-        let without_state = verify(&snapshots, without_disk)?;
+        coverage.check_snapshots(&snapshots, &absent)?;
         let processes = snapshots.iter().map(|snapshot| snapshot.process().into()).collect();
-        let manifest = BackupManifest::describe(&work, taken_at, processes, without_state)?;
+        let manifest = BackupManifest::describe(&work, taken_at, processes, absent)?;
         stop.check()?;
         target.install(&work, FILES)?;
         manifest.write(&target.own(manifest::FILE))?;
@@ -112,9 +119,15 @@ impl Backup {
 
 /// Returns snapshots of the current state in `source`, including its logs. They are written to the empty directory `scratch`.
 ///
-/// Unlike a backup, this accepts state from which processes are missing.
-pub fn current_snapshots(source: &dyn Source, scratch: &Path, stop: &StopSignal) -> Result<Vec<Snapshot>> {
-    source.copy_state(scratch, stop)?;
+/// Unlike a backup, this accepts state from which processes are missing. `only` selects processes by a prefix such as `acceptors/1`.
+pub fn current_snapshots(
+    source: &dyn Source,
+    only: Option<&str>,
+    scratch: &Path,
+    stop: &StopSignal,
+) -> Result<Vec<Snapshot>> {
+    let prefix = only.map(|prefix| prefix.replace('/', "-") + "-").unwrap_or_default();
+    source.copy_state(scratch, &|dir| format!("{dir}-").starts_with(&prefix), stop)?;
     let logs = replay::replay_all(scratch, source.executables(), stop)?;
     logs.iter().map(|log| Ok(Snapshot::open(&log.snapshot)?)).collect()
 }
@@ -132,22 +145,6 @@ pub fn copy_service_id(from: &Path, to: &Path) -> Result<()> {
 fn check_finished(dir: &Path) -> Result<()> {
     let is_unfinished = entries(dir)?.iter().any(|path| target::is_work_directory(path));
     if is_unfinished { Err(Failure::Unfinished(dir.into()).into()) } else { Ok(()) }
-}
-
-/// Checks that the snapshots are complete and consistent. Returns the processes that need none, because they have no disk.
-fn verify(snapshots: &[Snapshot], without_disk: &[String]) -> Result<Vec<String>> {
-    let all = snapshots.first().into_iter().flat_map(Snapshot::plan_processes);
-    let absent = all.filter(|(name, _)| snapshots.iter().all(|snapshot| snapshot.process() != *name));
-    let (mut missing, mut without_state) = (Vec::new(), Vec::new());
-    for (name, locations) in absent {
-        let has_disk = locations.iter().any(|location| without_disk.iter().all(|other| other != location));
-        if has_disk { &mut missing } else { &mut without_state }.push(name.to_string());
-    }
-    if !missing.is_empty() {
-        return Err(Failure::MissingState(missing).into());
-    }
-    let conflicts = offline::check_sessions(snapshots);
-    if conflicts.is_empty() { Ok(without_state) } else { Err(Failure::Inconsistent(conflicts).into()) }
 }
 
 /// Copies an executable and its plan file into `dir`. There is none after an upgrade, which leaves no message in flight.

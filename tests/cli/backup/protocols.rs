@@ -1,4 +1,4 @@
-//! Backups of two-phase commit and Paxos under load, each restored under another plan.
+//! Backups of two-phase commit, Paxos and the lazily durable store under load, each restored under another plan.
 //!
 //! `SUKI_BACKUPS` sets the number of backups of each program in the campaign (100).
 
@@ -54,7 +54,7 @@ const TWO_PC: Protocol = Protocol {
 };
 
 /// Returns the value of the register before the operation.
-fn register(service: &Service, op: Value) -> u64 {
+pub fn register(service: &Service, op: Value) -> u64 {
     post(&service.address, &json!({ "op": op })).expect("it is answered")["value"].as_u64().unwrap_or(0)
 }
 
@@ -68,13 +68,39 @@ const PAXOS: Protocol = Protocol {
         }
         progress + 1
     },
-    retained: |service, _| {
-        std::array::from_fn(|caller| {
-            let [second, first] = [CALLERS, 0].map(|key| register(service, json!({ "Get": key + caller as u64 })));
-            assert!(first == second || first == second + 1, "caller {caller} wrote {first} and {second}");
-            second
-        })
+    retained: |service, _| written_pairs(|key| register(service, json!({ "Get": key }))),
+};
+
+/// Returns the progress of callers that write two keys in turn.
+fn written_pairs(read: impl Fn(u64) -> u64) -> Progress {
+    std::array::from_fn(|caller| {
+        let [second, first] = [CALLERS, 0].map(|key| read(key + caller as u64));
+        assert!(first == second || first == second + 1, "caller {caller} wrote {first} and {second}");
+        second
+    })
+}
+
+/// Writes a number to `examples/store.ir`.
+pub fn write(service: &Service, key: u64, value: u64) {
+    let request = json!({ "key": key.to_string(), "op": { "Write": value.to_string() } });
+    post(&service.address, &request).expect("it is answered");
+}
+
+/// Reads a number from `examples/store.ir`; 0 if there is none.
+pub fn read(service: &Service, key: u64) -> u64 {
+    let reply = post(&service.address, &json!({ "key": key.to_string(), "op": "Read" })).expect("it is answered");
+    reply["value"].as_str().map_or(0, |value| value.parse().expect("a number"))
+}
+
+/// The workload is that of Paxos.
+const STORE: Protocol = Protocol {
+    name: "store",
+    machines: "9",
+    step: |service, caller, progress| {
+        [caller, caller + CALLERS].into_iter().for_each(|key| write(service, key, progress + 1));
+        progress + 1
     },
+    retained: |service, _| written_pairs(|key| read(service, key)),
 };
 
 /// Takes backups of the program as written while it serves, and then checks each under another plan.
@@ -145,8 +171,14 @@ fn paxos_is_restored_under_another_plan() {
 }
 
 #[test]
+#[ignore = "slow: builds two plans"]
+fn the_store_is_restored_under_another_plan() {
+    check(&STORE, 2);
+}
+
+#[test]
 #[ignore = "campaign: restores 100 backups of each program"]
 fn long_campaign_of_backups() {
     let backups = std::env::var("SUKI_BACKUPS").map_or(100, |count| count.parse().expect("SUKI_BACKUPS is a number"));
-    [TWO_PC, PAXOS].iter().for_each(|protocol| check(protocol, backups));
+    [TWO_PC, PAXOS, STORE].iter().for_each(|protocol| check(protocol, backups));
 }

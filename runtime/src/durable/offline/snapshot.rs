@@ -41,12 +41,9 @@ impl Snapshot {
         self.head.process()
     }
 
-    /// Returns the names of all processes of its plan, each with the locations of the source program that it works for.
-    pub fn plan_processes(&self) -> impl Iterator<Item = (&str, Vec<&str>)> {
-        self.names.places.iter().map(|name| {
-            let roles = self.names.roles.iter().filter(|role| name.split('/').next() == Some(role.process.as_str()));
-            (name.as_str(), roles.map(|role| role.home.as_str()).collect())
-        })
+    /// Returns the names of all processes of its plan, including those of vacant slots.
+    pub fn plan_processes(&self) -> &[String] {
+        &self.names.places
     }
 
     /// Returns the headers of the states of operators, each with its position for [`Snapshot::entries_as_json`].
@@ -107,7 +104,7 @@ struct SessionEnd {
 }
 
 /// Returns a description of each session between these snapshots that could not resume without losing or inventing messages.
-pub fn check_sessions(all: &[Snapshot]) -> Vec<String> {
+pub fn check_sessions(all: &[&Snapshot]) -> Vec<String> {
     let pairs = all.iter().flat_map(|from| all.iter().map(move |to| (from, to)));
     let conflicts = pairs.filter_map(|(from, to)| {
         conflict((from.process(), from.session_with(to)?), (to.process(), to.session_with(from)?))

@@ -24,6 +24,10 @@ pub enum Failure {
     Replay { process: String, log: Vec<String> },
     #[error("cannot take a backup: there is no state for {}", .0.join(", "))]
     MissingState(Vec<String>),
+    #[error("cannot take a backup: the directory of {} is missing, outdated or that of another member", .0.join(" and "))]
+    LostMembers(Vec<String>),
+    #[error("cannot leave out `{0}`: it is not a member of a `#[rejoin]` cluster with a disk")]
+    CannotOmit(String),
     #[error("cannot take a backup: the states of the processes do not belong together")]
     Inconsistent(Vec<String>),
     #[error("{} is not a backup: it has no `{}`", .0.display(), super::manifest::FILE)]

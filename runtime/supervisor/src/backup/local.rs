@@ -1,12 +1,13 @@
 //! Copies a data directory on this host as it was at one instant, without the help of its processes.
 //!
-//! Logs only grow, and all other state files are immutable. So if two consecutive passes over the open files find the same lengths,
+//! Logs only grow, and all other state files are only ever replaced. So if two consecutive passes over the open files find the same lengths,
 //! the files had these lengths together at the instant between the passes (a *double collect*). A pass takes microseconds, while a
 //! process waits for a sync between two writes, so such a pair comes soon. The open files are then copied up to these lengths.
 //! Nothing is locked or paused, and a process that has crashed or hangs makes no difference.
 
 use super::{Failure, Source, check_startable};
 use crate::directory::{PLAN, entries};
+use crate::members::folders::RECORD;
 use crate::migration::commit::{MARKER, is_state};
 use crate::request::SERVICE;
 use crate::{Error, IoContext, Result, StopSignal};
@@ -16,12 +17,16 @@ use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use suki_runtime::control::{STAGE_FILE, offline};
+use suki_runtime::limits::MAINTENANCE_MS;
+use suki_runtime::rejoin::Identity;
 
 /// The time after which the search for an instant gives up.
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// The passes over the lengths in one attempt, and the pause before the next attempt.
 const PASSES: usize = 1_000;
 const PAUSE: Duration = Duration::from_millis(2);
+/// The time that lazy processes get to write the turns from before the call. They do so in each maintenance round.
+const LAZY_DELAY: Duration = Duration::from_millis(3 * MAINTENANCE_MS);
 /// The failed listings after which a missing file counts as lost, rather than just replaced by a snapshot.
 const FAILURES_MAX: u32 = 20;
 /// The length of the end of a log that is compared after the copy.
@@ -29,12 +34,10 @@ const END_BYTES: u64 = 4_096;
 
 /// A data directory on this host, whose processes may be running.
 #[derive(Debug)]
-pub struct DataDirectory<'a> {
-    /// Its path.
-    pub path: &'a Path,
-    /// The prefix of the names of the processes to copy, such as `acceptors/1`; all if `None`.
-    pub only: Option<&'a str>,
-}
+pub struct DataDirectory<'a>(pub &'a Path);
+
+/// Decides by the name of a process's directory whether it is copied.
+type Selection<'a> = &'a dyn Fn(&str) -> bool;
 
 /// A state file that remains readable if its process removes it.
 struct Open {
@@ -49,13 +52,16 @@ struct Open {
 }
 
 impl Source for DataDirectory<'_> {
-    fn copy_state(&self, to: &Path, stop: &StopSignal) -> Result<()> {
-        check_startable(self.path)?;
+    fn copy_state(&self, to: &Path, is_selected: Selection<'_>, stop: &StopSignal) -> Result<()> {
+        check_startable(self.0)?;
         suki_runtime::raise_descriptors();
+        if entries(self.0)?.iter().any(|dir| dir.join(Identity::FILE).exists()) {
+            std::thread::sleep(LAZY_DELAY);
+        }
         let (deadline, mut failures) = (Instant::now() + TIMEOUT, 0);
         while Instant::now() < deadline {
             stop.check()?;
-            match self.open_at_instant() {
+            match self.open_at_instant(is_selected) {
                 Ok(Some(files)) if copy(&files, to, stop)? => return Ok(()),
                 Ok(_) => {}
                 Err(error) if failures == FAILURES_MAX => return Err(error),
@@ -63,60 +69,61 @@ impl Source for DataDirectory<'_> {
             }
             std::thread::sleep(PAUSE);
         }
-        Err(Failure::NoInstant { data: self.path.into(), seconds: TIMEOUT.as_secs() }.into())
+        Err(Failure::NoInstant { data: self.0.into(), seconds: TIMEOUT.as_secs() }.into())
     }
 
     fn executables(&self) -> &Path {
-        self.path
+        self.0
     }
 }
 
 impl DataDirectory<'_> {
     /// Opens the state, and determines its lengths at one instant. Returns `None` if it has changed too often.
-    fn open_at_instant(&self) -> Result<Option<Vec<Open>>> {
-        let mut files = self.open()?;
+    fn open_at_instant(&self, is_selected: Selection<'_>) -> Result<Option<Vec<Open>>> {
+        let mut files = self.open(is_selected)?;
         let growing: Vec<&mut Open> = files.iter_mut().filter(|open| open.may_grow).collect();
         let pass = || growing.iter().map(|open| Ok(open.file.metadata()?.len())).collect::<io::Result<Vec<_>>>();
-        let Some(lengths) = double_collect(pass).context("read", self.path)? else { return Ok(None) };
+        let Some(lengths) = double_collect(pass).context("read", self.0)? else { return Ok(None) };
         for (open, length) in growing.into_iter().zip(lengths) {
             open.length = length;
-            open.end = end_of(&open.file, length).context("read", self.path.join(&open.name))?;
+            open.end = end_of(&open.file, length).context("read", self.0.join(&open.name))?;
         }
-        // A process may have begun another log file before the instant.
+        // A process may have begun another log file or replaced its identity before the instant.
         let identities = |files: &[Open]| files.iter().map(|open| (open.name.clone(), open.inode)).collect::<Vec<_>>();
-        Ok((identities(&self.open()?) == identities(&files)).then_some(files))
+        Ok((identities(&self.open(is_selected)?) == identities(&files)).then_some(files))
     }
 
     /// Opens the files of the processes, the logs of `persist_to`, and the files that describe the service.
-    fn open(&self) -> Result<Vec<Open>> {
-        let (mut paths, mut files, mut has_state) = (entries(self.path)?, Vec::new(), false);
+    fn open(&self, is_selected: Selection<'_>) -> Result<Vec<Open>> {
+        let (mut paths, mut files, mut has_state) = (entries(self.0)?, Vec::new(), false);
         paths.sort();
         for path in &paths {
             let is_any = |names: &[&str]| names.iter().any(|name| path.ends_with(name));
             if is_any(&[MARKER, STAGE_FILE]) {
-                return Err(Failure::Upgrading(self.path.into()).into());
-            } else if path.is_file() && (is_state(path) || is_any(&[PLAN, SERVICE])) {
+                return Err(Failure::Upgrading(self.0.into()).into());
+            } else if path.is_file() && (is_state(path) || is_any(&[PLAN, SERVICE, RECORD])) {
                 files.push(self.open_file(path, true)?);
             } else if path.is_dir() && is_state(path) {
                 has_state = true;
-                let state = if self.is_selected(path) { offline::state_files(path)? } else { Vec::new() };
+                if !is_selected(&path.file_name().unwrap_or_default().to_string_lossy()) {
+                    continue;
+                }
+                let (state, identity) = (offline::state_files(path)?, path.join(Identity::FILE));
+                if identity.exists() {
+                    files.push(self.open_file(&identity, false)?);
+                }
                 for file in &state {
                     files.push(self.open_file(file, Some(file) == state.last())?);
                 }
             }
         }
-        if has_state { Ok(files) } else { Err(Error::NoState(self.path.into())) }
-    }
-
-    fn is_selected(&self, dir: &Path) -> bool {
-        let name = format!("{}-", dir.file_name().unwrap_or_default().display());
-        self.only.is_none_or(|prefix| name.starts_with(&format!("{}-", prefix.replace('/', "-"))))
+        if has_state { Ok(files) } else { Err(Error::NoState(self.0.into())) }
     }
 
     fn open_file(&self, path: &Path, may_grow: bool) -> Result<Open> {
         let file = File::open(path).context("open", path)?;
         let metadata = file.metadata().context("read", path)?;
-        let name = path.strip_prefix(self.path).unwrap_or(path).into();
+        let name = path.strip_prefix(self.0).unwrap_or(path).into();
         Ok(Open { name, file, inode: metadata.ino(), may_grow, length: metadata.len(), end: Vec::new() })
     }
 }
@@ -191,7 +198,7 @@ mod tests {
     #[test]
     fn lengths_are_those_of_one_instant() {
         let (root, [data, _], logs) = directories("lengths", 8);
-        let (source, is_over) = (DataDirectory { path: &data, only: None }, AtomicBool::new(false));
+        let (source, is_over) = (DataDirectory(&data), AtomicBool::new(false));
         let mut found = Vec::new();
         std::thread::scope(|scope| {
             scope.spawn(|| {
@@ -202,7 +209,7 @@ mod tests {
             });
             found.extend(
                 (0..1_000)
-                    .filter_map(|_| source.open_at_instant().ok().flatten())
+                    .filter_map(|_| source.open_at_instant(&|_| true).ok().flatten())
                     .map(|files| files.iter().map(|open| open.length).collect::<Vec<_>>()),
             );
             is_over.store(true, Ordering::Relaxed);
@@ -217,9 +224,9 @@ mod tests {
     #[test]
     fn a_copy_ends_at_the_instant_and_notices_a_replaced_end() {
         let (root, [data, out], logs) = directories("end", 1);
-        let (source, stop) = (DataDirectory { path: &data, only: None }, StopSignal::default());
+        let (source, stop) = (DataDirectory(&data), StopSignal::default());
         let write = |text: &str| logs[0].write_all_at(text.as_bytes(), 0).expect("there is room");
-        let open = || source.open_at_instant().expect("it can be read").expect("nothing changes");
+        let open = || source.open_at_instant(&|_| true).expect("it can be read").expect("nothing changes");
         write("whole, torn");
         let [first, second] = [open(), open()];
         write("whole, torn, later");

@@ -1,6 +1,6 @@
 //! The manifest of a backup: its processes, and the length and checksum of each file.
 
-use super::Failure;
+use super::{Absent, Failure};
 use crate::directory::entries;
 use crate::migration::commit::PROGRAMS;
 use crate::{IoContext, Result, reason};
@@ -25,8 +25,9 @@ pub struct BackupManifest {
     pub taken_at_ms: u64,
     /// The processes whose state it has.
     pub processes: Vec<String>,
-    /// The other processes of the plan.
-    pub without_state: Vec<String>,
+    /// The parts of the service that it does not have.
+    #[serde(flatten)]
+    pub absent: Absent,
     /// All its files.
     pub files: Vec<StoredFile>,
 }
@@ -56,14 +57,9 @@ impl StoredFile {
 
 impl BackupManifest {
     /// Describes everything in the directory `files`, makes it private, and syncs it.
-    pub(super) fn describe(
-        files: &Path,
-        taken_at: SystemTime,
-        processes: Vec<String>,
-        without_state: Vec<String>,
-    ) -> Result<Self> {
+    pub(super) fn describe(files: &Path, taken_at: SystemTime, processes: Vec<String>, absent: Absent) -> Result<Self> {
         let taken_at_ms = taken_at.duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as u64);
-        let mut manifest = BackupManifest { format: FORMAT, taken_at_ms, processes, without_state, files: Vec::new() };
+        let mut manifest = BackupManifest { format: FORMAT, taken_at_ms, processes, absent, files: Vec::new() };
         manifest.add(files, files)?;
         manifest.files.sort_by(|a, b| a.name.cmp(&b.name));
         Ok(manifest)

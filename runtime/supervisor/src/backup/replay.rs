@@ -15,6 +15,10 @@ use suki_runtime::control::offline::{self, ClosedLog};
 pub fn replay_all(copy: &Path, data: &Path, stop: &StopSignal) -> Result<Vec<ClosedLog>> {
     let mut logs = Vec::new();
     for dir in entries(copy)?.iter().filter(|path| path.is_dir()) {
+        // A new member has an identity before it has a log.
+        if offline::state_files(dir)?.is_empty() {
+            continue;
+        }
         let log = offline::close_log(dir)?;
         if !log.snapshot.exists() {
             replay(&log, copy, &data.join(PROGRAMS).join(&log.executable), stop)?;
