@@ -115,6 +115,11 @@ impl<'a> Plan<'a> {
         self.guards().keys().copied().filter(move |id| self.at(*id) == at)
     }
 
+    /// Returns whether a location runs a barrier.
+    pub fn has_barrier_at(&self, at: LocationId) -> bool {
+        self.order().any(|id| self.at(id) == at && matches!(self.op(id), suki_ir::Op::Barrier(_)))
+    }
+
     pub fn operator(&self, id: OperatorId) -> &'a Operator {
         self.program.operator(id)
     }

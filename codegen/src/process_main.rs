@@ -46,7 +46,8 @@ impl Glue<'_> {
         });
         let made =
             roles.iter().zip(&self.process.locations).map(|(Role { krate, state, inputs, outputs, family }, at)| {
-                let guarded = self.plan.guarded_at(*at).next().map(|_| quote!(.guarded_as_part(me.part)));
+                let needs_part = self.plan.guarded_at(*at).next().is_some() || self.plan.has_barrier_at(*at);
+                let guarded = needs_part.then(|| quote!(.guarded_as_part(me.part)));
                 quote! {
                     #state: ::#krate::State::new(MemberId::<messages::#family>::new(me.member)) #guarded,
                     #inputs: ::#krate::Inputs::default(),

@@ -28,7 +28,7 @@ pub(crate) fn own_ns(target: &Target, flush: Flush, op: &Op) -> f64 {
             Flush::Turn => operators.disk_turn_ns.unwrap_or(operators.disk_ns),
         },
         Op::Scan { .. } => operators.scan_ns,
-        Op::ArrivalOrder => operators.stateless_ns,
+        Op::ArrivalOrder | Op::Barrier(_) => operators.stateless_ns,
         other => match other.kind() {
             Kind::Source | Kind::Sink | Kind::Hop | Kind::Move => 0.0,
             Kind::Stateless | Kind::Effect => operators.stateless_ns,

@@ -21,6 +21,7 @@
 //!
 //! **Out of scope**: files, terminals, costs, rewrites. Nothing here does I/O.
 
+pub mod barrier;
 pub mod check;
 mod closure;
 pub mod combiner;

@@ -4,6 +4,7 @@
 mod aggregate;
 mod table;
 
+use crate::barrier::Step;
 use crate::{Closure, Constant, ElementType, LocationId, TickId};
 pub use aggregate::{BuiltinAggregate, Reads};
 use serde::{Deserialize, Serialize};
@@ -236,6 +237,8 @@ pub enum Op {
     },
     /// `versions.ready()`: the same elements, each of which reports that this member has completed that version of its cluster.
     Ready,
+    /// In a plan, an operator of a [barrier](crate::barrier).
+    Barrier(Step),
 }
 
 /// What an operator names besides its inputs.
@@ -268,7 +271,7 @@ macro_rules! closures {
             Op::ArrivalOrder | Op::Deal { .. } | Op::Merge | Op::PersistTo { .. } | Op::Output { .. } => Vec::new(),
             Op::Batch(_) | Op::Snapshot(_) | Op::AllTicks | Op::AllTicksAtomic | Op::EndAtomic => Vec::new(),
             Op::Persist | builtin_aggregate!() | Op::First | Op::Last | Op::Sort | Op::Delta => Vec::new(),
-            Op::AntiJoin | Op::Enumerate | Op::UnwrapOr | Op::CrossSingleton => Vec::new(),
+            Op::AntiJoin | Op::Enumerate | Op::UnwrapOr | Op::CrossSingleton | Op::Barrier(_) => Vec::new(),
             Op::FilterIfSome | Op::FilterIfNone | Op::Gather { .. } | Op::Replicate { .. } => Vec::new(),
             Op::Members { .. } | Op::Ready => Vec::new(),
         }
@@ -304,7 +307,7 @@ impl Op {
             builtin_aggregate!() | Op::First | Op::Last | Op::Sort | Op::Delta | Op::AntiJoin => Named::Nothing,
             Op::AllTicks | Op::AllTicksAtomic | Op::EndAtomic | Op::Persist | Op::Enumerate => Named::Nothing,
             Op::UnwrapOr | Op::DeferTick { .. } | Op::CrossSingleton => Named::Nothing,
-            Op::FilterIfSome | Op::FilterIfNone | Op::Ready => Named::Nothing,
+            Op::FilterIfSome | Op::FilterIfNone | Op::Ready | Op::Barrier(_) => Named::Nothing,
         }
     }
 

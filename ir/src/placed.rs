@@ -3,10 +3,11 @@
 use crate::{Affinity, AffinityKind, Kind, LocationId, LocationKind, Op, Operator, OperatorId, Program, Tick};
 
 impl Program {
-    /// Whether it says anything that only a plan says: helpers, or locations that are fused.
+    /// Whether it says anything that only a plan says: helpers, barriers, or locations that are fused.
     pub fn is_placed(&self) -> bool {
         self.locations.iter().any(|location| is_helper(&location.kind))
             || self.affinities.iter().any(|affinity| affinity.kind == AffinityKind::Fuse)
+            || crate::barrier::has_barrier(self)
     }
 
     /// The program that this is a plan for: helpers are their families again, moves are gone, and locations that were
@@ -25,7 +26,8 @@ impl Program {
     /// assert_eq!(program.operators.len(), plan.operators.len() - 1);
     /// ```
     pub fn without_placement(&self) -> Program {
-        without_placement(self)
+        let plain = crate::barrier::has_barrier(self).then(|| crate::barrier::remove(self)).flatten();
+        without_placement(plain.as_ref().map_or(self, |(plain, _)| plain))
     }
 }
 

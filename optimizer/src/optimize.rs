@@ -1,6 +1,7 @@
 //! From a program to a plan.
 
 mod as_written;
+mod barriers;
 mod candidate;
 mod combiners;
 mod fusions;
@@ -30,6 +31,7 @@ use given::{machines_max, plannable, well_formed};
 use refused::Forbidden;
 use suki_cost_model::{Flush, Profile, Rates, Target, estimate, estimate_by, piggyback, rates_by};
 use suki_ir::{Affinity, AffinityKind, Diagnostic, Fact, LocationId, OperatorId, Program, Span};
+use suki_rewrites::barrier::Barriers;
 use suki_rewrites::condition::Conditions;
 use suki_rewrites::encode::encode_with;
 use suki_rewrites::limits::NODES_MAX;
@@ -116,8 +118,12 @@ pub fn optimize_checked(
 ) -> Result<(Outcome, Vec<RefusedCandidate>), Failure> {
     let rules: Vec<Rule> =
         rules().iter().filter(|it| !goal.keeps_closures || !it.invents_closures()).copied().collect();
-    let search =
-        |program: &Program, check: &mut Check<'_>| optimize_by(&rules, (program, profile, target), goal, check);
+    let search = |program: &Program, check: &mut Check<'_>| {
+        let search = |barriers: &Barriers, check: &mut Check<'_>| {
+            optimize_with((&rules, barriers), (program, profile, target), goal, check)
+        };
+        barriers::search_with_barriers((program, profile), goal, check, &search)
+    };
     combiners::search_with_combiners((program, profile, target), goal, check, &search)
 }
 
@@ -127,6 +133,15 @@ pub fn optimize_checked(
 /// As [`optimize_checked`].
 pub fn optimize_by(
     rules: &[Rule],
+    (program, profile, target): (&Program, &Profile, &Target),
+    goal: &Goal,
+    check: &mut Check<'_>,
+) -> Result<(Outcome, Vec<RefusedCandidate>), Failure> {
+    optimize_with((rules, &Barriers::default()), (program, profile, target), goal, check)
+}
+
+fn optimize_with(
+    (rules, barriers): (&[Rule], &Barriers),
     (program, profile, target): (&Program, &Profile, &Target),
     goal: &Goal,
     check: &mut Check<'_>,
@@ -144,6 +159,7 @@ pub fn optimize_by(
     let encoded = || {
         let mut encoded = encode_with(program, &streams, Conditions::all());
         (encoded.keeps_closures, encoded.has_gateway) = (goal.keeps_closures, target.has_gateway());
+        encoded.use_barriers(barriers);
         encoded
     };
     let saturated = saturate_by(rules, encoded(), NODES_MAX);

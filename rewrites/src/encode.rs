@@ -62,6 +62,7 @@ pub struct Encoded {
     pub own_equality: BTreeSet<String>,
     /// What may leave tick groups.
     pub edges: Edges,
+    pub(crate) barriers: crate::barrier::Barriers,
     asked: FxHashMap<(Role, Id), Vec<PlaceId>>,
     /// By place and stateless operator: where what comes in must be for its result to be there.
     before: Known<(PlaceId, LogicalId, Id), Option<PlaceId>>,
@@ -235,6 +236,7 @@ pub fn encode_with(program: &Program, streams: &[Stream], conditions: Conditions
         undecided,
         vocabulary: encoder.vocabulary,
         edges,
+        barriers: Default::default(),
         asked: FxHashMap::default(),
         before: Known::default(),
         passed: FxHashMap::default(),

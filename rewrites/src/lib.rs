@@ -7,6 +7,7 @@
 //! whether a certificate is right (`suki-verification`, which shares no code with the rules).
 
 mod algebra;
+pub mod barrier;
 mod certificate;
 pub mod certify;
 pub mod combiner;

@@ -57,3 +57,7 @@ pub const POSITIONS_MAX: usize = 32;
 pub const POSITION_DEPTH_MAX: usize = 3;
 /// Combinations of enum variants that one partitioning key distinguishes.
 pub const KEY_CASES_MAX: usize = 256;
+/// The assumed changes of a shared maximum, such as an epoch, per unit of workload.
+pub const RAISES_RATE: f64 = 0.0001;
+/// The steps per unit in which plans state the rates of rare events and their signals.
+pub const RARE_RATE_STEPS: f64 = 1e7;

@@ -5,7 +5,7 @@ use crate::encode::Encoded;
 use crate::language::{LogicalId, Node, PlaceId};
 use crate::logical::{Sort, Sorts};
 use crate::place::Place;
-use crate::{algebra, combiner, placement, ticks};
+use crate::{algebra, barrier, combiner, placement, ticks};
 use egg::Id;
 use serde::Serialize;
 use smallvec::SmallVec;
@@ -203,6 +203,7 @@ pub fn rules() -> &'static [Rule] {
         placement::inspect::RULE,
         ticks::split_by_key::RULE,
         ticks::split_stateless_tick::RULE,
+        barrier::RULE,
         placement::sink::RULE,
         placement::variable::RULE,
         placement::enter::RULE,

@@ -134,6 +134,9 @@ pub struct Parts<'a> {
     stream: Option<&'static Stream>,
     /// How many forms there were.
     forms: u32,
+    /// See [`Parts::copies_outside`].
+    #[cfg(feature = "durable")]
+    partitioned: Option<Vec<String>>,
 }
 
 #[derive(Debug)]
@@ -151,7 +154,13 @@ enum Mode<'a> {
 
 impl<'a> Parts<'a> {
     fn new(mode: Mode<'a>) -> Self {
-        Parts { mode, stream: None, forms: 0 }
+        Parts {
+            mode,
+            stream: None,
+            forms: 0,
+            #[cfg(feature = "durable")]
+            partitioned: None,
+        }
     }
 
     /// Adds all streams with a state to `found`.
@@ -309,14 +318,15 @@ impl<'a> Parts<'a> {
         state: &mut T,
         take: impl Fn(&mut T, T, &mut dyn FnMut(Share) -> bool),
     ) -> Result<(), KeepError> {
-        if !matches!(&self.mode, Mode::Load(from) if from.part.is_some()) {
+        let partitioned = self.partitioned.take();
+        if !self.is_migration() {
             return self.part(name, state);
         }
         let title = self.title(name);
         let Mode::Load(from) = &mut self.mode else { return Ok(()) };
         let (own, mut merge) = (from.part, merge::Merge::new(state, from.was_split(&title)));
         from.each(&title, true, &mut |saved: T, _| {
-            let mut is_known = merge.add(state, &saved);
+            let mut is_known = merge.add(state, &saved) || partitioned.is_some();
             take(state, saved, &mut |share| match share {
                 Share::Part(part) => Some(part) == own,
                 Share::All => true,
@@ -327,8 +337,23 @@ impl<'a> Parts<'a> {
             });
             is_known
         })?;
-        from.refuse_merge(&title, &merge.conflicts(state, from.expects_initial_numbers(&title)));
+        partitioned.iter().for_each(|tables| merge.ignore_duplicates_outside(tables));
+        let expects_initial = partitioned.is_none() && from.expects_initial_numbers(&title);
+        from.refuse_merge(&title, &merge.conflicts(state, expects_initial));
         Ok(())
+    }
+
+    /// Declares that the next call of [`Parts::tables`] loads a state of which only `tables` are partitioned. Every partition has a
+    /// copy of the rest, which `take` must keep.
+    #[cfg(feature = "durable")]
+    pub fn copies_outside(&mut self, tables: &[&str]) {
+        self.partitioned = Some(tables.iter().map(ToString::to_string).collect());
+    }
+
+    /// Returns whether the drained state of a whole fault domain is being loaded, which may have had another plan.
+    #[cfg(feature = "durable")]
+    pub fn is_migration(&self) -> bool {
+        matches!(&self.mode, Mode::Load(from) if from.part.is_some())
     }
 
     /// Returns whether the next stream is about to be loaded. A list must then drop its initial elements, since loading appends.

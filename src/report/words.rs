@@ -22,6 +22,7 @@ pub fn of(name: &str) -> Option<&'static str> {
         "combine-early" => "streams also combined at the sender",
         "forget-early" => "order discarded before work that does not need it",
         "forget-before-hop" => "order discarded at the sender, since the receiver does not read it",
+        "split-behind-barrier" => "operators partitioned behind a barrier, with a copy of the shared state",
         "split-merge" => "lattice merges partitioned: each instance merges its share",
         "map-across-batch" => "maps moved before a tick",
         "filter-across-batch" => "filters moved before a tick",

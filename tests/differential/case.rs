@@ -18,6 +18,8 @@ pub enum Tier {
     Programs,
     /// Aggregates of one stream, which a plan may combine at each partition.
     Aggregates,
+    /// One scan of frequent and rare events, which a plan may partition behind a barrier.
+    Barriers,
 }
 
 /// The front end of a case.
@@ -73,12 +75,13 @@ impl Case {
             Tier::Closures => "closure",
             Tier::Programs => "program",
             Tier::Aggregates => "aggregated",
+            Tier::Barriers => "shared",
         };
         let made = expand(start, language, rarity, random);
         let named = |text: &String| text.replace(SEED, &format!("_case{seed}"));
         let spare_machines = match tier {
             Tier::Closures => vec![2],
-            Tier::Aggregates => vec![2 + random.below(5) as u32],
+            Tier::Aggregates | Tier::Barriers => vec![2 + random.below(5) as u32],
             Tier::Programs => vec![random.below(2) as u32, 2 + random.below(5) as u32],
         };
         let items = made.items.iter().map(named).collect();

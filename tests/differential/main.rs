@@ -29,6 +29,7 @@ mod translate;
 
 use campaign::Report;
 use case::{Case, Language, Tier};
+use suki_driver::rewrites::barrier;
 
 /// Planning takes a quarter less time with it.
 #[global_allocator]
@@ -38,7 +39,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 const COMBINING: [&str; 2] = ["combine-before-send", "split-stateless-tick"];
 
 /// The rules that no skeleton reaches, with the reason.
-const RULES_OUT_OF_REACH: [(&[&str], &str); 5] = [
+const RULES_OUT_OF_REACH: [(&[&str], &str); 6] = [
     (
         &["project-early", "project-before-join", "filter-before-join", "stateless-across-all-ticks", "forget-early"],
         "the fixed seeds rarely make the rule both allowed and profitable; `tests/simulation/rules.rs` runs it",
@@ -52,6 +53,7 @@ const RULES_OUT_OF_REACH: [(&[&str], &str); 5] = [
         "the harness lacks the operator",
     ),
     (&COMBINING, "`aggregates` runs it"),
+    (&[barrier::NAME], "`barriers` runs it"),
     (&["fuse", "widen", "forget-before-hop"], "the rule moves no closure and no element"),
 ];
 
@@ -106,6 +108,14 @@ fn aggregates() {
     for (language, count) in [(Language::Ir, 80), (Language::Rust, 40)] {
         let Some(report) = check(Tier::Aggregates, language, count, 30) else { continue };
         assert!(COMBINING.iter().all(|rule| report.rules.contains(*rule)), "{language:?}: {:?}", report.rules);
+    }
+}
+
+#[test]
+fn barriers() {
+    for (language, count) in [(Language::Ir, 120), (Language::Rust, 60)] {
+        let Some(report) = check(Tier::Barriers, language, count, 25) else { continue };
+        assert!(report.rules.contains(barrier::NAME), "{language:?}: {:?}", report.rules);
     }
 }
 

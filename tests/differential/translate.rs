@@ -4,6 +4,7 @@
 
 use crate::case::{Case, Tier};
 use std::fmt::Write;
+use suki_ir::barrier::Step;
 use suki_ir::combiner::TICK_PREFIX;
 use suki_ir::{Closure, LocationKind, Op, OperatorId, Program, Shape};
 
@@ -15,7 +16,7 @@ pub fn module(case: &Case, source: &Program, plans: &[Program]) -> String {
     let seed = case.seed;
     let split = plans.first().filter(|_| case.tier == Tier::Closures).and_then(|plan| split_scan(source, plan, seed));
     let body = split.unwrap_or_else(|| {
-        let schedule = if case.tier == Tier::Closures { "Sequential" } else { "Concurrent" };
+        let schedule = if matches!(case.tier, Tier::Closures | Tier::Barriers) { "Sequential" } else { "Concurrent" };
         let (source, plans) = (graph(source), plans.iter().map(graph).collect::<Vec<_>>().join(",\n"));
         format!(
             "let requests = requests({seed}, 60);\nlet source = {source};\n{PLANS}\n\
@@ -89,7 +90,7 @@ fn stream(program: &Program, streams: &[suki_ir::Stream], id: OperatorId, frees:
         if received().shape == Shape::Keyed { call } else { format!(".unkeyed(|all| all{call})") }
     };
     let method = match &operator.op {
-        Op::Input { at, .. } => return format!("input(&graph, {}, &requests)", at.index()),
+        Op::Input { at, port, .. } => return format!("input(&graph, {}, {port:?}, &requests)", at.index()),
         Op::SourceIter { items, at } => return format!("source_iter(&graph, {}, {})", at.index(), code(items)),
         Op::Send { to, key } | Op::Broadcast { to, key } => {
             let sender = program.location(program.family(received().at));
@@ -125,6 +126,10 @@ fn stream(program: &Program, streams: &[suki_ir::Stream], id: OperatorId, frees:
         Op::Max => aggregate("reduce", "|held, next| if next > *held { *held = next }"),
         Op::Min => aggregate("reduce", "|held, next| if next < *held { *held = next }"),
         Op::Snapshot(_) | Op::Persist | Op::FilterIfSome => String::new(),
+        // One request at a time needs no signals.
+        Op::Barrier(Step::Begin | Step::End) => ".filter_map(|_| None::<u64>)".into(),
+        Op::Barrier(Step::Hold) => String::new(),
+        Op::Barrier(Step::Mute) => ".mute()".into(),
         Op::Output { port, .. } => format!(".output({port:?})"),
         Op::ArrivalOrder | Op::Unordered | Op::Entries | Op::Batch(_) | Op::AllTicks => String::new(),
         other => panic!("the harness has no operator {other:?}"),

@@ -7,20 +7,25 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 
 /// Programs of the optimizer's tests, each with the machines that it is planned for.
-const PROGRAMS: [(&str, &str); 13] = [
+const PROGRAMS: [(&str, &str); 18] = [
     ("alarms", "2"),
     ("ballots", "8"),
     ("bids", "5"),
     ("echoes", "2"),
+    ("expiry", "4"),
+    ("flags", "4"),
     ("largest", "5"),
     ("papers", "4"),
     ("payload", "20"),
     ("prices", "3"),
+    ("register", "4"),
     ("seals", "10"),
     ("sequencer", "12"),
     ("statistics", "5"),
     ("stock", "5"),
+    ("tariff", "4"),
     ("versions", "5"),
+    ("voters", "14"),
 ];
 
 /// What the binary says, an object in each line.

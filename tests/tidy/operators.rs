@@ -101,6 +101,15 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
             "verification/src/promises/panics.rs::result",
             "verification/src/algebra/function.rs::unfolded",
             "verification/src/algebra/unique.rs::keys",
+            "verification/src/conditions/barrier.rs::barrier",
+            "verification/src/conditions/barrier.rs::is_read_as_bag",
+            "verification/src/conditions/barrier.rs::made",
+            "verification/src/conditions/barrier.rs::shared_scan",
+            "verification/src/conditions/barrier/tick.rs::flow",
+            "verification/src/conditions/barrier/tick.rs::flows",
+            "verification/src/conditions/barrier/tick.rs::keyed_behind_barrier",
+            "verification/src/conditions/barrier/tick.rs::reads_value",
+            "verification/src/conditions/barrier/tick.rs::shared_tick",
             "verification/src/conditions/dependency.rs::before",
             "verification/src/conditions/gaps.rs::discards_order",
             "verification/src/conditions/gaps.rs::has_free_order",
@@ -176,8 +185,9 @@ fn every_operator_is_read_and_described() {
     }
     let row = |name: &str| table.lines().find(|row| row.contains(&format!("\"{name}\""))).unwrap_or_default();
     let is_move = |name: &str| row(name).split_whitespace().any(|cell| cell == "Move");
-    // Moves stand in plans only, which nobody writes.
-    let missing = names.iter().filter(|name| !pages.contains(**name) && !is_move(name));
+    // Moves and barriers stand in plans only, which nobody writes.
+    let missing =
+        names.iter().filter(|name| !pages.contains(**name) && !is_move(name) && !name.starts_with("barrier_"));
     assert_eq!(missing.collect::<Vec<_>>(), Vec::<&&str>::new(), "book/src/language does not have them");
 }
 

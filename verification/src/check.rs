@@ -11,7 +11,7 @@ use crate::kernel::terms::{TermId, Terms};
 use crate::limits;
 use crate::promises::Compared;
 use crate::refusal::{Refusal, Side, Site};
-use crate::{combiner, ticks, well_formed};
+use crate::{barrier, combiner, ticks, well_formed};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::borrow::Cow;
 use suki_ir::check::{Memo, Vocabulary, parsed_items};
@@ -98,8 +98,35 @@ fn verdict(
     }
     // What closures cost is no part of what they do: a plan may have learnt it from a profile.
     let (source, plan) = (&*without_costs(source), &*without_costs(plan));
+    let Some(unwired) = barrier::unwire(plan, certificate)? else {
+        return verdict_with(source, (plan, &[]), certificate, permissions);
+    };
+    let restore = |mut refusal: Refusal| {
+        if let Refusal::Operator { site, .. } | Refusal::Placement { site, .. } | Refusal::Unequal { site, .. } =
+            &mut refusal
+            && site.side == Side::Plan
+        {
+            site.id = unwired.ids[site.id.index()];
+        }
+        refusal
+    };
+    let (checked, equated) =
+        verdict_with(source, (&unwired.plan, &unwired.barriers), &unwired.certificate, permissions)
+            .map_err(|refusals| refusals.into_iter().map(restore).collect::<Vec<_>>())?;
+    let equated = equated.into_iter().map(|(id, original)| (unwired.ids[id.index()], original)).collect();
+    Ok((Checked { placements: plan.operators.len(), ..checked }, equated))
+}
+
+/// Checks a plan from which `barriers` have been removed.
+fn verdict_with(
+    source: &Program,
+    (plan, barriers): (&Program, &[barrier::Barrier]),
+    certificate: &Certificate,
+    permissions: &Permissions,
+) -> Result<(Checked, Equated), Vec<Refusal>> {
     if let Some(combined) = combiner::apply(source, plan, certificate)? {
-        let (checked, mut equated) = verdict(&combined.program, plan, &combined.certificate, permissions)?;
+        let (checked, mut equated) =
+            verdict_with(&combined.program, (plan, barriers), &combined.certificate, permissions)?;
         combined.check_order(plan)?;
         equated.retain(|(_, original)| combined.is_unchanged(*original));
         return Ok((Checked { instances: checked.instances + combined.instances, ..checked }, equated));
@@ -114,7 +141,9 @@ fn verdict(
     let (mut memo, mut own_memo) = (Memo::default(), Memo::default());
     let source_streams = well_formed::streams(Side::Source, source, &vocabulary, &mut memo)?;
     let memo = if alike { &mut memo } else { &mut own_memo };
-    let plan_streams = well_formed::streams(Side::Plan, plan, planned, memo)?;
+    // Only a barrier may take timer events to a helper, so `unwire` has checked that before it removed the barriers.
+    let tolerated = (!barriers.is_empty()).then_some(suki_ir::Code::PartitionedTimer);
+    let plan_streams = well_formed::streams_despite(tolerated, Side::Plan, plan, planned, memo)?;
     let mut refusals = Vec::new();
     let Some(correspondence) = correspond((source, plan), &source_streams, certificate, permissions, &mut refusals)
     else {
@@ -159,7 +188,8 @@ fn verdict(
             }
             Default::default()
         });
-    let placements = conditions::check((&source_view, &plan_view), &subset, twins, certificate, &mut refusals);
+    let placements =
+        conditions::check((&source_view, &plan_view), &subset, twins, (certificate, barriers), &mut refusals);
     if refusals.is_empty() {
         return Ok((Checked { instances: certificate.instances.len(), placements }, equated));
     }
@@ -363,7 +393,8 @@ fn lost_orders(
             *parts = 1;
         }
     }
-    let whole = well_formed::streams(Side::Plan, &whole, vocabulary, memo)?;
+    let whole =
+        well_formed::streams_despite(Some(suki_ir::Code::PartitionedTimer), Side::Plan, &whole, vocabulary, memo)?;
     lost.iter_mut().zip(&whole).for_each(|(lost, stream)| *lost &= stream.order != Order::None);
     Ok(lost)
 }

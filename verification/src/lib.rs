@@ -14,6 +14,7 @@
 
 mod algebra;
 mod asserted_facts;
+mod barrier;
 mod check;
 mod combiner;
 mod conditions;

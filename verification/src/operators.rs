@@ -3,6 +3,7 @@
 //! The table is its own: what `suki_ir` holds of operators is read by the optimizer, too.
 
 use suki_ir::Op;
+use suki_ir::barrier::Step;
 
 /// A pattern for the aggregates that the checker knows. The checker does not compile until a new one is listed here and in the table.
 ///
@@ -233,4 +234,7 @@ table! {
     Op::Exchange { .. } =>               1      Move         Outside     Always   First  Pass  Agree;
     Op::Gather { .. } =>                 1      Move         Outside     Always   First  Pass  Agree;
     Op::Replicate { .. } =>              1      Move         Outside     Always   First  Pass  Agree;
+    // Barriers are removed before a plan is encoded. Only their inputs and clocks are read here.
+    Op::Barrier(Step::Hold | Step::Mute) => 2   Whole        Outside     Never    Never  Pass  Differ;
+    Op::Barrier(_) =>                    1      Whole        Outside     Never    Never  Pass  Differ;
 }

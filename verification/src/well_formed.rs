@@ -15,6 +15,17 @@ pub fn streams(
     vocabulary: &Vocabulary,
     memo: &mut Memo,
 ) -> Result<Vec<Stream>, Vec<Refusal>> {
+    streams_despite(None, side, program, vocabulary, memo)
+}
+
+/// Like [`streams`], but tolerates the errors with one code.
+pub fn streams_despite(
+    tolerated: Option<suki_ir::Code>,
+    side: Side,
+    program: &Program,
+    vocabulary: &Vocabulary,
+    memo: &mut Memo,
+) -> Result<Vec<Stream>, Vec<Refusal>> {
     let malformed = |reason: String| Refusal::Malformed { side, reason };
     tables(program).map_err(|reason| vec![malformed(reason)])?;
     for id in program.operator_ids() {
@@ -23,7 +34,7 @@ pub fn streams(
     let (streams, diagnostics) = infer_by(program, vocabulary, memo);
     let errors: Vec<Refusal> = diagnostics
         .iter()
-        .filter(|diagnostic| diagnostic.is_error())
+        .filter(|diagnostic| diagnostic.is_error() && Some(diagnostic.code) != tolerated)
         .map(|diagnostic| malformed(format!("{} {}", diagnostic.code.as_str(), diagnostic.message)))
         .collect();
     if !errors.is_empty() {

@@ -3,12 +3,28 @@
 //! A hash covers only the last few operators before a stream. Behind a combiner these are the same for all counts, so the hashes
 //! are taken from the plan as it would be without its combiners. Otherwise one aggregate could inherit the state of another.
 
+use suki_ir::barrier::{self, Role};
 use suki_ir::combiner::{is_exit, partial_of};
 use suki_ir::state::Meanings;
 use suki_ir::{Op, Operator, OperatorId, Program, Stream};
 
 /// Returns the semantic hashes of a program or plan, whose operators yield `streams`.
 pub fn meanings(program: &Program, streams: &[Stream]) -> Meanings {
+    if !barrier::has_barrier(program) {
+        return without_combiners(program, streams);
+    }
+    // Barriers change no stream either, and hashes skip `unordered`.
+    let mut plain = program.clone();
+    for (operator, _) in
+        plain.operators.iter_mut().zip(barrier::roles(program)).filter(|(_, role)| *role == Role::Inline)
+    {
+        operator.op = Op::Unordered;
+        operator.inputs.truncate(1);
+    }
+    without_combiners(&plain, streams)
+}
+
+fn without_combiners(program: &Program, streams: &[Stream]) -> Meanings {
     let exits: Vec<OperatorId> = program.operator_ids().filter(|id| is_exit(program, streams, *id)).collect();
     if exits.is_empty() {
         return Meanings::of(program, streams);

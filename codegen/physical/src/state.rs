@@ -3,7 +3,7 @@
 use crate::{PhysicalPlan, Storage};
 use suki_ir::OperatorId;
 use suki_ir::combiner::partial_of;
-use suki_ir::state::{Meanings, copied_state, key_text};
+use suki_ir::state::{Meanings, copied_state, is_spread, key_text};
 
 /// The section with an operator's watermark.
 pub const WATERMARK: &str = "until";
@@ -56,7 +56,11 @@ impl StateLayout {
             _ => (plan.op(written).name(), key_text(program, streams, written)),
         };
         let location = plan.location_name(program.family(plan.at(id)));
-        State { op, location, meaning: self.0.get(id), key, copied: copied_state(program, streams, id) }
+        // Behind a barrier, every partition may have the first or the last rare event.
+        let is_pick = matches!(plan.op(id), suki_ir::Op::First | suki_ir::Op::Last) && program.parts(plan.at(id)) > 1;
+        let copied =
+            copied_state(program, streams, id).or_else(|| (is_pick && !is_spread(program, streams, id)).then_some(0));
+        State { op, location, meaning: self.0.get(id), key, copied }
     }
 }
 

@@ -34,6 +34,7 @@ pub(crate) fn annex(plan: &Plan) -> Annex {
         routes: plan.order().filter_map(route).collect(),
         hops: hops.collect(),
         guards: guards.collect(),
+        shared: plan.order().filter(|id| routes.has_shared_state(*id)).map(|id| id.0).collect(),
         stamp: None,
     }
 }

@@ -90,12 +90,19 @@ impl<'a> Routes<'a> {
     /// other parts.
     pub fn entries(&self, id: OperatorId, init: &Closure, step: &Closure) -> Option<(EntryKey, Share)> {
         let is_own = TABLES.iter().any(|name| self.structs.contains(*name));
-        let entries = self.memo.table_keys(init, step, &self.plan.streams[self.plan.input(id, 0).index()].element);
+        let entries = self.memo.state_keys(init, step, &self.plan.streams[self.plan.input(id, 0).index()].element);
         let share = |entry: &EntryKey| (entry.clone(), self.share(id, self.plan.input(id, 0), &entry.key));
         let shares = entries.keys.iter().filter(|_| !is_own).map(share);
         let shares: Vec<_> = shares.collect();
         let known = shares.iter().position(|(_, share)| *share != Share::Unknown);
         shares.into_iter().nth(known.unwrap_or(0))
+    }
+
+    /// Returns whether a plan that partitions a scan copies the rest of its state, outside the tables of [`Self::entries`].
+    pub fn has_shared_state(&self, id: OperatorId) -> bool {
+        let Op::Scan { init, step } = self.plan.op(id) else { return false };
+        let element = &self.plan.streams[self.plan.input(id, 0).index()].element;
+        !self.plan.is_keyed(id) && self.memo.shared_keys(init, step, element).is_some()
     }
 
     /// Returns whether snapshots hold the single map of a scan entry by entry. Stored snapshots depend on the answer, so it
@@ -146,7 +153,10 @@ impl<'a> Routes<'a> {
             | Op::Exchange { key: route, .. } => self.within(key, &key_of(route)).map(Found::Route),
             Op::Replicate { .. } => Some(Found::Copies),
             Op::Union if self.is_exact => {
-                let mut found = self.plan.operator(id).inputs.iter().map(|input| self.behind(*input, key));
+                // Rare events add no entries.
+                let inputs = self.plan.operator(id).inputs.iter();
+                let inputs = inputs.filter(|input| !suki_ir::barrier::is_announcement(self.plan.program, **input));
+                let mut found = inputs.map(|input| self.behind(*input, key));
                 found.next()?.filter(|first| found.all(|other| other.as_ref() == Some(first)))
             }
             Op::Union => {
@@ -166,6 +176,7 @@ impl<'a> Routes<'a> {
             | Op::FilterIfSome
             | Op::FilterIfNone
             | Op::PersistTo { .. } => before(key),
+            Op::Barrier(suki_ir::barrier::Step::Hold) => before(key),
             // Without keys, a result need not begin with the key of its argument.
             Op::Scan { .. } | Op::Fold { .. } | Op::Reduce(_) | builtin_aggregate!()
                 if self.is_exact && !self.plan.is_keyed(id) =>

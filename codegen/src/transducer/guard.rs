@@ -25,22 +25,24 @@ impl Transducer<'_> {
     }
 
     /// Returns the declarations of the guards, their initial values, and the method that gives them their part.
+    /// Barriers get it in the same way.
     pub(super) fn guards(&self) -> [TokenStream; 3] {
         let names: Vec<Ident> = self.plan.guarded_at(self.at).map(|id| self.guard(id)).collect();
         let streams = self.plan.guarded_at(self.at).map(|id| {
             let place = self.plan.source.place(self.plan.operator(id).span);
             format!("`{}` ({}, {place})", self.plan.names.get(id), self.plan.op(id).name())
         });
-        let method = (!names.is_empty()).then(|| {
+        let partition = Vec::from_iter(self.plan.has_barrier_at(self.at).then(|| quote!(barrier_partition)));
+        let method = (!names.is_empty() || !partition.is_empty()).then(|| {
             quote! {
                 #[doc = " Makes the guards check that each key belongs to this `part`."]
                 #[must_use]
-                pub fn guarded_as_part(mut self, part: u32) -> Self { #(self.#names.set_part(part);)* self }
+                pub fn guarded_as_part(mut self, part: u32) -> Self { #(self.#names.set_part(part);)* #(self.#partition = part;)* self }
             }
         });
         [
-            quote!(#(#names: suki_runtime::guard::Guard,)*),
-            quote!(#(#names: suki_runtime::guard::Guard::new(#streams),)*),
+            quote!(#(#names: suki_runtime::guard::Guard,)* #(#partition: u32,)*),
+            quote!(#(#names: suki_runtime::guard::Guard::new(#streams),)* #(#partition: 0,)*),
             quote!(#method),
         ]
     }
@@ -73,7 +75,10 @@ impl Transducer<'_> {
     pub(super) fn check_step(&self, id: OperatorId, field: &Ident) -> [TokenStream; 2] {
         let Some(guarded) = self.plan.guards().get(&id) else { return Default::default() };
         let (guard, before) = (self.guard(id), crate::print::ident(&self.plan.names.part(id, "before")));
-        let paths = numbers(&items(self.plan.program), self.plan.types.state(id), DEPTH_MAX);
+        let paths = match suki_ir::barrier::is_behind_barrier(self.plan.program, id) {
+            true => Vec::new(),
+            false => numbers(&items(self.plan.program), self.plan.types.state(id), DEPTH_MAX),
+        };
         let place = |path: &[String]| {
             let fields = members(path);
             quote!(self.#field #(.#fields)*)

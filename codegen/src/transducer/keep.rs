@@ -44,6 +44,10 @@ impl Transducer<'_> {
                 let (routes, owners) = (Routes::new(self.plan), self.owners());
                 let kept = fields.iter().map(|field| match owners.get(&field.name) {
                     Some((id, part)) => self.keep_stream(field, *id, part, &routes),
+                    None if self.is_barrier_field(&field.name) => {
+                        let kept = keep_plain(field);
+                        quote!(if !parts.is_migration() { #kept })
+                    }
                     None => keep_plain(field),
                 });
                 quote!(parts.form(#form)?; #(#kept)* Ok(()))
@@ -157,16 +161,32 @@ impl Transducer<'_> {
             let kept = quote!(suki_runtime::keep_table!(parts, self, #name, |#variable: &#key| #share););
             return Some((quote!(#key: (#value)), kept));
         }
+        let has_copies = routes.has_shared_state(id) && entry.tables.iter().all(|(table, _)| !table.is_empty());
         let taken = entry.tables.iter().map(|(table, place)| {
             let fields: Vec<syn::Member> = table.iter().filter_map(|field| syn::parse_str(field).ok()).collect();
             let share = of(place);
+            if has_copies {
+                // The saved state replaces the present one, except for its tables.
+                return quote! {
+                    std::mem::swap(&mut into #(.#fields)*, &mut from #(.#fields)*);
+                    suki_runtime::keep::take(&mut into #(.#fields)*, std::mem::take(&mut from #(.#fields)*), |#variable| is_own(#share));
+                };
+            }
             let into = if fields.is_empty() { quote!(into) } else { quote!(&mut into #(.#fields)*) };
             quote!(suki_runtime::keep::take(#into, from #(.#fields)*, |#variable| is_own(#share));)
         });
+        let tables = entry.tables.iter().map(|(table, _)| table.join("."));
+        let declared = has_copies.then(|| quote!(parts.copies_outside(&[#(#tables),*]);));
+        let replaced = match (has_copies, entry.tables.is_empty()) {
+            (true, true) => quote!(*into = from;),
+            (true, false) => quote!(let mut from = std::mem::replace(into, from);),
+            (false, _) => TokenStream::new(),
+        };
         let kept = quote! {
+            #declared
             suki_runtime::keep_tables!(
                 parts, self, #name,
-                |into: &mut #ty, from: #ty, is_own: &mut dyn FnMut(suki_runtime::keep::Share) -> bool| { #(#taken)* }
+                |into: &mut #ty, from: #ty, is_own: &mut dyn FnMut(suki_runtime::keep::Share) -> bool| { #replaced #(#taken)* }
             );
         };
         if self.plan.topology.parts(self.at) > 1 {

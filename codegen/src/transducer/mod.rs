@@ -3,6 +3,7 @@
 //! An element is pushed through operators until one stores it: in a buffer of outputs, the batch of a tick, or a state.
 //! Streams with several sources are methods; all other code is nested in place, so that rustc sees one loop.
 
+mod barrier;
 mod channel;
 mod count;
 mod demand;

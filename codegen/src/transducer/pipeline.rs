@@ -9,6 +9,7 @@ use crate::plan::is_union_like;
 use crate::types::is_unit;
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
+use suki_ir::barrier::Step;
 use suki_ir::op::builtin_aggregate;
 use suki_ir::{Closure, Kind, Op, OperatorId};
 use suki_physical::Edge;
@@ -71,7 +72,7 @@ impl Transducer<'_> {
         }
         let is_entry = self.is_entry(id) && !leaves_tick(self.plan.op(id));
         let several = match self.plan.op(id) {
-            Op::Union | Op::Join { .. } | Op::CrossProduct => true,
+            Op::Union | Op::Join { .. } | Op::CrossProduct | Op::Barrier(Step::Hold) => true,
             Op::AllTicks | Op::AllTicksAtomic => self.leaving.borrow().contains(&id),
             _ => is_entry,
         };
@@ -140,6 +141,7 @@ impl Transducer<'_> {
             Op::Fold { .. } | Op::Reduce(_) | builtin_aggregate!() => self.running(reader, element, ty),
             Op::Snapshot(_) => self.observed(reader, element, ty),
             Op::Quorum { .. } => self.quorum(reader, position, element, ty),
+            Op::Barrier(step) => self.barrier(reader, *step, position, element, ty),
             Op::Unique => self.unique(reader, element, ty),
             Op::Scan { .. } => self.scan(reader, element, ty),
             Op::AllTicks | Op::AllTicksAtomic => self.leave_tick(reader, element),

@@ -66,6 +66,8 @@ impl Transducer<'_> {
             [one] => quote!(!self.#one.is_empty()),
             several => quote!(!(#(self.#several.is_empty())&&*)),
         };
+        let mut leaving = leaving.clone();
+        leaving.sort_by_key(|id| !suki_ir::barrier::leaves_first(self.plan.program, *id));
         let pushed = leaving.iter().map(|id| {
             let name = self.ident(*id);
             let next = self.emit(*id, &Element::owned(&name));

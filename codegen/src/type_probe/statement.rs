@@ -141,6 +141,10 @@ impl<'a> Statements<'a> {
             Op::Entries | Op::Unordered | Op::Merge => text.push(span, &own),
             Op::DeferTick { init: None } | Op::FilterIfSome | Op::FilterIfNone => text.push(span, &own),
             Op::Gather { .. } | Op::Replicate { .. } => text.push(span, &own),
+            Op::Barrier(step) if step.passes_elements() => text.push(span, &own),
+            Op::Barrier(step) => {
+                text.push(span, &format!("{own}.aggregate::<{}>()", step.element(suki_ir::Ty::Unknown)))
+            }
         }
     }
 

@@ -218,6 +218,7 @@ impl<'a> Pass<'a> {
             Op::Entries | Op::Unordered | Op::Snapshot(_) | Op::EndAtomic | Op::Sort => first,
             Op::FilterIfSome | Op::FilterIfNone => first,
             Op::Gather { .. } | Op::Replicate { .. } => first,
+            Op::Barrier(step) => step.element(first),
         }
     }
 

@@ -136,6 +136,8 @@ impl Keys {
             | Op::Entries
             | Op::Sort
             | Op::AntiJoin => before.clone(),
+            Op::Barrier(step) if step.passes_elements() => before.clone(),
+            Op::Barrier(_) => Vec::new(),
             Op::AllTicksAtomic | Op::EndAtomic => before.clone(),
             Op::Exchange { .. } | Op::Gather { .. } | Op::Replicate { .. } => before.clone(),
             Op::Deal { .. } => before.iter().map(|key| within("1", key)).collect(),

@@ -32,7 +32,7 @@ pub(super) fn check(graph: &Graph, data: &Data, types: &[Ty], broken: &[bool]) -
                 Op::CrossProduct | Op::ArrivalOrder | Op::Scan { .. } | Op::Deal { .. } | Op::Merge => None,
                 Op::Fold { .. } | Op::Reduce(_) | builtin_aggregate!() | Op::First | Op::Last | Op::Enumerate => None,
                 Op::Batch(_) | Op::Snapshot(_) | Op::AllTicks | Op::AllTicksAtomic | Op::EndAtomic => None,
-                Op::Persist | Op::UnwrapOr | Op::DeferTick { .. } => None,
+                Op::Persist | Op::UnwrapOr | Op::DeferTick { .. } | Op::Barrier(_) => None,
                 Op::CrossSingleton | Op::FilterIfSome | Op::FilterIfNone => None,
             }
         })

@@ -39,6 +39,7 @@ pub(super) fn accepted(op: &Op, clock: Clock, position: usize) -> &'static [Shap
         Op::KeyBy(_) | Op::Join { .. } | Op::Quorum { .. } | Op::Unique => COLLECTION,
         Op::CrossProduct | Op::AntiJoin | Op::Deal { .. } | Op::Sort | Op::Delta => COLLECTION,
         Op::Persist | Op::First | Op::Last | Op::Enumerate | Op::Members { .. } | Op::Ready => COLLECTION,
+        Op::Barrier(_) => COLLECTION,
     }
 }
 
@@ -100,6 +101,7 @@ pub(super) fn result(op: &Op, clock: Clock, first: Option<Shape>, second: Option
         | Op::Deal { .. }
         | Op::Sort
         | Op::Delta
+        | Op::Barrier(_)
         | Op::Persist => Some(Shape::Collection),
     }
 }

@@ -49,7 +49,8 @@ fn strays(graph: &Graph, places: &[Place], timers: &[OperatorId]) -> Vec<Diagnos
     let beats = reached(graph, timers, passes_on);
     let away = |id: OperatorId| places[id.index()].at.filter(|at| graph.is_helper(*at));
     let arrives = |id: &OperatorId| {
-        let moved = graph.op(*id).op.kind() == Kind::Move;
+        // A barrier gives all partitions the beat at one logical moment.
+        let moved = graph.op(*id).op.kind() == Kind::Move && !crate::barrier::is_announcement(graph.program, *id);
         moved && beats.contains(id) && graph.inputs(*id).all(|input| away(input).is_none())
     };
     let report = |id: OperatorId| {

@@ -1,6 +1,7 @@
 //! Operators: the parameters of each row of the table by their names, locations and ticks by theirs.
 
 use super::error::JsonError;
+use crate::barrier::Step;
 use crate::text::{Fragment, canonical_text};
 use crate::{Op, Program};
 use serde_json::{Map, Value};
@@ -16,6 +17,8 @@ const TEXTS: [&str; 2] = ["port", "log"];
 /// The parameters of an operator.
 pub(super) fn parameters(op: &Op, program: &Program) -> Map<String, Value> {
     let inner = match serde_json::to_value(op) {
+        // The name says which step it is.
+        _ if matches!(op, Op::Barrier(_)) => None,
         Ok(Value::Object(variant)) => variant.into_iter().next().map(|(_, inner)| inner),
         _ => None,
     };
@@ -86,6 +89,9 @@ fn resolved(field: &str, value: &Value, program: &Program) -> Result<Value, Stri
 
 /// Rows are written as serde sees them: bare, with named fields, or around one value.
 fn made(name: &str, fields: Map<String, Value>) -> Result<Op, String> {
+    if let Some(step) = Step::ALL.into_iter().map(Op::Barrier).find(|step| step.name() == name) {
+        return Ok(step);
+    }
     let variant = variant(name);
     let around = |inner: Value| Value::Object(Map::from_iter([(variant.clone(), inner)]));
     let only = fields.get(TICK).or(fields.get(CLOSURE)).cloned();

@@ -3,6 +3,7 @@
 //! No column has a default, so a new operator compiles once each question has an answer.
 
 use super::{Op, builtin_aggregate};
+use crate::barrier::Step;
 
 /// One row of the table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -257,6 +258,13 @@ table! {
     Op::Exchange { .. } =>         "exchange"         Move      Outside     Exchange Never  Inputs  Never  Lacks  Nothing AtOnce;
     Op::Gather { .. } =>           "gather"           Move      Outside     Gather   Never  Inputs  Never  Lacks  Nothing AtOnce;
     Op::Replicate { .. } =>        "replicate"        Move      Outside     Replicate Never  Inputs  Never  Lacks  Nothing AtOnce;
+    Op::Barrier(Step::Begin) =>    "barrier_begin"    Ordered   Outside     None     Never  Once    Never  Lacks  Nothing AtOnce;
+    Op::Barrier(Step::End) =>      "barrier_end"      Ordered   Outside     None     Never  Once    Never  Lacks  Nothing AtOnce;
+    Op::Barrier(Step::Raise) =>    "barrier_raise"    Ordered   Outside     None     Never  Once    Never  Lacks  Nothing AtOnce;
+    Op::Barrier(Step::Version) =>  "barrier_version"  Ordered   Outside     None     Never  Once    Never  Lacks  Nothing Later;
+    Op::Barrier(Step::Hold) =>     "barrier_hold"     Ordered   Outside     Same     Never  First   Never  Lacks  Nothing AtOnce;
+    Op::Barrier(Step::Mute) =>     "barrier_mute"     Ordered   Outside     Same     Never  First   Never  Lacks  Nothing AtOnce;
+    Op::Barrier(Step::Once) =>     "barrier_once"     Ordered   Outside     None     Never  First   Never  Lacks  Nothing AtOnce;
 }
 
 impl Op {

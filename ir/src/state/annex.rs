@@ -5,7 +5,7 @@
 
 use super::Stamp;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// What stands between the plan file and its annex.
 const BETWEEN: &str = "\n// ---- For changes of plans: ";
@@ -20,6 +20,9 @@ pub struct Annex {
     /// By the number of a split operator: the keys that its run-time guard checks.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub guards: BTreeMap<u32, Guarded>,
+    /// The numbers of the scans whose state, outside the tables of their [`Route`], is copied to all partitions.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub shared: BTreeSet<u32>,
     /// The record that the checker accepted the plan.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stamp: Option<Stamp>,

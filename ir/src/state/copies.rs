@@ -24,7 +24,7 @@ pub fn copied_side(program: &Program, streams: &[Stream], id: OperatorId) -> Opt
 
 /// Whether the parts of a location get different elements of a stream, as opposed to one part, or a copy each.
 pub fn is_spread(program: &Program, streams: &[Stream], id: OperatorId) -> bool {
-    if program.parts(streams[id.index()].at) <= 1 {
+    if program.parts(streams[id.index()].at) <= 1 || crate::barrier::is_shared_maximum(program, id) {
         return false;
     }
     let (mut open, mut seen) = (vec![id], BTreeSet::from([id]));

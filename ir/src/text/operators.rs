@@ -2,6 +2,7 @@
 
 use super::connectors;
 use super::fragment::Parameters::{self, Exactly};
+use crate::barrier::Step;
 use crate::op::{BUILTIN_AGGREGATES, BuiltinAggregate};
 use crate::suggest::closest;
 use crate::{Closure, Constant, ElementType, LibraryModule, LocationId, Op, Span, TickId};
@@ -271,6 +272,13 @@ static OPERATORS: &[Spec] = &[
     }),
     row!("gather", [Argument::Location], "x.gather(leader)", |v| Some(Op::Gather { to: v.location? })),
     row!("replicate", [Argument::Location], "x.replicate(helper)", |v| Some(Op::Replicate { to: v.location? })),
+    row!("barrier_begin", [], "x.barrier_begin()", |_| Some(Op::Barrier(Step::Begin))),
+    row!("barrier_end", [], "x.barrier_end()", |_| Some(Op::Barrier(Step::End))),
+    row!("barrier_raise", [], "x.barrier_raise()", |_| Some(Op::Barrier(Step::Raise))),
+    row!("barrier_version", [], "x.barrier_version()", |_| Some(Op::Barrier(Step::Version))),
+    row!("barrier_hold", [Argument::Chain], "x.barrier_hold(signals)", |_| Some(Op::Barrier(Step::Hold))),
+    row!("barrier_mute", [Argument::Chain], "x.barrier_mute(signals)", |_| Some(Op::Barrier(Step::Mute))),
+    row!("barrier_once", [], "x.barrier_once()", |_| Some(Op::Barrier(Step::Once))),
     Spec {
         starts_at: StartsAt::Location,
         ..row!(

@@ -189,7 +189,7 @@ impl Choice<'_> {
         written.report((egraph, extraction), (self.goal.objective, self.machines_max), before)
     }
 
-    /// Decodes and prices a step. Returns `None` if it sends a message twice.
+    /// Decodes and prices a step. Returns `None` if it sends a message twice, or has a barrier for one partition.
     fn write(&self, step: &Step, fusion: &Fusion, before: &Estimate) -> Option<Written> {
         let encoded = &self.saturated.encoded;
         let (space, derivations) = (&self.saturated.space, &self.saturated.derivations);
@@ -201,6 +201,9 @@ impl Choice<'_> {
         }
         let layout = Layout { parts, fused, rates: &rates, piggyback };
         let mut decoded = decode(encoded, space, selection, &layout);
+        if suki_rewrites::barrier::is_degenerate(&decoded) {
+            return None;
+        }
         configure_helpers(&mut decoded.program, &fusion.problem, &step.found.score);
         let certificate = certify(encoded, derivations, space, selection, &decoded);
         let (profile, carried) = (self.profile, self.volumes.carried(&decoded.streams));
@@ -212,6 +215,7 @@ impl Choice<'_> {
                 return Some(Written { plan, streams, certificate, estimate, fused, made_of, errors });
             }
             annotate_by(&mut plan, &streams, items, profile, &carried);
+            super::barriers::state_signal_rates(&mut plan, &streams, profile, step.found.score.per_s);
             let machines = u32::try_from(step.found.score.machines).unwrap_or(u32::MAX);
             let estimate = estimate_within(&plan, &streams, items, profile, self.target, self.goal.flush, machines);
             Some(Written { plan, streams, certificate, estimate, fused, made_of, errors: Vec::new() })

@@ -19,7 +19,7 @@ const KEYS_PER_BATCH: f64 = 1_000.0;
 const RATE_STEPS: f64 = 10_000.0;
 
 /// A plan with the better candidates that were refused.
-type Found = Result<(Outcome, Vec<RefusedCandidate>), Failure>;
+pub(super) type Found = Result<(Outcome, Vec<RefusedCandidate>), Failure>;
 
 /// Returns the best plan that `search` finds for `program`, with or without combiners.
 pub(super) fn search_with_combiners(
@@ -28,11 +28,20 @@ pub(super) fn search_with_combiners(
     check: &mut Check<'_>,
     search: &dyn Fn(&Program, &mut Check<'_>) -> Found,
 ) -> Found {
-    let mut best = search(program, check);
+    best_of(search(program, check), goal, check, || candidates((program, profile, target), goal, search))
+}
+
+/// Returns the best plan that `check` accepts, among `best` and the unchecked plans that `candidates` computes.
+pub(super) fn best_of(
+    mut best: Found,
+    goal: &Goal,
+    check: &mut Check<'_>,
+    candidates: impl FnOnce() -> Vec<Outcome>,
+) -> Found {
     if !matches!(best, Ok(_) | Err(Failure::Unmet(_))) {
         return best;
     }
-    for mut candidate in candidates((program, profile, target), goal, search) {
+    for mut candidate in candidates() {
         if best.as_ref().is_ok_and(|(best, _)| rank(&best.after, goal) <= rank(&candidate.after, goal)) {
             continue;
         }

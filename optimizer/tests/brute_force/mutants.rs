@@ -433,7 +433,9 @@ fn plans(mutant: &Mutant) -> (usize, Vec<String>) {
 
 #[test]
 fn every_rule_has_a_mutant_and_every_mutant_is_killed() {
-    let of_table: Vec<&str> = rules().iter().map(|rule| rule.name).collect();
+    // The mutants of barriers are in `verification/tests/refused/barriers.rs`.
+    let of_table: Vec<&str> =
+        rules().iter().map(|rule| rule.name).filter(|name| *name != suki_rewrites::barrier::NAME).collect();
     let mut with_mutant: Vec<&str> =
         MUTANTS.iter().map(|mutant| mutant.rule).chain(["combine-before-send", "fuse"]).collect();
     with_mutant.dedup();

@@ -5,6 +5,7 @@
 mod support;
 
 mod alternatives;
+mod barriers;
 mod combiners;
 mod decisions;
 mod definitions;

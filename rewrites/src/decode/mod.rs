@@ -1,5 +1,6 @@
 //! From a selection back to a program: a plan is an `.ir` text like any other.
 
+mod barrier;
 mod helpers;
 mod names;
 mod region;
@@ -216,8 +217,13 @@ impl Decoder<'_> {
     }
 
     fn execute(&mut self, site: SiteIndex, choice: &Choice, logical: &Logical) -> Wire {
-        let inputs: Vec<Wire> = choice.needs.iter().map(|need| self.done[need]).collect();
-        let distribution = self.spread(site);
+        let mut inputs: Vec<Wire> = choice.needs.iter().map(|need| self.done[need]).collect();
+        let (distribution, encoded) = (self.spread(site), self.encoded);
+        if let Some(scan) =
+            encoded.shared_scan(self.space.sites[site].stream).filter(|_| choice.rule == crate::barrier::NAME)
+        {
+            inputs = vec![self.events(scan, &inputs, &distribution)];
+        }
         let id = match logical {
             Logical::Stateless(stages) => self.stages(choice.rule, stages, inputs[0], distribution),
             Logical::Union => inputs[1..].iter().fold(inputs[0], |left, right| {
@@ -417,18 +423,17 @@ impl Decoder<'_> {
         for (position, wires) in self.wires.iter().enumerate() {
             let inputs = wires.iter().map(|wire| self.resolve(*wire)).collect();
             self.plan.operators[position].inputs = inputs;
-            // Canonical order is another one: the span carries the present position across.
-            self.plan.operators[position].span = Span { start: position as u32, end: 0 };
-        }
-        for position in 0..self.plan.operators.len() {
             let operator = &self.plan.operators[position];
             if operator.op.kind() == Kind::Sink {
                 self.placements[position].distribution =
                     self.placements[operator.inputs[0].index()].distribution.clone();
             }
         }
+        self.add_barriers();
         self.name_copies();
         for (position, operator) in self.plan.operators.iter_mut().enumerate() {
+            // Canonical order is another one: the span carries the present position across.
+            operator.span = Span { start: position as u32, end: 0 };
             for closure in operator.op.closures_mut() {
                 if let Some((bare, source)) = closure.without_origin() {
                     *closure = bare;

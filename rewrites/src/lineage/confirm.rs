@@ -3,7 +3,7 @@
 //! The readers in this module's siblings know no types and may be wrong. A key is offered only if `suki-subset` agrees, so the
 //! checker has no reason to refuse the plan.
 
-use super::{Entries, Known, Memo, tables};
+use super::{Entries, EntryKey, Known, Memo, tables};
 use crate::Key;
 use std::rc::Rc;
 use suki_ir::{Closure, Op, Ty};
@@ -18,6 +18,7 @@ pub(super) struct Confirmed {
     results: Known<(Vec<Op>, Ty), Rc<Value>>,
     splits: Known<(Closure, Closure, Ty, Key), bool>,
     tables: Known<(Closure, Closure, Ty), Rc<Entries>>,
+    shared: Known<(Closure, Closure, Ty), Option<Rc<Entries>>>,
 }
 
 impl Confirmed {
@@ -152,6 +153,37 @@ impl Memo {
             let found = found.into_iter().filter(|entry| is_confirmed(&entry.key));
             Rc::new(Entries { keys: read.keys.iter().cloned().chain(found).collect() })
         })
+    }
+
+    /// Returns the keys of a scan that can be partitioned only behind a barrier, because its partitions share a part of its state.
+    ///
+    /// If they share all of it, there is one key without tables, which means nothing.
+    pub fn shared_keys(&self, init: &Closure, step: &Closure, element: &Ty) -> Option<Rc<Entries>> {
+        self.confirmed.shared.get(&(init.clone(), step.clone(), element.clone()), || {
+            let reader = self.subset().over(element);
+            let accesses = reader.sharing(init.text(), step.text())?.accesses;
+            let needs_none =
+                |it: &EntryKey| self.can_route(&it.key, element) && self.separates(&it.key, init, step, element);
+            if self.table_keys(init, step, element).keys.iter().any(needs_none) {
+                return None;
+            }
+            if accesses.iter().next().is_none() {
+                return Some(Rc::new(Entries { keys: vec![EntryKey { key: Key::whole(), tables: Vec::new() }] }));
+            }
+            let mut keys = tables::keys_of((self.subset(), &self.functions), &accesses, element).ok()?;
+            keys.retain(|entry| {
+                let value = apply(&reader, &entry.key, &Value::Element);
+                self.can_route(&entry.key, element)
+                    && compiles(&reader, &value)
+                    && accesses.are_separated_by(&value).is_ok()
+            });
+            (!keys.is_empty()).then(|| Rc::new(Entries { keys }))
+        })
+    }
+
+    /// Returns the keys by which any plan may have partitioned the state of a scan, with or without a barrier.
+    pub fn state_keys(&self, init: &Closure, step: &Closure, element: &Ty) -> Rc<Entries> {
+        self.shared_keys(init, step, element).unwrap_or_else(|| self.table_keys(init, step, element))
     }
 
     /// Returns the reason why elements cannot be routed by the closure `key`.

@@ -12,7 +12,7 @@ mod print;
 use super::{EntryKey, Functions};
 use crate::limits::{ACCESSES_MAX, KEY_CASES_MAX, KEYS_PER_OPERATOR_MAX, POSITION_DEPTH_MAX, POSITIONS_MAX};
 use suki_ir::{Closure, Ty};
-use suki_subset::{Reader, Subset, Type, Unknown, Value};
+use suki_subset::{Accesses, Reader, Subset, Type, Unknown, Value};
 
 /// The fields that lead to a value inside another one.
 type Path = Vec<String>;
@@ -38,9 +38,16 @@ pub(super) fn keys(
     (init, step): (&Closure, &Closure),
     element: &Ty,
 ) -> Result<Vec<EntryKey>, Unknown> {
-    let reader = subset.over(element);
-    let accesses = reader.accesses(init.text(), step.text())?;
-    let mut search = Search { subset, reader, accesses: Vec::new() };
+    keys_of((subset, functions), &subset.over(element).accesses(init.text(), step.text())?, element)
+}
+
+/// Lists the keys that separate `accesses`, and fails like [`keys`].
+pub(super) fn keys_of(
+    (subset, functions): (&Subset, &Functions),
+    accesses: &Accesses<'_>,
+    element: &Ty,
+) -> Result<Vec<EntryKey>, Unknown> {
+    let mut search = Search { subset, reader: subset.over(element), accesses: Vec::new() };
     let mut candidates: Vec<Positions<'_>> = vec![Vec::new()];
     for (table, entry, text) in accesses.iter().filter(|(_, entry, _)| **entry != Value::Never) {
         if search.accesses.contains(&(table, entry)) {

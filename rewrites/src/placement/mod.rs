@@ -44,7 +44,11 @@ pub(crate) fn operators<'a>(
     demand: &Demand,
 ) -> impl Iterator<Item = (LogicalId, &'a Logical, &'a [Id])> + use<'a> {
     let is_elsewhere = !matches!(demand.place.role, Role::Home(_)) && encoded.is_made_at_home(demand.stream);
-    let nodes = if is_elsewhere { &[] } else { encoded.graph[demand.stream].nodes.as_slice() };
+    let nodes = if is_elsewhere || encoded.is_announcement(demand) {
+        &[]
+    } else {
+        encoded.graph[demand.stream].nodes.as_slice()
+    };
     nodes.iter().filter_map(|node| match node.head {
         Head::Logical(id) => Some((id, encoded.graph.analysis.payloads.logical(id), node.children.as_slice())),
         _ => None,
@@ -112,7 +116,8 @@ pub fn admissible(encoded: &Encoded, demand: &Demand) -> bool {
     if role.family() != facts.family && encoded.conditions.hold(Condition::StateInFamily) && !is_sink() {
         return false;
     }
-    if facts.timed && !matches!(role, Role::Home(_)) && encoded.conditions.hold(Condition::TimerStays) {
+    let is_away = !matches!(role, Role::Home(_)) && !encoded.is_announcement(demand);
+    if facts.timed && is_away && encoded.conditions.hold(Condition::TimerStays) {
         return false;
     }
     // An operator on bags that has moved to the sender would not keep the order of each partition.
@@ -124,12 +129,15 @@ pub fn admissible(encoded: &Encoded, demand: &Demand) -> bool {
     if !role.is_split() {
         return *distribution == Distribution::One;
     }
-    let is_divisible = |tick| !encoded.splits(tick).is_empty() || encoded.is_stateless(tick);
+    let is_divisible =
+        |tick| !encoded.splits(tick).is_empty() || encoded.is_stateless(tick) || encoded.shared_tick(tick).is_some();
     let whole_tick = facts.clock.is_none_or(is_divisible) || !encoded.conditions.hold(Condition::TickGroupWhole);
     // Parts of a state keep no order among them: only who needs none reads what they yield.
     let by_entry = || {
         *distribution == Distribution::Any
-            && operators(encoded, demand).any(|(_, logical, inputs)| scan::entries(encoded, logical, inputs).is_some())
+            && (encoded.shared_scan(demand.stream).is_some()
+                || operators(encoded, demand)
+                    .any(|(_, logical, inputs)| scan::entries(encoded, logical, inputs).is_some()))
     };
     let is_in_order = || order_survives(encoded, facts.order, distribution) || by_entry();
     whole_tick && *distribution != Distribution::One && is_in_order()

@@ -26,7 +26,10 @@ pub fn splits(encoded: &Encoded, tick: TickId) -> Vec<Split> {
     if !is_stutter_invariant(encoded.program(), encoded.streams(), &encoded.graph.analysis.lineage, tick) {
         return Vec::new();
     }
-    let is_inside = |id: &OperatorId| encoded.streams()[id.index()].group() == Some(tick) && encoded.is_needed(*id);
+    let unkeyed: Vec<OperatorId> = encoded.shared_tick(tick).into_iter().flat_map(|shared| shared.unkeyed()).collect();
+    let is_inside = |id: &OperatorId| {
+        encoded.streams()[id.index()].group() == Some(tick) && encoded.is_needed(*id) && !unkeyed.contains(id)
+    };
     let readers = encoded.program().consumers();
     let group = Group { encoded, readers, inside: encoded.program().operator_ids().filter(is_inside).collect() };
     if !group.inside.iter().all(|id| group.is_keyed(*id)) {
@@ -61,6 +64,10 @@ impl Group<'_> {
             Op::Persist | Op::Delta | Op::AntiJoin | Op::Unique | Op::Join { until: None } => true,
             Op::DeferTick { init: None } => true,
             Op::Snapshot(_) => self.is_by_key(id),
+            // Behind a barrier, the value is no part of the group.
+            Op::CrossSingleton | Op::FilterIfSome | Op::FilterIfNone => {
+                !self.inside.contains(&self.encoded.program().operator(id).inputs[1])
+            }
             Op::Scan { .. } => shape == Shape::Keyed,
             op => matches!(op.kind(), Kind::Stateless | Kind::Aggregate),
         }
@@ -174,8 +181,9 @@ impl Group<'_> {
         match op {
             Op::Unique if !is_key(&[]) => None,
             Op::Union | Op::Unique | Op::Persist | Op::Delta | Op::DeferTick { .. } => Some(key.clone()),
+            Op::FilterIfSome | Op::FilterIfNone => Some(key.clone()),
             // The keys to leave out come by themselves.
-            Op::AntiJoin if position == 1 => match key {
+            Op::AntiJoin | Op::CrossSingleton if position == 1 || *op == Op::CrossSingleton => match key {
                 Key::Path(path) if path.first().is_some_and(|name| name == "0") => Some(Key::Path(path[1..].to_vec())),
                 _ => None,
             },

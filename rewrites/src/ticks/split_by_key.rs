@@ -53,7 +53,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
 }
 
 /// How a group is spread: it has no elements, only ways to be split, by their number.
-fn way(number: usize) -> Distribution {
+pub(crate) fn way(number: usize) -> Distribution {
     Distribution::Hash(Key::Path(vec![number.to_string()]))
 }
 

@@ -74,6 +74,13 @@ impl Merge {
         is_copied
     }
 
+    /// Allows equal keys in all collections but `tables`, because each partition has a copy of them.
+    pub fn ignore_duplicates_outside(&mut self, tables: &[String]) {
+        if let Some(keys) = &mut self.keys {
+            keys.duplicates.retain(|path, _| tables.contains(&path_text(path)));
+        }
+    }
+
     /// Describes why the saved states could not be `merged` without loss.
     ///
     /// `expects_initial`: a number that differs from its initial value was written by a step, even if all parts agree on it.

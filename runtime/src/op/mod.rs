@@ -5,6 +5,7 @@
 //! **Out of scope**: the elements and their routing; that is generated code.
 
 pub mod aggregate;
+pub mod barrier;
 mod dealer;
 mod delta;
 mod groups;

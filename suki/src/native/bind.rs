@@ -4,6 +4,7 @@ use super::make::{Make, Type};
 use super::op::{first_tick, interval, partial_numbers, random};
 use super::pick::Picks;
 use std::fmt;
+use suki_ir::barrier::Step;
 use suki_ir::{Op, OperatorId, Shape};
 use suki_physical::PhysicalPlan;
 
@@ -51,7 +52,7 @@ pub(super) fn bind(
         let before = open.len();
         open.retain(|id| {
             let inputs = input_types(plan, &bound, *id);
-            if inputs.iter().all(Option::is_some) {
+            if inputs.iter().all(Option::is_some) || *plan.op(*id) == Op::Barrier(Step::Version) {
                 bound[id.index()] = source.find(plan, *id, &inputs);
             }
             bound[id.index()].is_none()
@@ -116,6 +117,9 @@ impl Source<'_> {
         match op {
             Op::Interval { .. } => return Some(interval()),
             Op::Random { .. } => return Some(random()),
+            // It stands in a cycle, and its types are fixed.
+            Op::Barrier(Step::Version) => return Some(super::op::barrier::step::<u64>(Step::Version)),
+            Op::Barrier(_) => return ((*inputs.first()?)?.plain)(op),
             Op::FirstTick(_) => return Some(first_tick()),
             _ => {}
         }

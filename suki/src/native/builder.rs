@@ -136,7 +136,9 @@ impl<'g> Builder<'g> {
             });
         }
         self.entries.sort_by_key(|(id, _)| suki_ir::dataflow::arrival_rank(&plan.program, *id));
-        for ((tick, _), leave) in std::mem::take(&mut self.leaving) {
+        let mut leaving = Vec::from_iter(std::mem::take(&mut self.leaving));
+        leaving.sort_by_key(|((_, id), _)| !suki_ir::barrier::leaves_first(&plan.program, *id));
+        for ((tick, _), leave) in leaving {
             self.tick(tick).leaving.push(leave);
         }
         Instance { entries: self.entries, ticks: self.ticks.into_values().collect(), kept: self.kept }

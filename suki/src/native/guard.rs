@@ -137,7 +137,8 @@ impl Site<'_, '_> {
         let tables = tables.filter_map(|(table, place)| Some((table.join("."), self.owner(0, place)?))).collect();
         is_spread(&plan.program, &plan.streams, self.id).then(|| ScanGuard {
             guard: self.guard(),
-            numbers: None,
+            // Behind a barrier, rare events may change the numbers.
+            numbers: suki_ir::barrier::is_behind_barrier(&plan.program, self.id).then(Vec::new),
             tables,
         })
     }

@@ -160,6 +160,7 @@ fn plain<T: Element>(op: &Op) -> Option<Make> {
         Op::Send { .. } | Op::Broadcast { .. } => Some(hop::unchanged::<T>()),
         Op::Exchange { .. } | Op::Gather { .. } | Op::Replicate { .. } => Some(hop::unchanged::<T>()),
         Op::Batch(_) => Some(op::batch::<T>()),
+        Op::Barrier(step) => Some(op::barrier::step::<T>(*step)),
         Op::Persist => Some(op::persist::<T>()),
         Op::AllTicks | Op::AllTicksAtomic => Some(op::all_ticks::<T>()),
         _ => None,

@@ -191,12 +191,16 @@ impl Node for Process {
             let (partitioning, partitions) =
                 (plan.partitioning(id, stream.part), plan.topology.partitions(plan.at(id)));
             let route = annex.get().and_then(|annex| annex.routes.get(&id.0));
-            parts.of(stream);
+            if !matches!(plan.op(id), Op::Barrier(_)) {
+                parts.of(stream);
+            }
             if plan.is_transient(id) {
                 parts.skip();
                 return Ok(());
             }
-            kept.keep(parts, &Partitioner::new(partitioning, partitions, route))
+            let mut partitioner = Partitioner::new(partitioning, partitions, route);
+            partitioner.has_copies = annex.get().is_some_and(|annex| annex.shared.contains(&id.0));
+            kept.keep(parts, &partitioner)
         })
     }
 }

@@ -81,6 +81,7 @@ mod who_leads;
 mod word_count;
 
 mod application;
+mod barriers;
 mod campaign;
 mod command;
 mod errors;

@@ -8,7 +8,7 @@ use suki_ir::{Op, Program};
 fn check_routes(name: &str, plan: &Program) {
     let annex = suki_codegen::compiled_annex(plan, suki_codegen::Source { name, text: "" });
     let streams = suki_ir::infer(plan).0;
-    for id in plan.operator_ids().filter(|id| plan.parts(streams[id.index()].at) > 1) {
+    for id in plan.operator_ids().filter(|id| suki_ir::state::is_spread(plan, &streams, *id)) {
         let operator = plan.operator(id);
         if matches!(operator.op, Op::Scan { .. } | Op::Join { .. } | Op::Quorum { .. } | Op::Unique | Op::Persist) {
             let key = annex.routes.get(&id.0).and_then(|route| route.key.as_ref());

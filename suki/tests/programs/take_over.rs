@@ -137,6 +137,16 @@ impl Node for Lent {
 
 /// Lets the processes of a plan take over `states`, and handle one request after the other. Returns their replies, sorted.
 pub fn go_on(one: &Executable, states: &mut Vec<Image>, asks: &[Ask]) -> Vec<Vec<u8>> {
+    go_on_at(one, states, asks, |_| "asks")
+}
+
+/// Like [`go_on`], but sends each request to its `port`.
+pub fn go_on_at(
+    one: &Executable,
+    states: &mut Vec<Image>,
+    asks: &[Ask],
+    port: fn(&Ask) -> &'static str,
+) -> Vec<Vec<u8>> {
     let (plan, client) = (one.plan(), ClientId::new(0));
     let clients = [(plan.roles.iter().position(|role| role.process.is_none()).expect("it has clients") as u16, client)];
     let mut nodes = Vec::new();
@@ -150,7 +160,7 @@ pub fn go_on(one: &Executable, states: &mut Vec<Image>, asks: &[Ask]) -> Vec<Vec
     let mut hosts: BTreeMap<Place, Host> = plan.places().map(&mut start).collect();
     let (mut replies, mut open) = (Vec::new(), VecDeque::new());
     for ask in asks {
-        assert!(one.send("asks", client, ask, |channel, to, payload| {
+        assert!(one.send(port(ask), client, ask, |channel, to, payload| {
             open.push_back((plan.place(to).expect("it runs"), channel, Sender::Client(client), payload.to_vec()));
         }));
         while let Some((place, channel, from, payload)) = open.pop_front() {
@@ -177,7 +187,7 @@ pub fn executable(flow: &Flow, plan: &Program) -> Executable {
     one
 }
 
-fn planned(flow: &Flow, machines: u32) -> Program {
+pub fn planned(flow: &Flow, machines: u32) -> Program {
     let mut options = suki_driver::Options::default().within(machines);
     options.goal.keeps_closures = true;
     suki_driver::plan(&flow.program, &options).expect("there is a plan").program().clone()

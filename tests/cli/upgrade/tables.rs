@@ -1,4 +1,4 @@
-//! A table whose keys are only partly known goes from one instance to hashed and striped partitions, and back.
+//! Tables with partly known keys, and shared state, go from one instance to partitions, and back.
 
 use super::{played, states};
 use crate::support::{command, run, scratch};
@@ -37,5 +37,44 @@ fn entries_with_partly_known_keys_follow_their_partitions() {
     let inputs: Vec<_> = (0..12).map(input).collect();
     for (round, file) in (1_u64..).zip([&one, &several, &several, &striped, &striped, &several, &one]) {
         assert_eq!(played(file, &data, &inputs)["totals"], vec![json!(2 * round); 12], "round {round}");
+    }
+}
+
+const LIMITS: &str = r#"
+use std::collections::BTreeMap;
+enum Event { Use(ClientId, u64), Raise(ClientId, u64) }
+struct Meter { raises: u64, weights: BTreeMap<u64, u64>, used: BTreeMap<u64, u64> }
+process meter;
+external clients;
+#[rate(0.0001)]
+let raises = clients.input::<u64>("raises").send(meter).map(|(client, by)| Event::Raise(client, by));
+let totals = clients.input::<u64>("uses").send(meter).map(|(client, user)| Event::Use(client, user)).union(raises).arrival_order()
+    .scan(|| Meter { raises: 0, weights: BTreeMap::new(), used: BTreeMap::new() }, |meter, event, out| match event {
+        Event::Raise(client, by) => {
+            meter.raises += 1;
+            *meter.weights.entry(0).or_insert(0) += by;
+            out.push((client, meter.raises));
+        }
+        Event::Use(client, user) => {
+            let used = meter.used.entry(user).or_insert(0);
+            *used += meter.weights.get(&0).copied().unwrap_or(0);
+            out.push((client, *used));
+        }
+    });
+clients.output("totals", totals.unordered());
+"#;
+
+#[test]
+#[ignore = "slow: builds its own programs"]
+fn shared_state_is_copied_to_all_partitions_and_taken_from_one() {
+    let (data, one) = (states("limits"), scratch("limits.ir", LIMITS));
+    let plan = run(&mut command(&[super::path(&one), "--emit", "ir", "--max-machines", "3"])).stdout;
+    assert!(plan.contains("barrier_hold"), "{plan}");
+    let several = scratch("limits3.ir", &plan);
+    let input = |port: &str, value: u64| json!({"port": port, "value": value, "wait": true});
+    let inputs: Vec<_> = [input("raises", 10)].into_iter().chain((0..12).map(|user| input("uses", user))).collect();
+    for (round, file) in (1_u64..).zip([&one, &several, &several, &one]) {
+        let expected = [vec![json!(round)], vec![json!(5 * round * (round + 1)); 12]].concat();
+        assert_eq!(played(file, &data, &inputs)["totals"], expected, "round {round}");
     }
 }

@@ -57,7 +57,7 @@ pub enum Schedule {
 }
 
 pub enum Node {
-    Input { at: usize, requests: Vec<(u32, Value)> },
+    Input { at: usize, port: &'static str, requests: Vec<(u32, Value)> },
     Items { at: usize, items: Box<dyn Fn() -> Vec<Value>> },
     Each(Box<dyn Fn(Value, u32) -> Option<Value>>),
     Many(Box<dyn Fn(Value) -> Vec<Value>>),
@@ -74,6 +74,8 @@ pub enum Node {
     /// Adds an element to the result of its key. A partial aggregate emits and forgets its results at random times, and any other
     /// once, when no message is left.
     Aggregate { key: fn(&dyn Data) -> Value, add: Box<dyn Fn(Option<Value>, Value) -> Value>, is_partial: bool },
+    /// Drops the results of a replicated element, except at the first part.
+    Mute,
     Output(&'static str),
 }
 
@@ -121,6 +123,7 @@ impl Graph {
             random: Random::new(seed),
             channels: BTreeMap::new(),
             states: BTreeMap::new(),
+            is_copy: false,
             observed: Observed::default(),
         };
         run.start(schedule);
@@ -179,6 +182,8 @@ struct Run<'a> {
     /// By hop, sender and receiver: the speed of the channel and the messages in flight.
     channels: BTreeMap<(usize, Instance, Instance), (u64, VecDeque<Value>)>,
     states: BTreeMap<(usize, Instance), State>,
+    /// Whether the last message was replicated, and went to another part than the first.
+    is_copy: bool,
     observed: Observed,
 }
 
@@ -190,13 +195,17 @@ impl Run<'_> {
                 items().into_iter().for_each(|item| self.emit(id, (*at, member, 0), item, 0));
             }
         }
+        // The inputs take turns, in the order of their names.
+        let mut sent = Vec::new();
         for (id, vertex) in self.vertices.iter().enumerate() {
-            let Node::Input { at, requests } = &vertex.node else { continue };
-            for (client, request) in requests {
-                self.emit(id, (*at, *client, 0), (**request).copy(), 0);
-                if schedule == Schedule::Sequential {
-                    self.drain();
-                }
+            let Node::Input { at, port, requests } = &vertex.node else { continue };
+            sent.extend(requests.iter().enumerate().map(|(turn, request)| ((turn, *port), id, *at, request)));
+        }
+        sent.sort_by_key(|request| request.0);
+        for (_, id, at, (client, request)) in sent {
+            self.emit(id, (at, *client, 0), (**request).copy(), 0);
+            if schedule == Schedule::Sequential {
+                self.drain();
             }
         }
     }
@@ -237,6 +246,7 @@ impl Run<'_> {
             });
             let (&(id, _, to), (_, queue)) = chosen.expect("the draw is below the total");
             let message = queue.pop_front().expect("the channel is not empty");
+            self.is_copy = to.2 > 0 && matches!(self.vertices[id].node, Node::Hop { hop: Hop::Replicate, .. });
             self.emit(id, to, message, 0);
             if self.random.below(BATCH) == 0 {
                 self.flush(true, Some(to));
@@ -268,6 +278,7 @@ impl Run<'_> {
                 self.send(id, at, (*to, *hop, *route), codec(value));
                 Vec::new()
             }
+            Node::Mute => Vec::from_iter((!self.is_copy).then_some(value)),
             Node::Output(port) => {
                 self.observed.outputs.push(format!("{port} {value:?}"));
                 Vec::new()

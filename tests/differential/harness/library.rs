@@ -73,6 +73,10 @@ enum Event { Load(u64), Ask(ClientId, u64, u64) }
 impl Wire for Event {}
 
 #[derive(Clone, Debug, PartialEq)]
+enum Order { Use(ClientId, u64, u64, u64), Set(u64, u64), Sweep(u64) }
+impl Wire for Order {}
+
+#[derive(Clone, Debug, PartialEq)]
 struct Cached { kept: u64, #[cfg_attr(program, serde(skip))] cache: u64 }
 impl Wire for Cached { fn received(self) -> Self { Cached { cache: 0, ..self } } }
 

@@ -49,9 +49,9 @@ fn add<'g, T>(graph: &'g Graph, inputs: &[usize], node: Node) -> Stream<'g, T> {
 }
 
 /// Adds an input, to which clients send all `requests`.
-pub fn input<'g, T: Element>(graph: &'g Graph, at: usize, requests: &[(ClientId, T)]) -> Stream<'g, T> {
+pub fn input<'g, T: Element>(graph: &'g Graph, at: usize, port: &'static str, requests: &[(ClientId, T)]) -> Stream<'g, T> {
     let requests = requests.iter().map(|(client, request)| (client.0 as u32, put(request.clone())));
-    add(graph, &[], Node::Input { at, requests: requests.collect() })
+    add(graph, &[], Node::Input { at, port, requests: requests.collect() })
 }
 
 /// Adds a `source_iter`.
@@ -86,6 +86,10 @@ impl<'g, T: Element> Stream<'g, T> {
 
     pub fn union(self, other: Self) -> Self {
         add(self.0, &[self.1, other.1], Node::Each(Box::new(|x, _| Some(x))))
+    }
+
+    pub fn mute(self) -> Self {
+        self.then(Node::Mute)
     }
 
     pub fn unique(self) -> Self {

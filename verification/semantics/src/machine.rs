@@ -1,5 +1,6 @@
 //! A program as a state machine: states, steps, and observable events.
 
+mod barrier;
 mod describe;
 mod execute;
 mod observe;

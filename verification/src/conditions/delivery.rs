@@ -108,7 +108,7 @@ fn flow(op: &Op) -> Flow {
         Op::Quorum { until: None, .. } | Op::Unique | Op::Merge => Flow::Other,
         Op::AllTicks | Op::AllTicksAtomic | Op::EndAtomic | Op::FirstTick(_) | Op::Persist | Op::Sort => Flow::Other,
         Op::Delta | Op::AntiJoin | Op::UnwrapOr | Op::DeferTick { .. } | Op::CrossSingleton => Flow::Other,
-        Op::FilterIfSome | Op::FilterIfNone | Op::Members { .. } => Flow::Other,
+        Op::FilterIfSome | Op::FilterIfNone | Op::Members { .. } | Op::Barrier(_) => Flow::Other,
     }
 }
 

@@ -5,7 +5,7 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use suki_ir::{Program, Ty};
 use suki_rewrites::{Distribution, Key};
-use suki_subset::{Passed, Reader, Subset, Value};
+use suki_subset::{Passed, Reader, Sharing, Subset, Value};
 
 /// The keys and closures of one plan.
 pub struct Keys<'a> {
@@ -121,6 +121,11 @@ impl<'a> Keys<'a> {
         let separated = accesses.are_separated_by(&self.of(key, &Value::Element)?);
         separated
             .map_err(|unknown| format!("`{key}` does not determine which state entry an element accesses: {unknown}"))
+    }
+
+    /// Returns the division of a scan's state into partitioned tables and shared state, for elements of type `element`.
+    pub fn sharing(&self, element: &Ty, init: &str, step: &str) -> Option<Sharing<'a>> {
+        self.subset.over(element).sharing(init, step)
     }
 
     /// Checks that `key` depends on nothing but the first component: the key of a keyed stream or of a join.

@@ -3,6 +3,7 @@
 //! What is at a location with one part is at one instance, whatever a certificate calls it. Everything else here is
 //! about helpers with several parts, and about edges into, out of and between them.
 
+mod barrier;
 mod delivery;
 mod dependency;
 mod edges;
@@ -51,7 +52,7 @@ pub fn check(
     (logic, view): (&View<'_>, &View<'_>),
     subset: &Subset,
     (votes, classes): (Votes, Classes),
-    certificate: &Certificate,
+    (certificate, barriers): (&Certificate, &[crate::barrier::Barrier]),
     refusals: &mut Vec<Refusal>,
 ) -> usize {
     let (source, plan) = (logic.program, view.program);
@@ -89,8 +90,19 @@ pub fn check(
     if refusals.len() > before {
         return 0;
     }
+    let mut covered = BTreeSet::new();
+    for barrier in barriers {
+        match placing.barrier(logic, barrier) {
+            Ok(operators) => covered.extend(operators),
+            Err(reason) => refuse(refusals, barrier.source, reason),
+        }
+    }
     for id in plan.operator_ids() {
-        if let Err(reason) = placing.operator(id, &certificate.placements[id.index()].rule) {
+        let rule = &certificate.placements[id.index()].rule;
+        if covered.contains(&id) && placing.is_rule_behind_barrier(id, rule) {
+            continue;
+        }
+        if let Err(reason) = placing.operator(id, rule) {
             refuse(refusals, id, reason);
         }
     }
@@ -122,6 +134,8 @@ fn rules(op: &Op, in_group: bool, to_helper: bool) -> &'static [&'static str] {
         Op::Send { .. } | Op::Broadcast { .. } | Op::Demux { .. } | Op::Exchange { .. } => &["decouple", "partition"],
         Op::Gather { .. } => &["gather", "decouple"],
         Op::Replicate { .. } => &["replicate", "decouple"],
+        // Barriers have been removed.
+        Op::Barrier(_) => &[],
         Op::Union => &["implement-union"],
         Op::Join { until: None } => &["implement-join", "implement-join-replicated"],
         Op::Join { until: Some(_) } => &["implement-join"],

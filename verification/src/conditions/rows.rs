@@ -56,7 +56,7 @@ impl Placing<'_> {
             Op::Batch(_) | Op::Snapshot(_) | Op::AllTicks | Op::AllTicksAtomic | Op::EndAtomic => Err(NO_ROW.into()),
             Op::FirstTick(_) | Op::Persist | Op::First | Op::Last | Op::Sort | Op::Delta => Err(NO_ROW.into()),
             Op::AntiJoin | Op::Enumerate | Op::UnwrapOr | Op::DeferTick { .. } => Err(NO_ROW.into()),
-            Op::CrossSingleton | Op::FilterIfSome | Op::FilterIfNone => Err(NO_ROW.into()),
+            Op::CrossSingleton | Op::FilterIfSome | Op::FilterIfNone | Op::Barrier(_) => Err(NO_ROW.into()),
         }
     }
 

@@ -50,7 +50,7 @@ pub fn translated(op: &Op, families: &[LocationId], ticks: &[TickId]) -> Op {
         Op::AllTicks | Op::AllTicksAtomic | Op::EndAtomic | Op::Persist | Op::Enumerate => op.clone(),
         Op::CrossSingleton | Op::FilterIfSome | Op::FilterIfNone => op.clone(),
         // They are no part of what a plan means, and no operator of a source is compared with them.
-        Op::Exchange { .. } | Op::Gather { .. } | Op::Replicate { .. } => op.clone(),
+        Op::Exchange { .. } | Op::Gather { .. } | Op::Replicate { .. } | Op::Barrier(_) => op.clone(),
     }
 }
 
@@ -101,7 +101,7 @@ fn source_is_no_plan(source: &Program, refusals: &mut Vec<Refusal>) {
     let helper = source.locations.iter().any(|location| matches!(location.kind, LocationKind::Helper { .. }));
     let moves = source.operators.iter().any(|operator| operator.op.kind() == Kind::Move);
     let fused = source.affinities.iter().any(|affinity| affinity.kind == AffinityKind::Fuse);
-    if helper || moves || fused {
+    if helper || moves || fused || suki_ir::barrier::has_barrier(source) {
         refusals.push(Refusal::Declaration { reason: "the source is itself a plan".into() });
     }
 }

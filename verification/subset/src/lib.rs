@@ -1,8 +1,8 @@
 //! The subset of Rust in which closures are read wherever the soundness of a plan depends on what they do.
 //!
 //! **Scope**: the lowering of `syn` trees to a small core (`lower`), name resolution (`names`, `items`), and a typed symbolic
-//! evaluator (`eval`). It answers five questions about a closure: which function of the element it computes, which table entries
-//! it accesses, whether it can panic, whether it emits several elements, and whether its partial results can be merged (`merge`).
+//! evaluator (`eval`). It answers six questions about a closure: which function of the element it computes, which table entries
+//! it accesses, which state partitions can share (`sharing`), whether it can panic, whether it emits several elements, and whether its partial results can be merged (`merge`).
 //! `book/src/closures.md` is the specification.
 //! **Out of scope**: plans, rules and heuristics. The certificate checker trusts this crate, and the optimizer consults it before
 //! it offers a key, so that both agree.
@@ -28,6 +28,7 @@ mod lower;
 mod merge;
 mod names;
 mod outputs;
+mod sharing;
 mod split;
 mod syntax;
 mod types;
@@ -36,6 +37,7 @@ mod value;
 
 pub use lower::has_plain_names;
 pub use merge::{Combine, FieldPath};
+pub use sharing::{Emits, Sharing};
 pub use split::Accesses;
 pub use types::{Container, Type};
 pub use unknown::Unknown;

@@ -12,3 +12,5 @@ pub const VALUE_MAX: usize = 1_024;
 pub const CASES_MAX: usize = 4_096;
 /// Items that a total closure may allocate with `repeat`, `with_capacity` or `vec![..; n]`.
 pub const LENGTH_MAX: u64 = 16_777_216;
+/// Tables in a state that is partly shared. Every subset of them is tried.
+pub const SHARING_TABLES_MAX: usize = 5;

@@ -7,6 +7,7 @@ mod plans;
 mod support;
 
 mod algebra;
+mod barriers;
 mod certificates;
 mod choices;
 mod combiners;

@@ -16,6 +16,8 @@ pub(in crate::native) struct Partitioner {
     key: Option<Picks>,
     /// See [`Route::tables`].
     pub tables: Vec<(Vec<String>, Vec<String>)>,
+    /// Whether every partition has a copy of the state outside these tables.
+    pub has_copies: bool,
 }
 
 impl Partitioner {
@@ -24,7 +26,7 @@ impl Partitioner {
         let parts = if partitioning == Partitioning::Replicated { Partitions::ONE } else { parts };
         let Route { key, tables } = route.filter(|_| partitioning == Partitioning::ByKey).cloned().unwrap_or_default();
         let key = key.and_then(|text| Picks::of(&Closure::from_canonical(text, Span::NONE)));
-        Partitioner { parts, key, tables }
+        Partitioner { parts, key, tables, has_copies: false }
     }
 
     /// Whether there are several parts.

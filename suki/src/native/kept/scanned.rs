@@ -13,8 +13,13 @@ impl<S: State> Saved for Scanned<S> {
     type Entry = S;
 
     fn keep(&mut self, parts: &mut Parts<'_>, partitioner: &Partitioner) -> Result<(), KeepError> {
-        if partitioner.tables.is_empty() || (!partitioner.is_divided() && parts.has_one_state()) {
+        let is_indivisible = partitioner.tables.is_empty() && !partitioner.has_copies;
+        if is_indivisible || (!partitioner.is_divided() && parts.has_one_state()) {
             return parts.part("", &mut self.0);
+        }
+        if partitioner.has_copies {
+            let tables: Vec<String> = partitioner.tables.iter().map(|(table, _)| table.join(".")).collect();
+            parts.copies_outside(&Vec::from_iter(tables.iter().map(String::as_str)));
         }
         // The state before anything is taken over.
         let empty = OnceCell::new();
@@ -25,6 +30,9 @@ impl<S: State> Saved for Scanned<S> {
             let mut taken = || {
                 let (mut own, saved) = (to_value(state).ok()?, to_value(&saved).ok()?);
                 let empty = empty.get_or_init(|| own.clone());
+                if partitioner.has_copies {
+                    own = with_tables(saved.clone(), own, empty, partitioner)?;
+                }
                 take(&mut own, saved, empty, partitioner, &mut |one, partitioner| is_own(share(one, partitioner)))?;
                 from_value(&own).ok()
             };
@@ -34,6 +42,15 @@ impl<S: State> Saved for Scanned<S> {
             }
         })
     }
+}
+
+/// Returns `state` with the partitioned tables of `other`.
+fn with_tables(mut state: Value, mut other: Value, empty: &Value, partitioner: &Partitioner) -> Option<Value> {
+    for (table, _) in &partitioner.tables {
+        let path = positions(empty, table)?;
+        std::mem::swap(at(&mut state, &path)?, at(&mut other, &path)?);
+    }
+    Some(state)
 }
 
 /// Moves the entries of all tables from `saved` to `own`, as far as they belong to this part. The part of a key depends on its

@@ -6,6 +6,7 @@
 
 mod aggregate;
 mod anti_join;
+pub(super) mod barrier;
 mod boundary;
 mod cross_product;
 mod deal;

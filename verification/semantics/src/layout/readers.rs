@@ -1,6 +1,7 @@
 //! The readers of each stream, and before which of them elements are queued.
 
 use super::{Reader, SchedulingMode};
+use suki_ir::barrier::{is_announcement, reader_rank};
 use suki_ir::delivery::Delivery;
 use suki_ir::{Kind, Op, OperatorId, Program, Shape, Stream};
 
@@ -34,6 +35,7 @@ pub(super) fn readers(
     for id in program.operator_ids().filter(|id| waits_for_disk(program, decides, *id)) {
         direct[id.index()] = Some(consumers[id.index()].len() == 1);
     }
+    let announced = announced(program, &consumers);
     let mut readers = Vec::new();
     for id in program.operator_ids() {
         let mut own = Vec::new();
@@ -46,6 +48,8 @@ pub(super) fn readers(
                 let atomic = streams[id.index()].atomic.is_some() && matches!(operator.op, Op::Snapshot(_));
                 let waits = match mode {
                     SchedulingMode::Turns => matches!(operator.op, Op::PersistTo { .. }),
+                    // A partition applies a rare event in the step in which it signals it.
+                    SchedulingMode::Interleaved if announced[id.index()] => false,
                     // A write to disk may complete before the other readers see the element.
                     SchedulingMode::Interleaved if waits_for_disk(program, decides, reader) => true,
                     SchedulingMode::Interleaved => {
@@ -60,10 +64,24 @@ pub(super) fn readers(
                 own.push(Reader { id: reader, position, waits });
             }
         }
-        own.sort_by_key(|reader| delivery.is_late(id, reader.id, reader.position));
+        let rank = |reader: &Reader| reader_rank(&program.operator(reader.id).op);
+        own.sort_by_key(|reader| (rank(reader), delivery.is_late(id, reader.id, reader.position)));
         readers.push(own);
     }
     readers
+}
+
+/// Returns for each stream whether it carries the rare events of a barrier to the operator that applies them.
+fn announced(program: &Program, consumers: &[Vec<OperatorId>]) -> Vec<bool> {
+    let mut found = vec![false; consumers.len()];
+    let mut open: Vec<OperatorId> = program.operator_ids().filter(|id| is_announcement(program, *id)).collect();
+    while let Some(id) = open.pop() {
+        if !std::mem::replace(&mut found[id.index()], true) {
+            let passes = |op: &Op| *op == Op::Union || op.kind() == Kind::Aggregate;
+            open.extend(consumers[id.index()].iter().filter(|reader| passes(&program.operator(**reader).op)));
+        }
+    }
+    found
 }
 
 /// Whether an operator has its own queue before a disk from which some location recovers.

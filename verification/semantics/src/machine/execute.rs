@@ -221,7 +221,8 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
             }
             None => self.emit(id, to, element),
         }
-        self.run()
+        self.run()?;
+        self.finish_event(id, to)
     }
 
     /// Removes an element from a queue, and returns it with its lane.
@@ -260,7 +261,12 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
                 Ok(())
             })?;
         }
-        for id in order {
+        let is_version = |id: &OperatorId| {
+            layout.readers[id.index()].iter().any(|exit| suki_ir::barrier::leaves_first(layout.program, exit.id))
+        };
+        let (versions, others): (Vec<&OperatorId>, Vec<_>) =
+            order.iter().partition(|id| *layout.op(**id) == Op::Max && is_version(id));
+        for id in versions.into_iter().chain(others) {
             let leaves = |reader: &&Reader| layout.streams[reader.id.index()].clock != Some(tick);
             for reader in layout.readers[id.index()].iter().filter(leaves) {
                 self.pending.extend(made[id].iter().map(|x| (reader.id, reader.position, instance, *x)));
@@ -362,6 +368,10 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
             Kind::Sink if self.sent.is_some() => return self.reply(id, instance, x),
             Kind::Sink => return self.output(id, instance, x),
             _ => {}
+        }
+        if let Op::Barrier(step) = layout.op(id) {
+            self.barrier((id, *step), position, instance, x).into_iter().for_each(|x| self.emit(id, instance, x));
+            return Ok(());
         }
         if let Some(decisions) = self.decisions.as_mut().filter(|_| layout.decides(id)) {
             decisions.push(self.machine.decision(id, instance, x));

@@ -97,7 +97,7 @@ pub(crate) fn keeps(op: &Op, ticks: bool) -> bool {
     match op {
         Op::Join { .. } | Op::CrossProduct | Op::Unique => !ticks,
         Op::Quorum { .. } | Op::Scan { .. } | Op::Deal { .. } | Op::Merge | Op::Batch(_) | Op::Snapshot(_) => true,
-        Op::Persist | Op::Delta | Op::DeferTick { .. } | Op::FirstTick(_) => true,
+        Op::Persist | Op::Delta | Op::DeferTick { .. } | Op::FirstTick(_) | Op::Barrier(_) => true,
         _ => false,
     }
 }
@@ -132,6 +132,8 @@ pub(crate) fn outside(evaluator: &mut Evaluator, slot: &mut ValueId, position: u
         Op::Exchange { .. } | Op::Gather { .. } | Op::Replicate { .. } => Ok(vec![x]),
         // The founders are the only members here, and `members` is never told of them.
         Op::Members { .. } | Op::Ready => Ok(vec![x]),
+        // The machine runs barriers, because they depend on the partition.
+        Op::Barrier(_) => Ok(Vec::new()),
         Op::Recover { .. }
         | Op::RecoverPart { .. }
         | Op::FirstTick(_)

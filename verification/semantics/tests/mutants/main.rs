@@ -35,6 +35,7 @@ fn native_closures() -> NativeClosures {
         known!(|x: lend u64| *x < 3),
         known!(|x: lend u64| *x < 2),
         known!(|x: lend u64| *x > 1),
+        known!(|x: lend u64| *x > 2),
         known!(|x: lend u64| x / 10),
         known!(|x: own(u64, u64)| x.0 + 1),
         known!(|x: own(u64, u64)| (x.0, ())),

@@ -1,4 +1,4 @@
-//! Mutants of the rules that let each partition emit a share of a sequence or of a lattice.
+//! Mutants of the rules that let each partition emit a share of a sequence or of a lattice, or keep a copy of a shared state.
 
 use crate::table::{Mutant, NONE};
 
@@ -25,5 +25,22 @@ pub const SPLIT_MERGE: Mutant = Mutant {
     right: "helper g of a[1]; let y = x.exchange(g, |x| x);",
     mutant: "helper h of a[2]; let y = x.exchange(h, |x| x);",
     sent: &[&[1, 2]],
+    ..NONE
+};
+
+pub const SPLIT_BEHIND_BARRIER: Mutant = Mutant {
+    rule: "split-behind-barrier",
+    wrong: "a partition answers before the other one has applied a rare event",
+    common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1).unordered();
+            let y = asks.cross_singleton(sets.persist().count()).map(|x| x.0 * 100 + *x.1).all_ticks();
+            clients.output(\"out\", z.map(|x| (0, x)));",
+    source: "tick t at a; let asks = x.filter(|x| *x < 3).batch(t); let sets = x.filter(|x| *x > 2).batch(t);
+            let z = y.map(|x| x);",
+    right: "helper h of a[2]; tick t at h; let asks = x.filter(|x| *x < 3).exchange(h, |x| x).batch(t);
+            let events = x.filter(|x| *x > 2).arrival_order().replicate(h); let sets = events.batch(t);
+            let own = events.barrier_begin(); let z = y.barrier_hold(own.union(own.replicate(h)));",
+    mutant: "helper h of a[2]; tick t at h; let asks = x.filter(|x| *x < 3).exchange(h, |x| x).batch(t);
+            let sets = x.filter(|x| *x > 2).replicate(h).batch(t); let z = y.map(|x| x);",
+    sent: &[&[3, 1, 2]],
     ..NONE
 };

@@ -206,6 +206,7 @@ pub const RULES: &[Mutant] = &[
         sent: &[&[1, 2, 3]],
         ..NONE
     },
+    crate::shares::SPLIT_BEHIND_BARRIER,
     Mutant {
         rule: "combine-before-send",
         wrong: "partial counts are counted instead of added",

@@ -2,6 +2,7 @@
 
 use super::{Broken, Flow, Graph, reached};
 use crate::conditions::Placing;
+use crate::encode::View;
 use std::collections::BTreeSet;
 use suki_ir::{LocationKind, OperatorId, Order};
 use suki_rewrites::{Distribution, Key};
@@ -71,6 +72,27 @@ impl Placing<'_> {
             id = input;
         }
         Err(reordered(id))
+    }
+
+    /// Checks that one partition gets all elements of a sender for a `batch`, if the source has them in order.
+    pub(in crate::conditions) fn keeps_each_sender_together(
+        &self,
+        logic: &View<'_>,
+        batch: OperatorId,
+    ) -> Result<(), String> {
+        let (source, plan) = (Graph::of(logic), Graph::of(self.view));
+        let written = self.view.origins[batch.index()].ok_or("the batch has no origin")?;
+        let before = |id: &OperatorId| self.inputs(*id).first().copied();
+        let channel =
+            std::iter::successors(Some(batch), before).take(plan.readers.len()).find(|id| plan.flow(*id).is_channel());
+        let is_together = |channel: OperatorId| {
+            *self.distribution(channel) == Distribution::Hash(Key::Tuple(Vec::new()))
+                || self.is_by_sender(&plan, channel)
+        };
+        if !in_order(&source).contains(&source.inputs(written)[0]) || channel.is_some_and(is_together) {
+            return Ok(());
+        }
+        Err("a later element of one sender may read an older shared state".into())
     }
 
     /// Whether a channel spreads its elements by a field that some hop has tagged them with.

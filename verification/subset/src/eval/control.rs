@@ -72,7 +72,7 @@ impl Evaluator<'_> {
     }
 
     pub(super) fn choose(&mut self, value: &Expr, arms: &[Arm], hint: &Type, at: &Expr) -> Evaluated {
-        let value = self.outside_state(value)?;
+        let value = self.scrutinee(value, arms.iter().map(|arm| &arm.pattern))?;
         let mut taken = Vec::new();
         for Arm { pattern, guard, body } in arms {
             let (condition, result) = self.scoped(|this| {

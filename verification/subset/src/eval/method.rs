@@ -19,6 +19,11 @@ impl<'a> Evaluator<'a> {
     ) -> Evaluated {
         let receiver = match self.place(receiver)? {
             Some(place) if place.is_table() => return self.table_method(place, name, arguments, at),
+            Some(place)
+                if place.is_shared() && !(place.is_group() && self.items.method(place.ty(), name).is_some()) =>
+            {
+                Operand::Value(self.shared_receiver(place, name, at)?)
+            }
             Some(place) if place.is_group() => Operand::State(place),
             // The listed methods of numbers take them by value; any other method might borrow the number mutably.
             Some(place) => match place.copied(receiver)? {

@@ -12,6 +12,7 @@ mod library;
 mod method;
 mod operator;
 mod pattern;
+mod shared;
 mod state;
 
 use crate::items::Items;
@@ -74,12 +75,28 @@ pub(crate) struct Evaluator<'a> {
     depth: u32,
     pub failures: Failures,
     pub accesses: Vec<Access>,
+    /// Set while an event is evaluated that every partition applies.
+    global: Option<shared::Global>,
+    /// The number of `break` and `continue` expressions so far.
+    jumps: usize,
 }
 
 impl<'a> Evaluator<'a> {
     pub fn new(items: &'a Items) -> Self {
         let (scope, exits, calls, failures, accesses) = Default::default();
-        Self { items, scope, result: Type::Infer, exits, calls, fuel: FUEL, depth: 0, failures, accesses }
+        Self {
+            items,
+            scope,
+            result: Type::Infer,
+            exits,
+            calls,
+            fuel: FUEL,
+            depth: 0,
+            failures,
+            accesses,
+            global: None,
+            jumps: 0,
+        }
     }
 
     /// Records that `at` may not produce a result.
@@ -159,7 +176,9 @@ impl<'a> Evaluator<'a> {
     /// Evaluates an expression. `hint` is its type as far as the context states it.
     fn expecting(&mut self, expr: &Expr, hint: &Type) -> Evaluated {
         self.bounded(|this| match this.place(expr)? {
+            Some(place) if place.is_shared() => this.shared_value(place, expr),
             Some(place) => place.copied(expr),
+            None if this.sweep_or_output(expr)? => Ok(Typed::UNIT),
             None => {
                 let result = this.compute(expr, hint)?;
                 if this.items.has_drop(&result.ty) {
@@ -173,6 +192,7 @@ impl<'a> Evaluator<'a> {
     /// Evaluates an expression that is borrowed, matched or assigned to. It must not be a part of the state.
     fn outside_state(&mut self, expr: &Expr) -> Evaluated {
         match self.place(expr)? {
+            Some(place) if place.is_shared() => self.shared(place, false, expr),
             Some(place) => Err(place.misused(expr)),
             None => self.value(expr),
         }
@@ -247,7 +267,7 @@ impl<'a> Evaluator<'a> {
             Expr::Labelled(block) => self.value(block).map(|_| Typed::unknown(unknown::EARLY_EXIT, expr, Type::Other)),
             Expr::If(condition, then, otherwise) => self.conditional(condition, then, otherwise.as_deref(), hint, expr),
             Expr::Test(pattern, value) => {
-                let value = self.outside_state(value)?;
+                let value = self.scrutinee(value, std::iter::once(pattern))?;
                 Ok(Typed { value: self.bind(pattern, Operand::Value(value))?, ty: Type::Bool })
             }
             Expr::Match(value, arms) => self.choose(value, arms, hint, expr),
@@ -263,7 +283,10 @@ impl<'a> Evaluator<'a> {
                 self.exits.push((unknown::EARLY_EXIT.at(expr).into(), result));
                 Ok(Typed::NEVER)
             }
-            Expr::Jump(value) => value.iter().try_for_each(|value| self.value(value).map(drop)).map(|()| Typed::NEVER),
+            Expr::Jump(value) => {
+                self.jumps += 1;
+                value.iter().try_for_each(|value| self.value(value).map(drop)).map(|()| Typed::NEVER)
+            }
             Expr::Try(operand) => self.propagate(operand, expr),
         }
     }

@@ -23,7 +23,15 @@ pub(crate) struct Part {
     name: String,
     ty: Type,
     kind: Kind,
+    /// Whether every partition has a copy that global events may change.
+    is_shared: bool,
 }
+
+/// The output list of a step, while a global event is evaluated.
+pub(super) const OUTPUT: &Part =
+    &Part { name: String::new(), ty: Type::Std(Container::Vec, Vec::new()), kind: Kind::Output, is_shared: false };
+/// A stand-in for a variable that must not be mentioned.
+pub(super) const UNUSABLE: &Part = &Part { name: String::new(), ty: Type::Other, kind: Kind::Other, is_shared: false };
 
 #[derive(Debug)]
 enum Kind {
@@ -33,6 +41,7 @@ enum Kind {
     Number,
     /// A struct or tuple.
     Group(Vec<(String, Part)>),
+    Output,
     Other,
 }
 
@@ -58,7 +67,7 @@ impl Part {
             _ if ty.is_scalar() => Kind::Number,
             _ => Kind::Other,
         };
-        Part { name, ty: ty.clone(), kind }
+        Part { name, ty: ty.clone(), kind, is_shared: false }
     }
 
     pub fn has_table(&self) -> bool {
@@ -66,6 +75,25 @@ impl Part {
             Kind::Group(fields) => fields.iter().any(|(_, part)| part.has_table()),
             kind => matches!(kind, Kind::Table),
         }
+    }
+
+    /// Lists the names of all tables.
+    pub fn tables(&self) -> Vec<String> {
+        match &self.kind {
+            Kind::Group(fields) => fields.iter().flat_map(|(_, part)| part.tables()).collect(),
+            kind => Vec::from_iter(matches!(kind, Kind::Table).then(|| self.name.clone())),
+        }
+    }
+
+    /// Marks everything as shared that neither is nor contains one of the `partitioned` tables.
+    pub fn share_all_but(&mut self, partitioned: &[&str]) {
+        self.is_shared = match &mut self.kind {
+            Kind::Group(fields) => {
+                fields.iter_mut().for_each(|(_, part)| part.share_all_but(partitioned));
+                fields.iter().all(|(_, part)| part.is_shared)
+            }
+            _ => !partitioned.contains(&self.name.as_str()),
+        };
     }
 
     fn field(&self, name: &str) -> Option<&Part> {
@@ -82,7 +110,7 @@ pub(super) struct Place<'a> {
 }
 
 /// An access to one entry of a table.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Access {
     pub table: String,
     pub entry: Typed,
@@ -95,8 +123,25 @@ impl<'a> Place<'a> {
         &self.part.ty
     }
 
+    pub fn behind_reference(part: &'a Part) -> Self {
+        Place { part, references: 1 }
+    }
+
+    /// Returns whether it is a table whose entries may be partitioned.
     pub fn is_table(&self) -> bool {
-        matches!(self.part.kind, Kind::Table)
+        matches!(self.part.kind, Kind::Table) && !self.part.is_shared
+    }
+
+    pub fn is_shared(&self) -> bool {
+        self.part.is_shared
+    }
+
+    pub fn is_output(&self) -> bool {
+        matches!(self.part.kind, Kind::Output)
+    }
+
+    pub fn is_borrowed(&self) -> bool {
+        self.references > 0
     }
 
     pub fn is_group(&self) -> bool {
@@ -115,7 +160,7 @@ impl<'a> Place<'a> {
         match self.part.kind {
             Kind::Number => unknown::SHARED_NUMBER.at(at),
             Kind::Table | Kind::Group(_) => unknown::WHOLE_TABLE.at(at),
-            Kind::Other => unknown::NO_TABLE.at(at),
+            Kind::Output | Kind::Other => unknown::NO_TABLE.at(at),
         }
     }
 }
@@ -149,7 +194,7 @@ impl<'a> Evaluator<'a> {
     /// Evaluates an argument of a function of the program.
     pub(super) fn argument(&mut self, expr: &Expr, hint: &Type) -> Evaluated<Operand<'a>> {
         match self.place(expr)? {
-            Some(place) if place.is_table() || place.is_group() => Ok(Operand::State(place)),
+            Some(place) if place.is_table() || place.is_group() || place.is_output() => Ok(Operand::State(place)),
             _ => self.expecting(expr, hint).map(Operand::Value),
         }
     }
@@ -157,6 +202,9 @@ impl<'a> Evaluator<'a> {
     /// Evaluates the right side of a `let`. A number of the state is copied only into a plain name.
     pub(super) fn initializer(&mut self, pattern: &Pattern, expr: &Expr) -> Evaluated<Operand<'a>> {
         match self.place(expr)? {
+            Some(place) if place.is_shared() && !place.is_group() && !pattern.is_plain() => {
+                self.scrutinee(expr, std::iter::once(pattern)).map(Operand::Value)
+            }
             Some(place) if !place.is_table() && !place.is_group() && !pattern.is_plain() => Err(place.misused(expr)),
             _ => self.argument(expr, pattern.ty()),
         }

@@ -1,0 +1,104 @@
+//! Barriers: which programs get them, what they gain, and which must stay as written.
+
+use crate::sequences::{checked, program};
+use crate::support::plan::{Ask, gain};
+use crate::support::read;
+use suki_cost_model::Flush;
+use suki_ir::barrier::has_barrier;
+use suki_optimizer::Outcome;
+
+const TICK: &str = r#"
+    process p; external clients; tick t at p;
+    #[rate(0.0001)] let changes = clients.input::<u64>("changes").send(p);
+    let asks = clients.input::<u64>("asks").send(p);
+"#;
+
+/// Returns a program that answers each request with a value of the tick `t`.
+fn reading(statements: &str, value: &str) -> String {
+    let replies = format!("asks.batch(t).cross_singleton({value}).map(|((client, _), value)| (client, *value))");
+    format!("{TICK} {statements} clients.output(\"replies\", {replies}.all_ticks());")
+}
+
+fn planned(text: &str, keeps_closures: bool) -> Outcome {
+    let outcome = checked(&Ask { flush: Flush::Turn, keeps_closures, ..Ask::machines(20) }, text);
+    assert_eq!(read(&outcome.plan.to_string()).0, outcome.plan);
+    let bound = outcome.extraction.bound_throughput_per_s;
+    assert!(outcome.after.throughput_per_s <= bound * 1.001, "{} > {bound}", outcome.after.throughput_per_s);
+    outcome
+}
+
+#[track_caller]
+fn assert_gains(text: &str, gain_min: f64) {
+    for keeps_closures in [false, true] {
+        let outcome = planned(text, keeps_closures);
+        assert!(has_barrier(&outcome.plan) && gain(&outcome) >= gain_min, "{}x\n{}", gain(&outcome), outcome.plan);
+    }
+}
+
+fn is_offered(text: &str) -> bool {
+    let (program, streams) = read(text);
+    let is_rare = |id| matches!(program.operator(id).name.as_deref(), Some("limits" | "changes"));
+    !suki_rewrites::barrier::find(&program, &streams, &|id| if is_rare(id) { 0.0 } else { 1.0 }).is_empty()
+}
+
+#[test]
+fn scans_are_partitioned() {
+    for name in ["quota", "leases", "flags", "expiry"] {
+        assert_gains(&program(name), 15.0);
+    }
+}
+
+#[test]
+fn ticks_are_partitioned() {
+    assert_gains(&program("tariff"), 14.55);
+    assert_gains(&program("voters"), 5.0);
+    assert_gains(&reading("", "changes.count().snapshot(t)"), 15.0);
+    let atomic = r#"let written = changes.batch(t).all_ticks_atomic(); clients.output("acks", written.end_atomic());"#;
+    assert_gains(&reading(atomic, "written.count().snapshot(t)"), 14.0);
+    let keyed = r#"
+        let counts = asks.batch(t).cross_singleton(changes.batch(t).persist().count()).map(|((client, key), all)| (key, client, *all))
+            .key_by(|ask| ask.0).count().entries();
+        clients.output("replies", counts.map(|(_, count)| (ClientId::new(0), count)).all_ticks());"#;
+    assert_gains(&format!("{TICK} {keyed}"), 15.0);
+}
+
+#[test]
+fn frequent_changes_get_no_barrier() {
+    assert!(!has_barrier(&planned(&program("quota").replace("0.0001", "0.9"), false).plan));
+}
+
+#[test]
+fn scans_that_need_all_entries_stay_whole() {
+    let quota = program("quota");
+    assert!(is_offered(&quota));
+    let of_use = ["meter.limit = meter.limit.saturating_sub(1);", "meter.used.clear();", "meter.used.remove(&it.id);"];
+    for effect in of_use {
+        assert!(
+            !is_offered(
+                &quota.replace("Event::Use(client, it) => {", &format!("Event::Use(client, it) => {{ {effect}"))
+            ),
+            "{effect}"
+        );
+    }
+    let of_limit = [
+        "meter.limit = meter.used.len() as u64;",
+        "for used in meter.used.values() { meter.limit += *used; }",
+        "for used in meter.used.values_mut() { *used = 0; break; }",
+        "for used in meter.used.values_mut().take(3) { *used = 0; }",
+        "let mut left = limit; meter.used.retain(|_, _| { left /= 2; left > 0 });",
+        "meter.limit = limit; meter.used.insert(limit, 0);",
+        "out.push((ClientId::new(0), (0, true))); out.extend(meter.used.keys().map(|user| (ClientId::new(0), (*user, true))));",
+    ];
+    for effect in of_limit {
+        assert!(!is_offered(&quota.replace("meter.limit = limit,", &format!("{{ {effect} }}"))), "{effect}");
+    }
+    assert!(!is_offered(&quota.replace(".unordered()", "")), "the order of the replies is observable");
+}
+
+#[test]
+fn ticks_that_show_their_batches_stay_whole() {
+    assert!(is_offered(&reading("", "changes.batch(t).persist().count()")));
+    for value in ["changes.batch(t).count()", "asks.batch(t).persist().count()"] {
+        assert!(!is_offered(&reading("", value)), "{value}");
+    }
+}

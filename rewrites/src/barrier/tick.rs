@@ -1,0 +1,229 @@
+//! Barriers for a tick whose frequent elements read a value that depends only on one rare input, or on one maximum.
+
+use super::Finder;
+use crate::encode::Encoded;
+use crate::rule::{Demand, Need};
+use crate::ticks::split_by_key::way;
+use crate::{Distribution, Key};
+use egg::Id;
+use std::collections::BTreeMap;
+use suki_ir::delivery::Delivery;
+use suki_ir::{Kind, Op, OperatorId, Order, Shape, TickId, Ty};
+
+/// The role of a stream in such a tick.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Flow {
+    /// Partitioned, and empty in a tick without frequent elements.
+    Fresh,
+    /// Partitioned, and may depend on earlier ticks.
+    Kept,
+    /// Partitioned in any way, because it only leads to the shared maximum.
+    Candidates,
+    /// The rare events of this tick.
+    Events,
+    /// The rare events of all ticks so far.
+    History,
+    /// A shared value.
+    Value,
+}
+
+impl Flow {
+    pub fn is_shared(self) -> bool {
+        matches!(self, Flow::Events | Flow::History | Flow::Value)
+    }
+}
+
+/// A tick whose partitions can share a value.
+#[derive(Clone, Debug)]
+pub(crate) struct SharedTick {
+    pub tick: TickId,
+    /// The first shared operator: a `batch`, a `snapshot`, or the `max`.
+    pub source: OperatorId,
+    /// The rare events outside the tick; none for a maximum.
+    pub rare: Option<OperatorId>,
+    /// The running value of these events, if the source is a `snapshot`.
+    pub running: Option<OperatorId>,
+    /// The operators of the group, and its exits.
+    pub flows: BTreeMap<OperatorId, Flow>,
+    /// Whether the partitioned streams have state or meet one another, so that they need a key.
+    pub has_keys: bool,
+}
+
+impl Finder<'_> {
+    pub(super) fn tick(&self, tick: TickId) -> Option<SharedTick> {
+        let is_inside = |id: &OperatorId| self.streams[id.index()].group() == Some(tick);
+        let reads_value =
+            |id: OperatorId| matches!(self.op(id), Op::CrossSingleton | Op::FilterIfSome | Op::FilterIfNone);
+        if !self.program.operator_ids().filter(is_inside).any(reads_value)
+            || self.may_restart_apart(self.program.tick(tick).at)
+        {
+            return None;
+        }
+        let waits = |op: &Op| !matches!(op, Op::Batch(_) | Op::DeferTick { .. }) && op.kind() != Kind::Hop;
+        let mut group = suki_ir::dataflow::inputs_first(self.program, waits);
+        group.retain(|id| is_inside(id) || self.inputs(*id).iter().any(is_inside));
+        let found = group.iter().find_map(|source| self.shared_from(tick, &group, *source))?;
+        // One sender's elements must enter the tick in order, by whichever path.
+        let is_apart = |end: &OperatorId| found.flows.contains_key(end) && (!found.has_keys || *end == found.source);
+        let bundles = Delivery::of(self.program, self.streams).bundles;
+        (!bundles.iter().flat_map(|bundle| &bundle.ends).any(is_apart)).then_some(found)
+    }
+
+    /// Divides the operators of a tick, inputs first, if its shared values derive from `source`.
+    fn shared_from(&self, tick: TickId, group: &[OperatorId], source: OperatorId) -> Option<SharedTick> {
+        let input = *self.inputs(source).first()?;
+        let read = &self.streams[input.index()];
+        let (rare, running) = match self.op(source) {
+            Op::Batch(_) => (Some(input), None),
+            Op::Snapshot(_)
+                if matches!(read.shape, Shape::RunningSingleton | Shape::RunningOptional) && read.group().is_none() =>
+            {
+                (Some(self.inputs(input)[0]), Some(self.has_one_reader(input).then_some(input)?))
+            }
+            Op::Max
+                if *self.op(input) == Op::Persist && self.has_one_reader(input) && read.element == Ty::path("u64") =>
+            {
+                (None, None)
+            }
+            _ => return None,
+        };
+        let mut found = SharedTick { tick, source, rare, running, flows: BTreeMap::new(), has_keys: false };
+        for id in group.iter().copied() {
+            let inside = self.inputs(id).iter().filter(|input| self.streams[input.index()].group() == Some(tick));
+            let inputs: Option<Vec<Flow>> = inside.map(|input| found.flows.get(input).copied()).collect();
+            let flow = match self.op(id) {
+                Op::Batch(_) if id == source => Flow::Events,
+                _ if id == source => Flow::Value,
+                Op::DeferTick { init: None } => Flow::Kept,
+                Op::Persist if rare.is_none() && id == input => {
+                    (inputs? == [Flow::Fresh]).then_some(Flow::Candidates)?
+                }
+                _ => self.flow(id, &inputs?)?,
+            };
+            found.flows.insert(id, flow);
+        }
+        for id in group.iter().rev() {
+            let is_candidate = |reader: &OperatorId| found.flows.get(reader) == Some(&Flow::Candidates);
+            if self.is_per_element(*id) && self.readers[id.index()].iter().all(is_candidate) && rare.is_none() {
+                found.flows.insert(*id, Flow::Candidates);
+            }
+        }
+        let with = |wanted: Flow| found.flows.iter().filter(move |(_, flow)| **flow == wanted).map(|(id, _)| *id);
+        let has_keys = with(Flow::Kept).next().is_some() || !with(Flow::Fresh).all(|id| self.is_per_element(id));
+        let is_ordered = |id: OperatorId| self.streams[id.index()].order != Order::None;
+        let is_boundary = |id: &OperatorId| matches!(self.op(*id), Op::Batch(_) | Op::AllTicks | Op::EndAtomic);
+        let unkeyed = with(Flow::Candidates).chain(with(Flow::Events).filter(|id| *id != source));
+        let loses_order = unkeyed.chain(with(Flow::Fresh).filter(|_| !has_keys)).filter(is_boundary).any(is_ordered);
+        let is_atomic = group.iter().any(|id| *self.op(*id) == Op::AllTicksAtomic);
+        let defers_shared = with(Flow::Kept)
+            .flat_map(|id| self.inputs(id))
+            .any(|id| found.flows.get(id).is_some_and(|it| it.is_shared()));
+        let batches = with(Flow::Fresh).filter(|id| matches!(self.op(*id), Op::Batch(_)));
+        let is_useful = match rare {
+            Some(rare) => (self.rate)(rare) < batches.map(|id| (self.rate)(id)).sum::<f64>(),
+            None => self.is_epoch(&found),
+        };
+        let is_valid =
+            !loses_order && !defers_shared && !(is_atomic && (has_keys || with(Flow::History).next().is_some()));
+        (is_valid && is_useful).then_some(SharedTick { has_keys, ..found })
+    }
+
+    /// Returns whether a maximum is likely to change seldom: some elements bring a value, and are themselves checked against it.
+    fn is_epoch(&self, tick: &SharedTick) -> bool {
+        let has = |id: &OperatorId, flow| tick.flows.get(id) == Some(&flow);
+        let reads_value = |id: &OperatorId| self.inputs(*id).get(1).is_some_and(|value| has(value, Flow::Value));
+        tick.flows.keys().filter(|id| has(id, Flow::Fresh)).any(|id| {
+            let readers = &self.readers[id.index()];
+            readers.iter().any(|reader| has(reader, Flow::Candidates)) && readers.iter().any(reads_value)
+        })
+    }
+
+    /// Returns whether an operator handles each element of its partitioned inputs by itself.
+    fn is_per_element(&self, id: OperatorId) -> bool {
+        let op = self.op(id);
+        op.kind() == Kind::Stateless
+            || matches!(op, Op::Batch(_) | Op::AllTicks | Op::CrossSingleton | Op::FilterIfSome | Op::FilterIfNone)
+    }
+
+    /// Returns the flow of an operator whose inputs within the tick have the flows `inputs`.
+    fn flow(&self, id: OperatorId, inputs: &[Flow]) -> Option<Flow> {
+        let (op, shape) = (self.op(id), self.streams[id.index()].shape);
+        let is_stage = matches!(op, Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::FlatMap(_) | Op::Unordered);
+        let reads_value = matches!(op, Op::CrossSingleton | Op::FilterIfSome | Op::FilterIfNone);
+        match inputs {
+            [Flow::Events] if is_stage || matches!(op, Op::AllTicks | Op::AllTicksAtomic | Op::EndAtomic) => {
+                Some(Flow::Events)
+            }
+            [Flow::Events, Flow::Events] if *op == Op::Union => Some(Flow::Events),
+            [Flow::Events] if *op == Op::Persist => Some(Flow::History),
+            [Flow::Events] if shape.is_running() => Some(Flow::Value),
+            [Flow::History] if is_stage => Some(Flow::History),
+            [Flow::History] if op.kind() == Kind::Aggregate || matches!(op, Op::First | Op::Last) => Some(Flow::Value),
+            [Flow::Value] if matches!(op, Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::Snapshot(_)) => {
+                Some(Flow::Value)
+            }
+            [Flow::Value, Flow::Value] if reads_value || *op == Op::UnwrapOr => Some(Flow::Value),
+            [Flow::Fresh, Flow::Value] if reads_value => Some(Flow::Fresh),
+            _ if inputs.iter().any(|flow| flow.is_shared()) || !matches!(shape, Shape::Collection | Shape::Keyed) => {
+                None
+            }
+            _ if matches!(op, Op::Inspect(_) | Op::AllTicksAtomic) => None,
+            _ => {
+                let is_fresh = match op {
+                    Op::Batch(_) => true,
+                    Op::Persist | Op::Delta | Op::Snapshot(_) => false,
+                    Op::Union => !inputs.contains(&Flow::Kept),
+                    Op::Join { .. } => inputs.contains(&Flow::Fresh),
+                    _ => inputs.first() == Some(&Flow::Fresh),
+                };
+                Some(if is_fresh { Flow::Fresh } else { Flow::Kept })
+            }
+        }
+    }
+}
+
+impl SharedTick {
+    /// Lists the operators that need no partitioning key.
+    pub fn unkeyed(&self) -> impl Iterator<Item = OperatorId> + '_ {
+        self.flows.iter().filter(|(_, flow)| !matches!(flow, Flow::Fresh | Flow::Kept)).map(|(id, _)| *id)
+    }
+
+    /// Lists the ways to provide the `region` for one of its exits. `split-by-key` offers the exits that have a key.
+    pub(super) fn needs_of_exit(
+        &self,
+        encoded: &Encoded,
+        demand: &Demand,
+        exit: OperatorId,
+        region: Id,
+    ) -> Vec<Vec<Need>> {
+        match (&demand.place.distribution, self.has_keys) {
+            (Distribution::Any, false) => vec![vec![demand.beside(region)]],
+            (Distribution::Any, true) if self.flows.get(&exit) == Some(&Flow::Events) => {
+                let ways = 0..encoded.splits(self.tick).len();
+                ways.map(|number| vec![encoded.need(demand.place.role, way(number), region)]).collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    /// Lists the ways to provide the `stream` that enters the tick. `split-by-key` offers the entries that have a key.
+    pub(super) fn needs_of_entry(
+        &self,
+        encoded: &Encoded,
+        demand: &Demand,
+        entry: OperatorId,
+        stream: Id,
+    ) -> Vec<Vec<Need>> {
+        let distribution = match self.flows.get(&entry) {
+            _ if entry == self.source => Distribution::Replicated,
+            // One partition takes all of them, if that is the only way to keep the order of each sender.
+            Some(Flow::Candidates) if encoded.keeps_senders(stream) && encoded.sender_keys(stream).is_empty() => {
+                Distribution::Hash(Key::Tuple(Vec::new()))
+            }
+            Some(Flow::Candidates) => Distribution::Any,
+            _ if self.has_keys => return Vec::new(),
+            _ => Distribution::Any,
+        };
+        vec![vec![encoded.need(demand.place.role, distribution, stream)]]
+    }
+}

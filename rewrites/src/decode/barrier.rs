@@ -1,0 +1,156 @@
+//! Writes the operators of barriers, of which the e-graph knows nothing.
+
+use super::{Decoder, Wire};
+use crate::barrier::{Flow, NAME, SharedScan, SharedTick};
+use crate::limits::{RAISES_RATE, RARE_RATE_STEPS};
+use crate::{Distribution, Placement};
+use suki_ir::barrier::Step;
+use suki_ir::{Fact, Op, OperatorId};
+
+impl Decoder<'_> {
+    /// Writes the ordered input of a scan behind a barrier, from its frequent operands and the `replicate` of each rare one.
+    pub(super) fn events(&mut self, scan: &SharedScan, operands: &[Wire], spread: &Distribution) -> Wire {
+        let (frequent, rare) = operands.split_at(scan.frequent.len());
+        // All rare events share the first channel. The other ones become unions at the root process.
+        if let Wire::Operator(first) = rare[0] {
+            for other in &rare[1..] {
+                let Wire::Operator(other) = *other else { continue };
+                let earlier = std::mem::replace(&mut self.wires[first.index()][0], Wire::Operator(other));
+                self.wires[other.index()].insert(0, earlier);
+                self.plan.operators[other.index()].op = Op::Union;
+                self.placements[other.index()] =
+                    Placement { rule: "implement-union".into(), distribution: Distribution::One };
+                for id in [first, other] {
+                    self.streams[id.index()] = None;
+                    self.suggestions.remove(&id);
+                    self.plan.operators[id.index()].facts.clear();
+                }
+            }
+        }
+        let union = frequent[1..].iter().chain([&rare[0]]).fold(frequent[0], |left, right| {
+            Wire::Operator(self.push(NAME, Op::Union, vec![left, *right], spread.clone()))
+        });
+        let order = Wire::Operator(self.push(NAME, Op::ArrivalOrder, vec![union], spread.clone()));
+        for (wire, written) in [(union, scan.union), (order, scan.order)] {
+            if let (Wire::Operator(id), Some(class)) = (wire, self.encoded.classes[written.index()]) {
+                self.assign_name(id, self.encoded.graph.find(class), false);
+            }
+        }
+        self.origin(OperatorId::new(self.plan.operators.len() - 1), scan.order);
+        order
+    }
+
+    /// Adds the barriers to a plan whose operators have their inputs.
+    pub(super) fn add_barriers(&mut self) {
+        let barriers = &self.encoded.barriers;
+        for scan in &barriers.scans {
+            self.add_to_scan(scan);
+        }
+        for tick in &barriers.ticks {
+            if self.plan.parts(self.plan.tick(tick.tick).at) > 1 {
+                self.add_to_tick(tick);
+            }
+        }
+    }
+
+    fn add_to_scan(&mut self, shared: &SharedScan) -> Option<()> {
+        let order = self.planned(shared.order)?;
+        let scan = self.plan.operator_ids().find(|id| self.plan.operator(*id).inputs == [order])?;
+        let events = *self.plan.operator(self.input(order)).inputs.last()?;
+        let (own, signals) = self.announce(events, &shared.rare)?;
+        let mut results = scan;
+        if shared.mutes {
+            let end = self.add(Op::Barrier(Step::End), &[events]);
+            let marks = self.add(Op::Union, &[own, end]);
+            results = self.insert_after(results, Step::Mute, Some(marks));
+        }
+        self.insert_after(results, Step::Hold, Some(signals));
+        Some(())
+    }
+
+    fn add_to_tick(&mut self, shared: &SharedTick) -> Option<()> {
+        let (encoded, mut source) = (self.encoded, None);
+        let is_exit = |id: &OperatorId| matches!(encoded.program().operator(*id).op, Op::AllTicks | Op::EndAtomic);
+        for (written, _) in shared.flows.iter().filter(|(id, flow)| flow.is_shared() && !is_exit(id)) {
+            let yields = |id: &OperatorId| self.streams[id.index()].is_some_and(|it| encoded.is_class_of(*written, it));
+            for id in self.plan.operator_ids().filter(yields).collect::<Vec<_>>() {
+                self.placements[id.index()] = Placement { rule: NAME.into(), distribution: Distribution::Replicated };
+                source = source.or((*written == shared.source).then_some(id));
+            }
+        }
+        let (source, input) = (source?, self.input(source?));
+        let signals = match (shared.rare, shared.running) {
+            (Some(rare), None) => self.announce(input, &[rare])?.1,
+            (Some(rare), Some(_)) => self.announce(self.input(input), &[rare])?.1,
+            (None, _) => {
+                let at = self.plan.tick(shared.tick).at;
+                let values = self.add(Op::AllTicks, &[source]);
+                let instances = self.plan.parts(at) * self.plan.members(at);
+                self.plan.operators[values.index()].name = Some("barrier_values".into());
+                self.plan.operators[values.index()].facts.push(Fact::Rate(f64::from(instances) / RAISES_RATE.recip()));
+                let own = self.add(Op::Barrier(Step::Raise), &[values]);
+                let (received, signals) = self.exchange_signals(own, Op::Replicate { to: at });
+                let versions = self.add(Op::Barrier(Step::Version), &[received]);
+                let batch = self.add(Op::Batch(shared.tick), &[versions]);
+                self.plan.operators[input.index()].inputs = vec![self.add(Op::Union, &[self.input(input), batch])];
+                signals
+            }
+        };
+        for (exit, flow) in shared.flows.iter().filter(|(id, _)| is_exit(id)) {
+            let Some(mut results) = self.planned(*exit) else { continue };
+            if *flow == Flow::Events {
+                results = self.insert_after(results, Step::Once, None);
+            }
+            self.insert_after(results, Step::Hold, Some(signals));
+        }
+        Some(())
+    }
+
+    /// Puts the events of a `replicate` in order, and counts them. Returns the signals of each partition itself, and all signals.
+    fn announce(&mut self, events: OperatorId, rare: &[OperatorId]) -> Option<(OperatorId, OperatorId)> {
+        let replicate = Some(self.plan.operator(events).op.clone()).filter(|op| matches!(op, Op::Replicate { .. }))?;
+        self.plan.operators[events.index()].inputs = vec![self.add(Op::ArrivalOrder, &[self.input(events)])];
+        self.plan.operators[events.index()].name.get_or_insert_with(|| "barrier_events".into());
+        // The source may state the rate only after the events have entered their tick.
+        let classes = rare.iter().filter_map(|id| self.encoded.classes[id.index()]);
+        let rate: f64 = classes.map(|class| (self.rates)(self.encoded.graph.find(class))).sum();
+        let facts = &mut self.plan.operators[events.index()].facts;
+        facts.retain(|fact| !matches!(fact, Fact::Rate(_) | Fact::Selectivity(_)));
+        facts.push(Fact::Rate((rate * RARE_RATE_STEPS).round() / RARE_RATE_STEPS));
+        let own = self.add(Op::Barrier(Step::Begin), &[events]);
+        Some((own, self.exchange_signals(own, replicate).1))
+    }
+
+    /// Sends the signals `own` to all partitions. Returns those that a partition receives, and all that it knows.
+    fn exchange_signals(&mut self, own: OperatorId, replicate: Op) -> (OperatorId, OperatorId) {
+        let received = self.add(replicate, &[own]);
+        let signals = self.add(Op::Union, &[own, received]);
+        for (id, name) in [(own, "barrier_own"), (received, "barrier_received"), (signals, "barrier_signals")] {
+            self.plan.operators[id.index()].name = Some(name.into());
+        }
+        (received, signals)
+    }
+
+    /// Puts a step between a stream and its readers.
+    fn insert_after(&mut self, stream: OperatorId, step: Step, signals: Option<OperatorId>) -> OperatorId {
+        let id = OperatorId::new(self.plan.operators.len());
+        let inputs = self.plan.operators.iter_mut().flat_map(|operator| &mut operator.inputs);
+        inputs.filter(|input| **input == stream).for_each(|input| *input = id);
+        self.add(Op::Barrier(step), &Vec::from_iter(std::iter::once(stream).chain(signals)))
+    }
+
+    fn add(&mut self, op: Op, inputs: &[OperatorId]) -> OperatorId {
+        let id = self.push(NAME, op, Vec::new(), Distribution::Any);
+        self.plan.operators[id.index()].inputs = inputs.to_vec();
+        id
+    }
+
+    fn input(&self, id: OperatorId) -> OperatorId {
+        self.plan.operator(id).inputs[0]
+    }
+
+    /// Returns the operator of the plan that has the origin `written`.
+    fn planned(&self, written: OperatorId) -> Option<OperatorId> {
+        self.origins.iter().find(|origin| origin.source == written).map(|origin| origin.plan)
+    }
+}

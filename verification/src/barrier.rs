@@ -1,0 +1,154 @@
+//! The wiring of barriers.
+//!
+//! A barrier changes no stream. The checker validates that its operators are connected in one of the known ways, removes them, and
+//! checks the remaining plan as usual. `conditions::barrier` then decides whether each barrier protects what it must.
+
+use crate::refusal::{Refusal, Side, Site};
+use crate::well_formed;
+use std::collections::{BTreeMap, BTreeSet};
+use suki_ir::barrier::{Step, has_barrier, remove};
+use suki_ir::check::{Memo, Vocabulary, operators_that_free};
+use suki_ir::{Fact, Op, OperatorId, Program, Stream, Ty};
+use suki_rewrites::{Certificate, Distribution, Origin};
+
+pub const RULE: &str = "split-behind-barrier";
+
+/// The partitions that emit a stream which a barrier holds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Emitters {
+    All,
+    /// Only the first one.
+    First,
+    /// Only the first one while a rare event is handled, and all otherwise.
+    FirstForEvents,
+}
+
+/// A correctly wired barrier, in the IDs of the plan without barriers.
+#[derive(Debug)]
+pub struct Barrier {
+    /// The origin of its versions: a `replicate` of events in one order, or a `max` that learns the maxima of all partitions.
+    pub source: OperatorId,
+    /// The streams that it holds. Nothing else reads them.
+    pub held: BTreeMap<OperatorId, Emitters>,
+}
+
+/// A plan and its certificate without their barriers.
+pub struct Unwired {
+    pub plan: Program,
+    pub certificate: Certificate,
+    pub barriers: Vec<Barrier>,
+    /// For each operator, its ID in the original plan.
+    pub ids: Vec<OperatorId>,
+}
+
+/// Removes the barriers of a plan. Returns `None` if it has none.
+pub fn unwire(plan: &Program, certificate: &Certificate) -> Result<Option<Unwired>, Vec<Refusal>> {
+    if !has_barrier(plan) {
+        return Ok(None);
+    }
+    let streams = well_formed::streams(Side::Plan, plan, &Vocabulary::of(plan).open(), &mut Memo::default())?;
+    let refuse =
+        |id, reason: &str| vec![Refusal::Operator { site: Site::of(Side::Plan, plan, id), reason: reason.into() }];
+    let mut wiring = Wiring { plan, streams: &streams, readers: plan.consumers(), used: BTreeSet::new() };
+    let mut found: BTreeMap<OperatorId, Barrier> = BTreeMap::new();
+    for hold in plan.operator_ids().filter(|id| plan.operator(*id).op == Op::Barrier(Step::Hold)) {
+        let (own, source, held, emitters) =
+            wiring.hold(hold).ok_or_else(|| refuse(hold, "its barrier is not wired correctly"))?;
+        found.entry(own).or_insert(Barrier { source, held: BTreeMap::new() }).held.insert(held, emitters);
+    }
+    let malformed =
+        || vec![Refusal::Malformed { side: Side::Plan, reason: "the signals of a barrier are read outside it".into() }];
+    let (plain, ids) = remove(plan).ok_or_else(malformed)?;
+    let renumbered = |id: OperatorId| ids.binary_search(&id).ok().map(OperatorId::new);
+    let (frees, frees_without) = (operators_that_free(plan), operators_that_free(&plain));
+    if certificate.placements.len() != plan.operators.len() {
+        let reason = "there is not one placement for each operator".into();
+        return Err(vec![Refusal::Entry { list: "placements", index: certificate.placements.len(), reason }]);
+    }
+    for (id, placement) in plan.operator_ids().zip(&certificate.placements) {
+        let operator = plan.operator(id);
+        let is_bare = operator.annotation.is_none() && operator.facts.iter().all(|fact| matches!(fact, Fact::Rate(_)));
+        match (renumbered(id), wiring.used.contains(&id)) {
+            (Some(kept), false) if frees[id.index()] == frees_without[kept.index()] => {}
+            (Some(_), false) => return Err(refuse(id, "a barrier changes whether it frees its state")),
+            (None, true) if is_bare && placement.rule == RULE && placement.distribution == Distribution::Any => {}
+            _ => return Err(refuse(id, "it is no valid part of a barrier")),
+        }
+    }
+    let origin = |origin: &Origin| Some(Origin { plan: renumbered(origin.plan)?, ..*origin });
+    let origins = certificate.origins.iter().map(origin).collect::<Option<_>>().ok_or_else(|| {
+        vec![Refusal::Entry { list: "origins", index: 0, reason: "an operator of a barrier has an origin".into() }]
+    })?;
+    let placements = ids.iter().map(|id| certificate.placements[id.index()].clone()).collect();
+    let barrier = |Barrier { source, held }: Barrier| {
+        let held = held.into_iter().map(|(id, emitters)| Some((renumbered(id)?, emitters))).collect::<Option<_>>()?;
+        Some(Barrier { source: renumbered(source)?, held })
+    };
+    let barriers = found.into_values().map(barrier).collect::<Option<_>>().ok_or_else(malformed)?;
+    let certificate = Certificate { origins, placements, ..certificate.clone() };
+    Ok(Some(Unwired { plan: plain, certificate, barriers, ids }))
+}
+
+struct Wiring<'a> {
+    plan: &'a Program,
+    streams: &'a [Stream],
+    readers: Vec<Vec<OperatorId>>,
+    /// The operators that have been recognized as parts of a barrier.
+    used: BTreeSet<OperatorId>,
+}
+
+impl Wiring<'_> {
+    /// Recognizes `id` as the operator `op` of a barrier, and returns its inputs.
+    fn take<const N: usize>(&mut self, id: OperatorId, op: &Op) -> Option<[OperatorId; N]> {
+        let operator = Some(self.plan.operator(id)).filter(|operator| operator.op == *op)?;
+        self.used.insert(id);
+        operator.inputs.as_slice().try_into().ok()
+    }
+
+    fn private(&self, id: OperatorId) -> Option<OperatorId> {
+        (self.readers[id.index()].len() == 1).then_some(id)
+    }
+
+    /// Follows a `barrier_hold` backwards. Returns the signals of its own partition, their source, and the stream that it holds.
+    fn hold(&mut self, hold: OperatorId) -> Option<(OperatorId, OperatorId, OperatorId, Emitters)> {
+        let [input, signals] = self.take(hold, &Op::Barrier(Step::Hold))?;
+        let [own, received] = self.take(signals, &Op::Union)?;
+        let to_all = Op::Replicate { to: self.streams[hold.index()].at };
+        self.take(received, &to_all).filter(|sent| *sent == [own])?;
+        let source = match self.take(own, &Op::Barrier(Step::Begin)) {
+            Some([events]) => self.in_one_order(events, &to_all)?,
+            None => self.maximum(own, received)?,
+        };
+        let (held, emitters) = if let Some([held]) = self.take(self.private(input)?, &Op::Barrier(Step::Once)) {
+            (held, Emitters::First)
+        } else if let Some([held, marks]) = self.take(input, &Op::Barrier(Step::Mute)) {
+            let [_, end] = self.take(marks, &Op::Union).filter(|[begin, _]| *begin == own)?;
+            self.take(end, &Op::Barrier(Step::End)).filter(|events| *events == [source])?;
+            (held, Emitters::FirstForEvents)
+        } else {
+            (input, Emitters::All)
+        };
+        Some((own, source, self.private(held)?, emitters))
+    }
+
+    /// Recognizes events that one instance orders and sends to all partitions.
+    fn in_one_order(&mut self, events: OperatorId, to_all: &Op) -> Option<OperatorId> {
+        let ordered = Some(self.plan.operator(events)).filter(|operator| operator.op == *to_all)?.inputs[0];
+        let [_] = self.take(self.private(ordered)?, &Op::ArrivalOrder)?;
+        let stream = &self.streams[ordered.index()];
+        (stream.order == suki_ir::Order::Total && self.plan.parts(stream.at) == 1).then_some(events)
+    }
+
+    /// Recognizes a maximum over all ticks that signals its value, and takes the versions of the `received` signals as candidates.
+    fn maximum(&mut self, own: OperatorId, received: OperatorId) -> Option<OperatorId> {
+        let [values] = self.take(own, &Op::Barrier(Step::Raise))?;
+        let [max] = self.take(self.private(values)?, &Op::AllTicks)?;
+        let before =
+            |id: OperatorId, op: Op| Some(self.plan.operator(id)).filter(|it| it.op == op).map(|it| it.inputs[0]);
+        let candidates = self.private(before(self.private(before(max, Op::Max)?)?, Op::Persist)?)?;
+        let [written, batch] = self.take(candidates, &Op::Union)?;
+        let [versions] = self.take(self.private(batch)?, &Op::Batch(self.streams[max.index()].clock?))?;
+        self.take(versions, &Op::Barrier(Step::Version)).filter(|signals| *signals == [received])?;
+        (self.streams[written.index()].element == Ty::path("u64")).then_some(max)
+    }
+}

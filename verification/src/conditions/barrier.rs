@@ -1,0 +1,156 @@
+//! A `scan` or tick behind a barrier: its partitions keep equal copies of the shared state, and emit each result once.
+
+mod tick;
+
+use super::Placing;
+use crate::barrier::{Barrier, Emitters, RULE};
+use crate::encode::View;
+use std::collections::BTreeSet;
+use suki_ir::{Kind, LocationKind, Op, OperatorId, Shape};
+use suki_rewrites::Distribution;
+use suki_subset::Value;
+
+fn require(holds: bool, otherwise: &str) -> Result<(), String> {
+    if holds { Ok(()) } else { Err(otherwise.into()) }
+}
+
+impl Placing<'_> {
+    /// Checks a barrier, and returns the operators whose placement it justifies.
+    pub(super) fn barrier(&self, logic: &View<'_>, barrier: &Barrier) -> Result<BTreeSet<OperatorId>, String> {
+        let (at, readers) = (self.stream(barrier.source).at, self.view.program.consumers());
+        require(self.is_split(at), "a barrier needs several partitions")?;
+        let family = self.view.families[at.index()];
+        let recovers =
+            self.source.operators.iter().any(|operator| operator.op.recovers().is_some_and(|(_, at)| at == family));
+        require(!recovers, "the partitions of a location that recovers could restart with different shared states")?;
+        let may_forget = self.source.rejoins(family) || self.source.is_lazy(family);
+        require(
+            !may_forget,
+            "the partitions of a location that may lose state could restart with different shared states",
+        )?;
+        if *self.op(barrier.source) != Op::Max {
+            require(readers[barrier.source.index()].len() == 1, "the rare events of a barrier have several readers")?;
+            require(
+                *self.distribution(barrier.source) == Distribution::Replicated,
+                "the rare events are not replicated",
+            )?;
+            self.edge(barrier.source)?;
+        }
+        let mut covered = match barrier.held.first_key_value() {
+            Some((scan, emitters)) if self.op(*scan).kind() != Kind::Boundary && barrier.held.len() == 1 => {
+                self.shared_scan(&readers, *scan, barrier.source, *emitters)?
+            }
+            _ => self.shared_tick(logic, &readers, barrier)?,
+        };
+        covered.insert(barrier.source);
+        Ok(covered)
+    }
+
+    /// Returns whether a certificate may name `rule` for an operator that a barrier justifies.
+    pub(super) fn is_rule_behind_barrier(&self, id: OperatorId, rule: &str) -> bool {
+        match self.op(id).kind() {
+            Kind::Move => rule == "replicate",
+            _ => rule == RULE || (rule == "split-by-key" && self.op(id).kind() != Kind::Hop),
+        }
+    }
+
+    fn shared_scan(
+        &self,
+        readers: &[Vec<OperatorId>],
+        scan: OperatorId,
+        events: OperatorId,
+        emitters: Emitters,
+    ) -> Result<BTreeSet<OperatorId>, String> {
+        let Op::Scan { init, step } = self.op(scan) else {
+            return Err("a barrier holds neither a scan nor a tick".into());
+        };
+        let (order, is_private) = (self.inputs(scan)[0], |id: OperatorId| readers[id.index()].len() == 1);
+        let is_chosen =
+            *self.op(order) == Op::ArrivalOrder && is_private(order) && self.stream(order).shape == Shape::Collection;
+        require(is_chosen, "the scan does not choose its own order")?;
+        let written = self.view.origins[order.index()].ok_or("the order has no origin")?;
+        self.is_read_as_bag(written)?;
+        let (mut covered, mut frequent, mut open) =
+            (BTreeSet::from([scan, order]), Vec::new(), vec![self.inputs(order)[0]]);
+        while let Some(id) = open.pop() {
+            if *self.op(id) == Op::Union && is_private(id) && covered.insert(id) {
+                open.extend(self.inputs(id));
+            } else {
+                frequent.push(id);
+            }
+        }
+        let rare =
+            frequent.iter().position(|id| *id == events).ok_or("the scan does not read the events of its barrier")?;
+        frequent.remove(rare);
+        require(!frequent.is_empty(), "the scan has no frequent events")?;
+        require(covered.iter().all(|id| *self.distribution(*id) == Distribution::Any), "its distribution is unknown")?;
+
+        let element = &self.stream(order).element;
+        let sharing = self.keys.sharing(element, init.text(), step.text()).ok_or("its state cannot be shared")?;
+        let emits =
+            sharing.emits(&self.made(events)).ok_or("a rare event may depend on the entries of one partition")?;
+        let fits = match emitters {
+            Emitters::All => !emits.once,
+            Emitters::FirstForEvents => !emits.per_entry,
+            Emitters::First => false,
+        };
+        require(fits, "a result of a rare event would be lost, or emitted by every partition")?;
+        for operand in &frequent {
+            self.scattered(*operand)?;
+            let is_keyed = self.made(*operand).iter().all(|event| sharing.is_keyed(event));
+            require(is_keyed, "a frequent event may change the shared state, or read the entries of other keys")?;
+            if sharing.accesses.iter().next().is_some() {
+                self.keys.over(element);
+                self.keys.same(self.hash(*operand)?, self.hash(frequent[0])?)?;
+                let separated =
+                    sharing.accesses.are_separated_by(&self.keys.of(self.hash(*operand)?, &Value::Element)?);
+                separated.map_err(|unknown| {
+                    format!("the key does not determine which entry an event accesses: {unknown}")
+                })?;
+            }
+        }
+        Ok(covered)
+    }
+
+    /// Lists the forms that the elements of a stream may have, each as the result of the closure that makes it.
+    fn made(&self, stream: OperatorId) -> Vec<Value> {
+        let (plan, mut seen, mut open, mut found) = (self.view.program, BTreeSet::new(), vec![stream], Vec::new());
+        while let Some(id) = open.pop() {
+            let from = self.inputs(id).first().map(|input| self.stream(*input));
+            let is_untagged =
+                from.is_some_and(|from| plan.location(plan.family(from.at)).kind == LocationKind::Process);
+            match self.op(id) {
+                _ if !seen.insert(id) => {}
+                Op::Map(_) | Op::FilterMap(_) => {
+                    self.keys.over(&self.stream(self.inputs(id)[0]).element);
+                    found.push(self.yielded(id).unwrap_or(Value::Element));
+                }
+                Op::Send { .. } | Op::Broadcast { .. } if is_untagged => open.extend(self.inputs(id)),
+                Op::Filter(_) | Op::Unordered | Op::Union => open.extend(self.inputs(id)),
+                op if op.kind() == Kind::Move => open.extend(self.inputs(id)),
+                // Any variant.
+                _ => found.push(Value::Element),
+            }
+        }
+        found
+    }
+
+    /// Checks that the source orders a union only for one scan, and discards the order of its results before anything observes it.
+    fn is_read_as_bag(&self, order: OperatorId) -> Result<(), String> {
+        const OBSERVED: &str = "the order of its events or results is observable";
+        let (source, readers) = (self.source, self.source.consumers());
+        let [scan] = readers[order.index()][..] else { return Err(OBSERVED.into()) };
+        require(source.operator(source.operator(order).inputs[0]).op == Op::Union, OBSERVED)?;
+        require(matches!(source.operator(scan).op, Op::Scan { .. }), OBSERVED)?;
+        let mut open = readers[scan.index()].clone();
+        while let Some(id) = open.pop() {
+            match &source.operator(id).op {
+                Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::FlatMap(_) => open.extend(&readers[id.index()]),
+                Op::Unordered | Op::Union | Op::Unique | Op::Join { until: None } => {}
+                op @ Op::Output { .. } if !source.shows_order(op) => {}
+                _ => return Err(OBSERVED.into()),
+            }
+        }
+        Ok(())
+    }
+}

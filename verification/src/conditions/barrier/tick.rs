@@ -1,0 +1,198 @@
+//! A tick behind a barrier. Its shared values are functions of the sequence of rare events, or of a maximum, however these are batched.
+//!
+//! Each tick of a partition then stands for a tick of the source with the same frequent elements, and each rare event for a tick of
+//! its own, which leaves the partitioned streams unaffected.
+
+use super::require;
+use crate::barrier::{Barrier, Emitters};
+use crate::conditions::{Placing, synchronized_paths};
+use crate::encode::{View, children_first};
+use crate::operators::{TermKind, properties};
+use std::collections::{BTreeMap, BTreeSet};
+use suki_ir::{Kind, Op, OperatorId, Order, Shape, TickId};
+use suki_rewrites::Distribution;
+use suki_subset::Value;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Flow {
+    /// Partitioned, and empty for each key that has no input in this tick.
+    Fresh,
+    /// Partitioned, and may depend on earlier ticks.
+    Kept,
+    /// The `persist` before the shared maximum.
+    Candidates,
+    /// The rare events of this tick.
+    Events,
+    /// The rare events of all ticks so far.
+    History,
+    /// A shared value.
+    Value,
+}
+
+impl Flow {
+    fn is_shared(self) -> bool {
+        matches!(self, Flow::Events | Flow::History | Flow::Value)
+    }
+}
+
+fn reads_value(op: &Op) -> bool {
+    matches!(op, Op::CrossSingleton | Op::FilterIfSome | Op::FilterIfNone)
+}
+
+impl Placing<'_> {
+    pub(super) fn shared_tick(
+        &self,
+        logic: &View<'_>,
+        readers: &[Vec<OperatorId>],
+        barrier: &Barrier,
+    ) -> Result<BTreeSet<OperatorId>, String> {
+        let mut covered = BTreeSet::new();
+        let mut source =
+            if *self.op(barrier.source) == Op::Max { barrier.source } else { readers[barrier.source.index()][0] };
+        if self.stream(source).group().is_none() {
+            let is_running = matches!(self.stream(source).shape, Shape::RunningSingleton | Shape::RunningOptional);
+            let is_copied = *self.distribution(source) == Distribution::Replicated;
+            require(is_running && is_copied && readers[source.index()].len() == 1, "the rare events enter no tick")?;
+            covered.insert(source);
+            source = readers[source.index()][0];
+        }
+        let tick = self.stream(source).group().ok_or("the rare events enter no tick")?;
+        require(self.view.program.tick(tick).at == self.stream(source).at, "a tick group is in two places")?;
+        let flows = self.flows(tick, source)?;
+        let with = |wanted: Flow| flows.iter().filter(move |(_, flow)| **flow == wanted).map(|(id, _)| *id);
+        let is_per_element = |id: OperatorId| {
+            let op = self.op(id);
+            op.kind() == Kind::Stateless || reads_value(op) || matches!(op, Op::Batch(_) | Op::AllTicks)
+        };
+        let has_keys = with(Flow::Kept).next().is_some() || !with(Flow::Fresh).all(is_per_element);
+        require(
+            !has_keys || self.idle_ticks[tick.index()],
+            "a partitioned tick group is affected by ticks without input",
+        )?;
+        // A value of the atomic region lags by one tick, so together with any other value it would show how events were batched.
+        let is_atomic = flows.keys().any(|id| *self.op(*id) == Op::AllTicksAtomic);
+        require(
+            !is_atomic || with(Flow::History).next().is_none(),
+            "the shared values depend on the batching of events",
+        )?;
+        let is_exit = |id: &OperatorId| properties(self.op(*id)).term == TermKind::Exit;
+        let emitters = |id: &OperatorId| (*id, if flows[id].is_shared() { Emitters::First } else { Emitters::All });
+        let exits: BTreeMap<OperatorId, Emitters> = flows.keys().filter(|id| is_exit(id)).map(emitters).collect();
+        require(
+            exits == barrier.held,
+            "the barrier does not hold exactly the results of its tick, each from the right partitions",
+        )?;
+        let bundles = synchronized_paths(logic);
+        for (id, flow) in flows.iter().map(|(id, flow)| (*id, *flow)) {
+            let (op, claim, origin) = (self.op(id), self.distribution(id), self.view.origins[id.index()]);
+            let is_entry = properties(op).term == TermKind::Entry;
+            let has_key = matches!(claim, Distribution::Hash(_));
+            if is_entry && !has_key && bundles.iter().any(|(ends, _)| origin.is_some_and(|it| ends.contains(&it))) {
+                return Err("one sender's elements may enter the tick out of order, over different paths".into());
+            }
+            let is_unordered = origin.is_some_and(|origin| self.written[origin.index()].order == Order::None);
+            match flow {
+                _ if flow.is_shared() && !is_exit(&id) => {
+                    require(*claim == Distribution::Replicated, "a shared stream is not replicated")?
+                }
+                _ if *claim == Distribution::Replicated => return Err("a partitioned stream is not replicated".into()),
+                _ if has_key => {
+                    require(has_keys && matches!(flow, Flow::Fresh | Flow::Kept), "the stream has no key")?;
+                    self.keyed_behind_barrier(id, tick)?;
+                }
+                Flow::Fresh | Flow::Kept if matches!(op, Op::Batch(_)) => {
+                    require(is_unordered, "an ordered input of the tick is partitioned without a key")?;
+                    self.scattered(self.inputs(id)[0])?;
+                    self.keeps_each_sender_together(logic, id)?;
+                }
+                _ if is_exit(&id) => {
+                    require(is_unordered, "an ordered result of the tick is partitioned without a key")?
+                }
+                Flow::Fresh | Flow::Kept => require(is_per_element(id), "state is partitioned without a key")?,
+                Flow::Candidates | Flow::Events | Flow::History | Flow::Value => {}
+            }
+        }
+        covered.extend(flows.into_keys());
+        Ok(covered)
+    }
+
+    /// Checks an operator whose result is partitioned by a key.
+    fn keyed_behind_barrier(&self, id: OperatorId, tick: TickId) -> Result<(), String> {
+        self.keys.over(&self.stream(self.inputs(id)[0]).element);
+        match self.op(id) {
+            Op::CrossSingleton => {
+                let before = self.keys.of(self.hash(self.inputs(id)[0])?, &Value::Element)?;
+                // The key must not read the shared value, for which `()` stands.
+                let pair = Value::tuple(vec![Value::Element, Value::tuple(Vec::new())]);
+                require(
+                    !matches!(self.hash(id)?, suki_rewrites::Key::Closure(_)),
+                    "the key may read the shared value",
+                )?;
+                self.keys.pulled_back(self.hash(id)?, &pair, &before)?;
+                self.keys.determined_by_first(self.hash(id)?)
+            }
+            Op::FilterIfSome | Op::FilterIfNone => self.same_key(id),
+            _ => self.of_group(id, tick, "split-by-key"),
+        }
+    }
+
+    /// Classifies the operators of a tick group, and its exits. All shared streams derive from `source`.
+    fn flows(&self, tick: TickId, source: OperatorId) -> Result<BTreeMap<OperatorId, Flow>, String> {
+        const MIXED: &str = "the tick uses its shared state in a way that depends on batching or partitioning";
+        let is_inside = |id: &OperatorId| self.stream(*id).group() == Some(tick);
+        let inside = |id: OperatorId| self.inputs(id).iter().copied().filter(is_inside);
+        let is_deferred = |id: OperatorId| properties(self.op(id)).term == TermKind::Deferred;
+        let needs = |node: usize| {
+            let id = OperatorId::new(node);
+            inside(id).filter(|_| !is_deferred(id)).map(OperatorId::index).collect()
+        };
+        let order = children_first(self.view.program.operators.len(), needs).map_err(|_| MIXED)?;
+        let mut flows = BTreeMap::new();
+        for id in order.into_iter().map(OperatorId::new).filter(|id| is_inside(id) || inside(*id).next().is_some()) {
+            let inputs: Vec<Flow> = inside(id).filter_map(|input| flows.get(&input).copied()).collect();
+            let flow = match self.op(id) {
+                Op::Batch(_) if id == source => Some(Flow::Events),
+                Op::Snapshot(_) | Op::Max if id == source => Some(Flow::Value),
+                Op::Persist if *self.op(source) == Op::Max && self.inputs(source) == [id] => {
+                    (inputs == [Flow::Fresh]).then_some(Flow::Candidates)
+                }
+                Op::DeferTick { init: None } => Some(Flow::Kept),
+                _ => self.flow(id, &inputs),
+            };
+            flows.insert(id, flow.ok_or(MIXED)?);
+        }
+        let defers_shared = |id: &OperatorId| is_deferred(*id) && inside(*id).any(|input| flows[&input].is_shared());
+        require(!flows.keys().any(defers_shared), MIXED)?;
+        Ok(flows)
+    }
+
+    /// Returns the flow of an operator whose inputs within the tick have the flows `inputs`, if that use is allowed.
+    fn flow(&self, id: OperatorId, inputs: &[Flow]) -> Option<Flow> {
+        use Flow::{Events, Fresh, History, Kept, Value};
+        let (op, stream) = (self.op(id), self.stream(id));
+        let keeps_value = matches!(op, Op::Map(_) | Op::Filter(_) | Op::FilterMap(_));
+        let is_stage = keeps_value || matches!(op, Op::FlatMap(_) | Op::Unordered);
+        let is_partitioned = inputs.iter().all(|flow| matches!(flow, Fresh | Kept))
+            && matches!(stream.shape, Shape::Collection | Shape::Keyed)
+            && stream.atomic.is_none();
+        match (op, inputs) {
+            (_, [flow @ (Events | History)]) if is_stage => Some(*flow),
+            (Op::AllTicks | Op::AllTicksAtomic | Op::EndAtomic, [Events]) | (Op::Union, [Events, Events]) => {
+                Some(Events)
+            }
+            (Op::Persist, [Events]) => Some(History),
+            (_, [Events]) if op.kind() == Kind::Aggregate && stream.atomic.is_some() => Some(Value),
+            (_, [History]) if op.kind() == Kind::Aggregate || matches!(op, Op::First | Op::Last) => Some(Value),
+            (_, [Value]) if keeps_value || matches!(op, Op::Snapshot(_)) => Some(Value),
+            (_, [Value, Value]) if reads_value(op) || *op == Op::UnwrapOr => Some(Value),
+            (_, [Fresh, Value]) if reads_value(op) => Some(Fresh),
+            _ if !is_partitioned => None,
+            (Op::Batch(_), []) | (Op::Union, [Fresh, Fresh]) | (Op::AntiJoin, [Fresh, _]) => Some(Fresh),
+            (Op::Join { .. }, [Fresh, _] | [_, Fresh]) | (Op::AllTicks | Op::Scan { .. } | Op::Unique, [Fresh]) => {
+                Some(Fresh)
+            }
+            (_, [Fresh]) if matches!(op.kind(), Kind::Stateless | Kind::Aggregate) => Some(Fresh),
+            _ => (op.kind() != Kind::Effect).then_some(Kept),
+        }
+    }
+}

@@ -1,0 +1,162 @@
+//! Partial partitioning of a `scan`: some tables of its state are partitioned, and every partition has a copy of the rest.
+//!
+//! The step is evaluated once for each variant of its event. A *keyed* variant only reads the shared state, and accesses single
+//! entries of the partitioned tables. A *global* variant may change the shared state, and uses those tables only in *sweeps*, which
+//! treat each entry by itself. So every partition can apply it to its own entries, and all reach the same shared state.
+
+use crate::eval::{Access, Evaluator, Part, Typed};
+use crate::items::Items;
+use crate::limits::SHARING_TABLES_MAX;
+use crate::split::Accesses;
+use crate::syntax::Function;
+use crate::types::{Container, Type};
+use crate::value::{NONE, SOME, Value};
+use crate::{Passed, Reader};
+
+/// The places at which a global event emits elements.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Emits {
+    /// Outside sweeps. Every partition would emit the same elements there.
+    pub once: bool,
+    /// In sweeps. Each partition emits those of its own entries there.
+    pub per_entry: bool,
+}
+
+#[derive(Debug)]
+struct Variant {
+    name: String,
+    is_keyed: bool,
+    /// Set if the variant is global. One that only reads the shared state is both.
+    emits: Option<Emits>,
+}
+
+/// The division of a state into partitioned tables and shared state.
+#[derive(Debug)]
+pub struct Sharing<'a> {
+    /// The accesses of the keyed variants. There are none if the whole state is shared.
+    pub accesses: Accesses<'a>,
+    /// The component of the element that is the event, unless the element itself is.
+    component: Option<usize>,
+    variants: Vec<Variant>,
+}
+
+impl Sharing<'_> {
+    /// Lists the variants that an element may have. It is given as a function of some other element.
+    fn possible<'s>(&'s self, element: &Value) -> impl Iterator<Item = &'s Variant> + use<'s> {
+        let event = self.component.map_or_else(|| element.clone(), |at| element.field(&at.to_string()));
+        self.variants.iter().filter(move |variant| event.is(&variant.name).as_boolean() != Some(false))
+    }
+
+    /// Returns whether `element` is certainly of a keyed variant.
+    pub fn is_keyed(&self, element: &Value) -> bool {
+        self.possible(element).all(|variant| variant.is_keyed)
+    }
+
+    /// Returns where `elements` may emit, if all are certainly of global variants.
+    pub fn emits(&self, elements: &[Value]) -> Option<Emits> {
+        elements.iter().flat_map(|element| self.possible(element)).try_fold(Emits::default(), |all, variant| {
+            let own = variant.emits?;
+            Some(Emits { once: all.once || own.once, per_entry: all.per_entry || own.per_entry })
+        })
+    }
+}
+
+impl<'a> Reader<'a> {
+    /// Divides the state of a `scan` so that each variant is keyed or global, and not all are of one kind.
+    ///
+    /// As many tables as possible are partitioned. The result depends only on the closures and the element type, so all plans of a
+    /// program agree on it, and so do their migrations.
+    pub fn sharing(&self, init: &str, step: &str) -> Option<Sharing<'a>> {
+        let (component, events) = events(&self.subset.items, &self.element)?;
+        let mut state = self.subset.state(init).ok()?;
+        let tables = Some(state.tables()).filter(|tables| tables.len() <= SHARING_TABLES_MAX)?;
+        let mut choices: Vec<u32> = (0..1 << tables.len()).collect();
+        choices.sort_by_key(|chosen| chosen.count_zeros());
+        let divided = |step: &Function| {
+            choices.iter().find_map(|chosen| {
+                let partitioned = (0..tables.len()).filter(|at| chosen >> at & 1 == 1).map(|at| tables[at].as_str());
+                let partitioned: Vec<&str> = partitioned.collect();
+                state.share_all_but(&partitioned);
+                let (accesses, variants) = self.classify(step, &state, &events)?;
+                let is_used = |table: &&str| accesses.iter().any(|(accessed, ..)| accessed == *table);
+                let has_both = variants.iter().any(|it| it.is_keyed) && variants.iter().any(|it| !it.is_keyed);
+                (has_both && partitioned.iter().all(is_used)).then_some(Sharing { accesses, component, variants })
+            })
+        };
+        self.subset.with(step, |step| Ok({ divided }(step))).ok()?
+    }
+
+    fn classify(
+        &self,
+        step: &Function,
+        state: &Part,
+        events: &[(String, Value)],
+    ) -> Option<(Accesses<'a>, Vec<Variant>)> {
+        let items = &self.subset.items;
+        let (mut all, mut variants) = (Vec::new(), Vec::new());
+        let ty = self.argument(&Value::Element, Passed::ByValue, step.parameters.get(1)).ty;
+        for (name, event) in events {
+            let event = Typed { value: event.clone(), ty: ty.clone() };
+            let mut evaluator = Evaluator::new(items);
+            let is_keyed = evaluator.step(step, state, event.clone()).is_ok() && has_key(items, &evaluator.accesses);
+            if is_keyed {
+                all.append(&mut evaluator.accesses);
+            }
+            let emits = Evaluator::new(items).global_step(step, state, event).ok();
+            if !is_keyed && emits.is_none() {
+                return None;
+            }
+            variants.push(Variant { name: name.clone(), is_keyed, emits });
+        }
+        Some((Accesses::new(items, all).ok()?, variants))
+    }
+}
+
+/// Returns whether the accesses for one variant have a key in common, or there are none.
+fn has_key(items: &Items, accesses: &[Access]) -> bool {
+    fn parts(value: &Value) -> Vec<&Value> {
+        let inner = if matches!(value, Value::Tuple(_) | Value::Made(..)) { value.parts() } else { Vec::new() };
+        inner.into_iter().flat_map(parts).chain([value]).collect()
+    }
+    let mut candidates = accesses.iter().flat_map(|access| parts(&access.entry.value));
+    accesses.is_empty()
+        || Accesses::new(items, accesses.to_vec())
+            .is_ok_and(|all| candidates.any(|key| all.are_separated_by(key).is_ok()))
+}
+
+/// The position of the event in an element, and each variant with the element as it is for that variant.
+type Events = (Option<usize>, Vec<(String, Value)>);
+
+/// Finds the enum that an element is, or else the first one among the components of a tuple.
+fn events(items: &Items, element: &Type) -> Option<Events> {
+    let cases = |ty: &Type, event: &Value| -> Option<Vec<(String, Value)>> {
+        let names = match ty {
+            Type::Own(name) if items.data.contains_key(name) && items.constructor(name).is_none() => {
+                items.variants(name)
+            }
+            Type::Std(Container::Option, _) => vec![SOME, NONE],
+            _ => return None,
+        };
+        let case = |name: &str| {
+            let declared = items.constructor(name).into_iter().flat_map(|(_, fields)| fields);
+            let fields = declared.map(|(field, _)| field.as_str()).chain((name == SOME).then_some("0"));
+            (
+                name.to_string(),
+                Value::made(name, fields.map(|field| (field.into(), event.payload(name, field))).collect()),
+            )
+        };
+        Some(names.into_iter().map(case).collect())
+    };
+    let Type::Tuple(types) = element else { return Some((None, cases(element, &Value::Element)?)) };
+    let component = |at: usize| Value::Element.field(&at.to_string());
+    let (at, cases) = types.iter().enumerate().find_map(|(at, ty)| Some((at, cases(ty, &component(at))?)))?;
+    let within = |(name, event): (String, Value)| {
+        (
+            name,
+            Value::tuple(
+                (0..types.len()).map(|other| if other == at { event.clone() } else { component(other) }).collect(),
+            ),
+        )
+    };
+    Some((Some(at), cases.into_iter().map(within).collect()))
+}

@@ -1,0 +1,88 @@
+//! Plans with a barrier: the optimizer's plan is accepted, and refused after one change.
+
+use suki_cost_model::{Flush, Profile, Target};
+use suki_ir::barrier::{Step, remove};
+use suki_ir::{Op, OperatorId, Program};
+use suki_optimizer::{Goal, optimize};
+use suki_rewrites::{Certificate, Origin};
+use suki_verification::check;
+
+const QUOTA: &str = include_str!("../../../optimizer/tests/programs/quota.ir");
+const FLAGS: &str = include_str!("../../../optimizer/tests/programs/flags.ir");
+const TARIFF: &str = include_str!("../../../optimizer/tests/programs/tariff.ir");
+const VOTERS: &str = include_str!("../../../optimizer/tests/programs/voters.ir");
+
+fn parse(text: &str) -> Program {
+    let (program, diagnostics) = suki_ir::parse(text);
+    assert!(!diagnostics.iter().any(suki_ir::Diagnostic::is_error), "{diagnostics:#?}\n{text}");
+    program
+}
+
+fn planned(source: &str) -> (Program, Certificate) {
+    let target = Target::shipped("emulated-cluster").expect("it is shipped");
+    let goal = Goal { flush: Flush::Turn, ..Goal::default() };
+    let outcome = optimize(&parse(source), &Profile::default(), &target, &goal).expect("there is a plan");
+    assert_eq!(check(&parse(source), &outcome.plan, &outcome.certificate).err(), None);
+    (outcome.plan, outcome.certificate)
+}
+
+fn find(plan: &Program, step: Step) -> OperatorId {
+    plan.operator_ids().find(|id| plan.operator(*id).op == Op::Barrier(step)).expect("the plan has the step")
+}
+
+#[track_caller]
+fn assert_refused(source: &str, plan: &Program, certificate: &Certificate, reason: &str) {
+    let refusals = check(&parse(source), plan, certificate).expect_err(reason);
+    assert!(refusals.iter().any(|refusal| refusal.to_string().contains(reason)), "{reason}: {refusals:#?}");
+}
+
+#[test]
+fn copies_need_their_barrier() {
+    for source in [QUOTA, FLAGS, TARIFF, VOTERS] {
+        let (plan, mut certificate) = planned(source);
+        let (plan, kept) = remove(&plan).expect("it is wired correctly");
+        certificate.placements = kept.iter().map(|id| certificate.placements[id.index()].clone()).collect();
+        for Origin { plan, .. } in &mut certificate.origins {
+            *plan = OperatorId::new(kept.binary_search(plan).expect("barriers have no origins"));
+        }
+        assert!(check(&parse(source), &plan, &certificate).is_err(), "{plan}");
+    }
+}
+
+#[test]
+fn results_must_wait_for_all_partitions() {
+    for source in [QUOTA, TARIFF, VOTERS] {
+        let (plan, certificate) = planned(source);
+        let hold = find(&plan, Step::Hold);
+        let [held, signals] = plan.operator(hold).inputs[..] else { panic!("it has two inputs") };
+        for half in &plan.operator(signals).inputs {
+            let mut deaf = plan.clone();
+            deaf.operators[hold.index()].inputs[1] = *half;
+            assert_refused(source, &deaf, &certificate, "not wired correctly");
+        }
+        let mut leaking = plan.clone();
+        let inputs = leaking.operators.iter_mut().flat_map(|operator| &mut operator.inputs);
+        inputs.filter(|input| **input == hold).for_each(|input| *input = held);
+        assert_refused(source, &leaking, &certificate, "not wired correctly");
+    }
+}
+
+#[test]
+fn conditions_on_the_closures_are_checked() {
+    let (plan, certificate) = planned(QUOTA);
+    let changes = [
+        ("*used += 1;", "*used += 1; meter.limit += 1;", "its state cannot be shared"),
+        ("meter.limit = limit", "meter.limit = meter.used.len() as u64", "its state cannot be shared"),
+        ("meter.limit = limit", "{ meter.limit = limit; out.push((ClientId::new(0), (0, true))); }", "every partition"),
+        ("entry(it.user)", "entry(it.id)", "the key does not determine"),
+    ];
+    for (from, to, reason) in changes {
+        // Only the step changes. The routing key of the plan stays the same.
+        let source = QUOTA.replace(from, to);
+        let is_scan = |op: &Op| matches!(op, Op::Scan { .. });
+        let scan = parse(&source).operators.into_iter().find(|it| is_scan(&it.op)).expect("it has a scan").op;
+        let mut plan = plan.clone();
+        plan.operators.iter_mut().filter(|it| is_scan(&it.op)).for_each(|it| it.op = scan.clone());
+        assert_refused(&source, &plan, &certificate, reason);
+    }
+}
