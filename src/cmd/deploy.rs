@@ -6,7 +6,6 @@ pub mod cluster;
 mod flags;
 mod page;
 mod programs;
-mod transit;
 mod volumes;
 
 use super::compile::Building;
@@ -20,6 +19,7 @@ use super::run::{Which, program, serve};
 use super::upgrade::MissingStreams;
 use super::{cache, connectors, supervisor, workspace};
 use crate::args::{Search, time};
+use crate::cmd::scratch::Scratch;
 use crate::problem::Problem;
 use crate::ui::Ui;
 use autoscale::Limits;
@@ -35,7 +35,6 @@ use suki_deploy::image::{self, Image};
 use suki_deploy::{ImageLoader, Kubectl, LABEL_MAX, Rollout, RolloutOptions};
 use suki_ir::Program;
 use suki_supervisor::{IoContext, RunDirectory, StopSignal};
-use transit::Transit;
 
 /// The minimum number of gateway pods. One can be replaced while the other serves.
 const GATEWAYS: u32 = 2;
@@ -197,7 +196,7 @@ fn deploy(args: &Args, asked: &StopSignal, ui: &Ui) -> Result<(), Problem> {
         return ui.write(&format!("{list:#}\n"));
     };
     deployment.namespace = Some(kubectl.namespace.clone());
-    let (context, scratch) = (&supervisor::context(RunDirectory::new()?, asked, ui), Transit::new()?);
+    let (context, scratch) = (&supervisor::context(RunDirectory::new()?, asked, ui), Scratch::new("deploy")?);
     let (changes, runtime) = (args.missing.changes(), programs.runtime());
     let options = RolloutOptions {
         context,

@@ -1,37 +1,70 @@
-//! A folder in the cache for as long as something is done. States can be large, and `/tmp` is often in memory.
+//! Private temporary directories in the cache. They hold images and copies of states, which are too large for a `/tmp` in memory.
+//!
+//! A killed command cannot delete its directory, so the next one does. The owner holds a lock, because a process ID may be reused
+//! or belong to another container.
 
 use super::cache;
-use super::read::reason;
 use crate::problem::Problem;
-use std::fs::DirBuilder;
+use std::fs::{self, DirBuilder, File};
+use std::io;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
-/// The folder; it is removed with this.
-pub struct Scratch(PathBuf);
+/// The lock file in each directory, and in the cache itself.
+const LOCK: &str = "deploy.lock";
+
+/// A directory that only this user can read. It is deleted on drop.
+pub struct Scratch {
+    path: PathBuf,
+    _lock: File,
+}
 
 impl Scratch {
-    /// An empty one, called after `what` it is for.
-    pub fn new(what: &str) -> Result<Self, Problem> {
-        let path = cache::root().join(format!("{what}-{}", std::process::id()));
-        // A process that had this number may have been killed.
-        let _ = std::fs::remove_dir_all(&path);
-        // It may hold a copy of a service's state.
-        let made = std::fs::create_dir_all(cache::root()).and_then(|()| DirBuilder::new().mode(0o700).create(&path));
-        made.map_err(|error| {
-            Problem::could_not_run(format!("could not create {}: {}", path.display(), reason(&error)))
-        })?;
-        Ok(Scratch(path))
+    /// Deletes the directories that ended commands have left for `purpose`, and creates a new one named `PURPOSE-NUMBER`.
+    pub fn new(purpose: &str) -> Result<Self, Problem> {
+        let root = cache::root();
+        Self::create(&root, purpose).map_err(|error| Problem::cannot_write(&root, &error))
     }
 
-    /// Where it is.
+    fn create(root: &Path, purpose: &str) -> io::Result<Self> {
+        fs::create_dir_all(root)?;
+        // No other command may see the new directory before it is locked.
+        let _cache = lock(root)?;
+        for entry in fs::read_dir(root)?.flatten().filter(|entry| is_abandoned(&entry.path(), purpose)) {
+            // It may belong to another user.
+            let _ = fs::remove_dir_all(entry.path());
+        }
+        let mut paths = (std::process::id()..u32::MAX).map(|number| root.join(format!("{purpose}-{number}")));
+        let path = paths.find(|path| !path.exists()).ok_or(io::ErrorKind::AlreadyExists)?;
+        DirBuilder::new().mode(0o700).create(&path)?;
+        Ok(Scratch { _lock: lock(&path)?, path })
+    }
+
+    /// Returns the path of the directory.
     pub fn path(&self) -> &Path {
-        &self.0
+        &self.path
     }
 }
 
 impl Drop for Scratch {
     fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.0);
+        let _ = fs::remove_dir_all(&self.path);
     }
+}
+
+fn lock(dir: &Path) -> io::Result<File> {
+    let file = File::options().append(true).create(true).open(dir.join(LOCK))?;
+    file.lock()?;
+    Ok(file)
+}
+
+/// Returns whether `path` is the directory of a command that has ended.
+fn is_abandoned(path: &Path, purpose: &str) -> bool {
+    let number =
+        path.file_name().and_then(|name| name.to_str()?.strip_prefix(purpose)?.strip_prefix('-')?.parse::<u32>().ok());
+    number.is_some_and(|number| match File::options().append(true).open(path.join(LOCK)) {
+        Ok(file) => file.try_lock().is_ok(),
+        // Earlier releases take no lock, so only their process ID shows whether they still run.
+        Err(error) => error.kind() == io::ErrorKind::NotFound && !Path::new(&format!("/proc/{number}")).exists(),
+    })
 }
