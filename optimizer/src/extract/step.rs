@@ -1,7 +1,7 @@
 //! The smallest changes of a plan.
 
 use super::incremental_plan::IncrementalPlan;
-use crate::problem::{SiteId, WayId};
+use crate::problem::{Means, SiteId, WayId};
 use crate::relaxation::Relaxation;
 
 /// A change of one site.
@@ -11,6 +11,8 @@ pub(super) enum Step {
     Switch(SiteId, WayId),
     /// The operator that runs there runs at another site of its stream, in that way.
     Relocate(SiteId, (SiteId, WayId)),
+    /// It reads its feedback variable in place, and the hop that defines the variable arrives there. Neither change helps alone.
+    Redirect { read: (SiteId, WayId), from: SiteId, to: (SiteId, WayId) },
 }
 
 impl IncrementalPlan<'_> {
@@ -19,6 +21,11 @@ impl IncrementalPlan<'_> {
         match step {
             Step::Switch(site, way) => self.switch(site, way),
             Step::Relocate(from, to) => self.relocate(from, to),
+            Step::Redirect { read: (site, way), from, to } => {
+                // Only the result of both changes has to be a plan.
+                self.switch(site, way);
+                self.relocate(from, to)
+            }
         }
     }
 }
@@ -31,7 +38,12 @@ pub(super) fn steps(relaxation: &Relaxation, draft: &IncrementalPlan, site: Site
     let others = problem.ways(site).filter(|way| *way != now && relaxation.possible.allows(*way));
     if !(problem.is_single[stream] && problem.means(now).runs()) {
         let moves = others.filter(|way| !(problem.is_single[stream] && problem.means(*way).runs()));
-        found.extend(moves.map(|way| Step::Switch(site, way)));
+        for way in moves {
+            found.push(Step::Switch(site, way));
+            if problem.means(way) == Means::Refer {
+                found.extend(redirections(relaxation, draft, (site, way)));
+            }
+        }
         return;
     }
     let runs = || relaxation.runs[stream].iter().filter(|(_, way)| relaxation.possible.allows(*way));
@@ -39,4 +51,15 @@ pub(super) fn steps(relaxation: &Relaxation, draft: &IncrementalPlan, site: Site
     found.extend(same.map(|(_, way)| Step::Switch(site, *way)));
     let elsewhere = runs().filter(|(other, _)| *other != site);
     found.extend(elsewhere.map(|to| Step::Relocate(site, *to)));
+}
+
+/// Returns the steps that move the definition of a feedback variable to the site that `read` needs.
+fn redirections(relaxation: &Relaxation, draft: &IncrementalPlan, read: (SiteId, WayId)) -> Vec<Step> {
+    let [needed] = *relaxation.problem.needs(read.1) else { return Vec::new() };
+    let runs = &relaxation.runs[relaxation.problem.sites[needed].stream];
+    let Some(&(from, _)) = runs.iter().find(|(site, way)| *site != needed && draft.ways[*site] == *way) else {
+        return Vec::new();
+    };
+    let there = runs.iter().filter(|(site, way)| *site == needed && relaxation.possible.allows(*way));
+    there.map(|to| Step::Redirect { read, from, to: *to }).collect()
 }

@@ -48,6 +48,16 @@ fn three_members_that_address_each_other_scale_with_their_partitions() {
     }
 }
 
+/// Clients could shard their keys over groups of three nodes by hand, and get that multiple of one group's throughput.
+#[test]
+fn the_store_is_as_fast_as_independent_groups() {
+    let store = crate::support::example("store");
+    for groups in [2, 4] {
+        let outcome = checked(&Ask { flush: Flush::Turn, ..Ask::machines(3 * groups) }, &store);
+        assert!(gain(&outcome) >= 0.99 * f64::from(groups), "{} with {groups} groups", gain(&outcome));
+    }
+}
+
 #[test]
 fn traps_keep_their_state_on_one_instance() {
     let twice = changed(&case("dead_order"), "*total += 1;", "*total += 1; out.push((client, (0, 0)));");
