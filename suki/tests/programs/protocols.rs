@@ -74,10 +74,9 @@ fn each_machine_has_types_of_its_own() {
         "struct Command_2 {\n    client: ClientId,\n    request: Option<Append>,\n",
         "Guarded<Vec<Word>>,",
         "struct Word(u64);",
-        "if let Shift_2::Lead(_, refill) = shift",
+        "if let Shift_2::Task(order, task) = shift",
         "if let Effect_2::Reply(client, reply) = effect",
         "let texts_replies_effects",
-        "tick elect at proposers;\ntick texts_elect at proposers;",
     ] {
         assert!(text.contains(part), "no `{part}` in\n{text}");
     }

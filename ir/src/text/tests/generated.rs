@@ -1,6 +1,7 @@
 //! Random well-formed programs: their text reads back as themselves.
 
 use super::round_trip;
+use crate::barrier::Step;
 use crate::text::operators::{self, WRITTEN_OUT};
 use crate::{
     Affinity, AffinityKind, Clause, Constant, Fact, Item, Location, LocationId, LocationKind, Op, Operator, OperatorId,
@@ -25,7 +26,7 @@ const PROCESS_HELPERS: [u32; 2] = [5, 6];
 const CLUSTER_HELPER: u32 = 7;
 
 /// How many rows the match of operators has.
-const ROWS: u8 = 59;
+const ROWS: u8 = 66;
 
 /// Random numbers from which one operator is made.
 #[derive(Clone, Debug)]
@@ -147,6 +148,10 @@ impl Seed {
             }
             56 => (Op::Members { at: self.place(&PROCESSES, &[]).0, of: self.place(&CLUSTERS, &[]).0 }, 0),
             57 => (Op::Ready, 1),
+            row @ 58..65 => {
+                let step = Step::ALL[usize::from(row) - 58];
+                (Op::Barrier(step), 1 + usize::from(matches!(step, Step::Hold | Step::Mute)))
+            }
             _ => (Op::Map(f(1)), 1),
         }
     }

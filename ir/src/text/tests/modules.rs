@@ -8,7 +8,7 @@ use proptest::prelude::*;
 
 /// Steps of chains in flows, every operator on streams among them. What is in capitals is put in: the
 /// parameters of the flow, or what they stand for outside of flows. Other names are those of the program.
-const STEPS: [&str; 55] = [
+const STEPS: [&str; 59] = [
     ".send(HOME)",
     ".send(fan, |v: &(ClientId, u64)| v.1 + COUNT)",
     ".broadcast(FAR)",
@@ -64,6 +64,10 @@ const STEPS: [&str; 55] = [
     ".exchange(fan, |v| v.1 + COUNT)",
     ".gather(one)",
     ".replicate(fan)",
+    ".barrier_begin().barrier_end()",
+    ".barrier_raise().barrier_version()",
+    ".barrier_hold(STREAM)",
+    ".barrier_mute(STREAM).barrier_once()",
 ];
 /// Beginnings of chains without an argument.
 const SOURCES: [&str; 8] = [

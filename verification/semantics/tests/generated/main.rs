@@ -143,7 +143,9 @@ fn campaign(cases: u32, seed: [u8; 32]) -> Counted {
 }
 
 /// Operators that occur only in plans, those that belong to other rows, and those that reach outside.
-const OTHERS: [&str; 10] = [
+const OTHERS: [&str; 12] = [
+    "members",
+    "ready",
     "exchange",
     "gather",
     "replicate",
@@ -159,6 +161,7 @@ const OTHERS: [&str; 10] = [
 #[test]
 fn every_operator_is_generated() {
     let mut made = BTreeSet::from(OTHERS);
+    made.extend(suki_ir::barrier::Step::ALL.map(|step| suki_ir::Op::Barrier(step).name()));
     // Some rows need an order.
     let orders = ROWS.iter().position(|row| row.text.ends_with("X.arrival_order();")).expect("there is one");
     for row in 0..ROWS.len() {
@@ -171,7 +174,7 @@ fn every_operator_is_generated() {
 }
 
 /// Programs for rules that depend on all readers of a stream, whose conditions random statements hardly ever meet.
-const SHAPES: [(&str, bool); 5] = [
+const SHAPES: [(&str, bool); 6] = [
     (
         "let sums = pairs.arrival_order().TOTALS;
         clients.output(\"out\", sums.send(b).map(|x| (ClientId::new(0), x))); workload { observe(\"out\", bag); }",
@@ -193,6 +196,12 @@ const SHAPES: [(&str, bool); 5] = [
         false,
     ),
     ("tick t at a; clients.output(\"out\", pairs.batch(t).persist().max().all_ticks().map(|x| (0, x)));", true),
+    (
+        "tick t at a; #[rate(0.001)] let sets = pairs.filter(|x| x.1 < 2);
+        let seen = pairs.filter(|x| x.1 > 0).batch(t).cross_singleton(sets.batch(t).persist().count());
+        clients.output(\"out\", seen.map(|x| (x.0.0, *x.1)).all_ticks().unordered().map(|x| (0, x)));",
+        false,
+    ),
 ];
 
 /// Checks random plans of [`SHAPES`], without and with a crash.

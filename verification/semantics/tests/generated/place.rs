@@ -1,14 +1,14 @@
 //! Random plans: random choices from the saturated e-graph, kept if the checker accepts the certificate.
 
 use std::collections::BTreeMap;
-use suki_ir::{LocationId, Program};
+use suki_ir::{Fact, LocationId, Program};
 use suki_meaning::Choices;
 use suki_optimizer::saturate::{Saturated, saturate};
 use suki_rewrites::certify::certify;
 use suki_rewrites::combiner::{self, Combiner, PartialRates, Scope};
 use suki_rewrites::decode::{Layout, decode};
 use suki_rewrites::space::{Selection, Space};
-use suki_rewrites::{Role, encode};
+use suki_rewrites::{Role, barrier, encode};
 
 /// A program's plans.
 pub struct Plans<'p> {
@@ -28,7 +28,15 @@ pub struct Plan {
 impl<'p> Plans<'p> {
     pub fn of(source: &'p Program) -> Self {
         let (streams, _) = suki_ir::infer(source);
-        Plans { source, combiners: Vec::new(), saturated: saturate(encode(source, &streams)) }
+        // Only a stream with a stated rate counts as rare, and may be put behind a barrier.
+        let is_rare = |id| source.operator(id).facts.iter().any(|fact| matches!(fact, Fact::Rate(_)));
+        let rate =
+            |id| if is_rare(id) || source.operator(id).inputs.iter().copied().any(is_rare) { 0.001 } else { 1.0 };
+        let mut encoded = encode(source, &streams);
+        if source.operator_ids().any(is_rare) {
+            encoded.use_barriers(&barrier::find(source, &streams, &rate));
+        }
+        Plans { source, combiners: Vec::new(), saturated: saturate(encoded) }
     }
 
     /// Returns the plans that have all possible combiners.
