@@ -108,6 +108,11 @@ impl Encoded {
     pub fn use_barriers(&mut self, barriers: &Barriers) {
         let of_scans = barriers.scans.iter().flat_map(|scan| scan.fixed.iter().copied());
         let of_ticks = barriers.ticks.iter().flat_map(SharedTick::unkeyed);
+        // A stage that stays behind its `batch` must not move before the trigger of that `batch` either.
+        let of_ticks = of_ticks.flat_map(|id| {
+            let operator = self.program().operator(id);
+            std::iter::once(id).chain(matches!(operator.op, suki_ir::Op::Batch(_)).then(|| operator.inputs[0]))
+        });
         let fixed: Vec<Id> = of_scans.chain(of_ticks).filter_map(|id| self.classes[id.index()]).collect();
         self.freeze(fixed);
         self.barriers = barriers.clone();

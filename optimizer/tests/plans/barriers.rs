@@ -3,9 +3,9 @@
 use crate::sequences::{checked, program};
 use crate::support::plan::{Ask, gain};
 use crate::support::read;
-use suki_cost_model::Flush;
+use suki_cost_model::{Flush, Profile};
 use suki_ir::barrier::has_barrier;
-use suki_optimizer::Outcome;
+use suki_optimizer::{Goal, Outcome, optimize};
 
 const TICK: &str = r#"
     process p; external clients; tick t at p;
@@ -71,7 +71,12 @@ fn frequent_changes_get_no_barrier() {
 fn scans_that_need_all_entries_stay_whole() {
     let quota = program("quota");
     assert!(is_offered(&quota));
-    let of_use = ["meter.limit = meter.limit.saturating_sub(1);", "meter.used.clear();", "meter.used.remove(&it.id);"];
+    let of_use = [
+        "*(&mut meter.limit).max(&mut 0) += 1;",
+        "meter.limit = meter.limit.saturating_sub(1);",
+        "meter.used.clear();",
+        "meter.used.remove(&it.id);",
+    ];
     for effect in of_use {
         assert!(
             !is_offered(
@@ -100,5 +105,48 @@ fn ticks_that_show_their_batches_stay_whole() {
     assert!(is_offered(&reading("", "changes.batch(t).persist().count()")));
     for value in ["changes.batch(t).count()", "asks.batch(t).persist().count()"] {
         assert!(!is_offered(&reading("", value)), "{value}");
+    }
+}
+
+/// Returns a program whose `asks`, after the operators `order`, contribute to the maximum `highest`.
+fn raising(order: &str, statements: &str) -> String {
+    format!(
+        "{TICK} let changed = changes.batch(t); let asked = asks{order}.batch(t);
+        let highest = changed.map(|(_, n)| n).union(asked.map(|(_, n)| n)).persist().max(); {statements}"
+    )
+}
+
+const STATELESS: &str =
+    r#"clients.output("replies", asked.cross_singleton(highest).map(|((client, _), n)| (client, *n)).all_ticks());"#;
+const FILTERED: &str = r#"
+    clients.output("early", asked.filter_if_none(highest).all_ticks());
+    clients.output("late", asked.filter_if_some(highest).all_ticks());"#;
+const KEYED: &str = r#"
+    let new = asked.cross_singleton(highest).map(|((_, key), n)| (key, *n)).key_by(|(key, _)| *key).max().entries()
+        .map(|(key, (_, n))| (key, n));
+    let before: (u64, u64) = now.defer_tick();
+    let now = new.union(before.anti_join(new.map(|(key, _)| key)));
+    clients.output("replies", asked.map(|(client, key)| (key, client)).join(before).map(|(_, reply)| reply).all_ticks());"#;
+
+#[test]
+fn ordered_requests_share_no_maximum() {
+    for statements in [STATELESS, FILTERED, KEYED] {
+        assert!(is_offered(&raising(".unordered()", statements)), "{statements}");
+        for order in ["", ".arrival_order()"] {
+            assert!(!is_offered(&raising(order, statements)), "{order} {statements}");
+        }
+    }
+}
+
+#[test]
+fn stages_of_unkeyed_inputs_stay_in_their_tick() {
+    let ask = Ask { flush: Flush::Turn, ..Ask::machines(20) };
+    let maxima = [STATELESS, FILTERED, KEYED].map(|statements| raising(".unordered()", statements));
+    for text in maxima.into_iter().chain([reading("", "changes.batch(t).map(|(_, n)| n).persist().count()")]) {
+        for (rate, fixed_addresses) in [("0.0001", true), ("0.0", false)] {
+            let (source, goal) = (read(&text.replace("0.0001", rate)).0, Goal { fixed_addresses, ..ask.goal() });
+            let outcome = optimize(&source, &Profile::default(), &ask.target(), &goal).expect("there is a plan");
+            assert_eq!(suki_verification::check(&source, &outcome.plan, &outcome.certificate).err(), None, "{text}");
+        }
     }
 }

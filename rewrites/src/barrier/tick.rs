@@ -6,7 +6,7 @@ use crate::rule::{Demand, Need};
 use crate::ticks::split_by_key::way;
 use crate::{Distribution, Key};
 use egg::Id;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::delivery::Delivery;
 use suki_ir::{Kind, Op, OperatorId, Order, Shape, TickId, Ty};
 
@@ -65,8 +65,29 @@ impl Finder<'_> {
         let found = group.iter().find_map(|source| self.shared_from(tick, &group, *source))?;
         // One sender's elements must enter the tick in order, by whichever path.
         let is_apart = |end: &OperatorId| found.flows.contains_key(end) && (!found.has_keys || *end == found.source);
-        let bundles = Delivery::of(self.program, self.streams).bundles;
-        (!bundles.iter().flat_map(|bundle| &bundle.ends).any(is_apart)).then_some(found)
+        let delivery = Delivery::of(self.program, self.streams);
+        let is_reordered = delivery.bundles.iter().flat_map(|bundle| &bundle.ends).any(is_apart);
+        (!is_reordered && !self.raises_in_order(&found, &delivery)).then_some(found)
+    }
+
+    /// Returns whether requests that have an order, in total or for each sender, contribute to the shared maximum. A later one could
+    /// then read a maximum that lacks an earlier one.
+    fn raises_in_order(&self, tick: &SharedTick, delivery: &Delivery) -> bool {
+        let (mut seen, mut open) = (BTreeSet::new(), Vec::from_iter(tick.rare.is_none().then_some(tick.source)));
+        while let Some(id) = open.pop() {
+            if seen.insert(id) {
+                open.extend(
+                    self.inputs(id)
+                        .iter()
+                        .filter(|input| tick.flows.contains_key(input) && !matches!(self.op(id), Op::Batch(_))),
+                );
+            }
+        }
+        let requests =
+            seen.into_iter().filter(|id| matches!(self.op(*id), Op::Batch(_)) && tick.flows[id] == Flow::Fresh);
+        let is_ordered =
+            |id: OperatorId| self.streams[id.index()].order != Order::None || delivery.by_sender[id.index()];
+        requests.map(|id| self.inputs(id)[0]).any(is_ordered)
     }
 
     /// Divides the operators of a tick, inputs first, if its shared values derive from `source`.

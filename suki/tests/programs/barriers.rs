@@ -73,7 +73,7 @@ fn latest(shop: Shop, round: Round, clients: Clients) {
 fn epochs(shop: Shop, round: Round, clients: Clients) {
     #[rate(0.0001)]
     let changes = clients.input::<Ask>("changes").send(shop).batch(round);
-    let asks = clients.input::<Ask>("asks").send(shop).batch(round);
+    let asks = clients.input::<Ask>("asks").send(shop).unordered().batch(round);
     let newest = changes.map(|(_, ask)| ask.id).union(asks.map(|(_, ask)| ask.id / 7 * 7)).persist().max();
     let told = asks.cross_singleton(newest).map(|((client, ask), newest)| (client, (ask.id, *newest)));
     clients.output("told", told.all_ticks());

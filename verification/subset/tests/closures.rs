@@ -235,6 +235,57 @@ fn a_number_in_the_state_is_only_copied() {
     }
 }
 
+/// Returns whether a state can be shared although a frequent event runs `frequent`, and a rare one `rare`.
+fn is_shared(frequent: &str, rare: &str) -> bool {
+    let step = format!(
+        "|s, x, out| {{ let Store {{ stock, next, .. }} = s; let mut low = 0u64; match x {{
+            Event::Put(k) => {{ stock.insert(k, 1); {frequent}; }}
+            Event::Drop(k) => {{ *next = k; {rare}; }} }} }}"
+    );
+    // `ITEMS` declares a method `max`, which alone would make each call of that name unknown.
+    let text = "use std::collections::BTreeMap; struct Store { stock: BTreeMap<u64, u64>, next: u64 } enum Event { Put(u64), Drop(u64) }";
+    let subset =
+        Subset::of(&Program { items: vec![Item { text: text.into(), span: Span::NONE }], ..Program::default() });
+    subset.over(&Ty::path("Event")).sharing("|| Store { stock: BTreeMap::new(), next: 0 }", &step).is_some()
+}
+
+#[test]
+fn a_reference_is_not_a_copy_behind_a_barrier() {
+    for read in ["(*next).max(k)", "next.saturating_sub(k)", "next.clone()", "k.min(*next)"] {
+        assert!(is_shared(read, "()"), "{read}");
+        assert!(is_shared("()", &format!("let n = {read}; stock.retain(|_, v| *v < n)")), "{read}");
+    }
+    for reference in [
+        "next.max(&mut low)",
+        "next.min(&mut low)",
+        "next.clamp(&mut low, &mut 9)",
+        "(&mut *next).max(&mut low)",
+        "(&mut low).max(next)",
+        "std::cmp::max(next, &mut low)",
+        "next.into()",
+        "next.borrow_mut()",
+    ] {
+        for change in
+            [format!("*{reference} += 1"), format!("*{reference} = k"), format!("let n = {reference}; *n += 1")]
+        {
+            assert!(!is_shared(&change, "()"), "{change}");
+        }
+        assert!(
+            !is_shared("()", &format!("let n = {reference}; stock.retain(|_, v| {{ *n += 1; *v < *n }})")),
+            "{reference}"
+        );
+    }
+    let sweep = "stock.retain(|_, v| { *n += 1; *v < *n })";
+    for rare in [
+        format!("let mut all = [0u64]; for n in &mut all {{ {sweep}; }}"),
+        format!("let mut all = [0u64]; (&mut all).into_iter().all(|n| {{ {sweep}; true }})"),
+        format!("for a in [next] {{ for b in [&mut low] {{ let n = a.max(b); {sweep}; }} }}"),
+    ] {
+        assert!(!is_shared("()", &rare), "{rare}");
+    }
+    assert!(is_shared("()", "for n in [k, 1u64] { stock.retain(|_, v| *v != n); }"));
+}
+
 #[test]
 fn a_table_is_used_one_entry_at_a_time() {
     for (usage, expected) in [

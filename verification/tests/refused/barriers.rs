@@ -86,3 +86,28 @@ fn conditions_on_the_closures_are_checked() {
         assert_refused(&source, &plan, &certificate, reason);
     }
 }
+
+#[test]
+fn requests_that_raise_a_maximum_must_have_no_order() {
+    const OFFERS: &str = r#"
+        process p; external clients; tick t at p;
+        let asks = clients.input::<u64>("asks").send(p).unordered().batch(t);
+        let highest = asks.map(|(_, offer)| offer).persist().max();
+        let replies = asks.cross_singleton(highest).map(|((client, offer), highest)| (offer, (client, *highest)))
+            .key_by(|(offer, _)| *offer).max().entries().map(|(offer, (_, (client, highest)))| (client, (offer, highest)));
+        clients.output("replies", replies.all_ticks());"#;
+    let (plan, certificate) = planned(OFFERS);
+    let unordered = |program: &Program| {
+        program.operator_ids().find(|id| program.operator(*id).op == Op::Unordered).expect("it discards the order")
+    };
+    let (planned, written) = (unordered(&plan), unordered(&parse(OFFERS)));
+    for ordered in [".filter(|_| true)", ".arrival_order()"] {
+        let source = OFFERS.replace(".unordered()", ordered);
+        let (mut plan, mut certificate) = (plan.clone(), certificate.clone());
+        let op = parse(&source).operator(written).op.clone();
+        certificate.origins.extend((op == Op::ArrivalOrder).then_some(Origin { plan: planned, source: written }));
+        certificate.origins.sort_by_key(|origin| (origin.plan, origin.source));
+        plan.operators[planned.index()].op = op;
+        assert_refused(&source, &plan, &certificate, "contribute to the shared maximum have an order");
+    }
+}

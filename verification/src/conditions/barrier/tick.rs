@@ -59,6 +59,9 @@ impl Placing<'_> {
         let tick = self.stream(source).group().ok_or("the rare events enter no tick")?;
         require(self.view.program.tick(tick).at == self.stream(source).at, "a tick group is in two places")?;
         let flows = self.flows(tick, source)?;
+        if *self.op(source) == Op::Max {
+            self.raises_without_order(logic, &flows, source)?;
+        }
         let with = |wanted: Flow| flows.iter().filter(move |(_, flow)| **flow == wanted).map(|(id, _)| *id);
         let is_per_element = |id: OperatorId| {
             let op = self.op(id);
@@ -114,6 +117,38 @@ impl Placing<'_> {
         }
         covered.extend(flows.into_keys());
         Ok(covered)
+    }
+
+    /// Checks the inputs that contribute to the shared `maximum`. One that has an order must have no key and no other use: a later
+    /// request could otherwise read a maximum that lacks an earlier one.
+    fn raises_without_order(
+        &self,
+        logic: &View<'_>,
+        flows: &BTreeMap<OperatorId, Flow>,
+        maximum: OperatorId,
+    ) -> Result<(), String> {
+        let is_batch = |id: &OperatorId| matches!(self.op(*id), Op::Batch(_));
+        // The partitioned streams of the tick from which those in `open` are computed.
+        let upstream = |mut open: Vec<OperatorId>| {
+            let mut found = BTreeSet::new();
+            while let Some(id) = open.pop() {
+                if flows.get(&id).is_some_and(|flow| !flow.is_shared()) && found.insert(id) && !is_batch(&id) {
+                    open.extend(self.inputs(id));
+                }
+            }
+            found
+        };
+        let exits = flows.keys().copied().filter(|id| properties(self.op(*id)).term == TermKind::Exit);
+        let requests = upstream(exits.collect());
+        let has_key = |id: &OperatorId| matches!(self.distribution(*id), Distribution::Hash(_));
+        let is_spread = |id: &OperatorId| is_batch(id) && (requests.contains(id) || has_key(id));
+        require(
+            !upstream(self.inputs(maximum).to_vec())
+                .into_iter()
+                .filter(is_spread)
+                .any(|id| self.enters_in_order(logic, id)),
+            "requests that contribute to the shared maximum have an order",
+        )
     }
 
     /// Checks an operator whose result is partitioned by a key.

@@ -74,6 +74,15 @@ impl Placing<'_> {
         Err(reordered(id))
     }
 
+    /// Returns whether the source has the input of a `batch` in order, in total or for each sender.
+    pub(in crate::conditions) fn enters_in_order(&self, logic: &View<'_>, batch: OperatorId) -> bool {
+        let source = Graph::of(logic);
+        self.view.origins[batch.index()].is_none_or(|written| {
+            let input = source.inputs(written)[0];
+            self.written[input.index()].order != Order::None || in_order(&source).contains(&input)
+        })
+    }
+
     /// Checks that one partition gets all elements of a sender for a `batch`, if the source has them in order.
     pub(in crate::conditions) fn keeps_each_sender_together(
         &self,

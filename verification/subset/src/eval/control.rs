@@ -108,11 +108,12 @@ impl Evaluator<'_> {
     }
 
     pub(super) fn iterate(&mut self, pattern: &Pattern, items: &Expr, body: &Expr, at: &Expr) -> Evaluated {
-        let item = super::library::item(&self.value(items)?.ty).unwrap_or_else(|| {
+        let items = self.value(items)?;
+        let item = super::library::item(&items.ty).unwrap_or_else(|| {
             self.may_fail(unknown::MAY_NOT_END, at);
             Type::Other
         });
-        self.bind(pattern, Operand::Value(Typed::unknown(unknown::VARIES, at, item)))?;
+        self.bind(pattern, Operand::Value(self.item_of(&items.value, item, at)))?;
         self.value(body).map(|_| Typed::UNIT)
     }
 

@@ -77,10 +77,14 @@ impl<'a> Evaluator<'a> {
         for (index, argument) in arguments.iter().enumerate() {
             let value = match (shapes.get(index), argument) {
                 (Some(Shape::Closure(takes, _)), Expr::Closure(closure)) if takes.len() == closure.parameters.len() => {
-                    let parameter = |shape: &Shape| {
-                        Operand::Value(Typed::unknown(unknown::VARIES, at, shape.of(&receiver.ty, &free)))
-                    };
-                    let ty = self.apply_closure(closure, takes.iter().map(parameter).collect())?.ty;
+                    // The accumulator of a `fold` comes from an earlier argument.
+                    let source = found.iter().fold(receiver.value.clone(), |source, it: &Typed| {
+                        if it.value.is_known() { source } else { it.value.clone() }
+                    });
+                    let parameter =
+                        |shape: &Shape| Operand::Value(self.item_of(&source, shape.of(&receiver.ty, &free), at));
+                    let parameters = takes.iter().map(parameter).collect();
+                    let ty = self.apply_closure(closure, parameters)?.ty;
                     Typed::unknown(unknown::UNLISTED, at, ty)
                 }
                 // A function that is passed by name is not followed.

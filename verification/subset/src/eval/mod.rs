@@ -240,8 +240,8 @@ impl<'a> Evaluator<'a> {
             }
             // The body runs, if at all, while this element is processed.
             Expr::Closure(closure) => {
-                let argument =
-                    Operand::Value(Typed::unknown(unknown::VARIES, "the parameter of a closure", Type::Other));
+                let cause = if self.global.is_some() { unknown::MUTABLE } else { unknown::VARIES };
+                let argument = Operand::Value(Typed::unknown(cause, "the parameter of a closure", Type::Other));
                 self.apply_closure(closure, vec![argument; closure.parameters.len()])?;
                 Ok(Typed::unknown(unknown::UNLISTED, expr, Type::Other))
             }

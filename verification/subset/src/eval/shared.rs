@@ -13,6 +13,8 @@ use crate::value::Value;
 const READS: &str = "as_deref as_ref as_slice as_str back chars contains contains_key copied ends_with first first_key_value front get \
                      get_key_value is_empty is_none is_none_or is_some is_some_and iter keys last last_key_value len map map_or \
                      range starts_with to_string to_vec unwrap unwrap_or unwrap_or_default values";
+/// Methods of `Ord` that take a reference to a number as `self`, and return that reference instead of a copy.
+const SELECTS: &str = "clamp max min";
 /// Methods of tables that return an iterator over all entries.
 const ITERATORS: &str = "drain iter iter_mut keys values values_mut";
 /// Adapters that treat each item by itself.
@@ -42,11 +44,20 @@ impl<'a> Evaluator<'a> {
         self.global.as_ref().is_some_and(|global| !global.is_in_sweep)
     }
 
+    /// Returns an item that a loop or a method takes from `source`. Its type may lack a `&mut`, so a sweep can use it only if the
+    /// source is known.
+    pub(super) fn item_of(&self, source: &Value, ty: Type, at: &Expr) -> Typed {
+        let may_be_mutable = self.global.is_some() && !source.is_known();
+        Typed::unknown(if may_be_mutable { unknown::MUTABLE } else { unknown::VARIES }, at, ty)
+    }
+
     /// Evaluates a use of a shared `place`. Unless it `is_read`, the use may change the place.
     pub(super) fn shared(&self, place: Place<'a>, is_read: bool, at: &Expr) -> Evaluated {
         // A type with interior mutability could change behind a shared reference.
         let is_plain = match place.ty() {
             Type::Std(Container::HashMap | Container::HashSet, of) => of.iter().all(|ty| self.items.is_comparable(ty)),
+            // A mutable reference is borrowed again wherever it is passed.
+            Type::Ref(target) if **target != Type::Text => false,
             ty => self.items.is_comparable(ty),
         };
         if !(is_read && is_plain || self.may_write_shared()) {
@@ -68,6 +79,7 @@ impl<'a> Evaluator<'a> {
         let is_read = match place.ty() {
             _ if name == "clone" => true,
             Type::Std(..) | Type::Text => is_listed(READS, name),
+            _ if place.is_borrowed() && is_listed(SELECTS, name) => false,
             ty => ty.is_scalar() && super::library::find(ty, name).is_some(),
         };
         let is_read = is_read && !self.items.declares_method(name);
@@ -168,8 +180,9 @@ impl<'a> Evaluator<'a> {
     /// Evaluates code that runs for each entry. It can use only those outer variables that cannot carry anything from one entry to
     /// another, or out of the sweep.
     fn sweep(&mut self, at: &Expr, body: impl FnOnce(&mut Self) -> Evaluated<()>) -> Evaluated<()> {
+        // A value of a scalar type may be a mutable reference, unless it is computed from the event and copies of the shared state.
         fn may_change(value: &Value) -> bool {
-            matches!(value, Value::Unknown(why) if why.reason == unknown::MUTABLE.at("").reason)
+            matches!(value, Value::Unknown(why) if why.reason != unknown::VARIES.at("").reason)
                 || value.parts().into_iter().any(may_change)
         }
         if !self.may_write_shared() {
