@@ -223,7 +223,9 @@ fn after(location: &Location) -> [String; 4] {
 
 /// Lists the first partitioning key, and as many others as fit.
 fn by(keys: &[String]) -> String {
-    let quoted: Vec<String> = keys.iter().map(|key| format!("`{}`", in_short(key, KEYS_CHARACTERS_MAX))).collect();
+    // A long first key leaves room for the mark of omitted ones.
+    let width = KEYS_CHARACTERS_MAX - if keys.len() > 1 { 2 } else { 0 };
+    let quoted: Vec<String> = keys.iter().map(|key| format!("`{}`", in_short(key, width))).collect();
     let first = |count: usize| quoted[..count].join(", ") + if count < keys.len() { ", .." } else { "" };
     let fits = |count: &usize| first(*count).len() + usize::from(*count < keys.len()) <= KEYS_CHARACTERS_MAX;
     format!("partitioned by {}", first((1..=keys.len()).rfind(fits).unwrap_or(1)))
