@@ -110,6 +110,7 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
             "verification/src/conditions/barrier/tick.rs::keyed_behind_barrier",
             "verification/src/conditions/barrier/tick.rs::reads_value",
             "verification/src/conditions/barrier/tick.rs::shared_tick",
+            "verification/src/conditions/barrier/tick.rs::raises_without_order",
             "verification/src/conditions/dependency.rs::before",
             "verification/src/conditions/gaps.rs::discards_order",
             "verification/src/conditions/gaps.rs::has_free_order",
