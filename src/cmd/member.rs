@@ -205,7 +205,9 @@ fn fix(member: &Member, data: &Path) -> String {
         _ if !member.can_rejoin => {
             format!("it cannot be replaced, because its location is not `#[rejoin]`: {ADOPT_REJOIN}")
         }
-        Health::Lost(_) => format!("replace it with `{command}`"),
+        Health::Lost(_) => {
+            format!("bring its folder back; if a majority still has its state, you can replace it with `{command}`")
+        }
         _ => format!("fix the cause, or replace it with `{command}`"),
     }
 }
@@ -222,6 +224,9 @@ fn refused(what: &str, data: &Path, refusal: Refusal) -> Problem {
             .help("for more members, raise `#[slots(N)]` of the cluster, and upgrade the program with `suki-opt migrate --live`"),
         Refusal::Vacant { cluster, .. } => {
             Problem::could_not_run(message).help(format!("`member list` shows the members, and `member scale DIR {cluster}=N` adds some"))
+        }
+        Refusal::Minority { cluster } => {
+            Problem::failed(message).help(format!("first add members with `member scale DIR {cluster}=3`"))
         }
         Refusal::NotReady { others } => {
             let help = match others.iter().find(|member| member.health.is_down()) {

@@ -47,7 +47,10 @@ pub fn context(dir: RunDirectory, stop: &StopSignal, ui: &Ui) -> Context {
             }
             Progress::MemberLost { member, why, data, can_rejoin } => {
                 let help = match can_rejoin {
-                    true => format!("mount its volume, or replace it with `{}`", replace_command(data, member)),
+                    true => format!(
+                        "mount its volume; if a majority still has its state, you can replace it with `{}`",
+                        replace_command(data, member)
+                    ),
                     false => format!("to replace it, {ADOPT_REJOIN}"),
                 };
                 ui.warning(&format!("{member} is lost: {why}; the other members continue"), &help);

@@ -24,10 +24,10 @@ fn paxos_on_one_box_fuses_when_it_may() {
         assert_eq!(fused(&outcome), [group], "{}", outcome.plan);
         assert!(outcome.plan.to_string().contains("fuse(proposers, acceptors, replicas);"), "{}", outcome.plan);
         assert!(gain(&outcome) > 1.7, "{}", gain(&outcome));
-        // Commits go to where accepts go.
+        // Commits go to where accepts go, so one of the two broadcasts needs no write of its own.
         let along = |operator: &&Operator| operator.facts.contains(&Fact::Piggyback);
-        let along: Vec<_> = outcome.plan.operators.iter().filter(along).map(|operator| &operator.name).collect();
-        assert_eq!(along, [&Some("committed".to_string())], "{}", outcome.plan);
+        let along: Vec<_> = outcome.plan.operators.iter().filter(along).map(|operator| operator.op.name()).collect();
+        assert_eq!(along, ["broadcast"], "{}", outcome.plan);
         assert!(outcome.rules.iter().any(|rule| rule.name == "fuse" && rule.times == 1), "{:?}", outcome.rules);
         assert_eq!(helpers(&outcome.plan), []);
         assert_eq!(outcome.after.machines, 3);

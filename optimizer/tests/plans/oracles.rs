@@ -124,7 +124,9 @@ fn ordered_streams_come_from_one_instance() {
         for id in plan.operator_ids() {
             let everywhere = outcome.certificate.placements[id.index()].distribution == Distribution::Replicated;
             if streams[id.index()].order == Order::Total && streams[id.index()].clock.is_none() && !everywhere {
-                assert_eq!(plan.parts(streams[id.index()].at), 1, "{name}: {id:?} in\n{plan}");
+                // An exchange keeps the order of each partition's share.
+                let from = if plan.operator(id).op.name() == "exchange" { plan.operator(id).inputs[0] } else { id };
+                assert_eq!(plan.parts(streams[from.index()].at), 1, "{name}: {id:?} in\n{plan}");
             }
         }
     }

@@ -66,13 +66,13 @@ fn durable_partitions_gain_no_more_than_the_cores_of_one_box() {
 }
 
 /// With 5 % of a core for each process, the store served 8,400 to 11,800 requests per second, in runs that ended before the first
-/// snapshot.
+/// snapshot. Reads still took a slot in that version, so the prediction may be somewhat higher.
 #[test]
 fn the_durable_store_is_predicted_as_measured() {
     let mut target = cluster().encrypted().durable();
     target.runtime.snapshot_ns_per_byte = 0.0;
     let without_snapshots = predict(STORE, &target).throughput_per_s;
-    assert_near(without_snapshots, 11_000.0, 0.2);
+    assert_near(without_snapshots, 11_000.0, 0.3);
     assert!(predict(STORE, &cluster().encrypted().durable()).throughput_per_s < 0.8 * without_snapshots);
 }
 

@@ -167,7 +167,7 @@ impl State {
         if let Some(link) = self.other_program {
             return Err(Error::OtherProgram { process: self.name(link), program: self.plan().program });
         }
-        let is_awaited = |link: usize| !has_waited && !(self.routes.can_rejoin[link] && self.links[link].has_failed);
+        let is_awaited = |link: usize| !(has_waited || self.routes.can_rejoin[link] && self.links[link].has_failed);
         Ok((0..self.links.len())
             .all(|link| self.links[link].is_connected() || (self.has_kind_of(link) && !is_awaited(link))))
     }

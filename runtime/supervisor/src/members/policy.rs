@@ -23,6 +23,8 @@ pub enum Refusal {
     Vacant { cluster: String, slot: u32 },
     #[error("that destroys state, and another member is lost or not ready")]
     NotReady { others: Vec<Member> },
+    #[error("that destroys state, and the other members of `{cluster}` are not a majority")]
+    Minority { cluster: String },
 }
 
 /// An operation on one member.
@@ -91,7 +93,7 @@ impl MemberRecord {
     /// Begins to replace a member by an empty one with a new `identity`. Does nothing if a new member is already joining there.
     ///
     /// # Errors
-    /// Fails if there is no such member, or if it still has its state and another member is not ready.
+    /// Fails if there is no such member, or if it still has its state and the others are not all ready, or not a majority.
     pub fn replace(
         &mut self,
         clusters: &[Cluster],
@@ -105,7 +107,13 @@ impl MemberRecord {
             None | Some(Phase::Retiring) => return Err(Refusal::Vacant { cluster: name.into(), slot }),
             Some(Phase::Starting | Phase::Joining) if !health.is_down() => return Ok(()),
             Some(_) if matches!(health, Health::Lost(_)) => {}
-            Some(_) => check_others(cluster, &[slot], members)?,
+            Some(_) => {
+                check_others(cluster, &[slot], members)?;
+                let wanted = slots.values().filter(|it| it.phase != Phase::Retiring).count();
+                if slots[&slot].id.is_some() && wanted <= 2 {
+                    return Err(Refusal::Minority { cluster: name.into() });
+                }
+            }
         }
         slots.insert(slot, Slot::new(cluster, identity, Phase::Starting));
         self.set(cluster, slots);

@@ -129,6 +129,18 @@ fn state_is_not_destroyed_while_another_member_is_not_ready() {
 }
 
 #[test]
+fn state_is_not_destroyed_unless_the_others_are_a_majority() {
+    for count in [1, 2] {
+        let mut service = Service::new();
+        assert_eq!(service.scale(count), Ok(()));
+        service.finish();
+        let before = service.record.clone();
+        assert_eq!(service.replace(0), Err(Refusal::Minority { cluster: "nodes".into() }));
+        assert_eq!(service.record, before);
+    }
+}
+
+#[test]
 fn lost_members_are_replaced_one_at_a_time() {
     let mut service = Service::new();
     service.health.extend([(0, lost()), (1, lost())]);
