@@ -73,13 +73,13 @@ fn a_long_campaign_finds_that_names_do_not_matter_for_proofs() {
 #[test]
 fn nothing_that_could_be_recognised_is_left() {
     let text = whole("paxos");
-    // Messages in string literals are not names.
-    let renamed = rename(&text, 1).text.split('"').step_by(2).collect::<Vec<_>>().join(" ");
+    let renamed = rename(&text, 1).text;
     for word in
         ["leader", "acceptors", "proposers", "replicas", "Accept", "ballot", "slot", "accepts", "votes", "elect"]
     {
         assert!(
-            text.contains(word) && !renamed.split(|c: char| !c.is_alphanumeric()).any(|found| found == word),
+            text.contains(word)
+                && !renamed.split(|c: char| !c.is_alphanumeric() && c != '_').any(|found| found == word),
             "{word}"
         );
     }
