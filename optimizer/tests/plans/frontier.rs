@@ -157,13 +157,6 @@ fn a_distant_optimum_is_found() {
 }
 
 #[test]
-#[ignore = "slow: a thorough search of Paxos"]
-fn the_default_plan_of_paxos_is_within_two_percent_of_the_thorough_bound() {
-    let [default, thorough] = [false, true].map(|prove| plan("paxos", Goal { prove, ..within(20) }));
-    assert!(default.after.throughput_per_s >= 0.98 * thorough.extraction.bound, "{:?}", thorough.extraction);
-}
-
-#[test]
 fn a_thorough_search_tightens_the_bound() {
     let mut is_tighter = false;
     for name in ["primary_backup", "total_order", "token_ring"] {

@@ -6,6 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Words that mean something to Rust, to the language or to the library, whatever a program declares.
 const TAKEN: &[&str] = &[
+    "generation",
+    "id",
     "as",
     "at",
     "break",
