@@ -1,11 +1,11 @@
 //! Barriers: which programs get them, what they gain, and which must stay as written.
 
-use crate::sequences::{checked, program};
+use crate::sequences::{planned, program};
 use crate::support::plan::{Ask, gain};
 use crate::support::read;
 use suki_cost_model::{Flush, Profile};
 use suki_ir::barrier::has_barrier;
-use suki_optimizer::{Goal, Outcome, optimize};
+use suki_optimizer::{Goal, optimize};
 
 const TICK: &str = r#"
     process p; external clients; tick t at p;
@@ -17,14 +17,6 @@ const TICK: &str = r#"
 fn reading(statements: &str, value: &str) -> String {
     let replies = format!("asks.batch(t).cross_singleton({value}).map(|((client, _), value)| (client, *value))");
     format!("{TICK} {statements} clients.output(\"replies\", {replies}.all_ticks());")
-}
-
-fn planned(text: &str, keeps_closures: bool) -> Outcome {
-    let outcome = checked(&Ask { flush: Flush::Turn, keeps_closures, ..Ask::machines(20) }, text);
-    assert_eq!(read(&outcome.plan.to_string()).0, outcome.plan);
-    let bound = outcome.extraction.bound_throughput_per_s;
-    assert!(outcome.after.throughput_per_s <= bound * 1.001, "{} > {bound}", outcome.after.throughput_per_s);
-    outcome
 }
 
 #[track_caller]

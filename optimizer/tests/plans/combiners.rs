@@ -1,6 +1,6 @@
 //! Partial aggregation: which programs get combiners, what they gain, and which must stay as written.
 
-use crate::sequences::{checked, program};
+use crate::sequences::{checked, planned, program};
 use crate::support::plan::{Ask, gain};
 use crate::support::read;
 use suki_cost_model::Flush;
@@ -22,14 +22,6 @@ const HEAD: &str = r#"
 fn reporting(statements: &str, value: &str) -> String {
     let report = format!("beats.cross_singleton({value}).map(|(_, value)| (ClientId::new(0), value.clone()))");
     format!("{HEAD} {statements} clients.output(\"report\", {report}.all_ticks());")
-}
-
-fn planned(text: &str, keeps_closures: bool) -> Outcome {
-    let outcome = checked(&Ask { flush: Flush::Turn, keeps_closures, ..Ask::machines(20) }, text);
-    assert_eq!(read(&outcome.plan.to_string()).0, outcome.plan);
-    let bound = outcome.extraction.bound_throughput_per_s;
-    assert!(outcome.after.throughput_per_s <= bound * 1.001, "{} > {bound}", outcome.after.throughput_per_s);
-    outcome
 }
 
 fn combines(outcome: &Outcome) -> bool {

@@ -4,6 +4,7 @@
 use crate::support::plan::{Ask, gain, helpers, operators_at};
 use crate::support::{example, read, with_fixed_addresses};
 use std::collections::BTreeSet;
+use suki_cost_model::Flush;
 use suki_ir::{Kind, LocationId, LocationKind, Op};
 use suki_optimizer::Outcome;
 use suki_rewrites::Distribution;
@@ -26,6 +27,15 @@ pub fn checked(ask: &Ask, text: &str) -> Outcome {
     if let Err(refusals) = check(&read(text).0, &outcome.plan, &outcome.certificate) {
         panic!("{refusals:#?}\n{}", outcome.plan);
     }
+    outcome
+}
+
+/// Returns the checked plan for 20 machines, after asserting that it survives printing and stays below its bound.
+pub fn planned(text: &str, keeps_closures: bool) -> Outcome {
+    let outcome = checked(&Ask { flush: Flush::Turn, keeps_closures, ..Ask::machines(20) }, text);
+    assert_eq!(read(&outcome.plan.to_string()).0, outcome.plan);
+    let bound = outcome.extraction.bound_throughput_per_s;
+    assert!(outcome.after.throughput_per_s <= bound * 1.001, "{} > {bound}", outcome.after.throughput_per_s);
     outcome
 }
 
