@@ -64,7 +64,7 @@ pub(super) fn install(
         Progress::RequestFailed(failure) => log::plain(&format!("warning: {failure}")),
         Progress::MemberLost { member, why, can_rejoin, .. } => {
             let fix = if can_rejoin {
-                format!("`cargo run -- member replace DIR {member}`")
+                format!("a majority that still has its state, and `cargo run -- member replace DIR {member}`")
             } else {
                 "`rejoin` on its cluster".into()
             };
