@@ -145,13 +145,13 @@ impl Program {
     }
 
     /// Whether `id` is durable where a program is started with a folder for its state: all locations are, unless the program
-    /// names some. A `#[rejoin]` cluster is durable only if it says so. A family is durable as a whole.
+    /// names some. A `#[rejoin]` cluster is durable only if declared so. A fault domain is durable as a whole.
     pub fn is_durable(&self, id: LocationId) -> bool {
         let wishes = &self.location(self.family(id)).wishes;
         wishes.durable || !(wishes.rejoin || self.names_durable())
     }
 
-    /// Members of the family of `id`: 1 for a process, the founders of a cluster, 0 for externals. See also [`Self::slots`].
+    /// Members of the source location of `id`: 1 for a process, the founders of a cluster, 0 for externals. See also [`Self::slots`].
     pub fn members(&self, id: LocationId) -> u32 {
         match self.location(self.family(id)).kind {
             LocationKind::Process => 1,

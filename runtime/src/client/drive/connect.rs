@@ -48,7 +48,7 @@ where
     Ok(())
 }
 
-/// Connects the first client; returns which processes are there. A program may go on without some members of a location, so
+/// Connects the first client; returns which processes are running. A program may continue without some members of a location, so
 /// if nothing has changed for a while and each location has a member, the others are not waited for. Slots of `#[rejoin]`
 /// clusters are tried only once in that case.
 async fn connect_first<P, S>(shared: &Rc<Shared<P, S>>, deadline: Instant) -> Result<Vec<bool>, String>

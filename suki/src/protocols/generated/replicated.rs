@@ -497,7 +497,7 @@ struct Reign<P, Request> {
     #[default(BTreeMap::new())] promised: BTreeMap<Member, Report<P, Request>>,
     #[default(false)] is_disturbed: bool,            // our campaign has been refused, or may have lost messages
     #[default(0)] now: u64,                          // beats so far; the times below count in these
-    #[default(0)] entered: u64,                      // when its owner took over
+    #[default(0)] entered: u64,                      // when its owner was elected
     #[default(0)] campaigned: u64,                   // when our last campaign began
     #[default(0)] next_ping: u64,
     #[default(BTreeMap::new())] contacts: BTreeMap<Member, u64>,                // the acceptors heard of recently
@@ -630,7 +630,7 @@ impl<P: AnyMembers, Request: Data + Repeated> Reign<P, Request> {
         }
         // At the start, the acceptors may come later than the proposers.
         let is_starting = self.ballot.num == 1 && self.standing == Standing::Candidate && now < self.entered + TERM;
-        // A leader that is to be removed keeps serving, but its silence makes another one take over.
+        // A leader that is to be removed keeps serving, but its silence makes another one campaign.
         let vouches = self.is_owner() && self.is_wanted() && (self.hears_quorum() || is_starting);
         if vouches {
             out.push(Shift::Beat(self.ballot));
