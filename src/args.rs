@@ -13,11 +13,11 @@ use suki_optimizer::Objective;
 #[derive(Clone, Copy, Debug, clap::Args)]
 pub struct Voice {
     /// Output format of diagnostics and reports
-    #[arg(long, global = true, value_name = "FORMAT", default_value = "human")]
+    #[arg(long, global = true, help_heading = "Output", value_name = "FORMAT", default_value = "human")]
     pub message_format: MessageFormat,
 
     /// When to use colors; `auto` uses them on a terminal unless NO_COLOR is set
-    #[arg(long, global = true, value_name = "WHEN", default_value = "auto")]
+    #[arg(long, global = true, help_heading = "Output", value_name = "WHEN", default_value = "auto")]
     pub color: ColorChoice,
 }
 
@@ -72,15 +72,15 @@ pub struct Search {
     #[arg(long, value_name = "WHEN")]
     pub flush: Option<When>,
 
-    /// Plan for durable processes (`--data`), which sync to disk once per turn
+    /// Plan for durable processes, which sync to disk once per turn; to store state, use `run --data`
     #[arg(long)]
     pub durable: bool,
 
-    /// Plan for processes that use TLS (`--tls FOLDER`), including the cost of encryption
+    /// Plan for the cost of TLS; this does not turn encryption on
     #[arg(long)]
     pub tls: bool,
 
-    /// Plan for requests that come through the HTTP gateway (`--http`); its instances count as machines
+    /// Plan for requests that come through HTTP gateways, which count as machines; to start them, use `--http`
     #[arg(long)]
     pub gateway: bool,
 
@@ -95,6 +95,20 @@ pub struct Search {
     /// Let clients route every input to a partition by key [default, except with --emit rust, upgrade and migrate --out]
     #[arg(long, conflicts_with = "fixed_addresses")]
     pub routed: bool,
+
+    /// Set by [`Self::for_emitted_code`].
+    #[arg(skip)]
+    #[serde(skip)]
+    pub emit_defaults: EmitDefaults,
+}
+
+/// The flags that are set only because they are defaults of `--emit rust`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct EmitDefaults {
+    /// `--flush each`.
+    pub flush_each: bool,
+    /// `--fixed-addresses`.
+    pub fixed_addresses: bool,
 }
 
 impl Search {
@@ -122,7 +136,9 @@ impl Search {
     /// Returns these flags with the defaults of `--emit rust`. Memberships, volumes and hand-written event loops name the processes
     /// of generated code, so the same command must keep producing the same ones.
     pub fn for_emitted_code(&self) -> Self {
-        Search { flush: self.flush.or(Some(When::Each)), fixed_addresses: !self.routed, ..self.clone() }
+        let emit_defaults =
+            EmitDefaults { flush_each: self.flush.is_none(), fixed_addresses: !self.routed && !self.fixed_addresses };
+        Search { flush: self.flush.or(Some(When::Each)), fixed_addresses: !self.routed, emit_defaults, ..self.clone() }
     }
 
     /// What is looked for without any flag, but for these.

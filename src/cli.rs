@@ -1,10 +1,12 @@
-//! The command line as a whole: planning, which needs no verb, and the verbs.
+//! The top-level command line. Without a command, the arguments are those of `plan`.
+
+mod help;
 
 use crate::args::Voice;
 use crate::cmd::{Verb, plan};
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;
-use clap::{ColorChoice, CommandFactory, FromArgMatches, Id, Parser};
+use clap::{ColorChoice, Command, CommandFactory, FromArgMatches, Id, Parser};
 use std::ffi::OsString;
 
 /// An optimizing compiler for distributed programs
@@ -13,7 +15,7 @@ use std::ffi::OsString;
 /// its predicted throughput. A plan is printed only after an independent checker has accepted its certificate.
 #[derive(Debug, Parser)]
 #[command(version, after_help = EXIT_CODES, override_usage = USAGE)]
-#[command(subcommand_negates_reqs = true, disable_help_subcommand = true)]
+#[command(subcommand_negates_reqs = true, arg_required_else_help = true)]
 pub struct Args {
     /// What else to do than to plan.
     #[command(subcommand)]
@@ -28,15 +30,23 @@ pub struct Args {
     pub voice: Voice,
 }
 
-const USAGE: &str = "suki-opt [OPTIONS] <FILE>\n       suki-opt <COMMAND> ..";
+const USAGE: &str = "suki-opt [OPTIONS] <FILE>\n       suki-opt <COMMAND> [ARGS]";
 const EXIT_CODES: &str = "\
-Exit codes: 0 on success, 1 if the program has errors or no plan was found, 2 if the command could not run.
+Exit codes: 0 success; 1 errors in the program, no plan or a failed check; 2 could not run.
 Results go to standard output. Diagnostics and progress go to standard error.";
 
-/// The arguments of this process. Ends it when they are wrong, or ask for help.
+/// Returns the definition of the command line, with examples and headings.
+pub fn command() -> Command {
+    help::with_details(Args::command())
+}
+
+/// Parses the arguments of this process. Exits if they are invalid or ask for help.
 pub fn parse() -> Args {
-    let mut command = Args::command().color(color_asked(std::env::args_os()));
-    let matches = command.get_matches_mut();
+    let color = color_asked(std::env::args_os());
+    // The layout of the help is computed only if something will be printed.
+    let with_help = |_| help::with_overview(command()).color(color).get_matches();
+    let mut command = Args::command().color(color);
+    let matches = command.try_get_matches_from_mut(std::env::args_os()).unwrap_or_else(with_help);
     let voice = ["message_format", "color", "Voice"];
     let given = |id: &Id| matches.value_source(id.as_str()) == Some(ValueSource::CommandLine);
     let misplaced = matches.ids().any(|id| !voice.contains(&id.as_str()) && given(id));
@@ -61,7 +71,7 @@ mod tests {
 
     #[test]
     fn the_command_is_well_formed() {
-        Args::command().debug_assert();
+        command().debug_assert();
         assert_eq!(suki_optimizer::limits::MACHINES_DEFAULT, 20, "the help of --max-machines says so");
     }
 

@@ -1,14 +1,11 @@
 //! `suki-opt completions`: what a shell needs to complete commands.
 
-use crate::cli::Args as Command;
+use crate::cli;
 use crate::problem::Problem;
 use crate::ui::Ui;
-use clap::CommandFactory;
 use clap_complete::Shell;
 
 /// Print shell completions for bash, zsh, fish, elvish or powershell
-///
-/// For bash: suki-opt completions bash > ~/.local/share/bash-completion/completions/suki-opt
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// The shell
@@ -19,7 +16,7 @@ pub struct Args {
 /// Puts the completions on standard output.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let mut script = Vec::new();
-    clap_complete::generate(args.shell, &mut Command::command(), "suki-opt", &mut script);
+    clap_complete::generate(args.shell, &mut cli::command(), "suki-opt", &mut script);
     ui.write(&String::from_utf8_lossy(&script))?;
     Ok(())
 }

@@ -157,6 +157,7 @@ enum Domain {
 /// Deploys once, or repeatedly with --autoscale.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let asked = StopSignal::listen()?;
+    super::caveats::warn_of_deploy_flags(&args.search, !args.without_tls, args.http, ui);
     args.check()?;
     if args.file.is_file() {
         // This needs no cluster. A program from a pipe can be read only once, so it is checked after planning.

@@ -1,10 +1,9 @@
 //! `suki-opt man`: the manual page, or one for each verb.
 
 use super::read;
-use crate::cli::Args as Command;
+use crate::cli;
 use crate::problem::Problem;
 use crate::ui::Ui;
-use clap::CommandFactory;
 use std::path::PathBuf;
 
 /// Print the man page, or write one for each command with --dir
@@ -22,7 +21,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
             Problem::could_not_run(format!("could not write {place}: {}", read::reason(&error)))
         }
     };
-    let command = Command::command();
+    let command = cli::command();
     match &args.dir {
         Some(dir) => clap_mangen::generate_to(command, dir).map_err(unwritten(format!("to {}", dir.display())))?,
         None => {

@@ -5,6 +5,7 @@ mod backup;
 pub mod bench;
 mod cache;
 mod calibrate;
+mod caveats;
 pub mod certificates;
 mod check;
 mod compile;
@@ -59,7 +60,7 @@ use crate::ui::Ui;
 /// The verbs: each is a file here with `Args`, whose docs are its help, and `run`. Without a verb it is `plan`.
 macro_rules! verbs {
     ($($module:ident: $Verb:ident,)*) => {
-        /// What else to do than to plan.
+        /// A command with its arguments.
         #[derive(Debug, clap::Subcommand)]
         #[allow(clippy::large_enum_variant, reason = "there is one for each process")]
         pub enum Verb { $(#[allow(missing_docs)] $Verb($module::Args),)* }
@@ -95,6 +96,7 @@ verbs! {
     migrate: Migrate,
     new: New,
     pareto: Pareto,
+    plan: Plan,
     pod: Pod,
     profile: Profile,
     quarantine: Quarantine,

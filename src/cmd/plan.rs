@@ -1,4 +1,4 @@
-//! Planning, which needs no verb: from a file to a checked plan.
+//! `suki-opt plan`, the default command: from a file to a checked plan.
 
 use super::read::{self, Text};
 use super::request::FileRequest;
@@ -13,7 +13,10 @@ use suki_driver::costed::Cost;
 use suki_driver::{CheckedPlan, CostedProgram, explain, front};
 use suki_ir::{Program, view};
 
-/// Planning, which needs no verb.
+/// Find a plan that spreads a program over more machines, and print its summary or generate its code
+///
+/// `suki-opt FILE` is short for `suki-opt plan FILE`. An independent checker validates every plan. All figures are predictions:
+/// `suki-opt bench` measures them.
 #[derive(Debug, clap::Args)]
 #[group(id = "plan")]
 pub struct Args {

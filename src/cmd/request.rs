@@ -2,8 +2,8 @@
 //! to write instead.
 
 use super::read::{self, Text};
-use super::refused;
 use super::suggest::mend;
+use super::{caveats, refused};
 use crate::args::Search;
 use crate::problem::Problem;
 use crate::ui::Ui;
@@ -18,6 +18,8 @@ pub struct FileRequest {
     source: Text,
     /// What is asked of the plan.
     pub request: Request,
+    /// The comparison with the plan summary, if this command has other defaults.
+    comparison: Option<caveats::Comparison>,
     ui: Ui,
 }
 
@@ -43,7 +45,8 @@ impl FileRequest {
         let options = Options { target, profile, goal: goal(search), time_limit: search.time_limit };
         let request = Request::new(program, &options).map_err(|error| problem(error, &source, &options))?;
         request.unknown_measurements().iter().for_each(|unknown| warn(unknown, ui));
-        Ok(Self { source, request, ui: *ui })
+        let comparison = caveats::Comparison::new(program, options, search.emit_defaults);
+        Ok(Self { source, request, comparison, ui: *ui })
     }
 
     /// The program, without the placement that it may have had, with the text that it is read from.
@@ -84,6 +87,9 @@ impl FileRequest {
     fn reported(&self, plan: Result<CheckedPlan, PlanError>) -> Result<CheckedPlan, Problem> {
         let plan = plan.map_err(|error| self.problem(error))?;
         refused::warn(plan.refused(), &self.source(), &self.ui);
+        if let Some(comparison) = &self.comparison {
+            comparison.warn_if_worse(&plan, &self.ui);
+        }
         Ok(plan)
     }
 

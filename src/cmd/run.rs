@@ -15,7 +15,7 @@ use super::compiled::Compiled;
 use super::plan::as_text;
 use super::read::{self, Text};
 use super::request::FileRequest;
-use super::{connectors, epochs, generate, supervisor, workspace};
+use super::{caveats, connectors, epochs, generate, supervisor, workspace};
 use crate::args::{Search, When};
 use crate::problem::Problem;
 use crate::ui::Ui;
@@ -63,7 +63,9 @@ pub struct Args {
     #[command(flatten)]
     serve: serve::Args,
 
-    /// Make all processes durable: store their state and their plan in this directory, and restart them after a crash
+    /// Store the state and the plan in this directory, and restart processes after a crash
+    ///
+    /// If the program marks locations as `#[durable]`, only those store their state. Otherwise all do, except `#[rejoin]` clusters.
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
 
@@ -117,6 +119,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     // An interrupted upgrade may have moved the stored plan.
     args.data.as_deref().map_or(Ok(()), commit::recover)?;
     let (is_service, has_gateway) = (args.serve.is_wanted(), args.serve.has_gateway());
+    caveats::warn_of_run_flags(&args.search, args.data.is_some(), has_gateway, ui);
     let mode = Mode { is_service, is_durable: args.data.is_some(), has_gateway };
     let choice = Choice { which: args.plan, search: &args.search, mode, data: args.data.as_deref() };
     let Built { manifest, which, stored, gateway_threads, ending, folder, began } =

@@ -204,7 +204,8 @@ fn drive(folder: &Path, programs: &Path, commands: &[Vec<String>], membership: &
 #[ignore = "slow: builds its own copy of the runtime"]
 fn the_plan_becomes_a_workspace_that_builds() {
     let folder = fresh("emitted");
-    let run = emit(&["--max-machines", "6", "--emit", "rust", "-o", folder.to_str().expect("it is UTF-8")]);
+    let out = folder.to_str().expect("it is UTF-8");
+    let run = emit(&["--max-machines", "6", "--flush=each", "--fixed-addresses", "--emit", "rust", "-o", out]);
     assert_eq!((run.code, run.stdout.as_str(), run.stderr.as_str()), (0, "", ""));
     // Processes speak postcard as well as bincode, which all other tests speak.
     let runtime = folder.join("runtime/Cargo.toml");
@@ -299,7 +300,8 @@ fn main() {
 #[ignore = "slow: builds its own copy of the runtime"]
 fn a_library_is_for_a_loop_of_ones_own() {
     let folder = fresh("library");
-    let run = emit(&["--emit", &format!("rust={}", folder.display()), "--as", "library", "--target", "loopback"]);
+    let to = format!("rust={}", folder.display());
+    let run = emit(&["--emit", &to, "--as", "library", "--target", "loopback", "--flush=each", "--fixed-addresses"]);
     assert_eq!((run.code, run.stdout.as_str(), run.stderr.as_str()), (0, "", ""));
     assert!(!folder.join("client").exists() && !folder.join("leader/src/main.rs").exists());
     let own = fresh("own-loop");

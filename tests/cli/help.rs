@@ -1,6 +1,6 @@
 //! The help of `suki-opt`, and the commands of a Rust program that it carries out.
 
-use crate::support::{Run, in_rust, run, scratch, suki_opt};
+use crate::support::{Run, command, in_rust, run, scratch, suki_opt};
 use std::process::Command;
 
 /// Runs the Rust example `begin` with this `suki-opt` and a plan file of its own.
@@ -10,10 +10,58 @@ fn begin(test: &str, args: &[&str]) -> Run {
     run(command.args(args).env("SUKI_OPT", env!("CARGO_BIN_EXE_suki-opt")).env("SUKI_PLAN", plan))
 }
 
+/// Returns the help as it is printed on a wide terminal.
+#[track_caller]
+fn help(args: &[&str]) -> String {
+    let help = run(command(args).env("COLUMNS", "200"));
+    assert_eq!((help.code, help.stderr.as_str()), (0, ""), "{args:?}");
+    help.stdout
+}
+
+/// Returns the commands of the overview, in its order.
+fn commands() -> Vec<String> {
+    let overview = help(&["--help"]);
+    let tasks = overview.lines().skip_while(|line| *line != "Plan:").take_while(|line| *line != "Options:");
+    tasks.filter_map(|line| Some(line.strip_prefix("  ")?.split(' ').next()?.into())).collect()
+}
+
+#[test]
+fn planning_comes_first_and_every_command_has_an_example() {
+    let commands = commands();
+    assert_eq!(commands[0], "plan");
+    assert_eq!(help(&["help"]), help(&["--help"]));
+    for name in &commands {
+        let text = help(&["help", name]);
+        assert_eq!(text, help(&[name, "--help"]));
+        assert!(text.contains(&format!("Examples:\n  suki-opt {name}")), "{text}");
+    }
+}
+
+#[test]
+fn help_is_wrapped_and_has_at_most_16_flags_under_a_heading() {
+    for flag in ["-h", "--help"] {
+        for text in commands().iter().map(|name| help(&[name, flag])).chain([help(&[flag])]) {
+            assert!(text.lines().all(|line| line.chars().count() <= 100), "{text}");
+            let is_flag = |line: &&str| line.starts_with("  -") || line.starts_with("      --");
+            assert!(text.split("\n\n").all(|section| section.lines().filter(is_flag).count() <= 16), "{text}");
+        }
+    }
+}
+
+#[test]
+fn plan_is_the_default_command() {
+    let args = ["plan", "examples/echo.ir", "--max-machines", "3"];
+    let (named, default) = (suki_opt(&args), suki_opt(&args[1..]));
+    assert!(named.code == 0 && named.stdout.contains("at most 3 machines"), "{named:?}");
+    assert_eq!(named.stdout, default.stdout);
+    assert_eq!(suki_opt(&["plan"]).code, 2);
+}
+
 #[test]
 fn migrate_promises_an_unchanged_directory_only_with_out() {
-    let help = suki_opt(&["migrate", "--help"]).stdout;
-    let promises: Vec<&str> = help.split("\n\n").filter(|paragraph| paragraph.contains("DIR unchanged")).collect();
+    let unwrapped = |paragraph: &str| paragraph.split_whitespace().collect::<Vec<_>>().join(" ") + "\n";
+    let help: String = help(&["migrate", "--help"]).split("\n\n").map(unwrapped).collect();
+    let promises: Vec<&str> = help.lines().filter(|paragraph| paragraph.contains("DIR unchanged")).collect();
     assert!(matches!(promises[..], [only] if only.starts_with("With --out")), "{help}");
     assert!(help.contains("this modifies DIR"), "{help}");
 }

@@ -15,6 +15,7 @@ mod browser;
 mod cache;
 mod calibrate;
 mod campaign;
+mod caveats;
 mod certificate;
 mod certificates;
 mod datalog;
