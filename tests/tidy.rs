@@ -2,6 +2,8 @@
 
 #[path = "tidy/defaults.rs"]
 mod defaults;
+#[path = "tidy/documentation.rs"]
+mod documentation;
 #[path = "tidy/modules.rs"]
 mod modules;
 #[path = "tidy/operators.rs"]

@@ -4,6 +4,8 @@
 //! in rounds. A round makes the StatefulSets match the record, observes the members, and stores the next record unless another
 //! command was faster. It remembers nothing from earlier rounds, and deletes no volume. So any number of commands may run at once, and
 //! each continues what an interrupted one has begun.
+//!
+//! The name of a volume claim contains the ID of its member, so a command with an outdated view cannot destroy state.
 
 use crate::objects::{self, differs, is_lost, is_set, is_started, last_exit, storage};
 use crate::record::Record;

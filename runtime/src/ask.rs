@@ -6,6 +6,9 @@
 //! (`transfer`), and leaves events in a mailbox that the operator polls (`exchange`).
 //!
 //! **Invariant:** the task sends and acknowledges only what the state has after all turns so far are on disk.
+//!
+//! The asker has none of the callee's code. Every process describes its ports by name (`Node::interface`), and a root process
+//! computes the partition of a request, so either program can change its plan alone.
 
 mod connect;
 mod exchange;

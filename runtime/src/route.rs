@@ -1,4 +1,7 @@
 //! The part of a member that handles a key.
+//!
+//! Keys are hashed to partitions, unless the plan stripes a small key domain evenly. `#[striped]` is an attribute of the helper, so
+//! stored plans keep their routing, and all senders to one helper agree.
 
 use crate::wire::{Codec, Wire};
 use serde::Serialize;

@@ -22,7 +22,7 @@ fn pages(folder: &Path) -> Vec<PathBuf> {
 }
 
 /// The pages of the book, and the README.
-fn documents() -> Vec<PathBuf> {
+pub fn documents() -> Vec<PathBuf> {
     let mut documents = pages(&root().join("book/src"));
     documents.push(root().join("README.md"));
     documents
@@ -80,22 +80,6 @@ fn the_summary_lists_every_page() {
         let name = page.strip_prefix(&folder).expect("it is below").display().to_string();
         assert!(name == "SUMMARY.md" || summary.contains(&format!("({name})")), "{name} is not in SUMMARY.md");
     }
-}
-
-#[test]
-fn links_lead_to_files() {
-    let mut count = 0;
-    for page in documents() {
-        let text = std::fs::read_to_string(&page).expect("pages are UTF-8");
-        let folder = page.parent().expect("pages are in a folder");
-        for link in text.split("](").skip(1).filter_map(|rest| rest.split(')').next()) {
-            let file = link.split('#').next().unwrap_or_default();
-            let is_outside = link.contains("://");
-            assert!(is_outside || folder.join(file).exists(), "{} links to {link}, which is not there", page.display());
-            count += usize::from(!is_outside);
-        }
-    }
-    assert!(count >= 100, "{count} links");
 }
 
 /// A block of commands.

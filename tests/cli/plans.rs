@@ -1,5 +1,6 @@
 //! The plans of the examples: goldens, the JSON that tools rely on, plans that are fed back.
 
+use crate::book::documents;
 use crate::support::{Run, check_golden, root, scratch, suki_opt};
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -118,33 +119,53 @@ fn the_pages_are_true() {
     let head = "| program | as written | planned | gain | with `--flush each` | command |\n\
                 | --- | --- | --- | --- | --- | --- |";
     check_block("book/src/measuring.md", "figures", &format!("{head}\n{rows}"));
-    let text = std::fs::read_to_string(root().join("book/src/protocols.md")).expect("it is there");
-    check_golden("book/src/protocols.md", &with_gains(text));
     let page = plan("examples/paxos.ir", "20", &[]).stdout;
     check_block("book/src/plan.md", "page", &format!("```text\n{page}```\n"));
-    let picture = plan("examples/voting.ir", "20", &["--emit", "mermaid"]).stdout;
-    check_block("book/src/plan.md", "picture", &format!("```mermaid\n{picture}```\n"));
     let machines = plan("examples/paxos.ir", "20", &["--emit", "machines"]).stdout;
     check_golden("book/src/paxos.svg", &machines);
     let error = suki_opt(&["tests/errors/missing_send.ir"]).stderr;
     let excerpt = error.split("\n\n").next().unwrap_or_default();
-    check_block("book/src/diagnostics.md", "error", &format!("```text\n{excerpt}\n```\n"));
+    check_block("book/src/commands.md", "error", &format!("```text\n{excerpt}\n```\n"));
 }
 
-/// The text with the gain of each example where it says ``1.23x (`example`..``.
-fn with_gains(mut text: String) -> String {
-    for ((name, ..), [_, report]) in EXAMPLES.iter().zip(&*REPORTS) {
-        let mut from = 0;
-        while let Some(at) = text[from..].find(&format!("(`{name}`")).map(|at| from + at) {
-            let before = text[..at].trim_end();
-            let start = before.rfind([' ', '\n']).map_or(0, |space| space + 1);
-            if before.ends_with('x') && before[start..].contains('.') {
-                text.replace_range(start..before.len(), &format!("{:.2}x", gain(report)));
-            }
-            from = text[from..].find(&format!("(`{name}`")).map_or(text.len(), |at| from + at + 1);
+/// Checks each gain that is written as ``1.23x (`program`)``. `tests/tidy/documentation.rs` rejects unchecked forms.
+#[test]
+fn quoted_gains_are_the_predicted_ones() {
+    let quoted = fancy_regex::Regex::new(r"\d+\.\d+x(\s\(`([^`]+)`)").expect("it is valid");
+    let mut count = 0;
+    for page in documents() {
+        let text = std::fs::read_to_string(&page).expect("pages are UTF-8");
+        let current = quoted.replace_all(&text, |found: &fancy_regex::Captures<'_>| {
+            count += 1;
+            format!("{:.2}x{}", predicted_gain(&found[2]), &found[1])
+        });
+        if current != text {
+            check_golden(&page.display().to_string(), &current);
         }
     }
-    text
+    assert!(count >= 14, "{count} gains");
+}
+
+/// Returns the gain of an example or of a simulated program. Planning flags may follow its name.
+fn predicted_gain(quoted: &str) -> f64 {
+    if let Some(index) = EXAMPLES.iter().position(|(name, ..)| *name == quoted) {
+        return gain(&REPORTS[index][1]);
+    }
+    let words: Vec<&str> = quoted.split(' ').collect();
+    let files = ["examples", "tests/simulation/programs"].map(|folder| format!("{folder}/{}.ir", words[0]));
+    let file = files.iter().find(|file| root().join(file).exists()).unwrap_or_else(|| panic!("none of {files:?}"));
+    let run = suki_opt(&[&[file, "--message-format", "json"], &words[1..]].concat());
+    gain(&serde_json::from_str(&run.stdout).unwrap_or_else(|_| panic!("{run:?}")))
+}
+
+#[test]
+fn the_caption_of_the_paxos_figure_counts_its_machines() {
+    let report = &REPORTS[EXAMPLES.iter().position(|(name, ..)| *name == "paxos").expect("it is an example")][1];
+    let [before, after] = ["before", "after"].map(|side| &report[side]["machines"]);
+    let caption = format!("as written on {before} machines, and as planned on {after}]");
+    for page in ["README.md", "book/src/plan.md"] {
+        assert!(std::fs::read_to_string(root().join(page)).expect("it exists").contains(&caption), "{page}: {caption}");
+    }
 }
 
 /// Compares what stands in a page between the marks called `name`.

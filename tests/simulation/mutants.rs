@@ -16,7 +16,7 @@ const RARE_SEEDS_MAX: u64 = 20_000;
 /// Bugs that there are at least.
 const BUGS_MIN: usize = 30;
 /// Where the table is.
-const PAGE: &str = "book/src/simulation.md";
+const PAGE: &str = "tests/simulation/README.md";
 /// What writes it.
 const BLESS: &str = "SUKI_BLESS=1 cargo test --test simulation -- --ignored rare_bugs";
 const HEAD: &str = "| program | bug | found by | at seed |\n| --- | --- | --- | --- |\n";
@@ -61,20 +61,20 @@ fn with_bugs(program: &str, mutants: &[&Mutant]) -> String {
 #[ignore = "slow: builds and simulates many programs"]
 fn seeded_bugs_are_found() {
     let rows = find(|mutant| !mutant.rare, SEEDS_MAX);
-    let page = std::fs::read_to_string(root().join(PAGE)).expect("the book has a page about simulation");
+    let page = std::fs::read_to_string(root().join(PAGE)).expect("the README exists");
     for row in rows.lines() {
         assert!(page.contains(row), "{PAGE} says otherwise of {row}: {BLESS}");
     }
 }
 
-/// `SUKI_BLESS=1` writes the table of the book anew.
+/// `SUKI_BLESS=1` writes the table of the README anew.
 #[test]
 #[ignore = "campaign: simulates up to 20,000 seeds for each bug"]
 fn a_long_campaign_finds_rare_bugs_too() {
     check_page(&find(|_| true, RARE_SEEDS_MAX));
 }
 
-/// The row of the book for each bug that is looked for.
+/// The row of the README for each bug that is looked for.
 fn find(is_wanted: impl Fn(&Mutant) -> bool, seeds_max: u64) -> String {
     let table = std::fs::read_to_string(root().join("tests/simulation/mutants.toml")).expect("it is there");
     let table: Table = toml::from_str(&table).expect("it is a table of mutants");
@@ -131,10 +131,10 @@ fn name_of(program: &str) -> &str {
     program.rsplit('/').next().unwrap_or(program)
 }
 
-/// The table of the book is this one.
+/// The table of the README is this one.
 fn check_page(rows: &str) {
     let path = root().join(PAGE);
-    let page = std::fs::read_to_string(&path).expect("the book has a page about simulation");
+    let page = std::fs::read_to_string(&path).expect("the README exists");
     let start = page.find(HEAD).expect("the page has the table");
     let end = page[start..].find("\n\n").map_or(page.len(), |end| start + end + 1);
     if std::env::var_os("SUKI_BLESS").is_some() {

@@ -6,6 +6,9 @@
 //!
 //! `cluster`, `health`, `record` and `policy` make all decisions, and do no I/O, so that they can serve any platform. [`folders`] and
 //! [`request`] are the mechanics for a data directory on this host.
+//!
+//! **Invariants:** state is destroyed only once the program has reported `ready`. An identity is given to empty folders only before
+//! its first start, so a member without a folder is lost, never new.
 
 mod cluster;
 pub mod embedded;

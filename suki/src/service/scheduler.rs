@@ -3,6 +3,9 @@
 //! It polls the node's own replica, which writes nothing, and submits chores to the node's own proposer. Only the leader proposes
 //! them, so no further election is needed. The scheduler may lose its state or any message: chores are idempotent, and a sweep over
 //! all shards finds whatever is still due.
+//!
+//! An effect is leased to the leader's scheduler through the log. A scheduler runs only the attempts that are leased to its own ID,
+//! which is new at each start, so a replay runs no handler.
 
 use super::agenda::{Due, Lane, Run};
 use super::call::SHARDS;

@@ -1,4 +1,8 @@
 //! The flow of every program of services.
+//!
+//! The client computes the shard of a key, so a plan can partition from the first channel on. The node that accepts a call stamps it
+//! with its clock before it enters the log, so replicas and replay see the same time. The plan does not show the author's code, so
+//! every new executable counts as another program (`Node::is_opaque`).
 
 use super::operators::{Intake, multi_paxos};
 use super::{
