@@ -25,7 +25,7 @@ pub struct Voice {
 // A data directory stores these flags under the names of the fields.
 #[derive(Clone, Debug, PartialEq, Serialize, clap::Args)]
 pub struct Search {
-    /// Machines and network to plan for: a built-in target or a TOML file [default: emulated-cluster; for a service that
+    /// Machines and network: a built-in target or a TOML file [default: emulated-cluster; for a service that
     /// `run` starts without a budget: this machine]
     #[arg(long, value_name = "NAME|FILE.toml")]
     pub target: Option<String>,

@@ -39,7 +39,7 @@ Optimizes the program with `suki-opt`, and stores the plan in a `.plan` file bes
 --durable           plan for durable processes (`run --data`)
 --gateway           plan for requests over HTTP
 
-All flags are passed to `suki-opt`; `suki-opt --help` lists the others.
+All flags are passed to `suki-opt`; `suki-opt help plan` lists the others.
 `SUKI_OPT` overrides the path of `suki-opt`, and `SUKI_PLAN` the path of the plan.";
 
 const SERVICE_FLAGS: &str = "\
