@@ -30,7 +30,23 @@ impl Types {
         for (id, stream) in program.operator_ids().zip(&streams) {
             types.set_element(id, qualified(nameable(&declared, &stream.element)?, &declared));
         }
-        Some(types)
+        Some(types.with_static_references(program))
+    }
+
+    /// Gives `'static` to all references that cannot borrow from the value of a `cross_singleton`. Nothing else lends to a stream.
+    pub(crate) fn with_static_references(mut self, program: &Program) -> Self {
+        let (readers, mut borrowing) = (program.consumers(), BTreeSet::new());
+        let mut open =
+            Vec::from_iter(program.operator_ids().filter(|id| program.operator(*id).op == Op::CrossSingleton));
+        while let Some(id) = open.pop() {
+            if self.elements.get(&id).is_some_and(borrows) && borrowing.insert(id) {
+                open.extend(&readers[id.index()]);
+            }
+        }
+        for (_, ty) in self.elements.iter_mut().chain(&mut self.states).filter(|(id, _)| !borrowing.contains(*id)) {
+            Lifetimes("'static").visit_type_mut(ty);
+        }
+        self
     }
 
     /// Compares the types of an operator with those of an operator of another program, and returns the first pair that differs.
@@ -166,12 +182,12 @@ pub(crate) fn is_unit(ty: &syn::Type) -> bool {
     matches!(ty, syn::Type::Tuple(tuple) if tuple.elems.is_empty())
 }
 
-/// Whether the type has references.
+/// Returns whether the type has references that are not `'static`.
 pub(crate) fn borrows(ty: &syn::Type) -> bool {
     struct Search(bool);
     impl Visit<'_> for Search {
-        fn visit_type_reference(&mut self, _: &syn::TypeReference) {
-            self.0 = true;
+        fn visit_type_reference(&mut self, reference: &syn::TypeReference) {
+            self.0 |= reference.lifetime.is_none();
         }
     }
     let mut search = Search(false);
@@ -179,17 +195,20 @@ pub(crate) fn borrows(ty: &syn::Type) -> bool {
     search.0
 }
 
-/// The type with `'a` on every reference.
-pub(crate) fn with_lifetime(ty: &syn::Type) -> syn::Type {
-    struct Mark;
-    impl VisitMut for Mark {
-        fn visit_type_reference_mut(&mut self, reference: &mut syn::TypeReference) {
-            reference.lifetime = Some(syn::Lifetime::new("'a", proc_macro2::Span::call_site()));
-            syn::visit_mut::visit_type_reference_mut(self, reference);
-        }
+/// Gives a lifetime to each reference that has none.
+struct Lifetimes(&'static str);
+
+impl VisitMut for Lifetimes {
+    fn visit_type_reference_mut(&mut self, reference: &mut syn::TypeReference) {
+        reference.lifetime.get_or_insert_with(|| syn::Lifetime::new(self.0, proc_macro2::Span::call_site()));
+        syn::visit_mut::visit_type_reference_mut(self, reference);
     }
+}
+
+/// Returns the type with `'a` on every reference that is not `'static`.
+pub(crate) fn with_lifetime(ty: &syn::Type) -> syn::Type {
     let mut ty = ty.clone();
-    Mark.visit_type_mut(&mut ty);
+    Lifetimes("'a").visit_type_mut(&mut ty);
     ty
 }
 

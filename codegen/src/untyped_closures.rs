@@ -7,7 +7,7 @@ use crate::arrays::Forms;
 use crate::closures::{Function, Returned};
 use crate::plan::Plan;
 use crate::print;
-use crate::types::{borrows, is_unit};
+use crate::types::{arguments, borrows, is_unit};
 use proc_macro2::TokenStream;
 use quote::{format_ident, quote};
 use syn::Type;
@@ -63,7 +63,7 @@ fn wrapper(function: &Function, forms: &Forms) -> TokenStream {
             let written = forms.written(ty, &call);
             quote!(to_value(#written)?)
         }
-        Returned::Key => quote!(to_value(&#call)?),
+        Returned::Key(_) => quote!(to_value(&#call)?),
     };
     quote! {
         fn #name(arguments: &mut [Value]) -> Result<Value, ValueError> {
@@ -93,23 +93,36 @@ fn owned(ty: &Type) -> Type {
     ty
 }
 
+fn has_references(ty: &Type) -> bool {
+    owned(ty) != *ty
+}
+
 /// An expression of this type, from the variable or field with its parts.
 fn lent(ty: &Type, place: &TokenStream) -> TokenStream {
     match ty {
         Type::Reference(reference) if reference.mutability.is_some() => quote!(&mut #place),
-        Type::Reference(reference) if borrows(&reference.elem) => {
+        Type::Reference(reference) if reference.lifetime.is_some() => {
+            quote!(std::borrow::Borrow::borrow(&*Box::leak(Box::new(#place.clone()))))
+        }
+        Type::Reference(reference) if has_references(&reference.elem) => {
             let inner = lent(&reference.elem, place);
             quote!(&#inner)
         }
         Type::Reference(_) => quote!(&#place),
-        Type::Tuple(tuple) if borrows(ty) => {
+        Type::Tuple(tuple) if has_references(ty) => {
             let items = tuple.elems.iter().enumerate().map(|(position, item)| {
                 let field = proc_macro2::Literal::usize_unsuffixed(position);
                 lent(item, &quote!(#place.#field))
             });
             quote!((#(#items,)*))
         }
-        Type::Path(_) if borrows(ty) => quote!(#place.as_ref()),
+        Type::Path(path) if has_references(ty) && !borrows(ty) => {
+            let container = path.path.segments.last().expect("a path has a segment");
+            let item = arguments(container).next().map(|item| lent(item, &quote!(item)));
+            let items = quote!(#place.clone().into_iter().map(|item| #item));
+            if container.ident == "Option" { quote!(#items.next()) } else { quote!(#items.collect()) }
+        }
+        Type::Path(_) if has_references(ty) => quote!(#place.as_ref()),
         _ => quote!(#place),
     }
 }

@@ -343,4 +343,6 @@ codes! {
     WrongEntry = "S0112", Error;
     /// A `write_to` in a loop, or at several instances.
     WrongWriter = "S0113", Error;
+    /// A volatile state at a lazy location that reads a `source_iter`.
+    LostItems = "S0114", Warning;
 }

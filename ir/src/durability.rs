@@ -69,12 +69,17 @@ impl Durability {
         });
         let is_state = |id: OperatorId| lasting[id.index()] && has_state(op(id), &streams[id.index()]);
         let before_state = closure(&is_state, &|id| inner(id).filter(|input| lasting[input.index()]).collect());
-        let behind_state = closure(&is_state, &|id| readers(id).collect());
-        let beside_state = closure(&is_state, &|id| readers(id).filter(|it| op(*it).kind() != Kind::Move).collect());
+        // The process of a state logs an element once, for the state and for all its other readers.
+        let in_process = |id: OperatorId| inner(id).filter(move |_| op(id).kind() != Kind::Move);
+        let stored = closure(&is_state, &|id| in_process(id).filter(|input| lasting[input.index()]).collect());
+        let is_stored = |id: OperatorId| stored[id.index()];
+        let behind_state = closure(&is_stored, &|id| readers(id).collect());
+        let beside_state = closure(&is_stored, &|id| readers(id).filter(|it| op(*it).kind() != Kind::Move).collect());
         let is_synced_hop =
             |id: OperatorId| op(id).kind() == Kind::Hop && has(id, Fact::Synced) && inputs(id).any(is_lazy);
+        let is_commit = |id: OperatorId| is_synced_hop(id) || *op(id) == Op::Ready;
         let before_sync =
-            closure(&is_synced_hop, &|id| inputs(id).filter(|input| op(*input).kind() != Kind::Hop).collect());
+            closure(&is_commit, &|id| inputs(id).filter(|input| op(*input).kind() != Kind::Hop).collect());
 
         let flags = program.operator_ids().map(|id| {
             let follows_state = inputs(id).any(|input| behind_state[input.index()]);
@@ -107,12 +112,12 @@ impl Durability {
         self.flags(id).is_logged
     }
 
-    /// Returns whether a channel is a `#[synced]` hop, or lies between state that survives a crash and such a hop.
+    /// Returns whether a channel is a `#[synced]` hop, or takes the results of a stored element to such a hop or to `ready`.
     pub fn is_synced(&self, id: OperatorId) -> bool {
         self.flags(id).is_synced
     }
 
-    /// Returns whether an operator's input depends on state of its fault domain that survives a crash.
+    /// Returns whether an operator's input derives from an element that the process of a lasting state has logged.
     pub fn follows_state(&self, id: OperatorId) -> bool {
         self.flags(id).follows_state
     }
@@ -167,6 +172,13 @@ mod tests {
     fn exchanges_between_state_and_a_synced_hop_are_synced() {
         assert_eq!(named(STORE, Durability::is_synced), ["relayed", "votes"]);
         assert_eq!(named(STORE, Durability::waits_for_sync), ["relayed"]);
+    }
+
+    #[test]
+    fn exchanges_beside_state_and_before_ready_are_synced() {
+        let receipts = "let copied = spread.gather(relay); #[synced] let receipts = copied.send(front);";
+        let synced = named(&format!("{STORE} {receipts} let _ready = early.ready();"), Durability::waits_for_sync);
+        assert_eq!(synced, ["relayed", "early", "copied"]);
     }
 
     #[test]

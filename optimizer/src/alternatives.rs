@@ -182,7 +182,7 @@ fn forget(program: &mut Program, operator: OperatorId) {
 /// The conditions of the rules, each lifted by itself; that on the author's word is a change of the text.
 pub fn laws() -> Vec<Change> {
     let laws = Condition::ALL.into_iter().filter(|condition| *condition != Condition::AuthorAllowsFusion);
-    laws.chain(Condition::DELIVERY).map(|condition| Change::Without { condition }).collect()
+    laws.chain(Condition::DELIVERY).chain(Condition::ATOMICITY).map(|condition| Change::Without { condition }).collect()
 }
 
 /// What planning with `change` predicts, against `base_per_s` without it.

@@ -30,6 +30,8 @@ pub struct Goal {
     pub prove: bool,
     /// Whether the plan has no closures but those of the program and fields as keys, since they are compiled already.
     pub keeps_closures: bool,
+    /// Whether another project builds the generated code, perhaps with overflow checks. Implied by `keeps_closures`.
+    pub checks_overflow: bool,
     /// Ends the search; without it the search ends after so much work.
     pub interrupt: Option<Interrupt>,
 }
@@ -47,6 +49,7 @@ impl Default for Goal {
             fixed_addresses: false,
             prove: false,
             keeps_closures: false,
+            checks_overflow: false,
             interrupt: None,
         }
     }

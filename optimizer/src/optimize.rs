@@ -163,6 +163,7 @@ fn optimize_with(
     let encoded = || {
         let mut encoded = encode_with(program, &streams, Conditions::all());
         (encoded.keeps_closures, encoded.has_gateway) = (goal.keeps_closures, target.has_gateway());
+        encoded.checks_overflow = goal.checks_overflow;
         encoded.use_barriers(barriers);
         encoded
     };

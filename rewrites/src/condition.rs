@@ -57,12 +57,19 @@ pub enum Condition {
     GapsUnobservable,
     /// A `merge` is partitioned only if its readers make the same of the partitions' joins as of the whole join.
     ReadersDistribute,
+    /// The results of one element reach a tick or an unkeyed `scan` together, unless a key partitions it.
+    SiblingsTogether,
+    /// Every lasting state that an input reaches is on disk before a result of that input passes `#[synced]` or `ready`.
+    CommitsCoverState,
 }
 
 impl Condition {
     /// The conditions that keep the delivery promises. They restrict all rules of placement alike, and lie outside the Coq model.
     pub const DELIVERY: [Condition; 3] =
         [Condition::SenderOrder, Condition::WatermarkBehindData, Condition::ItemsFirst];
+
+    /// The conditions that keep the effects of one input together. Like [`DELIVERY`](Self::DELIVERY), they restrict all rules.
+    pub const ATOMICITY: [Condition; 2] = [Condition::SiblingsTogether, Condition::CommitsCoverState];
 
     /// The conditions of the rule table that concern Rust. The Coq model has no types, encodings, panics or memory.
     pub const OF_RUST: [Condition; 4] =

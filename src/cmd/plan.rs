@@ -74,6 +74,7 @@ fn once(args: &Args, emits: &[Emit], ui: &Ui) -> Result<(), Problem> {
     }
     let has = |kind: Product| emits.iter().any(|emit| emit.kind == kind);
     let mut search = if has(Product::Rust) { args.search.for_emitted_code() } else { args.search.clone() };
+    search.for_library = args.form == Some(Form::Library);
     if has(Product::Terraform) {
         // The nodes are for what `deploy` runs.
         (search.durable, search.tls) = (true, true);

@@ -35,11 +35,12 @@ pub fn opaque_types(program: &Program, is_rust: bool) -> Option<(String, String)
     let transparency = Transparency::of(program, &Vocabulary::of(program));
     let streams = program.operators.iter().zip(suki_ir::infer(program).0);
     let movable = streams.filter(|(operator, stream)| stream.group().is_none() && operator.op.kind() != Kind::Sink);
-    let opaque = movable.filter_map(|(_, stream)| transparency.check(&stream.element).err());
+    let opaque = movable.filter_map(|(_, stream)| transparency.check_channel(&stream.element).err());
     let opaque: BTreeSet<Opaque> = opaque.filter(|opaque| opaque.cause != Cause::Unknown).collect();
     let advice = |Opaque { name, cause }: &Opaque| {
         let declaration = match cause {
             Cause::Unknown | Cause::Unsendable => return format!("owned, flat data in place of `{name}`"),
+            Cause::IterationOrder => return format!("`{}` in place of `{name}`", name.replace("Hash", "BTree")),
             Cause::Foreign(path) if path.starts_with("std::") => {
                 return format!("a program-defined type for `{name}`");
             }

@@ -92,6 +92,14 @@ pub fn condition(condition: Condition) -> (&'static str, &'static str) {
         Condition::WatermarkBehindData => {
             ("a watermark does not overtake its data", "unordered() on the data, if late elements may be dropped")
         }
+        Condition::SiblingsTogether => (
+            "a tick or scan sees all results of one element or none",
+            "unordered() after the flat_map, scan or union, if it may see only some of them",
+        ),
+        Condition::CommitsCoverState => (
+            "a synced result waits for all state that its input reaches",
+            "one key for all state of an input, or #[volatile] on state that need not survive a crash",
+        ),
         Condition::ItemsFirst => (
             "the items of source_iter come before all inputs",
             "put the items in the initial state of the scan, or in a join",

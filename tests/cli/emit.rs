@@ -317,3 +317,21 @@ fn a_library_is_for_a_loop_of_ones_own() {
     let ended = Command::new(build(&own).join("own-loop")).output().expect("it is built");
     assert_eq!(String::from_utf8_lossy(&ended.stdout), "[(10, 0), (11, 1), (12, 2)]\n", "{ended:?}");
 }
+
+/// The user of a library chooses its profile, so no closure may overflow earlier than in the program.
+#[test]
+fn a_library_computes_no_overflowing_key_early() {
+    let routes_by_block = |form: &str| {
+        let to = format!("ir,rust={}", fresh(&format!("blocks-{form}")).display());
+        let text = r#"process front; process site; external clients;
+            let views = clients.input::<u64>("views").send(front).unordered().send(site);
+            let _counts = views.filter(|(_, page)| *page > 0).key_by(|(_, page)| (*page - 1) / 10).arrival_order()
+                .scan(|| 0u64, #[cost_ns(20_000)] |count, (client, _), out| { *count += 1; out.push((client, *count)); });
+            clients.output("counts", _counts.values());"#;
+        let file = scratch("blocks.ir", text).display().to_string();
+        let run = run(command(&[&file, "--emit", &to, "--as", form]).env("SUKI_CACHE", cache()));
+        assert!(run.code == 0 && run.stdout.contains("helper"), "{run:?}");
+        run.stdout.matches("- 1").count() > 1
+    };
+    assert_eq!(["programs", "library"].map(routes_by_block), [true, false]);
+}

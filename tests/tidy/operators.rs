@@ -5,12 +5,13 @@ use super::{forbid, root, sources, sources_of};
 use std::collections::BTreeSet;
 
 /// Where no default may decide by the operator.
-const ASKED: [&str; 9] = [
+const ASKED: [&str; 10] = [
     "ir/src/op.rs",
     "ir/src/check",
     "verification/src",
     "rewrites/src/dependency.rs",
     "rewrites/src/encode.rs",
+    "rewrites/src/encode/encoder.rs",
     "rewrites/src/encode/structure.rs",
     "rewrites/src/facts.rs",
     "rewrites/src/ticks/idle.rs",
@@ -53,6 +54,7 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
             "ir/src/check/unused.rs::check",
             "ir/src/check/workload.rs::check",
             "verification/src/algebra/mod.rs::new",
+            "verification/src/conditions/delivery/commits.rs::of",
             "verification/src/conditions/dependency.rs::votes",
             "verification/src/ticks/idle.rs::opens_value",
             "verification/src/ticks/remainder.rs::made",
@@ -132,8 +134,8 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
             "verification/src/ticks/mod.rs::check",
             "verification/src/well_formed.rs::shape",
             "rewrites/src/dependency.rs::keys_image",
-            "rewrites/src/encode.rs::ordered",
-            "rewrites/src/encode.rs::term",
+            "rewrites/src/encode/encoder.rs::ordered",
+            "rewrites/src/encode/encoder.rs::term",
             "rewrites/src/encode/structure.rs::home_op",
             "rewrites/src/encode/structure.rs::is_made_by_entry",
             "rewrites/src/facts.rs::is_pared",

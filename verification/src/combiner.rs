@@ -128,7 +128,9 @@ pub fn apply(source: &Program, plan: &Program, certificate: &Certificate) -> Res
             return Err(refuse(index, "an operator belongs to two combiners"));
         }
         match ticks.next() {
-            Some(tick) if tick.name.starts_with(suki_ir::combiner::TICK_PREFIX) => builder.add(&tree, &tick.name),
+            Some(tick) if tick.name.starts_with(suki_ir::combiner::TICK_PREFIX) => {
+                builder.add(&tree, &tick.name, &conditions.subset)
+            }
             _ => return Err(refuse(index, "the plan has no tick for the combiner")),
         }
         aggregates.extend(tree.aggregates.iter().map(|aggregate| aggregate.id));

@@ -193,7 +193,9 @@ impl Claims<'_> {
         let is_whole = !is_channel && !is_partial;
         let expected: Vec<&Fact> = if is_whole { binding_facts(written).collect() } else { Vec::new() };
         require(binding_facts(self.plan.operator(id)).eq(expected), "its facts differ from those of the source")?;
-        require(!is_whole || self.plan.operator(id).annotation == written.annotation, "its annotation has changed")?;
+        // A merge may state the type that the step of its origin determines.
+        let is_free = !is_whole || self.is_merge(id) && written.annotation.is_none();
+        require(is_free || self.plan.operator(id).annotation == written.annotation, "its annotation has changed")?;
         let has_same_type = self.streams[id.index()].element == self.written[self.origin(id).index()].element;
         require(is_partial || has_same_type, "its type differs from that of its origin")?;
         self.distribution(id, is_partial)?;
@@ -219,7 +221,7 @@ impl Claims<'_> {
             "the stream is not at a plain process",
         )?;
         require(self.closedness[origin.index()] != Closedness::Open, "the type of the stream depends on its readers")?;
-        let opaque = self.transparency.check(&sent.element).err();
+        let opaque = self.transparency.check_channel(&sent.element).err();
         opaque.map_or(Ok(()), |opaque| Err(format!("the stream cannot be sent: {opaque}")))
     }
 

@@ -32,7 +32,7 @@ impl TypeProbe {
         if diagnostics.is_empty() && !types.is_complete(program) {
             diagnostics.push(Diagnostic::new(Code::TypeMismatch, Span::NONE, "the probe did not print every type"));
         }
-        if diagnostics.is_empty() { Ok(types) } else { Err(diagnostics) }
+        if diagnostics.is_empty() { Ok(types.with_static_references(program)) } else { Err(diagnostics) }
     }
 
     /// Converts rustc's errors (one JSON object on each line, `--error-format=json`) to diagnostics of the program.

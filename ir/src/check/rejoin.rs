@@ -8,6 +8,7 @@ use crate::{
     AffinityKind, Clause, Code, Diagnostic, Kind, Location, LocationKind, Op, OperatorId, Program, Stream, Ty,
     connectors,
 };
+use std::collections::BTreeSet;
 
 /// Reports misplaced attributes, and the operators and clauses that assume fixed members.
 pub(super) fn check(graph: &Graph, places: &[Place], types: &[Ty]) -> Vec<Diagnostic> {
@@ -140,5 +141,25 @@ pub(super) fn lazy_state(graph: &Graph, streams: &[Stream]) -> Vec<Diagnostic> {
         let message = format!("`{}` cannot be restored at `{at}`, which is `#[durable(lazy)]`", op.name());
         Some(Diagnostic::new(Code::LazyState, graph.span(id), message).label(label).help(help))
     });
-    found.collect()
+    found.chain(lost_items(graph, streams, &durability)).collect()
+}
+
+/// Reports the volatile states that read a `source_iter`. A member that restarts from its log does not get the items again.
+fn lost_items(graph: &Graph, streams: &[Stream], durability: &Durability) -> Vec<Diagnostic> {
+    let (program, op) = (graph.program, |id: OperatorId| &graph.op(id).op);
+    let is_source = |id: &OperatorId| op(*id).name() == "source_iter" && program.is_lazy(streams[id.index()].at);
+    let (mut open, mut reached) = (Vec::from_iter(program.operator_ids().filter(is_source)), BTreeSet::new());
+    let is_state = |id: &OperatorId| has_state(op(*id), &streams[id.index()]);
+    while let Some(id) = open.pop() {
+        if op(id).kind() != Kind::Hop && reached.insert(id) && !is_state(&id) {
+            open.extend(program.operator_ids().filter(|reader| graph.op(*reader).inputs.contains(&id)));
+        }
+    }
+    let warning = |id: OperatorId| {
+        let message = format!("this volatile `{}` loses the items of `source_iter` in a restart", op(id).name());
+        Diagnostic::new(Code::LostItems, graph.span(id), message)
+            .label("it starts empty, and the items are not produced again")
+            .help("build the table in the initial state of a `scan`, or look the items up in a function")
+    };
+    reached.into_iter().filter(|id| is_state(id) && durability.is_volatile(*id)).map(warning).collect()
 }

@@ -68,6 +68,8 @@ pub enum Cause {
     OwnCodec,
     /// It is defined elsewhere, under this path, and is on no list.
     Foreign(String),
+    /// It is a hash table. Decoding builds an equal table with another iteration order.
+    IterationOrder,
 }
 
 impl fmt::Display for Opaque {
@@ -77,6 +79,7 @@ impl fmt::Display for Opaque {
             Cause::Unknown => write!(f, "its type is not known"),
             Cause::Unsendable => write!(f, "`{name}` cannot be sent"),
             Cause::Attribute(attribute) => write!(f, "`{name}` has `{attribute}`"),
+            Cause::IterationOrder => write!(f, "a channel changes the iteration order of a `{name}`"),
             Cause::OwnCodec => write!(f, "`{name}` has a custom encoding"),
             Cause::Foreign(_) => write!(f, "the encoding of `{name}` is not known"),
         }
@@ -159,6 +162,22 @@ impl Transparency {
     /// # Errors
     /// Returns the first part that is not known to be transparent.
     pub fn check(&self, ty: &Ty) -> Result<BTreeSet<String>, Opaque> {
+        self.check_without(ty, "")
+    }
+
+    /// Checks that a plan may add or remove a channel for `ty`. Unlike for routing, equal values do not suffice: no closure may
+    /// be able to tell them apart.
+    ///
+    /// # Errors
+    /// Fails like [`check`](Self::check), for hash tables, and for long arrays in containers that have no codec for them.
+    pub fn check_channel(&self, ty: &Ty) -> Result<BTreeSet<String>, Opaque> {
+        if hides_long_array(ty, false) {
+            return Err(Opaque { name: ty.to_string(), cause: Cause::Unsendable });
+        }
+        self.check_without(ty, "HashMap HashSet")
+    }
+
+    fn check_without(&self, ty: &Ty, tables: &str) -> Result<BTreeSet<String>, Opaque> {
         let (mut declared, mut seen, mut open) = (BTreeSet::new(), BTreeSet::new(), vec![ty]);
         while let Some(ty) = open.pop() {
             let opaque = |cause| Err(Opaque { name: ty.to_string(), cause });
@@ -194,6 +213,7 @@ impl Transparency {
                 Some(Named { flaw: Some(cause), .. }) => {
                     return Err(Opaque { name: name.clone(), cause: cause.clone() });
                 }
+                _ if has(tables, name) => return Err(Opaque { name: name.clone(), cause: Cause::IterationOrder }),
                 Some(Named { is_bound: true, parts, .. }) => open.extend(parts),
                 _ if is_standard => {}
                 _ => return Err(Opaque { name: name.clone(), cause: Cause::Foreign(name.clone()) }),
@@ -331,6 +351,16 @@ impl Transparency {
     }
 }
 
+/// Returns whether an array that may be too long for serde lies in a container other than a tuple, an array, `Option` or `Vec`.
+fn hides_long_array(ty: &Ty, is_hidden: bool) -> bool {
+    match ty {
+        Ty::Array(item, length) => is_hidden && length.is_none_or(|it| it > 32) || hides_long_array(item, is_hidden),
+        Ty::Tuple(items) => items.iter().any(|item| hides_long_array(item, is_hidden)),
+        Ty::Path(name, items) => items.iter().any(|item| hides_long_array(item, is_hidden || !has("Option Vec", name))),
+        Ty::Unknown | Ty::Ref(_) => false,
+    }
+}
+
 /// Returns the hops and moves whose elements are transparent only by a declaration, each with the declared types.
 ///
 /// Simulations check these declarations, and the plan page lists them.
@@ -386,7 +416,8 @@ mod tests {
         let (program, errors) = crate::parse(&format!("{items} external c; let x = c.input::<{ty}>(\"in\");"));
         assert_eq!(errors, []);
         let vocabulary = Vocabulary::of(&program);
-        let found = Transparency::of(&program, &vocabulary).check(&vocabulary.ty(&syn::parse_str(ty).expect("a type")));
+        let found =
+            Transparency::of(&program, &vocabulary).check_channel(&vocabulary.ty(&syn::parse_str(ty).expect("a type")));
         assert_eq!(found.map_or_else(|opaque| opaque.to_string(), |names| Vec::from_iter(names).join(" ")), expect);
     }
 
@@ -417,6 +448,8 @@ mod tests {
         check("use std::cmp::Ordering;", "Ordering", "the encoding of `Ordering` is not known");
         check("", "std::rc::Rc<u8>", "the encoding of `Rc` is not known");
         check("", "&'static str", "`&str` cannot be sent");
+        check("", "Box<[u8; 64]>", "`Box<[u8; 64]>` cannot be sent");
+        check("struct S(std::collections::HashSet<u8>);", "S", "a channel changes the iteration order of a `HashSet`");
         check("", "Vec<()>", "`Vec<()>` cannot be sent");
         check("struct L(Option<Box<L>>);", "L", "`L` cannot be sent");
         check("", "Vec<_>", "its type is not known");

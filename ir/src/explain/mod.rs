@@ -166,6 +166,7 @@ pages! {
     S0111: partly_durable,
     S0112: wrong_entry,
     S0113: wrong_writer,
+    S0114: lost_items,
 }
 
 #[cfg(test)]

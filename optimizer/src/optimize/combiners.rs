@@ -96,7 +96,9 @@ fn candidates(
     if !reduced.any(|id| is_busy(*id)) {
         return Vec::new();
     }
-    let scope = |with_keys| Scope { keeps_closures: goal.keeps_closures, with_keys, is_busy: &is_busy };
+    // The merges that compiled programs can use are also those that overflow only where the source does.
+    let keeps_closures = goal.keeps_closures || goal.checks_overflow;
+    let scope = |with_keys| Scope { keeps_closures, with_keys, is_busy: &is_busy };
     let mut choices = vec![combiner::find(program, &streams, scope(true))];
     if choices[0].is_empty() {
         return Vec::new();

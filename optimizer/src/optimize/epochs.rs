@@ -36,7 +36,7 @@ pub(super) fn search(
     let before = &estimate_by(program, streams, vocabulary, profile, target, goal.flush);
     let search = Search {
         written: AsWritten { program, streams, estimate: before },
-        space: Space::of(program, streams, vocabulary, goal.keeps_closures),
+        space: Space::of(program, streams, vocabulary, goal.keeps_closures || goal.checks_overflow),
         rates: rates_by(program, streams, vocabulary, profile),
         machines_max: machines_max(program, goal, target),
         vocabulary,

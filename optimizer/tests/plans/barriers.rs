@@ -51,7 +51,10 @@ fn ticks_are_partitioned() {
         let counts = asks.batch(t).cross_singleton(changes.batch(t).persist().count()).map(|((client, key), all)| (key, client, *all))
             .key_by(|ask| ask.0).count().entries();
         clients.output("replies", counts.map(|(_, count)| (ClientId::new(0), count)).all_ticks());"#;
-    assert_gains(&format!("{TICK} {keyed}"), 15.0);
+    assert_gains(&format!("{TICK} {}", keyed.replace("asks.", "asks.unordered().")), 15.0);
+    assert_gains(&format!("{TICK} {}", keyed.replace("ask.0", "ask.1")), 15.0);
+    // A client's later request, with another key, could read an older value.
+    assert!(!has_barrier(&planned(&format!("{TICK} {keyed}"), false).plan));
 }
 
 #[test]

@@ -139,3 +139,16 @@ fn inputs_that_are_partitioned_by_another_key_are_rejected() {
         assert!(refusals.iter().any(|it| it.to_string().contains("on one side")), "{refusals:#?}");
     }
 }
+
+#[test]
+fn a_merge_keeps_the_type_that_only_the_step_states() {
+    for (key, entries) in [("", ""), (".key_by(|size| *size % 4)", ".entries()")] {
+        let text = format!(
+            r#"process reader; epoch job at reader: whole;
+            let lines = reader.read_from::<String>(lines("book.txt")).batch(job);
+            let sizes = lines.map(#[cost_ns(20_000)] |line| line.len() as i64){key};
+            let _sums = sizes.fold(|| 0, #[commutative] |sum: &mut i64, size| *sum += size){entries}.write_to(stdout());"#
+        );
+        assert!(gain(&planned(&text, false)) > 10.0, "{text}");
+    }
+}

@@ -55,6 +55,24 @@ const SEEDED: &str = r#"
     clients.output("out", counted.values().filter_map(|(n, (_, client))| Some((client?, n))));
 "#;
 
+const TRANSFERS: &str = r#"
+    process bank; external clients; tick t at bank;
+    let halves: i64 = clients.input::<i64>("in").send(bank).flat_map(|(_, amount)| [-amount, amount]);
+    let total = halves.fold(|| 0i64, #[commutative] |sum, half| *sum += half).snapshot(t);
+    let audits = clients.input::<u64>("audits").send(bank).batch(t);
+    clients.output("out", audits.cross_singleton(total).map(|((client, _), total)| (client, *total)).all_ticks());
+"#;
+
+const INDEXED: &str = r#"
+    process front; #[rejoin] #[durable(lazy)] cluster stores[1]; external clients;
+    let orders = clients.input::<u64>("in").send(front).unordered().broadcast(stores);
+    let items = orders.map(|(client, item)| (item, client));
+    let sold = items.key_by(|(item, _)| *item).arrival_order().enumerate();
+    clients.output("sold", sold.values().map(|(n, (_, client))| (client, n)));
+    #[synced] let receipts = orders.send(front);
+    clients.output("out", receipts.map(|(_, receipt)| receipt));
+"#;
+
 /// Whether the stream may be at whichever part because it is spread by a field that `fits`.
 fn is_widened(world: &World, name: &str, fits: impl Fn(&suki_rewrites::Distribution) -> bool) -> bool {
     let widened = world.choices_of(name).into_iter().filter(|(_, choice)| choice.means == Means::Widen);
@@ -112,6 +130,18 @@ pub fn traps() -> Vec<Trap> {
             text: SEEDED,
             conditions: &[Condition::ItemsFirst],
             wrong: |world| world.runs("counted", split) || is_moved(world, "list"),
+        },
+        Trap {
+            name: "an audit sees one half of a transfer",
+            text: TRANSFERS,
+            conditions: &[Condition::SiblingsTogether],
+            wrong: |world| is_moved(world, "halves"),
+        },
+        Trap {
+            name: "a receipt leaves while its order is in flight to the table",
+            text: INDEXED,
+            conditions: &[Condition::CommitsCoverState],
+            wrong: |world| is_moved(world, "orders") || is_moved(world, "items"),
         },
     ]
 }

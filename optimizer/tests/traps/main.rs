@@ -84,7 +84,7 @@ fn each_condition_of_a_trap_prevents_it() {
 fn every_condition_has_a_trap() {
     let traps = all();
     // Fusing is decided for whole plans: its traps are in `tests/plans`.
-    let conditions = Condition::ALL.iter().chain(&Condition::DELIVERY);
+    let conditions = Condition::ALL.iter().chain(&Condition::DELIVERY).chain(&Condition::ATOMICITY);
     for condition in conditions.filter(|condition| **condition != Condition::AuthorAllowsFusion) {
         assert!(traps.iter().any(|trap| trap.conditions.contains(condition)), "{condition:?} has no trap");
     }

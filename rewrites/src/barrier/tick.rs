@@ -1,14 +1,14 @@
 //! Barriers for a tick whose frequent elements read a value that depends only on one rare input, or on one maximum.
 
 use super::{Finder, Obstacle, require};
-use crate::encode::Encoded;
+use crate::encode::{Encoded, reached};
 use crate::rule::{Demand, Need};
 use crate::ticks::split_by_key::way;
 use crate::{Distribution, Key};
 use egg::Id;
 use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::delivery::Delivery;
-use suki_ir::{Kind, Op, OperatorId, Order, Shape, TickId, Ty};
+use suki_ir::{Kind, Op, OperatorId, Order, Program, Shape, TickId, Ty};
 
 /// The role of a stream in such a tick.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -78,6 +78,8 @@ impl Finder<'_> {
         let is_apart = |end: &OperatorId| found.flows.contains_key(end) && (!found.has_keys || *end == found.source);
         let delivery = Delivery::of(self.program, self.streams);
         let is_reordered = delivery.bundles.iter().flat_map(|bundle| &bundle.ends).any(is_apart);
+        let is_sequence = |batch: OperatorId| self.streams[batch.index()].order != Order::None;
+        let is_reordered = is_reordered || found.requests(self.program).into_iter().any(is_sequence);
         require(!is_reordered && !self.raises_in_order(&found, &delivery), Obstacle::OrderedInput).map(|()| found)
     }
 
@@ -220,6 +222,16 @@ impl SharedTick {
     /// Lists the operators that need no partitioning key.
     pub fn unkeyed(&self) -> impl Iterator<Item = OperatorId> + '_ {
         self.flows.iter().filter(|(_, flow)| !matches!(flow, Flow::Fresh | Flow::Kept)).map(|(id, _)| *id)
+    }
+
+    /// Lists the `batch` operators whose elements read the shared value.
+    pub fn requests(&self, program: &Program) -> Vec<OperatorId> {
+        let is_fresh = |id: &OperatorId| self.flows.get(id) == Some(&Flow::Fresh);
+        let inputs = |id: OperatorId| program.operator(id).inputs.iter().copied();
+        let reads_value = |id: &OperatorId| inputs(*id).any(|input| self.flows.get(&input) == Some(&Flow::Value));
+        let readers = self.flows.keys().copied().filter(is_fresh).filter(reads_value);
+        let before = reached(readers, |id| inputs(id).filter(is_fresh).collect());
+        before.into_iter().filter(|id| matches!(program.operator(*id).op, Op::Batch(_))).collect()
     }
 
     /// Lists the ways to provide the `region` for one of its exits. `split-by-key` offers the exits that have a key.

@@ -7,7 +7,7 @@ use super::{Combiner, Merge, path, selects};
 use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::combiner::{KEYED_SUM, LIFT, PARTIAL_SUFFIX, REKEY, SUM, TICK_PREFIX, ZERO};
 use suki_ir::{Closure, Diagnostic, Fact, Op, Operator, OperatorId, Program, Span, Stream, Tick, TickId, Ty};
-use suki_subset::{Combine, FieldPath};
+use suki_subset::{Combine, FieldPath, Subset};
 
 /// The predicted rates of a combiner, in elements per unit of workload.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -42,7 +42,7 @@ pub fn insert(
     let declared = source.locations.iter().map(|at| &at.name).chain(source.ticks.iter().map(|tick| &tick.name));
     let taken = declared.chain(source.operators.iter().flat_map(|operator| &operator.name)).cloned().collect();
     let rewritten = Rewritten { program: source.clone(), exits: Vec::new(), keyed: Vec::new() };
-    let mut builder = Builder { source, streams, taken, rewritten };
+    let mut builder = Builder { source, streams, subset: Subset::of(source), taken, rewritten };
     combiners.iter().for_each(|combiner| builder.add(combiner, rates(combiner)));
     let (inferred, diagnostics) = suki_ir::infer(&builder.rewritten.program);
     let mut aggregates = combiners.iter().flat_map(|combiner| combiner.aggregates.keys());
@@ -54,6 +54,7 @@ pub fn insert(
 struct Builder<'a> {
     source: &'a Program,
     streams: &'a [Stream],
+    subset: Subset,
     taken: BTreeSet<String>,
     rewritten: Rewritten,
 }
@@ -96,7 +97,8 @@ impl Builder<'_> {
         let before = |id: OperatorId| path(source, root, id).skip(1);
         let sent = |id: OperatorId| before(id).find(|id| !stays(id)).unwrap_or(entry);
         let types: Vec<&Ty> = combiner.aggregates.iter().map(|(id, merge)| self.partial_type(*id, merge)).collect();
-        let empty: Vec<String> = types.iter().map(|ty| format!("Vec::<{ty}>::new(),")).collect();
+        let empty: Vec<String> =
+            types.iter().map(|ty| format!("Vec::<{}>::new(),", self.subset.qualified(ty))).collect();
         let mut results = None;
         for (index, (id, merge)) in combiner.aggregates.iter().enumerate() {
             let is_filtered = before(*id).any(|id| selects(&source.operator(id).op));

@@ -165,7 +165,7 @@ fn permits(conditions: Conditions, flaw: Option<Opaque>) -> bool {
 pub fn opaque_hops(program: &Program, conditions: Conditions) -> Vec<[LocationId; 2]> {
     let (streams, transparency) = (suki_ir::infer(program).0, Transparency::of(program, &Vocabulary::of(program)));
     let hops = program.operators.iter().zip(&streams).filter(|(operator, _)| operator.op.kind() == Kind::Hop);
-    let opaque = hops.filter(|(_, stream)| !permits(conditions, transparency.check(&stream.element).err()));
+    let opaque = hops.filter(|(_, stream)| !permits(conditions, transparency.check_channel(&stream.element).err()));
     opaque.filter_map(|(hop, stream)| Some([streams[hop.inputs.first()?.index()].at, stream.at])).collect()
 }
 
@@ -175,17 +175,25 @@ impl Encoded {
         self.graph[stream].data.stream().constraints
     }
 
-    /// Returns whether a plan may send the stream, or route it, where the program does not.
+    /// Returns whether a plan may send the stream where the program does not.
     pub(crate) fn is_transparent(&self, stream: Id) -> bool {
+        self.is_transparent_type(self.checked_type(stream))
+    }
+
+    /// Returns whether the key of an element is the same before and after encoding.
+    pub(crate) fn is_routable(&self, stream: Id) -> bool {
+        self.is_transparent(stream) || self.transparency.check(self.checked_type(stream)).is_ok()
+    }
+
+    /// Returns the element type as the checker knows it, which is no more of an open stream than inference does.
+    fn checked_type(&self, stream: Id) -> &Rc<Ty> {
         let facts = self.graph[stream].data.stream();
-        // The checker knows no more of an open stream than inference does.
-        let ty = if facts.constraints.closedness == Closedness::Open { &facts.element } else { &facts.inferred };
-        self.is_transparent_type(ty)
+        if facts.constraints.closedness == Closedness::Open { &facts.element } else { &facts.inferred }
     }
 
     /// Returns whether values of a type survive encoding.
     pub(crate) fn is_transparent_type(&self, ty: &Rc<Ty>) -> bool {
-        self.transparent.get(ty, || permits(self.conditions, self.transparency.check(ty).err()))
+        self.transparent.get(ty, || permits(self.conditions, self.transparency.check_channel(ty).err()))
     }
 
     /// Returns whether stateless operators cannot panic on any value of the type of `input`.
@@ -195,8 +203,8 @@ impl Encoded {
             let reader = self.graph.analysis.lineage.subset().over(element);
             let passed =
                 if matches!(stage, Op::Filter(_) | Op::KeyBy(_)) { Passed::ByReference } else { Passed::ByValue };
-            // The author of a program in Rust chooses the profile, and with it the overflow checks.
-            let check = if self.keeps_closures { Reader::total_with_overflow_checks } else { Reader::total };
+            let may_overflow = self.keeps_closures || self.checks_overflow;
+            let check = if may_overflow { Reader::total_with_overflow_checks } else { Reader::total };
             stage.closures().iter().all(|closure| check(&reader, closure.text(), passed).is_ok())
         };
         let find = || {

@@ -1,13 +1,15 @@
-//! Classes that the delivery promises restrict: sender order, watermarks behind their data, and `source_iter` before inputs.
+//! Classes that the delivery promises restrict: sender order, watermarks, `source_iter`, siblings and commits.
 
-use super::Encoded;
+use super::commits::Commits;
 use super::logs::reached;
+use super::siblings::Siblings;
+use super::{Constraints, Encoded};
 use crate::condition::Condition;
 use crate::language::Node;
 use crate::limits::SENDER_DEPTH_MAX;
 use crate::placement::keys;
-use crate::rule::{Derived, Side};
-use crate::{HopKind, Key, Logical};
+use crate::rule::{Demand, Derived, Side};
+use crate::{Distribution, HopKind, Key, Logical};
 use egg::Id;
 use rustc_hash::FxHashSet;
 use suki_ir::delivery::Bundle;
@@ -22,6 +24,8 @@ pub(super) struct Restricted {
     at_home: FxHashSet<Id>,
     /// Streams that are read where they are made.
     unmoved: FxHashSet<Id>,
+    /// Streams that are moved only to partition them by a key.
+    ungathered: FxHashSet<Id>,
 }
 
 impl Restricted {
@@ -35,6 +39,14 @@ impl Restricted {
                 found.unmoved.extend(bundle.local.difference(&bundle.roots).flat_map(|id| encoded.classes_of(*id)));
             }
         }
+        let Encoded { siblings, commits, .. } = encoded;
+        found.ungathered = encoded.bags_of(&siblings.streams).collect();
+        found.unmoved.extend(encoded.bags_of(siblings.aggregated.iter().chain(&commits.unmoved)));
+        // A fork that was moved both with and without its order would arrive on two channels.
+        for class in siblings.causes.iter().flat_map(|id| encoded.classes_of(*id)) {
+            found.ungathered.extend(encoded.with_forgotten(class).filter(|bag| *bag != class));
+        }
+        found.at_home.extend(encoded.bags_of(&commits.at_root));
         found
     }
 }
@@ -51,11 +63,30 @@ impl Encoded {
         !self.frozen.iter().copied().any(is_read)
     }
 
-    /// The classes whose readers [`Self::may_rewrite`] leaves alone.
-    pub(super) fn frozen_classes(&self) -> Vec<Id> {
-        let streams = self.bundles().flat_map(|bundle| &bundle.streams).copied().chain(self.volatile_borders());
-        let streams = streams.flat_map(|id| self.classes_of(id));
-        streams.flat_map(|class| self.with_forgotten(class)).collect()
+    /// Finds the paths that the promises restrict, and the classes whose readers [`Self::may_rewrite`] leaves alone.
+    pub(super) fn restrict_delivery(&mut self) {
+        let (siblings, commits, borders) = (Siblings::of(self), Commits::of(self), self.volatile_borders());
+        // A stage that moved before a union would be another stream, without these restrictions.
+        let stages = commits.unmoved.iter().map(|id| self.program().operator(*id));
+        let operands = stages.filter(|stage| stage.op.kind() != Kind::Hop).flat_map(|stage| &stage.inputs);
+        let streams = self.bundles().flat_map(|bundle| &bundle.streams).chain(&borders).chain(operands);
+        let streams = streams.chain(&siblings.streams).chain(&siblings.causes).chain(&commits.unmoved);
+        self.frozen = self.bags_of(streams).collect();
+        for class in Vec::from_iter(commits.single.iter().flat_map(|id| self.classes_of(*id))) {
+            self.constrain(class, Constraints { is_single: true, ..Constraints::default() });
+        }
+        self.graph.rebuild();
+        (self.siblings, self.commits) = (siblings, commits);
+    }
+
+    /// Lists the classes of `operators`, with and without their order.
+    fn bags_of<'a>(&self, operators: impl IntoIterator<Item = &'a OperatorId>) -> impl Iterator<Item = Id> {
+        operators.into_iter().flat_map(|id| self.classes_of(*id)).flat_map(|class| self.with_forgotten(class))
+    }
+
+    /// Returns whether some state depends on the order of each sender in a stream of the source.
+    pub(crate) fn has_sender_order(&self, id: OperatorId) -> bool {
+        self.delivery.by_sender[id.index()] && self.conditions.hold(Condition::SenderOrder)
     }
 
     /// Keeps the algebra from rewriting the readers of `classes`.
@@ -89,9 +120,11 @@ impl Encoded {
         self.settled.restricted.at_home.contains(&stream)
     }
 
-    /// Whether other elements could overtake those of the stream if it were moved.
-    pub(crate) fn could_be_overtaken(&self, stream: Id) -> bool {
-        self.settled.restricted.unmoved.contains(&stream)
+    /// Returns whether moving the stream to the demanded place could break a promise.
+    pub(crate) fn could_be_overtaken(&self, demand: &Demand) -> bool {
+        let Restricted { unmoved, ungathered, .. } = &self.settled.restricted;
+        let is_by_key = matches!(demand.place.distribution, Distribution::Hash(_));
+        unmoved.contains(&demand.stream) || !is_by_key && ungathered.contains(&demand.stream)
     }
 
     /// The fields of a stream's elements that name their sender: the first two levels are searched.

@@ -33,7 +33,7 @@ impl Logs {
             let writer = dataflow::writer(program, streams, *recover)?;
             let splits = !behind.contains(&NodeIndex::new(writer.index())) && !is_known(encoded, &readers, writer);
             let written = class(writer)?;
-            (splits && encoded.is_transparent(written)).then_some((*recover, written))
+            (splits && encoded.is_routable(written)).then_some((*recover, written))
         });
         Self { writers: writers.collect(), first: first(encoded, recovers.iter().filter_map(|id| class(*id))) }
     }
@@ -91,7 +91,7 @@ fn first(encoded: &Encoded, recovered: impl Iterator<Item = Id>) -> FxHashSet<Id
 }
 
 /// `from`, and all that `next` leads to.
-pub(super) fn reached<T: Copy + Eq + Hash>(
+pub(crate) fn reached<T: Copy + Eq + Hash>(
     from: impl IntoIterator<Item = T>,
     next: impl Fn(T) -> Vec<T>,
 ) -> FxHashSet<T> {

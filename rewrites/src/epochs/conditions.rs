@@ -106,7 +106,8 @@ impl<'a> Space<'a> {
         let (closedness, transparency) =
             (closedness(source, vocabulary, &mut Memo::default()), Transparency::of(source, vocabulary));
         let is_closed = |id: OperatorId| closedness[id.index()] != Closedness::Open;
-        let survives = |id: OperatorId| is_closed(id) && transparency.check(&streams[id.index()].element).is_ok();
+        let survives =
+            |id: OperatorId| is_closed(id) && transparency.check_channel(&streams[id.index()].element).is_ok();
         let (is_free, keeps_order) = (self.free_operators(readers), self.observed_orders());
         let free: Vec<OperatorId> = self.order.iter().copied().filter(|id| is_free[id.index()]).collect();
         for id in free.iter().copied() {

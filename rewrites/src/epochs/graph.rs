@@ -159,6 +159,11 @@ impl Graph {
         }
         let merged = &mut self.nodes[id.index()];
         merged.operator.op = combiner::merging_operator(&written.op, merge, key.is_some());
+        // The step that is replaced may be all that states the type of the result.
+        if matches!(merge, Merge::Fields(_)) && written.annotation.is_none() {
+            let result = space.subset.qualified(&partial.stream.element);
+            merged.operator.annotation = Some(combiner::closure(&result.to_string()));
+        }
         merged.inputs = vec![Edge { from: last, hop: None }];
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::condition::Condition;
 use crate::encode::Encoded;
-use crate::placement::{may_send, operators, within_group_key};
+use crate::placement::{keys, may_send, operators, within_group_key};
 use crate::rule::{Apply, Demand, Means, Need, Offer, Rule, Strength};
 use crate::{Distribution, Logical, Role, Sort};
 use egg::Id;
@@ -55,6 +55,13 @@ pub(crate) fn arrivals(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         if changes_clients
             && !encoded.is_routed(demand.stream)
             && encoded.conditions.hold(Condition::ClientsDoNotChange)
+        {
+            continue;
+        }
+        // An application builds the client library with its own profile.
+        if external
+            && let Distribution::Hash(key) = &demand.place.distribution
+            && keys::may_overflow(encoded, &encoded.graph[demand.stream].data.stream().element, key)
         {
             continue;
         }

@@ -39,7 +39,21 @@ pub(crate) fn spreads(encoded: &Encoded, element: &Ty, key: &Key) -> bool {
         return !matches!(key, Key::Closure(key) if reader.total(key.text(), suki_subset::Passed::ByReference).is_err());
     }
     let is_allowed = !encoded.keeps_closures || crate::lineage::fields(key).is_some();
-    is_allowed && encoded.graph.analysis.lineage.can_route(key, element)
+    is_allowed
+        && !(encoded.checks_overflow && may_overflow(encoded, element, key))
+        && encoded.graph.analysis.lineage.can_route(key, element)
+}
+
+/// Returns whether computing `key` may panic in a build with overflow checks.
+pub(crate) fn may_overflow(encoded: &Encoded, element: &Ty, key: &Key) -> bool {
+    match key {
+        Key::Path(_) => false,
+        Key::Tuple(keys) => keys.iter().any(|key| may_overflow(encoded, element, key)),
+        Key::Closure(key) => {
+            let reader = encoded.graph.analysis.lineage.subset().over(element);
+            reader.total_with_overflow_checks(key.text(), suki_subset::Passed::ByReference).is_err()
+        }
+    }
 }
 
 /// Returns whether `key` consists of nothing but the `ClientId` of an element.

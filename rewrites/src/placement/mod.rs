@@ -99,7 +99,7 @@ pub(crate) fn beside_replicas(encoded: &Encoded, demand: &Demand, is: fn(&Logica
 pub(crate) fn moved(encoded: &Encoded, demand: &Demand, gives: impl Fn(Role) -> bool) -> impl Iterator<Item = Offer> {
     let stays =
         encoded.graph[demand.stream].data.stream().stays && encoded.conditions.hold(Condition::OneOracleOneMachine);
-    let stays = stays || encoded.stays_with_log(demand.stream) || encoded.could_be_overtaken(demand.stream);
+    let stays = stays || encoded.stays_with_log(demand.stream) || encoded.could_be_overtaken(demand);
     let stays = stays || !encoded.is_transparent(demand.stream);
     let (is_sent_in_place, to) = (encoded.is_sent_in_place(demand.stream), demand.place.role);
     let may_give = move |role: Role| !(stays || is_sent_in_place && (role.is_split() || to.is_split())) && gives(role);

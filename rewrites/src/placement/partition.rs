@@ -36,7 +36,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         return Vec::new();
     }
     // The sender computes the key before encoding, and the part needs the key of the decoded element.
-    if !encoded.is_transparent(demand.stream) {
+    if !encoded.is_routable(demand.stream) {
         return Vec::new();
     }
     let mut offers = arrivals(encoded, demand);

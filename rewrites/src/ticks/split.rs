@@ -40,6 +40,9 @@ pub fn splits(encoded: &Encoded, tick: TickId) -> Vec<Split> {
     let candidates = group.paths(&encoded.streams()[anchor.index()].element);
     let splits = candidates.into_iter().filter_map(|key| group.spread(anchor, key));
     let splits = splits.filter(|split| group.stays_in_step(split));
+    // A shared value shows the order of requests with different keys, so each sender must keep to one partition.
+    let requests = encoded.shared_tick(tick).map_or_else(Vec::new, |shared| shared.requests(encoded.program()));
+    let splits = splits.filter(|split| requests.iter().all(|batch| group.keeps_senders_together(split, *batch)));
     splits.take(SPLITS_PER_TICK_MAX).collect()
 }
 
@@ -118,6 +121,16 @@ impl Group<'_> {
             let keys: Vec<Option<Key>> = bundle.ends.iter().map(at_root).collect();
             keys.iter().all(|key| key.is_some() && *key == keys[0])
         })
+    }
+
+    /// Returns whether a `batch` is partitioned by the sender, or has no order for each sender.
+    fn keeps_senders_together(&self, split: &Split, batch: OperatorId) -> bool {
+        let (encoded, input) = (self.encoded, self.encoded.program().operator(batch).inputs[0]);
+        let (Some(inside), Some(outside)) = (encoded.classes[batch.index()], encoded.classes[input.index()]) else {
+            return true;
+        };
+        !encoded.has_sender_order(input)
+            || split.key(encoded, inside).is_some_and(|key| encoded.sender_keys(outside).contains(key))
     }
 
     fn has_group_key(&self, id: OperatorId) -> bool {

@@ -5,7 +5,7 @@
 use super::{Aggregate, Part, Tree};
 use std::collections::BTreeSet;
 use suki_ir::{Closure, Op, Operator, OperatorId, Program, Span, Stream, Tick, TickId, Ty};
-use suki_subset::Combine;
+use suki_subset::{Combine, Subset};
 
 /// The names that the closures below bind.
 pub(super) const PARAMETERS: [&str; 4] = ["key", "merged", "packed", "partial"];
@@ -38,7 +38,7 @@ impl<'a> Builder<'a> {
         ops.into_iter().fold(input, |input, op| self.push(op, &[input]))
     }
 
-    pub fn add(&mut self, tree: &Tree<'_>, name: &str) {
+    pub fn add(&mut self, tree: &Tree<'_>, name: &str, subset: &Subset) {
         let (source, tick) = (self.source, TickId::new(self.program.ticks.len()));
         self.program.ticks.push(Tick::new(name, self.streams[tree.root.index()].at));
         let entry = self.push(Op::Batch(tick), &[tree.root]);
@@ -55,7 +55,7 @@ impl<'a> Builder<'a> {
             |id, wanted: bool| tree.before(source, id).find(|(_, part)| stays(*part) == wanted).map(|(id, _)| id);
         // One message for each batch: no tick is lost, and no reader sees only some results of a batch.
         let is_packed = tree.is_packed(source);
-        let types: Vec<&Ty> = tree.aggregates.iter().map(|aggregate| self.partial_type(aggregate)).collect();
+        let types: Vec<Ty> = tree.aggregates.iter().map(|it| subset.qualified(self.partial_type(it))).collect();
         let lists = |filled: Option<usize>| -> String {
             let list = |(index, ty)| match filled == Some(index) {
                 true => "vec![partial],".to_string(),

@@ -1,13 +1,16 @@
-//! The delivery promises: each sender's order is kept, watermarks stay behind their data, and `source_iter` comes first.
+//! The delivery promises: each sender's order is kept, watermarks stay behind their data, `source_iter` comes first, the results of
+//! one element stay together, and synced results wait for all state that their input reaches.
 //!
 //! Equal terms do not show any of these, because a term has no order between senders and none between two streams. So the checker
 //! finds in the source what relies on them, and follows the same elements through the plan.
 
 mod bundles;
+mod commits;
 mod items;
 mod senders;
+mod siblings;
 
-use super::Placing;
+use super::{Keys, Placing};
 use crate::asserted_facts::Same;
 use crate::encode::View;
 use crate::kernel::terms::TermId;
@@ -20,6 +23,8 @@ use suki_ir::{Op, OperatorId, Order};
 pub struct Classes {
     source: Vec<TermId>,
     plan: Vec<TermId>,
+    /// The classes of both programs without regard to order.
+    bags: [Vec<TermId>; 2],
 }
 
 impl Classes {
@@ -27,7 +32,12 @@ impl Classes {
     pub fn of(same: &mut Same<'_>) -> Self {
         let [source, plan] =
             [same.logic, same.planned].map(|side| side.terms.iter().map(|term| same.classes.class(*term)).collect());
-        Self { source, plan }
+        let bags = [same.logic, same.planned].map(|side| side.terms.iter().map(|term| same.bag(*term)).collect());
+        Self { source, plan, bags }
+    }
+
+    fn are_equal_bags(&self, written: OperatorId, planned: OperatorId) -> bool {
+        self.bags[0].get(written.index()).is_some_and(|class| self.bags[1].get(planned.index()) == Some(class))
     }
 
     fn are_equal(&self, written: OperatorId, planned: OperatorId) -> bool {
@@ -152,6 +162,21 @@ impl<'a> Graph<'a> {
         &self.view.program.operator(id).inputs
     }
 
+    /// Lists the inputs that are in the operator's own fault domain.
+    fn local_inputs(&self, id: OperatorId) -> impl Iterator<Item = OperatorId> {
+        self.inputs(id).iter().copied().filter(move |_| self.flow(id) != Flow::Hop)
+    }
+
+    /// Lists the readers whose results stay in the fault domain of the stream.
+    fn local_readers(&self, id: OperatorId) -> impl Iterator<Item = OperatorId> {
+        self.readers[id.index()].iter().copied().filter(|reader| self.flow(*reader) != Flow::Hop)
+    }
+
+    /// Returns whether no element of `fork` passes both of two readers.
+    fn are_exclusive(&self, keys: &Keys<'_>, fork: OperatorId, [one, other]: [OperatorId; 2]) -> bool {
+        keys.are_exclusive(&self.view.streams[fork.index()].element, self.op(one), self.op(other))
+    }
+
     fn is_outside_ticks(&self, id: OperatorId) -> bool {
         self.view.streams[id.index()].group().is_none()
     }
@@ -170,7 +195,7 @@ impl<'a> Graph<'a> {
 }
 
 /// Returns `from` and all operators that `next` leads to.
-fn reached<I: IntoIterator<Item = OperatorId>>(
+pub(super) fn reached<I: IntoIterator<Item = OperatorId>>(
     from: impl IntoIterator<Item = OperatorId>,
     next: impl Fn(OperatorId) -> I,
 ) -> BTreeSet<OperatorId> {
@@ -221,6 +246,10 @@ impl Placing<'_> {
         });
         let streams = chosen.chain(forks).filter(|(written, _)| senders.contains(written));
         broken.extend(streams.filter_map(|(_, planned)| self.keeps_senders(&plan, planned).err()));
+        broken.extend(commits::uncovered(&source, &plan, classes, &self.keys));
+        if broken.is_empty() {
+            broken = siblings::separated(&source, &plan, classes, &self.keys);
+        }
         broken.sort();
         broken.dedup();
         broken

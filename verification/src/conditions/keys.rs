@@ -104,6 +104,17 @@ impl<'a> Keys<'a> {
         self.reader.borrow().total(closure, Passed::ByValue).map_err(|unknown| unknown.to_string())
     }
 
+    /// Returns whether no value of the type `element` passes two filters.
+    pub fn are_exclusive(&self, element: &Ty, one: &suki_ir::Op, other: &suki_ir::Op) -> bool {
+        self.subset.over(element).are_exclusive(one, other)
+    }
+
+    /// Checks that a key cannot panic even in a build with overflow checks.
+    pub fn cannot_overflow(&self, key: &str) -> Result<(), String> {
+        let total = self.reader.borrow().total_with_overflow_checks(key, Passed::ByReference);
+        total.map_err(|unknown| format!("clients cannot compute the key: {unknown}"))
+    }
+
     /// Returns whether the `step` of a scan emits at most one element for each input.
     pub fn emits_at_most_one(&self, step: &str) -> bool {
         self.subset.emits_at_most_one(step)

@@ -45,14 +45,14 @@ pub fn changed_volatility(same: &mut Same<'_>) -> Vec<Refusal> {
 }
 
 /// The volatile streams of one program.
-struct Volatility<'a> {
+pub(super) struct Volatility<'a> {
     view: &'a View<'a>,
     /// By operator: whether an element can reach it from a hop or a source other than a timer, without passing a mark.
     is_lasting: Vec<bool>,
 }
 
 impl<'a> Volatility<'a> {
-    fn of(view: &'a View<'a>) -> Self {
+    pub(super) fn of(view: &'a View<'a>) -> Self {
         let mut found = Self { view, is_lasting: vec![false; view.streams.len()] };
         let enters = |id: &OperatorId| match found.kind(*id) {
             TermKind::Hop => true,
@@ -87,7 +87,7 @@ impl<'a> Volatility<'a> {
         self.view.program.operator(id).facts.contains(&Fact::Volatile)
     }
 
-    fn is_volatile(&self, id: OperatorId) -> bool {
+    pub(super) fn is_volatile(&self, id: OperatorId) -> bool {
         !self.is_lasting[id.index()]
     }
 

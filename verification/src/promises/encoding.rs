@@ -14,7 +14,7 @@ impl Compared<'_> {
         let (source, plan) = (self.source.view, self.plan.view);
         let transparency = LazyCell::new(|| Transparency::of(source.program, source.vocabulary));
         let opaque = |side: &Classified<'_>, id: OperatorId| -> Option<Opaque> {
-            transparency.check(&side.view.streams[id.index()].element).err()
+            transparency.check_channel(&side.view.streams[id.index()].element).err()
         };
         let mut refusals = Vec::new();
         for id in plan.program.operator_ids() {
@@ -29,7 +29,9 @@ impl Compared<'_> {
                 Kind::Source if is_routed && matches!(op, Op::RecoverPart { .. }) => "recovered by a key",
                 _ => continue,
             };
-            if let Some(opaque) = opaque(&self.plan, id) {
+            let is_new = op.kind() == Kind::Move || op.kind() == Kind::Hop && self.changes_processes(id);
+            let routed = || transparency.check(&plan.streams[id.index()].element).err();
+            if let Some(opaque) = if is_new { opaque(&self.plan, id) } else { routed() } {
                 refusals.push(self.misplaced(id, format!("the stream cannot be {action}: {opaque}")));
             }
         }

@@ -22,6 +22,7 @@
 //! ```
 
 mod eval;
+mod exclusion;
 mod items;
 pub mod limits;
 mod lower;
@@ -91,6 +92,21 @@ impl Subset {
     /// Returns whether new code may call a parameter `name`. A pattern with the name of a constant binds nothing.
     pub fn can_bind(&self, name: &str) -> bool {
         !self.items.names.is_taken(name)
+    }
+
+    /// Returns a hashable type with the paths that new code needs to name it. Inference keeps only the last segment of a path.
+    pub fn qualified(&self, ty: &Ty) -> Ty {
+        let all = |items: &[Ty]| items.iter().map(|item| self.qualified(item)).collect();
+        match ty {
+            Ty::Path(name, items) if self.items.names.needs_path(name) => {
+                Ty::Path(format!("std::collections::{name}"), all(items))
+            }
+            Ty::Path(name, items) => Ty::Path(name.clone(), all(items)),
+            Ty::Tuple(items) => Ty::Tuple(all(items)),
+            Ty::Array(item, length) => Ty::Array(Box::new(self.qualified(item)), *length),
+            Ty::Ref(item) => Ty::Ref(Box::new(self.qualified(item))),
+            Ty::Unknown => Ty::Unknown,
+        }
     }
 
     /// Returns whether `Vec` and `vec!` certainly refer to the standard library.

@@ -45,7 +45,7 @@ impl Names {
     pub fn of(items: &[&syn::Item], texts: &[TokenStream]) -> Self {
         let mut names = Self::default();
         items.iter().for_each(|item| names.declare(item));
-        for glob in std::mem::take(&mut names.globs) {
+        for glob in names.globs.clone() {
             let variants = items.iter().find_map(|item| match item {
                 syn::Item::Enum(item) if glob == [name(&item.ident)] => Some(&item.variants),
                 _ => None,
@@ -177,6 +177,12 @@ impl Names {
     pub fn is_taken(&self, name: &str) -> bool {
         let is_own = self.own.contains(name) && !self.functions.contains(name);
         is_own || self.other.contains(name) || self.imports.contains_key(name)
+    }
+
+    /// Returns whether `name` is a standard collection that the program has not imported.
+    pub fn needs_path(&self, name: &str) -> bool {
+        let has_glob = self.globs.iter().any(|glob| glob.last().is_some_and(|module| module == "collections"));
+        ["BTreeMap", "BTreeSet", "VecDeque"].contains(&name) && !self.is_taken(name) && !has_glob
     }
 
     /// Returns whether a name in a pattern may be a constant or variant that is declared elsewhere.

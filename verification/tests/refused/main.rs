@@ -7,6 +7,7 @@ mod plans;
 mod support;
 
 mod algebra;
+mod atomicity;
 mod barriers;
 mod certificates;
 mod choices;

@@ -5,6 +5,7 @@
 
 use super::require;
 use crate::barrier::{Barrier, Emitters};
+use crate::conditions::delivery::reached;
 use crate::conditions::{Placing, synchronized_paths};
 use crate::encode::{View, children_first};
 use crate::operators::{TermKind, properties};
@@ -86,6 +87,8 @@ impl Placing<'_> {
             "the barrier does not hold exactly the results of its tick, each from the right partitions",
         )?;
         let bundles = synchronized_paths(logic);
+        let fresh_inputs = |id| self.inputs(id).iter().copied().filter(|input| flows.get(input) == Some(&Flow::Fresh));
+        let readers_of_value = reached(with(Flow::Fresh).filter(|id| reads_value(self.op(*id))), fresh_inputs);
         for (id, flow) in flows.iter().map(|(id, flow)| (*id, *flow)) {
             let (op, claim, origin) = (self.op(id), self.distribution(id), self.view.origins[id.index()]);
             let is_entry = properties(op).term == TermKind::Entry;
@@ -102,6 +105,11 @@ impl Placing<'_> {
                 _ if has_key => {
                     require(has_keys && matches!(flow, Flow::Fresh | Flow::Kept), "the stream has no key")?;
                     self.keyed_behind_barrier(id, tick)?;
+                    // The shared value has no key, so it shows the order of requests with different keys.
+                    if is_entry && readers_of_value.contains(&id) {
+                        require(is_unordered, "a later element of a sequence may read an older shared state")?;
+                        self.keeps_each_sender_together(logic, id)?;
+                    }
                 }
                 Flow::Fresh | Flow::Kept if matches!(op, Op::Batch(_)) => {
                     require(is_unordered, "an ordered input of the tick is partitioned without a key")?;
