@@ -80,11 +80,6 @@ impl Forms {
         }
     }
 
-    /// Returns the form of a routing key that serde cannot serialize by itself.
-    pub(crate) fn of_key(&self, ty: &Ty) -> Option<TokenStream> {
-        self.tokens(&syn::parse_str(&needs_form(ty).then(|| ty.to_string())?).ok()?)
-    }
-
     /// The value of type `ty` that is decoded from `payload`.
     pub(crate) fn read(&self, ty: &Type) -> TokenStream {
         if self.form(ty).is_none() {

@@ -6,8 +6,7 @@ use crate::print;
 use crate::types::{borrows, components, pair, with_lifetime};
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
-use suki_ir::check::{Vocabulary, stage_type};
-use suki_ir::{Closure, Op, OperatorId, Shape, Ty, connectors};
+use suki_ir::{Closure, Op, OperatorId, Shape, connectors};
 use syn::Type;
 use syn::visit_mut::VisitMut;
 
@@ -60,8 +59,8 @@ pub(crate) enum Returned {
     Type(Type),
     /// `impl IntoIterator<Item = T>`
     Items(Type),
-    /// A key of which only the hash is used, with the operator whose elements it routes.
-    Key(OperatorId),
+    /// A key of which only the hash is used.
+    Key,
 }
 
 /// The name of the function for a closure of an operator; `part` is empty if there is only one.
@@ -147,10 +146,10 @@ fn functions_of<'a>(plan: &'a Plan<'_>, id: OperatorId) -> Vec<Function<'a>> {
         }
         Op::DeferTick { init: Some(init) } => vec![function("init", init, vec![], Returned::Type(own()))],
         Op::Send { key: Some(key), .. } | Op::Broadcast { key: Some(key), .. } | Op::Demux { key: Some(key), .. } => {
-            vec![function("route", key, vec![reference(&own())], Returned::Key(id))]
+            vec![function("route", key, vec![reference(&own())], Returned::Key)]
         }
         Op::Exchange { key, .. } | Op::RecoverPart { key, .. } => {
-            vec![function("route", key, vec![reference(&own())], Returned::Key(id))]
+            vec![function("route", key, vec![reference(&own())], Returned::Key)]
         }
         _ => Vec::new(),
     }
@@ -160,14 +159,6 @@ impl Function<'_> {
     /// The location whose member the closure uses, if it does: the type of its first parameter.
     pub fn own_id(&self) -> Option<&Type> {
         uses_self_id(self.closure).then_some(&self.family)
-    }
-
-    /// Returns the form of the result, if it is a routing key with a long array.
-    fn key_form(&self, plan: &Plan) -> Option<TokenStream> {
-        let Returned::Key(id) = self.result else { return None };
-        let (vocabulary, key) = (Vocabulary::of(plan.program), Op::KeyBy(self.closure.clone()));
-        let Ty::Tuple(pair) = stage_type(&vocabulary, &key, &plan.streams[id.index()].element) else { return None };
-        plan.forms.of_key(pair.first()?)
     }
 
     /// The function; its body begins with `scope` if that has any imports.
@@ -192,7 +183,7 @@ impl Function<'_> {
                 let ty = with_lifetime(ty);
                 quote!(-> impl IntoIterator<Item = #ty>)
             }
-            Returned::Key(_) => quote!(-> impl serde::Serialize + use<>),
+            Returned::Key => quote!(-> impl serde::Serialize + use<>),
         };
         let own = self.own_id().map(|family| quote!(own_id: MemberId<#family>,));
         let bind = self.own_id().map(|_| quote!(let self_id = move || own_id;));
@@ -204,10 +195,6 @@ impl Function<'_> {
                 quote!(#(#statements)*)
             }
             _ => quote!(#bind #body),
-        };
-        let body = match self.key_form(plan) {
-            Some(form) => quote!(suki_runtime::wire::form::owned::<#form, _>((|| { #body })())),
-            None => body,
         };
         // The body of a closure without result may end in an expression of another type: `marks.note(..)` returns a
         // `bool`.

@@ -63,7 +63,7 @@ fn wrapper(function: &Function, forms: &Forms) -> TokenStream {
             let written = forms.written(ty, &call);
             quote!(to_value(#written)?)
         }
-        Returned::Key(_) => quote!(to_value(&#call)?),
+        Returned::Key => quote!(to_value(&#call)?),
     };
     quote! {
         fn #name(arguments: &mut [Value]) -> Result<Value, ValueError> {

@@ -22,9 +22,16 @@ fn files(folder: &Path, extension: &str) -> Vec<PathBuf> {
 fn plans_pass_where_their_programs_pass() {
     let programs = files(&root().join("tests/simulation/soundness"), "ir");
     let _turn = BUILDS.lock().unwrap_or_else(PoisonError::into_inner);
-    let simulated = run(&mut simulate(&programs, &["--max-machines", "4", "--seeds", "100"]));
-    assert_eq!(simulated.code, 0, "{simulated:?}");
-    assert!(!simulated.stderr.contains("could not prove"), "{}", simulated.stderr);
+    // These have a single member, whose acknowledged writes cannot survive the loss of its disk.
+    let (lazy, others): (Vec<_>, Vec<_>) = programs
+        .into_iter()
+        .partition(|path| path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("synced_")));
+    let restarts = ["--max-machines", "6", "--seeds", "1000", "--faults", "restart,delay,pause"];
+    for (programs, flags) in [(others, &["--max-machines", "4", "--seeds", "100"][..]), (lazy, &restarts)] {
+        let simulated = run(&mut simulate(&programs, flags));
+        assert_eq!(simulated.code, 0, "{simulated:?}");
+        assert!(!simulated.stderr.contains("could not prove"), "{}", simulated.stderr);
+    }
 }
 
 #[test]

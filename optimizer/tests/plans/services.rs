@@ -64,3 +64,21 @@ fn programs_in_rust_are_not_spread_by_closures() {
     let outcome = checked(&Ask { flush: Flush::Turn, keeps_closures: true, ..Ask::machines(8) }, text);
     assert!(outcome.plan.to_string().matches("% 1_000").count() == 1 && gain(&outcome) > 5.0, "{}", outcome.plan);
 }
+
+/// Serde cannot serialize an array of more than 32 items, and a channel changes the iteration order of a hash table.
+#[test]
+fn long_arrays_and_hash_tables_restrict_only_their_own_uses() {
+    let is_partitioned = |items: &str| {
+        let text = format!(
+            r#"{items} process server; external clients;
+            let _seen = clients.input::<Event>("in").send(server).key_by(|(_, event)| event.key.clone()).arrival_order()
+                .scan(|| 0u64, #[cost_ns(20_000)] |n, (client, _), out| {{ *n += 1; out.push((client, *n)); }});
+            clients.output("out", _seen.values());"#
+        );
+        crate::support::plan::gain(&crate::sequences::planned(&text, false)) > 10.0
+    };
+    assert!(is_partitioned("const N: usize = 32; struct Event { key: [u8; N] }"));
+    assert!(is_partitioned("struct Digest([u8; 64]); struct Event { key: Digest }"));
+    assert!(is_partitioned("struct Event { key: u64, tags: std::collections::HashSet<u64> }"));
+    assert!(!is_partitioned("const N: usize = 33; struct Event { key: Option<[u8; N]> }"));
+}

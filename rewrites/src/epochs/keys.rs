@@ -15,6 +15,7 @@ pub(super) fn first() -> Key {
 /// Returns whether elements of type `element` that agree on `key` certainly reach the same partition.
 pub(super) fn is_hashable(subset: &Subset, element: &Ty, key: &Key) -> bool {
     applied(key, &Value::Element).is_some_and(|value| subset.over(element).hashable(&value).is_ok())
+        && subset.can_serialize_key(element, || key.to_closure_text())
 }
 
 /// Returns a key that distributes a stream: the whole element if it can be hashed, or else its first field that can.

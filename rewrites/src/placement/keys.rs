@@ -38,7 +38,10 @@ pub(crate) fn spreads(encoded: &Encoded, element: &Ty, key: &Key) -> bool {
         let reader = encoded.graph.analysis.lineage.subset().over(element);
         return !matches!(key, Key::Closure(key) if reader.total(key.text(), suki_subset::Passed::ByReference).is_err());
     }
-    let is_allowed = !encoded.keeps_closures || crate::lineage::fields(key).is_some();
+    let is_allowed = match encoded.keeps_closures {
+        true => crate::lineage::fields(key).is_some(),
+        false => encoded.graph.analysis.lineage.subset().can_serialize_key(element, || key.to_closure_text()),
+    };
     is_allowed
         && !(encoded.checks_overflow && may_overflow(encoded, element, key))
         && encoded.graph.analysis.lineage.can_route(key, element)

@@ -136,17 +136,6 @@ impl<F: Form<T>, T> Serialize for Written<'_, F, T> {
     }
 }
 
-/// Wraps a value so that it is serialized in the form `F`.
-pub fn owned<F: Form<T>, T>(value: T) -> impl Serialize {
-    struct Owned<F, T>(T, PhantomData<F>);
-    impl<F: Form<T>, T> Serialize for Owned<F, T> {
-        fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-            F::write(&self.0, to)
-        }
-    }
-    Owned::<F, T>(value, PhantomData)
-}
-
 /// A value that was deserialized in a form.
 pub struct Read<F, T>(
     /// The value.

@@ -61,6 +61,7 @@ impl Migration<'_> {
         let _ = std::fs::remove_dir_all(out);
         let results = self.migrate_processes(data, out, changes, &self.select_members(&found)?, &[])?;
         members::copy_record(data, out)?;
+        members::copy_logs(self.manifest, &found, data, out)?;
         Ok(MigrationReport { _locks, ..self.report(&results, &found, changes) })
     }
 

@@ -147,3 +147,23 @@ fn upgrade_plans_like_emit_rust() {
     assert_eq!(upgraded, [emitted(&[])]);
     assert_ne!(upgraded, [emitted(&["--routed", "--flush", "turn"])], "the defaults of `run` give another plan");
 }
+
+#[test]
+#[ignore = "slow: builds its own programs"]
+fn a_migration_keeps_the_log_of_a_process_that_is_not_durable() {
+    let text = r#"process front; #[durable] process store; external clients;
+        let notes = clients.input::<u64>("notes").send(front).map(|(_, n)| n).persist_to("notes");
+        let sums = front.recover::<u64>("notes").union(notes).arrival_order()
+            .scan(|| 0u64, |sum, n, out| { *sum += n; if n == 1 { out.push((ClientId::new(0), *sum)) } });
+        clients.output("sums", sums);
+        let counts = clients.input::<u64>("visits").send(store).arrival_order().enumerate();
+        clients.output("counts", counts.map(|(n, (client, _))| (client, n)));"#;
+    let data = super::states("mixed");
+    let play = |name: &str, text: &str, note: u64| {
+        let inputs = ["notes", "visits"].map(|port| serde_json::json!({"port": port, "value": note, "wait": true}));
+        let outputs = super::played(&crate::support::scratch(name, text), &data, &inputs);
+        ["sums", "counts"].map(|port| outputs[port].last().and_then(serde_json::Value::as_u64))
+    };
+    assert_eq!(play("mixed.ir", text, 1), [Some(1), Some(0)]);
+    assert_eq!(play("mixed.ir", &text.replace("n == 1", "n == 5"), 5), [Some(6), Some(1)]);
+}

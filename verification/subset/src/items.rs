@@ -326,8 +326,8 @@ impl Items {
     }
 }
 
-/// Collects all Rust text of a program that may declare an item or name a type. Most texts do neither, and are not tokenized.
-fn texts(program: &Program) -> Vec<TokenStream> {
+/// Lists the items, closures and types of a program.
+pub(crate) fn rust_texts(program: &Program) -> impl Iterator<Item = &str> {
     let quoted = program.operators.iter().flat_map(|operator| {
         let element = match &operator.op {
             Op::Input { element, .. } | Op::Recover { element, .. } | Op::RecoverPart { element, .. } => Some(element),
@@ -335,7 +335,11 @@ fn texts(program: &Program) -> Vec<TokenStream> {
         };
         operator.op.closures().into_iter().chain(&operator.annotation).chain(element)
     });
-    let texts = program.items.iter().map(|item| item.text.as_str()).chain(quoted.map(|quoted| quoted.text()));
+    program.items.iter().map(|item| item.text.as_str()).chain(quoted.map(|quoted| quoted.text()))
+}
+
+/// Collects all Rust text of a program that may declare an item or name a type. Most texts do neither, and are not tokenized.
+fn texts(program: &Program) -> Vec<TokenStream> {
     let is_module = |before: &str| {
         !before
             .rsplit(|c: char| !c.is_alphanumeric() && c != '_')
@@ -345,7 +349,7 @@ fn texts(program: &Program) -> Vec<TokenStream> {
     let has_module =
         |text: &str| text.match_indices("::").any(|(at, _)| is_module(&text[..at]) && !text[at..].starts_with("::<"));
     let has_impl = |text: &str| text.match_indices("impl").any(|(at, _)| at > 0);
-    texts.filter(|text| has_module(text) || has_impl(text)).filter_map(|text| text.parse().ok()).collect()
+    rust_texts(program).filter(|text| has_module(text) || has_impl(text)).filter_map(|text| text.parse().ok()).collect()
 }
 
 /// Returns whether a statement inside braces begins with `impl`.

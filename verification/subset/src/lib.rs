@@ -21,6 +21,7 @@
 //! assert_eq!(partial.to_string(), "`100 / order.total` may panic");
 //! ```
 
+mod arrays;
 mod eval;
 mod exclusion;
 mod items;
@@ -65,13 +66,16 @@ pub enum Passed {
 #[derive(Debug, Default)]
 pub struct Subset {
     items: Items,
+    /// The vocabulary of a program that may have long arrays.
+    long_arrays: Option<suki_ir::check::Vocabulary>,
     closures: RefCell<FxHashMap<String, Rc<Result<Function, Unknown>>>>,
 }
 
 impl Subset {
     /// Reads the items of `program`.
     pub fn of(program: &Program) -> Self {
-        Self { items: Items::of(program), closures: RefCell::default() }
+        let items = Items::of(program);
+        Self { long_arrays: arrays::vocabulary_if_long(program, &items), items, closures: RefCell::default() }
     }
 
     /// Returns a reader of closures for a stream with elements of type `element`.

@@ -1,9 +1,11 @@
 //! Selects the members that a migration writes. A vacant or lost slot must get no folder: it would pass for a member that remembers.
 
 use super::{MigrationReport, Outcome, Row, StreamChanges};
+use crate::directory::entries;
 use crate::members::{Cluster, folders};
-use crate::{Error, Manifest, Result};
+use crate::{Error, IoContext, Manifest, Result};
 use std::collections::BTreeSet;
+use std::fs::File;
 use std::path::Path;
 use suki_runtime::control::Inspection;
 
@@ -19,6 +21,8 @@ pub(super) fn select(manifest: &Manifest, found: &Inspection) -> Result<BTreeSet
             let is_selected = match cluster.founders {
                 Some(founders) if old.is_empty() => slot < founders,
                 Some(_) => old.iter().all(|old| old.stored.contains(&slot)),
+                // A process without a disk refuses a folder with a snapshot.
+                None if stays_diskless(&cluster, found) => false,
                 // A location without any state was not durable.
                 None if old
                     .iter()
@@ -37,6 +41,27 @@ pub(super) fn select(manifest: &Manifest, found: &Inspection) -> Result<BTreeSet
         }
     }
     Ok(roots)
+}
+
+/// Returns whether the processes of a cluster are durable neither before nor after the migration.
+fn stays_diskless(cluster: &Cluster, found: &Inspection) -> bool {
+    !cluster.has_disk
+        && cluster.names.iter().filter_map(|name| found.locations.get(name)).all(|old| old.stored.is_empty())
+}
+
+/// Copies the `persist_to` logs of processes that are not durable from `data` to `out`. No snapshot contains their elements.
+pub(super) fn copy_logs(manifest: &Manifest, found: &Inspection, data: &Path, out: &Path) -> Result<()> {
+    let clusters = Cluster::all(manifest, true).into_iter().filter(|cluster| stays_diskless(cluster, found));
+    let locations: Vec<String> = clusters.flat_map(|cluster| cluster.names).collect();
+    for path in entries(data)?.into_iter().filter(|path| path.is_file() && super::commit::is_state(path)) {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        if name.split_once('-').is_some_and(|(location, _)| locations.iter().any(|it| it == location)) {
+            let copy = out.join(&*name);
+            std::fs::copy(&path, &copy).and_then(|_| File::open(&copy)?.sync_all()).context("copy", &path)?;
+            File::open(out).and_then(|dir| dir.sync_all()).context("sync", out)?;
+        }
+    }
+    Ok(())
 }
 
 /// Adds a row for each location that has state and becomes a `#[rejoin]` cluster without a disk. The user must drop it by name.
