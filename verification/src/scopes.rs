@@ -17,6 +17,7 @@ mod partitions;
 
 use crate::conditions::Keys;
 use crate::kernel::structure::{is_placed, source_is_no_plan};
+use crate::promises::types::is_same_type;
 use crate::refusal::{Refusal, Side, Site};
 use crate::{combiner, well_formed};
 use suki_ir::check::{Closedness, Memo, Transparency, Vocabulary, closedness};
@@ -196,7 +197,8 @@ impl Claims<'_> {
         // A merge may state the type that the step of its origin determines.
         let is_free = !is_whole || self.is_merge(id) && written.annotation.is_none();
         require(is_free || self.plan.operator(id).annotation == written.annotation, "its annotation has changed")?;
-        let has_same_type = self.streams[id.index()].element == self.written[self.origin(id).index()].element;
+        let has_same_type =
+            is_same_type(&self.streams[id.index()].element, &self.written[self.origin(id).index()].element);
         require(is_partial || has_same_type, "its type differs from that of its origin")?;
         self.distribution(id, is_partial)?;
         let rule = self.placements[id.index()].rule.as_str();

@@ -7,7 +7,7 @@
 mod encoding;
 mod memory;
 mod panics;
-mod types;
+pub(crate) mod types;
 
 use crate::encode::{Encoding, View};
 use crate::kernel::congruence::Congruence;

@@ -52,6 +52,11 @@ impl<'a> Classified<'a> {
     }
 }
 
+/// Compares two inferred types. Inference knows the length of `[x; N]` only from an annotation, which a plan may drop.
+pub(crate) fn is_same_type(one: &Ty, other: &Ty) -> bool {
+    one == other || (is_determined(one) && is_determined(other) && one.agrees(other))
+}
+
 impl Compared<'_> {
     pub(super) fn check_types(&self) -> Vec<Refusal> {
         let (source, plan) = (&self.source, &self.plan);
@@ -67,7 +72,7 @@ impl Compared<'_> {
                     "is not an operator of the source, and its result type depends on its readers".to_string()
                 }
                 None => continue,
-                Some(original) if originals.iter().all(|original| source.element(*original) != ty) => {
+                Some(original) if originals.iter().all(|original| !is_same_type(source.element(*original), ty)) => {
                     format!("yields `{ty}`, but `{}` in the source", source.element(*original))
                 }
                 Some(_) if is_determined(ty) || operator.op == Op::Union => continue,
