@@ -1,4 +1,6 @@
-//! The differential campaign: generated programs are planned, and each plan is compiled and executed beside its source.
+//! Tests the analyses of closures and types against rustc: each plan is executed beside its source, in a model of the runtime.
+//!
+//! The model makes thousands of closures affordable, and counts retained entries. `tests/equivalence` runs the real back ends.
 //!
 //! A case fails if the plan has other outputs, panics where the source does not, does not compile, or retains more
 //! entries. It also fails if the certificate checker refuses a plan that the optimizer has offered.
@@ -38,26 +40,6 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 /// The rules of partial aggregation.
 const COMBINING: [&str; 2] = ["combine-before-send", "split-stateless-tick"];
 
-/// The rules that no skeleton reaches, with the reason.
-const RULES_OUT_OF_REACH: [(&[&str], &str); 7] = [
-    (&["split-epoch"], "the skeletons have no epochs; `tests/cli/epochs.rs` runs plans of them"),
-    (
-        &["project-early", "project-before-join", "filter-before-join", "stateless-across-all-ticks", "forget-early"],
-        "the fixed seeds rarely make the rule both allowed and profitable; `tests/simulation/rules.rs` runs it",
-    ),
-    (
-        &["split-by-key", "refer", "implement-persist", "implement-whole", "implement-running"],
-        "the harness makes each element a tick of its own, and reads running values only at the end",
-    ),
-    (
-        &["split-log", "split-merge", "implement-inspect", "implement-cross-replicated"],
-        "the harness lacks the operator",
-    ),
-    (&COMBINING, "`aggregates` runs it"),
-    (&[barrier::NAME], "`barriers` runs it"),
-    (&["fuse", "widen", "forget-before-hop"], "the rule moves no closure and no element"),
-];
-
 /// Runs the cases of the first `count` seeds, and checks that at least `percent_min` of them have a plan to execute.
 fn check(tier: Tier, language: Language, count: u64, percent_min: usize) -> Option<Report> {
     let seeds = std::env::var("SUKI_CASES").map_or(0..count, |text| {
@@ -92,11 +74,7 @@ fn closures_in_rust() {
 
 #[test]
 fn programs_in_ir() {
-    let Some(report) = check(Tier::Programs, Language::Ir, 250, 50) else { return };
-    let is_exempt = |name: &str| RULES_OUT_OF_REACH.iter().any(|(names, _)| names.contains(&name));
-    let names = suki_driver::rewrites::rules().iter().map(|rule| rule.name);
-    let unused: Vec<&str> = names.filter(|name| !report.rules.contains(*name) && !is_exempt(name)).collect();
-    assert!(unused.is_empty(), "no executed plan uses {unused:?}: add a skeleton, or state why there is none");
+    check(Tier::Programs, Language::Ir, 250, 50);
 }
 
 #[test]

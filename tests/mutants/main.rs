@@ -69,14 +69,14 @@ fn every_patch_applies() {
     }
 }
 
-/// `SUKI_BLESS=1` writes the table of the book anew.
+/// `SUKI_BLESS=1` regenerates the table.
 #[test]
-fn the_book_has_all_of_them() {
+fn the_readme_lists_every_bug() {
     let mut rows = String::new();
     for Mutant { file, bug, test, .. } in all(root()) {
         let _ = writeln!(rows, "| `{file}` | {bug} | `{test}` |");
     }
-    let path = root().join("book/src/verification.md");
+    let path = root().join("tests/mutants/README.md");
     let page = read(&path);
     let head = "| file | bug | killed by |\n| --- | --- | --- |\n";
     let start = page.find(head).expect("the page has the table") + head.len();
@@ -86,5 +86,5 @@ fn the_book_has_all_of_them() {
         std::fs::write(&path, format!("{}{rows}{}", &page[..start], &page[end..])).expect("it can be written");
         return;
     }
-    assert_eq!(&page[start..end], rows, "the book says otherwise: SUKI_BLESS=1 cargo test --test mutants");
+    assert_eq!(&page[start..end], rows, "README.md is outdated: SUKI_BLESS=1 cargo test --test mutants");
 }

@@ -7,7 +7,6 @@ mod audit;
 mod examples;
 mod guards;
 mod mutants;
-mod rules;
 mod soundness;
 #[path = "../cli/support.rs"]
 #[allow(dead_code)]

@@ -1,7 +1,7 @@
 //! Mutation tests of the refinement check: it must reject a wrong variant of each rule, and a plan that violates each
 //! condition.
 //!
-//! `SUKI_BLESS=1` writes the two tables of the book anew.
+//! `SUKI_BLESS=1` regenerates the two tables of `README.md`.
 
 mod shares;
 mod table;
@@ -191,7 +191,7 @@ fn is_a_run_of_the_source(violation: &Violation, mutant: &Mutant, context: &mut 
 }
 
 #[test]
-fn the_book_has_all_of_them() {
+fn the_readme_lists_every_wrong_rule() {
     let rules = RULES.iter().map(|mutant| format!("| `{}` | {} |\n", mutant.rule, mutant.wrong));
     check_page("| rule | wrong variant |\n| --- | --- |\n", &rules.collect::<String>());
     let traps = TRAPS.iter().map(|mutant| format!("| {} | {} | refinement |\n", mutant.rule, mutant.wrong));
@@ -213,11 +213,11 @@ fn root() -> std::path::PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
 }
 
-/// Checks the rows of the table in the book that begins with `head`.
+/// Checks the rows of the table in `README.md` that begins with `head`.
 #[track_caller]
 fn check_page(head: &str, rows: &str) {
-    let path = root().join("book/src/verification.md");
-    let page = std::fs::read_to_string(&path).expect("the book has a page about verification");
+    let path = root().join("verification/semantics/tests/mutants/README.md");
+    let page = std::fs::read_to_string(&path).expect("the tests have a README");
     let start = page.find(head).expect("the page has the table") + head.len();
     let is_row = |line: &&str| line.starts_with('|');
     let end = start + page[start..].split_inclusive('\n').take_while(is_row).map(str::len).sum::<usize>();
@@ -228,6 +228,6 @@ fn check_page(head: &str, rows: &str) {
     assert_eq!(
         &page[start..end],
         rows,
-        "the book says otherwise: SUKI_BLESS=1 cargo test -p suki-meaning --test mutants"
+        "README.md is outdated: SUKI_BLESS=1 cargo test -p suki-meaning --test mutants"
     );
 }

@@ -1,0 +1,125 @@
+//! Compiles many programs as one executable, against the libraries that Cargo has built for this test.
+
+use crate::generator::Case;
+use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::LazyLock;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+/// The dependencies of `suki` that generated code and the harness name.
+const LIBRARIES: [&str; 5] = ["suki_runtime", "suki_simulator", "suki_connectors", "suki_ir", "serde"];
+
+/// The flags that link the libraries and the harness. The harness is reused until it or a library changes.
+static EXTERNS: LazyLock<Vec<String>> = LazyLock::new(|| {
+    let own = std::env::current_exe().expect("the test has a path");
+    let deps = own.parent().expect("it is in a directory");
+    let modified = |path: &Path| path.metadata().and_then(|it| it.modified()).ok();
+    let (_, suki) = builds(deps, "suki").max_by_key(|(_, path)| modified(path)).expect("`suki` is a dev-dependency");
+    let mut flags = vec![format!("-Ldependency={}", deps.display()), format!("--extern=suki={}", suki.display())];
+    // A library may have been built with several sets of features. The metadata of `suki` has the suffix of the one that it links.
+    let metadata = std::fs::read(suki.with_extension("rmeta")).expect("a library has metadata");
+    let metadata = String::from_utf8_lossy(&metadata);
+    for name in LIBRARIES {
+        let (_, path) = builds(deps, name).find(|(suffix, _)| metadata.contains(suffix)).expect("`suki` links it");
+        flags.push(format!("--extern={name}={}", path.display()));
+    }
+    let sources = ["lib", "clients", "laws"].map(|name| crate::read(&format!("tests/equivalence/harness/{name}.rs")));
+    let mut hasher = DefaultHasher::new();
+    (sources, &flags, modified(&suki)).hash(&mut hasher);
+    let harness = directory().join(format!("libharness-{:x}.rlib", hasher.finish()));
+    if !harness.exists() {
+        let build = Build::new();
+        let mut rustc = build.rustc("harness");
+        rustc.arg(crate::root().join("tests/equivalence/harness/lib.rs")).args(&flags);
+        let ended = rustc.args(["--crate-type=rlib", "-Copt-level=1", "-Dwarnings"]).output().expect("rustc starts");
+        assert!(ended.status.success(), "{}", String::from_utf8_lossy(&ended.stderr));
+        std::fs::rename(build.0.join("libharness.rlib"), &harness).expect("the directory is writable");
+    }
+    flags.push(format!("--extern=harness={}", harness.display()));
+    flags
+});
+
+/// Lists the builds of a library, each with the suffix of its file name.
+fn builds(deps: &Path, name: &str) -> impl Iterator<Item = (String, PathBuf)> {
+    let prefix = format!("lib{name}-");
+    std::fs::read_dir(deps).expect("the directory is readable").flatten().filter_map(move |file| {
+        Some((file.file_name().to_str()?.strip_prefix(&prefix)?.strip_suffix(".rlib")?.to_string(), file.path()))
+    })
+}
+
+/// Returns the directory for builds and failed programs.
+pub fn directory() -> PathBuf {
+    Path::new(env!("CARGO_TARGET_TMPDIR")).join("equivalence")
+}
+
+/// A crate in a temporary directory. Program `N` is the module `caseN/mod.rs`, which has a function `main`.
+pub struct Build(PathBuf);
+
+impl Build {
+    pub fn new() -> Self {
+        static NEXT: AtomicUsize = AtomicUsize::new(0);
+        let build = Self(directory().join(format!("{}-{}", std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed))));
+        // The input of programs with epochs. IDs serve as event times, and some are out of order.
+        let row = |n: u64| serde_json::json!({ "client": n % 3, "id": n ^ 5, "key": n * n % 11 % 6, "value": n * 7_919 % 101 });
+        build.write("rows.jsonl", &(0..24).map(|n| row(n).to_string() + "\n").collect::<String>());
+        build
+    }
+
+    pub fn write(&self, file: &str, text: &str) {
+        let path = self.0.join(file);
+        std::fs::create_dir_all(path.parent().expect("it is in a directory")).expect("the directory is writable");
+        std::fs::write(path, text).expect("the directory is writable");
+    }
+
+    fn rustc(&self, name: &str) -> Command {
+        let mut rustc = Command::new(std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
+        rustc.current_dir(&self.0).args(["--edition=2024", "--crate-name", name, "-Ccodegen-units=1"]);
+        // An application may build generated code with overflow checks.
+        rustc.args(["-Cdebug-assertions=off", "-Coverflow-checks=on", "-Cstrip=symbols"]);
+        rustc
+    }
+
+    /// Builds the programs `numbers` after the items in `head`. Leaves out those that do not compile, and returns their errors.
+    pub fn compile(&self, name: &str, head: &str, mut numbers: Vec<usize>) -> BTreeMap<usize, String> {
+        let mut errors = BTreeMap::new();
+        while !numbers.is_empty() {
+            let modules = numbers.iter().map(|n| format!("mod case{n};")).collect::<Vec<_>>().join("\n");
+            let arms = numbers.iter().map(|n| format!("\"{n}\" => case{n}::main(),")).collect::<Vec<_>>().join("\n");
+            let main = format!("fn main() {{ match &*std::env::args().nth(1).unwrap() {{ {arms} _ => panic!() }} }}");
+            self.write("main.rs", &format!("#![allow(warnings)]\n{head}\n{modules}\n{main}"));
+            let flags = ["main.rs", "-o", "batch", "--cap-lints=allow", "--error-format=short"];
+            let ended = self.rustc(name).args(flags).args(&*EXTERNS).output().expect("rustc starts");
+            if ended.status.success() {
+                break;
+            }
+            let (printed, before) = (String::from_utf8_lossy(&ended.stderr), errors.len());
+            for (number, error) in printed.lines().filter_map(|line| line.strip_prefix("case")?.split_once('/')) {
+                errors.entry(number.parse().expect("it is a number")).or_insert(format!("does not compile: {error}"));
+            }
+            assert!(errors.len() > before, "{printed}");
+            numbers.retain(|number| !errors.contains_key(number));
+        }
+        errors
+    }
+
+    /// Runs one program in a process of its own, and returns what it prints.
+    pub fn run(&self, number: usize, case: &Case) -> Result<String, String> {
+        let mut batch = Command::new(self.0.join("batch"));
+        batch.current_dir(&self.0).args([number.to_string(), case.seed.to_string()]).args(&case.properties);
+        let ended = batch.output().expect("it has been built");
+        let printed = String::from_utf8_lossy(&ended.stdout).into_owned();
+        match ended.status.code() {
+            Some(0) => Ok(printed),
+            Some(1) => Err(printed),
+            _ => Err(format!("aborts: {}", String::from_utf8_lossy(&ended.stderr).trim())),
+        }
+    }
+}
+
+impl Drop for Build {
+    fn drop(&mut self) {
+        let _ = std::fs::remove_dir_all(&self.0);
+    }
+}

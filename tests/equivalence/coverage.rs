@@ -1,0 +1,61 @@
+//! The rules, operators, attributes and fragments that the fixed seeds must execute.
+//!
+//! The lists come from the tables of the compiler, so a new feature is required as soon as it exists.
+
+use crate::fragments::FRAGMENTS;
+use crate::generator::Case;
+use crate::read;
+use std::collections::BTreeSet;
+use suki_driver::CheckedPlan;
+use suki_driver::rewrites::Distribution;
+use suki_ir::{Kind, OperatorId, Program};
+
+/// Returns all features.
+pub fn required() -> BTreeSet<String> {
+    let tables = read("ir/src/op/table.rs") + &read("ir/src/op.rs");
+    let rows = tables.lines().filter_map(|line| line.split_once("=>")?.1.trim_start().strip_prefix('"'));
+    let operators = rows.map(|row| format!("operator {}", word(row)));
+    let parser = read("ir/src/text/attributes.rs");
+    let constants = parser.split("\nconst ").skip(1).filter_map(|rest| Some(rest.split_once(";\n")?.0));
+    let names = constants.flat_map(|list| list.split('"')).filter(|name| !name.is_empty() && word(name) == *name);
+    let attributes = names.chain([suki_ir::check::transparency::ATTRIBUTE]).map(|name| format!("attribute {name}"));
+    let rules = suki_driver::rewrites::rules().iter().map(|rule| format!("rule {}", rule.name));
+    let fragments = FRAGMENTS.iter().flat_map(|it| if it.role == "table" { it.lines.clone() } else { vec![it.name] });
+    let fragments = fragments.map(|name| format!("fragment {name}"));
+    operators.chain(attributes).chain(rules).chain(fragments).collect()
+}
+
+/// Returns the features of a source and its plan.
+pub fn features(case: &Case, checked: &CheckedPlan, versions: &[(Program, String); 2]) -> BTreeSet<String> {
+    let mut found =
+        BTreeSet::from_iter(case.fragments.iter().chain(&case.substitutions).map(|name| format!("fragment {name}")));
+    found.extend(checked.outcome().rules.iter().map(|rule| format!("rule {}", rule.name)));
+    // These two rules add no operator, so a certificate does not name them.
+    let placements = &checked.certificate().placements;
+    let is_hashed = |id: &OperatorId| matches!(placements[id.index()].distribution, Distribution::Hash(_));
+    let widens = checked.program().operators.iter().zip(placements).any(|(operator, placement)| {
+        operator.op.kind() == Kind::Stateless
+            && placement.distribution == Distribution::Any
+            && operator.inputs.iter().any(is_hashed)
+    });
+    found.extend(widens.then(|| "rule widen".into()));
+    found.extend(checked.certificate().variables.first().map(|_| "rule refer".into()));
+    for (program, text) in versions {
+        found.extend(program.operators.iter().map(|operator| format!("operator {}", operator.op.name())));
+        found.extend(text.split("#[").skip(1).map(|rest| format!("attribute {}", word(rest))));
+    }
+    found
+}
+
+/// Returns the identifier at the start of `text`.
+fn word(text: &str) -> &str {
+    text.split(|letter: char| !letter.is_ascii_lowercase() && letter != '_').next().unwrap_or(text)
+}
+
+#[test]
+fn every_table_of_the_compiler_is_read() {
+    let operators = ["input", "count", "barrier_hold", "next_round"].map(|name| format!("operator {name}"));
+    let attributes = ["synced", "rejoin", "with_root", "monotone"].map(|name| format!("attribute {name}"));
+    let required = required();
+    operators.iter().chain(&attributes).for_each(|name| assert!(required.contains(name), "{name}"));
+}

@@ -1,0 +1,130 @@
+//! Builds `.ir` programs with the code generator.
+//!
+//! The crates of each generated workspace become modules. Only their paths change, and all programs share one copy of each
+//! type, so that the codecs and tables for it are compiled once.
+
+use crate::build::Build;
+use crate::campaign::{Trial, advance, compile};
+use crate::generator::Case;
+use crate::planning::Planned;
+use quote::ToTokens;
+use std::collections::BTreeSet;
+use suki_codegen::{Source, TypeProbe, Types, type_probe};
+use suki_ir::Program;
+
+const VERSIONS: [&str; 2] = ["source", "plan"];
+/// The copies of libraries in a workspace.
+const EMBEDDED: [&str; 3] = ["runtime", "simulator", "connectors"];
+/// Separates the output of the two type probes of a program.
+const SEPARATOR: &str = "====";
+
+/// Generates and compiles the sources and plans of `trials`.
+pub fn build(trials: &mut [Trial]) -> Build {
+    let (probes, mut head) = (Build::new(), String::new());
+    let mut all = std::collections::BTreeMap::new();
+    advance(trials, |number, trial| {
+        let pair = trial.planned().versions.each_ref().map(|(program, _)| type_probe(program));
+        for (name, probe) in VERSIONS.iter().zip(&pair) {
+            let (shared, own) = probe.text.split_once("\nmod program {").expect("a probe has this module");
+            probes.write(&format!("case{number}/{name}.rs"), &format!("pub mod program {{{own}"));
+            head = shared.into();
+        }
+        let calls = format!("source::program::main(); println!({SEPARATOR:?}); plan::program::main();");
+        probes.write(&format!("case{number}/mod.rs"), &format!("mod source; mod plan; pub fn main() {{ {calls} }}"));
+        all.insert(number, pair);
+        Ok(())
+    });
+    compile(trials, &probes, TypeProbe::CRATE_NAME, &head);
+    let (build, mut shared) = (Build::new(), BTreeSet::new());
+    advance(trials, |number, trial| {
+        let types = types(trial.planned(), &all[&number], &probes.run(number, &trial.case)?)?;
+        for ((name, version), types) in VERSIONS.iter().zip(&trial.planned().versions).zip(types) {
+            write_workspace(&build, &format!("case{number}/{name}"), &trial.case, version, types, &mut shared);
+        }
+        let main = "mod source; mod plan; pub fn main() { harness::compare([source::subject(), plan::subject()]) }";
+        build.write(&format!("case{number}/mod.rs"), main);
+        Ok(())
+    });
+    let imports = "use serde::{Deserialize, Serialize}; use std::collections::BTreeMap; use suki_runtime::ClientId;";
+    compile(trials, &build, "batch", &format!("mod types {{ {imports} {} }}", String::from_iter(shared)));
+    build
+}
+
+/// Reads the output of both probes, and checks that the plan changes no type.
+fn types(planned: &Planned, probes: &[TypeProbe; 2], printed: &str) -> Result<Vec<Types>, String> {
+    let outputs = probes.iter().zip(&planned.versions).zip(printed.split(SEPARATOR));
+    let types = outputs.map(|((probe, (program, _)), printed)| probe.read(program, printed));
+    let types: Vec<Types> =
+        types.collect::<Result<_, _>>().map_err(|errors| format!("untyped: {}", errors[0].message))?;
+    match planned.equated.iter().find_map(|(id, original)| types[1].difference(*id, &types[0], *original)) {
+        Some([planned, written]) => Err(format!("types differ: `{written}` becomes `{planned}`")),
+        None => Ok(types),
+    }
+}
+
+/// Writes a simulation workspace as a module with a function `subject`.
+fn write_workspace(
+    build: &Build,
+    directory: &str,
+    case: &Case,
+    (program, text): &(Program, String),
+    probed: Types,
+    shared: &mut BTreeSet<String>,
+) {
+    let types = Types::inferred(program).unwrap_or(probed);
+    let files = suki_codegen::simulation(program, &types, Source { name: "case.ir", text }).expect("it has results");
+    let crates = files.keys().filter_map(|path| path.strip_suffix("/src/lib.rs"));
+    let crates = Vec::from_iter(crates.filter(|name| !EMBEDDED.contains(name)));
+    let module = format!("crate::{}", directory.replace('/', "::"));
+    for (path, text) in &files {
+        let Some((name, file)) = path.split_once("/src/").filter(|(name, _)| crates.contains(name)) else { continue };
+        let mut text = match (name, file) {
+            ("messages", _) => share_types(text, shared),
+            ("simulated", "lib.rs") => return_program(text),
+            _ => text.clone(),
+        };
+        for name in &crates {
+            text = text.replace(&format!(" ::{name}::"), &format!(" {module}::{name}::"));
+        }
+        // Only the simulation of epochs takes snapshots.
+        if case.has("epoch") {
+            text = text.replace("#[cfg(feature = \"durable\")]", "");
+        }
+        let file = file.replace("lib.rs", "mod.rs");
+        build.write(&format!("{directory}/{name}/{file}"), &format!("{text}\nuse {module}::{{closures, messages}};"));
+    }
+    let writes = if case.has("two-inputs") { "\"writes\" => client::ClientInput::Writes(row)," } else { "" };
+    let send = format!(
+        "let row = suki_runtime::wire::decode(bytes).unwrap();
+         let request = match port {{ {writes} _ => client::ClientInput::Requests(row) }};
+         suki_runtime::client::program::Program::send(&client::Clients, id, &request, out)"
+    );
+    let text = format!(
+        "mod {};
+         pub fn subject() -> harness::Subject {{
+             harness::Subject {{ program: simulated::main(), send: Box::new(|port, id, bytes, out| {{ {} }}) }}
+         }}",
+        crates.join("; mod "),
+        if case.has("epoch") { "" } else { &send },
+    );
+    build.write(&format!("{directory}/mod.rs"), &text);
+}
+
+/// Moves the structs and enums of a `messages` crate to `shared`.
+fn share_types(text: &str, shared: &mut BTreeSet<String>) -> String {
+    let items = syn::parse_file(text).expect("generated code is Rust").items;
+    let moved = items.iter().map(|item| match item {
+        syn::Item::Struct(syn::ItemStruct { ident, .. }) | syn::Item::Enum(syn::ItemEnum { ident, .. }) => {
+            shared.insert(item.to_token_stream().to_string());
+            format!("pub use crate::types::{ident};\n")
+        }
+        _ => format!("{}\n", item.to_token_stream()),
+    });
+    moved.collect()
+}
+
+/// Makes the `main` of a simulation return its program instead of running it.
+fn return_program(text: &str) -> String {
+    let (head, _) = text.rsplit_once("suki_simulator::").expect("`main` ends with a call of the simulator");
+    head.replace("fn main() -> ExitCode", "fn main() -> SimulatedProgram") + "program }"
+}

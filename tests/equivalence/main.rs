@@ -1,0 +1,83 @@
+//! The property test of equivalence: a generated program and its plan, both built by a real back end, behave alike in the
+//! simulator. `README.md` describes the generator, the oracles and the long campaign.
+
+mod build;
+mod campaign;
+mod coverage;
+mod fragments;
+mod generated;
+mod generator;
+#[path = "harness/laws.rs"]
+mod laws;
+mod native;
+mod planning;
+
+use campaign::{Campaign, Trial};
+use std::path::Path;
+
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+/// The number of seeds in one build.
+const BATCH: u64 = 120;
+/// The seeds below this are searched for features that the first batch lacks.
+const SEARCHED_SEEDS: u64 = 3_000;
+
+fn root() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+}
+
+fn read(file: &str) -> String {
+    std::fs::read_to_string(root().join(file)).unwrap_or_else(|error| panic!("cannot read {file}: {error}"))
+}
+
+/// Runs a test on a stack that is large enough for the planner.
+fn with_large_stack(test: fn()) {
+    let thread = std::thread::Builder::new().stack_size(suki_driver::STACK_BYTES).spawn(test);
+    thread.expect("a thread starts").join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+}
+
+/// Runs the first batch, and then each later seed whose plan has a feature that has not run yet. A change of the cost model
+/// therefore needs no new list of seeds.
+#[test]
+#[ignore = "slow: builds and simulates many programs"]
+fn fixed_seeds_are_equivalent_and_execute_every_feature() {
+    with_large_stack(|| {
+        let (mut campaign, required) = (Campaign::default(), coverage::required());
+        let (mut batch, mut later) = (Vec::from_iter((0..BATCH).map(Trial::of_seed)), BATCH..SEARCHED_SEEDS);
+        while !batch.is_empty() {
+            campaign.run(std::mem::take(&mut batch));
+            campaign.assert_no_failure();
+            let mut missing = &required - &campaign.features;
+            while !missing.is_empty()
+                && let Some(trial) = later.next().map(Trial::of_seed)
+            {
+                let before = missing.len();
+                missing.retain(|feature| trial.planned.as_ref().is_none_or(|it| !it.features.contains(feature)));
+                if missing.len() < before || trial.failure().is_some() {
+                    batch.push(trial);
+                }
+            }
+        }
+        let missing = &required - &campaign.features;
+        assert!(missing.is_empty(), "no program executes {missing:?}: add a fragment to tests/equivalence/fragments");
+        assert!(campaign.decided() >= 60 && campaign.native >= 4, "too few plans differ from their sources");
+    });
+}
+
+#[test]
+#[ignore = "campaign: SUKI_PROGRAMS programs from SUKI_FIRST_SEED on"]
+fn long_campaign_of_equivalence() {
+    with_large_stack(|| {
+        let setting = |name, default| std::env::var(name).map_or(default, |text| text.parse::<u64>().expect(name));
+        let (count, mut next) = (setting("SUKI_PROGRAMS", 2_000), setting("SUKI_FIRST_SEED", 0));
+        let mut campaign = Campaign::default();
+        while let left @ 1.. = count.saturating_sub(campaign.decided() as u64) {
+            // Some plans equal their sources, and do not count.
+            let seeds = next..next + BATCH.min(left + left / 2);
+            next = seeds.end;
+            campaign.run(seeds.map(Trial::of_seed).collect());
+        }
+        campaign.assert_no_failure();
+    });
+}

@@ -1,0 +1,60 @@
+//! Plans a generated program.
+
+use crate::generator::Case;
+use std::collections::BTreeSet;
+use suki_driver::Options;
+use suki_driver::cost_model::Flush;
+use suki_ir::{Diagnostic, OperatorId, Program};
+
+/// A program whose certified plan differs from it.
+pub struct Planned {
+    /// The source and the plan, each with the text that it was parsed from.
+    pub versions: [(Program, String); 2],
+    /// The streams of the plan and of the source that must have the same type.
+    pub equated: Vec<(OperatorId, OperatorId)>,
+    pub features: BTreeSet<String>,
+}
+
+/// Plans `text`, which is the program of `case`. Returns `None` if the best plan is the program itself.
+pub fn plan(case: &Case, text: String) -> Result<Option<Planned>, String> {
+    let source = read(&text).map_err(|error| format!("invalid: {error}"))?;
+    let machines: u32 = source.location_ids().map(|id| source.members(id)).sum();
+    let mut options = Options::default().within(machines + case.spare_machines);
+    options.goal.keeps_closures = case.has("native");
+    options.goal.checks_overflow = case.has("library");
+    options.goal.flush = if case.seed.is_multiple_of(7) { Flush::Turn } else { Flush::Each };
+    let checked = suki_driver::plan(&source, &options).map_err(|error| format!("no plan: {error}"))?;
+    if let Some(refused) = checked.refused().first() {
+        return Err(format!("refused: {}\n{}", refused.reasons.join("; "), refused.plan));
+    }
+    let printed = checked.program().to_string();
+    let plan = read(&printed).map_err(|error| format!("invalid plan: {error}\n{printed}"))?;
+    if shape(&plan) == shape(&source) {
+        return Ok(None);
+    }
+    let versions = [(source, text), (plan, printed)];
+    let features = crate::coverage::features(case, &checked, &versions);
+    Ok(Some(Planned { versions, equated: checked.equated(), features }))
+}
+
+/// Returns which operators run where, and the number of affinities. Names and the order of statements do not count.
+fn shape(program: &Program) -> impl PartialEq {
+    let streams = suki_ir::infer(program).0;
+    let mut placed =
+        Vec::from_iter(program.operators.iter().zip(streams).map(|(it, stream)| (it.op.name(), stream.at)));
+    placed.sort();
+    (placed, program.affinities.len())
+}
+
+fn read(text: &str) -> Result<Program, String> {
+    let (program, mut diagnostics) = suki_ir::parse(text);
+    if !diagnostics.iter().any(Diagnostic::is_error) {
+        diagnostics = suki_ir::check(&program);
+    }
+    let Some(error) = diagnostics.into_iter().find(Diagnostic::is_error) else { return Ok(program) };
+    Err(format!(
+        "{}, at `{}`",
+        error.message,
+        text.get(error.span.start as usize..error.span.end as usize).unwrap_or("")
+    ))
+}
