@@ -11,7 +11,7 @@ mod delivery;
 mod encoder;
 mod lazy;
 pub(crate) mod live_fields;
-mod logs;
+pub(crate) mod logs;
 mod merges;
 mod placement_index;
 mod siblings;

@@ -431,6 +431,7 @@ impl Decoder<'_> {
                     self.placements[operator.inputs[0].index()].distribution.clone();
             }
         }
+        names::confine_in_flight(&mut self.plan);
         self.add_barriers();
         self.name_copies();
         for (position, operator) in self.plan.operators.iter_mut().enumerate() {

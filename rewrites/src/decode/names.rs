@@ -1,6 +1,7 @@
 //! Names and facts of the source, for the streams of a plan that are the same.
 
 use crate::encode::Encoded;
+use crate::encode::logs::reached;
 use crate::{Logical, Origin};
 use egg::Id;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -114,6 +115,17 @@ pub(super) fn preserve_durability(source: &Program, plan: &mut Program, origins:
                 facts.push(fact.clone());
             }
         }
+    }
+}
+
+/// Removes `#[in_flight]` from the copies of a stream that lead out of its cycle, where the fact is invalid.
+pub(super) fn confine_in_flight(plan: &mut Program) {
+    let is_limit = |fact: &Fact| matches!(fact, Fact::InFlight(_));
+    let inputs = |id: OperatorId| plan.operator(id).inputs.clone();
+    let limited = plan.operator_ids().filter(|id| plan.operator(*id).facts.iter().any(is_limit));
+    let outside: Vec<OperatorId> = limited.filter(|id| !reached(inputs(*id), inputs).contains(id)).collect();
+    for id in outside {
+        plan.operators[id.index()].facts.retain(|fact| !is_limit(fact));
     }
 }
 
