@@ -161,7 +161,7 @@ impl Glue<'_> {
     fn receive(&self) -> TokenStream {
         let arms = self.entries().filter(|(id, _)| self.plan.is_channel(*id)).map(|(id, inputs)| {
             let (name, channel) = (self.field(id), self.plan.topology.channel(id));
-            if channel.is_in_scope {
+            if self.plan.has_runs(channel.id) {
                 return self.run_arrival(channel, &quote!(self.#inputs.#name));
             }
             let (pattern, element) = self.arrival(channel);
@@ -353,7 +353,7 @@ impl Glue<'_> {
             return quote!(for (client, x) in #drain { net.#send(#number, client, #x); });
         }
         let is_broadcast = channel.route.members == Members::All && !is_tuple && !channel.route.is_local;
-        if is_broadcast && !channel.is_in_scope && !plan.forms.has_form(&plan.wire_type(id)) {
+        if is_broadcast && !self.plan.has_runs(channel.id) && !plan.forms.has_form(&plan.wire_type(id)) {
             let (number, list) = (Literal::u16_unsuffixed(channel.number), format_ident!("to_{}", channel.name));
             return quote!(net.send_each_to_all(#number, &self.#list, #drain););
         }
@@ -368,7 +368,8 @@ impl Glue<'_> {
         let (list, count) = (format_ident!("to_{}", channel.name), self.plan.topology.members(channel.to));
         let (is_fewer, count) = (count < self.process.members, Literal::u32_unsuffixed(count));
         let [send, send_all] =
-            if channel.is_in_scope { ["send_in_run", "send_in_runs"] } else { ["send", "send_all"] }.map(print::ident);
+            if self.plan.has_runs(channel.id) { ["send_in_run", "send_in_runs"] } else { ["send", "send_all"] }
+                .map(print::ident);
         let one = |member: TokenStream| {
             let part = if channel.key().is_some() { quote!(part) } else { quote!(0) };
             quote!(net.#send(#number, Instance::new(#role, #member, #part), #x);)

@@ -73,7 +73,7 @@ fn main(plan: &Plan) -> TokenStream {
     let shown = plan.topology.channels.iter().zip(&channels).filter_map(|(channel, entry)| {
         let (index, ty) =
             (Literal::u16_unsuffixed(channel.number), plan.forms.reader(&syn::parse_str(&entry.element).ok()?).0);
-        Some(match channel.is_in_scope {
+        Some(match plan.has_runs(channel.id) {
             true => quote!(#index => suki_runtime::staged::describe_frame(payload, suki_simulator::text::<Vec<#ty>>),),
             false => quote!(#index => suki_simulator::text::<#ty>(payload),),
         })

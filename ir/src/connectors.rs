@@ -79,6 +79,8 @@ pub fn is_function(program: &Program, name: &str) -> bool {
     FUNCTIONS.contains(&name) || ALL_FUNCTIONS.contains(&name) && uses(program).iter().any(|used| used.function == name)
 }
 
+/// The period of the timer that polls a source.
+pub const READ_MS: u64 = 10;
 /// The step of the `scan` that polls a source, before and after the element type.
 pub(crate) const POLL: (&str, &str) = ("|source, _, out| out.extend(source.read::<", ">())");
 /// The closure of the `inspect` that writes to a sink, before and after the connector.
@@ -96,11 +98,16 @@ fn framed<'a>(text: &'a str, (before, after): (&str, &str)) -> Option<(&'a str, 
     Some((hints, closure.strip_prefix(before)?.strip_suffix(after)?))
 }
 
-/// Returns the attributes, the connector and the element type of a `read_from` of a file that is written out as a `scan`.
-pub(crate) fn polled_file(op: &Op) -> Option<(&str, &str, &str)> {
+/// Returns the attributes, the connector and the element type of a `read_from` that is written out as a `scan`.
+pub(crate) fn polled(op: &Op) -> Option<(&str, &str, &str)> {
     let Op::Scan { init, step } = op else { return None };
     let ((hints, element), connector) = (framed(step.text(), POLL)?, init.text().strip_prefix("|| ")?);
-    (leading_function(connector)? != PROGRAM).then_some((hints, connector, element))
+    leading_function(connector).map(|_| (hints, connector, element))
+}
+
+/// Returns the result of [`polled`] if the source is a file.
+pub(crate) fn polled_file(op: &Op) -> Option<(&str, &str, &str)> {
+    polled(op).filter(|(_, connector, _)| leading_function(connector) != Some(PROGRAM))
 }
 
 /// Returns the attributes and the connector of a `write_to` that is written out as an `inspect`.

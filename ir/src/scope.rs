@@ -13,6 +13,12 @@
 //!
 //! All other operators keep the scope of their inputs, which is [`Stream::scope`].
 
+mod ends;
+mod gaps;
+
+pub use ends::{ends, is_finite, is_poll_timer, polled_source};
+pub use gaps::{Gaps, REQUESTED_WINDOWS_MAX, trailing_windows};
+
 use crate::op::Ticks;
 use crate::{Kind, LocationId, Op, OperatorId, Program, Stream, TickId, TickKind};
 use std::collections::{BTreeSet, HashSet};
@@ -122,7 +128,7 @@ pub fn is_finite_source(op: &Op) -> bool {
     matches!(op, Op::Read { .. } | Op::SourceIter { .. })
 }
 
-/// Returns the sources whose end is the end of `entry`, or `None` if the entry never ends.
+/// Returns the [`origins`] of `entry`, if all are finite sources. [`ends`] also follows the end through other operators.
 ///
 /// The sources are at the location of the entry, and each of their elements reaches it in the same turn.
 pub fn finite_sources(program: &Program, entry: OperatorId) -> Option<Vec<OperatorId>> {
@@ -137,52 +143,11 @@ pub fn participants(program: &Program, streams: &[Stream], scope: TickId) -> BTr
     streams.iter().filter(is_inside).map(|stream| stream.at).chain(clock).collect()
 }
 
-/// Returns whether the program ends by itself.
-///
-/// That is so if it has an epoch, all of its sources and all entries of its epochs are finite, and all of its channels lie in scopes.
-pub fn is_finite(program: &Program, streams: &[Stream]) -> bool {
-    let ends = |id: OperatorId| {
-        let op = &program.operator(id).op;
-        match op.kind() {
-            Kind::Source => is_finite_source(op),
-            Kind::Hop | Kind::Move => streams[id.index()].scope.is_some(),
-            Kind::Sink => false,
-            _ if entered(op).is_some_and(|tick| program.tick_kind(tick).is_epoch()) => {
-                finite_sources(program, id).is_some()
-            }
-            _ => true,
-        }
-    };
-    program.has_scopes() && program.operator_ids().all(ends)
-}
-
-/// Returns how many windows of `scope` run after one with elements, even if they are empty. Other empty windows are skipped.
-///
-/// This is the length of the longest chain of `defer_tick`s that lie on no cycle, so `recent(n)` needs `n - 1`.
-pub fn trailing_windows(program: &Program, streams: &[Stream], scope: TickId) -> u64 {
-    let is_inside = |id: OperatorId| streams[id.index()].scope.is_some_and(|own| program.epoch_of(own) == scope);
-    let inputs = |id: OperatorId| program.operator(id).inputs.iter().copied().filter(|input| is_inside(*input));
-    let is_on_cycle = |start: OperatorId| {
-        let (mut seen, mut open) = (BTreeSet::new(), vec![start]);
-        while let Some(id) = open.pop() {
-            open.extend(inputs(id).filter(|input| seen.insert(*input)));
-        }
-        seen.contains(&start)
-    };
-    let delays = |id: OperatorId| {
-        let defers =
-            matches!(program.operator(id).op, Op::DeferTick { .. }) && streams[id.index()].scope == Some(scope);
-        u64::from(defers && !is_on_cycle(id))
-    };
-    let order: Vec<(OperatorId, u64)> =
-        program.operator_ids().filter(|id| is_inside(*id)).map(|id| (id, delays(id))).collect();
-    let mut depths = vec![0; streams.len()];
-    let mut has_grown = true;
-    while std::mem::take(&mut has_grown) {
-        for (id, delay) in &order {
-            let depth = inputs(*id).map(|input| depths[input.index()]).max().unwrap_or(0) + delay;
-            has_grown |= depth > std::mem::replace(&mut depths[id.index()], depth);
-        }
+/// Returns all operators whose elements can reach `id` through operators that `pass`. It is among them only if it lies on a cycle.
+pub fn upstream(program: &Program, id: OperatorId, pass: impl Fn(OperatorId) -> bool) -> BTreeSet<OperatorId> {
+    let (mut seen, mut open) = (BTreeSet::new(), vec![id]);
+    while let Some(id) = open.pop() {
+        open.extend(program.operator(id).inputs.iter().filter(|input| pass(**input) && seen.insert(**input)));
     }
-    depths.into_iter().max().unwrap_or(0)
+    seen
 }

@@ -28,6 +28,8 @@ thread_local! {
     static ARE_EXPECTED: Cell<bool> = const { Cell::new(false) };
     static ARE_HELD: Cell<bool> = const { Cell::new(false) };
     static ROWS_MAX: Cell<Option<usize>> = const { Cell::new(None) };
+    static ROWS_READ: Cell<usize> = const { Cell::new(0) };
+    static IS_SOURCE_RUNNING: Cell<bool> = const { Cell::new(false) };
     static IS_QUIET: Cell<bool> = const { Cell::new(false) };
     static IS_SIMULATED: Cell<bool> = const { Cell::new(false) };
 }
@@ -157,6 +159,24 @@ pub(crate) fn read_now<T>(rows_max: Option<usize>, read: impl FnOnce() -> T) -> 
     ROWS_MAX.set(None);
     ARE_HELD.set(were_held);
     rows
+}
+
+/// Runs a turn that polls one source. Returns the number of its rows, and whether it is a program that has not exited.
+pub(crate) fn poll_source(turn: impl FnOnce()) -> (usize, bool) {
+    ROWS_READ.set(0);
+    IS_SOURCE_RUNNING.set(false);
+    turn();
+    (ROWS_READ.get(), io(|| vec![u8::from(IS_SOURCE_RUNNING.get())]) == [1])
+}
+
+/// Reports the number of rows that a source has yielded, also during replay.
+pub fn note_rows(rows: usize) {
+    ROWS_READ.set(ROWS_READ.get().saturating_add(rows));
+}
+
+/// Reports that the source which is being read may yield more rows later, even if it has none now.
+pub fn note_running_source() {
+    IS_SOURCE_RUNNING.set(true);
 }
 
 /// Returns the number of rows that a source may yield now, if the caller has fixed it.

@@ -4,6 +4,8 @@
 //! or another plan of it, finds what it needs. A type that serde does not know is found when the code is compiled, and named
 //! when the process starts.
 
+#[cfg(feature = "durable")]
+pub(crate) mod epochs;
 mod fields;
 #[cfg(feature = "durable")]
 mod image;
@@ -140,6 +142,9 @@ pub struct Parts<'a> {
     /// See [`Parts::copies_outside`].
     #[cfg(feature = "durable")]
     partitioned: Option<Vec<String>>,
+    /// The streams that were passed to [`Parts::per_epoch`].
+    #[cfg(feature = "durable")]
+    per_epoch: Vec<&'static str>,
 }
 
 #[derive(Debug)]
@@ -163,6 +168,8 @@ impl<'a> Parts<'a> {
             forms: 0,
             #[cfg(feature = "durable")]
             partitioned: None,
+            #[cfg(feature = "durable")]
+            per_epoch: Vec::new(),
         }
     }
 

@@ -32,6 +32,14 @@ pub const RUN_ELEMENTS_MAX: u64 = 1 << 16;
 pub const SINK_BUFFER_BYTES: usize = 256 << 10;
 /// Late elements in a row after which a `window` warns.
 pub const LATE_IN_A_ROW_MAX: u64 = 1_000;
+/// The distance behind the watermark, in windows, at which a single late element causes a warning.
+pub const LATE_WINDOWS_MAX: u64 = 100;
+/// Late elements in a row at the end of the input that cause a warning.
+pub const LATE_AT_END_MAX: u64 = 2;
+/// The elements that a durable clock holds back until their epoch closes. Beyond this number they enter it as they arrive.
+pub const WITHHELD_ELEMENTS_MAX: usize = 250_000;
+/// The empty windows that a process runs in one turn.
+pub const EMPTY_WINDOWS_PER_TURN: u64 = 64;
 /// Timer events, one a second, after which a quiet entry without `idle_after` is logged.
 pub const QUIET_EVENTS_MAX: u32 = 10;
 /// Undelivered replies of a client above which its requests wait.

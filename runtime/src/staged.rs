@@ -9,8 +9,12 @@
 //! whatever depends on timing goes through [`answers`], so that replay repeats it.
 
 mod clock;
+mod ends;
 mod files;
+mod gaps;
 mod gate;
+#[cfg(feature = "durable")]
+mod migration;
 mod schedule;
 mod sink;
 mod sources;
@@ -33,10 +37,11 @@ use gate::{Gate, Link};
 use schedule::Schedule;
 use serde::{Deserialize, Serialize};
 use sink::Sink;
+use std::collections::BTreeSet;
 use steps::Step;
 
 /// The section of a snapshot with the [`State`].
-const SECTION: Stream = Stream {
+pub(crate) const SECTION: Stream = Stream {
     name: "epochs",
     part: "",
     op: "epoch",
@@ -44,7 +49,7 @@ const SECTION: Stream = Stream {
     location: "",
     meaning: 1,
     key: "",
-    entry: "progress, version 1",
+    entry: "progress, version 2",
     copied: None,
 };
 
@@ -78,6 +83,13 @@ pub enum Action {
         tick: u32,
         /// The value of `number()`.
         number: u64,
+    },
+    /// Sets whether an `all_ticks` discards the results of the stage that closes next.
+    Mute {
+        /// The exit.
+        operator: u32,
+        /// Whether it discards them.
+        is_muted: bool,
     },
     /// Ends an epoch or a round: clears its aggregates and sets, and passes deferred elements on to the next one.
     Advance {
@@ -119,20 +131,28 @@ pub struct Progress {
 
 /// The position of a process in one scope.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
 struct Position {
     /// Whether the channels of the scope deliver.
     is_open: bool,
     /// The value of `number()`.
     number: u64,
-    /// In a loop: whether this process has elements for another round.
+    /// Whether this process has elements that request another round or window.
     vote: bool,
     /// In an epoch: the index of the next step, which is past the last one after the end.
     step: usize,
     clock: Clock,
+    /// The number of empty windows in a row, up to the current one.
+    gap: u64,
+    /// At the clock: whether it has to learn if a process requests the next window.
+    awaits_requests: bool,
+    /// The names of the cycles that have carried elements out of the last window, each with their number.
+    carried: Vec<(String, usize)>,
 }
 
 /// Everything that the protocol remembers between two turns.
 #[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
 struct State {
     has_started: bool,
     /// By scope.
@@ -144,6 +164,17 @@ struct State {
     /// By `write_to`.
     sinks: Vec<Sink>,
     progress: Progress,
+    /// The source programs that had no rows at their last poll, by their positions among the files.
+    silent: BTreeSet<usize>,
+    /// Whether these are polled again in the next turn.
+    is_poll_due: bool,
+    /// The channels outside scopes on which this process has sent its end.
+    closed: BTreeSet<u16>,
+    /// Whether another version or plan has begun the run.
+    is_migrated: bool,
+    /// The state in terms that other versions and plans understand. Version 1 has none.
+    #[cfg(feature = "durable")]
+    summary: Option<migration::Summary>,
 }
 
 /// A process with scopes.
@@ -199,16 +230,30 @@ impl Staged {
 
     /// Passes the runs of elements that the gate lets through to the operators of a scope.
     fn deliver(&mut self, scope: usize, net: &mut Net) {
-        if !self.state.positions[scope].is_open {
-            return;
+        if self.state.positions[scope].is_open {
+            self.deliver_links(self.gate.links_of(scope), net);
         }
-        for link in self.gate.links_of(scope) {
+    }
+
+    fn deliver_links(&mut self, links: std::ops::Range<usize>, net: &mut Net) {
+        for link in links {
             while let Some(run) = self.state.links[link].next_run() {
                 let (channel, from) = self.gate.sender(link);
                 if let Err(error) = self.operators.receive(channel, Sender::Peer(from), &run[1..]) {
                     net.fail(format!("cannot decode `{}`: {error}", self.plan.channels[usize::from(channel)].name));
                 }
                 self.operators.turn(net);
+            }
+        }
+    }
+
+    /// Claims the outputs of the epochs that have not ended, and removes the late elements of an earlier run.
+    fn prepare_outputs(&mut self, net: &mut Net) {
+        let ended: Vec<bool> = (0..self.steps.len()).map(|scope| self.has_ended(scope)).collect();
+        self.each_sink(net, |sink| !ended[sink.scope], Sink::prepare);
+        for (role, path) in &self.schedule.late_files {
+            if runs(self.plan, self.me, *role) && !self.state.is_migrated {
+                sink::once(path, || files::truncate(path)).unwrap_or_else(|why| net.fail(why));
             }
         }
     }
@@ -232,15 +277,26 @@ impl Staged {
         }
     }
 
+    /// Returns whether this process takes part in the protocol. Otherwise it has nothing to save, and may be lazy or diskless.
+    fn has_state(&self) -> bool {
+        let outer = self.schedule.outer.iter().map(|it| &self.plan.channels[usize::from(it.channel)]);
+        let mut roles = outer.flat_map(|it| [it.from, it.to]).chain(self.schedule.files.iter().map(|it| it.role));
+        self.steps.iter().any(|steps| !steps.is_empty()) || roles.any(|role| runs(self.plan, self.me, role))
+    }
+
+    fn keep_progress(&mut self, parts: &mut Parts<'_>) -> Result<(), KeepError> {
+        parts.of(&SECTION);
+        parts.part(SECTION.name, &mut self.state)
+    }
+
     /// Reports backpressure, progress and the timers that are needed.
-    fn end_turn(&mut self, waits_for_peers: bool, net: &mut Net) {
+    fn end_turn(&mut self, must_poll: bool, net: &mut Net) {
         let epochs = (0..self.steps.len()).filter(|scope| !self.steps[*scope].is_empty());
         // The frames that an epoch still holds belong to later ones, so delaying the sources cannot block the current one.
-        let links = epochs.clone().flat_map(|scope| self.gate.links_of(scope));
+        let links = epochs.flat_map(|scope| self.gate.links_of(scope));
         net.set_holding(links.map(|link| self.state.links[link].held_bytes()).sum::<usize>() > HELD_BYTES_HIGH);
         let is_publishing = self.state.sinks.iter().any(Sink::is_publishing);
-        let have_ended = epochs.clone().all(|scope| self.has_ended(scope)) && self.state.ended.iter().all(|it| *it);
-        self.state.progress.is_finished = have_ended && !is_publishing && net.ended.is_none();
+        self.state.progress.is_finished = self.has_everything_ended() && !is_publishing && net.ended.is_none();
         if self.state.progress.is_finished && self.schedule.is_finite {
             answers::finish_sinks();
         }
@@ -248,7 +304,8 @@ impl Staged {
 
         let clocks = self.schedule.scopes.iter().zip(&self.state.positions);
         let mut disarmed: Vec<u16> = clocks.filter(|(_, at)| !at.clock.is_armed).flat_map(|(it, _)| it.timer).collect();
-        disarmed.extend(self.schedule.polls.iter().filter(|_| !waits_for_peers && !is_publishing));
+        disarmed.extend(self.schedule.polls.iter().filter(|_| !must_poll && !is_publishing));
+        disarmed.extend(self.schedule.files.iter().filter_map(|file| file.timer));
         if std::mem::replace(&mut self.disarmed, disarmed) != self.disarmed {
             net.timers_armed.notify_waiters();
         }
@@ -266,7 +323,8 @@ impl Node for Staged {
     fn fire(&mut self, timer: u16) {
         match self.schedule.scopes.iter().position(|scope| scope.timer == Some(timer)) {
             Some(scope) => self.state.positions[scope].clock.fire(),
-            None if self.schedule.polls.contains(&timer) => {}
+            None if self.schedule.polls.contains(&timer) => self.state.is_poll_due = true,
+            None if self.schedule.files.iter().any(|file| file.timer == Some(timer)) => {}
             None => self.operators.fire(timer),
         }
     }
@@ -292,23 +350,25 @@ impl Node for Staged {
             net.depend_on(self.schedule.channels());
         }
         if !std::mem::replace(&mut self.state.has_started, true) {
-            self.each_sink(net, |_| true, Sink::prepare);
+            self.prepare_outputs(net);
         }
         self.operators.turn(net);
+        self.deliver_links(self.gate.outer_links(), net);
         (0..self.steps.len()).for_each(|scope| self.deliver(scope, net));
         self.check_idle(net);
         self.advance_all(net);
-        let waits_for_peers = self.read_files(net);
+        let must_poll = self.read_files(net);
+        self.send_ends(net);
         net.send_runs();
         self.each_sink(net, |_| true, Sink::maintain);
-        self.end_turn(waits_for_peers, net);
+        self.end_turn(must_poll, net);
     }
 
     fn persisted(&mut self) {
         self.operators.persisted();
     }
 
-    // `forms` and `hops` keep their defaults, so that processes with scopes never work with another version or plan.
+    // `forms` and `hops` keep their defaults, so that processes with scopes never run beside another version or plan.
 
     fn interface(&self) -> &'static str {
         self.operators.interface()
@@ -337,20 +397,23 @@ impl Node for Staged {
     fn keep(&mut self, parts: &mut Parts<'_>) -> Result<(), KeepError> {
         #[cfg(feature = "durable")]
         if parts.is_migration() {
-            return Err(KeepError::new(
-                "a program with epochs cannot take over the state of another version or plan. Run the program that wrote \
-                 it, or choose another --data",
-            ));
+            return self.migrate(parts);
         }
         self.operators.keep(parts)?;
-        // A process outside all scopes has nothing to save, and may be lazy or diskless.
-        if self.steps.iter().all(Vec::is_empty)
-            && !self.schedule.files.iter().any(|it| runs(self.plan, self.me, it.role))
-        {
+        if !self.has_state() {
             return Ok(());
         }
-        parts.of(&SECTION);
-        parts.part(SECTION.name, &mut self.state)
+        #[cfg(feature = "durable")]
+        {
+            parts.save_per_epoch()?;
+            self.state.summary = Some(self.summary());
+        }
+        self.keep_progress(parts)?;
+        // Version 1 has no polled sources and no links outside scopes. Both are numbered after the others.
+        self.state.links.resize(self.gate.links(), Link::default());
+        let added = self.schedule.files.iter().skip(self.state.ended.len());
+        self.state.ended.extend(added.map(|file| !runs(self.plan, self.me, file.role)));
+        Ok(())
     }
 }
 

@@ -12,13 +12,6 @@ pub fn refuse(program: &Program, verb: &str, help: &str) -> Result<(), Problem> 
     Err(Problem::failed(format!("cannot {verb} a program with epochs; nothing has changed")).help(help))
 }
 
-/// Refuses to change the version or plan of running processes to one with epochs.
-pub fn refuse_upgrade(program: &Program) -> Result<(), Problem> {
-    let help = "the state of an open epoch cannot be migrated. Continue with the version that wrote it, or start the new one with \
-                another --data";
-    refuse(program, "upgrade or migrate to", help)
-}
-
 /// Refuses to deploy a program with epochs, or one that asks another.
 pub fn refuse_deployment(program: &Program) -> Result<(), Problem> {
     let help = "the deployment would lack its addresses and a certificate for it. Use `suki-opt run`, or start the processes of \
@@ -26,7 +19,7 @@ pub fn refuse_deployment(program: &Program) -> Result<(), Problem> {
     super::connectors::refuse_ask(program, "deploy", help)?;
     let help = match Ending::of(program) {
         Some(Ending::ByItself) => "it ends by itself, and a deployment is a service. Run it with `suki-opt run FILE`",
-        _ => "a deployment must be able to upgrade its state. Run it with `suki-opt run FILE --data DIR`",
+        _ => "run it with `suki-opt run FILE --data DIR`",
     };
     refuse(program, "deploy", help)
 }

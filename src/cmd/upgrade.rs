@@ -222,14 +222,12 @@ impl NewProgram {
         ui: &Ui,
     ) -> Result<Built, Problem> {
         if let Some((compiled, stored)) = asked.interruptible(|| choice.of_executable(file, ui))? {
-            super::epochs::refuse_upgrade(&compiled.program)?;
             let (folder, gateway_threads) = (RunDirectory::new()?, compiled.gateway_threads(true));
             compiled.provide(&folder)?;
             return Ok(Built { manifest: compiled.manifest, stored, gateway_threads, folder });
         }
         let Chosen { program, text: source, workspace: folder, stored, .. } =
             asked.interruptible(|| choice.of_file(file, ui))?;
-        super::epochs::refuse_upgrade(&program)?;
         let run_folder = RunDirectory::new()?;
         let emit = if has_gateway { served } else { rust };
         let mut building = Building::start(folder.clone(), true, asked, ui, |cache| {
@@ -238,7 +236,9 @@ impl NewProgram {
         building.is_durable = true;
         let manifest = workspace::manifest(&folder)?;
         let built = building.build(&[&source], self.build, "", asked, ui)?;
-        run_folder.install(&built, &serve::programs(&manifest, has_gateway))?;
+        let mut programs = serve::programs(&manifest, has_gateway);
+        programs.retain(|name| name != suki_supervisor::CLIENT || suki_supervisor::Ending::of(&program).is_none());
+        run_folder.install(&built, &programs)?;
         let gateway_threads = has_gateway.then(|| local::gateway_threads(&program, true)).flatten();
         Ok(Built { manifest, stored, gateway_threads, folder: run_folder })
     }

@@ -2,17 +2,19 @@
 //!
 //! Most checks take a [`BackEnd`]. They run by default for the Rust examples, which are built already, and in a campaign for the `.ir` ones.
 
+mod composed;
+mod late;
+mod memory;
+
 use crate::run::{cache, left, remaining, runner, runs, wait_until};
 use crate::support::{Run, command, in_rust, root, run, suki_opt};
 use BackEnd::{Generated, PlannedGenerated, PlannedRust, Rust};
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::fs;
-use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::time::Duration;
 
 /// Returns an empty working directory with these files.
 fn folder(name: &str, files: &[(&str, &[u8])]) -> PathBuf {
@@ -51,7 +53,8 @@ impl BackEnd {
                 command
             }
             Generated(build) => {
-                let file = root().join(format!("examples/epochs/{name}.ir"));
+                let home = if name == "composed" { "suki/tests" } else { "examples" };
+                let file = root().join(format!("{home}/epochs/{name}.ir"));
                 command(&[verb, &file.to_string_lossy(), "--build", build])
             }
             PlannedRust => {
@@ -165,6 +168,8 @@ fn check_bad_input(back_end: BackEnd) {
     assert_fails(back_end, "word_count", &back_end.folder("missing", &[]), "book.txt");
     let binary = back_end.folder("binary", &[("book.txt", b"fine\nbad \xff\n")]);
     assert_fails(back_end, "word_count", &binary, "book.txt, line 2");
+    let old_mac = back_end.folder("cr", &[("book.txt", b"to be\ror not\r")]);
+    assert_fails(back_end, "word_count", &old_mac, "lines end with CR alone");
     let malformed = back_end.folder("malformed", &[("edges.csv", b"0,1\n1,x\n"), ("distances.csv", b"old\n")]);
     assert_fails(back_end, "bfs", &malformed, "edges.csv, line 2");
     assert_eq!(fs::read_to_string(malformed.join("distances.csv")).expect("it exists"), "old\n");
@@ -263,14 +268,6 @@ fn check_nexmark(back_end: BackEnd) {
 #[test]
 fn nexmark_publishes_a_file_for_each_window() {
     check_nexmark(Rust);
-}
-
-#[test]
-fn one_time_far_in_the_future_gets_a_warning() {
-    let events: String = [bid(u64::MAX, 1, 1)].into_iter().chain((0..1_000).map(|time| bid(time, 1, 1))).collect();
-    let finished = Rust.finish("nexmark", &folder("future", &[("events.jsonl", events.as_bytes())]));
-    let warning = format!("1000 elements of `in_panes` in a row are late, after one with the time {}", u64::MAX);
-    assert!(finished.code == 0 && finished.stderr.contains(&warning), "{finished:?}");
 }
 
 /// Returns the IDs of the processes whose command line mentions `runs`, and `filter`.
@@ -434,55 +431,6 @@ fn long_campaign_of_the_generated_examples() {
     check_simulations(PlannedGenerated, "1000");
     let simulated = run(generated.command("simulate", "cart", root()).args(["--plan", "source", "--durable"]));
     assert_eq!(simulated.code, 0, "{simulated:?}");
-}
-
-/// Counts the words of 125, 250, 500 and 1,000 MB with 50,000 distinct words, and prints the time and the memory of each run.
-#[test]
-#[ignore = "campaign: reads 2 GB"]
-fn long_campaign_of_word_count_in_bounded_memory() {
-    const WORDS: u64 = 50_000;
-    let word = |n: u64| format!("w{:05}{}", n * 7_919 % WORDS, if n % 10 == 9 { '\n' } else { ' ' });
-    let (block, back_end) = ((0..WORDS).map(word).collect::<String>(), Generated("release"));
-    let (folder, runs) = (back_end.folder("large", &[("book.txt", b"")]), runs("epochs-large"));
-    // As written, the program sends every word, so only backpressure bounds its memory.
-    let as_written = ["--plan", "source"];
-    assert_eq!(run(back_end.example("word_count", &folder, &runs).args(as_written)).code, 0);
-    let mut book = fs::File::options().append(true).open(folder.join("book.txt")).expect("it exists");
-    let (mut blocks, mut ticks_per_mb) = (0, Vec::new());
-    for mb in [125, 250, 500, 1_000] {
-        while blocks * block.len() < mb * 1_000_000 {
-            book.write_all(block.as_bytes()).expect("the disk has room");
-            blocks += 1;
-        }
-        let totals = fs::File::create(folder.join("totals")).expect("the folder can be written");
-        let mut supervisor =
-            Supervisor::start(back_end.example("word_count", &folder, &runs).args(as_written).stdout(totals));
-        let mut usages = BTreeMap::new();
-        while !supervisor.has_exited() {
-            usages.extend(process_ids(&runs, "").into_iter().filter_map(|id| Some((id.clone(), usage(&id)?))));
-            std::thread::sleep(Duration::from_millis(20));
-        }
-        let expected: String = (0..WORDS).map(|n| format!("w{n:05}\t{blocks}\n")).collect();
-        assert!(
-            supervisor.code() == Some(0) && fs::read_to_string(folder.join("totals")).is_ok_and(|it| it == expected)
-        );
-        let (peak_kib, ticks) = usages.values().fold((0, 0), |sum, one| (sum.0 + one.0, sum.1 + one.1));
-        println!("{mb} MB: {} ms of CPU time, {} MiB in {} processes", 10 * ticks, peak_kib >> 10, usages.len());
-        assert!(usages.len() == 2 && peak_kib << 10 < 100_000_000);
-        ticks_per_mb.push(ticks as f64 / mb as f64);
-    }
-    assert!(ticks_per_mb[3] < 1.5 * ticks_per_mb[0], "{ticks_per_mb:?}");
-    fs::remove_dir_all(folder).expect("it is ours");
-    left(&runs);
-}
-
-/// Returns the peak resident memory of a process in KiB, and its CPU time in ticks of 10 ms.
-fn usage(id: &OsString) -> Option<(u64, u64)> {
-    let read = |name: &str| fs::read_to_string(Path::new("/proc").join(id).join(name)).ok();
-    let peak_kib = read("status")?.split_once("VmHWM:")?.1.split_whitespace().next()?.parse().ok()?;
-    let stat = read("stat")?;
-    let times = stat.rsplit_once(')')?.1.split_whitespace().skip(11).take(2);
-    Some((peak_kib, times.filter_map(|ticks| ticks.parse::<u64>().ok()).sum()))
 }
 
 #[test]

@@ -129,8 +129,8 @@ impl Channel {
         };
         let [sender, receiver] = [from, to].map(|at| roles[at.index()].process);
         let (is_hop, is_within_process) = (op.kind() == Kind::Hop, sender.is_some() && sender == receiver);
-        let is_in_scope = plan.scope(id).is_some();
-        let is_local = is_within_process && !is_in_scope && dataflow::hands_over_directly(&plan.program, op, from);
+        let (is_in_scope, has_runs) = (plan.scope(id).is_some(), plan.has_runs(id));
+        let is_local = is_within_process && !has_runs && dataflow::hands_over_directly(&plan.program, op, from);
         Self {
             id,
             number,
@@ -144,7 +144,7 @@ impl Channel {
             is_within_process,
             is_in_scope,
             is_lossy: facts.contains(&Fact::Lossy),
-            is_piggyback: facts.contains(&Fact::Piggyback) && !is_in_scope,
+            is_piggyback: facts.contains(&Fact::Piggyback) && !has_runs,
             declared_types: declared.map(listed),
         }
     }
@@ -165,7 +165,8 @@ impl PhysicalPlan {
     pub fn fifo_channels(&self) -> Vec<bool> {
         let delivery = suki_ir::delivery::Delivery::of(&self.program, &self.streams);
         // A marker must stay behind the elements of its channel.
-        let channels = self.topology.channels.iter().map(|it| it.is_in_scope || delivery.is_fifo(&self.streams, it.id));
+        let channels =
+            self.topology.channels.iter().map(|it| self.has_runs(it.id) || delivery.is_fifo(&self.streams, it.id));
         channels.chain(self.schedule.channels.iter().map(|_| true)).collect()
     }
 

@@ -5,6 +5,8 @@
 //! outside ticks as elements arrive. The others form one local tick for each stage and location, which runs when the stage closes.
 
 mod assign;
+mod ends;
+mod identity;
 mod lower;
 mod schedule;
 #[cfg(test)]
@@ -16,6 +18,7 @@ use crate::PhysicalPlan;
 use assign::Assignment;
 use std::collections::BTreeMap;
 use suki_ir::dataflow::Dataflow;
+use suki_ir::scope::Gaps;
 use suki_ir::{Kind, LocationId, Op, OperatorId, Program, Stream, TickId};
 
 /// The relation between a program with scopes and its lowered form, which has the same operator ids and further ones.
@@ -28,6 +31,10 @@ pub struct Stages {
     origins: Vec<OperatorId>,
     /// The tick for each scope, stage and location that needs one.
     ticks: BTreeMap<(TickId, usize, LocationId), TickId>,
+    ends: ends::Ends,
+    identities: identity::Identities,
+    /// By scope of `windows`.
+    gaps: BTreeMap<TickId, Gaps>,
 }
 
 /// The end of a program that has epochs and no clients.
@@ -65,6 +72,11 @@ impl Stages {
     /// Returns a written operator with the same element type as `id`. A written operator is its own origin.
     pub fn origin(&self, id: OperatorId) -> OperatorId {
         self.origins[id.index()]
+    }
+
+    /// Returns the semantic hash of a stream in a scope, which is the same in all plans.
+    pub(crate) fn meaning(&self, id: OperatorId) -> u64 {
+        self.identities.get(&self.written, self.origin(id))
     }
 }
 
@@ -105,6 +117,28 @@ impl PhysicalPlan {
     pub fn is_reset_each_time(&self, id: OperatorId) -> bool {
         let forgets = self.op(id).kind() == Kind::Aggregate || *self.op(id) == Op::Unique;
         forgets && self.scope(id).is_some() && self.clock(id).is_none()
+    }
+
+    /// Returns whether an operator has its initial state between two epochs, so that a migration leaves it out.
+    pub fn is_per_epoch(&self, id: OperatorId) -> bool {
+        let is_buffer =
+            matches!(self.op(id), Op::Batch(_) | Op::Write(_) | Op::Number { .. }) && !self.enters_epoch(id);
+        self.scope(id)
+            .is_some_and(|scope| is_buffer || self.is_reset_each_time(id) || !self.program.tick_kind(scope).is_epoch())
+    }
+
+    /// Returns whether the elements of a channel travel in runs, between which there can be markers.
+    pub fn has_runs(&self, id: OperatorId) -> bool {
+        self.scope(id).is_some() || self.stages.as_ref().is_some_and(|stages| stages.ends.awaited.contains(&id))
+    }
+
+    /// Returns whether an operator discards its results in some empty windows. See [`Gaps::outputs`].
+    pub fn can_be_muted(&self, id: OperatorId) -> bool {
+        self.stages
+            .iter()
+            .flat_map(|it| it.gaps.values())
+            .flat_map(|gaps| &gaps.outputs)
+            .any(|(output, _)| *output == id)
     }
 
     /// Returns whether the state of an operator is dropped when its scope ends.

@@ -60,7 +60,8 @@ impl StateLayout {
         let is_pick = matches!(plan.op(id), suki_ir::Op::First | suki_ir::Op::Last) && program.parts(plan.at(id)) > 1;
         let copied =
             copied_state(program, streams, id).or_else(|| (is_pick && !is_spread(program, streams, id)).then_some(0));
-        State { op, location, meaning: self.0.get(id), key, copied }
+        let stages = plan.stages.as_ref().filter(|_| plan.scope(id).is_some());
+        State { op, location, meaning: stages.map_or_else(|| self.0.get(id), |it| it.meaning(id)), key, copied }
     }
 }
 
@@ -78,7 +79,7 @@ impl PhysicalPlan {
     /// Returns whether an operator has a [`WAITING`] section.
     pub fn has_queue(&self, id: OperatorId) -> bool {
         let is_within_process =
-            self.is_channel(id) && self.topology.channel(id).is_within_process && self.scope(id).is_none();
+            self.is_channel(id) && self.topology.channel(id).is_within_process && !self.has_runs(id);
         is_within_process || self.topology.logs.iter().any(|log| log.id == id)
     }
 }

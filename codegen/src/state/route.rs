@@ -61,6 +61,14 @@ impl<'a> Routes<'a> {
         let (first, inputs) = (Key::Path(vec!["0".into()]), &self.plan.operator(id).inputs);
         let found = match self.plan.op(id) {
             Op::Quorum { key, .. } => self.votes(id, key),
+            // The results of a keyed operator are partitioned by their first component.
+            Op::DeferTick { .. } if self.plan.is_carried(id) => {
+                self.share(id, inputs[0], &Key::whole()).or(|| match self.share(id, inputs[0], &first) {
+                    Share::Of(key, partitions) => substitute(&key, &Value::argument().field("0"))
+                        .map_or(Share::Unknown, |key| Share::Of(key, partitions)),
+                    other => other,
+                })
+            }
             Op::Unique | Op::Delta | Op::Persist | Op::DeferTick { .. } => self.share(id, inputs[0], &Key::whole()),
             Op::AntiJoin => self.share(id, inputs[0], &first).or(|| self.share(id, inputs[1], &Key::whole())),
             Op::Join { .. } => self.share(id, inputs[0], &first).or(|| self.share(id, inputs[1], &first)),
@@ -123,10 +131,6 @@ impl<'a> Routes<'a> {
         if self.partitions(id).count <= 1 {
             return Share::All;
         }
-        // The state of a program with scopes never moves to another plan.
-        if self.plan.stages.is_some() {
-            return Share::Unknown;
-        }
         let found = keys.find_map(|key| {
             self.seen.borrow_mut().clear();
             self.visits.set(0);
@@ -181,6 +185,7 @@ impl<'a> Routes<'a> {
             | Op::FilterIfSome
             | Op::FilterIfNone
             | Op::PersistTo { .. } => before(key),
+            Op::DeferTick { .. } | Op::Snapshot(_) if self.plan.streams[id.index()].scope.is_some() => before(key),
             Op::Barrier(suki_ir::barrier::Step::Hold) => before(key),
             // Without keys, a result need not begin with the key of its argument.
             Op::Scan { .. } | Op::Fold { .. } | Op::Reduce(_) | builtin_aggregate!()

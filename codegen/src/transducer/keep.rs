@@ -41,14 +41,16 @@ impl Transducer<'_> {
             }
             None => {
                 let form = Literal::u64_unsuffixed(self.fingerprint());
-                let (routes, owners) = (Routes::new(self.plan), self.owners());
+                let (routes, owners, staged) = (Routes::new(self.plan), self.owners(), self.staged_owners());
                 let kept = fields.iter().map(|field| match owners.get(&field.name) {
                     Some((id, part)) => self.keep_stream(field, *id, part, &routes),
                     None if self.is_barrier_field(&field.name) => {
                         let kept = keep_plain(field);
                         quote!(if !parts.is_migration() { #kept })
                     }
-                    None => keep_plain(field),
+                    None => {
+                        staged.get(&field.name).map_or_else(|| keep_plain(field), |id| self.keep_staged(field, *id))
+                    }
                 });
                 quote!(parts.form(#form)?; #(#kept)* Ok(()))
             }
@@ -79,6 +81,16 @@ impl Transducer<'_> {
         names.collect()
     }
 
+    /// Returns the code for a field of [`Self::staged_owners`]. Earlier releases saved these without a stream.
+    fn keep_staged(&self, field: &Field, id: OperatorId) -> TokenStream {
+        let (name, kept) = (&field.name, keep_plain(field));
+        if self.plan.is_per_epoch(id) {
+            return quote!(if !parts.is_migration() { #kept });
+        }
+        let descriptor = descriptor(self.plan, id, "", self.element_type(id).to_token_stream());
+        quote!(#descriptor parts.is_unnamed(stringify!(#name)); #kept)
+    }
+
     /// Returns the code for a `section` of an operator's state.
     fn keep_stream(&self, field: &Field, id: OperatorId, section: &str, routes: &Routes<'_>) -> TokenStream {
         let Field { name, ty, .. } = field;
@@ -98,6 +110,7 @@ impl Transducer<'_> {
             _ => self.saved_entries(field, id, section, routes),
         };
         let descriptor = descriptor(self.plan, id, section, entry);
+        let saved = if self.plan.is_per_epoch(id) { quote!(if parts.per_epoch() { #saved }) } else { saved };
         if self.plan.is_transient(id) { quote!(#descriptor parts.skip();) } else { quote!(#descriptor #saved) }
     }
 

@@ -7,9 +7,11 @@ use crate::closures;
 use crate::limits::BATCH_CAPACITY_RETAINED;
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
+use std::collections::BTreeMap;
 use suki_ir::{Op, OperatorId, TickId, TickKind};
 use suki_physical::Edge;
 use syn::Type;
+use syn::ext::IdentExt;
 
 /// The fields that an operator in a scope can have besides its main one.
 const PARTS: [&str; 3] = ["all", "held", "next"];
@@ -17,6 +19,28 @@ const PARTS: [&str; 3] = ["all", "held", "next"];
 impl Transducer<'_> {
     fn operators(&self) -> impl Iterator<Item = OperatorId> + '_ {
         self.plan.order().filter(|id| self.is_here(*id))
+    }
+
+    /// Returns the operator of each field that belongs to a source, an entry, an output or a buffer of a scope.
+    pub(super) fn staged_owners(&self) -> BTreeMap<Ident, OperatorId> {
+        let (plan, names) = (self.plan, &self.plan.names);
+        let owners = self
+            .operators()
+            .filter(|id| matches!(plan.op(*id), Op::Read { .. }) || plan.enters_epoch(*id) || plan.is_per_epoch(*id));
+        owners
+            .flat_map(|id| [names.get(id), &names.part(id, "connector")].map(|name| (crate::print::ident(name), id)))
+            .collect()
+    }
+
+    /// Returns the field that tells an `all_ticks` to discard the results of the current window, if it has one.
+    fn muted(&self, id: OperatorId) -> Option<Ident> {
+        (*self.plan.op(id) == Op::AllTicks && self.plan.can_be_muted(id))
+            .then(|| self.field(&self.plan.names.part(id, "is_muted"), quote!(bool), quote!(false)))
+    }
+
+    /// Wraps the `code` for an element of an `all_ticks`.
+    pub(super) fn unless_muted(&self, id: OperatorId, code: TokenStream) -> TokenStream {
+        if let Some(field) = self.muted(id) { quote!(if !self.#field { #code }) } else { code }
     }
 
     /// Returns the field of a `window`.
@@ -39,7 +63,18 @@ impl Transducer<'_> {
     /// Returns the field with the rows of a `write_to`.
     fn rows(&self, id: OperatorId) -> Ident {
         let (rows, first) = (quote!(suki_runtime::staged::Rows), self.connector(id).1);
-        self.field(self.plan.names.get(id), rows.clone(), quote!(#rows::new(&#first)))
+        let fields = self.field_names(self.element_type(id));
+        self.field(self.plan.names.get(id), rows.clone(), quote!(#rows::with_fields(&#first, &[#(#fields),*])))
+    }
+
+    /// Returns the names of the fields of `ty`, if it is a struct of the program.
+    fn field_names(&self, ty: &Type) -> Vec<String> {
+        let Type::Path(syn::TypePath { path, .. }) = ty else { return Vec::new() };
+        let fields = crate::program_items::items(self.plan.program).into_iter().find_map(|item| match item {
+            syn::Item::Struct(item) if path.segments.last()?.ident == item.ident => Some(item.fields),
+            _ => None,
+        });
+        fields.into_iter().flatten().filter_map(|field| Some(field.ident?.unraw().to_string())).collect()
     }
 
     /// Returns the field with the elements that a `defer_tick` or `next_round` has for the next time.
@@ -99,7 +134,7 @@ impl Transducer<'_> {
         self.operators().filter_map(|id| self.source(id)).chain(stages.iter().map(close)).collect()
     }
 
-    /// Returns the match arm that reads a file, or admits the elements of an entry.
+    /// Returns the match arm that reads a file, admits the elements of an entry, or mutes an exit.
     fn source(&self, id: OperatorId) -> Option<TokenStream> {
         let (operator, name, ty) = (Literal::u32_unsuffixed(id.0), self.ident(id), self.element_type(id));
         if let Op::Read { .. } = self.plan.op(id) {
@@ -110,6 +145,11 @@ impl Transducer<'_> {
                 for #name in rows { #next }
                 return count;
             }));
+        }
+        if let Some(field) = self.muted(id) {
+            return Some(
+                quote!(suki_runtime::staged::Action::Mute { operator: #operator, is_muted } => self.#field = is_muted,),
+            );
         }
         if !self.plan.enters_epoch(id) {
             return None;

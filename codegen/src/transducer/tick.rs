@@ -255,14 +255,14 @@ impl Transducer<'_> {
     pub(super) fn leave_tick(&self, id: OperatorId, element: &Element) -> TokenStream {
         let readers = self.readers(id);
         if readers.iter().all(|edge| self.keeps(edge.reader)) {
-            return self.fan_out(id, element);
+            return self.unless_muted(id, self.fan_out(id, element));
         }
         if !self.leaving.borrow().contains(&id) {
             self.leaving.borrow_mut().push(id);
         }
         let ty = self.element_type(id);
         let (buffer, whole) = (self.buffer(self.plan.names.get(id), ty), self.take(element, ty));
-        quote!(self.#buffer.push(#whole);)
+        self.unless_muted(id, quote!(self.#buffer.push(#whole);))
     }
 
     /// Whether the operator stores its elements in a buffer.

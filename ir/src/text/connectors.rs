@@ -5,8 +5,8 @@ use crate::connectors::{ALL_FUNCTIONS, APPEND, POLL, PROGRAM, appended_sink, lea
 use crate::{Closure, ElementType, Op, OperatorId, Program, Quoted, Span, scope};
 use quote::{ToTokens, quote};
 
-/// How often a source is looked at.
-pub const READ_MS: u64 = 10;
+pub use crate::connectors::READ_MS;
+
 /// What says that a program is a function.
 const PURE: &str = "pure";
 

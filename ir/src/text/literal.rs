@@ -28,13 +28,15 @@ fn bad_duration(span: Span, message: &str) -> Diagnostic {
 pub(super) fn milliseconds(literal: &str, span: Span) -> Result<u64, Diagnostic> {
     let error = |message| bad_duration(span, message);
     let Ok(syn::Lit::Int(literal)) = syn::parse_str(literal) else {
-        return Err(error("a duration must be a whole number of `ms` or `s`"));
+        return Err(error("a duration must be a whole number of `ms`, `s`, `min` or `h`"));
     };
     let unit_ms = match literal.suffix() {
         "ms" => 1,
         "s" => 1_000,
-        "" => return Err(error("a duration needs a unit, `ms` or `s`")),
-        _ => return Err(error("the unit of a duration must be `ms` or `s`")),
+        "min" => 60_000,
+        "h" => 3_600_000,
+        "" => return Err(error("a duration needs a unit, `ms`, `s`, `min` or `h`")),
+        _ => return Err(error("the unit of a duration must be `ms`, `s`, `min` or `h`")),
     };
     let duration = literal.base10_digits().parse::<u64>().ok().and_then(|count| count.checked_mul(unit_ms));
     match duration {

@@ -6,7 +6,7 @@ use serde::de::DeserializeOwned;
 use std::io::BufReader;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, TryRecvError, sync_channel};
 use std::time::Duration;
-use suki_runtime::answers::is_simulated;
+use suki_runtime::answers::{is_simulated, note_running_source};
 
 /// A program that has ended so often in a row without a line is not started again.
 const ENDS_MAX: usize = 3;
@@ -70,6 +70,9 @@ impl Feed {
                     self.source = Some(start(&self.command, self.terms, self.taken));
                 }
             }
+        }
+        if self.source.is_some() {
+            note_running_source();
         }
         elements
     }

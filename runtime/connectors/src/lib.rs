@@ -33,6 +33,8 @@ pub use parquet::{ParquetConnector, parquet};
 pub use program::{ProgramConnector, program};
 pub use stdout::{StdoutConnector, stdout};
 #[cfg(feature = "csv")]
+pub use table::layout::field_names;
+#[cfg(feature = "csv")]
 pub use table::{CsvConnector, csv};
 
 use serde::Serialize;

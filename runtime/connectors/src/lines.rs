@@ -98,6 +98,10 @@ impl Reader {
                 if self.line.pop_if(|last| *last == b'\n').is_some() {
                     self.line.pop_if(|last| *last == b'\r');
                 }
+                // In a file with several LFs, a CR is part of the text.
+                if self.number == 1 && self.line.contains(&b'\r') && file.fill_buf().is_ok_and(<[u8]>::is_empty) {
+                    self.refuse("lines end with CR alone. Save the file with LF or CRLF line ends");
+                }
                 self.checksum.add_words(&self.line);
             }
             Err(error) => self.refuse(&error.to_string()),

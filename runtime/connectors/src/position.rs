@@ -95,6 +95,7 @@ pub fn advance<T: Serialize + DeserializeOwned>(
     if !elements.is_empty() {
         (*taken, *checksum) = (position.taken + elements.len() as u64, sum);
     }
+    answers::note_rows(elements.len());
     elements
 }
 

@@ -4,7 +4,7 @@
 //! two things is refused, with the line, the value, and the word that decides.
 
 mod cell;
-mod layout;
+pub(crate) mod layout;
 mod number;
 mod spaces;
 mod write;
@@ -129,6 +129,10 @@ impl Format for CsvConnector {
 
     fn encode<T: Serialize + ?Sized>(&self, element: &T, is_first: bool, out: &mut Vec<u8>) {
         out.extend(write::encoded(&self.path, self.options, element, is_first));
+    }
+
+    fn header(&self, fields: &[&str]) -> Vec<u8> {
+        if fields.is_empty() { Vec::new() } else { write::encoded(&self.path, self.options, fields, false) }
     }
 }
 

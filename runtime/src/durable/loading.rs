@@ -131,6 +131,17 @@ impl Loading {
         self.taken.push(StateMigration { stream, before: None, outcome, why, entries: keys, has_conflicts: false });
     }
 
+    /// Reports a refusal that does not result from the entries of `stream`.
+    pub fn refuse(&mut self, stream: SectionHeader, why: String) {
+        let outcome = Outcome::Refused;
+        self.taken.push(StateMigration { stream, before: None, outcome, why, entries: 0, has_conflicts: false });
+    }
+
+    /// Leaves a stream out of the report, unless it continues a saved one.
+    pub fn omit_if_new(&mut self, title: &SectionHeader) {
+        self.taken.retain(|taken| taken.before.is_some() || !is_of(title, &taken.stream));
+    }
+
     /// Starts the streams with these names empty.
     pub fn drop_streams(&mut self, names: &[String]) {
         let named = self.taken.iter_mut().filter(|taken| names.contains(&taken.stream.name));

@@ -11,6 +11,7 @@ use super::succession::{self, Succession};
 use super::{Head, callers, programs, snapshot};
 use crate::block_file::{self, BlockError, BlockFile};
 use crate::journal::Journal;
+use crate::keep::epochs::PER_EPOCH;
 use crate::keep::{Parts, SectionHeader};
 use crate::log::Logger;
 use crate::net::{Net, SavedDetour};
@@ -53,7 +54,9 @@ impl Inspection {
     /// Compares the snapshots with the `forms` of the program's channels.
     pub(crate) fn compared_with(self, forms: &[u64]) -> Self {
         let differs = |one: &StoredProcess| one.forms().is_some_and(|old| old.is_empty() || old != forms);
-        Inspection { has_other_messages: !self.is_own && self.processes.iter().any(differs), ..self }
+        // Processes with epochs state no forms, because they never run beside other code.
+        let needs_full_stop = self.needs_full_stop || forms.is_empty() && (!self.is_own || self.has_other_writer);
+        Inspection { needs_full_stop, has_other_messages: !self.is_own && self.processes.iter().any(differs), ..self }
     }
 }
 
@@ -185,7 +188,16 @@ pub fn take_over(
     }
     let identities: Vec<_> = old.iter().map(|one| one.links.identities()).collect();
     let callers = callers::Callers::of(&mut old, &net);
-    let files: Vec<_> = old.into_iter().map(|one| one.file).collect();
+    // Under the same plan, a process with epochs resumes from its own snapshot, even within an epoch.
+    let resumed = old.iter().position(|one| one.name == plan.name(me)).filter(|_| {
+        streams.contains(&&crate::staged::SECTION)
+            && old.iter().all(|one| one.head.plan() == plan.hash && !one.head.has_other_partitioning(plan))
+    });
+    let mut files: Vec<_> = old.into_iter().map(|one| one.file).collect();
+    for file in files.iter_mut().filter(|_| resumed.is_none()) {
+        let names: Vec<String> = file.value(PER_EPOCH).unwrap_or_default();
+        file.sections.retain(|section| !names.contains(&section.title.name));
+    }
     let before = old_titles(&files).into_iter().map(|title| {
         let entries =
             files.iter().flat_map(|file| &file.sections).filter(|one| super::loading::is_same(&one.title, &title));
@@ -193,7 +205,10 @@ pub fn take_over(
         (title, entries)
     });
     let before = before.collect();
-    let mut loading = Loading::take_over(files, me.part, &streams);
+    let mut loading = match resumed {
+        Some(own) => Loading::earlier(files.swap_remove(own), &streams),
+        None => Loading::take_over(files, me.part, &streams),
+    };
     loading.drop_streams(&from.dropped);
     node.keep(&mut Parts::load(&mut loading)).map_err(|error| failed(error.into()))?;
     callers::take_over(&callers, loading.clients_form, &mut net).map_err(|why| failed(BlockError::Refused(why)))?;

@@ -4,13 +4,18 @@ use serde::{Deserialize, Serialize};
 
 /// The state of the clock of one epoch scope.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Clock {
     /// Whether its timer is needed.
     pub is_armed: bool,
     /// Whether the timer has fired while it was needed.
     pub has_fired: bool,
-    /// Whether the open epoch has admitted an element.
+    /// Whether the open epoch has an element.
     has_elements: bool,
+    /// Whether all of these elements still wait at their entries.
+    pub is_withheld: bool,
+    /// The number of empty windows in a row that were closed last.
+    pub gap: u64,
     /// The number of the next batch, or the index after the last window that was closed.
     next: u64,
     /// The window that has begun to admit elements.
@@ -52,7 +57,29 @@ impl Clock {
 
     /// Starts the time of the next batch, because an element waits for it.
     pub fn start_batch(&mut self) {
-        (self.has_elements, self.is_armed) = (true, true);
+        self.note_element();
+        self.is_armed = true;
+    }
+
+    fn note_element(&mut self) {
+        self.is_withheld |= !std::mem::replace(&mut self.has_elements, true);
+    }
+
+    /// Makes the next window run, and `trailing` ones after it.
+    pub fn request(&mut self, trailing: u64) {
+        self.trailing = if self.next < u64::MAX { trailing + 1 } else { 0 };
+    }
+
+    /// Returns whether operators have received elements of the open epoch.
+    #[cfg(feature = "durable")]
+    pub fn has_admitted(&self) -> bool {
+        self.has_elements && !self.is_withheld
+    }
+
+    /// Returns the first window that can still get elements, or the number of the next batch.
+    #[cfg(feature = "durable")]
+    pub fn frontier(&self) -> u64 {
+        self.open.unwrap_or(self.next)
     }
 
     /// Decides on the current batch. `has_ended` tells whether all entries have.
@@ -75,19 +102,22 @@ impl Clock {
         let has_ended = entries.iter().all(|entry| entry.has_ended);
         self.awaited = self.open.or(waiting.into_iter().chain(empty).min());
         let Some(window) = self.awaited else { return if has_ended { Cut::End } else { Cut::Wait } };
-        let active = entries.iter().filter(|entry| !entry.has_ended && !entry.is_idle);
-        let is_complete = match active.map(|entry| entry.passed).min() {
-            Some(passed) if passed < window => return Cut::Wait,
-            Some(passed) => passed > window,
-            // Idleness closes no empty window at the end, which would make the next elements late.
-            None => has_ended || self.has_elements || waiting.is_some(),
+        // Idle entries count only if no other is left.
+        let slowest = entries.iter().filter(|entry| !entry.has_ended).map(|entry| (entry.is_idle, entry.passed)).min();
+        let is_complete = match slowest {
+            Some((_, passed)) if passed < window => return Cut::Wait,
+            Some((_, passed)) => passed > window,
+            None => true,
         };
-        self.has_elements |= waiting == Some(window);
+        if waiting == Some(window) {
+            self.note_element();
+        }
         if !is_complete {
             self.open = Some(window);
             return Cut::Admit(window);
         }
         self.trailing = if self.has_elements { trailing } else { self.trailing.saturating_sub(1) };
+        self.gap = if self.has_elements { 0 } else { self.gap + 1 };
         self.trailing *= u64::from(window < last);
         (self.next, self.open, self.awaited, self.has_elements) = (window.saturating_add(1), None, None, false);
         Cut::Close(window)
@@ -123,11 +153,11 @@ mod tests {
     }
 
     #[test]
-    fn idle_entries_close_only_windows_with_elements() {
-        let (mut clock, idle) = (Clock::default(), |first| View { is_idle: true, ..active(first, 3) });
-        assert_eq!(cut(&mut clock, &[active(Some(3), 4), idle(None)]), Cut::Close(3));
-        assert_eq!(cut(&mut clock, &[idle(Some(4)), idle(None)]), Cut::Close(4));
-        assert_eq!(cut(&mut clock, &[idle(None), idle(None)]), Cut::Admit(5));
+    fn idle_entries_close_a_window_only_when_its_time_has_passed() {
+        let (mut clock, idle) = (Clock::default(), |first, passed| View { is_idle: true, ..active(first, passed) });
+        assert_eq!(cut(&mut clock, &[active(Some(3), 4), idle(None, 3)]), Cut::Close(3));
+        assert_eq!(cut(&mut clock, &[idle(Some(4), 4), idle(None, 5)]), Cut::Admit(4));
+        assert_eq!(cut(&mut clock, &[idle(None, 5), idle(None, 5)]), Cut::Close(4));
     }
 
     #[test]

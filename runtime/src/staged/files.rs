@@ -154,8 +154,9 @@ pub fn publish(
     }
     if answers::is_logged() {
         contents.check(&file)?;
-        file.sync_all()?;
     }
+    // Otherwise a power failure could replace the old result by an incomplete one.
+    file.sync_all()?;
     std::fs::rename(hidden, path)?;
     sync_directory(path)
 }
@@ -188,6 +189,11 @@ pub fn check_replaceable(path: &Path) -> io::Result<()> {
         return Ok(());
     }
     Err(io::Error::other("it is not a regular file. Choose another path, or write to standard output"))
+}
+
+/// Empties `path`, if it is a regular file.
+pub fn truncate(path: &Path) -> io::Result<()> {
+    if answers::is_simulated() || !path.is_file() { Ok(()) } else { File::create(path)?.sync_all() }
 }
 
 /// Creates the directory for the files of several epochs.

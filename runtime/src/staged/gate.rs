@@ -23,10 +23,14 @@ pub enum Marker {
     Complete,
     /// From the clock: it has closed the epoch with this number.
     Epoch(u64),
-    /// From the clock: there are no more epochs.
+    /// From the clock: there are no more epochs. Outside scopes: there are no more elements.
     End,
     /// In a loop: whether the sender has elements for another round.
     Vote(bool),
+    /// From the clock: it has closed the window with this number, which is the last of so many empty ones.
+    Empty(u64, u64),
+    /// To the clock: whether the sender requests the window after the one with this number.
+    Request(u64, bool),
 }
 
 impl Marker {
@@ -37,15 +41,22 @@ impl Marker {
             Marker::Epoch(number) => out.extend([2].into_iter().chain(number.to_le_bytes())),
             Marker::End => out.push(3),
             Marker::Vote(vote) => out.extend([4, u8::from(vote)]),
+            Marker::Empty(number, gap) => {
+                out.extend([5].into_iter().chain(number.to_le_bytes()).chain(gap.to_le_bytes()))
+            }
+            Marker::Request(number, vote) => out.extend([6, u8::from(vote)].into_iter().chain(number.to_le_bytes())),
         }
     }
 
     fn decode(frame: &[u8]) -> Option<Marker> {
+        let word = |bytes: &[u8]| bytes.try_into().ok().map(u64::from_le_bytes);
         match frame {
             [1] => Some(Marker::Complete),
-            [2, number @ ..] => number.try_into().ok().map(u64::from_le_bytes).map(Marker::Epoch),
+            [2, number @ ..] => word(number).map(Marker::Epoch),
             [3] => Some(Marker::End),
             [4, vote] => Some(Marker::Vote(*vote > 0)),
+            [5, both @ ..] => Some(Marker::Empty(word(both.get(..8)?)?, word(both.get(8..)?)?)),
+            [6, vote, number @ ..] => Some(Marker::Request(word(number)?, *vote > 0)),
             _ => None,
         }
     }
@@ -105,9 +116,10 @@ impl Link {
 pub struct Gate {
     /// By link: its channel and sender.
     senders: Vec<(u16, Instance)>,
-    /// By channel: its links, or `None` outside scopes.
+    /// By channel: its links, or `None` if it has no markers.
     by_channel: Vec<Option<Range<usize>>>,
     by_scope: Vec<Range<usize>>,
+    outer: Range<usize>,
     /// By channel: the instances that get this process's markers.
     receivers: Vec<Vec<Instance>>,
 }
@@ -116,26 +128,39 @@ impl Gate {
     pub fn new(plan: &Plan, schedule: &Schedule, me: Place) -> Self {
         let count = plan.channels.len();
         let (by_channel, receivers) = (vec![None; count], vec![Vec::new(); count]);
-        let mut gate = Gate { senders: Vec::new(), by_channel, by_scope: Vec::new(), receivers };
+        let mut gate = Gate { senders: Vec::new(), by_channel, by_scope: Vec::new(), outer: 0..0, receivers };
         for scope in &schedule.scopes {
-            let first = gate.links();
-            for number in scope.channels() {
-                let Channel { from, to, reach, .. } = plan.channels[usize::from(number)];
-                // A process knows its own announcements and votes.
-                let is_own = |other: &Instance| scope.control.contains(&number) && plan.place(*other) == Some(me);
-                let peers = |own: u16, others: u16| {
-                    let all =
-                        instances(plan, others).filter(|other| reach == Reach::Everyone || other.member == me.member);
-                    all.filter(|other| runs(plan, me, own) && !is_own(other)).collect::<Vec<Instance>>()
-                };
-                let start = gate.links();
-                gate.senders.extend(peers(to, from).into_iter().map(|sender| (number, sender)));
-                gate.by_channel[usize::from(number)] = Some(start..gate.links());
-                gate.receivers[usize::from(number)] = peers(from, to);
-            }
-            gate.by_scope.push(first..gate.links());
+            let links = gate.add(plan, me, scope.channels(), &scope.control);
+            gate.by_scope.push(links);
+        }
+        gate.outer = gate.add(plan, me, schedule.outer.iter().map(|it| it.channel), &[]);
+        for requests in schedule.scopes.iter().map(|scope| &scope.gaps.requests) {
+            gate.add(plan, me, requests.iter().copied(), requests);
         }
         gate
+    }
+
+    /// Adds the links of some channels, and returns them. A process sends nothing to itself on `control` channels.
+    fn add(&mut self, plan: &Plan, me: Place, channels: impl Iterator<Item = u16>, control: &[u16]) -> Range<usize> {
+        let first = self.links();
+        for number in channels {
+            let Channel { from, to, reach, .. } = plan.channels[usize::from(number)];
+            let is_own = |other: &Instance| control.contains(&number) && plan.place(*other) == Some(me);
+            let peers = |own: u16, others: u16| {
+                let all = instances(plan, others).filter(|other| reach == Reach::Everyone || other.member == me.member);
+                all.filter(|other| runs(plan, me, own) && !is_own(other)).collect::<Vec<Instance>>()
+            };
+            let start = self.links();
+            self.senders.extend(peers(to, from).into_iter().map(|sender| (number, sender)));
+            self.by_channel[usize::from(number)] = Some(start..self.links());
+            self.receivers[usize::from(number)] = peers(from, to);
+        }
+        first..self.links()
+    }
+
+    /// Returns the links of the channels outside scopes.
+    pub fn outer_links(&self) -> Range<usize> {
+        self.outer.clone()
     }
 
     /// Returns the number of links.
@@ -143,7 +168,7 @@ impl Gate {
         self.senders.len()
     }
 
-    /// Returns the link of a frame, or `None` if its channel is outside scopes.
+    /// Returns the link of a frame, or `None` if its channel has no markers.
     ///
     /// # Errors
     /// Fails if the channel does not lead from that sender to this process.

@@ -1,6 +1,7 @@
 //! The stages of a plan, as `suki_physical::Schedule` writes them. Channels, roles and timers are indices into the [`Plan`](crate::Plan).
 
 use serde::Deserialize;
+use std::path::PathBuf;
 
 /// The scopes, finite sources and epoch outputs of a plan.
 #[derive(Debug, Deserialize)]
@@ -13,6 +14,57 @@ pub struct Schedule {
     pub polls: Vec<u16>,
     /// Whether the program ends by itself.
     pub is_finite: bool,
+    #[serde(default)]
+    pub outer: Vec<Outer>,
+    /// The files of late elements, which each run replaces. Each follows the role that writes it.
+    #[serde(default)]
+    pub late_files: Vec<(u16, PathBuf)>,
+    /// The semantic hashes of the operators behind a `persist`, each with whether it retains its own state.
+    #[cfg(feature = "durable")]
+    #[serde(default)]
+    pub histories: Vec<(u64, bool)>,
+}
+
+/// A channel outside scopes that carries the end of its stream.
+#[derive(Debug, Deserialize)]
+pub struct Outer {
+    pub channel: u16,
+    /// The origins of its elements at the sender.
+    pub upstream: Upstream,
+}
+
+/// The origins of the elements of a stream within its process.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub struct Upstream {
+    /// Indices into [`Schedule::files`].
+    pub files: Vec<usize>,
+    /// Indices into [`Schedule::scopes`].
+    pub epochs: Vec<usize>,
+    pub channels: Vec<u16>,
+}
+
+/// The handling of windows without elements.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub struct Gaps {
+    pub carriers: Vec<Carrier>,
+    /// The channels on which processes request the next window from the clock.
+    pub requests: Vec<u16>,
+    /// The number of empty windows in a row after which requests are ignored.
+    pub requested_max: u64,
+    /// Outputs, each with the number of empty windows in a row after which it discards its results.
+    pub outputs: Vec<(u32, u64)>,
+}
+
+/// A `defer_tick` on a cycle that may hold elements back for a later window.
+#[derive(Debug, Deserialize)]
+pub struct Carrier {
+    pub operator: u32,
+    pub role: u16,
+    pub name: String,
+    /// Whether its elements request the next window.
+    pub is_timed: bool,
 }
 
 /// An epoch or a loop.
@@ -35,6 +87,12 @@ pub struct Scope {
     pub entries: Vec<Entry>,
     /// The `next_round` operators of a loop, each after its role.
     pub votes: Vec<(u16, u32)>,
+    #[serde(default)]
+    pub gaps: Gaps,
+    /// The semantic hashes of the results of a `whole`.
+    #[cfg(feature = "durable")]
+    #[serde(default)]
+    pub results: Vec<u64>,
 }
 
 /// The rule that ends an epoch or a loop.
@@ -47,8 +105,11 @@ pub enum Kind {
         size_ms: u64,
         /// The number of windows that run after one with elements, even if they are empty.
         trailing: u64,
-        /// The timer events without elements after which an entry is ignored.
+        /// The timer events without elements after which an entry is idle.
         idle_events: Option<u32>,
+        /// The time between two timer events.
+        #[serde(default)]
+        period_ms: u64,
     },
     Rounds {
         at_most: Option<u32>,
@@ -78,17 +139,28 @@ pub struct Entry {
     pub operator: u32,
     pub name: String,
     pub role: u16,
-    /// The files that feed it, as indices into [`Schedule::files`].
-    pub files: Vec<usize>,
-    /// Whether it ends with these files.
+    pub upstream: Upstream,
+    /// Whether it ends with these origins.
     pub is_finite: bool,
+    /// Whether its input may pause for any time, which that of files does not.
+    #[serde(default)]
+    pub is_live: bool,
 }
 
-/// A source that ends.
+/// A source that ends: a file or an external program.
 #[derive(Debug, Deserialize)]
 pub struct File {
     pub operator: u32,
     pub role: u16,
+    /// The timer whose events make the operators read it, if they do not perform [`Action::Read`](super::Action::Read) for it.
+    pub timer: Option<u16>,
+    /// The name of its stream.
+    #[cfg(feature = "durable")]
+    pub name: Option<String>,
+    /// The text of its connector.
+    #[cfg(feature = "durable")]
+    #[serde(default)]
+    pub connector: String,
 }
 
 /// A `write_to` in an epoch.
@@ -110,8 +182,12 @@ impl Scope {
 }
 
 impl Schedule {
-    /// Returns the channels of all scopes.
+    /// Returns all channels with markers.
     pub fn channels(&self) -> impl Iterator<Item = u16> + '_ {
-        self.scopes.iter().flat_map(Scope::channels)
+        self.scopes
+            .iter()
+            .flat_map(Scope::channels)
+            .chain(self.outer.iter().map(|it| it.channel))
+            .chain(self.scopes.iter().flat_map(|it| it.gaps.requests.iter().copied()))
     }
 }

@@ -34,6 +34,11 @@ pub trait Format {
 
     /// Appends the row of an element to `out`, after the header if it `is_first` in its file.
     fn encode<T: Serialize + ?Sized>(&self, element: &T, is_first: bool, out: &mut Vec<u8>);
+
+    /// Returns the contents of a file without rows, whose elements would have these fields.
+    fn header(&self, _fields: &[&str]) -> Vec<u8> {
+        Vec::new()
+    }
 }
 
 /// The state of a `write_to` in an epoch: the rows that are not in a file yet.
@@ -43,12 +48,20 @@ pub struct Rows {
     bytes: Vec<u8>,
     /// Whether the current epoch has a row.
     has_any: bool,
+    /// See [`Format::header`].
+    #[serde(default)]
+    header: Vec<u8>,
 }
 
 impl Rows {
     /// Creates the state for a connector.
     pub fn new(format: &impl Format) -> Self {
-        Rows { target: format.target(), bytes: Vec::new(), has_any: false }
+        Self::with_fields(format, &[])
+    }
+
+    /// Creates the state for a connector whose elements have these named fields.
+    pub fn with_fields(format: &impl Format, fields: &[&str]) -> Self {
+        Rows { target: format.target(), bytes: Vec::new(), has_any: false, header: format.header(fields) }
     }
 
     /// Adds the row of an element.
@@ -143,8 +156,11 @@ impl Sink {
 
     /// Ends the file of the epoch `number`. An epoch without rows has none, unless it is a `whole`.
     pub fn seal(&mut self, number: u64, context: &mut Context<'_>) -> Result<(), String> {
-        if !std::mem::take(&mut context.rows.has_any) && context.kind != Kind::Whole {
-            return Ok(());
+        if !std::mem::take(&mut context.rows.has_any) {
+            if context.kind != Kind::Whole {
+                return Ok(());
+            }
+            context.rows.bytes.clone_from(&context.rows.header);
         }
         self.flush(context)?;
         if context.paths(self.sequence, number).is_some() {
@@ -153,6 +169,12 @@ impl Sink {
             (self.sequence, self.written, self.hidden) = (sequence + 1, Contents::default(), Hidden::default());
         }
         Ok(())
+    }
+
+    /// Drops the rows of the current epoch.
+    pub fn discard(&mut self, context: &mut Context<'_>) {
+        (self.written, context.rows.has_any) = (Contents::default(), false);
+        context.rows.bytes.clear();
     }
 
     fn flush(&mut self, context: &mut Context<'_>) -> Result<(), String> {
@@ -185,7 +207,7 @@ impl Sink {
 }
 
 /// Runs `action` on `path`, unless this turn is being replayed.
-fn once(path: &Path, action: impl FnOnce() -> std::io::Result<()>) -> Result<(), String> {
+pub fn once(path: &Path, action: impl FnOnce() -> std::io::Result<()>) -> Result<(), String> {
     let error = answers::io(|| action().err().map(|error| error.to_string().into_bytes()).unwrap_or_default());
     if error.is_empty() {
         Ok(())

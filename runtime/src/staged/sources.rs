@@ -2,29 +2,26 @@
 
 use super::clock::{Cut, View};
 use super::gate::Marker;
-use super::schedule::{Entry, Kind};
+use super::schedule::{Entry, File, Kind};
 use super::steps::{Next, Step};
 use super::{Action, Handle, Staged, Watermark, runs};
-use crate::limits::{LATE_IN_A_ROW_MAX, QUIET_EVENTS_MAX};
+use crate::limits::{LATE_AT_END_MAX, LATE_IN_A_ROW_MAX, QUIET_EVENTS_MAX, WITHHELD_ELEMENTS_MAX};
 use crate::log::Level;
 use crate::{Net, answers};
+use std::sync::LazyLock;
 
 impl Staged {
     /// Returns the entries of an epoch at this process.
-    fn entries(&self, epoch: usize) -> impl Iterator<Item = &Entry> {
+    pub(super) fn entries(&self, epoch: usize) -> impl Iterator<Item = &Entry> {
         self.schedule.scopes[epoch].entries.iter().filter(|entry| runs(self.plan, self.me, entry.role))
     }
 
-    fn operators_of_entries(&self, epoch: usize) -> Vec<u32> {
+    pub(super) fn operators_of_entries(&self, epoch: usize) -> Vec<u32> {
         self.entries(epoch).map(|entry| entry.operator).collect()
     }
 
-    fn have_files_ended(&self, entry: &Entry) -> bool {
-        entry.files.iter().all(|file| self.state.ended[*file])
-    }
-
     /// Applies `action` to the watermark of a `window`, and to its first waiting window.
-    fn with_watermark<T>(
+    pub(super) fn with_watermark<T>(
         &mut self,
         operator: u32,
         mut action: impl FnMut(&mut Watermark, Option<u64>) -> T,
@@ -41,13 +38,17 @@ impl Staged {
     /// Takes [`Step::Cut`].
     pub(super) fn cut(&mut self, epoch: usize, net: &mut Net) -> Next {
         let (kind, operators) = (self.schedule.scopes[epoch].kind, self.operators_of_entries(epoch));
-        let has_ended = self.entries(epoch).all(|entry| entry.is_finite && self.have_files_ended(entry));
+        let has_ended = self.entries(epoch).all(|entry| self.has_entry_ended(entry));
         let (cut, size_ms) = match kind {
             Kind::Windows { size_ms, trailing, .. } => {
+                let Some(is_requested) = self.take_requests(epoch) else { return Next::Wait };
                 let views = self.views(epoch);
                 let clock = &mut self.state.positions[epoch].clock;
+                if is_requested {
+                    clock.request(trailing);
+                }
                 let cut = clock.cut_window(&views, trailing, u64::MAX / size_ms);
-                clock.is_armed = clock.awaited.is_some() && views.iter().any(|view| !view.has_ended && !view.is_idle);
+                clock.is_armed = clock.awaited.is_some() && !has_ended;
                 (cut, size_ms)
             }
             Kind::Batches => {
@@ -61,22 +62,28 @@ impl Staged {
             Cut::Admit(window) => (window, false),
             Cut::Close(window) => (window, true),
             Cut::End => {
+                self.count_late(epoch, true, net);
                 self.announce(epoch, Marker::End, net);
                 return Next::End;
             }
         };
+        let is_withheld = !is_closed && self.withholds(epoch, &operators);
         for operator in operators {
             // An idle entry may come back with elements for windows that have gone.
             let passed = window.saturating_add(is_closed.into());
             self.with_watermark(operator, |watermark, _| watermark.passed = watermark.passed.max(passed));
-            self.perform(Action::Admit { operator, window }, net);
+            if !is_withheld {
+                self.perform(Action::Admit { operator, window }, net);
+            }
         }
         if !is_closed {
             return Next::Wait;
         }
-        self.state.positions[epoch].number = window * size_ms;
-        self.announce(epoch, Marker::Epoch(window * size_ms), net);
-        Next::Continue
+        let (number, gap) = (window * size_ms, self.state.positions[epoch].clock.gap);
+        self.state.positions[epoch].awaits_requests =
+            self.schedule.scopes[epoch].gaps.carriers.iter().any(|it| it.is_timed);
+        self.announce(epoch, if gap == 0 { Marker::Epoch(number) } else { Marker::Empty(number, gap) }, net);
+        self.begin(epoch, number, gap)
     }
 
     /// Starts the timer of `batches` if an element waits, which may happen while the previous epoch is still running.
@@ -86,13 +93,35 @@ impl Staged {
         }
     }
 
+    /// Returns whether the elements of the open epoch stay at their entries for now.
+    ///
+    /// Durable processes are then between two epochs whenever no message is in flight, which a migration requires.
+    fn withholds(&mut self, epoch: usize, entries: &[u32]) -> bool {
+        let is_durable = answers::is_logged() || answers::is_repeated();
+        // A simulation has few elements, and must cover both cases.
+        let limit = if answers::is_simulated() { 1 } else { WITHHELD_ELEMENTS_MAX };
+        let waiting =
+            |entry: &u32| self.with_watermark(*entry, |it, _| it.waiting).unwrap_or_else(|| self.queued(*entry));
+        let fits = is_durable && entries.iter().map(waiting).sum::<usize>() <= limit;
+        let clock = &mut self.state.positions[epoch].clock;
+        clock.is_withheld &= fits;
+        clock.is_withheld
+    }
+
+    /// Describes the entries of `windows`. At an idle one, event time continues from the largest time of all at the speed of the timer.
     fn views(&mut self, epoch: usize) -> Vec<View> {
-        let Kind::Windows { idle_events, .. } = self.schedule.scopes[epoch].kind else { return Vec::new() };
-        let ends = self.entries(epoch).map(|it| (it.operator, it.is_finite && self.have_files_ended(it)));
-        let views = ends.collect::<Vec<_>>().into_iter().filter_map(|(operator, has_ended)| {
+        let Kind::Windows { idle_events, period_ms, .. } = self.schedule.scopes[epoch].kind else { return Vec::new() };
+        let ends: Vec<(u32, bool)> = self.entries(epoch).map(|it| (it.operator, self.has_entry_ended(it))).collect();
+        let largest_ms =
+            ends.iter().filter_map(|(operator, _)| self.with_watermark(*operator, |it, _| it.largest_ms)).max();
+        let views = ends.into_iter().filter_map(|(operator, has_ended)| {
             self.with_watermark(operator, |watermark, first| {
                 let is_idle = idle_events.is_some_and(|events| watermark.quiet_events > events);
-                View { first, passed: watermark.passed, is_idle, has_ended }
+                // The first event may directly follow the last element.
+                let quiet_ms = u64::from(watermark.quiet_events.saturating_sub(1)).saturating_mul(period_ms);
+                let now_ms = largest_ms.filter(|_| is_idle).map_or(0, |it| it.saturating_add(quiet_ms));
+                let passed = watermark.passed.max(now_ms.saturating_sub(watermark.late_after_ms) / watermark.size_ms);
+                View { first, passed, is_idle, has_ended }
             })
         });
         views.collect()
@@ -105,8 +134,13 @@ impl Staged {
             if !std::mem::take(&mut self.state.positions[epoch].clock.has_fired) || is_congested(net) {
                 continue;
             }
-            // A file is quiet only because it is not read.
-            let quiet = self.entries(epoch).filter(|entry| !entry.is_finite && self.have_files_ended(entry));
+            // Rows may be waiting in any other source.
+            let polled: Vec<usize> =
+                self.state.silent.clone().into_iter().filter(|file| self.is_wanted(*file)).collect();
+            let is_quiet = |file: &usize| self.state.ended[*file] || polled.contains(file);
+            let quiet = self
+                .entries(epoch)
+                .filter(|it| it.is_live && !self.has_entry_ended(it) && it.upstream.files.iter().all(is_quiet));
             let quiet: Vec<(u32, String)> = quiet.map(|entry| (entry.operator, entry.name.clone())).collect();
             for (operator, name) in quiet {
                 let events = self.with_watermark(operator, |watermark, _| {
@@ -122,15 +156,25 @@ impl Staged {
         }
     }
 
-    /// Counts late elements, and warns if one time far in the future may have made all others late.
-    fn count_late(&mut self, epoch: usize, net: &Net) {
+    /// Counts late elements, and warns if one time far in the future may have made others late. `is_last` holds at the end of the input.
+    fn count_late(&mut self, epoch: usize, is_last: bool, net: &Net) {
         for (index, operator) in self.operators_of_entries(epoch).into_iter().enumerate() {
-            let found =
-                self.with_watermark(operator, |it, _| (std::mem::take(&mut it.late), it.late_in_a_row, it.largest_ms));
-            let Some((late, in_a_row, largest_ms)) = found else { return };
+            let found = self.with_watermark(operator, |it, _| {
+                let jump = it.jump_ms.take().filter(|_| !std::mem::replace(&mut it.has_warned, true));
+                (std::mem::take(&mut it.late), it.late_in_a_row, it.largest_ms, jump)
+            });
+            let Some((late, in_a_row, largest_ms, jump)) = found else { return };
             self.state.progress.late += late;
-            if in_a_row >= LATE_IN_A_ROW_MAX && in_a_row.saturating_sub(late) < LATE_IN_A_ROW_MAX {
-                let name = self.entries(epoch).nth(index).map_or("", |entry| &entry.name);
+            let name = self.entries(epoch).nth(index).map_or("", |entry| &entry.name);
+            if let Some((time_ms, largest_ms)) = jump {
+                let why = format!(
+                    "an element of `{name}` with the time {time_ms} is late, after one with the time {largest_ms}; if that time is \
+                     wrong, filter it out before `window`"
+                );
+                net.log_unless_replayed(Level::Warn, "time_jump", &why);
+            }
+            let limit = if is_last { LATE_AT_END_MAX } else { LATE_IN_A_ROW_MAX };
+            if in_a_row >= limit && in_a_row.saturating_sub(late) < LATE_IN_A_ROW_MAX {
                 let why =
                     format!("{in_a_row} elements of `{name}` in a row are late, after one with the time {largest_ms}");
                 net.log_unless_replayed(Level::Warn, "late_elements", &why);
@@ -138,50 +182,68 @@ impl Staged {
         }
     }
 
-    /// Returns whether the next rows of a file are needed: its epochs admit elements, and it is not ahead in all of them.
+    /// Returns whether the next rows of a file are needed: its epochs admit elements, and it is not ahead of all its readers.
     fn is_wanted(&mut self, file: usize) -> bool {
-        let fed =
-            |epoch| self.entries(epoch).filter(|entry| entry.files.contains(&file)).map(move |it| (epoch, it.operator));
-        let fed: Vec<(usize, u32)> = (0..self.steps.len()).flat_map(fed).collect();
-        if self.state.ended[file] || fed.iter().any(|(epoch, _)| self.step(*epoch) != Some(Step::Cut)) {
+        let fed = |epoch| {
+            self.entries(epoch).filter(|it| it.upstream.files.contains(&file)).map(move |it| (epoch, it.operator))
+        };
+        let fed: Vec<(usize, u32)> =
+            (0..self.steps.len()).filter(|epoch| !self.has_ended(*epoch)).flat_map(fed).collect();
+        let is_busy = |epoch: usize| self.step(epoch) != Some(Step::Cut) || self.state.positions[epoch].awaits_requests;
+        if self.state.ended[file] || fed.iter().any(|(epoch, _)| is_busy(*epoch)) {
             return false;
         }
         fed.is_empty()
+            || self.schedule.outer.iter().any(|outer| outer.upstream.files.contains(&file))
             || fed.into_iter().any(|(epoch, operator)| {
                 let passed = self.with_watermark(operator, |watermark, _| watermark.passed);
                 passed.zip(self.state.positions[epoch].clock.awaited).is_none_or(|(passed, awaited)| passed <= awaited)
             })
     }
 
-    /// Reads the next rows of each file that is wanted. Returns whether one has to wait for a slow peer.
-    pub(super) fn read_files(&mut self, net: &mut Net) -> bool {
-        let wanted: Vec<usize> = (0..self.state.ended.len()).filter(|file| self.is_wanted(*file)).collect();
-        let is_held = !wanted.is_empty() && is_congested(net);
-        if !wanted.is_empty() && !is_held {
-            for file in wanted {
-                // Small pieces give a simulation more schedules, and must not depend on its speed.
-                let rows_max = answers::is_simulated().then(|| 1 + self.state.progress.rows as usize / 8);
-                let read = Action::Read { operator: self.schedule.files[file].operator };
-                let rows = answers::read_now(rows_max, || self.operators.perform(read, net));
+    /// Reads the next rows of a source. Returns whether it had any, or has ended.
+    fn read(&mut self, file: usize, net: &mut Net) -> bool {
+        // Small pieces give a simulation more schedules, and must not depend on its speed.
+        let rows_max = answers::is_simulated().then(|| 1 + self.state.progress.rows as usize / 8);
+        let File { operator, timer, .. } = self.schedule.files[file];
+        let (rows, is_running) = answers::read_now(rows_max, || match timer {
+            None => (self.perform(Action::Read { operator }, net), false),
+            Some(timer) => answers::poll_source(|| {
+                self.operators.fire(timer);
                 self.operators.turn(net);
-                self.state.ended[file] = rows == 0;
-                self.state.progress.rows += rows as u64;
-            }
+            }),
+        });
+        self.state.ended[file] = rows == 0 && !is_running;
+        self.state.silent.remove(&file);
+        self.state.silent.extend((rows == 0 && is_running).then_some(file));
+        self.state.progress.rows += rows as u64;
+        rows > 0 || !is_running
+    }
+
+    /// Reads the next rows of each source that is wanted. Returns whether one has to wait for a slow peer or for its program.
+    pub(super) fn read_files(&mut self, net: &mut Net) -> bool {
+        let is_due = std::mem::take(&mut self.state.is_poll_due);
+        let wanted: Vec<usize> = (0..self.state.ended.len())
+            .filter(|file| (is_due || !self.state.silent.contains(file)) && self.is_wanted(*file))
+            .collect();
+        let is_held = !wanted.is_empty() && is_congested(net);
+        if !is_held && wanted.into_iter().filter(|file| self.read(*file, net)).count() > 0 {
             self.advance_all(net);
             net.again();
         }
         for epoch in 0..self.steps.len() {
             match self.schedule.scopes[epoch].kind {
                 Kind::Batches => self.start_batch(epoch),
-                Kind::Windows { .. } => self.count_late(epoch, net),
+                Kind::Windows { .. } => self.count_late(epoch, false, net),
                 Kind::Whole | Kind::Rounds { .. } => {}
             }
         }
-        is_held
+        is_held || !self.state.silent.is_empty()
     }
 }
 
 /// Returns whether sources must wait. The answer is logged, because it depends on the speed of other processes.
 fn is_congested(net: &Net) -> bool {
-    answers::io(|| vec![u8::from(net.is_congested())]) == [1]
+    static IS_DRAINING: LazyLock<bool> = LazyLock::new(|| std::env::var_os(crate::guard::DRAINING).is_some());
+    answers::io(|| vec![u8::from(net.is_congested() || *IS_DRAINING)]) == [1]
 }

@@ -5,6 +5,7 @@
 use super::gate::{Gate, Marker};
 use super::schedule::{Kind, Schedule};
 use super::{Action, Staged, runs};
+use crate::limits::EMPTY_WINDOWS_PER_TURN;
 use crate::{Net, Place, Plan};
 
 /// One step. Scopes are indices into the schedule.
@@ -77,12 +78,18 @@ impl Staged {
     fn advance(&mut self, epoch: usize, net: &mut Net) {
         while let Some(step) = self.step(epoch).filter(|_| net.ended.is_none()) {
             let next = self.take(epoch, step, net);
+            if !matches!(next, Next::Wait) && self.feeds_earlier_epoch(epoch) {
+                net.again();
+            }
             let at = &mut self.state.positions[epoch].step;
             match next {
                 Next::Wait => return,
                 Next::Continue => *at += 1,
                 Next::Jump(to) => *at = to,
-                Next::End => *at = self.steps[epoch].len(),
+                Next::End => {
+                    *at = self.steps[epoch].len();
+                    self.warn_of_carried(epoch, "at the end of the input", net);
+                }
                 Next::Yield(to) => {
                     *at = to;
                     return net.again();
@@ -104,10 +111,8 @@ impl Staged {
         match step {
             Step::Cut => self.cut(epoch, net),
             Step::Follow => match self.announcement(epoch) {
-                Some(Marker::Epoch(number)) => {
-                    self.state.positions[epoch].number = number;
-                    Next::Continue
-                }
+                Some(Marker::Epoch(number)) => self.begin(epoch, number, 0),
+                Some(Marker::Empty(number, gap)) => self.begin(epoch, number, gap),
                 Some(_) => Next::End,
                 None => Next::Wait,
             },
@@ -131,10 +136,22 @@ impl Staged {
             Step::Finish => {
                 self.state.progress.epochs += 1;
                 let is_last = self.schedule.scopes[epoch].kind == Kind::Whole;
+                self.request_window(epoch, net);
                 self.end_time(epoch, is_last, net);
-                if is_last { Next::End } else { Next::Jump(0) }
+                match self.state.positions[epoch].gap + 1 {
+                    _ if is_last => Next::End,
+                    run if run.is_multiple_of(EMPTY_WINDOWS_PER_TURN) => Next::Yield(0),
+                    _ => Next::Jump(0),
+                }
             }
         }
+    }
+
+    /// Begins the stages of an epoch that the clock has closed.
+    pub(super) fn begin(&mut self, epoch: usize, number: u64, gap: u64) -> Next {
+        let position = &mut self.state.positions[epoch];
+        (position.number, position.gap) = (number, gap);
+        Next::Continue
     }
 
     fn close(&mut self, scope: usize, stage: usize, net: &mut Net) -> Next {
@@ -142,7 +159,7 @@ impl Staged {
         if !self.gate.links_on(channels).all(|link| self.state.links[link].marker.is_some()) {
             return Next::Wait;
         }
-        let number = self.state.positions[scope].number;
+        let (number, muted) = (self.state.positions[scope].number, self.mute_outputs(scope, net));
         for index in 0..self.schedule.scopes[scope].stages[stage].ticks.len() {
             let (role, tick) = self.schedule.scopes[scope].stages[stage].ticks[index];
             if runs(self.plan, self.me, role) {
@@ -152,7 +169,12 @@ impl Staged {
         self.each_sink(
             net,
             |sink| (sink.scope, sink.stage) == (scope, stage),
-            |sink, context| sink.seal(number, context),
+            |sink, context| {
+                if muted.contains(&context.operator) {
+                    sink.discard(context);
+                }
+                sink.seal(number, context)
+            },
         );
         if let Some(next) = self.schedule.scopes[scope].stages.get(stage + 1) {
             send(&self.gate, &next.channels, Marker::Complete, net);
@@ -200,7 +222,7 @@ impl Staged {
 }
 
 /// Sends a marker to every receiver of these channels, behind their elements.
-fn send(gate: &Gate, channels: &[u16], marker: Marker, net: &mut Net) {
+pub fn send(gate: &Gate, channels: &[u16], marker: Marker, net: &mut Net) {
     net.send_runs();
     for channel in channels.iter().copied().filter(|channel| !gate.receivers(*channel).is_empty()) {
         net.send_encoded(channel, gate.receivers(channel), &|out| {

@@ -1,14 +1,16 @@
 //! The state of a `window` operator. Windows are identified by their index: their start divided by their size.
 
 use super::Handle;
+use crate::limits::LATE_WINDOWS_MAX;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// The progress of event time at one entry.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Watermark {
-    size_ms: u64,
-    late_after_ms: u64,
+    pub(super) size_ms: u64,
+    pub(super) late_after_ms: u64,
     /// The largest time so far.
     pub(super) largest_ms: u64,
     /// Elements of earlier windows are late.
@@ -18,6 +20,14 @@ pub struct Watermark {
     pub(super) late_in_a_row: u64,
     /// Timer events since the last element.
     pub(super) quiet_events: u32,
+    /// The time of an element that was very late and has not been reported yet, and the largest time before it.
+    pub(super) jump_ms: Option<(u64, u64)>,
+    /// The number of elements in the first waiting window, as of [`Windows::handle`].
+    #[serde(skip)]
+    pub(super) waiting: usize,
+    /// Whether a jump was reported since the process started.
+    #[serde(skip)]
+    pub(super) has_warned: bool,
 }
 
 /// The elements that wait at a `window` operator until the clock admits their window.
@@ -30,8 +40,7 @@ pub struct Windows<T> {
 impl<T> Windows<T> {
     /// Creates the state for windows of `size_ms`, whose watermark is `late_after_ms` behind the largest time.
     pub fn new(size_ms: u64, late_after_ms: u64) -> Self {
-        let watermark =
-            Watermark { size_ms, late_after_ms, largest_ms: 0, passed: 0, late: 0, late_in_a_row: 0, quiet_events: 0 };
+        let watermark = Watermark { size_ms, late_after_ms, ..Watermark::default() };
         Windows { watermark, waiting: BTreeMap::new() }
     }
 
@@ -49,6 +58,9 @@ impl<T> Windows<T> {
         mark.quiet_events = 0;
         if window < mark.passed {
             (mark.late, mark.late_in_a_row) = (mark.late + 1, mark.late_in_a_row + 1);
+            if mark.passed - window > LATE_WINDOWS_MAX && time_ms < mark.largest_ms {
+                mark.jump_ms.get_or_insert((time_ms, mark.largest_ms));
+            }
             return Some(element);
         }
         mark.late_in_a_row = 0;
@@ -67,6 +79,7 @@ impl<T> Windows<T> {
 
     /// Returns the part of this state that the clock uses.
     pub fn handle(&mut self) -> Handle<'_> {
+        self.watermark.waiting = self.waiting.values().next().map_or(0, Vec::len);
         Handle::Window(&mut self.watermark, self.waiting.keys().next().copied())
     }
 }

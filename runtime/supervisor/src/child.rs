@@ -126,7 +126,7 @@ impl ChildProcess {
 
     /// Reports the new lines of its log that the user must see: plain text, failed requests, and the warnings of `ask`.
     pub(crate) fn forward_log(&mut self, report: &dyn Fn(Progress<'_>)) {
-        const ASK_WARNINGS: [&str; 2] = [r#""event":"cannot_ask""#, r#""event":"ask_"#];
+        const SHOWN_EVENTS: [&str; 5] = ["cannot_ask", "ask_", "late_elements", "time_jump", "carried_elements"];
         let mut bytes = Vec::new();
         // After a read error, the next poll tries again.
         let _ = File::open(&self.log).and_then(|mut file| {
@@ -145,8 +145,8 @@ impl ChildProcess {
             {
                 let (name, place) = (&self.name, panic.place());
                 report(Progress::RequestFailed(&format!("{name}: request_failed: panicked {place}: {}", panic.why)));
-            } else if ASK_WARNINGS.iter().any(|event| line.contains(event))
-                && let Some(warning) = crate::warnings::warning(line)
+            } else if let Some(warning) = crate::warnings::warning(line)
+                && SHOWN_EVENTS.iter().any(|event| warning.event.starts_with(event))
             {
                 report(Progress::Note(&format!("warning: {}", warning.describe())));
             }

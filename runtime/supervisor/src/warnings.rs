@@ -37,6 +37,7 @@ impl Warning {
             "hello_refused" | "refused" => "refused a connection".to_string(),
             "ask_undecided" => "has requests without a reply, whose result is `Undecided`".to_string(),
             "ask_ignores_reply" => "ignores a reply".to_string(),
+            "late_elements" | "time_jump" | "carried_elements" => "may have incomplete results".to_string(),
             other => other.replace('_', " "),
         };
         let peer = peer.as_ref().map(|peer| format!(" {peer}")).unwrap_or_default();

@@ -6,6 +6,8 @@
 mod bfs;
 #[rustfmt::skip]
 mod cart;
+#[rustfmt::skip]
+mod composed;
 mod copy;
 mod into_program;
 #[rustfmt::skip]
@@ -17,6 +19,7 @@ fn main() -> std::process::ExitCode {
     match std::env::var("EXAMPLE").as_deref() {
         Ok("bfs") => suki::run(bfs::bfs),
         Ok("cart") => suki::run(cart::cart),
+        Ok("composed") => suki::run(composed::composed),
         Ok("copy") => suki::run(copy::copy),
         Ok("into_program") => suki::run(into_program::into_program),
         Ok("nexmark") => suki::run(nexmark::nexmark),

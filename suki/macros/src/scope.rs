@@ -55,11 +55,11 @@ fn argument_of<'a>(expression: &'a Expr, function: &str) -> Option<&'a Expr> {
 /// Returns the milliseconds of a literal such as `2s`.
 fn milliseconds(duration: &Expr) -> syn::Result<u64> {
     let value = match duration {
-        Expr::Lit(ExprLit { lit: Lit::Int(number), .. }) => match number.suffix() {
-            "ms" => number.base10_parse::<u64>().ok(),
-            "s" => number.base10_parse::<u64>().ok().and_then(|seconds| seconds.checked_mul(1_000)),
-            _ => None,
-        },
+        Expr::Lit(ExprLit { lit: Lit::Int(number), .. }) => {
+            let units = [("ms", 1), ("s", 1_000), ("min", 60_000), ("h", 3_600_000)];
+            let unit = units.into_iter().find(|(suffix, _)| *suffix == number.suffix());
+            unit.and_then(|(_, unit_ms)| number.base10_parse::<u64>().ok()?.checked_mul(unit_ms))
+        }
         _ => None,
     };
     let error = || syn::Error::new_spanned(duration, "expected a duration greater than 0, such as `20ms` or `1s`");

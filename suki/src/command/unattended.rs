@@ -5,7 +5,7 @@ use crate::Flow;
 use crate::native::Executable;
 use std::path::PathBuf;
 use suki_runtime::flag_values;
-use suki_supervisor::{Ending, GroupOptions, ProcessGroup, RunDirectory, StopSignal};
+use suki_supervisor::{Ending, GroupOptions, Migration, ProcessGroup, RunDirectory, StopSignal, StreamChanges};
 
 const HELP: &str = "a program without clients takes only `--data DIR` and `--as-written`";
 
@@ -20,5 +20,11 @@ pub(super) fn run(flow: &Flow, one: &Executable, ending: Ending, arguments: Vec<
     }
     let (stop, dir) = (StopSignal::listen()?, RunDirectory::with(data.as_deref(), None)?);
     let (manifest, context) = processes::install(flow, one, dir, stop)?;
+    if let Some(data) = &data {
+        context.dir.lock_data()?;
+        Migration { manifest: &manifest, context: &context }
+            .migrate_in_place(data, &StreamChanges::default())?
+            .check()?;
+    }
     Ok(ProcessGroup::run_unattended(&manifest, GroupOptions::default(), &context, ending)?)
 }

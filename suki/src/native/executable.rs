@@ -120,7 +120,7 @@ impl Executable {
     /// An element of a channel for people; none if there is no such channel.
     pub fn show(&self, channel: u16, payload: &[u8]) -> Option<String> {
         let id = self.channels().get(channel as usize);
-        if id.map_or(usize::from(channel) < self.plan().channels.len(), |id| self.physical().scope(*id).is_some()) {
+        if id.map_or(usize::from(channel) < self.plan().channels.len(), |id| self.physical().has_runs(*id)) {
             return Some(describe_frame(payload, |run| format!("a run of {} bytes", run.len())));
         }
         Some((self.carried(*id?)?.show)(payload))

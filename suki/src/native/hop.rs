@@ -44,7 +44,7 @@ pub(super) fn unchanged<T: Element>() -> Make {
 /// The receiving end.
 fn arrive<T: Element, S: Element>(site: &mut Site<'_, '_>, arrived: impl Arrives<T, S>) {
     let (queue, next) = (site.queue::<S>(), site.readers::<S>());
-    let has_runs = site.builder.plan.scope(site.id).is_some();
+    let has_runs = site.builder.plan.has_runs(site.id);
     site.enters(Rc::new(Arrival { queue, arrived, next, has_runs, of: PhantomData }));
 }
 
@@ -175,7 +175,7 @@ impl Router {
             own_part: place.part,
             sender,
             is_here,
-            has_runs: channel.is_in_scope,
+            has_runs: site.builder.plan.has_runs(channel.id),
             declared,
         }
     }

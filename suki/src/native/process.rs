@@ -242,6 +242,9 @@ impl Node for Process {
                 parts.skip();
                 return Ok(());
             }
+            if plan.is_per_epoch(id) && !parts.per_epoch() {
+                return Ok(());
+            }
             let mut partitioner = Partitioner::new(partitioning, partitions, route);
             partitioner.has_copies = annex.get().is_some_and(|annex| annex.shared.contains(&id.0));
             kept.keep(parts, &partitioner)

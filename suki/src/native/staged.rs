@@ -44,7 +44,9 @@ impl Instance {
     /// Performs any action but [`Action::Clear`], as far as it concerns this instance.
     pub fn perform(&self, plan: &PhysicalPlan, action: Action, net: &mut Net) -> usize {
         let is_named = |id: OperatorId| match action {
-            Action::Read { operator } | Action::Admit { operator, .. } => id.0 == operator,
+            Action::Read { operator } | Action::Admit { operator, .. } | Action::Mute { operator, .. } => {
+                id.0 == operator
+            }
             Action::Close { tick, .. } => plan.clock(id) == Some(TickId(tick)),
             Action::Advance { scope } | Action::Clear { scope } => plan.scope(id) == Some(TickId(scope)),
         };

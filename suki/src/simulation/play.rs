@@ -4,6 +4,7 @@ use crate::Flow;
 use crate::clients::Value;
 use crate::native::Executable;
 use std::collections::VecDeque;
+use suki_ir::TickKind;
 use suki_runtime::host::{self, Host, Receiver};
 use suki_runtime::{ClientId, Instance, Place, Plan, Recovered, Sender};
 
@@ -82,11 +83,21 @@ impl<'a> Play<'a> {
         Ok(())
     }
 
+    /// Returns the rounds of timers in which the watermarks of idle entries pass all open windows.
+    fn idle_rounds(&self) -> usize {
+        let rounds = self.flow.program.ticks.iter().filter_map(|tick| {
+            let TickKind::Windows { size_ms, late_after_ms, idle_after_ms: Some(_) } = tick.kind else { return None };
+            let timer = self.plan.timers.iter().find(|timer| timer.name == format!("{}_clock", tick.name))?;
+            Some((size_ms.saturating_add(late_after_ms) / timer.period_ms) as usize)
+        });
+        rounds.sum()
+    }
+
     /// Fires all timers until nobody tells clients anything any more.
     fn beat(&mut self) -> Result<(), String> {
-        let mut silent = 0;
-        for _ in 0..ROUNDS_MAX {
-            if self.plan.timers.is_empty() || silent == SILENT_ROUNDS_MAX {
+        let (mut silent, idle_rounds) = (0, self.idle_rounds());
+        for _ in 0..ROUNDS_MAX + idle_rounds {
+            if self.plan.timers.is_empty() || silent == SILENT_ROUNDS_MAX + idle_rounds {
                 break;
             }
             let before = self.told.len();

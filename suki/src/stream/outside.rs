@@ -32,7 +32,7 @@ pub trait SinkConnector: Clone + Send + 'static {
 
     /// Returns an empty buffer for the rows of an epoch, unless this connector is not published by epoch.
     #[doc(hidden)]
-    fn rows(&self) -> Option<Rows> {
+    fn rows<T: Data>(&self) -> Option<Rows> {
         None
     }
 
@@ -59,8 +59,8 @@ macro_rules! published_sinks {
                 self.write(element)
             }
 
-            fn rows(&self) -> Option<Rows> {
-                Some(Rows::new(self))
+            fn rows<T: Data>(&self) -> Option<Rows> {
+                Some(Rows::with_fields(self, suki_connectors::field_names::<T>()))
             }
 
             fn add_row<T: Data>(&self, rows: &mut Rows, element: &T) {

@@ -3,10 +3,13 @@
 //! The result is not a valid program of the language. Its channels and ticks lie in scopes, and a `batch` may yield a singleton.
 
 use super::assign::{Assignment, Class, Placement};
+use super::ends::Ends;
+use super::identity::Identities;
 use super::{Lowered, Stages};
 use std::collections::BTreeMap;
 use suki_ir::dataflow::Dataflow;
-use suki_ir::{Op, Operator, OperatorId, Program, Shape, Stream, Tick, TickId};
+use suki_ir::scope::Gaps;
+use suki_ir::{Op, Operator, OperatorId, Program, Shape, Stream, Tick, TickId, TickKind};
 
 /// Lowers a checked program with scopes.
 pub(super) fn lower(written: &Program, streams: &[Stream], dataflow: &Dataflow) -> Lowered {
@@ -14,7 +17,11 @@ pub(super) fn lower(written: &Program, streams: &[Stream], dataflow: &Dataflow) 
     dataflow.order.iter().for_each(|id| live[id.index()] = true);
     let assignment = Assignment::of(&program, streams, &live);
     let origins = program.operator_ids().collect();
-    let stages = Stages { written: written.clone(), assignment, origins, ticks: BTreeMap::new() };
+    let windows = written.scopes().filter(|scope| matches!(written.tick_kind(*scope), TickKind::Windows { .. }));
+    let gaps = windows.map(|scope| (scope, Gaps::of(written, streams, scope))).collect();
+    let (ends, identities) = (Ends::of(written, streams), Identities::of(written, streams));
+    let stages =
+        Stages { written: written.clone(), assignment, origins, ticks: BTreeMap::new(), ends, identities, gaps };
     let mut lowering = Lowering {
         before: &program,
         shapes: streams,

@@ -1,11 +1,12 @@
 //! The stages of a plan in the form that `suki_runtime::staged` reads, and the channels and timers that its protocol adds.
 
 use super::Stages;
+use super::ends::causes;
 use crate::topology::number;
 use crate::{PhysicalPlan, role};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
-use suki_ir::{LocationId, Op, OperatorId, TickId, TickKind, scope};
+use suki_ir::{LocationId, Op, OperatorId, TickId, TickKind, connectors, scope};
 
 /// The period in which a process looks whether its disk or a slow peer has caught up.
 const POLL_MS: u64 = 10;
@@ -48,22 +49,22 @@ pub struct ControlTimer {
 impl Schedule {
     /// Derives the schedule of a lowered plan. `streams` are those of the written program.
     pub(crate) fn of(plan: &PhysicalPlan, stages: &Stages, streams: &[suki_ir::Stream]) -> Self {
-        let operators = |is_wanted: fn(&Op) -> bool| plan.order().filter(move |id| is_wanted(plan.op(*id)));
-        let (files, sinks) =
-            (operators(|op| matches!(op, Op::Read { .. })), operators(|op| matches!(op, Op::Write(_))));
+        let is_polled = |id: &OperatorId| {
+            scope::polled_source(plan.op(*id)).is_some()
+                && stages.ends.awaited.contains(id)
+                && matches!(plan.op(plan.input(*id, 0)), Op::Interval { .. })
+        };
+        // Snapshots refer to sources by position, and earlier releases had no polled ones.
+        let files =
+            plan.order().filter(|id| matches!(plan.op(*id), Op::Read { .. })).chain(plan.order().filter(is_polled));
+        let sinks = plan.order().filter(|id| matches!(plan.op(*id), Op::Write(_)));
         let mut participants: BTreeMap<TickId, BTreeSet<LocationId>> = BTreeMap::new();
         for id in &stages.assignment.order {
             let scopes = plan.scope(*id).into_iter().flat_map(|own| plan.program.enclosing(own));
             scopes.for_each(|scope| participants.entry(scope).or_default().extend([plan.at(*id)]));
         }
-        let mut builder = Builder {
-            plan,
-            stages,
-            streams,
-            participants,
-            files: files.clone().collect(),
-            schedule: Schedule::default(),
-        };
+        let mut builder =
+            Builder { plan, stages, participants, files: files.clone().collect(), schedule: Schedule::default() };
         let scopes: Vec<TickId> = builder.participants.keys().copied().collect();
         let scopes: Vec<Value> = scopes.into_iter().map(|scope| builder.scope(scope)).collect();
         let polling: BTreeSet<LocationId> = files.clone().chain(sinks.clone()).map(|id| plan.at(id)).collect();
@@ -71,14 +72,21 @@ impl Schedule {
             .into_iter()
             .map(|at| builder.timer(format!("{}_poll", plan.location_name(at)), at, POLL_MS))
             .collect();
-        let files: Vec<Value> = files.map(|id| json!({ "operator": id.0, "role": role(plan.at(id)) })).collect();
+        let files: Vec<Value> = files.map(|id| builder.file(id)).collect();
+        let outer = plan.topology.channels.iter().filter(|it| !it.is_in_scope && plan.has_runs(it.id));
+        let outer: Vec<Value> =
+            outer.map(|it| json!({ "channel": it.number, "upstream": builder.upstream(it.id) })).collect();
         let sink = |id: OperatorId| {
             let (scope, stage) = (plan.scope(id).map(|scope| builder.index(scope)), stages.assignment.stage(id));
             json!({ "operator": id.0, "role": role(plan.at(id)), "scope": scope, "stage": stage })
         };
         let sinks: Vec<Value> = sinks.map(sink).collect();
         let is_finite = scope::is_finite(&stages.written, streams);
-        let text = json!({ "scopes": scopes, "files": files, "sinks": sinks, "polls": polls, "is_finite": is_finite });
+        let late_files: Vec<_> = plan.order().filter(|_| is_finite).filter_map(|id| builder.late_file(id)).collect();
+        let text = json!({
+            "scopes": scopes, "files": files, "sinks": sinks, "polls": polls, "is_finite": is_finite, "outer": outer,
+            "late_files": late_files, "histories": builder.histories(),
+        });
         Schedule { text: text.to_string(), ..builder.schedule }
     }
 }
@@ -86,7 +94,6 @@ impl Schedule {
 struct Builder<'a> {
     plan: &'a PhysicalPlan,
     stages: &'a Stages,
-    streams: &'a [suki_ir::Stream],
     /// By scope with live operators: the locations of these, and of those in its loops.
     participants: BTreeMap<TickId, BTreeSet<LocationId>>,
     files: Vec<OperatorId>,
@@ -116,7 +123,6 @@ impl Builder<'_> {
         locations.extend(&senders);
         let control = self.control(&tick.name, &senders, &self.representatives(&locations));
         let entries: Vec<OperatorId> = self.operators(scope).filter(|id| plan.enters_epoch(*id)).collect();
-        let is_finite = |id: &OperatorId| scope::finite_sources(written, *id).is_some();
         let (kind, period_ms) = match tick.kind {
             TickKind::Local | TickKind::Whole => (json!("whole"), None),
             TickKind::Batches { wait_ms } => (json!("batches"), Some(wait_ms.max(1))),
@@ -124,19 +130,20 @@ impl Builder<'_> {
             TickKind::Windows { size_ms, idle_after_ms, .. } => {
                 let period_ms = idle_after_ms.map_or(QUIET_MS, |idle_ms| (idle_ms / IDLE_EVENTS).max(1));
                 let idle_events = idle_after_ms.map(|idle_ms| idle_ms.div_ceil(period_ms));
-                let trailing = scope::trailing_windows(written, self.streams, scope);
-                let kind =
-                    json!({ "windows": { "size_ms": size_ms, "trailing": trailing, "idle_events": idle_events } });
-                (kind, (!entries.iter().all(is_finite)).then_some(period_ms))
+                let trailing = self.stages.gaps[&scope].trailing;
+                let kind = json!({ "windows": {
+                    "size_ms": size_ms, "trailing": trailing, "idle_events": idle_events, "period_ms": period_ms,
+                } });
+                (kind, entries.iter().any(|id| self.is_live(*id)).then_some(period_ms))
             }
         };
         let timer = period_ms.map(|period_ms| self.timer(format!("{}_clock", tick.name), tick.at, period_ms));
+        let gaps = self.gaps(scope);
         let entry = |id: &OperatorId| {
-            let origins = scope::origins(written, *id).into_iter();
-            let files: Vec<usize> =
-                origins.filter_map(|origin| self.files.iter().position(|it| *it == origin)).collect();
-            let (name, role) = (plan.label(*id), role(plan.at(*id)));
-            json!({ "operator": id.0, "name": name, "role": role, "files": files, "is_finite": is_finite(id) })
+            json!({
+                "operator": id.0, "name": plan.label(*id), "role": role(plan.at(*id)), "upstream": self.upstream(*id),
+                "is_finite": self.stages.ends.is_finite[plan.input(*id, 0).index()], "is_live": self.is_live(*id),
+            })
         };
         let votes = self.operators(scope).filter(|id| written.operator(*id).op == Op::NextRound);
         json!({
@@ -148,9 +155,109 @@ impl Builder<'_> {
             "stages": self.stages_of(scope),
             "control": control,
             "timer": timer,
+            "gaps": gaps,
+            "results": self.results(scope),
             "entries": entries.iter().map(entry).collect::<Vec<_>>(),
             "votes": votes.map(|id| (role(plan.at(id)), id.0)).collect::<Vec<_>>(),
         })
+    }
+
+    fn file(&self, id: OperatorId) -> Value {
+        let plan = self.plan;
+        let timer = plan.topology.timers.iter().position(|timer| plan.inputs(id).contains(&timer.id));
+        let connector = plan.op(id).closures()[0].text().split_once("|| ").map(|(_, connector)| connector);
+        json!({
+            "operator": id.0, "role": role(plan.at(id)), "timer": timer, "name": plan.program.operator(id).name,
+            "connector": connector.unwrap_or_default(),
+        })
+    }
+
+    /// Lists the sources, epochs and channels from which the input of `id` gets elements at its own location.
+    fn upstream(&self, id: OperatorId) -> Value {
+        let (plan, written) = (self.plan, &self.stages.written);
+        let found =
+            causes(written, written.operator(id).inputs.clone(), |id| plan.scope(id).is_none() && !plan.is_channel(id));
+        let files: Vec<usize> = (0..self.files.len()).filter(|at| found.contains(&self.files[*at])).collect();
+        let epochs = found.iter().filter_map(|id| plan.scope(*id)).filter(|it| self.participants.contains_key(it));
+        let epochs: Vec<usize> = epochs.map(|epoch| self.index(epoch)).collect();
+        let channels = plan.topology.channels.iter().filter(|it| !it.is_in_scope && found.contains(&it.id));
+        json!({ "files": files, "epochs": epochs, "channels": channels.map(|it| it.number).collect::<Vec<_>>() })
+    }
+
+    /// Returns whether the input of `id` may pause for any time, which that of files does not.
+    fn is_live(&self, id: OperatorId) -> bool {
+        let (written, input) = (&self.stages.written, self.stages.written.operator(id).inputs[0]);
+        let is_program =
+            |id: OperatorId| scope::polled_source(self.plan.op(id)).is_some_and(|it| it.starts_with("program("));
+        !self.stages.ends.is_finite[input.index()] || causes(written, vec![input], |_| true).into_iter().any(is_program)
+    }
+
+    /// Returns the role and the path of a `write_to` that has a file to itself, and gets only the late elements of files.
+    fn late_file(&self, id: OperatorId) -> Option<(u16, String)> {
+        let (plan, at) = (self.plan, self.plan.at(id));
+        if !connectors::is_write(plan.op(id)) || plan.scope(id).is_some() || self.is_live(id) {
+            return None;
+        }
+        let used = connectors::uses_of(plan.op(id)).pop().filter(|used| !used.is_read)?;
+        let is_late = |id: OperatorId| *plan.op(id) == Op::Late;
+        let found = causes(plan.written(), vec![id], |id| !is_late(id) && scope::is_elementwise(plan.op(id)));
+        let has_only_late = found.into_iter().all(|id| is_late(id) || scope::is_elementwise(plan.op(id)));
+        let users =
+            connectors::uses(plan.written()).into_iter().filter(|other| other.argument == used.argument).count();
+        (has_only_late && users == 1).then_some((role(at), used.argument?))
+    }
+
+    /// Describes the empty windows of a scope, and adds the channels on which its processes request them.
+    fn gaps(&mut self, scope: TickId) -> Value {
+        let (plan, stages, tick) = (self.plan, self.stages, self.plan.program.tick(scope));
+        let Some(gaps) = stages.gaps.get(&scope) else { return json!({}) };
+        let carriers: Vec<OperatorId> = self.operators(scope).filter(|id| gaps.filtered.contains(id)).collect();
+        let timed = carriers.iter().filter(|id| gaps.timed.contains(id)).map(|id| plan.at(*id));
+        let requests =
+            self.control(&format!("{}_request", tick.name), &self.representatives(&timed.collect()), &[tick.at]);
+        let carrier = |id: &OperatorId| {
+            let (name, is_timed) = (plan.label(stages.written.operator(*id).inputs[0]), gaps.timed.contains(id));
+            json!({ "operator": id.0, "role": role(plan.at(*id)), "name": name, "is_timed": is_timed })
+        };
+        json!({
+            "carriers": carriers.iter().map(carrier).collect::<Vec<_>>(),
+            "requests": requests,
+            "requested_max": scope::REQUESTED_WINDOWS_MAX,
+            "outputs": gaps.outputs.iter().map(|(id, needed)| (id.0, needed)).collect::<Vec<_>>(),
+        })
+    }
+
+    /// Returns the semantic hashes of the streams that are written in a `whole` or leave it.
+    fn results(&self, scope: TickId) -> Vec<u64> {
+        let written = &self.stages.written;
+        let is_result = |id: &OperatorId| {
+            let operator = written.operator(*id);
+            (connectors::is_write(&operator.op) || operator.op == Op::AllTicks)
+                && self.plan.scope(operator.inputs[0]) == Some(scope)
+        };
+        let all = written.operator_ids().filter(|_| written.tick_kind(scope) == TickKind::Whole);
+        all.filter(is_result).map(|id| self.stages.meaning(id)).collect()
+    }
+
+    /// Lists the operators behind a `persist` of an epoch by their semantic hashes, each with whether it retains its own state.
+    ///
+    /// That depends on the stages, and so on the plan.
+    fn histories(&self) -> Vec<(u64, bool)> {
+        let (plan, written) = (self.plan, &self.stages.written);
+        let reads_history = |id: &&OperatorId| {
+            plan.scope(**id).is_some_and(|it| matches!(written.tick_kind(it), TickKind::Windows { .. }))
+                && written.operator(**id).inputs.iter().any(|input| plan.ticks[*input].is_append_only)
+                && plan.ticks[**id].takes_new.is_some()
+        };
+        let is_incremental =
+            |id: OperatorId| plan.ticks[id].takes_new.is_some_and(|at| plan.ticks[plan.input(id, at)].is_append_only);
+        self.stages
+            .assignment
+            .order
+            .iter()
+            .filter(reads_history)
+            .map(|id| (self.stages.meaning(*id), is_incremental(*id)))
+            .collect()
     }
 
     fn stages_of(&self, scope: TickId) -> Vec<Value> {

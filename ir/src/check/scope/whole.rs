@@ -2,7 +2,7 @@
 
 use crate::check::graph::Graph;
 use crate::check::place::Place;
-use crate::scope::{entered, is_elementwise, is_finite_source};
+use crate::scope::{ends, entered, is_finite_source, is_poll_timer};
 use crate::{Code, Diagnostic, Kind, LocationId, Op, OperatorId, TickId, TickKind};
 use std::collections::BTreeSet;
 
@@ -51,14 +51,14 @@ pub(in crate::check) fn check(graph: &Graph, places: &[Place], broken: &[bool]) 
     found
 }
 
-/// Returns for each operator a `start` from which it is reached through operators that `pass`.
-fn reached(graph: &Graph, start: impl Fn(&Op) -> bool, pass: impl Fn(&Op) -> bool) -> Vec<Option<OperatorId>> {
+/// Returns for each operator a `start` from which it is reached.
+fn reached(graph: &Graph, start: impl Fn(OperatorId) -> bool) -> Vec<Option<OperatorId>> {
     let mut origins: Vec<Option<OperatorId>> =
-        graph.program.operator_ids().map(|id| Some(id).filter(|id| start(&graph.op(*id).op))).collect();
+        graph.program.operator_ids().map(|id| Some(id).filter(|id| start(*id))).collect();
     let mut open: Vec<OperatorId> = origins.iter().flatten().copied().collect();
     while let Some(id) = open.pop() {
         for reader in graph.consumers(id) {
-            if origins[reader.index()].is_none() && pass(&graph.op(*reader).op) {
+            if origins[reader.index()].is_none() {
                 origins[reader.index()] = origins[id.index()];
                 open.push(*reader);
             }
@@ -69,22 +69,27 @@ fn reached(graph: &Graph, start: impl Fn(&Op) -> bool, pass: impl Fn(&Op) -> boo
 
 /// Reports the entries of `whole` whose end cannot be observed.
 fn endless_entries(graph: &Graph, broken: &[bool]) -> Vec<Diagnostic> {
-    let hidden_by = reached(graph, |op| !is_elementwise(op) && !is_finite_source(op), is_elementwise);
-    let is_file_poll = |id: OperatorId| matches!(graph.consumers(id), [scan] if crate::connectors::polled_file(&graph.op(*scan).op).is_some());
-    let endless = reached(graph, |op| op.kind() == Kind::Source && !is_finite_source(op), |_| true);
+    let is_endless = |id: OperatorId| {
+        let op = &graph.op(id).op;
+        op.kind() == Kind::Source && !is_finite_source(op) && !is_poll_timer(graph.program, id, graph.consumers(id))
+    };
+    let (ends, endless) = (ends(graph.program), reached(graph, is_endless));
     let report = |id: OperatorId| {
         let scope = entered(&graph.op(id).op).filter(|tick| graph.program.tick_kind(*tick) == TickKind::Whole)?;
-        let input = graph.input(id, 0)?;
-        let (barrier, stream, name) = (hidden_by[input.index()]?, graph.describe(input), graph.tick_name(scope));
+        let input = graph.input(id, 0).filter(|input| !ends[input.index()])?;
+        let (stream, name) = (graph.describe(input), graph.tick_name(scope));
         let error = |message: String| {
             Diagnostic::new(Code::EndlessInput, graph.span(id), message).label("expected a file or `source_iter`")
         };
-        Some(match endless[input.index()].filter(|source| !is_file_poll(*source)) {
+        Some(match endless[input.index()] {
             Some(source) => error(format!("{stream} never ends, so `{name}` would never close"))
                 .note(graph.span(source), "this source has no end")
                 .help(format!("declare `{name}` with `batches(..)` or `windows(..)` instead of `whole`")),
             None => error(format!("`{name}` cannot tell when {stream} has ended"))
-                .note(graph.span(barrier), "the end of a source does not pass this operator")
+                .note(
+                    graph.span(input),
+                    "this is behind a cycle, `persist_to`, an endless tick or a hop that may lose elements",
+                )
                 .help(format!("move `.batch({name})` directly behind the source")),
         })
     };

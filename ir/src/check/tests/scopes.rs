@@ -110,9 +110,11 @@ fn a_program_is_finite_if_all_its_work_ends_with_its_epochs() {
         is_finite(&program, &streams)
     };
     assert!(ends("let x = rows.window(pane, |row| row.0).send(q);"));
-    assert!(!ends("let x = all.all_ticks().send(q);"));
+    assert!(ends("let x = all.all_ticks().send(q);"));
     assert!(!ends("let x = p.interval(1s);"));
-    assert!(!ends("let x = all.all_ticks().batch(atom);"));
+    assert!(ends("let x = all.all_ticks().batch(atom);"));
+    assert!(ends("let x = rows.batch(t).union(x.defer_tick()); let y = x.all_ticks().batch(atom);"));
+    assert!(!ends("#[lossy] let x = rows.send(q);"));
 }
 
 #[test]
@@ -122,6 +124,7 @@ fn recent_keeps_empty_windows_and_carried_state_does_not() {
         trailing_windows(&program, &streams, TickId(4))
     };
     assert_eq!(trailing("let x = w.recent(1);"), 0);
+    assert_eq!(trailing("let x = w.unique().delta();"), 1);
     assert_eq!(trailing("let x = w.map(|row| row.1).recent(5).send(q).recent(2);"), 5);
     assert_eq!(trailing("let x = w.union(x.defer_tick());"), 0);
 }
@@ -154,9 +157,13 @@ fn streams_must_enter_and_leave_scopes_in_order() {
 #[test]
 fn whole_needs_an_input_whose_end_it_can_see() {
     check_error("let x = p.interval(1s).batch(job);", Code::EndlessInput, "never ends");
-    check_error("let x = p.read_from::<u64>(program(\"yes\")).batch(job);", Code::EndlessInput, "never ends");
-    check_error("let x = p.read_from::<u64>(csv(\"a\")).send(q).batch(job);", Code::EndlessInput, "directly behind");
-    check_error("let x = rows.unique().batch(job);", Code::EndlessInput, "directly behind");
+    check_error(
+        "let x = rows.union(y.send(q).send(p)); let y = x.unique(); let z = y.batch(job);",
+        Code::EndlessInput,
+        "directly behind",
+    );
+    check_error("let x = all.all_ticks().batch(job);", Code::EndlessInput, "directly behind");
+    valid("let x = p.read_from::<u64>(program(\"ls\")).unique().send(q).batch(job);");
 }
 
 #[test]

@@ -271,6 +271,11 @@ fn element<T: DeserializeOwned>() -> Element {
     element
 }
 
+/// Returns the names under which the fields of `T` are read. There are none unless it is a struct.
+pub fn field_names<T: DeserializeOwned>() -> &'static [&'static str] {
+    if let Element::Struct(fields) = element::<T>() { fields } else { &[] }
+}
+
 /// Notes what a type asks for.
 struct Asks<'f>(&'f mut Element);
 

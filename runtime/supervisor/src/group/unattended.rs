@@ -23,6 +23,8 @@ struct Work {
     rounds: u64,
     /// Elements that came too late for their window.
     late: u64,
+    /// Whether all epochs have ended, and their results are written.
+    is_finished: bool,
 }
 
 impl fmt::Display for Work {
@@ -39,8 +41,8 @@ impl<'a> ProcessGroup<'a> {
     /// Starts the processes of a program, supervises them until its `ending`, and stops them. Reports the work that was done.
     ///
     /// # Errors
-    /// Fails if a process does, unless it is durable and was killed from outside. A program that ends by itself also fails if a stop
-    /// signal arrives first.
+    /// Fails if a process does, unless it is durable and was killed from outside. Also fails if a stop signal arrives before all epochs
+    /// have ended.
     pub fn run_unattended(
         manifest: &Manifest,
         options: GroupOptions,
@@ -66,16 +68,21 @@ impl<'a> ProcessGroup<'a> {
         group.start_members()?;
         group.processes.iter_mut().for_each(|process| process.restarts.has_served = true);
         let mut work = Work::default();
-        let word = match group.supervise_work(ending, &mut work) {
+        let outcome = group.supervise_work(ending, &mut work);
+        let (program, elapsed) = (group.manifest.program.clone(), began.elapsed());
+        let word = match outcome {
             Ok(()) => "finished",
-            Err(Error::Interrupted(_)) if ending == Ending::OnSignal => "stopped",
-            Err(error @ Error::Interrupted(_)) => return Err(error.after("stopping", group.stop())),
+            Err(Error::Interrupted(_)) if ending == Ending::OnSignal && work.is_finished => "stopped",
+            Err(error @ Error::Interrupted(_)) => {
+                let fate =
+                    if context.dir.is_durable() { "follow when the command is repeated" } else { "are not written" };
+                context.report(Progress::Note(&format!(
+                    "{program} stopped after {elapsed:.2?}: {work}; the results of open epochs {fate}"
+                )));
+                return Err(error.after("stopping", group.stop()));
+            }
             Err(error) => return Err(error),
         };
-        let (program, elapsed) = (group.manifest.program.clone(), began.elapsed());
-        for warning in group.warnings().iter().filter(|warning| warning.event == "late_elements") {
-            context.report(Progress::Note(&format!("warning: {}", warning.why.as_deref().unwrap_or_default())));
-        }
         group.stop()?;
         context.report(Progress::Note(&format!("{program} {word} after {elapsed:.2?}: {work}")));
         Ok(())
@@ -98,7 +105,7 @@ impl<'a> ProcessGroup<'a> {
                 *known = reported.unwrap_or(staged::Progress { is_finished: false, ..*known });
             }
             let before = std::mem::replace(work, total(&each));
-            if ending == Ending::ByItself && each.iter().all(|process| process.is_finished) {
+            if ending == Ending::ByItself && work.is_finished {
                 break;
             }
             if *work != before {
@@ -145,10 +152,11 @@ fn without_routine_events(mut error: Error) -> Error {
 }
 
 fn total(each: &[staged::Progress]) -> Work {
-    each.iter().fold(Work::default(), |work, process| Work {
+    each.iter().fold(Work { is_finished: true, ..Work::default() }, |work, process| Work {
         rows: work.rows + process.rows,
         epochs: work.epochs.max(process.epochs),
         rounds: work.rounds.max(process.rounds),
         late: work.late + process.late,
+        is_finished: work.is_finished && process.is_finished,
     })
 }

@@ -4,7 +4,7 @@ use super::merge::{grow, slot};
 use crate::native::data::Element;
 use crate::native::make::{Make, Type};
 use crate::native::push::Store;
-use crate::native::store::Batch;
+use crate::native::store::{Batch, Held};
 use std::rc::Rc;
 use suki_ir::Op;
 use suki_runtime::Net;
@@ -60,8 +60,11 @@ pub fn all_ticks<T: Element>() -> Make {
         let next = site.readers::<T>();
         let left = Rc::new(Batch::<T>::new(false));
         let own = left.clone();
-        let id = site.id;
-        site.builder.leaves(id, Box::new(move |net: &mut Net| own.drain(&next, net)));
+        let (id, muted) = (site.id, super::scope::muted(site));
+        let leave = move |net: &mut Net| {
+            if muted.as_ref().is_some_and(|it| it.get()) { own.clear() } else { own.drain(&next, net) }
+        };
+        site.builder.leaves(id, Box::new(leave));
         site.is_root = true;
         site.inlet_shared(0, left);
     })

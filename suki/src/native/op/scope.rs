@@ -8,6 +8,7 @@ use crate::native::site::Site;
 use crate::native::store::{Batch, Held, Slot};
 use crate::native::untyped;
 use crate::{Data, SinkConnector, SourceConnector};
+use std::cell::Cell;
 use std::rc::Rc;
 use std::sync::Arc;
 use suki_ir::{Op, TickKind};
@@ -32,7 +33,7 @@ pub fn read<T: Data, C: SourceConnector>(source: impl Fn() -> C + Send + Sync + 
 pub fn write<T: Data, C: SinkConnector>(sink: impl Fn() -> C + Send + Sync + 'static) -> Make {
     Make::new([Type::of::<T>()], Type::of::<T>(), move |site| {
         let sink = sink();
-        let rows = site.lasting(sink.rows().expect("only files and standard output are written by epoch"));
+        let rows = site.lasting(sink.rows::<T>().expect("only files and standard output are written by epoch"));
         let own = rows.clone();
         site.inlet(0, End(move |element: &T, _: &mut Net| sink.add_row(&mut own.borrow_mut(), element)));
         site.shows(move |visit| visit(Handle::Rows(&mut rows.borrow_mut())));
@@ -87,6 +88,19 @@ pub fn number() -> Make {
             0
         });
     })
+}
+
+/// Returns the flag that tells an `all_ticks` to discard the results of the current window, if it has one.
+pub(super) fn muted(site: &mut Site<'_, '_>) -> Option<Rc<Cell<bool>>> {
+    let muted = site.builder.plan.can_be_muted(site.id).then(Rc::<Cell<bool>>::default)?;
+    let own = muted.clone();
+    site.performs(move |action, _| {
+        if let Action::Mute { is_muted, .. } = action {
+            own.set(is_muted);
+        }
+        0
+    });
+    Some(muted)
 }
 
 /// Builds a `batch` in a scope: the queue in front of an epoch, or the input of a stage, which may wait for many turns.

@@ -2,9 +2,9 @@
 
 use super::{Epoch, Epochs, Streams};
 use crate::{Choices, EvalContext, InterpretError, Value, ValueId};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use suki_ir::dataflow::inputs_first;
-use suki_ir::scope::{entries, is_elementwise, is_finite, trailing_windows};
+use suki_ir::scope::{Gaps, REQUESTED_WINDOWS_MAX, entries, is_elementwise, is_finite};
 use suki_ir::{Op, OperatorId, Program, TickId, TickKind};
 
 /// The observable result of a finite program.
@@ -19,12 +19,12 @@ pub struct Evaluation {
 /// The number and the entering elements of each epoch of a scope.
 type Cuts = BTreeMap<u64, Streams>;
 
-/// Evaluates all epochs of a [finite](is_finite) program.
+/// Evaluates all epochs of a [finite](is_finite) program whose sources reach them through element-wise operators only.
 ///
 /// `files` has the rows of each [`Op::Read`]. `choices` decides where `batches` are cut. No entry of `windows` is ever idle.
 ///
 /// # Errors
-/// Fails if the program is not finite, if a file is missing from `files`, or as [`Epochs::run`] does.
+/// Fails for any other program, if a file is missing from `files`, or as [`Epochs::run`] does.
 pub fn evaluate(
     program: &Program,
     files: &BTreeMap<OperatorId, Vec<Value>>,
@@ -38,13 +38,18 @@ pub fn evaluate(
     let sources = epochs.sources(files, context)?;
     let mut evaluation = Evaluation::default();
     for scope in program.scopes() {
-        let all: Streams = match program.tick_kind(scope).is_epoch() {
-            true => entries(program, scope).map(|id| (id, sources[&epochs.layout.input(id, 0)].clone())).collect(),
-            false => continue,
-        };
+        if !program.tick_kind(scope).is_epoch() {
+            continue;
+        }
+        let all = entries(program, scope).map(|id| Some((id, sources.get(&epochs.layout.input(id, 0))?.clone())));
+        let all = all
+            .collect::<Option<Streams>>()
+            .ok_or_else(|| InterpretError::new("an epoch is not entered directly from its sources"))?;
         let cuts = match program.tick_kind(scope) {
             TickKind::Windows { size_ms, late_after_ms, .. } => {
-                epochs.windows(scope, (size_ms, late_after_ms), all, &mut evaluation.late, context)?
+                let cuts = epochs.windows((size_ms, late_after_ms), all, &mut evaluation.late, context)?;
+                evaluation.epochs.extend(epochs.run_windows(scope, size_ms, cuts, context)?);
+                continue;
             }
             TickKind::Batches { .. } => batches(all, choices),
             TickKind::Whole | TickKind::Local | TickKind::Rounds { .. } => Cuts::from([(0, all)]),
@@ -92,7 +97,6 @@ impl Epochs<'_> {
     /// Assigns the elements of each entry to their windows, or to `late`.
     fn windows(
         &self,
-        scope: TickId,
         (size_ms, late_after_ms): (u64, u64),
         all: Streams,
         late: &mut BTreeMap<OperatorId, Vec<Value>>,
@@ -114,12 +118,38 @@ impl Epochs<'_> {
                 }
             }
         }
-        let trailing = trailing_windows(self.layout.program, &self.layout.streams, scope);
-        let following = |start: u64| (1..=trailing).map_while(move |n| start.checked_add(size_ms.checked_mul(n)?));
-        for start in cuts.keys().copied().flat_map(following).collect::<BTreeSet<u64>>() {
-            cuts.entry(start).or_default();
-        }
         Ok(cuts)
+    }
+
+    /// Evaluates the windows with elements, and those of the gap behind each that the scope needs.
+    fn run_windows(
+        &mut self,
+        scope: TickId,
+        size_ms: u64,
+        mut cuts: Cuts,
+        context: &mut EvalContext,
+    ) -> Result<Vec<Epoch>, InterpretError> {
+        let (gaps, mut all) = (Gaps::of(self.layout.program, &self.layout.streams, scope), Vec::new());
+        while let Some((mut start, mut entered)) = cuts.pop_first() {
+            let mut last = gaps.trailing;
+            for gap in 0.. {
+                let mut epoch = self.epoch(scope, start, std::mem::take(&mut entered), context)?;
+                epoch
+                    .results
+                    .extend(gaps.outputs.iter().filter(|(_, needed)| gap > *needed).map(|(id, _)| (*id, Vec::new())));
+                all.push(epoch);
+                let mut carried = self.slots.iter().filter(|((id, _), _)| gaps.timed.contains(id));
+                if gap < REQUESTED_WINDOWS_MAX && carried.any(|(_, slot)| !context.store.items(*slot).is_empty()) {
+                    last = gap + 1 + gaps.trailing;
+                }
+                let Some(next) = start.checked_add(size_ms).filter(|next| gap < last && !cuts.contains_key(next))
+                else {
+                    break;
+                };
+                start = next;
+            }
+        }
+        Ok(all)
     }
 }
 

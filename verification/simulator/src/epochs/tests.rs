@@ -47,7 +47,7 @@ static PLAN: Plan = Plan {
 const SCHEDULE: &str = r#"{
     "scopes": [
         {"id": 0, "name": "pane", "kind": {"windows": {"size_ms": 4, "trailing": 0}}, "roles": [0, 1, 2], "clock": 0, "control": [3, 4],
-         "entries": [{"operator": 1, "name": "timed", "role": 0, "files": [0], "is_finite": true}], "votes": [],
+         "entries": [{"operator": 1, "name": "timed", "role": 0, "upstream": {"files": [0]}, "is_finite": true}], "votes": [],
          "stages": [{"channels": [], "ticks": [], "loops": []}, {"channels": [0], "ticks": [], "loops": [1]},
                     {"channels": [], "ticks": [], "loops": []}, {"channels": [2], "ticks": [[2, 3]], "loops": []}]},
         {"id": 1, "name": "step", "kind": {"rounds": {}}, "roles": [1], "clock": 0, "control": [5], "entries": [], "votes": [[1, 2]],
@@ -138,7 +138,7 @@ impl Operators for Countdown {
             Action::Advance { scope: 0 } => self.totals = (0, 0),
             Action::Advance { .. } => self.now = std::mem::take(&mut self.next),
             Action::Clear { .. } => self.seen.clear(),
-            Action::Read { .. } => {}
+            Action::Read { .. } | Action::Mute { .. } => {}
         }
         0
     }
