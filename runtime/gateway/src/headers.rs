@@ -1,9 +1,10 @@
-//! The request headers that the gateway acts on: the metadata of a call, and the origin of a browser's request.
+//! The request headers that the gateway acts on: the metadata of a call, and the origin and host of a browser's request.
 
 use crate::respond::{Refused, refused};
 use crate::service::{Caller, Metadata};
 use hyper::header::{self, HeaderMap, HeaderValue};
-use hyper::{Request, StatusCode, Uri};
+use hyper::{Request, StatusCode, Uri, Version};
+use std::net::{Ipv4Addr, SocketAddr};
 
 pub const IDEMPOTENCY_KEY: &str = "idempotency-key";
 /// The response header which states that the input has ignored the idempotency key.
@@ -15,14 +16,18 @@ const TRACEPARENT_BYTES: usize = 55;
 /// Reads the metadata of a call except its [`idempotency_key`], and checks its origin.
 ///
 /// # Errors
-/// The request comes from a page that may not call.
+/// The request comes from a page that may not call, or its body is compressed.
 pub fn metadata<B>(request: &Request<B>, origins: &Origins) -> Result<Metadata, Refused> {
     let caller = request.extensions().get::<Caller>().map(|caller| caller.0.clone());
     let mut metadata = Metadata { caller, idempotency_key: None, traceparent: None };
-    // One pass is cheaper than hashing both names.
+    // One pass is cheaper than hashing each name.
     for (name, value) in request.headers() {
         match name.as_str() {
             "origin" => origins.check(value, request.headers(), request.uri())?,
+            "content-encoding" if !value.is_empty() && !value.as_bytes().eq_ignore_ascii_case(b"identity") => {
+                let error = "the header Content-Encoding is not supported; send the body uncompressed";
+                return Err(refused(StatusCode::UNSUPPORTED_MEDIA_TYPE, error));
+            }
             TRACEPARENT => metadata.traceparent = traceparent(value).map(String::from),
             _ => {}
         }
@@ -88,6 +93,37 @@ impl Origins {
         ))
     }
 
+    /// Checks the host that a request names, for a server that listens on `address`.
+    ///
+    /// A site can make its own name resolve to the loopback address (DNS rebinding), so that its pages have the gateway's origin. Their
+    /// requests name the gateway's port, and their calls have an origin without TLS. Those through a proxy with TLS have neither.
+    ///
+    /// # Errors
+    /// The host is missing or ambiguous, or the request may come from such a page.
+    pub fn check_host<B>(&self, request: &Request<B>, address: SocketAddr) -> Result<(), Refused> {
+        let mut values = request.headers().get_all(header::HOST).iter();
+        let first = values.next();
+        if values.next().is_some() || (first.is_none() && request.version() == Version::HTTP_11) {
+            return Err(refused(StatusCode::BAD_REQUEST, "the request must have exactly one header Host"));
+        }
+        let host = request.uri().authority().map(|it| it.as_str()).or_else(|| str::from_utf8(first?.as_bytes()).ok());
+        let Some(host) = host.filter(|_| address.ip().to_canonical().is_loopback()) else { return Ok(()) };
+        let (name, port) = host.split_once(':').unwrap_or((host, "80"));
+        if is_fixed(name) {
+            return Ok(());
+        }
+        let is_suspect = match request.headers().get(header::ORIGIN) {
+            Some(origin) => !origin.as_bytes().starts_with(b"https://") && !self.allows(origin),
+            None => port.parse() == Ok(address.port()),
+        };
+        let names_host = |origin: &str| origin.split_once("://").is_some_and(|(_, it)| it.eq_ignore_ascii_case(host));
+        if !is_suspect || self.0.iter().any(|allowed| allowed == "*" || names_host(allowed)) {
+            return Ok(());
+        }
+        let help = "use `localhost` or an IP address, or name the site in --allow-origin";
+        Err(refused(StatusCode::FORBIDDEN, &format!("requests for the host {host} are not allowed: {help}")))
+    }
+
     /// Returns the CORS headers of the response to a request with these `headers`. There are none unless origins are allowed.
     pub fn response_headers(&self, headers: &HeaderMap, is_preflight: bool) -> Option<HeaderMap> {
         if self.0.is_empty() {
@@ -96,6 +132,7 @@ impl Origins {
         let mut added = HeaderMap::from_iter([(header::VARY, HeaderValue::from_static("Origin"))]);
         if let Some(origin) = headers.get(header::ORIGIN).filter(|origin| self.allows(origin)) {
             added.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin.clone());
+            added.insert(header::ACCESS_CONTROL_EXPOSE_HEADERS, HeaderValue::from_static(KEY_IGNORED));
             if is_preflight {
                 let asked = headers.get(header::ACCESS_CONTROL_REQUEST_HEADERS).cloned();
                 added.extend(asked.map(|asked| (header::ACCESS_CONTROL_ALLOW_HEADERS, asked)));
@@ -105,6 +142,14 @@ impl Origins {
         }
         Some(added)
     }
+}
+
+/// Returns whether no site controls the address of a host: it is in the domain `localhost`, or an IP address. `[` begins one of IPv6.
+fn is_fixed(name: &str) -> bool {
+    let is_local = |domain: &str| domain.eq_ignore_ascii_case("localhost");
+    name.parse::<Ipv4Addr>().is_ok()
+        || name.starts_with('[')
+        || name.rsplit_terminator('.').next().is_some_and(is_local)
 }
 
 #[cfg(test)]
@@ -129,6 +174,25 @@ mod tests {
         check(&[("origin", "https://other.test"), ("x-forwarded-host", "shop.test")], Some(403));
         check(&[("origin", "https://other.test"), ("sec-fetch-site", "same-site")], Some(403));
         check(&[("origin", "null")], Some(403));
+    }
+
+    #[test]
+    fn rebound_names_are_refused_on_loopback() {
+        let accepts = |address: &str, host: &str, origin: Option<&str>| {
+            let request =
+                origin.iter().fold(Request::builder().header("host", host), |it, at| it.header("origin", *at));
+            let origins = Origins(vec!["http://app.test:8080".into()]);
+            origins.check_host(&request.body(()).expect("it is valid"), address.parse().expect("an address")).is_ok()
+        };
+        for host in ["localhost:8080", "a.LOCALHOST.:8080", "127.0.0.1:8080", "[::1]:8080", "app.test:8080", "proxy"] {
+            assert!(accepts("127.0.0.1:8080", host, None), "{host}");
+        }
+        for host in ["other.test:8080", "localhost.other.test:8080", "127.0.0.1.other.test:8080"] {
+            assert!(!accepts("[::1]:8080", host, None) && accepts("0.0.0.0:8080", host, None), "{host}");
+        }
+        assert!(!accepts("127.0.0.1:80", "other.test", None));
+        assert!(!accepts("127.0.0.1:8080", "other.test:9", Some("http://other.test:9")), "through a tunnel");
+        assert!(accepts("127.0.0.1:8080", "shop.test", Some("https://shop.test")), "through a proxy");
     }
 
     #[test]

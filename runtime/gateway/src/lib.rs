@@ -169,8 +169,9 @@ fn run<F: Future<Output = Result<Gateway, String>>>(
 }
 
 /// Prints the address, and accepts connections. Beyond their limit, callers wait in the queue of the listener.
-async fn accept(server: Server, listener: TcpListener) -> Result<(), String> {
+async fn accept(mut server: Server, listener: TcpListener) -> Result<(), String> {
     let address = listener.local_addr().map_err(|error| format!("cannot get the listening address: {error}"))?;
+    server.router.address = Some(address);
     let mut workers = Workers::start(server.threads).map_err(|error| format!("cannot start a thread: {error}"))?;
     log::product(&format!("http://{address}"));
     let (connections, server) = (Arc::clone(&server.connections), Arc::new(server));

@@ -17,6 +17,7 @@ use hyper::{Method, Request, Response, StatusCode};
 use serde_json::{Value, json};
 use std::convert::Infallible;
 use std::fmt::Display;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use suki_runtime::client::application::Error;
 
@@ -45,6 +46,8 @@ pub struct Router {
     metrics: Metrics,
     monitor: Monitor,
     pub(crate) relay: Arc<Relay>,
+    /// The address of the stand-alone server. An application that mounts the gateway checks hosts itself.
+    pub(crate) address: Option<SocketAddr>,
 }
 
 impl Router {
@@ -66,6 +69,7 @@ impl Router {
             document,
             routes,
             relay,
+            address: None,
         }
     }
 
@@ -89,7 +93,8 @@ impl Router {
     {
         let is_preflight = request.method() == Method::OPTIONS;
         let cors = self.origins.response_headers(request.headers(), is_preflight).map(Box::new);
-        let mut response = match self.routes.find(request.method(), request.uri().path()) {
+        let host = self.address.map_or(Ok(()), |address| self.origins.check_host(&request, address));
+        let mut response = match host.and_then(|()| self.routes.find(request.method(), request.uri().path())) {
             Ok(Route::Call(route, target)) => {
                 let timing = self.metrics.start(route);
                 let response = self.call(target, request, phase, &timing).await.unwrap_or_else(problem);
@@ -125,7 +130,9 @@ impl Router {
             Ok(Route::Call(route, _)) => self.metrics.start(route).finish(refused.0),
             _ => self.metrics.count_unmatched(refused.0),
         }
-        problem(refused)
+        let mut response = problem(refused);
+        response.headers_mut().extend(self.origins.response_headers(&head.headers, false).unwrap_or_default());
+        response
     }
 
     async fn call<B>(
@@ -225,6 +232,7 @@ fn problem((status, body): Refused) -> Response<Content> {
     match status {
         StatusCode::METHOD_NOT_ALLOWED if body["method"] == "POST" => with(response, header::ALLOW, "POST"),
         StatusCode::METHOD_NOT_ALLOWED => with(response, header::ALLOW, "GET"),
+        StatusCode::UNSUPPORTED_MEDIA_TYPE => with(response, header::ACCEPT_ENCODING, "identity"),
         _ => response,
     }
 }

@@ -63,7 +63,7 @@ impl Routes {
         match self.get(&name) {
             Some(route) if *method == Method::GET => Ok(route),
             // Load balancers probe with `HEAD`.
-            Some(route @ (Route::Health | Route::Document)) if *method == Method::HEAD => Ok(route),
+            Some(route @ (Route::Health | Route::Metrics | Route::Document)) if *method == Method::HEAD => Ok(route),
             found => Err(self.refusal(method, &name, self.post(path, &name).map(|_| "POST").or(found.map(|_| "GET")))),
         }
     }
@@ -172,6 +172,7 @@ mod tests {
     fn outputs_keep_the_paths_of_new_routes() {
         check("GET /metrics", Ok(Route::Events("metrics")));
         check("GET /.metrics", Ok(Route::Metrics));
+        check("HEAD /.metrics", Ok(Route::Metrics));
         check("HEAD /health", Ok(Route::Health));
         check("HEAD /openapi.json", Ok(Route::Document));
         check("POST /health", Err(405));

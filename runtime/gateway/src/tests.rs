@@ -44,16 +44,21 @@ fn start_with(connections_max: usize, relay: Relay) -> (SocketAddr, Arc<Relay>) 
     let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("there is a free port");
     let address = listener.local_addr().expect("it is bound");
     listener.set_nonblocking(true).expect("it is a socket");
+    let server = server(address, connections_max, relay);
+    let relay = Arc::clone(&server.router.relay);
+    spawn(async move { accept(server, TcpListener::from_std(listener).expect("it is a socket")).await.is_ok() });
+    (address, relay)
+}
+
+fn server(address: SocketAddr, connections_max: usize, relay: Relay) -> Server {
     let gateway = Gateway { service: Arc::new(Echo(address)), inputs: vec!["in"], outputs: &[], document: "" };
     let (relay, transfer_timeout, idle_timeout) = (Arc::new(relay), Duration::from_secs(1), Duration::from_secs(3));
     let settings =
         Settings::default().body_bytes(100_000).transfer_timeout(transfer_timeout).allow_origin("https://app.test/");
     let (router, connections) =
-        (Router::with_relay(gateway, settings, Arc::clone(&relay)), Arc::new(Semaphore::new(connections_max)));
+        (Router::with_relay(gateway, settings, relay), Arc::new(Semaphore::new(connections_max)));
     let streams = Semaphore::new(connections_max);
-    let server = Server { router, transfer_timeout, idle_timeout, connections, streams, threads: 3, throttle: None };
-    spawn(async move { accept(server, TcpListener::from_std(listener).expect("it is a socket")).await.is_ok() });
-    (address, relay)
+    Server { router, transfer_timeout, idle_timeout, connections, streams, threads: 3, throttle: None }
 }
 
 fn spawn<T: Send + 'static>(task: impl Future<Output = T> + Send + 'static) -> std::thread::JoinHandle<T> {
@@ -69,7 +74,9 @@ fn post(address: SocketAddr, declared: usize, body: &str) -> TcpStream {
 fn send(address: SocketAddr, rest: &str) -> TcpStream {
     let mut stream = TcpStream::connect(address).expect("it listens");
     stream.set_read_timeout(Some(Duration::from_secs(30))).expect("it is a socket");
-    stream.write_all(format!("POST /in HTTP/1.1\r\nConnection: close\r\n{rest}").as_bytes()).expect("it reads");
+    stream
+        .write_all(format!("POST /in HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n{rest}").as_bytes())
+        .expect("it reads");
     stream
 }
 
@@ -147,7 +154,7 @@ fn a_truncated_body_gets_a_response() {
 #[test]
 fn pipelined_requests_are_answered_in_order() {
     let mut stream = TcpStream::connect(start(1)).expect("it listens");
-    let request = |body, more| format!("POST /in HTTP/1.1\r\n{more}Content-Length: 1\r\n\r\n{body}");
+    let request = |body, more| format!("POST /in HTTP/1.1\r\nHost: localhost\r\n{more}Content-Length: 1\r\n\r\n{body}");
     let all = request('7', "") + &request('8', "Connection: close\r\n");
     stream.write_all(all.as_bytes()).expect("it reads");
     check(stream, 200, "\r\n\r\n7HTTP/1.1 200");
@@ -173,7 +180,9 @@ fn connections_are_dealt_to_all_threads() {
 fn keep_alive(stream: &mut TcpStream, method: &str, headers: &str) -> String {
     stream.set_read_timeout(Some(Duration::from_secs(30))).expect("it is a socket");
     stream
-        .write_all(format!("{method} /in HTTP/1.1\r\n{headers}Content-Length: 1\r\n\r\n7").as_bytes())
+        .write_all(
+            format!("{method} /in HTTP/1.1\r\nHost: localhost\r\n{headers}Content-Length: 1\r\n\r\n7").as_bytes(),
+        )
         .expect("it reads");
     let mut response = [0; 1_000];
     let length = stream.read(&mut response).expect("it responds");
@@ -212,7 +221,8 @@ fn allowed_origins_get_cors_headers() {
     let preflight = ask("OPTIONS", "https://app.test");
     assert!(preflight.starts_with("HTTP/1.1 200") && preflight.contains(allowed), "{preflight}");
     assert!(preflight.contains("access-control-allow-headers: idempotency-key"), "{preflight}");
-    assert!(ask("POST", "https://app.test").contains(allowed));
+    let called = ask("POST", "https://app.test");
+    assert!(called.contains(allowed) && called.contains("expose-headers: idempotency-key-ignored"), "{called}");
     assert!(!ask("OPTIONS", "https://other.test").contains("access-control-allow"));
     assert!(ask("POST", "https://other.test").starts_with("HTTP/1.1 403"));
 }
@@ -251,4 +261,39 @@ fn an_input_that_cannot_honor_a_key_ignores_it_and_says_so() {
         check(call(headers, "plain"), 200, "idempotency-key-ignored: true");
     }
     check(call(ambiguous, "keyed"), 400, "has several values");
+}
+
+#[test]
+fn connections_have_no_nagle_delay() {
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("there is a free port");
+    let address = listener.local_addr().expect("it is bound");
+    let (_caller, (accepted, _)) = (TcpStream::connect(address), listener.accept().expect("it has a caller"));
+    let served = accepted.set_nonblocking(true).and_then(|()| accepted.try_clone()).expect("it is a socket");
+    let serving = spawn(async move {
+        let server = Arc::new(server(address, 1, Relay::among_others(None)));
+        let permit = Arc::clone(&server.connections).try_acquire_owned().expect("it is the first");
+        Workers::start(1).expect("it needs no thread").serve(server, served.try_into().expect("a socket"), permit);
+    });
+    serving.join().expect("it is served");
+    assert!(accepted.nodelay().expect("it is a socket"));
+}
+
+#[test]
+fn every_route_checks_the_host() {
+    let address = start(10);
+    let ask = |head: String| {
+        let mut stream = TcpStream::connect(address).expect("it listens");
+        stream.write_all(format!("{head}\r\nConnection: close\r\n\r\n").as_bytes()).expect("it reads");
+        stream
+    };
+    for route in ["POST /in", "GET /metrics"] {
+        check(ask(format!("{route} HTTP/1.1\r\nHost: other.test:{}", address.port())), 403, "--allow-origin");
+        check(ask(format!("{route} HTTP/1.1")), 400, "one header Host");
+        check(ask(format!("{route} HTTP/1.1\r\nHost: a\r\nHost: b")), 400, "one header Host");
+    }
+}
+
+#[test]
+fn compressed_bodies_are_unsupported() {
+    check(send(start(1), "Content-Encoding: gzip\r\nContent-Length: 1\r\n\r\n7"), 415, "accept-encoding: identity");
 }

@@ -31,6 +31,8 @@ impl Workers {
 
     /// Serves a connection on the next thread in turn, and holds `permit` until it ends.
     pub fn serve(&mut self, server: Arc<Server>, stream: TcpStream, permit: OwnedSemaphorePermit) {
+        // Otherwise a response waits for the delayed ACK of the previous one. This fails only if the caller has left.
+        let _ = stream.set_nodelay(true);
         // A socket belongs to one event loop. If it cannot move, the caller sees a closed connection.
         let stream = stream.into_std();
         self.all[self.next].spawn(async move {

@@ -63,7 +63,10 @@ impl Service {
     /// Sends a request to the gateway. `op` is JSON.
     pub fn send(&self, key: u64, op: &str) -> Pending {
         let body = format!("{{\"key\": {key}, \"op\": {op}}}");
-        let head = format!("POST /requests HTTP/1.1\r\nConnection: close\r\nContent-Length: {}\r\n\r\n", body.len());
+        let head = format!(
+            "POST /requests HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: {}\r\n\r\n",
+            body.len()
+        );
         let mut stream = TcpStream::connect(&self.address).expect("the supervisor holds the socket");
         Pending(stream.write_all((head + &body).as_bytes()).ok().map(|()| stream))
     }

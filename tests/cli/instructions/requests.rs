@@ -85,7 +85,8 @@ fn count_gateway(bin: &Path, folder: &Path) -> u64 {
     let mut stream = BufReader::new(TcpStream::connect(url.trim().trim_start_matches("http://")).expect("it listens"));
     for key in 0..HTTP_REQUESTS {
         let body = format!(r#"{{"op":{{"Put":[{key},7]}}}}"#);
-        let request = format!("POST /requests HTTP/1.1\r\nContent-Length: {}\r\n\r\n{body}", body.len());
+        let request =
+            format!("POST /requests HTTP/1.1\r\nHost: localhost\r\nContent-Length: {}\r\n\r\n{body}", body.len());
         stream.get_mut().write_all(request.as_bytes()).expect("it reads");
         let mut response = Vec::new();
         stream.read_until(b'}', &mut response).expect("it responds");

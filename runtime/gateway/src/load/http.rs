@@ -40,7 +40,8 @@ impl Pool {
             Some((connection, _)) => connection,
             None => connect(self.addresses[self.opened.replace(self.opened.get() + 1) % self.addresses.len()]).await?,
         };
-        let request = format!("POST {path} HTTP/1.1\r\nHost: gateway\r\nContent-Length: {}\r\n\r\n{body}", body.len());
+        let request =
+            format!("POST {path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {}\r\n\r\n{body}", body.len());
         let (status, length) = exchange(&mut connection, &request).await?;
         let mut response = String::new();
         (&mut connection).take(length).read_to_string(&mut response).await?;

@@ -42,7 +42,7 @@ impl Caller {
 }
 
 fn head() -> Builder {
-    Request::post("http://gateway.test/in")
+    Request::post("http://localhost/in")
 }
 
 async fn read(mut body: RecvStream) -> Result<String, h2::Error> {
@@ -117,7 +117,7 @@ fn a_refused_request_leaves_the_connection_open() {
 fn the_body_of_a_refused_request_may_still_be_sent() {
     run(async {
         let caller = Caller::connect(start(10)).await;
-        let (response, mut stream) = caller.begin(head().uri("http://gateway.test/nowhere"), "7", false).await;
+        let (response, mut stream) = caller.begin(head().uri("http://localhost/nowhere"), "7", false).await;
         check(response, 404, "nowhere").await;
         let reset = timeout(Duration::from_millis(200), poll_fn(|context| stream.poll_reset(context))).await;
         assert!(reset.is_err(), "{reset:?}");
@@ -134,7 +134,7 @@ fn cancelled_and_unread_requests_free_their_place() {
         check(caller.post("7").await, 503, "not sent").await;
         drop(waiting);
         sleep(Duration::from_millis(200)).await;
-        let metrics = caller.begin(Request::get("http://gateway.test/metrics"), "", true).await.0;
+        let metrics = caller.begin(Request::get("http://localhost/metrics"), "", true).await.0;
         check(metrics, 200, r#"{route="/in",status="503"} 1"#).await;
         let unread = caller.post("large").await.await.expect("it responds");
         assert_eq!(unread.status(), 200);
@@ -199,8 +199,19 @@ fn a_stopping_gateway_answers_and_ends_the_connection() {
 fn the_own_origin_is_that_of_the_uri() {
     run(async {
         let caller = Caller::connect(start(10)).await;
-        for (origin, status) in [("http://gateway.test", 200), ("http://other.test", 403)] {
+        for (origin, status) in [("http://localhost", 200), ("http://other.test", 403)] {
             check(caller.begin(head().header("origin", origin), "7", true).await.0, status, "").await;
         }
+    });
+}
+
+#[test]
+fn pages_can_read_that_the_gateway_is_busy() {
+    run(async {
+        let caller = Caller::connect(start(1)).await;
+        let _waiting = caller.post("never").await;
+        let busy = caller.begin(head().header("origin", "https://app.test"), "7", true).await.0;
+        let busy = busy.await.expect("it responds");
+        assert!(busy.status() == 503 && busy.headers().contains_key("access-control-allow-origin"), "{busy:?}");
     });
 }
