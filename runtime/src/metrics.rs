@@ -6,6 +6,7 @@ use crate::net::{Bond, Net, Peer, State};
 use crate::profile;
 use crate::staged::Progress;
 use crate::status::Status;
+use crate::tls::Tls;
 use crate::wire::hello::Refusal;
 use std::fmt::{Display, Write as _};
 
@@ -81,7 +82,7 @@ fn queues(net: &Net) -> impl Iterator<Item = (&Peer, [(&'static str, usize); 2])
 }
 
 /// In the text format of Prometheus.
-pub fn prometheus(net: &Net) -> String {
+pub fn prometheus(net: &Net, tls: Option<&Tls>) -> String {
     let mut out = String::new();
     for (name, help, value) in totals(net) {
         let _ = writeln!(out, "# HELP suki_{name}_total {help}\n# TYPE suki_{name}_total counter");
@@ -90,7 +91,9 @@ pub fn prometheus(net: &Net) -> String {
     let Status { is_leader, applied } = Status::here();
     let leads = is_leader.map(|is_leader| ("leader", "whether it leads a replicated log", u64::from(is_leader)));
     let applied = applied.map(|count| ("applied_commands", "commands of replicated logs in its state", count));
-    for (name, help, value) in gauges(net).into_iter().chain(leads).chain(applied) {
+    let expiry =
+        tls.map(|tls| ("certificate_expiry_timestamp_seconds", "when its certificate expires", tls.expiry_s()));
+    for (name, help, value) in gauges(net).into_iter().chain(leads).chain(applied).chain(expiry) {
         let _ = writeln!(out, "# HELP suki_{name} {help}\n# TYPE suki_{name} gauge\nsuki_{name} {value}");
     }
     for (name, help, value) in net.progress.into_iter().flat_map(epoch_totals) {

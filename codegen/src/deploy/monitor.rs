@@ -1,4 +1,4 @@
-//! The PodMonitor with which the Prometheus operator finds and scrapes the processes.
+//! The PodMonitor with which the Prometheus operator finds and scrapes the processes and the gateways.
 
 use super::certificates::{Certificates, SERVER_NAME};
 use super::kubernetes::{COMPONENT, Deployment};
@@ -17,12 +17,16 @@ impl Deployment {
                 "serverName": SERVER_NAME,
             });
         }
+        // An endpoint applies to the pods that have a port with its name. An output of the program may have the path `/metrics`.
+        let gateway = self.gateway.as_ref().map(|_| json!({ "port": "http", "path": "/.metrics" }));
+        let endpoints: Vec<Value> = [endpoint].into_iter().chain(gateway).collect();
+        let components = json!({ "key": COMPONENT, "operator": "In", "values": ["instance", "gateway"] });
         self.has_pod_monitor.then(|| {
             json!({
                 "apiVersion": "monitoring.coreos.com/v1", "kind": "PodMonitor", "metadata": self.metadata(&self.name, json!({})),
                 "spec": {
-                    "selector": { "matchLabels": self.labels(&json!({ COMPONENT: "instance" })) },
-                    "podMetricsEndpoints": [endpoint],
+                    "selector": { "matchLabels": self.labels(&json!({})), "matchExpressions": [components] },
+                    "podMetricsEndpoints": endpoints,
                 },
             })
         })

@@ -7,7 +7,7 @@ use super::{Core, change, turn};
 use crate::limits::{ADMIN_CONNECTIONS_MAX, HELLO_MS_MAX, REQUEST_BYTES_MAX};
 use crate::metrics;
 use crate::net::Net;
-use crate::tls::{self, Door};
+use crate::tls::{self, Door, Tls};
 use crate::transport::{Listener, Reading, Writing};
 use std::rc::Rc;
 use std::time::Duration;
@@ -64,7 +64,7 @@ async fn one(core: &Core, halves: (Reading, Writing)) {
             turn::settle(core);
             ("200 OK", JSON, serde_json::to_string(&core.net.borrow().members_status()).unwrap_or_default())
         }
-        false => respond(&core.net.borrow(), &bytes, is_trusted),
+        false => respond(&core.net.borrow(), core.tls.as_ref(), &bytes, is_trusted),
     };
     let length = body.len();
     let head =
@@ -74,7 +74,7 @@ async fn one(core: &Core, halves: (Reading, Writing)) {
 }
 
 /// Whoever is not trusted learns whether the process is ready, and nothing else.
-fn respond(net: &Net, request: &[u8], is_trusted: bool) -> (&'static str, &'static str, String) {
+fn respond(net: &Net, tls: Option<&Tls>, request: &[u8], is_trusted: bool) -> (&'static str, &'static str, String) {
     let line = request.split(|byte| *byte == b'\r').next().unwrap_or_default();
     // No endpoint has parameters, so a query is ignored.
     let words = line.split(|byte| *byte == b' ').filter_map(|word| word.split(|byte| *byte == b'?').next());
@@ -92,7 +92,7 @@ fn respond(net: &Net, request: &[u8], is_trusted: bool) -> (&'static str, &'stat
         [b"GET", _, _] if !is_trusted => {
             ("403 Forbidden", "text/plain", "this endpoint requires a client certificate of the program; the metrics certificate allows only /metrics\n".into())
         }
-        [b"GET", b"/metrics", _] => ("200 OK", "text/plain; version=0.0.4", metrics::prometheus(net)),
+        [b"GET", b"/metrics", _] => ("200 OK", "text/plain; version=0.0.4", metrics::prometheus(net, tls)),
         [b"GET", b"/counters", _] => ("200 OK", JSON, metrics::json(net)),
         [b"GET", b"/health", _] => {
             let (ready, text) = metrics::health(net);
@@ -125,13 +125,14 @@ mod tests {
     fn strangers_learn_only_whether_the_process_is_ready() {
         let me = Place { process: 0, member: 0, part: 0 };
         let net = Net::new(&PLAN, me, 1, Flush::Turn, Journal::hosted(&PLAN, me));
-        let get = |path: &str, is_trusted| respond(&net, format!("GET {path} HTTP/1.1\r\n\r\n").as_bytes(), is_trusted);
+        let get =
+            |path: &str, is_trusted| respond(&net, None, format!("GET {path} HTTP/1.1\r\n\r\n").as_bytes(), is_trusted);
         assert_eq!(get("/health", false), ("200 OK", "application/json", "{\"ready\":true}".into()));
         for path in ["/metrics", "/counters", "/", "/nothing"] {
             let (status, _, body) = get(path, false);
             assert!(status == "403 Forbidden" && !body.contains("secret"), "{path}: {status} {body}");
         }
         assert!(get("/counters", true).2.contains("secret"));
-        assert_eq!(respond(&net, b"POST /metrics HTTP/1.1\r\n\r\n", true).0, "400 Bad Request");
+        assert_eq!(respond(&net, None, b"POST /metrics HTTP/1.1\r\n\r\n", true).0, "400 Bad Request");
     }
 }

@@ -28,6 +28,10 @@ impl Tls {
         match *self {}
     }
 
+    pub(crate) fn expiry_s(&self) -> u64 {
+        match *self {}
+    }
+
     pub(crate) fn warning(&self) -> Option<String> {
         match *self {}
     }

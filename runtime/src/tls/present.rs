@@ -75,6 +75,11 @@ impl Tls {
         self.credentials().warning(UnixTime::now())
     }
 
+    /// Returns the time at which the own certificate expires, in seconds since 1970.
+    pub(crate) fn expiry_s(&self) -> u64 {
+        self.credentials().expiry_s()
+    }
+
     fn credentials(&self) -> Arc<Credentials> {
         Arc::clone(&self.loaded.lock().unwrap_or_else(PoisonError::into_inner).credentials)
     }

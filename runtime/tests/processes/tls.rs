@@ -320,3 +320,14 @@ fn a_certificate_that_has_expired_is_reported() {
     leader.kill().expect("it runs");
     leader.wait().expect("it ends");
 }
+
+#[test]
+fn the_expiry_of_the_certificate_is_a_metric() {
+    let guarded = Guarded::new();
+    guarded.authority.write_valid(&guarded.folder("leader"), &[LEADER_NAME], Valid::Before);
+    let folder = Some(guarded.folder("leader"));
+    let leader = guarded.cluster.start_with(LEADER_PLACE, |options| options.tls = folder, Leader::default);
+    let metrics = guarded.cluster.get(LEADER_PLACE, "/metrics");
+    assert!(metrics.contains("\nsuki_certificate_expiry_timestamp_seconds 978307200\n"), "{metrics}");
+    assert_eq!(leader.stop(), ExitReason::Stopped);
+}

@@ -84,3 +84,16 @@ fn deleting_the_data_deletes_certificates_and_then_their_secrets() {
     let positions = steps.map(|step| deleted.find(step).unwrap_or_else(|| panic!("{step:?} is missing in {deleted}")));
     assert!(positions.is_sorted() && !deleted.contains("overwrite secret voting-metrics"), "{deleted}");
 }
+
+#[test]
+fn prometheus_scrapes_the_gateways() {
+    let operator = ("api-resources", "podmonitors.monitoring.coreos.com".into());
+    let (objects, _) = dry_run("gateways-monitored", &[&VOTING[..], &["--http"]].concat(), &[issuer("ca"), operator]);
+    let (monitor, pod) =
+        (&of_kind(&objects, "PodMonitor")[0]["spec"], &of_kind(&objects, "Deployment")[0]["spec"]["template"]);
+    let port = &pod["spec"]["containers"][0]["ports"][0]["name"];
+    assert_eq!(monitor["podMetricsEndpoints"][1], json!({ "port": port, "path": "/.metrics" }));
+    let (labels, choice) = (&pod["metadata"]["labels"], &monitor["selector"]["matchExpressions"][0]);
+    assert!(monitor["selector"]["matchLabels"].as_object().expect("labels").iter().all(|(key, it)| labels[key] == *it));
+    assert!(choice["values"].as_array().expect("values").contains(&labels[choice["key"].as_str().expect("a key")]));
+}

@@ -100,6 +100,11 @@ impl Credentials {
         is_late.then(|| format!("tls.crt expires on {}: renew it; no restart is needed", date(until)))
     }
 
+    /// Returns the time at which the own certificate expires, in seconds since 1970.
+    pub fn expiry_s(&self) -> u64 {
+        self.valid[1].as_secs()
+    }
+
     /// For accepted connections.
     pub fn server(&self, door: Door) -> Arc<ServerConfig> {
         Arc::clone(match door {
