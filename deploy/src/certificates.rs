@@ -60,15 +60,18 @@ fn open_authority(dir: &Path) -> Result<Authority> {
     }
 }
 
-/// Writes files that only their owner can read, each atomically.
+/// Writes files that only their owner can read, each atomically and durably.
 fn write_private(dir: &Path, files: &[(&str, &String)]) -> Result<()> {
     let write = |path: &Path, text: &str| -> io::Result<()> {
         let temporary = path.with_extension("half");
         // A leftover file may have any mode. If it cannot be removed, `create_new` fails.
         let _ = std::fs::remove_file(&temporary);
-        File::options().write(true).create_new(true).mode(0o600).open(&temporary)?.write_all(text.as_bytes())?;
+        let mut file = File::options().write(true).create_new(true).mode(0o600).open(&temporary)?;
+        file.write_all(text.as_bytes())?;
+        file.sync_all()?;
         std::fs::rename(&temporary, path)
     };
     DirBuilder::new().recursive(true).mode(0o700).create(dir).context("create", dir)?;
-    Ok(files.iter().try_for_each(|(name, text)| write(&dir.join(name), text).context("write", dir.join(name)))?)
+    files.iter().try_for_each(|(name, text)| write(&dir.join(name), text).context("write", dir.join(name)))?;
+    Ok([dir, &dir.join("..")].into_iter().try_for_each(|dir| File::open(dir)?.sync_all()).context("sync", dir)?)
 }

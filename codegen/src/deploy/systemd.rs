@@ -17,6 +17,7 @@ StartLimitIntervalSec=0
 [Service]
 User={name}
 StateDirectory={name}
+StateDirectoryMode=0700
 RuntimeDirectory={name}/%i
 WorkingDirectory=/run/{name}/%i
 # The address of metrics and health checks: a relative path, because the length of a socket's path is limited.

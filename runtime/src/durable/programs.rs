@@ -6,7 +6,8 @@
 use super::folder::Folder;
 use super::writer::own_executable;
 use super::{Head, fleet};
-use crate::{Place, Plan, Recovered};
+use crate::block_file::sync_folder;
+use crate::{Place, Plan, Recovered, data_directory};
 use rustix::io::Errno;
 use rustix::process::{Pid, test_kill_process};
 use std::fs::File;
@@ -34,14 +35,17 @@ pub(super) fn program(data: &Path, head: &Head) -> PathBuf {
 pub fn keep_program(plan: &Plan, me: Place, data: &Path, text: Option<&str>) -> io::Result<()> {
     let head = Head::new(plan, me, &Recovered::default());
     let path = program(data, &head);
-    if path.exists() {
-        return Ok(());
+    if !path.exists() {
+        remove_unused(data, &head);
+        if let Some(text) = text {
+            put(&path.with_extension("plan"), |beside| std::fs::write(beside, text))?;
+            // An executable that survives a power failure must have its plan.
+            sync_folder(&data.join(PROGRAMS))?;
+        }
+        put(&path, |beside| std::fs::copy(own_executable(), beside).map(drop))?;
     }
-    remove_unused(data, &head);
-    if let Some(text) = text {
-        put(&path.with_extension("plan"), |beside| std::fs::write(beside, text))?;
-    }
-    put(&path, |beside| std::fs::copy(own_executable(), beside).map(drop))
+    // The process that has made an existing copy may not have synced its name yet.
+    sync_folder(&data.join(PROGRAMS)).and_then(|()| sync_folder(data))
 }
 
 /// Removes the copies of the kind of `own` that neither it nor the last log of any process names. Keeps all if a head is unreadable.
@@ -63,7 +67,7 @@ fn remove_unused(data: &Path, own: &Head) {
 /// Has a file written beside its place, and moves it there.
 fn put(path: &Path, write: impl FnOnce(&Path) -> io::Result<()>) -> io::Result<()> {
     let folder = path.parent().unwrap_or(path);
-    std::fs::create_dir_all(folder)?;
+    data_directory::create_folder(folder)?;
     // What processes have left that were killed here would fill the disk after some starts.
     for entry in std::fs::read_dir(folder)?.flatten() {
         let pid = entry.file_name().to_str().and_then(|name| Pid::from_raw(name.strip_prefix(PART)?.parse().ok()?));

@@ -66,7 +66,7 @@ impl Identity {
             let error = io::Error::new(ErrorKind::AlreadyExists, "the folder already belongs to a member");
             return Err(named(folder.path(), &error));
         }
-        let created = std::fs::create_dir_all(folder.path()).and_then(|()| sync_folder(data));
+        let created = crate::data_directory::create_folder(folder.path()).and_then(|()| sync_folder(data));
         created.map_err(|error| named(folder.path(), &error))?;
         self.write(data, process)
     }

@@ -5,13 +5,15 @@
 
 use crate::{Error, IoContext, Manifest, Result};
 use rustix::io::Errno;
-use rustix::process::{Pid, test_kill_process};
+use rustix::process::{Pid, getpid, test_kill_process};
 use std::cell::{Cell, OnceCell};
-use std::fs::File;
+use std::fs::{DirBuilder, File};
+use std::hash::{BuildHasher, RandomState};
 use std::io::{self, Write};
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use suki_runtime::file_lock::{FileLock, is_locked};
-use suki_runtime::{Address, ProcessArgs};
+use suki_runtime::{Address, ProcessArgs, data_directory};
 
 const PREFIX: &str = "suki-run-";
 /// The name of the load driver's executable.
@@ -24,6 +26,8 @@ pub(crate) const MANIFEST: &str = "plan.manifest";
 /// The directory of a run, which is removed on drop. A supervisor process can have only one at a time.
 pub struct RunDirectory {
     path: PathBuf,
+    /// Keeps systemd-tmpfiles and the runs in other containers from removing the directory.
+    _lock: Option<FileLock>,
     /// The data directory of durable processes, which outlives the run.
     data: Option<PathBuf>,
     /// The lock on the data directory, once that exists.
@@ -51,9 +55,11 @@ impl RunDirectory {
         data.as_deref().map_or(Ok(()), crate::backup::check_startable)?;
         let parent = std::env::temp_dir();
         remove_abandoned(&parent);
-        let path = parent.join(format!("{PREFIX}{}", std::process::id()));
-        let dir = Self { path, data, data_lock: OnceCell::new(), addresses, generation: Cell::new(0) };
-        if dir.data.as_deref().is_some_and(Path::is_dir) {
+        let path = create_private(&parent).context("create a directory in", &parent)?;
+        let _lock = FileLock::where_supported(File::open(&path).context("open", &path)?);
+        let dir = Self { path, _lock, data, data_lock: OnceCell::new(), addresses, generation: Cell::new(0) };
+        if dir.data.as_deref().is_some_and(|data| data.is_dir() || dir.addresses.iter().any(|it| it.starts_with(data)))
+        {
             dir.lock_data()?;
         }
         for path in ["bin", "at", "log", "data"].map(|name| dir.path.join(name)).iter().chain(&dir.addresses) {
@@ -65,7 +71,7 @@ impl RunDirectory {
     /// Creates the data directory, and reserves it for this run. Fails if another run has done so.
     pub fn lock_data(&self) -> Result<()> {
         if let Some(data) = self.data.as_ref().filter(|_| self.data_lock.get().is_none()) {
-            std::fs::create_dir_all(data).context("create", data)?;
+            data_directory::create(data).context("create", data)?;
             let lock = lock_directory(data)?;
             self.data_lock.get_or_init(|| lock);
         }
@@ -190,7 +196,7 @@ pub fn store_manifest(data: &Path, manifest: &Manifest) -> Result<()> {
     if std::fs::read(&path).is_ok_and(|stored| stored == json.as_bytes()) {
         return Ok(());
     }
-    std::fs::create_dir_all(data).and_then(|()| write_atomically(&path, json)).context("write", &path)
+    data_directory::create(data).and_then(|()| write_atomically(&path, json)).context("write", &path)
 }
 
 /// Returns the manifest that [`store_manifest`] has stored in `data`, if any.
@@ -205,7 +211,7 @@ pub fn stored_manifest(data: &Path) -> Result<Option<Manifest>> {
 /// Stores the text of the plan that the state in `data` belongs to.
 pub fn store_plan(data: &Path, text: &str) -> Result<()> {
     let path = data.join(PLAN);
-    std::fs::create_dir_all(data).and_then(|()| write_atomically(&path, text)).context("write", &path)
+    data_directory::create(data).and_then(|()| write_atomically(&path, text)).context("write", &path)
 }
 
 /// Returns the text that [`store_plan`] has stored in `data`, if any.
@@ -269,14 +275,48 @@ pub(crate) fn write_atomically(path: &Path, contents: impl AsRef<[u8]>) -> io::R
     File::open(path.parent().unwrap_or(Path::new(".")))?.sync_all()
 }
 
+/// Creates a new directory in `parent` that only its owner can enter. Another user could replace the executables in an existing one.
+fn create_private(parent: &Path) -> io::Result<PathBuf> {
+    let create = |path: PathBuf| DirBuilder::new().mode(0o700).create(&path).map(|()| path);
+    let name = format!("{PREFIX}{}", std::process::id());
+    std::fs::create_dir_all(parent)?;
+    match create(parent.join(&name)) {
+        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
+            create(parent.join(format!("{name}-{:08x}", RandomState::new().hash_one(0) as u32)))
+        }
+        created => created,
+    }
+}
+
 /// Removes the directories of runs whose supervisor no longer exists.
 fn remove_abandoned(parent: &Path) {
     for entry in std::fs::read_dir(parent).into_iter().flatten().flatten() {
         let name = entry.file_name();
-        let pid = name.to_str().and_then(|name| name.strip_prefix(PREFIX)).and_then(|pid| pid.parse().ok());
-        let is_over = pid.and_then(Pid::from_raw).is_some_and(|pid| test_kill_process(pid) == Err(Errno::SRCH));
-        if is_over {
+        let pid =
+            name.to_str().and_then(|name| Pid::from_raw(name.strip_prefix(PREFIX)?.split('-').next()?.parse().ok()?));
+        // In a container, each run may have the same process ID.
+        let is_over = pid.is_some_and(|pid| pid == getpid() || test_kill_process(pid) == Err(Errno::SRCH));
+        if is_over && entry.file_type().is_ok_and(|it| it.is_dir()) && !is_locked(&entry.path()) {
             let _ = std::fs::remove_dir_all(entry.path());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::os::unix::fs::PermissionsExt;
+
+    #[test]
+    fn the_directories_of_a_run_are_new_private_and_locked() {
+        let first = RunDirectory::new().expect("it can be created");
+        let data = first.path().join("state");
+        let second = RunDirectory::with(Some(&data), None).expect("it can be created");
+        second.lock_data().expect("it is free");
+        assert_ne!(first.path(), second.path());
+        for path in [first.path(), second.path(), &data] {
+            let mode = path.metadata().expect("it exists").permissions().mode();
+            assert_eq!((mode & 0o777, is_locked(path)), (0o700, true), "{path:?}");
         }
     }
 }

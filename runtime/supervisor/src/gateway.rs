@@ -63,13 +63,13 @@ impl Gateway {
         match self.restarts.next(&mut self.process.child, &*context.on_progress) {
             Next::Wait => {}
             Next::GiveUp => self.process.child.check_running()?,
-            Next::Restart => {
-                // After an error, the restart policy schedules another attempt.
-                if let Ok(process) = Process::spawn(&self.listener, &self.process.launch, &context.dir, true) {
+            Next::Restart => match Process::spawn(&self.listener, &self.process.launch, &context.dir, true) {
+                Ok(process) => {
                     self.process = process;
                     self.restarts.started();
                 }
-            }
+                Err(error) => self.restarts.failed_to_start(&error, &*context.on_progress),
+            },
         }
         Ok(())
     }

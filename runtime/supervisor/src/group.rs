@@ -274,9 +274,15 @@ impl<'a> ProcessGroup<'a> {
                 if process.has_disk && process.child.exit_status().is_some_and(has_crashed) {
                     quarantine::request_screening(&context.dir.data(), name);
                 }
-                // A full disk can also prevent the start. The restart policy then schedules another attempt.
                 let has_served = process.restarts.has_served;
-                self.restart(&[at]).or_else(|error| has_served.then_some(()).ok_or(error))
+                match self.restart(&[at]) {
+                    // The cause, such as a full disk, can be fixed while the others continue.
+                    Err(error) if has_served => {
+                        self.processes[at].restarts.failed_to_start(&error, &*context.on_progress);
+                        Ok(())
+                    }
+                    restarted => restarted,
+                }
             }
         }
     }

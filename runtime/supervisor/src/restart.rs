@@ -4,8 +4,8 @@
 //! because a full disk or a held message can be fixed while the other processes continue. A failure ends the run only if the
 //! process has never served, or if a program or file that it needs is unusable.
 
-use crate::Progress;
 use crate::child::{ChildProcess, describe_exit};
+use crate::{Error, Progress};
 use rustix::process::Signal;
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
@@ -49,6 +49,8 @@ pub struct Restarts {
     /// The cause of the last failure, and how often it has repeated.
     cause: String,
     repeats: u32,
+    /// The reason why it cannot be started; empty if the last start succeeded.
+    start_error: String,
     /// When the process that has ended is restarted.
     due: Option<Instant>,
     /// Whether it last exited by saving a message, which may keep it from becoming ready.
@@ -110,6 +112,16 @@ impl Restarts {
     /// Records that the process has been started.
     pub fn started(&mut self) {
         self.due = None;
+        self.start_error.clear();
+    }
+
+    /// Reports that the process could not be started, once for each cause. [`Restarts::next`] schedules another attempt.
+    pub fn failed_to_start(&mut self, error: &Error, report: &dyn Fn(Progress<'_>)) {
+        let failure = error.to_string();
+        if failure != self.start_error {
+            report(Progress::Restarting { failure: &failure, outlook: Outlook::Indefinite });
+            self.start_error = failure;
+        }
     }
 
     fn outlook(&self, process: &ChildProcess, status: ExitStatus) -> Outlook {
@@ -206,6 +218,17 @@ mod tests {
         let process = exited("item", &format!("echo '{line}' >&2"));
         assert_eq!(process.cause(), "panicked in `share` (generated code at messages/src/items/share.1.rs:8:2): zero");
         std::fs::remove_file(&process.log).expect("it is ours");
+    }
+
+    #[test]
+    fn a_failure_to_start_is_reported_once_until_a_start_succeeds() {
+        let (mut restarts, notices) = (Restarts::after_serving(), std::cell::Cell::new(0));
+        for expected in [1, 2] {
+            let error = Error::DataInUse("data".into());
+            (0..3).for_each(|_| restarts.failed_to_start(&error, &|_| notices.set(notices.get() + 1)));
+            assert_eq!(notices.get(), expected);
+            restarts.started();
+        }
     }
 
     #[test]

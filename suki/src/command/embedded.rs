@@ -9,6 +9,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc;
 use std::thread::JoinHandle;
+use suki_runtime::file_lock::FileLock;
 use suki_runtime::log::{self, Level};
 use suki_runtime::{Address, ExitReason, Place, ProcessArgs, Stop, host};
 use suki_supervisor::members::embedded::prepare;
@@ -39,6 +40,8 @@ const STACK_BYTES: usize = 8 << 20;
 pub struct Embedded {
     /// The temporary directory with the sockets.
     scratch: PathBuf,
+    /// Keeps systemd-tmpfiles from removing `scratch`.
+    _lock: Option<FileLock>,
     addresses: PathBuf,
     nodes: Vec<(Stop, JoinHandle<Result<(), String>>)>,
 }
@@ -79,8 +82,10 @@ impl Embedded {
         let name = format!("suki-embedded-{:x}", RandomState::new().hash_one(std::process::id()));
         let scratch = std::env::temp_dir().join(name);
         let created = std::fs::DirBuilder::new().mode(0o700).create(&scratch);
-        created.map_err(|error| Error::Program(format!("could not create {}: {error}", scratch.display())))?;
-        let mut embedded = Embedded { addresses: scratch.join("at"), scratch, nodes: Vec::new() };
+        let locked = created.and_then(|()| std::fs::File::open(&scratch)).map(FileLock::where_supported);
+        let _lock =
+            locked.map_err(|error| Error::Program(format!("could not create {}: {error}", scratch.display())))?;
+        let mut embedded = Embedded { addresses: scratch.join("at"), scratch, _lock, nodes: Vec::new() };
         let started = embedded.start_nodes(&flow, data);
         started.map_err(|Failure { message, help, .. }| Error::Program(format!("{message}\n{help}").trim().into()))?;
         Ok(embedded)
@@ -92,7 +97,7 @@ impl Embedded {
         let (is_durable, data) = (data.is_some(), data.map_or_else(|| self.scratch.join("data"), Path::to_path_buf));
         let data = std::path::absolute(data).map_err(|error| failed("resolve the data directory", error))?;
         for directory in [&self.addresses, &data] {
-            std::fs::create_dir_all(directory)
+            suki_runtime::data_directory::create(directory)
                 .map_err(|error| failed(&format!("create {}", directory.display()), error))?;
         }
         // Clients would otherwise use the plan beside the source.

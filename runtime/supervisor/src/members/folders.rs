@@ -8,6 +8,7 @@ use std::fs::File;
 use std::io::{self, ErrorKind};
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
+use suki_runtime::data_directory;
 use suki_runtime::rejoin::Identity;
 
 /// The file with the [`MemberRecord`].
@@ -51,7 +52,7 @@ pub(crate) fn read_record(data: &Path) -> Result<Option<MemberRecord>> {
 /// Replaces the record of a data directory atomically and durably.
 pub fn write_record(data: &Path, record: &MemberRecord) -> Result<()> {
     let path = data.join(RECORD);
-    std::fs::create_dir_all(data).and_then(|()| write_atomically(&path, encode(record))).context("write", &path)
+    data_directory::create(data).and_then(|()| write_atomically(&path, encode(record))).context("write", &path)
 }
 
 /// Reads the record like [`read_record`], and fails if a program with these `clusters` cannot continue it.
@@ -65,7 +66,14 @@ pub(crate) fn checked_record(data: &Path, program: &str, clusters: &[Cluster]) -
 pub fn open_record(data: &Path, program: &str, clusters: &[Cluster]) -> Result<MemberRecord> {
     let before = checked_record(data, program, clusters)?;
     let mut record = before.clone().unwrap_or_default();
-    let stored = |cluster: &Cluster, slot| Some(Identity::read(data, &cluster.root(slot)).ok()??.incarnation.id);
+    let incarnation = |cluster: &Cluster, slot| Some(Identity::read(data, &cluster.root(slot)).ok()??.incarnation);
+    if record.generation == 0 {
+        // The record may be lost, or from a release that did not store this.
+        let all = clusters.iter().flat_map(|it| (0..it.slots).filter_map(move |slot| incarnation(it, slot)));
+        let drawn = all.filter(|it| it.id != Identity::founder().incarnation.id);
+        record.generation = drawn.map(|it| it.generation).max().unwrap_or(0);
+    }
+    let stored = |cluster: &Cluster, slot| Some(incarnation(cluster, slot)?.id);
     record.adopt(clusters, !has_members(data)?, stored, || Identity::draw(0));
     if before.is_none() && !record.has_only_founders() {
         // The state has seen versions that are unknown now. They count changes, so the time in seconds exceeds them.
@@ -184,7 +192,7 @@ pub fn init(data: &Path, manifest: &Manifest, named: &[(String, u32)], joins: bo
     {
         return refuse(format!("a process has already run on {}", used.display()));
     }
-    std::fs::create_dir_all(data).context("create", data)?;
+    data_directory::create(data).context("create", data)?;
     for (cluster, slot) in &members {
         let earlier = Identity::read(data, &cluster.root(*slot)).context("read the identity in", data)?;
         let drawn = || earlier.filter(|it| *it != Identity::founder()).unwrap_or_else(|| Identity::draw(0));

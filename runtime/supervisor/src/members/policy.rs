@@ -176,7 +176,7 @@ impl MemberRecord {
                 }
             }
         }
-        slots.insert(slot, Slot::new(cluster, identity, Phase::Starting));
+        slots.insert(slot, self.successor(cluster, identity, Phase::Starting));
         self.set(cluster, slots);
         Ok(())
     }
@@ -207,7 +207,7 @@ impl MemberRecord {
         }
         for slot in free.into_iter().take(count.saturating_sub(wanted.len())) {
             // A retiring member may still hold state that the others need, even on a volume that is not mounted.
-            let member = slots.get(&slot).copied().unwrap_or_else(|| Slot::new(cluster, draw(), Phase::Joining));
+            let member = slots.get(&slot).copied().unwrap_or_else(|| self.successor(cluster, draw(), Phase::Joining));
             slots.insert(slot, Slot { phase: Phase::Joining, ..member });
         }
         wanted.sort_by_key(|slot| Reverse((is_down(*slot), slots[slot].phase != Phase::Active, *slot)));

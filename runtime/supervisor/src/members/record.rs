@@ -5,11 +5,17 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use suki_runtime::rejoin::{Identity, Wanted};
 
+/// The generations that a member has to itself. A lazy member uses one at each start.
+const GENERATIONS_PER_MEMBER: u64 = 1_000_000;
+
 /// The members of all `#[rejoin]` clusters of a service.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MemberRecord {
     /// The version of [`Wanted`].
     pub version: u64,
+    /// The highest generation with which a member was created.
+    #[serde(default)]
+    pub(super) generation: u64,
     /// By the name of the location. Colocated locations have equal entries.
     clusters: BTreeMap<String, Entry>,
 }
@@ -53,7 +59,7 @@ pub enum Phase {
 
 impl Slot {
     /// Returns a member that has yet to be created.
-    pub(super) fn new(cluster: &Cluster, identity: Identity, phase: Phase) -> Slot {
+    fn new(cluster: &Cluster, identity: Identity, phase: Phase) -> Slot {
         Slot { id: cluster.has_disk.then_some(identity.incarnation.id), phase, pending: Some(identity), is_down: false }
     }
 
@@ -76,9 +82,19 @@ impl MemberRecord {
         self.clusters.get(location)?.slots.get(&slot).copied()
     }
 
+    /// Returns a member that has yet to be created. Its generation exceeds all earlier ones even if the clock was set back, because
+    /// peers refuse a member with a lower generation than its predecessor's.
+    pub(super) fn successor(&self, cluster: &Cluster, mut identity: Identity, phase: Phase) -> Slot {
+        let lowest = self.generation.saturating_add(GENERATIONS_PER_MEMBER);
+        identity.incarnation.generation = identity.incarnation.generation.max(lowest);
+        Slot::new(cluster, identity, phase)
+    }
+
     /// Replaces the occupied slots of a `#[rejoin]` cluster.
     pub(super) fn set(&mut self, cluster: &Cluster, slots: BTreeMap<u32, Slot>) {
         let Some(founders) = cluster.founders else { return };
+        let created = slots.values().filter_map(|slot| Some(slot.pending?.incarnation.generation));
+        self.generation = created.fold(self.generation, u64::max);
         let entry = Entry { founders, slots };
         self.clusters.extend(cluster.names.iter().map(|name| (name.clone(), entry.clone())));
     }
@@ -154,7 +170,7 @@ impl MemberRecord {
             } else if is_known {
                 slots.retain(|_, slot| slot.id.is_some() || slot.phase != Phase::Retiring);
                 let diskless = slots.values_mut().filter(|slot| slot.id.is_none());
-                diskless.for_each(|slot| *slot = Slot::new(cluster, draw(), Phase::Starting));
+                diskless.for_each(|slot| *slot = self.successor(cluster, draw(), Phase::Starting));
             } else if is_new {
                 slots.values_mut().for_each(|slot| *slot = Slot::new(cluster, Identity::founder(), Phase::Active));
             } else {

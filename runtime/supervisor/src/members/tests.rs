@@ -380,3 +380,35 @@ fn init_creates_no_founder_beside_a_process_that_has_run() {
         ["nodes/1/0", "help/1/0"].map(|name| Identity::read(&data.0, name).ok().flatten().map(|it| it.incarnation.id));
     assert!(ids[0] == ids[1] && ids[0] > Some(0), "{ids:?}");
 }
+
+/// Returns an identity that was drawn while the clock was an hour ahead.
+fn draw_ahead() -> Identity {
+    Identity::draw(draw().incarnation.generation + 3_600_000_000)
+}
+
+#[test]
+fn generations_rise_although_the_clock_is_set_back() {
+    let mut service = Service::new();
+    let create = |service: &mut Service| {
+        let pending = service.record.slot("nodes", 2).and_then(|slot| slot.pending).expect("it is new");
+        service.finish();
+        service.record = folders::decode(folders::encode(&service.record).as_bytes()).expect("it is valid");
+        pending.incarnation.generation
+    };
+    let members = service.members();
+    assert_eq!(service.record.replace(&service.clusters, &members, ("nodes", 2), draw_ahead()), Ok(()));
+    let first = create(&mut service);
+    assert_eq!(service.replace(2), Ok(()));
+    let replaced = create(&mut service);
+    assert_eq!((service.scale(2), service.finish(), service.scale(3)), (Ok(()), "remove 2".into(), Ok(())));
+    let (added, starts) = (create(&mut service), 100_000);
+    assert!(first + starts < replaced && replaced + starts < added, "{first} {replaced} {added}");
+}
+
+#[test]
+fn a_record_without_a_generation_takes_that_of_the_folders() {
+    let (data, clusters, ahead) = (Data::new("ahead"), Cluster::all(&manifest(Some(3), 7), true), draw_ahead());
+    folders::create(&data.0, &clusters[0], 1, ahead).expect("it can be written");
+    let record = folders::open_record(&data.0, "p", &clusters).expect("it can be read");
+    assert_eq!(record.generation, ahead.incarnation.generation);
+}
