@@ -72,6 +72,7 @@ pub(crate) use start::open;
 pub(crate) use take_over::{inspect, take_over};
 #[cfg(not(feature = "durable"))]
 use unsettled::{Settling, snapshot};
+pub(crate) use writer::executable_fingerprint;
 pub(crate) use writer::own_executable;
 
 #[cfg(feature = "durable")]

@@ -296,6 +296,10 @@ async fn start(
         }
     }
     options.data.iter().try_for_each(|data| crate::service_id::apply(&mut net, data, &options.membership))?;
+    if let Some(executable) = node.is_opaque().then(durable::executable_fingerprint).flatten() {
+        // Replicas with other code would compute other states from the same log, so the handshake must fail.
+        net.peers.all.iter_mut().for_each(|peer| peer.agreement ^= executable);
+    }
     rejoin::start(&mut *node, &mut net, &options, has_disks)?;
     types.write()?;
     for Cut { path, bytes, kept } in &net.journal.cuts {

@@ -76,7 +76,7 @@ pub struct NewProgram {
 #[group(id = "missing_streams")]
 pub struct MissingStreams {
     /// Discard the state of this stream, which was removed from the program or written by an incorrect plan, or of this
-    /// cluster, which has no disk any more; may be repeated
+    /// cluster, which has no disk any more, or this data of a service, as a refused upgrade names it; may be repeated
     #[arg(long, value_name = "NAME")]
     pub drop: Vec<String>,
 
@@ -174,6 +174,11 @@ impl NewProgram {
         let report = Migration { manifest: &manifest, context }.migrate(data, out, &self.missing.changes())?;
         if is_supervised && report.is_possible() && !report.is_own {
             store_plan(out, &stored)?;
+        }
+        if (is_supervised || manifest.processes.iter().any(|it| it.rejoin.is_some()))
+            && report.is_possible()
+            && !report.is_own
+        {
             suki_supervisor::store_manifest(out, &manifest)?;
         }
         Ok((report, is_supervised.then_some(stored)))

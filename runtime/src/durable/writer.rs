@@ -33,8 +33,7 @@ pub struct Writer {
 impl Writer {
     /// Describes the running executable.
     pub fn current() -> Writer {
-        static EXECUTABLE: LazyLock<Option<u64>> = LazyLock::new(|| fingerprint(&own_executable()).ok());
-        Writer { executable: *EXECUTABLE, codec: CODEC.into(), partitioning: route::fingerprint() }
+        Writer { executable: executable_fingerprint(), codec: CODEC.into(), partitioning: route::fingerprint() }
     }
 
     /// Describes the writer of a head in the first format, which records none. Such a head is itself encoded with the codec, so
@@ -57,6 +56,12 @@ impl Writer {
             self.codec
         ))
     }
+}
+
+/// Returns the fingerprint of the running executable, if that can be read.
+pub fn executable_fingerprint() -> Option<u64> {
+    static EXECUTABLE: LazyLock<Option<u64>> = LazyLock::new(|| fingerprint(&own_executable()).ok());
+    *EXECUTABLE
 }
 
 /// Returns the path of the running executable. On Linux it stays valid if the file is replaced.

@@ -136,8 +136,8 @@ pub enum Refusal {
     /// Another version of the protocol.
     #[error("the peer uses a different protocol version")]
     Version,
-    /// Another plan, or another service id.
-    #[error("the two sides run different plans, or belong to different services")]
+    /// Another plan, another executable of a program of services, or another service id.
+    #[error("the two sides run different plans or executables, or belong to different services")]
     Plan,
     /// Another process was expected at this address.
     #[error("a different process was expected at this address")]

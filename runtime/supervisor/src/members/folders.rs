@@ -192,7 +192,8 @@ pub fn init(data: &Path, manifest: &Manifest, named: &[(String, u32)], joins: bo
     {
         return refuse(format!("a process has already run on {}", used.display()));
     }
-    data_directory::create(data).context("create", data)?;
+    // A backup needs it to tell vacant slots from lost members.
+    crate::store_manifest(data, manifest)?;
     for (cluster, slot) in &members {
         let earlier = Identity::read(data, &cluster.root(*slot)).context("read the identity in", data)?;
         let drawn = || earlier.filter(|it| *it != Identity::founder()).unwrap_or_else(|| Identity::draw(0));
