@@ -122,8 +122,20 @@ impl<K, V> Default for IdempotencyTable<K, V> {
 impl<K: Clone + Ord, V> IdempotencyTable<K, V> {
     /// Returns the reply for `key`, or an error if its request had another `fingerprint`. Returns `None` if the key is new or expired.
     pub fn find(&self, key: &K, fingerprint: u64, now: u64) -> Option<Result<&V, KeyReused>> {
-        let entry = self.entries.get(key).filter(|entry| now < entry.expires)?;
-        Some(if entry.fingerprint == fingerprint { Ok(&entry.reply) } else { Err(KeyReused) })
+        self.get(key, now).map(|(stored, reply)| if stored == fingerprint { Ok(reply) } else { Err(KeyReused) })
+    }
+
+    /// Returns the fingerprint and the reply for `key`, unless it is new or expired.
+    pub fn get(&self, key: &K, now: u64) -> Option<(u64, &V)> {
+        self.entries.get(key).filter(|entry| now < entry.expires).map(|entry| (entry.fingerprint, &entry.reply))
+    }
+
+    /// Returns the keys that have not expired, with their replies.
+    pub fn unexpired(&mut self, now: u64) -> impl Iterator<Item = (&K, &mut V)> {
+        self.entries
+            .iter_mut()
+            .filter(move |(_, entry)| now < entry.expires)
+            .map(|(key, entry)| (key, &mut entry.reply))
     }
 
     /// Stores a reply until the time `expires`.

@@ -374,6 +374,21 @@ impl<'a> Parts<'a> {
         }
     }
 
+    /// Returns the names that the user has given to `--drop`, if the state of another executable or plan is being loaded.
+    #[cfg(feature = "durable")]
+    pub fn dropped(&self) -> Option<&[String]> {
+        let Mode::Load(from) = &self.mode else { return None };
+        from.is_take_over().then_some(&from.dropped)
+    }
+
+    /// Reports `count` stored items that a service cannot keep. The state is refused with `why`, unless `name` is [dropped](Self::dropped).
+    #[cfg(feature = "durable")]
+    pub fn report_loss(&mut self, name: String, count: u64, why: String) {
+        if let Mode::Load(from) = &mut self.mode {
+            from.report_loss(name, count, why);
+        }
+    }
+
     /// Returns whether the next stream is about to be loaded. A list must then drop its initial elements, since loading appends.
     #[cfg(feature = "durable")]
     pub fn is_saved(&self) -> bool {

@@ -8,10 +8,12 @@ mod output;
 mod read;
 #[cfg(test)]
 mod tests;
+mod unknown;
 mod write;
 
 pub use output::Output;
 pub use read::{Input, decode};
+pub use unknown::{UnknownFields, count_unknown};
 pub use write::encode;
 #[cfg(feature = "durable")]
 pub use write::encode_to;

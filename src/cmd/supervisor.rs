@@ -96,8 +96,7 @@ pub fn advice(error: &Error) -> (Exit, Option<String>) {
         Error::Refused { streams, .. } => {
             let help = "give a new field a value for the stored state with `#[default(expression)]`, or make it an `Option`; mark a \
                         renamed field with `#[was(old_name)]`. See \"Compatible changes\" in the manual";
-            // A pending call of a service lacks a parameter, which can have neither attribute.
-            let lacks_field = |why: &String| why.contains("missing field `") && !why.starts_with("a call of");
+            let lacks_field = |why: &String| why.contains("missing field `");
             return (Exit::Failed, streams.iter().any(lacks_field).then(|| help.into()));
         }
         Error::MembersChanged { .. } => {

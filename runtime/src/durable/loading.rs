@@ -17,6 +17,8 @@ pub struct Loading {
     is_take_over: bool,
     /// What it takes over.
     taken: Vec<StateMigration>,
+    /// The names of the states that may be discarded.
+    pub dropped: Vec<String>,
     /// What the clients of the program that loads depend on.
     pub clients_form: Option<u64>,
 }
@@ -54,7 +56,7 @@ pub struct StateMigration {
     pub why: String,
     /// The number of entries that this process has loaded.
     pub entries: u64,
-    /// Whether it is refused because a wrong plan wrote it.
+    /// Whether it is refused although `--drop` would let it pass: a wrong plan wrote it, or a service cannot keep it.
     #[serde(default)]
     pub has_conflicts: bool,
 }
@@ -62,7 +64,14 @@ pub struct StateMigration {
 impl Loading {
     /// Loads the snapshot of the same process.
     pub fn own(file: Saved) -> Loading {
-        Loading { files: vec![file], part: None, is_take_over: false, taken: Vec::new(), clients_form: None }
+        Loading {
+            files: vec![file],
+            part: None,
+            is_take_over: false,
+            taken: Vec::new(),
+            dropped: Vec::new(),
+            clients_form: None,
+        }
     }
 
     /// Loads the snapshot of the same process, which may have been another version of the program.
@@ -90,7 +99,7 @@ impl Loading {
             }
         });
         let taken = taken.collect();
-        Loading { files, part: Some(part), is_take_over: true, taken, clients_form: None }
+        Loading { files, part: Some(part), is_take_over: true, taken, dropped: Vec::new(), clients_form: None }
     }
 
     /// Whether the state is that of another program or plan.
@@ -142,8 +151,17 @@ impl Loading {
         self.taken.retain(|taken| taken.before.is_some() || !is_of(title, &taken.stream));
     }
 
+    /// Implements [`Parts::report_loss`](crate::keep::Parts::report_loss).
+    pub fn report_loss(&mut self, name: String, entries: u64, why: String) {
+        let has_conflicts = !self.dropped.contains(&name);
+        let (outcome, why) = if has_conflicts { (Outcome::Refused, why) } else { (Outcome::Dropped, String::new()) };
+        let stream = SectionHeader { name, op: SectionHeader::SERVICE.into(), ..SectionHeader::default() };
+        self.taken.push(StateMigration { stream, before: None, outcome, why, entries, has_conflicts });
+    }
+
     /// Starts the streams with these names empty.
     pub fn drop_streams(&mut self, names: &[String]) {
+        self.dropped.extend_from_slice(names);
         let named = self.taken.iter_mut().filter(|taken| names.contains(&taken.stream.name));
         named.for_each(|taken| taken.outcome = Outcome::Dropped);
     }
@@ -208,6 +226,9 @@ impl Loading {
     /// What does not fit.
     pub fn misfit(&self) -> Option<String> {
         let StateMigration { stream, why, .. } = self.taken.iter().find(|taken| taken.outcome == Outcome::Refused)?;
+        if stream.op == SectionHeader::SERVICE {
+            return Some(why.clone());
+        }
         Some(format!("`{}` ({}, {}): {why}", stream.name, stream.op, stream.place))
     }
 

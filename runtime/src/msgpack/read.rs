@@ -1,11 +1,10 @@
 //! The deserializer.
 
-use super::{Error, NIL, NIL_IN_SOME, SIGNED, UNSIGNED};
+use super::{Error, NIL, NIL_IN_SOME, SIGNED, UNSIGNED, unknown};
 use serde::de::value::StrDeserializer;
 use serde::de::{
     DeserializeOwned, DeserializeSeed, Deserializer, EnumAccess, MapAccess, SeqAccess, VariantAccess, Visitor,
 };
-use serde::forward_to_deserialize_any;
 use std::borrow::Cow;
 use std::io::Read;
 
@@ -34,6 +33,8 @@ pub struct Input<'r> {
     nil_in_some: Option<u8>,
     /// The further levels of nesting that are accepted.
     depth_left: u32,
+    /// Whether the key of a map is being read.
+    is_in_key: bool,
 }
 
 /// The head of a value. The contents of a text, bytes, a list or a map follow it.
@@ -62,7 +63,19 @@ impl<'r> Input<'r> {
     /// Creates an input that reads `bytes` in place, and refuses values that are nested deeper than `depth_max`.
     #[inline]
     pub fn of_bytes(bytes: &'r [u8], depth_max: u32) -> Self {
-        Input { source: None, window: Cow::Borrowed(bytes), taken: 0, nil_in_some: None, depth_left: depth_max }
+        Input {
+            source: None,
+            window: Cow::Borrowed(bytes),
+            taken: 0,
+            nil_in_some: None,
+            depth_left: depth_max,
+            is_in_key: false,
+        }
+    }
+
+    /// Returns the number of bytes that an input [of bytes](Self::of_bytes) has decoded.
+    pub fn taken(&self) -> usize {
+        self.taken
     }
 
     /// Reads a component of a value.
@@ -168,6 +181,24 @@ impl<'r> Input<'r> {
         })
     }
 
+    fn give_next<'de, V: Visitor<'de>>(&mut self, visitor: V) -> Result<V::Value, Error> {
+        let found = self.next()?;
+        self.give(found, visitor)
+    }
+
+    /// Takes the head of a value whose type is not declared. In the key of a map, that may be the name of a field.
+    fn next_untyped(&mut self) -> Result<Found, Error> {
+        let found = self.next()?;
+        if self.is_in_key
+            && let Found::Text(length) = found
+            && let Some((name, [value, ..])) = self.peek(length + 1)?.split_at_checked(length)
+            && *value != NIL
+        {
+            unknown::note("", name);
+        }
+        Ok(found)
+    }
+
     fn give<'de, V: Visitor<'de>>(&mut self, found: Found, visitor: V) -> Result<V::Value, Error> {
         match found {
             Found::Nil => visitor.visit_unit(),
@@ -199,6 +230,15 @@ impl<'r> Input<'r> {
     }
 }
 
+macro_rules! give_next {
+    ($($method:ident($($unused:ty),*))*) => { $(
+        #[inline]
+        fn $method<V: Visitor<'de>>(self, $(_: $unused,)* visitor: V) -> Result<V::Value, Error> {
+            self.give_next(visitor)
+        }
+    )* };
+}
+
 impl<'de> Deserializer<'de> for &mut Input<'_> {
     type Error = Error;
 
@@ -207,8 +247,12 @@ impl<'de> Deserializer<'de> for &mut Input<'_> {
     }
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        let found = self.next()?;
+        let found = self.next_untyped()?;
         self.give(found, visitor)
+    }
+
+    fn deserialize_identifier<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        self.deserialize_any(visitor)
     }
 
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
@@ -235,12 +279,12 @@ impl<'de> Deserializer<'de> for &mut Input<'_> {
     /// Errors in it name its fields.
     fn deserialize_struct<V: Visitor<'de>>(
         self,
-        _: &'static str,
+        name: &'static str,
         fields: Names,
         visitor: V,
     ) -> Result<V::Value, Error> {
         match self.next()? {
-            Found::Map(left) => visitor.visit_map(Parts::new(self, left, Some(fields))),
+            Found::Map(left) => visitor.visit_map(Parts::new(self, left, Some((name, fields)))),
             found => self.give(found, visitor),
         }
     }
@@ -263,9 +307,12 @@ impl<'de> Deserializer<'de> for &mut Input<'_> {
         }
     }
 
-    forward_to_deserialize_any! {
-        bool i8 i16 i32 i64 i128 u8 u16 u32 u64 u128 f32 f64 char str string bytes byte_buf unit unit_struct seq tuple
-        tuple_struct map identifier ignored_any
+    give_next! {
+        deserialize_i8() deserialize_i16() deserialize_i32() deserialize_i64() deserialize_i128() deserialize_f32()
+        deserialize_u8() deserialize_u16() deserialize_u32() deserialize_u64() deserialize_u128() deserialize_f64()
+        deserialize_bool() deserialize_char() deserialize_str() deserialize_string() deserialize_bytes() deserialize_byte_buf()
+        deserialize_unit() deserialize_unit_struct(&'static str) deserialize_seq() deserialize_tuple(usize)
+        deserialize_tuple_struct(&'static str, usize) deserialize_map() deserialize_ignored_any()
     }
 }
 
@@ -273,13 +320,13 @@ impl<'de> Deserializer<'de> for &mut Input<'_> {
 struct Parts<'a, 'r> {
     input: &'a mut Input<'r>,
     left: usize,
-    /// The fields of a struct, and the one that is being read.
-    fields: Option<Names>,
+    /// The name and the fields of a struct, and the field that is being read.
+    fields: Option<(&'static str, Names)>,
     field: Option<Cow<'static, str>>,
 }
 
 impl<'a, 'r> Parts<'a, 'r> {
-    fn new(input: &'a mut Input<'r>, left: usize, fields: Option<Names>) -> Self {
+    fn new(input: &'a mut Input<'r>, left: usize, fields: Option<(&'static str, Names)>) -> Self {
         Parts { input, left, fields, field: None }
     }
 }
@@ -304,14 +351,20 @@ impl<'de> MapAccess<'de> for Parts<'_, '_> {
     fn next_key_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Result<Option<T::Value>, Error> {
         let Some(left) = self.left.checked_sub(1) else { return Ok(None) };
         self.left = left;
-        if let Some(fields) = self.fields
+        if let Some((owner, fields)) = self.fields
             && let [0xa0..=0xbf | 0xd9..=0xdb, ..] = self.input.peek(1)?
             && let Found::Text(length) = self.input.next()?
         {
             let name = self.field.insert(self.input.name(length, fields)?);
+            if matches!(name, Cow::Owned(_)) && self.input.peek(1)?.first() != Some(&NIL) {
+                unknown::note(owner, name.as_bytes());
+            }
             return seed.deserialize(StrDeserializer::new(name)).map(Some);
         }
-        self.input.nested(|input| seed.deserialize(input)).map(Some)
+        let outer = std::mem::replace(&mut self.input.is_in_key, true);
+        let key = self.input.nested(|input| seed.deserialize(input));
+        self.input.is_in_key = outer;
+        key.map(Some)
     }
 
     fn next_value_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Result<T::Value, Error> {
@@ -363,10 +416,11 @@ impl<'de> VariantAccess<'de> for Variant<'_, '_> {
     }
 
     fn tuple_variant<V: Visitor<'de>>(self, _: usize, visitor: V) -> Result<V::Value, Error> {
-        self.fields(|input| input.deserialize_any(visitor))
+        self.fields(|input| input.give_next(visitor))
     }
 
     fn struct_variant<V: Visitor<'de>>(self, fields: Names, visitor: V) -> Result<V::Value, Error> {
-        self.fields(|input| input.deserialize_struct("", fields, visitor))
+        let name = if let Cow::Borrowed(name) = self.name { name } else { "" };
+        self.fields(|input| input.deserialize_struct(name, fields, visitor))
     }
 }

@@ -2,7 +2,9 @@
 
 use crate::msgpack;
 use serde::Serialize;
-use serde::de::DeserializeSeed;
+use serde::de::{DeserializeSeed, IgnoredAny};
+
+pub use msgpack::{UnknownFields, count_unknown};
 
 /// The nesting of a value that [`decode`] accepts. It bounds the recursion that a client can cause.
 pub const DEPTH_MAX: u32 = 256;
@@ -44,10 +46,34 @@ pub fn decode_nested<T>(
     seed.deserialize(&mut msgpack::Input::of_bytes(bytes, depth_max)).map_err(|error| error.to_string())
 }
 
+/// Splits `bytes` behind their first value, which may be nested to any depth.
+///
+/// # Errors
+/// Fails if they do not begin with a complete value.
+pub fn split(bytes: &[u8]) -> Result<(&[u8], &[u8]), String> {
+    let mut input = msgpack::Input::of_bytes(bytes, u32::MAX);
+    msgpack::decode::<IgnoredAny>(&mut input).map_err(|error| error.to_string())?;
+    Ok(bytes.split_at(input.taken()))
+}
+
+/// Returns the name and the encoded value of each field of a struct from [`begin_struct`]. A missing last value is empty.
+///
+/// # Errors
+/// Fails if the bytes are no such struct.
+pub fn fields(bytes: &[u8]) -> Result<Vec<(String, &[u8])>, String> {
+    let Some((head @ 0x80..=0x8f, mut rest)) = bytes.split_first() else { return Err("it is no struct".into()) };
+    let field = |_| {
+        let (name, after) = split(rest)?;
+        let (value, after) = if after.is_empty() { (after, after) } else { split(after)? };
+        rest = after;
+        Ok((decode(std::marker::PhantomData, name)?, value))
+    };
+    (0..head & 15).map(field).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde::de::IgnoredAny;
     use std::marker::PhantomData;
 
     #[test]

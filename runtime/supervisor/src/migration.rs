@@ -217,7 +217,7 @@ impl Migration<'_> {
             })
         };
         let results = run(Vec::new())?;
-        // Dropping applies to a stream that the new program still has only if its state cannot be merged.
+        // Dropping applies to a stream that the new program still has only if its state cannot be merged, and to what a service cannot keep.
         let states = || results.iter().flat_map(|result| &result.taken);
         let has_conflicts = |name: &&String| states().any(|state| state.has_conflicts && state.stream.name == **name);
         let dropped: Vec<String> = changes.drop.iter().filter(has_conflicts).cloned().collect();

@@ -17,7 +17,8 @@ fn service_cells(row: &Row) -> [String; 3] {
     let (state, keys) = match row.outcome {
         Outcome::New => ("empty".into(), String::new()),
         Outcome::Same | Outcome::Changed => ("compatible".into(), row.entries.to_string()),
-        Outcome::Dropped | Outcome::Refused => (outcome(row), String::new()),
+        Outcome::Dropped => (format!("{} dropped", row.entries), String::new()),
+        Outcome::Refused => (outcome(row), String::new()),
     };
     [row.name.clone(), state, keys]
 }

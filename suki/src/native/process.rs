@@ -226,7 +226,10 @@ impl Node for Process {
     }
 
     fn keep(&mut self, parts: &mut Parts<'_>) -> Result<(), KeepError> {
-        self.shared.enter_services(if parts.is_migration() { Phase::Migration } else { Phase::Snapshot });
+        self.shared.enter_services(Phase::Snapshot);
+        if let Some((services, dropped)) = self.shared.services.zip(parts.dropped()) {
+            services.begin_migration(dropped);
+        }
         let (Shared { plan, annex, .. }, kept) = (&*self.shared, self.kept());
         let fingerprints = self.shared.descriptors().fingerprints;
         parts.clients(fingerprint::clients(plan, &fingerprints.channels))?;
@@ -249,7 +252,7 @@ impl Node for Process {
             partitioner.has_copies = annex.get().is_some_and(|annex| annex.shared.contains(&id.0));
             kept.keep(parts, &partitioner)
         })?;
-        if let Some(services) = self.shared.services.filter(|_| parts.is_migration()) {
+        if let Some(services) = self.shared.services.filter(|_| parts.dropped().is_some()) {
             services.report_migration(parts);
         }
         Ok(())

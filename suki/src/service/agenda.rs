@@ -5,8 +5,8 @@
 
 use super::call::MethodCall;
 use super::command::{Chore, Poll};
-use super::{Phase, Services, migration};
-use serde::de::Error;
+use super::waiting::{Position, Waiting};
+use super::{Phase, Services, compatibility};
 use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -17,8 +17,6 @@ pub(super) const BATCH_MAX: usize = 64;
 const BATCH_BYTES: usize = 256 << 10;
 /// The size at which a report to a scheduler takes no further batch or effect. The rest follows after the next poll.
 const REPORT_BYTES: usize = 8 << 20;
-/// The effects of one shard that run at a time, at most.
-const RUNNING_MAX: usize = 32;
 /// The time after which an attempt at an effect is cancelled.
 pub(super) const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(30);
 /// The time after which an attempt whose end was never reported counts as failed.
@@ -37,6 +35,13 @@ pub(crate) struct Message {
 }
 
 impl Message {
+    /// The placeholder for a message that a migration has dropped. The messages behind it must keep their numbers.
+    const DROPPED: Message = Message { call: MethodCall::EMPTY, then: None, traceparent: None };
+
+    pub(super) fn is_dropped(&self) -> bool {
+        self.call.size() == 0
+    }
+
     fn size(&self) -> usize {
         self.call.size() + self.then.as_ref().map_or(0, MethodCall::size)
     }
@@ -113,8 +118,7 @@ pub(super) struct Agenda {
     outgoing: BTreeMap<u8, Channel>,
     /// By sending shard: the number of the next message.
     incoming: BTreeMap<u8, u64>,
-    /// The effects that wait for an attempt, by due time and number.
-    waiting: BTreeMap<(u64, u64), Run>,
+    waiting: Waiting,
     running: BTreeMap<u64, Lease>,
     /// The number of attempts at all effects so far.
     started: u64,
@@ -152,7 +156,9 @@ impl Agenda {
         }
         let Poll { scheduler, .. } = *poll;
         let has_ended = |lease: &Lease| lease.has_ended(scheduler, now_ms);
-        if (self.can_start(now_ms) || self.running.values().any(has_ended)) && is_idle(Lane::Effects, self.started) {
+        if (self.startable(now_ms).is_some() || self.running.values().any(has_ended))
+            && is_idle(Lane::Effects, self.started)
+        {
             due.push(Due { lane: Lane::Effects, mark: self.started, chore: Chore::StartEffects { scheduler } });
         }
         let mut room = Room(REPORT_BYTES);
@@ -169,7 +175,7 @@ impl Agenda {
 
     /// Returns the next time after `now_ms` at which a lane that is not due becomes so.
     pub fn wake_ms(&self, now_ms: u64) -> Option<u64> {
-        let firsts = [self.timers.keys().next(), self.waiting.keys().next()];
+        let firsts = [self.timers.keys().next(), self.waiting.first_after(now_ms)];
         firsts.into_iter().flatten().map(|(due_ms, _)| *due_ms).filter(|due_ms| *due_ms > now_ms).min()
     }
 
@@ -193,15 +199,13 @@ impl Agenda {
         }
     }
 
-    fn can_start(&self, now_ms: u64) -> bool {
-        self.running.len() < RUNNING_MAX && self.waiting.keys().next().is_some_and(|(due_ms, _)| *due_ms <= now_ms)
+    fn startable(&self, now_ms: u64) -> Option<Position> {
+        self.waiting.next(self.running.values().map(|lease| &lease.run), now_ms)
     }
 
     /// Leases the due effects to a scheduler, and returns the attempts that it must run.
     pub fn start_effects(&mut self, scheduler: u64, now_ms: u64) -> Vec<Run> {
-        while self.can_start(now_ms)
-            && let Some((_, run)) = self.waiting.pop_first()
-        {
+        while let Some(run) = self.startable(now_ms).and_then(|position| self.waiting.remove(position)) {
             self.running.insert(run.effect, Lease { run, scheduler, until_ms: 0 });
         }
         let (mut runs, mut room) = (Vec::new(), Room(REPORT_BYTES));
@@ -232,34 +236,22 @@ impl Agenda {
         }
     }
 
-    /// Deserializes an agenda. A migration fails if the new version could not carry out one of its calls.
+    /// Deserializes an agenda. A migration checks each call against the new version, and removes those that the user has dropped.
     pub fn deserialize_checked<'de, D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        let agenda = Self::deserialize(from)?;
+        let mut agenda = Self::deserialize(from)?;
         if Services::phase() == Phase::Migration {
-            agenda.check::<D::Error>(Services::current())?;
-        }
-        Ok(agenda)
-    }
-
-    fn check<E: Error>(&self, services: Services) -> Result<(), E> {
-        let calls = self.timers.values().chain(self.outgoing.values().flat_map(|channel| &channel.queue));
-        let effects =
-            self.waiting.values().chain(self.running.values().map(|lease| &lease.run)).map(|run| &run.message);
-        for (message, is_effect) in calls.map(|it| (it, false)).chain(effects.map(|it| (it, true))) {
-            let call = message.call.parts();
-            let checked = if is_effect {
-                services.find_effect(call).and_then(|(_, effect)| (effect.check_value)(call.arguments))
-            } else {
-                services.find(call).and_then(|(_, method)| (method.check_arguments)(method.names, call.arguments))
-            };
-            let then = message.then.iter().try_for_each(|then| services.find(then.parts()).map(drop));
-            if let Err(why) = checked.and(then) {
-                let help = "keep the function and its parameters until no such call is pending";
-                let why = format!("a call of `{call}` is pending: {why}; {help}");
-                return Err(migration::refuse(&String::from_utf8_lossy(call.service), why));
+            let retains =
+                |message: &mut Message, is_effect| compatibility::retains(Services::current(), message, is_effect);
+            agenda.timers.retain(|_, timer| retains(timer, false));
+            agenda.waiting.retain(|run| retains(&mut run.message, true));
+            agenda.running.retain(|_, lease| retains(&mut lease.run.message, true));
+            for message in agenda.outgoing.values_mut().flat_map(|channel| &mut channel.queue) {
+                if !message.is_dropped() && !retains(message, false) {
+                    *message = Message::DROPPED;
+                }
             }
         }
-        Ok(())
+        Ok(agenda)
     }
 }
 

@@ -174,16 +174,30 @@ impl Visitor<'_> for Position {
 ///
 /// Retries must have the same hash, so it ignores the order of fields and map entries, and arguments that are `None`.
 pub(super) fn fingerprint(method: &str, arguments: &[u8]) -> Result<u64, String> {
-    Ok(hash(named::decode(Digest { skips_none: true }, arguments)?, method.as_bytes()))
+    Ok(hash(named::decode(Digest::Arguments, arguments)?, method.as_bytes()))
+}
+
+/// Hashes a call like [`fingerprint`], but ignores fields and map entries that are `None` at any depth.
+pub(super) fn sparse_fingerprint(method: &str, arguments: &[u8]) -> Result<u64, String> {
+    Ok(hash(named::decode(Digest::Sparse, arguments)?, method.as_bytes()))
 }
 
 /// A seed that hashes any value.
-#[derive(Clone, Copy)]
-struct Digest {
-    skips_none: bool,
+#[derive(Clone, Copy, PartialEq)]
+enum Digest {
+    Exact,
+    /// Skips `None` in the outermost struct.
+    Arguments,
+    /// Skips `None` in all structs and maps, which the encoding does not distinguish.
+    Sparse,
 }
 
-const NESTED: Digest = Digest { skips_none: false };
+impl Digest {
+    fn nested(self) -> Self {
+        if self == Digest::Sparse { self } else { Digest::Exact }
+    }
+}
+
 const NONE: u64 = 0;
 
 impl<'de> DeserializeSeed<'de> for Digest {
@@ -228,12 +242,12 @@ impl<'de> Visitor<'de> for Digest {
     }
 
     fn visit_some<D: Deserializer<'de>>(self, inner: D) -> Result<u64, D::Error> {
-        Ok(hash(9, &NESTED.deserialize(inner)?.to_le_bytes()))
+        Ok(hash(9, &self.nested().deserialize(inner)?.to_le_bytes()))
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<u64, A::Error> {
         let mut digest = 10;
-        while let Some(item) = items.next_element_seed(NESTED)? {
+        while let Some(item) = items.next_element_seed(self.nested())? {
             digest = hash(digest, &item.to_le_bytes());
         }
         Ok(digest)
@@ -241,8 +255,8 @@ impl<'de> Visitor<'de> for Digest {
 
     fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<u64, A::Error> {
         let mut sum = 11_u64;
-        while let Some((key, value)) = entries.next_entry_seed(NESTED, NESTED)? {
-            if !(self.skips_none && value == NONE) {
+        while let Some((key, value)) = entries.next_entry_seed(self.nested(), self.nested())? {
+            if self == Digest::Exact || value != NONE {
                 sum = sum.wrapping_add(hash(key, &value.to_le_bytes()));
             }
         }

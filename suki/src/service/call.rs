@@ -52,6 +52,9 @@ impl MethodCall {
         Ok(Self::without_arguments(service, key, method, arguments.len())?.completed(arguments))
     }
 
+    /// A call without any part.
+    pub(super) const EMPTY: MethodCall = MethodCall(Encoded(Vec::new()));
+
     /// Begins a call, and reserves `capacity` bytes for its arguments.
     fn without_arguments(service: &str, key: &str, method: &str, capacity: usize) -> Result<Self, String> {
         KeyTooLong::check(key).map_err(|error| error.to_string())?;

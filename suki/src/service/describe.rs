@@ -6,7 +6,7 @@ use super::effect::{EffectHandler, Running};
 use super::table::{self, ReadTable, Table};
 use super::{Attempt, Context, Service};
 use crate::problem::{Place, Problem};
-use std::any::{Any, TypeId};
+use std::any::{Any, TypeId, type_name};
 use std::marker::PhantomData;
 use std::time::Duration;
 use suki_gateway::BadJson;
@@ -23,11 +23,13 @@ const IDEMPOTENCY_WINDOW: Duration = Duration::from_secs(24 * 60 * 60);
 pub struct Type {
     /// The name as rustc prints it.
     pub name: &'static str,
+    /// Decodes a value, which an earlier version may have written, and encodes it again.
+    pub(super) recode: fn(&[u8]) -> Returned,
 }
 
 impl Type {
-    pub(super) fn of<T>() -> Self {
-        Type { name: std::any::type_name::<T>() }
+    pub(super) fn of<T: Value>() -> Self {
+        Type { name: type_name::<T>(), recode: |bytes| arguments::encode(&arguments::decode::<T>(bytes)?) }
     }
 }
 
@@ -71,7 +73,7 @@ pub struct Method {
     /// The type of the function item, by which `then` finds the method.
     pub(super) function: TypeId,
     pub(super) body: Body,
-    pub(super) check_arguments: fn(Names, &[u8]) -> Result<(), String>,
+    pub(super) recode_arguments: fn(Names, &[u8]) -> Returned,
     read_json: fn(Names, &str) -> Result<Vec<u8>, serde_json::Error>,
     write_json: fn(&[u8]) -> Result<String, String>,
 }
@@ -115,7 +117,8 @@ pub(super) struct Effect {
     pub name: &'static str,
     pub function: TypeId,
     pub start: Start,
-    pub check_value: fn(&[u8]) -> Result<(), String>,
+    pub value: Type,
+    pub result: Type,
 }
 
 /// The facts about a method that its type does not show.
@@ -142,7 +145,8 @@ impl<S: Service> Builder<S> {
         let descriptor = Descriptor {
             name,
             docs,
-            key: Type::of::<S::Key>(),
+            // A key is stored as text.
+            key: Type { name: type_name::<S::Key>(), ..Type::of::<String>() },
             canonical_key: |text| text.parse::<S::Key>().map(|key| key.to_string()).map_err(|error| error.to_string()),
             methods: Vec::new(),
             effects: Vec::new(),
@@ -203,7 +207,7 @@ impl<S: Service> Builder<S> {
             names,
             function: TypeId::of::<F>(),
             body,
-            check_arguments: |names, bytes| named::decode(Fields::<P>::new(names), bytes).map(drop),
+            recode_arguments: |names, bytes| named::decode(Fields::<P>::new(names), bytes)?.encode(names),
             read_json: |names, text| {
                 json::parse_seed(Fields::<P>::new(names), text)?.encode(names).map_err(serde::de::Error::custom)
             },
@@ -217,8 +221,8 @@ impl<S: Service> Builder<S> {
             let running = handler.start(attempt, arguments::decode(bytes)?);
             Ok(Box::pin(async move { arguments::encode(&running.await?) }))
         });
-        let check_value = |bytes: &[u8]| arguments::decode::<T>(bytes).map(drop);
-        self.0.effects.push(Effect { name, function: TypeId::of::<F>(), start, check_value });
+        let (value, result) = (Type::of::<T>(), Type::of::<R>());
+        self.0.effects.push(Effect { name, function: TypeId::of::<F>(), start, value, result });
     }
 
     /// Records that `function` uses the nondeterministic `path` at this position.

@@ -1,6 +1,7 @@
 //! The effect of a migration on each service.
 //!
 //! The runtime sees one stream, whose state contains all services. The deserializers of a shard therefore record here what they find.
+//! Each [`Loss`] refuses the migration, unless the user has passed its name to `--drop`.
 
 use super::{Phase, Services};
 use serde::de::Error;
@@ -9,8 +10,16 @@ use std::collections::BTreeMap;
 use suki_runtime::keep::Parts;
 
 thread_local! {
-    /// The findings of the running migration, by the names of services.
-    static FINDINGS: RefCell<BTreeMap<String, Finding>> = const { RefCell::new(BTreeMap::new()) };
+    static FINDINGS: RefCell<Findings> = RefCell::default();
+}
+
+/// The findings of the running migration.
+#[derive(Default)]
+struct Findings {
+    dropped: Vec<String>,
+    services: BTreeMap<String, Finding>,
+    /// By the name for `--drop`: the first loss, and the number of all.
+    losses: BTreeMap<String, (Loss, u64)>,
 }
 
 #[derive(Default)]
@@ -19,25 +28,88 @@ struct Finding {
     refusal: Option<String>,
 }
 
+/// Stored data that the new version cannot use.
+pub(super) enum Loss {
+    /// The keys of a service.
+    Service,
+    /// The values of a field.
+    Field,
+    /// The values of a parameter in pending calls.
+    Parameter,
+    /// Timers, messages, effects or continuations.
+    Call { key: String, why: String },
+    /// The results for idempotency keys.
+    Result { key: String, why: String },
+}
+
+impl Loss {
+    /// Records `count` lost items. Returns whether the user has dropped them.
+    pub fn record(self, name: String, count: u64) -> bool {
+        FINDINGS.with_borrow_mut(|all| {
+            let is_dropped = all.dropped.contains(&name);
+            all.losses.entry(name).or_insert((self, 0)).1 += count;
+            is_dropped
+        })
+    }
+
+    fn describe(&self, name: &str, count: u64) -> String {
+        let problem = match self {
+            Loss::Service => format!(
+                "the service `{name}` has state (keys: {count}), but this version lacks it; if you have renamed its struct, write \
+                 `#[suki::service(name = \"{name}\")]`"
+            ),
+            Loss::Field => format!(
+                "the field `{name}` has stored values ({count} in all), but this version lacks it; mark a renamed field with `#[was(..)]`"
+            ),
+            Loss::Parameter => format!(
+                "the parameter `{name}` has values in pending calls ({count} in all), but this version lacks it; keep it until they have run"
+            ),
+            Loss::Call { key, why } => format!(
+                "a call of `{name}` is pending at the key {key:?} ({count} in all): {why}; keep the function and its parameters until no \
+                 such call is pending"
+            ),
+            Loss::Result { key, why } => format!(
+                "a retry with an idempotency key would not get its stored result at the key {key:?} ({count} in all): {why}; keep the \
+                 signature until the idempotency window has passed"
+            ),
+        };
+        format!("{problem}, or accept the loss with `upgrade --drop {name}`")
+    }
+}
+
 /// Records that a shard has compatible state for so many keys of a service.
 pub(super) fn count(service: &str, keys: usize) {
-    FINDINGS.with_borrow_mut(|all| all.entry(service.into()).or_default().keys += keys as u64);
+    FINDINGS.with_borrow_mut(|all| all.services.entry(service.into()).or_default().keys += keys as u64);
 }
 
 /// Returns the error for incompatible state of a service, and records it if a migration is running.
 pub(super) fn refuse<E: Error>(service: &str, why: String) -> E {
     if Services::phase() == Phase::Migration {
-        FINDINGS.with_borrow_mut(|all| all.entry(service.into()).or_default().refusal = Some(why.clone()));
+        FINDINGS.with_borrow_mut(|all| all.services.entry(service.into()).or_default().refusal = Some(why.clone()));
     }
     E::custom(why)
 }
 
 impl Services {
-    /// Adds each service of this version or of the stored state to the report of the migration that has loaded `parts`.
+    /// Makes the deserializers of this thread check the state against these services. `dropped` has the values of `--drop`.
+    pub(crate) fn begin_migration(self, dropped: &[String]) {
+        self.enter(Phase::Migration);
+        FINDINGS.set(Findings { dropped: dropped.into(), ..Findings::default() });
+    }
+
+    /// Adds each service and each loss to the report of the migration that has loaded `parts`.
     pub(crate) fn report_migration(self, parts: &mut Parts<'_>) {
         self.iter().for_each(|service| count(service.name, 0));
-        for (name, Finding { keys, refusal }) in FINDINGS.take() {
+        let Findings { services, losses, .. } = FINDINGS.take();
+        for (name, Finding { keys, refusal }) in services {
             parts.report_service(name, keys, refusal);
+        }
+        for (name, (loss, count)) in losses {
+            let why = loss.describe(&name, count);
+            parts.report_loss(name, count, why);
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

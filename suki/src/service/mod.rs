@@ -12,7 +12,8 @@
 //! | `services`, `workload` | a program of services, and its generated calls |
 //! | `call`, `command` | the elements of the flow's streams |
 //! | `shard`, `table`, `agenda` | the replicated state machine: the states by key, and the pending timers, messages and effects |
-//! | `migration` | the effect of a migration on each service |
+//! | `replies`, `waiting` | the results for idempotency keys, and the order in which effects start |
+//! | `migration`, `compatibility` | the effect of a migration on each service, and its checks of stored data |
 //! | `context` | the API within a method |
 //! | `scheduler`, `effect` | the part of each node that turns due work into commands, and runs effects |
 //! | `client`, `connection` | the typed client, and the untyped one below it |
@@ -24,12 +25,14 @@ mod audit;
 mod call;
 mod client;
 pub(crate) mod command;
+mod compatibility;
 mod connection;
 mod context;
 #[doc(hidden)]
 pub mod describe;
 mod effect;
 mod migration;
+mod replies;
 mod scheduler;
 mod services;
 mod shard;
@@ -37,6 +40,7 @@ mod table;
 mod test;
 #[cfg(test)]
 mod tests;
+mod waiting;
 mod workload;
 
 pub use arguments::Value;

@@ -5,21 +5,18 @@
 //! method, and drops a call that panics. First attempts avoid the cost of that clone.
 
 use super::agenda::{Agenda, BATCH_MAX, Delivery, Message};
-use super::arguments::{Encoded, fingerprint};
+use super::arguments::Encoded;
 use super::call::{Envelope, Metadata, Parts};
 use super::command::{Action, Applied, Chore, Outcome, Response, ServiceCommand, ShardNews, ShardReport};
 use super::context::Scope;
 use super::describe::{Body, Descriptor, Method, Returned};
+use super::replies::{KeyedCall, Replies};
 use super::table::Tables;
 use super::{Services, audit};
 use serde::{Deserialize, Serialize};
 use std::any::Any;
-use suki_runtime::idempotency::{IdempotencyTable, KeyReused};
 use suki_runtime::poison::{self, MethodLabel};
 use suki_simulator::probe;
-
-/// The expired idempotency keys that one command frees, at most.
-const EXPIRED_MAX: usize = 8;
 
 /// The version of the stored state.
 #[derive(Default, Serialize, Deserialize)]
@@ -37,7 +34,8 @@ pub(crate) struct Shard {
     position: u64,
     /// The latest time of any command.
     now_ms: u64,
-    replies: IdempotencyTable<String, Encoded>,
+    #[serde(deserialize_with = "Replies::deserialize_checked")]
+    replies: Replies,
     #[serde(deserialize_with = "Agenda::deserialize_checked")]
     agenda: Agenda,
 }
@@ -64,7 +62,7 @@ impl Shard {
     /// Applies a command of the log.
     pub fn apply(&mut self, services: Services, command: ServiceCommand) -> Applied {
         self.now_ms = self.now_ms.max(command.now_ms);
-        self.replies.expire(self.now_ms, EXPIRED_MAX);
+        self.replies.expire(self.now_ms);
         let mut step = Step { services, shard: command.shard, is_retry: false, wake_ms: None };
         match command.action {
             Action::Call(envelope) => {
@@ -128,17 +126,14 @@ impl Shard {
         let Some(Metadata { idempotency_key: Some(name), caller, .. }) = metadata else {
             return Ok(Outcome::Returned(Encoded(self.invoke(step, service, method, call, metadata)?)));
         };
-        // One caller must not get the replies of another.
-        let name = serde_json::json!([service.name, call.key, caller, name]).to_string();
-        let fingerprint = fingerprint(method.name, call.arguments).map_err(|why| invalid_arguments(call, &why))?;
-        match self.replies.find(&name, fingerprint, self.now_ms) {
-            Some(Ok(result)) => return Ok(Outcome::Returned(result.clone())),
-            Some(Err(KeyReused)) => return Ok(Outcome::KeyReused),
-            None => {}
+        let keyed =
+            KeyedCall::new(call, method, caller.as_deref(), name).map_err(|why| invalid_arguments(call, &why))?;
+        if let Some(outcome) = self.replies.find(&keyed, self.now_ms) {
+            return Ok(outcome);
         }
         let result = Encoded(self.invoke(step, service, method, call, metadata)?);
         let window_ms = u64::try_from(service.idempotency_window.as_millis()).unwrap_or(u64::MAX);
-        self.replies.insert(name, fingerprint, result.clone(), self.now_ms.saturating_add(window_ms));
+        self.replies.insert(keyed, &result.0, self.now_ms.saturating_add(window_ms));
         Ok(Outcome::Returned(result))
     }
 
@@ -196,6 +191,9 @@ impl Shard {
 
     /// Applies a timer or message, and sends the result to the method that waits for it.
     fn deliver(&mut self, step: &mut Step, message: Message) {
+        if message.is_dropped() {
+            return;
+        }
         self.position += 1;
         let call = message.call.parts();
         let metadata = Metadata { traceparent: message.traceparent.clone(), ..Metadata::default() };

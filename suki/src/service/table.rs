@@ -6,8 +6,9 @@
 
 use super::arguments::Encoded;
 use super::describe::{Descriptor, Returned};
-use super::{Phase, Service, Services, migration};
-use serde::de::{DeserializeSeed, Error, MapAccess, Visitor};
+use super::migration::{self, Loss};
+use super::{Phase, Service, Services, compatibility};
+use serde::de::{DeserializeSeed, Error, IgnoredAny, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::any::Any;
 use std::collections::BTreeMap;
@@ -176,8 +177,14 @@ impl<'de> Visitor<'de> for ByName {
     fn visit_map<M: MapAccess<'de>>(self, mut tables: M) -> Result<Tables, M::Error> {
         let mut found = Vec::new();
         while let Some(name) = tables.next_key::<String>()? {
-            let service = stored_service::<M::Error>(&name)?;
-            found.push((service, tables.next_value_seed(TableOf(service))?));
+            match (stored_service::<M::Error>(&name), Services::phase()) {
+                (Ok(service), Phase::Migration) => found.push((service, migrate(service, &mut tables)?)),
+                (Ok(service), _) => found.push((service, tables.next_value_seed(TableOf(service))?)),
+                (Err(_), Phase::Migration) => {
+                    Loss::Service.record(name, tables.next_value::<BTreeMap<String, IgnoredAny>>()?.len() as u64);
+                }
+                (Err(error), _) => return Err(error),
+            }
         }
         Ok(Tables(found))
     }
@@ -185,10 +192,25 @@ impl<'de> Visitor<'de> for ByName {
 
 /// Finds the service whose state is stored under `name`.
 fn stored_service<E: Error>(name: &str) -> Result<&'static Descriptor, E> {
-    Services::current().get(name.as_bytes()).ok_or_else(|| {
-        let help = format!("if you have renamed its struct, write `#[suki::service(name = \"{name}\")]`");
-        migration::refuse(name, format!("the service `{name}` has state, but this version lacks it; {help}"))
-    })
+    Services::current()
+        .get(name.as_bytes())
+        .ok_or_else(|| E::custom(format!("this version lacks the service `{name}`")))
+}
+
+/// Reads the next table, which another version has written, and reports it to the migration.
+fn migrate<'de, M: MapAccess<'de>>(service: &'static Descriptor, tables: &mut M) -> Result<Box<dyn Table>, M::Error> {
+    let Descriptor { name, canonical_key, key: key_type, .. } = service;
+    let (table, unknown) = named::count_unknown(|| tables.next_value_seed(TableOf(service)));
+    let table = table?;
+    if let Some(key) = table.keys().find(|key| canonical_key(key).as_ref() != Ok(*key)) {
+        return Err(migration::refuse(
+            name,
+            format!("the key {key:?} of the service `{name}` is no `{}`", key_type.name),
+        ));
+    }
+    compatibility::check_fields(name, unknown, || named::decode_nested(TableOf(service), &table.encode()?, u32::MAX));
+    migration::count(name, table.keys().len());
+    Ok(table)
 }
 
 /// A seed that reads the table of a service.
@@ -198,16 +220,8 @@ impl<'de> DeserializeSeed<'de> for TableOf {
     type Value = Box<dyn Table>;
 
     fn deserialize<D: Deserializer<'de>>(self, from: D) -> Result<Self::Value, D::Error> {
-        let Descriptor { name, read_table, canonical_key, key: key_type, .. } = self.0;
-        let refuse = |why| migration::refuse::<D::Error>(name, why);
-        let table = read_table(&mut <dyn erased_serde::Deserializer>::erase(from))
-            .map_err(|error| refuse(format!("the state of the service `{name}`: {error}")))?;
-        if Services::phase() == Phase::Migration {
-            if let Some(key) = table.keys().find(|key| canonical_key(key).as_ref() != Ok(*key)) {
-                return Err(refuse(format!("the key {key:?} of the service `{name}` is no `{}`", key_type.name)));
-            }
-            migration::count(name, table.keys().len());
-        }
-        Ok(table)
+        let Descriptor { name, read_table, .. } = self.0;
+        read_table(&mut <dyn erased_serde::Deserializer>::erase(from))
+            .map_err(|error| migration::refuse(name, format!("the state of the service `{name}`: {error}")))
     }
 }

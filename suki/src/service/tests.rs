@@ -193,3 +193,26 @@ fn any_serializable_state_can_be_copied_and_rolled_back() {
     let mut copy = wire::whole(wire::pieces(&shard, 16)).expect("the copy can be decoded");
     assert_eq!([true, false].map(|fails| append(&mut copy, fails)), [None, Some(2)]);
 }
+
+#[test]
+fn hanging_effects_leave_slots_for_other_keys_and_services() {
+    let mut agenda = agenda::Agenda::default();
+    let mut started = |service, keys: Vec<u32>| {
+        for key in keys {
+            let call = MethodCall::new(service, &key.to_string(), "notify", &[]).expect("a short key");
+            agenda.add(
+                agenda::Delivery::Effect { id: "id".into() },
+                agenda::Message { call, then: None, traceparent: None },
+                0,
+            );
+        }
+        agenda = wire::whole(wire::pieces(&agenda, 1 << 20)).expect("the copy can be decoded");
+        let is_due = !agenda.due(0, &Poll { scheduler: 1, in_flight: Vec::new(), wake_ms: None }, 0).is_empty();
+        is_due.then(|| agenda.start_effects(1, 0).len())
+    };
+    assert_eq!(started("Mail", vec![0; 200]), Some(32));
+    assert_eq!(started("Mail", vec![0]), None);
+    assert_eq!(started("Mail", vec![1, 1, 2]), Some(2));
+    assert_eq!(started("Mail", (3..200).collect()), Some(30));
+    assert_eq!(started("Payments", vec![0; 5]), Some(5));
+}

@@ -4,8 +4,9 @@ use crate::running::{Running, block_on, until};
 use crate::store;
 use crate::tally::first::TallyClient;
 use crate::tally::second::CounterClient;
+use std::fs::File;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Child, Command};
 use std::time::Duration;
 use suki::Error;
 use suki::protocols::{Reply, StoreOp};
@@ -102,10 +103,6 @@ fn version(running: &Running, number: u8) -> Command {
 fn state_timers_idempotency_keys_and_clients_survive_an_upgrade_and_a_restore() {
     let mut running = Running::new("upgrade");
     running.start(&mut version(&running, 1));
-    let call = |running: &Running, number, line: &str| {
-        let output = version(running, number).args(line.split(' ')).output().expect("it is built");
-        (output.status.success(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
-    };
     block_on(async {
         let old = TallyClient::connect(running.options()).await?;
         let new = old.service::<crate::tally::second::Counter>();
@@ -201,4 +198,94 @@ fn a_hand_written_flow_honors_idempotency_keys_across_clients_and_crashes() {
         Ok::<_, Error>(())
     })
     .expect("every call is answered");
+}
+
+/// Runs a command of a version. Returns whether it has succeeded, and its output.
+fn call(running: &Running, number: u8, line: &str) -> (bool, String) {
+    let output = version(running, number).args(line.split(' ')).output().expect("it is built");
+    (output.status.success(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
+}
+
+/// Stores two timers, a total and its idempotency key, and waits until all nodes have them.
+fn fill(running: &Running) {
+    block_on(async {
+        let tallies = TallyClient::connect(running.options()).await?;
+        tallies.key("a").add_later(3_600_000, vec![1, 2]).await?;
+        tallies.key("a").add(5).idempotency_key("first").await?;
+        let has_all = async || call(running, 1, "state data").1.matches(r#""a":{"total":5}"#).count() == 3;
+        until("all nodes have the calls", has_all).await;
+        Ok::<_, Error>(())
+    })
+    .expect("every call is answered");
+}
+
+#[test]
+fn an_upgrade_discards_only_what_the_user_drops() {
+    let mut running = Running::new("drop");
+    running.start(&mut version(&running, 1));
+    fill(&running);
+    running.stop();
+    let (is_done, text) = call(&running, 3, "upgrade data --drop Tally::add/results");
+    assert!(!is_done && text.contains("`Tally::deferred` is pending at the key \"a\" (2 in all)"), "{text}");
+    let (is_done, text) = call(&running, 3, "upgrade data --drop Tally::add/results --drop Tally::deferred");
+    let is_row = |line: &str| line.split_whitespace().eq(["Tally::deferred", "2", "dropped"]);
+    assert!(is_done && text.lines().any(is_row), "{text}");
+    let (_, text) = call(&running, 3, "state data");
+    assert!(text.contains(r#""Tally":{"a":{"total":5}}"#) && !text.contains(r#""then":"#), "{text}");
+}
+
+/// A node that is started without a supervisor, and killed on drop.
+struct Node(Child);
+
+impl Node {
+    fn start(running: &Running, member: u8, number: u8) -> Node {
+        let log =
+            File::options().append(true).create(true).open(running.folder.join("log")).expect("it can be written");
+        let flags = format!("--member {member} --membership at --data data --durable yes");
+        Node(
+            version(running, number)
+                .env("SUKI_PROCESS", "nodes")
+                .args(flags.split(' '))
+                .stderr(log)
+                .spawn()
+                .expect("it is built"),
+        )
+    }
+}
+
+impl Drop for Node {
+    fn drop(&mut self) {
+        let _ = self.0.kill().and_then(|()| self.0.wait());
+    }
+}
+
+/// Creates the founders, and starts each with a version.
+fn start_by_hand<const N: usize>(running: &Running, versions: [u8; N]) -> [Node; N] {
+    let (is_done, text) = call(running, 1, "member init data");
+    assert!(is_done, "{text}");
+    std::fs::create_dir(running.folder.join("at")).expect("it is new");
+    std::array::from_fn(|member| Node::start(running, member as u8, versions[member]))
+}
+
+#[test]
+fn nodes_with_different_executables_refuse_each_other() {
+    let running = Running::new("mixed");
+    let _nodes = start_by_hand(&running, [1, 2]);
+    block_on(until("the handshake fails", async || running.log().contains("different plans or executables")));
+}
+
+#[test]
+fn nodes_without_a_supervisor_can_be_backed_up_and_do_not_start_with_a_loss() {
+    let running = Running::new("by-hand");
+    let nodes = start_by_hand(&running, [1; 3]);
+    fill(&running);
+    let (is_done, text) = call(&running, 1, "backup data backup");
+    assert!(is_done, "{text}");
+    drop(nodes);
+    std::fs::remove_dir_all(running.folder.join("data")).expect("it exists");
+    let (is_done, text) = call(&running, 1, "restore backup --data data");
+    assert!(is_done, "{text}");
+    let mut other = Node::start(&running, 0, 3);
+    block_on(until("the other version exits", async || other.0.try_wait().expect("it is ours").is_some()));
+    assert!(running.log().contains("`upgrade --drop Tally::deferred`"));
 }

@@ -78,7 +78,9 @@ pub enum Error {
     #[error("the request caused a panic, and had no effect: see `request_failed` in the service's log")]
     Failed,
     /// The request had no effect: an earlier one with other arguments has its idempotency key.
-    #[error("not applied: the idempotency key was already used for a request with other arguments")]
+    #[error(
+        "not applied: the idempotency key was already used for a request with other arguments, and that one was applied"
+    )]
     IdempotencyKeyReused,
     /// The request was not sent: its idempotency key is empty or too long, or the input cannot honor a key.
     #[error("not sent: invalid idempotency key: {0}")]
