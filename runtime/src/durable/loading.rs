@@ -225,9 +225,10 @@ impl Loading {
 
     /// What does not fit.
     pub fn misfit(&self) -> Option<String> {
-        let StateMigration { stream, why, .. } = self.taken.iter().find(|taken| taken.outcome == Outcome::Refused)?;
+        let refused = || self.taken.iter().filter(|taken| taken.outcome == Outcome::Refused);
+        let StateMigration { stream, why, .. } = refused().next()?;
         if stream.op == SectionHeader::SERVICE {
-            return Some(why.clone());
+            return Some(refused().map(|taken| taken.why.as_str()).collect::<Vec<_>>().join("\n"));
         }
         Some(format!("`{}` ({}, {}): {why}", stream.name, stream.op, stream.place))
     }
