@@ -6,7 +6,7 @@
 
 use super::clock::Clock;
 use super::schedule::{File, Kind, Scope};
-use super::{SECTION, Sink, Staged, State, runs};
+use super::{Handle, SECTION, Sink, Staged, State, Target, runs};
 use crate::keep::{KeepError, Parts, Stream};
 use serde::{Deserialize, Serialize};
 
@@ -23,6 +23,9 @@ pub struct Summary {
     epochs: Vec<Epoch>,
     /// The sources that it reads.
     sources: Vec<Source>,
+    /// Its outputs with complete files that are not published yet, each after its location and target.
+    #[serde(default)]
+    unpublished: Vec<(String, Target, Sink)>,
     /// See [`Schedule::histories`](super::schedule::Schedule::histories).
     histories: Vec<(u64, bool)>,
 }
@@ -32,7 +35,7 @@ struct Epoch {
     name: String,
     /// Its kind and its clock, as in a declaration.
     declaration: String,
-    /// Whether operators have partial results, or a file is not published yet.
+    /// Whether operators have partial results.
     is_open: bool,
     /// The clock, if this process has it.
     clock: Option<Clock>,
@@ -67,15 +70,31 @@ impl Staged {
         Source { name: file.name.clone(), location, connector: file.connector.clone(), has_ended }
     }
 
-    pub(super) fn summary(&self) -> Summary {
+    /// Returns the position, the location and the target of each `write_to` of this process.
+    fn outputs(&mut self) -> Vec<(usize, String, Target)> {
+        let mut outputs = Vec::new();
+        for (index, sink) in self.schedule.sinks.iter().enumerate().filter(|(_, it)| runs(self.plan, self.me, it.role))
+        {
+            let location = self.plan.roles[usize::from(sink.role)].name;
+            self.operators.visit(sink.operator, &mut |handle| {
+                if let Handle::Rows(rows) = handle {
+                    outputs.push((index, location.to_string(), rows.target.clone()));
+                }
+            });
+        }
+        outputs
+    }
+
+    pub(super) fn summary(&mut self) -> Summary {
+        let outputs = self.outputs();
+        let outputs = outputs.into_iter().map(|(index, at, target)| (at, target, self.state.sinks[index].clone()));
         let epochs = self.epochs().filter(|(index, _)| !self.steps[*index].is_empty()).map(|(index, scope)| {
             let at = &self.state.positions[index];
             let is_running = scope.kind == Kind::Whole || at.step > 0 || at.clock.has_admitted() || at.awaits_requests;
-            let mut sinks = self.schedule.sinks.iter().zip(&self.state.sinks).filter(|(it, _)| it.scope == index);
             Epoch {
                 name: scope.name.clone(),
                 declaration: self.declaration(scope),
-                is_open: is_running && !self.has_ended(index) || sinks.any(|(_, sink)| sink.is_publishing()),
+                is_open: is_running && !self.has_ended(index),
                 clock: runs(self.plan, self.me, scope.clock).then(|| at.clock.clone()),
                 results: scope.results.clone(),
             }
@@ -86,6 +105,7 @@ impl Staged {
             process: self.plan.name(self.me),
             epochs: epochs.collect(),
             sources: files.map(|(file, has_ended)| self.source(file, *has_ended)).collect(),
+            unpublished: outputs.filter(|(.., sink)| sink.is_publishing()).collect(),
             histories: self.schedule.histories.clone(),
         }
     }
@@ -136,6 +156,10 @@ impl Staged {
         {
             parts.refuse(&SECTION, why);
         }
+        if !self.migrate_outputs(&old) {
+            parts
+                .refuse(&OPEN, "a removed `write_to` has unpublished files. Run the previous program once more".into());
+        }
         for ((epoch, entry), settings) in entries.into_iter().zip(settings) {
             let Some((size_ms, late_after_ms)) = settings else { continue };
             let frontier = self.state.positions[epoch].clock.frontier();
@@ -154,6 +178,20 @@ impl Staged {
         let own = old.iter().position(|it| it.process == self.plan.name(self.me));
         (self.state.progress, self.state.is_migrated) = (own.map(|at| states[at].progress).unwrap_or_default(), true);
         Ok(())
+    }
+
+    /// Takes over the unpublished files. Returns false if their `write_to` no longer exists.
+    fn migrate_outputs(&mut self, old: &[Summary]) -> bool {
+        let own = self.outputs();
+        old.iter().flat_map(|it| &it.unpublished).all(|(location, target, sink)| {
+            if let Some((index, ..)) = own.iter().find(|(_, at, other)| at == location && other == target) {
+                self.state.sinks[*index] = sink.clone();
+                return true;
+            }
+            // The process of that location decides.
+            let mut elsewhere = self.schedule.sinks.iter().filter(|it| !runs(self.plan, self.me, it.role));
+            elsewhere.any(|it| self.plan.roles[usize::from(it.role)].name == location.as_str())
+        })
     }
 
     fn check_histories(&self, old: &[Summary]) -> Result<(), String> {

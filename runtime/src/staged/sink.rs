@@ -44,7 +44,7 @@ pub trait Format {
 /// The state of a `write_to` in an epoch: the rows that are not in a file yet.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Rows {
-    target: Target,
+    pub(super) target: Target,
     bytes: Vec<u8>,
     /// Whether the current epoch has a row.
     has_any: bool,
