@@ -18,12 +18,12 @@ pub const OPTIONAL_MAX: usize = 1_024;
 pub const MESSAGES_MAX: usize = 1 << 18;
 
 /// Concurrent operations on one key. With more, the result of the check is unknown.
-pub const CONCURRENT_MAX: usize = 256;
+pub const CONCURRENT_MAX: usize = 8_192;
 
 /// Configurations of one key that are explored at the same time. With more, the result is unknown.
 pub const CONFIGURATIONS_MAX: usize = 4_096;
-/// Of them those in which it is looked for a later effect of an operation that has changed nothing so far. Most such operations are
-/// reads, which have none.
+/// Configurations that are searched for a later effect of an operation that has changed nothing so far, and may not be a read.
+/// With more, a history without a linearization is unknown instead of violated.
 pub const LATER_EFFECTS_MAX: usize = 200;
 
 /// Undecided operations of all keys. Beyond it the oldest unanswered one is given up.

@@ -9,41 +9,34 @@
 //! are checked, so an operation is tried only in states that give its result. And an operation that does not change the
 //! state takes effect at once, as reads do: if it is possible anywhere in a valid order, it is possible here. One that is no
 //! read, such as the removal of what is not there, may still take effect later instead, where it does change the state.
+//! [`Reachable`] tells the two apart.
 
+use super::pending::{Pending, Positions};
+use super::reachable::Reachable;
 use super::spec::Spec;
 use super::verdict::Verdict;
 use crate::client::limits::{CONCURRENT_MAX, CONFIGURATIONS_MAX, LATER_EFFECTS_MAX};
 use rustc_hash::FxHashSet;
 use std::fmt::Write;
 
-/// A set of pending operations, by position.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-struct Done([u64; CONCURRENT_MAX / 64]);
-
-impl Done {
-    fn has(&self, position: usize) -> bool {
-        self.0[position / 64] & (1 << (position % 64)) != 0
-    }
-    fn insert(&mut self, position: usize) {
-        self.0[position / 64] |= 1 << (position % 64);
-    }
-    fn remove(&mut self, position: usize) {
-        self.0[position / 64] &= !(1 << (position % 64));
-    }
-}
-
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Configuration<T> {
     state: T,
-    done: Done,
+    done: Positions,
     /// Those of them that have changed nothing so far.
-    idle: Done,
+    idle: Positions,
 }
 
-struct Pending<S: Spec> {
-    request: S::Request,
-    /// None: it was never answered, and may or may not have taken effect.
-    value: Option<S::Value>,
+impl<T> Configuration<T> {
+    /// Lets all pending operations take effect that do not change the state.
+    fn apply_no_ops<S: Spec<State = T>>(&mut self, spec: &S, pending: &[Option<Pending<S>>]) {
+        for (position, pending) in pending.iter().enumerate() {
+            if !self.done.has(position) && pending.as_ref().is_some_and(|it| it.is_no_op(spec, &self.state)) {
+                self.done.insert(position);
+                self.idle.insert(position);
+            }
+        }
+    }
 }
 
 /// All configurations that explain the operations on one key so far.
@@ -52,12 +45,13 @@ pub(super) struct Configurations<S: Spec> {
     configurations: Vec<Configuration<S::State>>,
     /// Whether some were left out, since there were too many ways in which an operation could have changed the state later.
     is_partial: bool,
+    reachable: Reachable<S>,
 }
 
 impl<S: Spec> Configurations<S> {
     pub(super) fn new(spec: &S) -> Self {
-        let first = Configuration { state: spec.init(), done: Done::default(), idle: Done::default() };
-        Self { pending: Vec::new(), configurations: vec![first], is_partial: false }
+        let first = Configuration { state: spec.init(), done: Positions::default(), idle: Positions::default() };
+        Self { pending: Vec::new(), configurations: vec![first], is_partial: false, reachable: Reachable::new() }
     }
 
     /// Begins an operation; returns its position among the pending ones.
@@ -71,30 +65,36 @@ impl<S: Spec> Configurations<S> {
         }
         let begun = Pending { request, value };
         for configuration in &mut self.configurations {
-            if changes_nothing(spec, &configuration.state, &begun) {
+            if begun.is_no_op(spec, &configuration.state) {
                 configuration.done.insert(position);
                 configuration.idle.insert(position);
             }
         }
         self.pending[position] = Some(begun);
+        if let Some(begun) = &self.pending[position] {
+            self.reachable.invoked(spec, &self.pending, begun);
+        }
         Ok(position)
     }
 
     /// Ends the operation at `position`: it must have taken effect in every configuration.
     pub(super) fn returned(&mut self, spec: &S, position: usize) -> Result<(), Verdict> {
         let before = std::mem::take(&mut self.configurations);
-        let mut after: Vec<Configuration<S::State>> = Vec::new();
-        let mut open: Vec<Configuration<S::State>> = Vec::new();
-        for configuration in before.iter() {
-            if configuration.done.has(position) {
-                after.push(configuration.clone())
-            }
-            if !configuration.done.has(position) || configuration.idle.has(position) {
-                open.push(configuration.clone())
-            }
-        }
+        // Determined when the operation is first seen to change nothing.
+        let mut is_read_only = None;
+        let (reachable, all) = (&mut self.reachable, &self.pending);
+        let mut may_act_later = |configuration: &Configuration<S::State>| {
+            configuration.idle.has(position)
+                && !*is_read_only.get_or_insert_with(|| {
+                    let states = before.iter().map(|configuration| &configuration.state);
+                    all[position].as_ref().is_some_and(|operation| reachable.is_read_only(spec, all, states, operation))
+                })
+        };
+        let mut after: Vec<_> = before.iter().filter(|it| it.done.has(position)).cloned().collect();
+        let mut open: Vec<_> =
+            before.iter().filter(|it| !it.done.has(position) || may_act_later(it)).cloned().collect();
         let mut seen: FxHashSet<Configuration<S::State>> = FxHashSet::default();
-        let (mut later, mut changes_later, mut is_cut) = (0, false, false);
+        let mut later = 0;
         while let Some(configuration) = open.pop() {
             // What follows is only of interest where the operation changes the state after all.
             let is_idle = configuration.idle.has(position);
@@ -104,64 +104,64 @@ impl<S: Spec> Configurations<S> {
                 if configuration.done.has(next) && !was_idle {
                     continue;
                 }
-                let Some(state) = effect(spec, &configuration.state, pending) else { continue };
+                let Some(state) = pending.effect(spec, &configuration.state) else { continue };
                 if was_idle && state == configuration.state {
                     continue;
                 }
-                let mut child = Configuration { state, ..configuration };
+                let mut child =
+                    Configuration { state, done: configuration.done.clone(), idle: configuration.idle.clone() };
                 child.done.insert(next);
                 child.idle.remove(next);
-                self.apply_no_ops(spec, &mut child);
-                changes_later |= is_idle && next == position;
+                child.apply_no_ops(spec, all);
                 if child.done.has(position) && !(is_idle && child.idle.has(position)) {
                     after.push(child.clone());
                 }
-                let stays_idle = child.idle.has(position);
+                let stays_idle = may_act_later(&child);
                 if child.done.has(position) && !stays_idle {
                     continue;
                 }
                 if stays_idle && later == LATER_EFFECTS_MAX {
-                    is_cut = true;
+                    self.is_partial |= !seen.contains(&child);
                 } else if seen.insert(child.clone()) {
                     later += usize::from(stays_idle);
                     open.push(child);
                 }
             }
-            if seen.len() + after.len() > CONFIGURATIONS_MAX {
+            // A single order passes through one configuration for each pending operation.
+            if seen.len() + after.len() > CONFIGURATIONS_MAX + all.len() {
                 return Err(Verdict::Unknown(format!(
                     "more than {CONFIGURATIONS_MAX} possible orders of one key's operations"
                 )));
             }
         }
-        self.is_partial |= is_cut && changes_later;
         if after.is_empty() && self.is_partial {
             return Err(Verdict::Unknown("too many possible orders of operations without an immediate effect".into()));
         }
         if after.is_empty() {
             return Err(Verdict::Violated(self.explain(&before, position)));
         }
-        self.pending[position] = None;
-        for configuration in &mut after {
-            configuration.done.remove(position);
-            configuration.idle.remove(position);
-        }
-        if after.len() > 1 {
-            let mut kept = FxHashSet::default();
-            after.retain(|configuration| kept.insert(configuration.clone()));
-        }
-        self.configurations = after;
+        self.retire(position, after);
         Ok(())
     }
 
-    /// Lets all pending operations take effect that do not change the state.
-    fn apply_no_ops(&self, spec: &S, configuration: &mut Configuration<S::State>) {
-        for (position, pending) in self.pending.iter().enumerate() {
-            let Some(pending) = pending else { continue };
-            if !configuration.done.has(position) && changes_nothing(spec, &configuration.state, pending) {
-                configuration.done.insert(position);
-                configuration.idle.insert(position);
-            }
+    /// Frees the position of an operation that has taken effect in all `configurations`, and continues with those.
+    fn retire(&mut self, position: usize, mut configurations: Vec<Configuration<S::State>>) {
+        self.pending[position] = None;
+        while self.pending.last().is_some_and(Option::is_none) {
+            self.pending.pop();
         }
+        if self.pending.is_empty() {
+            self.reachable = Reachable::new();
+        }
+        for configuration in &mut configurations {
+            configuration.done.remove(position);
+            configuration.idle.remove(position);
+        }
+        if configurations.len() > 1 {
+            let mut distinct = FxHashSet::default();
+            configurations.retain(|configuration| distinct.insert(configuration.clone()));
+        }
+        self.configurations = configurations;
     }
 
     fn explain(&self, before: &[Configuration<S::State>], position: usize) -> String {
@@ -185,19 +185,4 @@ impl<S: Spec> Configurations<S> {
         }
         text
     }
-}
-
-/// The state after `pending`; none if its result differs from the real one.
-fn effect<S: Spec>(spec: &S, state: &S::State, pending: &Pending<S>) -> Option<S::State> {
-    let mut after = state.clone();
-    let value = spec.apply(&mut after, &pending.request);
-    match &pending.value {
-        Some(answered) => (*answered == value).then_some(after),
-        // An unanswered operation without effect is the same as none.
-        None => (after != *state).then_some(after),
-    }
-}
-
-fn changes_nothing<S: Spec>(spec: &S, state: &S::State, pending: &Pending<S>) -> bool {
-    pending.value.is_some() && effect(spec, state, pending).is_some_and(|after| after == *state)
 }

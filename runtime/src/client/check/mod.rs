@@ -4,6 +4,8 @@ mod agree;
 mod configurations;
 mod linearizable;
 mod observe;
+mod pending;
+mod reachable;
 mod shared;
 mod spec;
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! Correct histories, and incorrect ones that must be rejected.
 
 use super::{Linearizability, Operation, Sequential, Spec, Verdict, View, agree, same};
+use crate::client::limits::{CONCURRENT_MAX, LATER_EFFECTS_MAX};
 use crate::client::rng::Rng;
 use proptest::prelude::*;
 
@@ -30,9 +31,7 @@ fn get(invoked: u64, returned: u64, value: u64) -> Operation<Request, u64> {
 }
 
 fn verdict(history: History) -> Verdict {
-    let mut check = Linearizability::new(registers());
-    history.into_iter().for_each(|operation| check.over(operation));
-    check.finish().verdict
+    verdict_of(registers(), history)
 }
 
 #[test]
@@ -92,29 +91,88 @@ fn what_changes_nothing_at_first_may_change_something_later() {
     check("once only", &[flag(0, clear, 20, 0), flag(1, set, 8, 0), read(10, 0), read(12, 1)], false);
 }
 
-/// All orders of few operations, one after the other.
-fn has_order(left: &[Operation<Flag, u64>], flag: bool) -> bool {
-    let ends = |operation: &Operation<Flag, u64>| operation.answer.map_or(u64::MAX, |(returned, _)| returned);
-    let first_end = left.iter().map(ends).min().unwrap_or(u64::MAX);
-    left.is_empty()
-        || (0..left.len()).any(|at| {
-            let Operation { invoked, request, answer } = left[at].clone();
-            let fits = answer.is_some_and(|(_, reply)| reply == u64::from(request.is_none() && flag));
-            let others = [&left[..at], &left[at + 1..]].concat();
-            invoked <= first_end && fits && has_order(&others, request.unwrap_or(flag))
-        })
+/// Decides linearizability by trying every order. Unanswered operations may be left out.
+fn has_order<S: Spec<Reply = u64>>(spec: &S, left: &[Operation<S::Request, u64>], state: &S::State) -> bool {
+    let Some((first_end, _)) = left.iter().filter_map(|operation| operation.answer).min() else { return true };
+    (0..left.len()).filter(|at| left[*at].invoked <= first_end).any(|at| {
+        let mut state = state.clone();
+        let value = spec.apply(&mut state, &left[at].request);
+        left[at].answer.is_none_or(|(_, reply)| spec.value(&reply) == Some(value))
+            && has_order(spec, &[&left[..at], &left[at + 1..]].concat(), &state)
+    })
 }
 
-proptest! {
-    #[test]
-    fn flags_are_judged_as_all_orders_say(operations in prop::collection::vec((0..20_u64, 0..8_u64, 0..4_u8), 1..7)) {
-        let operation = |(invoked, takes, kind): &(u64, u64, u8)| {
-            let request = [None, None, Some(true), Some(false)][usize::from(*kind)];
-            flag(*invoked, request, invoked + takes, u64::from(*kind == 1))
+/// A number that requests read, swap, overwrite, increase, or reset if it equals their argument. Only the first two return it.
+fn number() -> impl Spec<Request = (u8, u64), Reply = u64, Value = u64> {
+    let apply = |number: &mut u64, &(kind, argument): &(u8, u64)| {
+        let before = *number;
+        *number = match kind {
+            1 | 2 => argument,
+            3 => before + argument,
+            4 if before == argument => 0,
+            _ => before,
         };
-        let history: Vec<_> = operations.iter().map(operation).collect();
-        prop_assert_eq!(flag_holds(&history), has_order(&history, false));
+        if kind < 2 { before } else { 0 }
+    };
+    Sequential::new(|_: &(u8, u64)| Some(()), || 0, apply, |reply: &u64| Some(*reply))
+}
+
+fn verdict_of<S: Spec>(spec: S, history: Vec<Operation<S::Request, S::Reply>>) -> Verdict {
+    let mut check = Linearizability::new(spec);
+    history.into_iter().for_each(|operation| check.over(operation));
+    check.finish().verdict
+}
+
+/// Half of the histories are correct by construction. The others have one random reply, which may be correct too.
+#[test]
+fn verdicts_equal_those_of_brute_force() {
+    let (spec, mut counts) = (number(), [0; 3]);
+    for seed in 0..30_000 {
+        let (mut rng, mut state) = (Rng::new(seed, 0, 0), spec.init());
+        let (length, kinds) = (1 + rng.below(10), 2 + rng.below(4));
+        let (spoiled, spread, values) = (rng.below(2 * length), 1 + rng.below(12), 2 + rng.below(3));
+        let operation = |at: u64| {
+            let request = (rng.below(kinds) as u8, rng.below(values));
+            let value = spec.apply(&mut state, &request);
+            let answer = (3 * at + spread + rng.below(spread), if at == spoiled { rng.below(4) } else { value });
+            Operation {
+                invoked: 3 * at + 1 + rng.below(spread),
+                request,
+                answer: (rng.below(10) > 0).then_some(answer),
+            }
+        };
+        let history: Vec<_> = (0..length).map(operation).collect();
+        let expected = has_order(&spec, &history, &spec.init());
+        match verdict_of(number(), history.clone()) {
+            Verdict::Unknown(_) => counts[2] += 1,
+            verdict => {
+                assert_eq!(verdict.holds(), expected, "seed {seed}: {history:?}");
+                counts[usize::from(expected)] += 1;
+            }
+        }
     }
+    let [violated, held, unknown] = counts;
+    assert!(violated > 6_000 && held > 15_000 && unknown < 50, "{counts:?}");
+}
+
+/// The reset takes effect only after more concurrent swaps than the search for a later effect follows.
+#[test]
+fn a_truncated_search_reports_no_violation() {
+    let swaps = LATER_EFFECTS_MAX as u64 + 10;
+    let mut history: Vec<_> =
+        (0..swaps).map(|i| Operation { invoked: 0, request: (1, i + 1), answer: Some((2, i)) }).collect();
+    history.push(Operation { invoked: 0, request: (4, swaps), answer: Some((1, 0)) });
+    history.push(Operation { invoked: 3, request: (0, 0), answer: Some((4, 0)) });
+    assert!(!matches!(verdict_of(number(), history), Verdict::Violated(_)));
+}
+
+#[test]
+fn a_saturated_register_is_decided() {
+    let mut history = simulate(1, 1_000, 3_000, 1);
+    assert_eq!(verdict(history.clone()), Verdict::Holds);
+    let last_read = history.iter_mut().rfind(|it| it.request.1.is_none()).expect("half of them are reads");
+    last_read.answer = last_read.answer.map(|(returned, _)| (returned, 0));
+    assert!(matches!(verdict(history), Verdict::Violated(_)));
 }
 
 #[test]
@@ -125,7 +183,7 @@ fn a_violation_says_what_happened() {
 
 #[test]
 fn too_much_concurrency_is_unknown() {
-    let history: History = (0..300).map(|i| put(i, i + 1, Some((1_000 + i, i)))).collect();
+    let history: History = (0..=CONCURRENT_MAX as u64).map(|i| put(0, i + 1, Some((1, i)))).collect();
     assert!(matches!(verdict(history), Verdict::Unknown(_)));
 }
 

@@ -7,7 +7,7 @@ pub enum Verdict {
     Holds,
     /// It does not, with the reason.
     Violated(String),
-    /// It could not be decided; names the limit that was reached. Counts as a failure.
+    /// It could not be decided; names the limit that was reached. It is no evidence of a violation.
     Unknown(String),
 }
 
