@@ -75,22 +75,30 @@ pub struct Verdict {
 }
 
 impl Outcome {
-    /// Describes everything that was not correct: lost, repeated and wrong replies, and checks that failed or were
-    /// undecided.
+    /// Describes lost, repeated and wrong replies, and checks that found a violation.
     #[must_use]
     pub fn complaints(&self) -> Vec<String> {
         let counts = [(self.lost, "lost"), (self.duplicated, "duplicated"), (self.wrong, "wrong")];
         let replies = counts.into_iter().filter(|(count, _)| *count > 0);
         let mut complaints: Vec<String> = replies.map(|(count, word)| format!("{count} replies {word}")).collect();
-        for (check, word) in [(&self.linearizable, "linearizable"), (&self.atomic, "atomic")] {
-            if let Some(Verdict { verdict, why }) = check.as_ref().filter(|check| check.verdict != "holds") {
-                complaints.push(format!("{word}: {verdict}, {}", why.as_deref().unwrap_or("no reason given")));
-            }
-        }
+        complaints.extend(self.checks(|verdict| verdict != "holds" && verdict != "unknown"));
         if !complaints.is_empty() {
             complaints.extend(self.examples.iter().cloned());
         }
         complaints
+    }
+
+    /// Describes the checks that ended without a verdict.
+    #[must_use]
+    pub fn undecided(&self) -> Vec<String> {
+        self.checks(|verdict| verdict == "unknown").collect()
+    }
+
+    fn checks(&self, is_selected: fn(&str) -> bool) -> impl Iterator<Item = String> {
+        [(&self.linearizable, "linearizable"), (&self.atomic, "atomic")].into_iter().filter_map(move |(check, name)| {
+            let Verdict { verdict, why } = check.as_ref().filter(|check| is_selected(&check.verdict))?;
+            Some(format!("{name}: {verdict}, {}", why.as_deref().unwrap_or("no reason given")))
+        })
     }
 }
 
@@ -225,11 +233,14 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_decided_is_not_right() {
+    fn an_undecided_check_is_no_wrong_result() {
         let verdict = |verdict: &str| Some(Verdict { verdict: verdict.into(), why: Some("too many".into()) });
         let holds = Outcome { linearizable: verdict("holds"), ..Outcome::default() };
         assert_eq!(holds.complaints(), Vec::<String>::new());
         let unknown = Outcome { atomic: verdict("unknown"), examples: vec!["one".into()], lost: 2, ..holds };
-        assert_eq!(unknown.complaints(), ["2 replies lost", "atomic: unknown, too many", "one"]);
+        assert_eq!(unknown.complaints(), ["2 replies lost", "one"]);
+        assert_eq!(unknown.undecided(), ["atomic: unknown, too many"]);
+        let violated = Outcome { linearizable: verdict("violated"), ..Outcome::default() };
+        assert_eq!(violated.complaints(), ["linearizable: violated, too many"]);
     }
 }

@@ -40,7 +40,7 @@ pub struct Spread {
 pub type Measure<'a> = dyn FnMut() -> Result<Run, Error> + 'a;
 
 /// Measures until there are `wanted` valid pairs, or too many were rejected. The order within pairs alternates. `tell`
-/// is called for each pair and each rejection.
+/// is called for each pair, each rejection and each undecided check.
 ///
 /// # Errors
 /// A measurement fails, or a run has a wrong reply, since the speed of a wrong program has no meaning.
@@ -68,6 +68,7 @@ pub fn compare(
             if !complaints.is_empty() {
                 return Err(Error::Wrong { which, complaints });
             }
+            run.outcome.undecided().iter().for_each(|check| tell(&format!("not verified: {check}")));
         }
         let found = faults(&pair);
         if found.is_empty() {

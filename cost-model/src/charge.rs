@@ -76,6 +76,8 @@ pub(crate) struct Message {
     pub logged: [f64; 2],
     /// Whether any copy goes to another process.
     pub leaves_process: bool,
+    /// The copies of one element that do, on average.
+    pub remote_copies: f64,
     /// Bytes on the network for one element with all its copies, on average.
     pub bytes: f64,
 }
@@ -239,6 +241,7 @@ impl Costs<'_> {
             receive_calls: each(local.received, &|local| cost.receive_calls_ns(local)),
             logged: [local.received, local.average].map(|local| LogCost::share(self.program, from, local)),
             leaves_process: local.average < 1.0,
+            remote_copies: copies * (1.0 - local.average),
             bytes: cost.network_bytes(local.average),
         })
     }

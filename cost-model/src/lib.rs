@@ -40,6 +40,7 @@ mod shares;
 mod target;
 mod throughput_limit;
 mod toml_error;
+mod usage;
 mod variants;
 
 #[cfg(test)]
@@ -68,6 +69,7 @@ pub use region::Regions;
 pub use runtime::{LogCost, Runtime};
 pub use shares::{RateSource, Share, rate_source, shares};
 pub use target::{Calls, Isolation, Link, Machine, Operators, Target, TargetError, Turn};
+pub use usage::{RoleUsage, usage};
 
 /// Where the rate of a stream is from.
 #[deprecated = "renamed to `RateSource`"]

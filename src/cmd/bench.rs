@@ -5,6 +5,7 @@ mod cell;
 mod machine;
 mod measure;
 mod page;
+mod progress;
 pub mod report;
 mod saturation;
 mod side;

@@ -29,6 +29,11 @@ impl Live {
         self.0.set_message(words.to_string());
     }
 
+    /// Hides the line while `print` writes to the terminal.
+    pub fn suspend(&self, print: impl FnOnce()) {
+        self.0.suspend(print);
+    }
+
     /// Whether somebody watches.
     pub fn is_seen(&self) -> bool {
         !self.0.is_hidden()

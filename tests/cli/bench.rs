@@ -63,6 +63,8 @@ fn voting_is_measured_beside_its_plan() {
     // `leader` has no work left, but is there.
     assert_eq!(Some(locations("optimised")), cell["optimised"]["machines"].as_u64().map(|machines| machines + 1));
     assert_eq!(cell["source"]["predicted_bottleneck"], "leader");
+    let leader = &cell["source"]["predicted_roles"][0];
+    assert_eq!((&leader["name"], &leader["messages"]), (&"leader".into(), &4.0.into()));
     for name in ["voting.bench.json", "voting.bench.md", "voting.throughput.svg", "voting.latency.svg"] {
         assert!(std::fs::read_to_string(out.join(name)).is_ok_and(|text| text.len() > 500), "{name}");
     }
@@ -82,6 +84,21 @@ fn a_program_that_is_wrong_is_not_measured() {
     let run = run(&mut bench(&[&args[..], &["--seconds", "1"]].concat(), &folder));
     assert_eq!((run.code, run.stdout.as_str()), (1, ""), "{run:?}");
     assert!(run.stderr.contains("gave incorrect results, so it was not measured"), "{}", run.stderr);
+    assert_eq!(left(&folder), Vec::<PathBuf>::new());
+}
+
+/// Measures Paxos with about 300 requests in flight on each key, as an optimized build has at saturation.
+///
+/// There are no quotas, under which a debug build on a busy machine would miss its heartbeats.
+pub fn check_saturated_paxos() {
+    let folder = runs("bench-paxos");
+    let plan = ["examples/paxos.ir", "--target", "emulated-cluster", "--flush", "turn"];
+    let load = ["--share", "0", "--clients", "10x3000", "--keep-unsound"];
+    let run = run(&mut bench(&[plan, load].concat(), &folder));
+    assert!(run.code == 0 && !run.stdout.contains("NOT VERIFIED"), "{run:?}");
+    for progress in ["pair 1 of 1, source; about 0:06 left", "pair 1 of 1, plan; about ", "], predicted "] {
+        assert!(run.stderr.contains(progress), "{progress}: {run:?}");
+    }
     assert_eq!(left(&folder), Vec::<PathBuf>::new());
 }
 

@@ -25,14 +25,20 @@ fn a_plan_that_is_found_is_proven_within_bounds() {
     assert_eq!(report["simulation"], Value::Null);
 }
 
-/// What the source of Paxos may be in is more than can be counted; its plan is looked at nevertheless, as far as is asked.
+/// The three main jobs on the main example. Paxos has too many states to enumerate, so `verify` samples them.
 #[test]
-#[ignore = "slow: builds its own program"]
-fn a_large_program_is_sampled_within_its_budget() {
+#[ignore = "slow: builds its own programs"]
+fn paxos_is_planned_verified_and_measured() {
+    let planned = run(&mut command(&["examples/paxos.ir", "--message-format", "json"]));
+    let plan: Value = serde_json::from_str(&planned.stdout).expect("one object");
+    assert!(plan["gain"].as_f64() > Some(3.0), "{plan}");
+
     let run = verify(&["--budget", "300", "--schedules", "2", "--compare", "1", "examples/paxos.ir"]);
     assert_eq!(run.code, 0, "{}", run.stderr);
     let sampled = "sampled for 2 requests, 1 event per timer: the first 300 states, and 2 of 2 schedules to completion";
     assert!(run.stdout.contains(sampled), "{}", run.stdout);
+
+    crate::bench::check_saturated_paxos();
 }
 
 const REWRITTEN: &str = r#"

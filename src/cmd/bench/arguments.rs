@@ -31,16 +31,16 @@ pub struct Args {
     #[arg(long, value_name = "R,..", value_delimiter = ',', value_parser = positive)]
     pub rate: Vec<f64>,
 
-    /// Measured duration of each run, in seconds
-    #[arg(long, value_name = "S", default_value = "10", value_parser = positive)]
-    pub seconds: f64,
+    /// Measured duration of each run, in seconds [default: 2, or 10 with --data or --http]
+    #[arg(long, value_name = "S", value_parser = positive)]
+    seconds: Option<f64>,
 
     /// Warm-up before each measurement, in seconds
     #[arg(long, value_name = "S", default_value = "1", value_parser = positive)]
     pub warm_up: f64,
 
     /// Number of valid pairs of runs
-    #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..))]
     pub pairs: u32,
 
     /// CPU quota of each process as a fraction of a core, or 0 for none [default: derived from the target]
@@ -97,6 +97,16 @@ pub struct Args {
 }
 
 impl Args {
+    /// Returns whether requests wait for syncs or gateways, which under a quota can take over a second.
+    pub fn is_deployed(&self) -> bool {
+        self.data.is_some() || self.http
+    }
+
+    /// Returns the measured duration of each run.
+    pub fn seconds(&self) -> f64 {
+        self.seconds.unwrap_or(if self.is_deployed() { 10.0 } else { 2.0 })
+    }
+
     /// The target's name or file.
     pub fn target(&self) -> &str {
         let usual = if self.share == Some(0.0) { "loopback" } else { "emulated-cluster" };

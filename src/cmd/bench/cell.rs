@@ -4,7 +4,7 @@ use super::Args;
 use crate::args::When;
 use crate::cmd::request::FileRequest;
 use crate::problem::Problem;
-use suki_cost_model::{Estimate, Isolation};
+use suki_cost_model::{Estimate, Isolation, RoleUsage, usage};
 use suki_supervisor::StopSignal;
 
 /// One plan.
@@ -23,6 +23,10 @@ pub struct Cell {
     pub source: Estimate,
     /// What the plan is predicted to do.
     pub optimised: Estimate,
+    /// The predicted costs of each role of the source.
+    pub source_usage: Vec<RoleUsage>,
+    /// The predicted costs of each role of the plan.
+    pub optimised_usage: Vec<RoleUsage>,
 }
 
 /// The plan for each budget and each way to write.
@@ -40,6 +44,9 @@ pub fn cells(args: &Args, file: &mut FileRequest, asked: &StopSignal) -> Result<
             });
             let plan = asked.interruptible(|| file.plan())?;
             let target = &plan.options().target;
+            let usage_of = |program, estimate| {
+                usage(program, &suki_ir::infer(program).0, &plan.options().profile, target, (*flush).into(), estimate)
+            };
             cells.push(Cell {
                 budget: plan.outcome().machines_max,
                 flush: *flush,
@@ -48,6 +55,8 @@ pub fn cells(args: &Args, file: &mut FileRequest, asked: &StopSignal) -> Result<
                 plan: plan.program().to_string(),
                 source: plan.before().clone(),
                 optimised: plan.after().clone(),
+                source_usage: usage_of(plan.source(), plan.before()),
+                optimised_usage: usage_of(plan.program(), plan.after()),
             });
         }
     }

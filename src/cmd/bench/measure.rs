@@ -1,9 +1,10 @@
 //! The pairs of runs.
 
 use super::arguments::Clients;
+use super::progress::{Progress, Runs};
 use super::saturation::{self, Trial};
 use super::side::Sides;
-use super::{Args, Cell};
+use super::{Args, Cell, page, report};
 use crate::problem::Problem;
 use crate::ui::Ui;
 use suki_benches::cluster::RunOptions;
@@ -47,21 +48,24 @@ pub fn all<'a>(
     let rates = each(&args.rate);
     let loads: Vec<(Option<Clients>, Option<f64>)> =
         each(&args.clients).into_iter().flat_map(|clients| rates.iter().map(move |rate| (clients, *rate))).collect();
+    let deployment = |at: usize| (cells[at].flush, sides.of_cell[at], cells[at].optimised.gateways());
+    let twin = |number: usize| (0..number).find(|earlier| deployment(*earlier) == deployment(number));
+    let mut remaining = (0..cells.len()).filter(|number| twin(*number).is_none()).count() * loads.len();
+    let progress = &Progress::new(ui);
     let mut measured: Vec<Measured<'a>> = Vec::new();
     for (number, cell) in cells.iter().enumerate() {
-        let deployment = |at: usize| (cells[at].flush, sides.of_cell[at], cells[at].optimised.gateways());
-        let twin = (0..number).find(|earlier| deployment(*earlier) == deployment(number));
-        for (nth, (clients, rate_per_s)) in loads.iter().enumerate() {
-            let one = match twin.map(|twin| &measured[twin * loads.len() + nth]) {
+        for (nth, &(clients, rate_per_s)) in loads.iter().enumerate() {
+            let one = match twin(number).map(|twin| &measured[twin * loads.len() + nth]) {
                 Some(known) => Measured { cell, same_as: Some(known.cell), ..known.clone() },
                 None => {
                     let (mut source, mut plan) = (sides.source.clone(), sides.plans[sides.of_cell[number]].clone());
                     source.mode_mut().gateways = cell.source.gateways();
                     plan.mode_mut().gateways = cell.optimised.gateways();
-                    let one = One { args, cell, clients: *clients, rate_per_s: *rate_per_s, asked, ui };
-                    one.measure(&source, &plan)?
+                    remaining -= 1;
+                    One { args, cell, clients, rate_per_s, asked, progress, remaining }.measure([&source, &plan])?
                 }
             };
+            progress.print(&page::summary(&report::Cell::new(&one)));
             measured.push(one);
         }
     }
@@ -80,61 +84,101 @@ struct One<'a, 'b> {
     clients: Option<Clients>,
     rate_per_s: Option<f64>,
     asked: &'b StopSignal,
-    ui: &'b Ui,
+    progress: &'b Progress<'b>,
+    /// The number of comparisons after this one.
+    remaining: usize,
 }
 
+/// The names of the two sides of a comparison.
+const SIDES: [&str; 2] = ["source", "plan"];
+
 impl<'a> One<'a, '_> {
-    fn measure(&self, source: &Generated, plan: &Generated) -> Result<Measured<'a>, Problem> {
+    fn measure(&self, sides: [&Generated; 2]) -> Result<Measured<'a>, Problem> {
         let Self { args, cell, rate_per_s, .. } = *self;
-        let quota = self.quota(source.locations().max(plan.locations()))?;
-        let load = |clients: Clients| Load {
+        let quota = self.quota(sides[0].locations().max(sides[1].locations()))?;
+        let cores = pin::cores().map_err(problem)?.len();
+        let faults = |pair: &Pair| validity::faults_of_pair(pair, cores, rate_per_s.is_some());
+        let (pairs, run_s) = (args.pairs as usize, args.warm_up + args.seconds());
+        let mut later = Runs::default().and(2 * pairs * self.remaining, run_s);
+        let mut clients = self.clients(quota);
+        if let (None, Some(quota), None) = (self.clients, quota, rate_per_s) {
+            let (trials, trial_s) = self.trials();
+            later = later.and(2 * trials * self.remaining, args.warm_up + trial_s);
+            self.saturate(sides, &mut clients, quota, later.and(2 * pairs, run_s)).map_err(problem)?;
+        }
+        let runs_left = std::cell::Cell::new(2 * pairs);
+        let run = |side: usize| {
+            runs_left.set(runs_left.get() - 1);
+            let what = format!("{}: pair {} of {pairs}, {}", self.name(), pairs - runs_left.get() / 2, SIDES[side]);
+            self.progress.start_run(&what, run_s, later.and(runs_left.get(), run_s));
+            self.run(sides[side], quota, clients[side], args.seconds())
+        };
+        let rejections = |pair: &Pair| {
+            let found = if args.keep_unsound { Vec::new() } else { faults(pair) };
+            runs_left.set(runs_left.get() + if found.is_empty() { 0 } else { 2 });
+            found
+        };
+        let mut print = |line: &str| self.progress.print(&format!("{}: {line}", self.name()));
+        let comparison = compare(pairs, &mut || run(0), &mut || run(1), &rejections, &mut print).map_err(problem)?;
+        let unsound = comparison.pairs.iter().flat_map(faults).collect();
+        let [clients, plan_clients] = clients;
+        Ok(Measured { cell, clients, plan_clients, rate_per_s, quota, comparison, unsound, same_as: None })
+    }
+
+    fn name(&self) -> String {
+        format!("{} machines, flush {}", self.cell.budget, self.cell.flush.as_str())
+    }
+
+    /// Returns the usual number of trial runs for each side, and their measured duration.
+    fn trials(&self) -> (usize, f64) {
+        if self.args.is_deployed() {
+            (saturation::CLIMB_TRIALS, self.args.seconds())
+        } else {
+            // A rough throughput is enough, because these trials are not compared with each other.
+            (saturation::SETTLE_TRIALS, self.args.seconds().min(1.0))
+        }
+    }
+
+    /// Replaces the predicted load of each side by one that saturates it.
+    fn saturate(
+        &self,
+        sides: [&Generated; 2],
+        clients: &mut [Clients; 2],
+        quota: Quota,
+        later: Runs,
+    ) -> Result<(), Error> {
+        let (trials, seconds) = self.trials();
+        let run_s = self.args.warm_up + seconds;
+        for (side, clients) in clients.iter_mut().enumerate() {
+            let what = format!("{}: finding the load that saturates the {}", self.name(), SIDES[side]);
+            let mut trials_left = trials;
+            let mut trial = |clients| {
+                trials_left = trials_left.saturating_sub(1);
+                self.progress.start_run(&what, run_s, later.and(trials_left + (1 - side) * trials, run_s));
+                let run = self.run(sides[side], Some(quota), clients, seconds);
+                run.map(|run| Trial { per_s: run.outcome.throughput_per_s, core_speed: run.core_speed.unwrap_or(1.0) })
+            };
+            *clients = if self.args.is_deployed() {
+                saturation::climb(*clients, trial)?
+            } else {
+                saturation::settle(*clients, self.cell.flush, quota, |clients| trial(clients).map(|it| it.per_s))?
+            };
+        }
+        Ok(())
+    }
+
+    fn run(&self, side: &Generated, quota: Option<Quota>, clients: Clients, seconds: f64) -> Result<Run, Error> {
+        let load = Load {
             connections: clients.connections,
             outstanding: clients.outstanding,
             think_s: f64::from(clients.think_ms) / 1e3,
-            rate_per_s,
-            flush: cell.flush.as_str(),
-            warm_up_s: args.warm_up,
-            seconds: args.seconds,
-            check_share: args.check_share,
+            rate_per_s: self.rate_per_s,
+            flush: self.cell.flush.as_str(),
+            warm_up_s: self.args.warm_up,
+            seconds,
+            check_share: self.args.check_share,
         };
-        let cores = pin::cores().map_err(problem)?.len();
-        let stop = || self.asked.received();
-        let watch = RunOptions { slow_cpu: args.slow_cpu, stop: &stop };
-        let faults = |pair: &Pair| validity::faults_of_pair(pair, cores, rate_per_s.is_some());
-        let live = self.ui.live();
-        let what = format!("{} machines, flush {}", cell.optimised.machines, cell.flush.as_str());
-        let mut clients = self.clients(quota);
-        if let (None, Some(quota), None) = (self.clients, quota, rate_per_s) {
-            live.say(&format!("{what}, finding the load that saturates it"));
-            for (side, clients) in [source, plan].into_iter().zip(&mut clients) {
-                let trial = |clients| side.measure(Some(quota), &load(clients), &watch).map_err(problem);
-                *clients = if args.data.is_some() || args.http {
-                    let of = |run: Run| Trial {
-                        per_s: run.outcome.throughput_per_s,
-                        core_speed: run.core_speed.unwrap_or(1.0),
-                    };
-                    saturation::climb(*clients, |clients| trial(clients).map(of))?
-                } else {
-                    saturation::settle(*clients, cell.flush, quota, |clients| {
-                        trial(clients).map(|run| run.outcome.throughput_per_s)
-                    })?
-                };
-            }
-        }
-        let [clients, plan_clients] = clients;
-        let (load, plan_load) = (load(clients), load(plan_clients));
-        live.say(&format!("{what}, first of {} pairs", args.pairs));
-        let comparison = compare(
-            args.pairs as usize,
-            &mut || source.measure(quota, &load, &watch),
-            &mut || plan.measure(quota, &plan_load, &watch),
-            &|pair| if args.keep_unsound { Vec::new() } else { faults(pair) },
-            &mut |line| live.say(&format!("{what}: {line}")),
-        );
-        drop(live);
-        let comparison = comparison.map_err(problem)?;
-        let unsound = comparison.pairs.iter().flat_map(faults).collect();
-        Ok(Measured { cell, clients, plan_clients, rate_per_s, quota, comparison, unsound, same_as: None })
+        side.measure(quota, &load, &RunOptions { slow_cpu: self.args.slow_cpu, stop: &|| self.asked.received() })
     }
 
     /// Those of the source and of the plan.

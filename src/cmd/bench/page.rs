@@ -7,18 +7,19 @@ use crate::ui::{Paint, Render, json};
 use comfy_table::{CellAlignment, Table, presets};
 use std::fmt::Write;
 use suki_benches::run::{Quotas, Role};
+use suki_cost_model::{RoleUsage, role_includes};
 
 const CELLS: [&str; 8] =
     ["machines", "flush", "load", "source", "optimised", "ratio", "predicted", "bottleneck (predicted)"];
-const ROLES: [&str; 7] =
-    ["plan", "location", "processes", "total CPU", "busiest", "reads and writes", "messages, bytes"];
+const ROLES: [&str; 8] =
+    ["plan", "location", "processes", "total CPU", "busiest", "reads and writes", "messages", "bytes"];
 
 impl Render for Report {
     fn page(&self, _: Paint) -> String {
         let mut page = String::new();
         let _ = writeln!(page, "{}\n", headline(self));
         let _ = writeln!(page, "{}", table(&CELLS, &cells(self), false));
-        let _ = writeln!(page, "  per request:\n");
+        let _ = writeln!(page, "  per request, measured (predicted):\n");
         let _ = writeln!(page, "{}", table(&ROLES, &roles(self), false));
         notes(self).iter().for_each(|note| page.extend(["  ", note, "\n"]));
         page
@@ -26,16 +27,18 @@ impl Render for Report {
 
     /// One line for each cell.
     fn lines(&self) -> String {
-        let line = |cell: &Cell| {
-            let (budget, flush, ratio) = (cell.budget, cell.flush, ratio(cell));
-            format!("{}: {budget} machines, flush {flush}: {ratio}, predicted {}\n", self.program, predicted(cell))
-        };
-        self.cells.iter().map(line).collect()
+        self.cells.iter().map(|cell| format!("{}: {}\n", self.program, summary(cell))).collect()
     }
 
     fn json(&self) -> String {
         json::object(self)
     }
+}
+
+/// Returns the result of one comparison in one line.
+pub fn summary(cell: &Cell) -> String {
+    let caveat = if cell.undecided.is_empty() { "" } else { ", not verified" };
+    format!("{} machines, flush {}: {}, predicted {}{caveat}", cell.budget, cell.flush, ratio(cell), predicted(cell))
 }
 
 /// The report as files, each with the ending of its name: JSON, Markdown, charts.
@@ -56,7 +59,7 @@ fn markdown(report: &Report) -> String {
     let _ = writeln!(text, "{}", table(&CELLS, &cells(report), true));
     let _ = writeln!(text, "![throughput over machines]({program}.throughput.svg)");
     let _ = writeln!(text, "![latency over throughput]({program}.latency.svg)\n");
-    let _ = writeln!(text, "Costs per request:\n\n{}", table(&ROLES, &roles(report), true));
+    let _ = writeln!(text, "Costs per request, measured (predicted):\n\n{}", table(&ROLES, &roles(report), true));
     notes(report).iter().for_each(|note| text.extend(["- ", note, "\n"]));
     text
 }
@@ -157,23 +160,29 @@ fn roles(report: &Report) -> Vec<Vec<String>> {
         let flush = cell.flush;
         if !sources.contains(&flush) {
             sources.push(flush);
-            rows.extend(cell.source.roles.iter().map(|role| row(format!("source, {flush}"), role)));
+            rows.extend(cell.source.roles.iter().map(|role| row(format!("source, {flush}"), role, &cell.source)));
         }
         let plan = format!("{} machines, {flush}", cell.optimised.machines);
-        rows.extend(cell.optimised.roles.iter().map(|role| row(plan.clone(), role)));
+        rows.extend(cell.optimised.roles.iter().map(|role| row(plan.clone(), role, &cell.optimised)));
     }
     rows
 }
 
-fn row(plan: String, role: &Role) -> Vec<String> {
+fn row(plan: String, role: &Role, side: &Side) -> Vec<String> {
+    let predicted =
+        side.predicted_roles.iter().find(|it| role.name.split('+').any(|name| role_includes(&it.name, name)));
+    let both = |measured: f64, figure: fn(&RoleUsage) -> f64, show: fn(f64) -> String| {
+        format!("{} ({})", show(measured), predicted.map(figure).map_or("-".into(), show))
+    };
     vec![
         plan,
         role.name.clone(),
         role.instances.to_string(),
-        time(Some(role.cpu_ns_per_command)),
-        time(Some(role.cpu_ns_per_command_max)),
-        format!("{:.3}", role.syscalls_per_command),
-        format!("{:.2}, {:.0}", role.messages_per_command, role.bytes_per_command),
+        both(role.cpu_ns_per_command, |it| it.cpu_ns, |ns| time(Some(ns))),
+        both(role.cpu_ns_per_command_max, |it| it.busiest_cpu_ns, |ns| time(Some(ns))),
+        both(role.syscalls_per_command, |it| it.syscalls, |count| format!("{count:.3}")),
+        both(role.messages_per_command, |it| it.messages, |count| format!("{count:.2}")),
+        both(role.bytes_per_command, |it| it.bytes, |count| format!("{count:.0}")),
     ]
 }
 
@@ -201,6 +210,9 @@ fn notes(report: &Report) -> Vec<String> {
         }
         if let (None, Some(first)) = (cell.same_as_budget, cell.unsound.first()) {
             notes.push(format!("{which}: UNSOUND, {} faults in the included runs: {first}", cell.unsound.len()));
+        }
+        if let (None, Some(first)) = (cell.same_as_budget, cell.undecided.first()) {
+            notes.push(format!("{which}: NOT VERIFIED, no wrong reply was found but a check is undecided: {first}"));
         }
     }
     notes

@@ -13,6 +13,7 @@ use std::path::Path;
 use suki_benches::load::Latency;
 use suki_benches::pairs::Spread;
 use suki_benches::run::{Quotas, Role, Run, median_roles as middle, mode as most_often};
+use suki_cost_model::{Estimate, RoleUsage};
 
 /// One object; tools rely on its fields.
 #[derive(Clone, Debug, Serialize)]
@@ -82,6 +83,8 @@ pub struct Cell {
     pub rejected: Vec<String>,
     /// Why runs that count should have been rejected.
     pub unsound: Vec<String>,
+    /// The checks that ended without a verdict in runs that count.
+    pub undecided: Vec<String>,
     /// The budget whose plan is the same and whose runs these are; null: measured for this cell.
     pub same_as_budget: Option<u32>,
 }
@@ -105,6 +108,8 @@ pub struct Side {
     pub predicted_bottleneck: String,
     /// Costs by location, for each request.
     pub roles: Vec<Role>,
+    /// The costs that the model predicts for these roles. A root process without work is omitted.
+    pub predicted_roles: Vec<RoleUsage>,
 }
 
 impl Report {
@@ -117,7 +122,7 @@ impl Report {
             tls: args.tls,
             http: args.http,
             machine: Machine::this(),
-            seconds: args.seconds,
+            seconds: args.seconds(),
             warm_up_s: args.warm_up,
             pairs_wanted: args.pairs,
             check_share: args.check_share,
@@ -145,7 +150,8 @@ impl Report {
 }
 
 impl Cell {
-    fn new(measured: &Measured<'_>) -> Self {
+    /// Summarizes the pairs of one comparison.
+    pub(super) fn new(measured: &Measured<'_>) -> Self {
         let Measured { cell, clients, plan_clients, rate_per_s, quota, comparison, unsound, same_as } = measured;
         let ratio = comparison.ratio();
         let predicted = finite(cell.optimised.throughput_per_s / cell.source.throughput_per_s);
@@ -153,8 +159,10 @@ impl Cell {
         let predicted_ratio = predicted.filter(|_| rate_per_s.is_none());
         let error = predicted_ratio.and_then(|predicted| finite((predicted / ratio.median - 1.0) * 100.0));
         let scale = quota.map_or(1.0, |quota| quota.share() / cell.share);
-        let source = Side::new(&comparison.base(), comparison.base_per_s(), &cell.source, scale);
-        let optimised = Side::new(&comparison.other(), comparison.other_per_s(), &cell.optimised, scale);
+        let source = Side::new(&comparison.base(), comparison.base_per_s(), &cell.source, &cell.source_usage, scale);
+        let optimised =
+            Side::new(&comparison.other(), comparison.other_per_s(), &cell.optimised, &cell.optimised_usage, scale);
+        let runs = comparison.pairs.iter().flat_map(|pair| [&pair.base, &pair.other]);
         Cell {
             budget: cell.budget,
             flush: cell.flush.as_str(),
@@ -175,6 +183,7 @@ impl Cell {
             optimised,
             rejected: comparison.rejected.clone(),
             unsound: unsound.clone(),
+            undecided: runs.flat_map(|run| run.outcome.undecided()).collect(),
             same_as_budget: same_as.map(|cell| cell.budget),
         }
     }
@@ -182,7 +191,7 @@ impl Cell {
 
 impl Side {
     /// Predictions are for `1 / scale` of the share that the processes had.
-    fn new(runs: &[&Run], per_s: Spread, predicted: &suki_cost_model::Estimate, scale: f64) -> Self {
+    fn new(runs: &[&Run], per_s: Spread, predicted: &Estimate, usage: &[RoleUsage], scale: f64) -> Self {
         let latency = |of: fn(&Latency) -> u64| {
             Spread::of(runs.iter().map(|run| of(&run.outcome.latency_ns) as f64)).median.round() as u64
         };
@@ -195,6 +204,7 @@ impl Side {
             bottleneck: most_often(runs.iter().map(|run| run.bottleneck.role.as_str())),
             predicted_bottleneck: predicted.bottleneck.clone(),
             roles: middle(runs),
+            predicted_roles: usage.to_vec(),
         }
     }
 }

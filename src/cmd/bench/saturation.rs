@@ -5,7 +5,13 @@ use crate::args::When;
 use suki_benches::quota::Quota;
 
 /// The number of trials at the predicted load. A single one may coincide with other work on the core.
-const TRIALS: usize = 3;
+const TRIALS: usize = 2;
+
+/// The usual number of trials of [`settle`].
+pub const SETTLE_TRIALS: usize = TRIALS + 1;
+
+/// The usual number of trials of [`climb`].
+pub const CLIMB_TRIALS: usize = 5;
 
 /// The largest number of times that [`climb`] doubles the load.
 const DOUBLINGS_MAX: usize = 8;

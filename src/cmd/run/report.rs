@@ -97,7 +97,7 @@ impl Report {
 
     /// An error that says what was not as it should be.
     pub fn check(&self) -> Result<(), Problem> {
-        let mut wrong = Vec::new();
+        let (mut wrong, mut undecided) = (Vec::new(), Vec::new());
         for (count, word) in [(self.lost, "lost"), (self.duplicated, "duplicated"), (self.wrong, "wrong")] {
             if count > 0 {
                 wrong.push(format!("{count} {word}"));
@@ -107,7 +107,7 @@ impl Report {
         {
             match self.client[check]["verdict"].as_str() {
                 Some("violated") => wrong.push(word.into()),
-                Some("unknown") => wrong.push(format!("{check}: unknown")),
+                Some("unknown") => undecided.push(check),
                 Some(_) | None => {}
             }
         }
@@ -115,12 +115,17 @@ impl Report {
         if !losses.is_empty() {
             wrong.push("messages between processes or to clients were lost".into());
         }
-        if wrong.is_empty() {
+        if wrong.is_empty() && undecided.is_empty() {
             return Ok(());
         }
         let examples = self.client["examples"].as_array().into_iter().flatten().filter_map(Value::as_str);
         let reasons = ["linearizable", "atomic"].into_iter().filter_map(|check| self.client[check]["why"].as_str());
         let notes = examples.chain(reasons).map(str::to_string).chain(losses).collect();
+        if wrong.is_empty() {
+            let message = format!("cannot decide whether {} is {}", self.program, undecided.join(" and "));
+            let help = "no wrong reply was found; fewer requests in flight make a history easier to check";
+            return Err(Problem::failed(message).notes(notes).help(help));
+        }
         Err(Problem::failed(format!("{} failed its checks: {}", self.program, wrong.join(", "))).notes(notes))
     }
 }

@@ -123,5 +123,6 @@ fn checked(report: &Report) -> Result<(), Failure> {
     let why = report.linearizable.iter().filter_map(|history| history.why.clone());
     let why =
         why.chain(report.atomic.iter().filter_map(|logs| logs.why.clone())).chain(report.examples.iter().cloned());
-    Err(Failure::check(format!("the replies failed their checks\n{}", why.collect::<Vec<_>>().join("\n"))))
+    let result = if report.is_wrong() { "the replies failed their checks" } else { "a check could not be decided" };
+    Err(Failure::check(format!("{result}\n{}", why.collect::<Vec<_>>().join("\n"))))
 }
