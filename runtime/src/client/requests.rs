@@ -67,7 +67,8 @@ struct Answered<Q> {
     key: Option<u64>,
     /// The request, if replies have no keys.
     request: Option<Q>,
-    retried: bool,
+    /// The number of other attempts, each of which may be answered too.
+    copies: u64,
     /// The hash of the reply, if another attempt may be answered too.
     reply: Option<u64>,
 }
@@ -89,6 +90,8 @@ pub struct Requests<W: Workload> {
     /// Slots that are not in `by_key`, oldest first.
     others: Vec<usize>,
     recent: VecDeque<Answered<W::Request>>,
+    /// The copies of requests that have left `recent`. So many replies that match nothing may be late instead of wrong.
+    evicted_copies: u64,
     /// The last request that expects no answer.
     one_way: Option<W::Request>,
     /// Slots of requests that may stay without an answer, oldest first.
@@ -119,6 +122,7 @@ impl<W: Workload> Requests<W> {
             by_key: FxHashMap::default(),
             others: Vec::new(),
             recent: VecDeque::new(),
+            evicted_copies: 0,
             one_way: None,
             optional: VecDeque::new(),
             forgotten: Vec::new(),
@@ -382,7 +386,7 @@ impl<W: Workload> Requests<W> {
     fn answer(&mut self, slot: usize, payload: &[u8]) -> Outcome<W::Request> {
         let Some(waiting) = self.release(slot) else { return Outcome::Stale };
         let retried = waiting.attempt > 0;
-        self.is_over(&waiting, retried, (retried && !waiting.may_differ).then(|| hash(payload)));
+        self.is_over(&waiting, waiting.attempt, (retried && !waiting.may_differ).then(|| hash(payload)));
         if !self.failover.is_away(waiting.target) {
             self.target = waiting.target;
         }
@@ -394,7 +398,7 @@ impl<W: Workload> Requests<W> {
         let is_it = |slot: &Option<Waiting<W::Request>>| slot.as_ref().is_some_and(|waiting| waiting.i == i);
         if let Some(waiting) = self.slots.iter().position(is_it).and_then(|slot| self.release(slot)) {
             self.has_lost_attempts = true;
-            self.is_over(&waiting, true, None);
+            self.is_over(&waiting, waiting.attempt + 1, None);
         }
     }
 
@@ -411,7 +415,7 @@ impl<W: Workload> Requests<W> {
 
     /// Remembers a request that is no longer outstanding.
     #[inline(always)]
-    fn is_over(&mut self, waiting: &Waiting<W::Request>, retried: bool, reply: Option<u64>) {
+    fn is_over(&mut self, waiting: &Waiting<W::Request>, copies: u64, reply: Option<u64>) {
         // The numbers are consecutive, unless several clients share a counter.
         let offset = waiting.i.wrapping_sub(self.first_unanswered().unwrap_or(0)) as usize;
         let direct = self.numbers.get(offset).filter(|(i, _)| *i == waiting.i).map(|_| offset);
@@ -423,13 +427,13 @@ impl<W: Workload> Requests<W> {
         }
         let request = waiting.key.is_none().then(|| waiting.request.clone());
         if self.recent.len() == ANSWERED_MAX {
-            self.recent.pop_front();
+            self.evicted_copies += self.recent.pop_front().map_or(0, |answered| answered.copies);
         }
-        self.recent.push_back(Answered { i: waiting.i, key: waiting.key, request, retried, reply });
+        self.recent.push_back(Answered { i: waiting.i, key: waiting.key, request, copies, reply });
     }
 
     /// Handles a reply to no outstanding request: a repetition, or a wrong reply.
-    fn again(&self, workload: &W, key: Option<u64>, reply: &W::Reply, payload: &[u8]) -> Outcome<W::Request> {
+    fn again(&mut self, workload: &W, key: Option<u64>, reply: &W::Reply, payload: &[u8]) -> Outcome<W::Request> {
         let matches = |answered: &&Answered<W::Request>| match &answered.request {
             Some(request) => workload.answers(request, reply),
             None => key.is_some() && answered.key == key,
@@ -437,11 +441,15 @@ impl<W: Workload> Requests<W> {
         let counts = workload.view(reply).counts();
         match self.recent.iter().rev().find(matches) {
             None if self.has_forgotten => Outcome::Stale,
+            None if self.evicted_copies > 0 => {
+                self.evicted_copies -= 1;
+                Outcome::Stale
+            }
             None => Outcome::Wrong,
             // Where repetitions count, all attempts at a request have one effect, and so one answer. Elsewhere the first
             // answer counts, and later attempts may have others.
             Some(answered) if counts && answered.reply.is_some_and(|reply| reply != hash(payload)) => Outcome::Wrong,
-            Some(answered) if answered.retried || !counts => Outcome::Repeated,
+            Some(answered) if answered.copies > 0 || !counts => Outcome::Repeated,
             Some(_) => Outcome::Duplicated,
         }
     }

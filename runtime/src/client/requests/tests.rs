@@ -114,6 +114,18 @@ fn redirects_are_followed_and_retries_try_the_next() {
 }
 
 #[test]
+fn a_very_late_answer_to_a_retry_is_not_wrong() {
+    let (workload, mut requests) = (Numbers { keyed: true, view: View::Bag }, Requests::new(0));
+    requests.issue(&workload, 0, 0, 0, 0);
+    assert_eq!(requests.overdue(&workload, |_| 4, 5), [0]);
+    for i in 0..=ANSWERED_MAX as u64 {
+        requests.reply(&workload, &(i, None), b"", 6);
+        requests.issue(&workload, i + 1, 0, 0, 6);
+    }
+    assert_eq!([0, 0].map(|i| word(&requests.reply(&workload, &(i, None), b"", 7))), ["ignored", "wrong"]);
+}
+
+#[test]
 fn the_attempts_at_a_read_may_have_different_answers() {
     let workload = Numbers { keyed: true, view: View::Bag };
     for answers_before_notice in [0, 1] {
