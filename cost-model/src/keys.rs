@@ -11,6 +11,8 @@ use suki_ir::{Fact, Kind, LocationId, Op, OperatorId, Program, Shape, Stream, Ty
 pub struct KeySpread {
     /// The number of values, from `#[keys]`.
     count: Option<u64>,
+    /// Distinguishes different keys with the same number of values.
+    identity: usize,
     /// Whether the keys are striped over the partitions instead of hashed.
     is_striped: bool,
     /// Whether the keys are known not to be integers, so that striping hashes them too.
@@ -37,6 +39,7 @@ impl KeySpread {
                 }
             }
         }
+        distinguish_keys(program, &mut by_family);
         let spread = |at: LocationId| {
             let spread = by_family[program.family(at).index()];
             let is_helper = program.family(at) != at;
@@ -100,11 +103,46 @@ impl KeySpread {
     }
 
     /// Returns whether two fault domains are assumed to partition by the same key, because they declare the same number of
-    /// values. With equally many partitions that are both striped or both hashed, partition `i` of one then talks only to partition
-    /// `i` of the other.
+    /// values and do not name it differently. With equally many partitions that are both striped or both hashed, partition `i` of
+    /// one then talks only to partition `i` of the other.
     pub fn is_aligned_with(&self, other: &Self) -> bool {
-        self.count.is_some() && self.count == other.count && self.is_striped == other.is_striped
+        self.count.is_some()
+            && (self.count, self.identity, self.is_striped) == (other.count, other.identity, other.is_striped)
     }
+}
+
+/// Gives different identities to keys that have equally many values but different names, such as `user` and `page`.
+///
+/// The model cannot follow a value through a `scan`, so the names in `key_by` are its only evidence. A fault domain without exactly
+/// one name shares the key of the others only if they all agree.
+fn distinguish_keys(program: &Program, by_family: &mut [KeySpread]) {
+    if by_family.iter().filter(|spread| spread.count.is_some()).count() < 2 {
+        return;
+    }
+    let mut names = vec![BTreeSet::new(); by_family.len()];
+    for id in program.operator_ids() {
+        if let Op::KeyBy(key) = &program.operator(id).op
+            && let Some(name) = key_name(key.text())
+            && let Some(at) = location_of(program, id)
+        {
+            names[program.family(at).index()].insert(name);
+        }
+    }
+    let keys = by_family.iter().zip(&names).map(|(it, names)| it.count.zip(names.first().filter(|_| names.len() == 1)));
+    let keys: Vec<_> = keys.collect();
+    for (spread, key) in by_family.iter_mut().zip(&keys) {
+        if key.is_some_and(|(count, name)| keys.iter().flatten().any(|other| other.0 == count && other.1 != name)) {
+            spread.identity = keys.iter().position(|other| other == key).map_or(0, |first| first + 1);
+        }
+    }
+}
+
+/// Returns the name of the part of an element that a key closure selects, possibly modulo a number.
+fn key_name(closure: &str) -> Option<&str> {
+    let (parameter, body) = closure.strip_prefix('|')?.split_once("| ")?;
+    let path = body.split(" % ").next()?.trim_start_matches('*').trim_end_matches(".clone()");
+    let is_part = path != parameter && path.chars().all(|it| it.is_alphanumeric() || "_.".contains(it));
+    path.rsplit('.').next().filter(|name| is_part && name.starts_with(char::is_alphabetic))
 }
 
 /// Returns the location of a stream: that of the nearest network operator or source upstream.

@@ -1,15 +1,20 @@
-//! The median time from an input to an output, along the longest path that elements usually take.
+//! The median time from an input to an output, over all paths, weighted by their rates.
+
+mod branches;
+mod distribution;
 
 use crate::charge::Costs;
 use crate::graph::{components, forward_order};
 use crate::limits::{LATENCY_RATE_MIN, ROUND_TRIP_SHARE_MIN};
 use crate::{Flush, LogCost, Target, op_ns};
+use branches::sibling_work_ns;
+use distribution::Distribution;
 use serde::Serialize;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use suki_ir::{Kind, LocationId, Op, OperatorId, Program};
 
-/// Nanoseconds from the longest way of an element from any input to each output that any element gets to.
+/// Returns the median time from a request to each output that requests reach.
 ///
 /// Counted are the link's delay with the sending and receiving of one message (a broadcast with all its copies),
 /// queues inside processes, the disk, the service times of operators, and `waits_ns` for each message at the role that gets it.
@@ -21,7 +26,7 @@ pub(crate) fn latencies(costs: &Costs, waits_ns: &[f64]) -> Vec<OutputLatency> {
     let outputs = costs.program.operator_ids().filter_map(|id| match &costs.program.operator(id).op {
         Op::Output { port, .. } => Some(OutputLatency {
             port: port.clone(),
-            latency_ns_p50: arrivals[id.index()]? + gateway_delay_ns(&target),
+            latency_ns_p50: arrivals[id.index()]?.median() + gateway_delay_ns(&target),
         }),
         _ => None,
     });
@@ -71,8 +76,8 @@ fn at_low_load(costs: &Costs) -> Target {
     Target { link: costs.target.link.at_low_load(), ..costs.target.clone() }
 }
 
-/// When the slowest usual element leaves each operator.
-fn arrivals(costs: &Costs, waits_ns: &[f64]) -> Vec<Option<f64>> {
+/// Returns the distribution of the time at which elements leave each operator.
+fn arrivals(costs: &Costs, waits_ns: &[f64]) -> Vec<Option<Distribution>> {
     let usual_min = usual_min(costs);
     let mut waits: Vec<Vec<usize>> = costs.program.operator_ids().map(|id| waits_for(costs, usual_min, id)).collect();
     let turns = turns(costs, &waits);
@@ -82,7 +87,11 @@ fn arrivals(costs: &Costs, waits_ns: &[f64]) -> Vec<Option<f64>> {
             costs.program.operator(id).op.target().filter(|_| costs.message(id).is_some_and(|it| it.leaves_process));
         to.and_then(|to| costs.roles.role(to)).map_or(0.0, |role| waits_ns[role])
     };
-    let mut slowest: Vec<Option<f64>> = vec![None; waits.len()];
+    let rate = |i: usize| costs.rates.of(OperatorId::new(i)).total;
+    let operators = &costs.program.operators;
+    let requests: f64 = (0..waits.len()).filter(|i| matches!(operators[*i].op, Op::Input { .. })).map(rate).sum();
+    let siblings_ns = sibling_work_ns(costs, &waits);
+    let mut times: Vec<Option<Distribution>> = vec![None; waits.len()];
     for mut component in components(&waits) {
         component.retain(|i| turns[*i].is_some());
         component.sort_by_key(|i| turns[*i]);
@@ -91,12 +100,19 @@ fn arrivals(costs: &Costs, waits_ns: &[f64]) -> Vec<Option<f64>> {
         // whatever leaves the cycle elsewhere has already travelled along it.
         let is_local = |i: &&usize| order.len() > 1 && costs.program.operators[**i].op.kind() != Kind::Hop;
         for &i in order.iter().chain(order.iter().filter(is_local)) {
-            let (id, before) =
-                (OperatorId::new(i), waits[i].iter().filter_map(|input| slowest[*input]).fold(0.0, f64::max));
-            slowest[i] = Some(before + service_ns(costs, id) + queueing_ns(id));
+            let mut inputs = waits[i].iter().filter_map(|&input| {
+                Some((times[input]?.delayed(siblings_ns.get(&(input, i)).copied().unwrap_or(0.0)), rate(input)))
+            });
+            let before = match (inputs.next(), inputs.next()) {
+                (Some(one), Some(other)) if operators[i].op == Op::Union => Distribution::union([one, other], requests),
+                (Some((one, _)), Some((other, _))) => one.latest(other),
+                (only, _) => only.unwrap_or_default().0,
+            };
+            let id = OperatorId::new(i);
+            times[i] = Some(before.delayed(service_ns(costs, id) + queueing_ns(id)));
         }
     }
-    slowest
+    times
 }
 
 /// Removes the inputs within cycles that arrive later and much more rarely than the first, such as checkpoints and retries.
@@ -278,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn the_longest_usual_way_counts() {
+    fn a_slow_copy_counts_if_half_of_the_requests_have_one() {
         let branch = |rate: f64| {
             between(|draft, requests| {
                 let slow = draft.ops([Op::Map(f()), Op::Unique], requests);
@@ -288,7 +304,7 @@ mod tests {
             })
         };
         check(&branch(0.5), 2.0 * hop_ns(1.0) + 5.0 + 40.0 + 5.0);
-        check(&branch(0.01), 2.0 * hop_ns(1.0) + 5.0);
+        check(&branch(0.4), 2.0 * hop_ns(1.0) + 5.0);
     }
 
     #[test]

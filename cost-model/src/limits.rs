@@ -12,6 +12,8 @@ pub const TYPE_DEPTH_MAX: usize = 16;
 pub const UNKNOWN_BYTES: f64 = 32.0;
 /// Elements per unit of workload below which a stream is no part of the median latency.
 pub const LATENCY_RATE_MIN: f64 = 0.05;
+/// CPU time of an operator below which it does not delay other branches. A hop takes tens of times longer.
+pub const BRANCH_WORK_NS_MIN: f64 = 1_000.0;
 /// Messages from one process to another, per unit of workload, below which it does not matter who pays for their writes.
 pub const PIGGYBACK_RATE_MIN: f64 = 0.05;
 /// Times that facts of a plan are corrected, each with all those that nothing before them makes wrong.

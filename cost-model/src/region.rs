@@ -1,8 +1,9 @@
 //! Regions, how far they are from one another, and what machines cost there.
 
-use crate::Target;
+use crate::{Rates, Target};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use suki_ir::{LocationId, Op, Program, Stream};
 
 /// Regions with the round trips between them. Locations say by `#[region(..)]` where they are; those that do not are
 /// beside whoever they talk to.
@@ -16,6 +17,8 @@ pub struct Regions {
     /// US dollars for an hour of one machine, by region; where a region has none, that of the machine.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub price_per_hour: BTreeMap<String, f64>,
+    /// US dollars for 10^9 bytes that are sent from one region to another.
+    pub price_per_gb: f64,
 }
 
 /// As it is written.
@@ -26,12 +29,14 @@ struct Table {
     rtt_ms_p50: Vec<Vec<f64>>,
     #[serde(default)]
     price_per_hour: BTreeMap<String, f64>,
+    #[serde(default)]
+    price_per_gb: f64,
 }
 
 impl TryFrom<Table> for Regions {
     type Error = String;
 
-    fn try_from(Table { names, rtt_ms_p50, price_per_hour }: Table) -> Result<Self, String> {
+    fn try_from(Table { names, rtt_ms_p50, price_per_hour, price_per_gb }: Table) -> Result<Self, String> {
         let count = names.len();
         if rtt_ms_p50.len() != count || rtt_ms_p50.iter().any(|row| row.len() != count) {
             return Err(format!("expected {count} rows of {count} round-trip times, one for each entry of `names`"));
@@ -39,13 +44,13 @@ impl TryFrom<Table> for Regions {
         if rtt_ms_p50.iter().flatten().any(|rtt| !rtt.is_finite() || *rtt < 0.0) {
             return Err("round-trip times must not be negative".into());
         }
-        if price_per_hour.values().any(|price| !price.is_finite() || *price < 0.0) {
+        if price_per_hour.values().chain([&price_per_gb]).any(|price| !price.is_finite() || *price < 0.0) {
             return Err("prices must not be negative".into());
         }
         if let Some(twice) = (1..count).find(|at| names[..*at].contains(&names[*at])) {
             return Err(format!("`{}` is listed twice", names[twice]));
         }
-        Ok(Regions { names, rtt_ms_p50, price_per_hour })
+        Ok(Regions { names, rtt_ms_p50, price_per_hour, price_per_gb })
     }
 }
 
@@ -57,6 +62,18 @@ impl Regions {
         (from != to).then(|| self.rtt_ms_p50[from][to] / 2.0 * 1e6)
     }
 
+    /// Returns the price in US dollars of the traffic between regions that one unit of workload causes.
+    pub fn traffic_price(&self, program: &Program, streams: &[Stream], rates: &Rates) -> f64 {
+        let region = |at: LocationId| program.location(program.family(at)).wishes.region.as_deref();
+        let bytes = program.operator_ids().filter_map(|id| {
+            let operator = program.operator(id);
+            let to = if let Op::Output { to, .. } = operator.op { to } else { operator.op.target()? };
+            let input = operator.inputs.first()?.index();
+            (region(streams[input].at)? != region(to)?).then(|| rates.of(id).total * rates.bytes[input])
+        });
+        bytes.fold(0.0, |sum, bytes| sum + bytes) * self.price_per_gb / 1e9
+    }
+
     /// Those of them that are `wanted`; none where no region is.
     pub fn only(&self, wanted: impl Fn(&str) -> bool) -> Option<Regions> {
         let kept: Vec<usize> = (0..self.names.len()).filter(|at| wanted(&self.names[*at])).collect();
@@ -65,6 +82,7 @@ impl Regions {
             names: kept.iter().map(|at| self.names[*at].clone()).collect(),
             rtt_ms_p50: kept.iter().map(row).collect(),
             price_per_hour: self.price_per_hour.clone(),
+            price_per_gb: self.price_per_gb,
         })
     }
 }

@@ -305,7 +305,10 @@ fn reasons(report: &Report, verbose: bool, rows_max: usize) -> Table {
 
 /// Where locations stand that name no region, with those together that have the same reason.
 fn regions(report: &Report) -> Vec<(&'static str, String)> {
-    let figures = |it: &RegionChoice| format!("{}, {}", time(Some(it.latency_ns_p50)), per_hour(it.price_per_hour));
+    let figures = |it: &RegionChoice| {
+        let price = it.price_per_hour.map(|machines| machines + it.traffic_price_per_hour);
+        format!("{}, {}", time(Some(it.latency_ns_p50)), per_hour(price))
+    };
     let is_same =
         |one: &&ChosenRegion, other: &ChosenRegion| one.choice == other.choice && one.instead == other.instead;
     let firsts =

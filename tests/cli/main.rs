@@ -38,6 +38,7 @@ mod laws;
 mod logs;
 mod lsp;
 mod members;
+mod model;
 mod new;
 mod pareto;
 mod pictures;

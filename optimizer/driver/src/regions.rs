@@ -2,7 +2,7 @@
 
 use crate::Options;
 use serde::Serialize;
-use suki_cost_model::{Estimate, estimate};
+use suki_cost_model::{Estimate, estimate, rates};
 use suki_ir::{LocationKind, Program, infer};
 use suki_optimizer::{Goal, Objective};
 
@@ -34,12 +34,14 @@ pub struct RegionChoice {
     pub latency_ns_p50: f64,
     /// The price of all machines in US dollars per hour, or `None` if the target defines no prices.
     pub price_per_hour: Option<f64>,
+    /// The price of the traffic between regions in US dollars per hour, at the required throughput. It is 0 if none is required.
+    pub traffic_price_per_hour: f64,
 }
 
 /// What counts, first things first; less is better.
 type Score = [f64; 4];
-/// Latency and price.
-type Figures = (f64, Option<f64>);
+/// The latency, the price of machines and the price of traffic.
+type Figures = (f64, Option<f64>, f64);
 
 /// Gives each location of `program` a region, where the target has some.
 pub fn choose(program: &mut Program, options: &Options) -> Vec<ChosenRegion> {
@@ -54,14 +56,16 @@ pub fn choose(program: &mut Program, options: &Options) -> Vec<ChosenRegion> {
         return Vec::new();
     }
     let streams = infer(program).0;
-    let names = &regions.names;
+    let (names, rates) = (&regions.names, rates(program, &streams, &options.profile));
+    let units_per_hour = options.goal.throughput_per_s_min.unwrap_or(0.0) * 3_600.0;
     // What the program does if each of the open locations is in the region of that number.
     let mut figures = |places: &[usize]| -> (Score, Figures) {
         for (at, region) in open.iter().zip(places) {
             program.locations[*at].wishes.region = Some(names[*region].clone());
         }
         let found = estimate(program, &streams, &options.profile, &options.target, options.goal.flush);
-        (score(&found, &options.goal), (found.latency_ns_p50, found.price_per_hour))
+        let traffic = regions.traffic_price(program, &streams, &rates) * units_per_hour;
+        (score(&found, traffic, &options.goal), (found.latency_ns_p50, found.price_per_hour, traffic))
     };
     // Locations that talk to each other move together or not at all.
     let together: Vec<_> = (0..names.len()).map(|region| figures(&vec![region; open.len()])).collect();
@@ -82,10 +86,11 @@ pub fn choose(program: &mut Program, options: &Options) -> Vec<ChosenRegion> {
             break;
         }
     }
-    let choice = |region: usize, (latency_ns_p50, price_per_hour): Figures| RegionChoice {
+    let choice = |region: usize, (latency_ns_p50, price_per_hour, traffic_price_per_hour): Figures| RegionChoice {
         region: names[region].clone(),
         latency_ns_p50,
         price_per_hour,
+        traffic_price_per_hour,
     };
     let mut instead = |at: usize| {
         let others = (0..names.len()).filter(|region| *region != places[at]).flat_map(|region| {
@@ -106,7 +111,7 @@ pub fn choose(program: &mut Program, options: &Options) -> Vec<ChosenRegion> {
     chosen.collect()
 }
 
-fn score(found: &Estimate, goal: &Goal) -> Score {
+fn score(found: &Estimate, traffic_price: f64, goal: &Goal) -> Score {
     let price = found.price_per_hour.unwrap_or(0.0);
     let is_slow = goal.latency_ns_max.is_some_and(|most| found.latency_ns_p50 > most);
     let is_dear = goal.price_per_hour_max.is_some_and(|most| price > most);
@@ -114,8 +119,8 @@ fn score(found: &Estimate, goal: &Goal) -> Score {
     // Of answers that are slower in any case, the others count, too.
     let all_ns: f64 = found.latencies.iter().map(|output| output.latency_ns_p50).sum();
     match goal.objective {
-        Objective::Price => [broken, price, found.latency_ns_p50, all_ns],
-        _ => [broken, found.latency_ns_p50, all_ns, price],
+        Objective::Price => [broken, price + traffic_price, found.latency_ns_p50, all_ns],
+        _ => [broken, found.latency_ns_p50, all_ns, price + traffic_price],
     }
 }
 
@@ -186,7 +191,7 @@ mod tests {
         let score_of = |program: &Program| {
             let streams = infer(program).0;
             let found = estimate(program, &streams, &options.profile, &options.target, options.goal.flush);
-            score(&found, &options.goal)
+            score(&found, 0.0, &options.goal)
         };
         for (text, clients) in PROGRAMS.iter().flat_map(|text| names.iter().map(move |region| (text, region))) {
             let mut chosen = program(text, &[("clients", clients)]);

@@ -1,0 +1,63 @@
+//! Predictions of latency, traffic and alignment, and the decisions that depend on them.
+
+use crate::support::{scratch, suki_opt};
+use serde_json::Value;
+
+fn plan(name: &str, text: &str, flags: &[&str]) -> Value {
+    let file = scratch(&format!("model_{name}.ir"), text);
+    let run = suki_opt(&[&[file.to_str().expect("it is UTF-8"), "--message-format", "json"], flags].concat());
+    assert_eq!(run.code, 0, "{run:?}");
+    serde_json::from_str(&run.stdout).expect("it is JSON")
+}
+
+fn latency_ms(figures: &Value) -> f64 {
+    (figures["latency_ns_p50"].as_f64().expect("it is a number") / 1e6).round()
+}
+
+#[test]
+fn a_cache_is_near_its_clients_if_most_requests_hit() {
+    for (hits, misses, region, ms) in [
+        ("(0.9)", "(0.1)", "eu-central-1", 0.0),
+        ("(0.55)", "(0.45)", "eu-central-1", 0.0),
+        ("(0.45)", "(0.55)", "us-east-1", 91.0),
+    ] {
+        let text = include_str!("model/far_cache.ir").replace("(0.9)", hits).replace("(0.1)", misses);
+        let report = plan("cache", &text, &["--target", "aws-three-regions", "--objective", "latency"]);
+        assert_eq!((&report["regions"][0]["region"], latency_ms(&report["before"])), (&region.into(), ms), "{hits}");
+    }
+}
+
+#[test]
+fn a_filter_precedes_the_ocean_if_traffic_costs_more_than_the_machine() {
+    for (per_s, region) in [("50000", "eu-central-1"), ("10", "us-east-1")] {
+        let flags = ["--target", "aws-three-regions", "--objective", "price", "--min-throughput", per_s];
+        assert_eq!(plan("filter", include_str!("model/far_filter.ir"), &flags)["regions"][0]["region"], region);
+    }
+}
+
+#[test]
+fn branches_run_in_sequence_only_within_a_process() {
+    let together = include_str!("model/fork.ir");
+    let apart = together
+        .replace("process server;", "process server; process one; process other;")
+        .replace("left = requests", "left = requests.send(one)")
+        .replace("right = requests", "right = requests.send(other)")
+        .replace("left.join(right)", "left.send(server).join(right.send(server))");
+    assert_eq!([together, &apart].map(|text| latency_ms(&plan("fork", text, &[])["before"])), [4.0, 2.0]);
+}
+
+#[test]
+fn different_keys_with_equal_counts_are_not_aligned() {
+    let equal = include_str!("model/unrelated_keys.ir");
+    let [equal, unequal] = [equal, &equal.replacen("1_000_000", "1_000_001", 1)]
+        .map(|text| plan("keys", text, &[])["gain"].as_f64().expect("it is a number"));
+    assert!((equal / unequal - 1.0).abs() < 0.01, "{equal} and {unequal}");
+}
+
+#[test]
+fn one_log_limits_the_gain_of_paxos() {
+    let [single, sharded] =
+        [include_str!("../../examples/consensus/single_log.ir"), include_str!("../../examples/paxos.ir")]
+            .map(|text| plan("paxos", text, &[])["gain"].as_f64().expect("it is a number"));
+    assert!((1.0..sharded).contains(&single), "{single} and {sharded}");
+}
