@@ -92,11 +92,11 @@ fn a_program_that_is_wrong_is_not_measured() {
 /// There are no quotas, under which a debug build on a busy machine would miss its heartbeats.
 pub fn check_saturated_paxos() {
     let folder = runs("bench-paxos");
-    let plan = ["examples/paxos.ir", "--target", "emulated-cluster", "--flush", "turn"];
+    let plan = ["examples/paxos.ir", "--target", "emulated-cluster"];
     let load = ["--share", "0", "--clients", "10x3000", "--keep-unsound"];
-    let run = run(&mut bench(&[plan, load].concat(), &folder));
+    let run = run(&mut bench(&[&plan[..], &load].concat(), &folder));
     assert!(run.code == 0 && !run.stdout.contains("NOT VERIFIED"), "{run:?}");
-    for progress in ["pair 1 of 1, source; about 0:06 left", "pair 1 of 1, plan; about ", "], predicted "] {
+    for progress in ["pair 1 of 1, source; about 0:08 left", "pair 1 of 1, plan; about ", "], predicted "] {
         assert!(run.stderr.contains(progress), "{progress}: {run:?}");
     }
     assert_eq!(left(&folder), Vec::<PathBuf>::new());

@@ -19,7 +19,7 @@ pub struct Args {
     pub budget: Vec<u32>,
 
     /// Flush policies to measure, for both the program and its plans: `each`, `turn` or both
-    #[arg(long, value_name = "WHEN,..", value_delimiter = ',', default_value = "each,turn")]
+    #[arg(long, value_name = "WHEN,..", value_delimiter = ',', default_value = "turn")]
     pub flush: Vec<When>,
 
     /// Number of clients (C) and requests in flight per client (N); several values give a curve [default: with CPU quotas,
@@ -31,7 +31,7 @@ pub struct Args {
     #[arg(long, value_name = "R,..", value_delimiter = ',', value_parser = positive)]
     pub rate: Vec<f64>,
 
-    /// Measured duration of each run, in seconds [default: 2, or 10 with --data or --http]
+    /// Measured duration of each run, in seconds [default: 3, or 10 with --data, --http or --flush each]
     #[arg(long, value_name = "S", value_parser = positive)]
     seconds: Option<f64>,
 
@@ -102,9 +102,9 @@ impl Args {
         self.data.is_some() || self.http
     }
 
-    /// Returns the measured duration of each run.
+    /// Returns the measured duration of each run. Slow modes need longer to outweigh their start.
     pub fn seconds(&self) -> f64 {
-        self.seconds.unwrap_or(if self.is_deployed() { 10.0 } else { 2.0 })
+        self.seconds.unwrap_or(if self.is_deployed() || self.flush.contains(&When::Each) { 10.0 } else { 3.0 })
     }
 
     /// The target's name or file.

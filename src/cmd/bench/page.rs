@@ -189,7 +189,7 @@ fn row(plan: String, role: &Role, side: &Side) -> Vec<String> {
 /// What a reader has to know of the figures.
 fn notes(report: &Report) -> Vec<String> {
     let mut notes = Vec::new();
-    let kept = report.cells.iter().find_map(|cell| Some((cell.share?, cell.quotas)));
+    let kept = report.cells.iter().filter(|cell| cell.pairs > 0).find_map(|cell| Some((cell.share?, cell.quotas)));
     if let Some((share, quotas)) = kept {
         let by = match quotas {
             Quotas::Kernel => "enforced by the kernel",
@@ -206,7 +206,7 @@ fn notes(report: &Report) -> Vec<String> {
         if let Some(budget) = cell.same_as_budget {
             notes.push(format!("{which}: same plan and results as for {budget} machines"));
         } else if let Some(first) = cell.rejected.first() {
-            notes.push(format!("{which}: {} runs were rejected: {first}", cell.rejected.len()));
+            notes.push(format!("{which}: {} faults in rejected runs: {first}", cell.rejected.len()));
         }
         if let (None, Some(first)) = (cell.same_as_budget, cell.unsound.first()) {
             notes.push(format!("{which}: UNSOUND, {} faults in the included runs: {first}", cell.unsound.len()));
