@@ -51,11 +51,17 @@ fn stays_diskless(cluster: &Cluster, found: &Inspection) -> bool {
 
 /// Copies the `persist_to` logs of processes that are not durable from `data` to `out`. No snapshot contains their elements.
 pub(super) fn copy_logs(manifest: &Manifest, found: &Inspection, data: &Path, out: &Path) -> Result<()> {
-    let clusters = Cluster::all(manifest, true).into_iter().filter(|cluster| stays_diskless(cluster, found));
-    let locations: Vec<String> = clusters.flat_map(|cluster| cluster.names).collect();
+    if !Cluster::all(manifest, true).iter().any(|cluster| stays_diskless(cluster, found)) {
+        return Ok(());
+    }
+    // A log is named after its location or its process, which the new plan may not have.
+    let is_durable = |owner: &str| {
+        found.processes.iter().any(|process| super::kind(process) == owner)
+            || found.locations.get(owner).is_some_and(|old| !old.stored.is_empty())
+    };
     for path in entries(data)?.into_iter().filter(|path| path.is_file() && super::commit::is_state(path)) {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        if name.split_once('-').is_some_and(|(location, _)| locations.iter().any(|it| it == location)) {
+        if name.split_once('-').is_some_and(|(owner, _)| !is_durable(owner)) {
             let copy = out.join(&*name);
             std::fs::copy(&path, &copy).and_then(|_| File::open(&copy)?.sync_all()).context("copy", &path)?;
             File::open(out).and_then(|dir| dir.sync_all()).context("sync", out)?;
