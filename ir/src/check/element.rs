@@ -174,7 +174,10 @@ impl<'a> Pass<'a> {
             Op::Filter(f) => self.filter(id, f, first),
             Op::FilterMap(f) => self.filter_map(id, f, first),
             Op::FlatMap(f) => item_of(&self.call(id, f, &[first])),
-            Op::KeyBy(f) => Ty::Tuple(vec![self.call(id, f, &[reference(&first)]).peeled().clone(), first]),
+            Op::KeyBy(f) => {
+                let key = self.call(id, f, &[reference(&first)]).peeled().clone();
+                Ty::Tuple(vec![if key == Ty::path("str") { reference(&key) } else { key }, first])
+            }
             Op::Exchange { key, .. } => {
                 self.call(id, key, &[reference(&first)]);
                 first

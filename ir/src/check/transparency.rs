@@ -169,9 +169,9 @@ impl Transparency {
     /// be able to tell them apart.
     ///
     /// # Errors
-    /// Fails like [`check`](Self::check), for hash tables, and for long arrays in containers that have no codec for them.
+    /// Fails like [`check`](Self::check), for hash tables, and for types that lack the traits of a message.
     pub fn check_channel(&self, ty: &Ty) -> Result<BTreeSet<String>, Opaque> {
-        if hides_long_array(ty, false) {
+        if lacks_traits(ty, false) {
             return Err(Opaque { name: ty.to_string(), cause: Cause::Unsendable });
         }
         self.check_without(ty, "HashMap HashSet")
@@ -351,12 +351,14 @@ impl Transparency {
     }
 }
 
-/// Returns whether an array that may be too long for serde lies in a container other than a tuple, an array, `Option` or `Vec`.
-fn hides_long_array(ty: &Ty, is_hidden: bool) -> bool {
+/// Returns whether a message of this type would not compile: it has a tuple without the standard traits, a bare `str`, or a long
+/// array that `is_hidden` in a container other than a tuple, an array, `Option` or `Vec`.
+fn lacks_traits(ty: &Ty, is_hidden: bool) -> bool {
     match ty {
-        Ty::Array(item, length) => is_hidden && length.is_none_or(|it| it > 32) || hides_long_array(item, is_hidden),
-        Ty::Tuple(items) => items.iter().any(|item| hides_long_array(item, is_hidden)),
-        Ty::Path(name, items) => items.iter().any(|item| hides_long_array(item, is_hidden || !has("Option Vec", name))),
+        Ty::Array(item, length) => is_hidden && length.is_none_or(|it| it > 32) || lacks_traits(item, is_hidden),
+        Ty::Tuple(items) => items.len() > 12 || items.iter().any(|item| lacks_traits(item, is_hidden)),
+        Ty::Path(name, _) if name == "str" => !is_hidden,
+        Ty::Path(name, items) => items.iter().any(|item| lacks_traits(item, is_hidden || !has("Option Vec", name))),
         Ty::Unknown | Ty::Ref(_) => false,
     }
 }
@@ -450,6 +452,8 @@ mod tests {
         check("", "&'static str", "`&str` cannot be sent");
         check("", "Box<[u8; 64]>", "`Box<[u8; 64]>` cannot be sent");
         check("struct S(std::collections::HashSet<u8>);", "S", "a channel changes the iteration order of a `HashSet`");
+        let wide = format!("({})", ["u8"; 13].join(", "));
+        check("", &wide, &format!("`{wide}` cannot be sent"));
         check("", "Vec<()>", "`Vec<()>` cannot be sent");
         check("struct L(Option<Box<L>>);", "L", "`L` cannot be sent");
         check("", "Vec<_>", "its type is not known");

@@ -152,3 +152,12 @@ fn a_merge_keeps_the_type_that_only_the_step_states() {
         assert!(gain(&planned(&text, false)) > 10.0, "{text}");
     }
 }
+
+#[test]
+fn a_merge_escapes_a_field_that_is_a_keyword() {
+    let text = r#"struct Sum { r#type: u64 } process reader; epoch job at reader: whole;
+        let sizes = reader.read_from::<u64>(json_lines("in.jsonl")).batch(job);
+        let sum = sizes.fold(|| Sum { r#type: 0 }, #[commutative] #[cost_ns(20_000)] |sum, size| sum.r#type += size);
+        let _sum = sum.write_to(stdout());"#;
+    assert!(gain(&planned(text, false)) > 10.0);
+}

@@ -234,7 +234,7 @@ pub(crate) fn merging_operator(aggregate: &Op, merge: &Merge, is_keyed: bool) ->
 
 fn field_by_field(fields: &BTreeMap<FieldPath, Combine>, is_keyed: bool) -> Closure {
     let statement = |(path, combine): (&FieldPath, &Combine)| {
-        let fields: String = path.iter().map(|field| format!(".{field}")).collect();
+        let fields = suki_subset::field_access(path);
         let (target, receiver) = match path.is_empty() {
             true => ("*merged".to_string(), "(*merged)".to_string()),
             false => (format!("merged{fields}"), format!("merged{fields}")),

@@ -7,6 +7,8 @@ use super::Encoded;
 use super::logs::reached;
 use crate::condition::Condition;
 use rustc_hash::{FxHashMap, FxHashSet};
+use std::cell::OnceCell;
+use suki_ir::check::operators_that_free;
 use suki_ir::combiner::LIFT;
 use suki_ir::{Kind, Op, OperatorId, Shape, TickId};
 
@@ -29,7 +31,8 @@ impl Siblings {
         if !encoded.conditions.hold(Condition::SiblingsTogether) {
             return found;
         }
-        let mut paths = Paths { encoded, readers: program.consumers(), observers: Operators::default() };
+        let mut paths =
+            Paths { encoded, readers: program.consumers(), observers: Operators::default(), frees: OnceCell::new() };
         paths.observers = program.operator_ids().filter(|id| encoded.is_needed(*id) && paths.observes(*id)).collect();
         for id in paths.upstream(paths.observers.iter().copied()) {
             if paths.multiplies(id) {
@@ -71,6 +74,8 @@ struct Paths<'a> {
     readers: Vec<Vec<OperatorId>>,
     /// The operators at which other input could come between siblings.
     observers: Operators,
+    /// By operator: whether it is a join that matches each element at most once.
+    frees: OnceCell<Vec<bool>>,
 }
 
 impl Paths<'_> {
@@ -121,9 +126,11 @@ impl Paths<'_> {
         matches!(self.shape(id), Shape::Singleton | Shape::Optional)
     }
 
-    /// Returns whether a closure of the operator may yield several elements for one.
+    /// Returns whether an operator may yield several elements for one.
     fn multiplies(&self, id: OperatorId) -> bool {
         match self.op(id) {
+            Op::CrossProduct => true,
+            Op::Join { .. } => !self.frees.get_or_init(|| operators_that_free(self.encoded.program()))[id.index()],
             Op::FlatMap(closure) => closure.text() != LIFT,
             Op::Scan { step, .. } => !self.encoded.graph.analysis.lineage.subset().emits_at_most_one(step.text()),
             _ => false,

@@ -154,7 +154,7 @@ fn merge(aggregate: &Aggregate<'_>) -> Option<Op> {
     };
     let mut body = String::new();
     for (path, combine) in fields {
-        let of = |name: &str| path.iter().fold(name.to_string(), |place, field| format!("{place}.{field}"));
+        let of = |name: &str| format!("{name}{}", suki_subset::field_access(path));
         let (place, operand) = (if path.is_empty() { "*merged".into() } else { of("merged") }, of("partial"));
         let receiver = if path.is_empty() { format!("({place})") } else { place.clone() };
         body += &match combine {

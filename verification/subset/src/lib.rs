@@ -38,7 +38,7 @@ mod unknown;
 mod value;
 
 pub use lower::has_plain_names;
-pub use merge::{Combine, FieldPath};
+pub use merge::{Combine, FieldPath, field_access};
 pub use sharing::{Emits, Sharing};
 pub use split::Accesses;
 pub use types::{Container, Type};

@@ -17,6 +17,12 @@ const OVERLOADS: [&str; 9] =
 /// The fields that lead from an accumulator or element to a part of it.
 pub type FieldPath = Vec<String>;
 
+/// Returns the code that selects the fields of `path`, such as `.0.r#type`.
+pub fn field_access(path: &[String]) -> String {
+    let is_plain = |field: &str| field != "gen" && syn::parse_str::<syn::Member>(field).is_ok();
+    path.iter().map(|field| format!(".{}{field}", if is_plain(field) { "" } else { "r#" })).collect()
+}
+
 /// An associative and commutative operation on integers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Combine {

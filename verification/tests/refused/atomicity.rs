@@ -41,6 +41,7 @@ fn the_results_of_one_element_stay_together() {
     all_refused(vec![
         ("of a flat_map", summed("asks.flat_map(|it| [it.n, 1u64]) MOVE"), TORN),
         ("of a scan", summed(&format!("{twice}.values() MOVE")), TORN),
+        ("of a join", summed("asks.map(|it| (it.n, ())).join(asks.map(|it| (it.n, 1u64))).map(|(n, _)| n) MOVE"), TORN),
         ("of a fork", summed("asks.map(|it| it.n).union(asks.map(|_| 1u64)) MOVE"), TORN),
         ("of two copies of a fork", summed("asks.map(|it| it.n).union(asks MOVE.map(|_| 1u64))"), TORN),
     ]);

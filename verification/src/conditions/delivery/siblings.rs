@@ -1,6 +1,6 @@
 //! A tick or an unkeyed `scan` sees all results of one element or none, unless the plan partitions it by key.
 //!
-//! These *siblings* come from a `flat_map`, from a `scan`, or from paths that fork and meet again. The checker finds their paths in
+//! These *siblings* come from a `flat_map`, a `scan` or a join, or from paths that fork and meet again. The checker finds their paths in
 //! the source. The plan must have the same streams, from one copy of a fork and without an exchange.
 
 use super::{Broken, Classes, Flow, Graph, reached};
@@ -17,13 +17,15 @@ pub(super) fn separated(source: &Graph<'_>, plan: &Graph<'_>, classes: &Classes,
     let twins = twins.filter_map(|id| Some((plan.view.origins[id.index()]?, id)));
     let observers: Vec<(OperatorId, OperatorId)> = twins.filter(|(written, _)| observes(source, *written)).collect();
     let compared = Compared { source, plan, classes, observers };
+    // A join that frees its pairs matches each element at most once.
+    let frees = std::cell::LazyCell::new(|| suki_ir::check::operators_that_free(source.view.program));
     let mut found = Vec::new();
     for id in reached(compared.observers.iter().map(|(written, _)| *written), |id| source.local_inputs(id)) {
         let multiplies = source.op(id).closures().last().is_some_and(|closure| match source.op(id).name() {
             "flat_map" => closure.text() != LIFT,
             name => name == "scan" && !keys.emits_at_most_one(closure.text()),
         });
-        if multiplies {
+        if multiplies || matches!(source.flow(id), Flow::Pairs | Flow::PairsUntil) && !frees[id.index()] {
             found.extend(compared.separation(id, vec![id]));
         }
         found.extend(compared.separation(id, meetings(source, keys, id)));
