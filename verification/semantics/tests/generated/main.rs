@@ -210,7 +210,7 @@ const SHAPES: [(&str, bool); 8] = [
     ("tick t at a; clients.output(\"out\", pairs.batch(t).persist().max().all_ticks().map(|x| (0, x)));", true),
     (
         "tick t at a; #[rate(0.001)] let sets = pairs.filter(|x| x.1 < 2);
-        let seen = pairs.filter(|x| x.1 > 0).batch(t).cross_singleton(sets.batch(t).persist().count());
+        let seen = pairs.filter(|x| x.1 > 0).unordered().batch(t).cross_singleton(sets.batch(t).persist().count());
         clients.output(\"out\", seen.map(|x| (x.0.0, *x.1)).all_ticks().unordered().map(|x| (0, x)));",
         false,
     ),
