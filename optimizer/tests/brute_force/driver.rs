@@ -23,8 +23,10 @@ fn naive(mut encoded: Encoded) -> Encoded {
             for rule in rules() {
                 let Apply::Algebra(apply) = rule.apply else { continue };
                 for derived in apply(&mut encoded, &node) {
-                    let right = encoded.graph.add(derived.right.outer);
-                    changed |= encoded.graph.union(class, right);
+                    if encoded.may_rewrite(&derived) {
+                        let right = encoded.graph.add(derived.right.outer);
+                        changed |= encoded.graph.union(class, right);
+                    }
                 }
             }
         }
