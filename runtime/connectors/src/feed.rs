@@ -13,6 +13,9 @@ const ENDS_MAX: usize = 3;
 /// How long a simulation, which has no time of its own, waits for a line.
 const SIMULATED_WAIT: Duration = Duration::from_secs(1);
 
+/// Standard tools that print a file from its start in each run, because they do not know `SUKI_TAKEN`.
+const FILE_PRINTERS: &str = "cat zcat gzip gunzip bzcat bzip2 xzcat xz zstdcat zstd lz4cat lz4 unzip";
+
 /// One element, or why there are no more: the program does not write what it should.
 type Message = Result<Vec<u8>, String>;
 
@@ -87,12 +90,19 @@ impl Feed {
 /// Starts the program, and reads its elements on a thread. When these are not taken, the program waits.
 fn start(command: &str, terms: Terms, taken: u64) -> (Running, Receiver<Message>) {
     let mut running = Running::start(command, terms, taken);
+    let executable = crate::command::words(command).ok().and_then(|words| words.into_iter().next()).unwrap_or_default();
+    let starts_over = FILE_PRINTERS.split(' ').any(|tool| executable.rsplit('/').next() == Some(tool));
+    let mut repeated = if starts_over { taken } else { 0 };
     let (sender, receiver) = sync_channel(PIECE_ELEMENTS_MAX);
     if let Some(output) = running.take_output() {
         std::thread::spawn(move || {
             let mut output = BufReader::new(output);
             // A program that ends within an element has not written it.
             while let Some(message) = terms.form.read(&mut output) {
+                if repeated > 0 && message.as_ref().is_ok_and(|message| !terms.form.is_empty(message)) {
+                    repeated -= 1;
+                    continue;
+                }
                 let is_last = message.is_err();
                 if sender.send(message).is_err() || is_last {
                     return;

@@ -118,3 +118,17 @@ fn wait_for(path: &Path) {
         std::thread::sleep(Duration::from_millis(5));
     }
 }
+
+/// `cat` fails after the first file, so it is restarted until the source gives up.
+#[test]
+fn a_restarted_standard_tool_repeats_no_element() {
+    let (rows, mut all) = (scratch("rows"), Vec::<u64>::new());
+    std::fs::write(&rows, "1\n\n2\n").expect("the folder can be written");
+    let mut source = program(&format!("cat {} {}", rows.display(), scratch("missing").display()));
+    let error = refused(|| {
+        while all.len() <= 2 {
+            all.extend(source.read::<u64>());
+        }
+    });
+    assert!(error.contains("without writing an element") && [1, 2].starts_with(&all), "{all:?}: {error}");
+}
