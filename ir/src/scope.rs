@@ -128,7 +128,7 @@ pub fn is_finite_source(op: &Op) -> bool {
     matches!(op, Op::Read { .. } | Op::SourceIter { .. })
 }
 
-/// Returns the [`origins`] of `entry`, if all are finite sources. [`ends`] also follows the end through other operators.
+/// Returns the [`origins`] of `entry`, if all are finite sources. [`ends()`] also follows the end through other operators.
 ///
 /// The sources are at the location of the entry, and each of their elements reaches it in the same turn.
 pub fn finite_sources(program: &Program, entry: OperatorId) -> Option<Vec<OperatorId>> {

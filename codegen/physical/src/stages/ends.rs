@@ -7,7 +7,7 @@ use suki_ir::{Op, OperatorId, Program, Stream};
 /// The streams of a written program that end.
 #[derive(Clone, Debug)]
 pub(super) struct Ends {
-    /// By operator: the result of [`scope::ends`].
+    /// By operator: the result of [`scope::ends()`].
     pub is_finite: Vec<bool>,
     /// The streams whose end an epoch, or the end of the program, waits for.
     pub awaited: BTreeSet<OperatorId>,
