@@ -153,7 +153,7 @@ fn upgrade_plans_like_emit_rust() {
 fn a_migration_keeps_the_log_of_a_process_that_is_not_durable() {
     let text = r#"process front; #[durable] process store; external clients;
         let notes = clients.input::<u64>("notes").send(front).map(|(_, n)| n).persist_to("notes");
-        let sums = front.recover::<u64>("notes").union(notes).arrival_order()
+        let sums = front.recover::<u64>("notes").union(notes).unique().arrival_order()
             .scan(|| 0u64, |sum, n, out| { *sum += n; if n == 1 { out.push((ClientId::new(0), *sum)) } });
         clients.output("sums", sums);
         let counts = clients.input::<u64>("visits").send(store).arrival_order().enumerate();
