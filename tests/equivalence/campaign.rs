@@ -8,7 +8,7 @@ use proptest::strategy::ValueTree;
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-/// What is known of a program.
+/// A program with its results so far.
 #[derive(PartialEq)]
 enum Verdict {
     Pending,

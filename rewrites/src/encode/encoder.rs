@@ -25,7 +25,7 @@ pub(super) struct Encoder {
     pub constraints: Vec<Constraints>,
     pub conditions: Conditions,
     pub vocabulary: Vocabulary,
-    /// What is read of each operator's elements, where that is worth to be sent alone.
+    /// The fields that are read of each operator's elements, if sending only these pays off.
     pub kept: Vec<Option<Rc<Value>>>,
     /// The element types so far: many streams share one.
     pub types: FxHashSet<Rc<Ty>>,
@@ -77,7 +77,7 @@ impl Encoder {
         self.ticks.iter().position(|tick| tick.outputs.contains(&output)).map(TickId::new)
     }
 
-    /// What a tick is made of: what enters, and the bodies of deferred values.
+    /// Returns the inputs of a tick's entries, and the bodies of its deferred values.
     fn region_parts(&self, tick: TickId) -> Vec<OperatorId> {
         let operators = &self.ticks[tick.index()];
         let all = operators.batches.iter().chain(&operators.deferred);

@@ -180,7 +180,7 @@ impl Staged {
         Ok(())
     }
 
-    /// Takes over the unpublished files. Returns false if their `write_to` no longer exists.
+    /// Migrates the unpublished files. Returns false if their `write_to` no longer exists.
     fn migrate_outputs(&mut self, old: &[Summary]) -> bool {
         let own = self.outputs();
         old.iter().flat_map(|it| &it.unpublished).all(|(location, target, sink)| {

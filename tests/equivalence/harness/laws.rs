@@ -27,7 +27,7 @@ impl Row {
     }
 }
 
-/// What clients observe.
+/// An event that a client observes.
 #[derive(Clone, Copy, Debug)]
 pub enum Event {
     Request(Row),

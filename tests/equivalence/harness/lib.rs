@@ -33,7 +33,7 @@ pub struct Subject {
     pub send: Box<Route>,
 }
 
-/// What the fragments of a program have established.
+/// The properties that the fragments of a program have established.
 #[derive(Clone, Copy)]
 struct Properties(&'static [String]);
 
