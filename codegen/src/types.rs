@@ -217,6 +217,8 @@ fn nameable(declared: &Declared, ty: &Ty) -> Option<syn::Type> {
     fn is_nameable(declared: &Declared, ty: &Ty) -> bool {
         match ty {
             Ty::Unknown | Ty::Array(_, None) => false,
+            // This is an alias, such as `fmt::Result`, whose path inference has dropped.
+            Ty::Path(name, items) if name == "Result" && items.len() < 2 => false,
             Ty::Tuple(items) => items.iter().all(|item| is_nameable(declared, item)),
             Ty::Path(name, items) => {
                 (SCALARS.contains(&name.as_str()) || declared.names.contains(name))

@@ -94,7 +94,11 @@ fn missing(vocabulary: &Vocabulary, visit: impl FnOnce(&mut Finder)) -> Vec<Miss
         Missing::Type(name) => bound.contains(name) || vocabulary.has_type(name),
         Missing::Location(name) => bound.contains(name) || vocabulary.locations.contains(name),
         Missing::Variant { of, name } => {
-            bound.contains(of) || !vocabulary.enums.contains_key(of) || vocabulary.variant(of, name).is_some()
+            bound.contains(of)
+                || !vocabulary.enums.contains_key(of)
+                || vocabulary.variant(of, name).is_some()
+                || vocabulary.associated.contains(&(of.clone(), name.clone()))
+                || vocabulary.methods.get(of).is_some_and(|methods| methods.contains_key(name))
         }
     };
     used.into_iter().filter(|missing| !is_there(missing)).collect()
@@ -248,7 +252,9 @@ pub(super) fn report(vocabulary: &Vocabulary, span: Span, missing: &Missing) -> 
     let (code, name, message, help) = match missing {
         Missing::Value(name) => {
             let known = vocabulary.constant_types.keys().chain(vocabulary.functions.keys()).collect();
-            let help = near(name, known).unwrap_or_else(|| {
+            // The checks compare names as they are spelled.
+            let raw = name.starts_with("r#").then(|| "write `r#` in every use of a name, or in none".to_string());
+            let help = raw.or_else(|| near(name, known)).unwrap_or_else(|| {
                 "a closure can only use its parameters and the program's items; to read a stream, use `join` or \
                  `cross_singleton`"
                     .into()

@@ -32,6 +32,9 @@ pub(super) fn read_functions(vocabulary: &mut Vocabulary, item: &syn::Item) {
             }
             let outer = generics(&block.generics);
             for item in &block.items {
+                if let syn::ImplItem::Const(constant) = item {
+                    vocabulary.associated.insert((name.clone(), constant.ident.to_string()));
+                }
                 let syn::ImplItem::Fn(method) = item else { continue };
                 let read = with_self(signature(vocabulary, &method.sig, &outer), &erased(this.clone(), &outer));
                 let methods = vocabulary.methods.entry(name.clone()).or_default();

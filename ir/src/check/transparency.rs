@@ -199,6 +199,10 @@ impl Transparency {
             if has(COLLECTIONS, name) && !arguments.is_empty() && arguments.iter().all(|item| self.is_empty(item)) {
                 return opaque(Cause::Unsendable);
             }
+            // `fmt::Result` and `thread::Result` hide an error that has no codec.
+            if name == "Result" && arguments.len() < 2 && self.names.get(name).is_none_or(|it| it.parts.is_empty()) {
+                return opaque(Cause::Unsendable);
+            }
             let takes_location = self.names.get(name).is_some_and(|named| named.takes_location);
             if !takes_location && !matches!(name.as_str(), "MemberId" | "PhantomData") {
                 open.extend(arguments);
@@ -454,6 +458,8 @@ mod tests {
         check("struct S(std::collections::HashSet<u8>);", "S", "a channel changes the iteration order of a `HashSet`");
         let wide = format!("({})", ["u8"; 13].join(", "));
         check("", &wide, &format!("`{wide}` cannot be sent"));
+        check("", "std::fmt::Result", "`Result` cannot be sent");
+        check("struct S(std::thread::Result<u8>);", "(S, Result<u8, u8>)", "`Result<u8>` cannot be sent");
         check("", "Vec<()>", "`Vec<()>` cannot be sent");
         check("struct L(Option<Box<L>>);", "L", "`L` cannot be sent");
         check("", "Vec<_>", "its type is not known");

@@ -39,6 +39,8 @@ pub struct Vocabulary {
     pub own_equality: BTreeSet<String>,
     /// Whether the program gives `+`, `+=` and the like a meaning of its own for some type.
     pub own_arithmetic: bool,
+    /// Associated constants, each after the name of its type.
+    pub(super) associated: BTreeSet<(String, String)>,
     /// Names of locations, which `MemberId<..>` takes.
     pub(super) locations: BTreeSet<String>,
     /// Names that `use` and `type` items bring.

@@ -167,18 +167,18 @@ impl Reader<'_> {
     }
 }
 
-/// Whether both could be one type, references aside: where a borrow is taken is for rustc to judge.
+/// Returns whether both could be one type. References are left to rustc, and so are omitted type arguments, which a default
+/// or an alias such as `io::Result` may supply.
 pub(in crate::check) fn same_but_references(a: &Ty, b: &Ty) -> bool {
-    fn bare(ty: &Ty) -> Ty {
-        match ty {
-            Ty::Ref(inner) => bare(inner),
-            // An iterator has a type of its own, which programs can name.
-            Ty::Path(name, _) if name == ITERATOR => Ty::Unknown,
-            Ty::Tuple(items) => Ty::Tuple(items.iter().map(bare).collect()),
-            Ty::Path(name, items) => Ty::Path(name.clone(), items.iter().map(bare).collect()),
-            Ty::Array(item, length) => Ty::Array(Box::new(bare(item)), *length),
-            Ty::Unknown => Ty::Unknown,
-        }
+    let all = |a: &[Ty], b: &[Ty]| a.iter().zip(b).all(|(a, b)| same_but_references(a, b));
+    match (a, b) {
+        (Ty::Ref(inner), other) | (other, Ty::Ref(inner)) => same_but_references(inner, other),
+        (Ty::Unknown, _) | (_, Ty::Unknown) => true,
+        // An iterator has a type of its own, which programs can name.
+        (Ty::Path(name, _), _) | (_, Ty::Path(name, _)) if name == ITERATOR => true,
+        (Ty::Tuple(a), Ty::Tuple(b)) => a.len() == b.len() && all(a, b),
+        (Ty::Path(a, x), Ty::Path(b, y)) => a == b && all(x, y),
+        (Ty::Array(a, n), Ty::Array(b, m)) => (n.is_none() || m.is_none() || n == m) && same_but_references(a, b),
+        _ => false,
     }
-    bare(a).agrees(&bare(b))
 }

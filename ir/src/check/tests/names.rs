@@ -86,6 +86,28 @@ fn everything_that_is_bound_is_there() {
 }
 
 #[test]
+fn an_associated_constant_is_not_a_missing_variant() {
+    check("enum E { A } impl E { const B: E = E::A; } let _x = requests.map(|_| E::B);", "");
+}
+
+#[test]
+fn a_name_has_one_spelling() {
+    check(
+        "let _x = requests.map(|pair| r#pair);",
+        "S0044 cannot find `r#pair` in this scope
+         at |pair| r#pair
+         help: write `r#` in every use of a name, or in none",
+    );
+}
+
+#[test]
+fn type_arguments_may_be_omitted() {
+    check("let _x: std::fmt::Result = requests.map(|_| Ok(()));", "");
+    check("let _x: std::io::Result<u64> = requests.map(|(_, r)| Ok(r.id));", "");
+    check("struct G<T = u64> { x: T } let _x: G = requests.map(|(_, r)| G { x: r.id });", "");
+}
+
+#[test]
 fn names_that_generated_code_has() {
     check(
         "use serde_json::Value; let _x = requests.map(|(_, r)| r.id);",
