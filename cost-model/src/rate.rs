@@ -314,6 +314,19 @@ mod tests {
     }
 
     #[test]
+    fn each_element_meets_a_constant_table() {
+        let found = of_text(
+            "tick t at a;
+             let asked = clients.input::<u64>(\"asked\").send(a).map(|(client, n)| (n, client));
+             let table = a.source_iter(|| 0..9u64).filter(|n| *n > 1).map(|n| (n, n));
+             let outside = table.join(asked);
+             let kept = asked.batch(t).join(table.batch(t).persist());
+             let once = asked.batch(t).join(table.batch(t));",
+        );
+        assert_eq!(["outside", "kept", "once"].map(|name| found[name].total), [1.0, 1.0, 0.0]);
+    }
+
+    #[test]
     fn each_element_meets_the_running_value_of_its_key() {
         let found = of_text(
             "tick t at a;

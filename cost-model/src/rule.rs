@@ -109,7 +109,7 @@ impl Rules<'_> {
             Op::Union => first.plus(self.input(id, 1, of)),
             Op::Join { .. } => {
                 let right = self.input(id, 1, of);
-                match [0, 1].map(|side| self.is_table(id, side)) {
+                match [0, 1].map(|side| self.is_table(id, side) || self.is_constant(id, side)) {
                     // Each element meets the value of its key.
                     [false, true] => first,
                     [true, false] => right,
@@ -161,7 +161,7 @@ impl Rules<'_> {
         matches!(shape, Shape::Singleton | Shape::Optional | Shape::RunningSingleton | Shape::RunningOptional)
     }
 
-    /// Whether an input of a join is what a tick sees of running values, one for each key.
+    /// Returns whether an input of a join is a snapshot of one running value for each key.
     fn is_table(&self, join: OperatorId, side: usize) -> bool {
         let mut at = self.program.operator(join).inputs.get(side).copied();
         for _ in 0..self.program.operators.len() {
@@ -174,6 +174,16 @@ impl Rules<'_> {
             };
         }
         false
+    }
+
+    /// Returns whether an input of a join derives only from a `source_iter`, and stays available to all later elements.
+    fn is_constant(&self, join: OperatorId, side: usize) -> bool {
+        let only_input =
+            |id: &OperatorId| <[_; 1]>::try_from(&self.program.operator(*id).inputs[..]).ok().map(|[it]| it);
+        let chain = std::iter::successors(self.program.operator(join).inputs.get(side).copied(), only_input);
+        let mut ops = chain.take(self.program.operators.len()).map(|id| &self.program.operator(id).op);
+        (self.streams[join.index()].group().is_none() || ops.any(|op| *op == Op::Persist))
+            && ops.any(|op| matches!(op, Op::SourceIter { .. }))
     }
 
     /// The batches of the tick whose value `id` makes a stream of, once per tick.
