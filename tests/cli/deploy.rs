@@ -4,6 +4,8 @@
 //!     tests/kubernetes/cluster up
 //!     tests/kubernetes/cluster run cargo test --test cli on_kubernetes -- --ignored
 //!     tests/kubernetes/cluster down
+//!
+//! Run no other tests meanwhile: an upgrade under load would wait for their builds.
 
 mod addons;
 mod capacity;
@@ -27,6 +29,9 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::time::{Duration, Instant};
+
+/// The pause between two polls of a real cluster. Each call of kubectl takes about 0.1 s of CPU time.
+const POLL_INTERVAL: Duration = Duration::from_millis(1_500);
 
 /// A folder with nothing but a program called kubectl, which does what `script` says; without one it is empty.
 fn path_with(name: &str, script: Option<&str>) -> PathBuf {
@@ -220,18 +225,13 @@ impl Cluster {
         let all = ["deploy", file, "--name", self.name, "--build", "dev", "--disk", "100Mi"];
         let all = [&all[..], if args.contains(&"--load") { &[] } else { &load }].concat();
         let mut command = command(&[&all[..], &within(self.name), args, &["--message-format", "json"]].concat());
-        command.env("SUKI_CACHE", Self::cache());
+        command.env("SUKI_CACHE", cache());
         command
     }
 
     /// Runs another command on the deployment.
     fn suki_opt(&self, args: &[&str]) -> Run {
-        run(command(&[args, &within(self.name)].concat()).env("SUKI_CACHE", Self::cache()))
-    }
-
-    /// Returns a cache that no other test uses, so that an upgrade under load never waits for their builds.
-    fn cache() -> PathBuf {
-        cache().with_file_name("cache-of-kubernetes")
+        run(command(&[args, &within(self.name)].concat()).env("SUKI_CACHE", cache()))
     }
 
     #[track_caller]
@@ -288,7 +288,7 @@ impl Cluster {
     }
 
     fn phase(&self, pod: &str) -> String {
-        std::thread::sleep(Duration::from_millis(500));
+        std::thread::sleep(POLL_INTERVAL);
         self.kubectl(&["get", "pod", pod, "-o", "jsonpath={.status.phase}"])
     }
 

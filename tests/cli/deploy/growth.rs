@@ -23,7 +23,7 @@ fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
     let deadline = Instant::now() + PATIENCE;
     while !holds() {
         assert!(Instant::now() < deadline, "{what}: it takes too long");
-        std::thread::sleep(Duration::from_millis(500));
+        std::thread::sleep(super::POLL_INTERVAL);
     }
 }
 
