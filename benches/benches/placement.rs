@@ -2,7 +2,7 @@
 //! location, the bound, and the CPU time.
 //!
 //! `cargo bench -p suki-benches --bench placement -- FOLDER` also writes each problem as `FOLDER/N.lp`; `python3
-//! benches/highs.py FOLDER` solves them with HiGHS. The results are in `book/src/choosing.md`.
+//! benches/highs.py FOLDER` solves them with HiGHS. The results are in `benches/REPORT.md`.
 
 #![allow(missing_docs, reason = "it is a program")]
 

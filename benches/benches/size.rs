@@ -1,6 +1,6 @@
 //! Growth of planning with the size of programs: e-nodes, CPU time and memory of saturation, and costs of certificates.
 //!
-//! `cargo bench -p suki-benches --bench size` prints the tables of `book/src/measuring.md` and draws the first one into
+//! `cargo bench -p suki-benches --bench size` prints the tables of `benches/REPORT.md` and draws the first one into
 //! `benches/report/size.svg`. It measures CPU time, which other processes do not affect. A test keeps the number of
 //! e-nodes linear (`optimizer/tests/plans/large.rs`).
 
