@@ -1,4 +1,6 @@
-//! `suki-report`: runs all measurements of `benches/REPORT.md`, and writes it.
+//! `suki-report`: measures plans and hand-written baselines, and writes the results to `target/report.md`.
+//!
+//! `benches/REPORT.md` summarizes these results, and is not generated.
 
 use clap::Parser;
 use serde_json::Value;
@@ -7,7 +9,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
 use suki_baselines::report::{CHARTS, Found, Kind, Origin, Settings, Shown, Step, markdown, section, steps};
 
-/// Runs all measurements of the report, and writes it. Run it at the root of the repository, with nothing else running.
+/// Measures plans and hand-written baselines, writes a report, and replaces the data and charts in `benches/report`.
+///
+/// Run it at the root of the repository, with nothing else running.
 ///
 /// Needs `cargo build --release` and `cargo build --profile measure -p suki-baselines` first.
 #[derive(Parser)]
@@ -31,8 +35,8 @@ struct Args {
     /// The binary `suki-opt`.
     #[arg(long, default_value = "target/release/suki-opt")]
     suki_opt: PathBuf,
-    /// Where the report goes.
-    #[arg(long, default_value = "benches/REPORT.md")]
+    /// The file to write the report to. Its links to charts are relative to `benches`.
+    #[arg(long, default_value = "target/report.md")]
     out: PathBuf,
 }
 
