@@ -4,7 +4,7 @@
 //! three), OmniPaxos as a library ([`omni`]), two-phase commit ([`two_pc`]), a client that sends requests and checks
 //! every reply ([`client`]), the common networking ([`net`]), the processes of deployments ([`deployment`]), and the
 //! sides of a comparison ([`side`]), which `suki-cluster` measures with `suki-benches`; the measurements for
-//! `benches/REPORT.md` ([`report`]).
+//! `benches/DETAILS.md` ([`report`]).
 //! **Out of scope**: elections, reconnections, truncated logs. These programs show how fast the normal case can be;
 //! a process that loses a peer cannot continue.
 

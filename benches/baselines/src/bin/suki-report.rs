@@ -1,4 +1,4 @@
-//! `suki-report`: measures plans and hand-written baselines, and writes the results to `target/report.md`.
+//! `suki-report`: measures plans and hand-written baselines, and writes the results to `benches/DETAILS.md`.
 //!
 //! `benches/REPORT.md` summarizes these results, and is not generated.
 
@@ -36,7 +36,7 @@ struct Args {
     #[arg(long, default_value = "target/release/suki-opt")]
     suki_opt: PathBuf,
     /// The file to write the report to. Its links to charts are relative to `benches`.
-    #[arg(long, default_value = "target/report.md")]
+    #[arg(long, default_value = "benches/DETAILS.md")]
     out: PathBuf,
 }
 

@@ -1,4 +1,4 @@
-//! `benches/REPORT.md`: runs the measurements, and formats their results.
+//! `benches/DETAILS.md`: runs the measurements, and formats their results.
 
 mod claims;
 mod step;
