@@ -187,7 +187,7 @@ impl Choice<'_> {
         written.report((egraph, extraction), (self.goal.objective, self.machines_max), before)
     }
 
-    /// Decodes and prices a step. Returns `None` if it sends a message twice, or has a barrier for one partition.
+    /// Decodes and prices a step. Returns `None` if it sends a message twice, or gives one partition to a helper that needs several.
     fn write(&self, step: &Step, fusion: &Fusion, before: &Estimate) -> Option<Written> {
         let encoded = &self.saturated.encoded;
         let (space, derivations) = (&self.saturated.space, &self.saturated.derivations);
@@ -196,7 +196,7 @@ impl Choice<'_> {
             return None;
         }
         let decoded = self.decode(fusion, selection, &step.found.score);
-        if suki_rewrites::barrier::is_degenerate(&decoded) {
+        if suki_rewrites::barrier::is_degenerate(&decoded) || encoded.gathers_siblings(&decoded) {
             return None;
         }
         let certificate = certify(encoded, derivations, space, selection, &decoded);

@@ -82,3 +82,10 @@ fn long_arrays_and_hash_tables_restrict_only_their_own_uses() {
     assert!(is_partitioned("struct Event { key: u64, tags: std::collections::HashSet<u64> }"));
     assert!(!is_partitioned("const N: usize = 33; struct Event { key: Option<[u8; N]> }"));
 }
+
+/// One partition would suffice for the last tick, which must get all matches of a join together unless it is partitioned.
+#[test]
+fn siblings_do_not_move_to_a_single_partition() {
+    let outcome = checked(&Ask { flush: Flush::Each, ..Ask::machines(6) }, include_str!("single_partition.ir"));
+    assert!(gain(&outcome) > 1.5, "{}", outcome.plan);
+}

@@ -5,6 +5,7 @@ use super::logs::reached;
 use super::siblings::Siblings;
 use super::{Constraints, Encoded};
 use crate::condition::Condition;
+use crate::decode::Decoded;
 use crate::language::Node;
 use crate::limits::SENDER_DEPTH_MAX;
 use crate::placement::keys;
@@ -125,6 +126,16 @@ impl Encoded {
         let Restricted { unmoved, ungathered, .. } = &self.settled.restricted;
         let is_by_key = matches!(demand.place.distribution, Distribution::Hash(_));
         unmoved.contains(&demand.stream) || !is_by_key && ungathered.contains(&demand.stream)
+    }
+
+    /// Returns whether a plan moves siblings to a helper that got only one partition. That partitions no state, so it is not valid.
+    pub fn gathers_siblings(&self, decoded: &Decoded) -> bool {
+        let siblings: FxHashSet<Id> = self.bags_of(&self.siblings.streams).collect();
+        let plan = &decoded.program;
+        plan.operators.iter().zip(&decoded.streams).any(|(operator, stream)| {
+            matches!(operator.op, Op::Exchange { to, .. } if plan.parts(to) == 1)
+                && stream.is_some_and(|stream| siblings.contains(&stream))
+        })
     }
 
     /// The fields of a stream's elements that name their sender: the first two levels are searched.
