@@ -4,11 +4,10 @@ mod authority;
 
 use crate::{Error, Result};
 pub(crate) use authority::Authority;
-use std::fs::{DirBuilder, File};
-use std::io::{self, ErrorKind, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::io::{self, ErrorKind};
 use std::path::Path;
 use suki_codegen::Identity;
+use suki_supervisor::disk::{self, Access, File};
 use suki_supervisor::{IoContext, reason};
 
 /// Issues a certificate for each identity into `out`, valid for `days`. Creates the authority unless `out` has one.
@@ -44,7 +43,7 @@ pub fn directory(identity: &Identity) -> String {
 fn open_authority(dir: &Path) -> Result<Authority> {
     let unusable =
         |file: &str, cause| Error::Authority { location: dir.display().to_string(), cause: format!("{file}: {cause}") };
-    let read = |file: &str| std::fs::read_to_string(dir.join(file));
+    let read = |file: &str| disk::read_to_string(&dir.join(file));
     match (read("ca.crt"), read("ca.key")) {
         (Ok(certificate), Ok(key)) => Authority::read(certificate, &key).map_err(|error| match error {
             rcgen::Error::CouldNotParseCertificate => unusable("ca.crt", "it has no certificate for ca.key".into()),
@@ -64,14 +63,11 @@ fn open_authority(dir: &Path) -> Result<Authority> {
 fn write_private(dir: &Path, files: &[(&str, &String)]) -> Result<()> {
     let write = |path: &Path, text: &str| -> io::Result<()> {
         let temporary = path.with_extension("half");
-        // A leftover file may have any mode. If it cannot be removed, `create_new` fails.
-        let _ = std::fs::remove_file(&temporary);
-        let mut file = File::options().write(true).create_new(true).mode(0o600).open(&temporary)?;
-        file.write_all(text.as_bytes())?;
-        file.sync_all()?;
-        std::fs::rename(&temporary, path)
+        // A leftover file may have any mode. If it cannot be removed, creating the new one fails.
+        let _ = disk::remove_file(&temporary);
+        disk::replace_with(path, &temporary, || File::with_contents(&temporary, Access::NewPrivate, text.as_bytes()))
     };
-    DirBuilder::new().recursive(true).mode(0o700).create(dir).context("create", dir)?;
+    disk::create_private_dir_all(dir).context("create", dir)?;
     files.iter().try_for_each(|(name, text)| write(&dir.join(name), text).context("write", dir.join(name)))?;
-    Ok([dir, &dir.join("..")].into_iter().try_for_each(|dir| File::open(dir)?.sync_all()).context("sync", dir)?)
+    Ok(disk::sync_ancestors(dir).context("sync", dir)?)
 }

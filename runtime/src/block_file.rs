@@ -8,11 +8,10 @@
 //! An interrupted write is short, or has zeros where sectors did not reach the disk. A last block that is wrong in another way
 //! may have been acknowledged, so it is refused and not cut off; see [`is_torn`].
 
+use crate::disk::{self, Access, File};
 use crate::file_lock::{self, FileLock};
 use crate::ids::random_id;
-use std::fs::{File, OpenOptions};
 use std::io::{self, ErrorKind, Read, Seek, SeekFrom, Write};
-use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use twox_hash::XxHash3_64;
 
@@ -106,7 +105,7 @@ impl BlockFile {
         may_have_gaps: bool,
         each: &mut dyn FnMut(Vec<u8>) -> Result<(), BlockError>,
     ) -> Result<(BlockFile, Option<Cut>), BlockError> {
-        let length = file.metadata()?.len();
+        let length = file.length()?;
         let found = read(&file, magic, may_have_gaps, each)?;
         let Some(Found { id, last, end }) = found else {
             let id = checked_id(random_id());
@@ -132,12 +131,12 @@ impl BlockFile {
     /// There is such a file, or it cannot be written.
     pub fn begin(path: &Path, magic: [u8; 8], first: &mut [u8]) -> io::Result<BlockFile> {
         let id = checked_id(random_id());
-        let mut file = OpenOptions::new().read(true).write(true).create_new(true).open(path)?;
+        let mut file = File::new(path, Access::New)?;
         file.write_all(&[magic, id.to_le_bytes()].concat())?;
         let mut begun = BlockFile { file, id, end: FILE_HEADER_BYTES as u64 };
         begun.write(first)?;
         begun.file.sync_all()?;
-        sync_folder(path.parent().unwrap_or(Path::new(".")))?;
+        disk::sync_name(path)?;
         Ok(begun)
     }
 
@@ -190,7 +189,7 @@ pub fn read(
     each: &mut dyn FnMut(Vec<u8>) -> Result<(), BlockError>,
 ) -> Result<Option<Found>, BlockError> {
     // Whatever is appended meanwhile is not read.
-    let length = file.metadata()?.len();
+    let length = file.length()?;
     let mut input = io::BufReader::new(file);
     input.seek(SeekFrom::Start(0))?;
     let mut header = [0; FILE_HEADER_BYTES];
@@ -282,8 +281,8 @@ fn read_at(file: &File, from: u64, to: u64) -> io::Result<Vec<u8>> {
 ///
 /// The last block may be in the page cache only: its writer was killed before the sync, or the sync failed, after which Linux
 /// does not try to write the pages again.
-fn rewrite(path: &Path, from: u64, to: u64) -> io::Result<()> {
-    let file = OpenOptions::new().read(true).write(true).open(path)?;
+pub fn rewrite(path: &Path, from: u64, to: u64) -> io::Result<()> {
+    let file = File::new(path, Access::Update)?;
     file.write_all_at(&read_at(&file, from, to)?, from)?;
     file.sync_data()
 }
@@ -347,6 +346,7 @@ pub fn cut_off(file: &mut File, path: &Path, at: u64, length: u64) -> io::Result
         let mut kept = File::create(&name)?;
         kept.write_all(&rest)?;
         kept.sync_all()?;
+        disk::sync_name(path)?;
         Some(PathBuf::from(name))
     } else {
         None
@@ -368,7 +368,7 @@ pub fn lock(path: &Path) -> Result<FileLock, BlockError> {
 pub fn open_locked(path: &Path) -> Result<File, BlockError> {
     let folder = path.parent().unwrap_or(Path::new("."));
     crate::data_directory::create_folder(folder)?;
-    let file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path)?;
+    let file = File::new(path, Access::UpdateOrCreate)?;
     match file_lock::try_lock(&file) {
         Err(error) if error.kind() == ErrorKind::WouldBlock => return Err(BlockError::Locked),
         // Some file systems have no locks.
@@ -376,19 +376,9 @@ pub fn open_locked(path: &Path) -> Result<File, BlockError> {
         Ok(()) | Err(_) => {}
     }
     // The file, and the folder itself, may be new: a power failure must not take them.
-    sync_folder(folder)?;
-    if let Some(parent) = folder.parent().filter(|parent| !parent.as_os_str().is_empty()) {
-        sync_folder(parent)?;
-    }
+    disk::sync_directory(folder)?;
+    disk::sync_name(folder)?;
     Ok(file)
-}
-
-/// Makes the names of the files in a folder survive a power failure.
-///
-/// # Errors
-/// The folder cannot be synced.
-pub fn sync_folder(folder: &Path) -> io::Result<()> {
-    File::open(folder)?.sync_all()
 }
 
 /// The same id with the check of its upper bits in the lower ones.

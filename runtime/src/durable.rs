@@ -48,6 +48,7 @@ mod tests;
 mod unsettled;
 mod writer;
 
+use crate::disk::File;
 pub(crate) use entry::Entry;
 #[cfg(feature = "durable")]
 pub(crate) use first_form::FirstReader;
@@ -88,7 +89,6 @@ use crate::limits::{READ_BYTES_MAX, UNLOGGED_BYTES_MAX};
 use crate::log::Logger;
 use crate::net::Net;
 use crate::{Node, Plan, answers};
-use std::fs::File;
 use std::io;
 use std::sync::Arc;
 use twox_hash::XxHash3_64;
@@ -244,7 +244,10 @@ impl TurnLog {
         let Some(settling) = &mut self.settling else { return Ok(()) };
         tail.is_wanted = settling.is_due(tail.file_bytes);
         match tail.file.as_mut().filter(|_| tail.is_wanted) {
-            Some(file) => go_on_in_next(file, settling, plan, log)?,
+            // The error is final, because a second attempt would leave a gap in the numbers of the files.
+            Some(file) => {
+                go_on_in_next(file, settling, plan, log).map_err(|error| unwritten(tail.error.insert(error)))?
+            }
             None => return Ok(()),
         }
         (tail.is_wanted, tail.file_bytes) = (false, 0);
@@ -262,7 +265,7 @@ impl TurnLog {
         let file = tail.file.as_mut().ok_or("the log is still being written")?;
         settling.wait(log);
         if !settling.is_empty(file.length()) {
-            go_on_in_next(file, settling, plan, log)?;
+            go_on_in_next(file, settling, plan, log).map_err(|error| unwritten(&error))?;
         } else if !settling.has_snapshot() {
             settling.start(log);
         }
@@ -334,9 +337,8 @@ impl Settling {
 }
 
 /// Begins the next file of turns, and has a snapshot made of everything before.
-fn go_on_in_next(file: &mut BlockFile, settling: &mut Settling, plan: &Plan, log: &Logger) -> Result<(), String> {
-    let next = settling.next_file(plan);
-    *file = next.map_err(|error| unwritten(&error))?;
+fn go_on_in_next(file: &mut BlockFile, settling: &mut Settling, plan: &Plan, log: &Logger) -> io::Result<()> {
+    *file = settling.next_file(plan)?;
     settling.start(log);
     Ok(())
 }

@@ -6,9 +6,9 @@
 //!   file while another thread starts a process therefore does not release the lock. [`FileLock`] unlocks explicitly.
 //! - A probe holds its shared lock for a moment, which must not look like another owner.
 
-use rustix::fs::{FlockOperation, flock};
+use crate::disk::File;
+use rustix::fs::FlockOperation;
 use rustix::io::Errno;
-use std::fs::File;
 use std::io;
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -26,12 +26,14 @@ impl FileLock {
     ///
     /// # Errors
     /// Fails with [`io::ErrorKind::WouldBlock`] if it has another owner, and with another kind if the file system has no locks.
-    pub fn new(file: File) -> io::Result<Self> {
+    pub fn new(file: impl Into<File>) -> io::Result<Self> {
+        let file = file.into();
         try_lock(&file).map(|()| FileLock(file))
     }
 
     /// Locks `file` if its file system has locks. Returns `None` if it has another owner.
-    pub fn where_supported(file: File) -> Option<Self> {
+    pub fn where_supported(file: impl Into<File>) -> Option<Self> {
+        let file = file.into();
         let has_owner = try_lock(&file).is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock);
         (!has_owner).then(|| FileLock(file))
     }
@@ -40,19 +42,22 @@ impl FileLock {
     ///
     /// # Errors
     /// Fails if the file system has no locks.
-    pub fn wait(file: File) -> io::Result<Self> {
-        file.lock().map(|()| FileLock(file))
+    pub fn wait(file: std::fs::File) -> io::Result<Self> {
+        file.lock().map(|()| FileLock(file.into()))
     }
 
     /// Returns the locked file.
-    pub fn file(&self) -> &File {
-        &self.0
+    ///
+    /// # Panics
+    /// Panics if the file is on a simulated disk.
+    pub fn file(&self) -> &std::fs::File {
+        self.0.real().expect("a simulated file has no descriptor")
     }
 }
 
 impl Drop for FileLock {
     fn drop(&mut self) {
-        let _ = flock(&self.0, FlockOperation::Unlock);
+        let _ = self.0.flock(FlockOperation::Unlock);
     }
 }
 
@@ -63,9 +68,9 @@ pub fn is_locked(path: &Path) -> bool {
 
 /// Probes `file`, on which the caller must hold no lock.
 pub(crate) fn has_owner(file: &File) -> bool {
-    let probe = flock(file, FlockOperation::NonBlockingLockShared);
+    let probe = file.flock(FlockOperation::NonBlockingLockShared);
     if probe.is_ok() {
-        let _ = flock(file, FlockOperation::Unlock);
+        let _ = file.flock(FlockOperation::Unlock);
     }
     probe == Err(Errno::WOULDBLOCK)
 }
@@ -74,7 +79,7 @@ pub(crate) fn has_owner(file: &File) -> bool {
 pub(crate) fn try_lock(file: &File) -> io::Result<()> {
     let began = Instant::now();
     loop {
-        match flock(file, FlockOperation::NonBlockingLockExclusive) {
+        match file.flock(FlockOperation::NonBlockingLockExclusive) {
             Err(Errno::WOULDBLOCK) if !has_owner(file) && began.elapsed() < PROBES_MAX => std::thread::sleep(POLL),
             result => return Ok(result?),
         }
@@ -84,6 +89,7 @@ pub(crate) fn try_lock(file: &File) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::fs::File;
 
     /// Runs `test` with the path of a new file, and a function that opens it.
     fn with_file(name: &str, test: impl FnOnce(&Path, &dyn Fn() -> File)) {

@@ -7,6 +7,7 @@ mod first_form;
 mod layout;
 mod repartition;
 
+use crate::disk::File;
 pub(crate) use element_type::NewTypes;
 pub use layout::LogKey;
 use layout::{Layout, Names};
@@ -18,7 +19,6 @@ use crate::wire::{Codec, Wire, WireError};
 use crate::{Log, Place, Plan};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use std::fs::File;
 use std::io::{self, ErrorKind, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
@@ -314,6 +314,8 @@ fn stored(path: &Path, may_have_gaps: bool, found: &mut Vec<Vec<u8>>) -> Result<
     *found = records;
     let cut = if end < length { Some(block_file::cut_off(&mut file, path, end, length).map_err(io)?) } else { None };
     file.set_len(end).and_then(|()| file.seek(SeekFrom::Start(end))).map_err(io)?;
+    // This format does not show where the last write began, which may be unsynced.
+    block_file::rewrite(path, 0, end).map_err(io)?;
     Ok((Stored::Records(file), cut))
 }
 

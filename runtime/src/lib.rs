@@ -5,7 +5,7 @@
 //! `transport` TCP and Unix sockets, read into a `read_buffer`; `tls` who may connect; `membership` addresses; `rejoin` members
 //! that come and go; `client` the load driver, and what
 //! applications call a program with; `journal` logs on disk, `durable` processes that survive crashes, both in
-//! `block_file`s; `data_directory` keeps state private; `file_lock` marks files as in use; `service_id` separates a restored service from its original; `staged` progress tracking for epochs and loops; `stage` how running processes change to another plan; `ask` requests to other programs; `answers` what programs and files say to closures; `keep` what snapshots save, `msgpack` in which form; `op`, `lattice`, `sequence` the state of operators; `guard` run-time checks of split states; `value` untyped values; `counters`,
+//! `block_file`s; `disk` real and simulated file operations; `data_directory` keeps state private; `file_lock` marks files as in use; `service_id` separates a restored service from its original; `staged` progress tracking for epochs and loops; `stage` how running processes change to another plan; `ask` requests to other programs; `answers` what programs and files say to closures; `keep` what snapshots save, `msgpack` in which form; `op`, `lattice`, `sequence` the state of operators; `guard` run-time checks of split states; `value` untyped values; `counters`,
 //! `metrics`, `log` monitoring; `control` the interface to supervisors; `poison` rollback of requests that panic; `release` how clients free retained answers; `idempotency` keys that name requests; `notice` messages
 //! from closures to clients; `status` leadership and progress of replicated logs; `serde_impls` macros for data formats; `limits`.
 //! **Out of scope**: programs, plans, rules. This crate depends on none of ours: generated code is the only
@@ -24,6 +24,7 @@ pub mod control;
 pub mod counters;
 mod cpu_throttle;
 pub mod data_directory;
+pub mod disk;
 mod durable;
 mod exit;
 pub mod file_lock;

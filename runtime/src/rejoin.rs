@@ -20,12 +20,11 @@ pub use layout::{Cluster, Layout, Storage};
 pub use status::{MembersStatus, SlotStatus};
 pub use wanted::Wanted;
 
-use crate::block_file::sync_folder;
+use crate::disk::{self, File};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::cell::Cell;
-use std::fs::File;
-use std::io::{self, ErrorKind, Read, Write};
+use std::io::{self, ErrorKind, Read};
 use std::path::Path;
 
 /// The version of the formats of [`Identity`], [`Wanted`] and [`MembersStatus`].
@@ -101,15 +100,7 @@ fn read_file<T: DeserializeOwned>(path: &Path) -> io::Result<Option<T>> {
 
 /// Replaces a JSON file atomically, and syncs it. Errors name the file.
 fn write_file<T: Serialize>(path: &Path, value: &T) -> io::Result<()> {
-    let write = || {
-        let beside = path.with_extension("new");
-        let mut file = File::create(&beside)?;
-        file.write_all(file_text(value).as_bytes())?;
-        file.sync_all()?;
-        std::fs::rename(beside, path)?;
-        sync_folder(path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new(".")))
-    };
-    write().map_err(|error| named(path, &error))
+    disk::replace(path, &path.with_extension("new"), file_text(value).as_bytes()).map_err(|error| named(path, &error))
 }
 
 fn named(path: &Path, error: &io::Error) -> io::Error {

@@ -4,6 +4,7 @@
 //! part of the hash that peers compare in the handshake. The file is in the data directory, or else beside the membership, where all
 //! volumes of a deployment share it. Without one the id is 0, which leaves that hash as earlier releases compute it.
 
+use crate::disk;
 use crate::ids::random_id;
 use crate::net::Net;
 use crate::{Membership, ServeError};
@@ -23,8 +24,9 @@ pub fn generate() -> String {
 /// Makes `net` refuse the processes of other services than the one in `data`.
 pub(crate) fn apply(net: &mut Net, data: &Path, membership: &Membership) -> Result<(), ServeError> {
     let own = data.join(FILE);
-    let path = if matches!(own.try_exists(), Ok(false)) { membership.wanted_path().with_file_name(FILE) } else { own };
-    let id = match std::fs::read_to_string(&path) {
+    let is_missing = disk::metadata(&own).is_err_and(|error| error.kind() == ErrorKind::NotFound);
+    let path = if is_missing { membership.wanted_path().with_file_name(FILE) } else { own };
+    let id = match disk::read_to_string(&path) {
         Ok(text) => parse(&text).ok_or_else(|| "it is damaged, or a later version of suki-opt wrote it".into()),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(0),
         Err(error) => Err(error.to_string()),

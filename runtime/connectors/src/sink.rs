@@ -13,6 +13,7 @@ use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::Arc;
 use suki_runtime::answers::{self, SinkFile, is_simulated};
+use suki_runtime::disk;
 use suki_runtime::log::{Level, Logger};
 
 const UTF_16: &str = "it is UTF-16, but rows are written as UTF-8. Convert it, or move it away";
@@ -178,5 +179,5 @@ fn write_first(
 
 /// Syncs the folder that contains `path`, so that a new file or folder survives a power failure.
 pub fn sync_name(path: &Path) -> io::Result<()> {
-    path.canonicalize()?.parent().map_or(Ok(()), |folder| File::open(folder)?.sync_all())
+    disk::sync_name(&path.canonicalize()?)
 }

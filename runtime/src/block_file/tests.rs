@@ -1,5 +1,7 @@
 //! What an interrupted write leaves is cut off, and damage is told.
 
+mod power;
+
 use super::*;
 
 const MAGIC: [u8; 8] = *b"sukitest";
@@ -21,7 +23,7 @@ impl Folder {
 
     /// Opens the file: what is in it, and what was cut off.
     fn open(&self) -> Result<Opened, BlockError> {
-        let file = File::options().read(true).write(true).create(true).truncate(false).open(self.file())?;
+        let file = File::new(&self.file(), Access::UpdateOrCreate)?;
         let mut found = Vec::new();
         let (file, cut) = BlockFile::open(file, &self.file(), MAGIC, false, &mut |block| {
             found.push(block);

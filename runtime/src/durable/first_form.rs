@@ -3,9 +3,9 @@
 
 use super::sections::check;
 use crate::block_file::BlockError;
+use crate::disk::File;
 use crate::keep::KeepError;
 use serde::de::DeserializeOwned;
-use std::fs::File;
 use std::io::{self, BufReader, Read};
 
 /// "suki", and the version of the file format.

@@ -8,9 +8,9 @@ use super::snapshot::{self, DETOUR, FORMS, HEAD, NAMES, NETWORK};
 use super::{Head, Names};
 use crate::ServeError;
 use crate::block_file::{self, BlockError};
+use crate::disk::{self, File};
 use crate::net::{Links, SavedDetour};
 use serde::{Deserialize, Serialize};
-use std::fs::File;
 use std::path::{Path, PathBuf};
 
 /// A process that has state in a data directory.
@@ -93,7 +93,7 @@ fn member(data: &Path, folder: Folder) -> Result<StoredProcess, ServeError> {
     let (extent, head) = (folder.extent()?, last_head(&folder)?);
     let is_settled = extent.snapshot == Some(extent.last) && block_at(&folder.turns(extent.last), 1)?.is_none();
     Ok(StoredProcess {
-        program: Some(program(data, &head)).filter(|path| path.exists()),
+        program: Some(program(data, &head)).filter(|path| disk::exists(path)),
         name: head.process().into(),
         plan: head.plan(),
         is_running: matches!(block_file::lock(&folder.lock()), Err(BlockError::Locked)),

@@ -2,10 +2,10 @@
 //! when the file is long; then `state.N+1` is made from all files before, and these are removed.
 
 use crate::ServeError;
-use crate::block_file::sync_folder;
+use crate::disk::{self, File};
 use crate::file_lock;
 use crate::limits::ALONE_MS_MAX;
-use std::fs::File;
+use std::ffi::OsStr;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -58,9 +58,9 @@ impl Folder {
     pub fn all(data: &Path) -> Result<Vec<Folder>, ServeError> {
         let refused = |error: io::Error| ServeError::State { path: data.into(), why: error.to_string() };
         let mut all = Vec::new();
-        for entry in std::fs::read_dir(data).map_err(refused)? {
-            let folder = Folder(entry.map_err(refused)?.path());
-            if folder.0.is_dir() && !folder.numbers(TURNS).map_err(refused)?.is_empty() {
+        for path in disk::list(data).map_err(refused)? {
+            let folder = Folder(path);
+            if disk::is_dir(&folder.0) && !folder.numbers(TURNS).map_err(refused)?.is_empty() {
                 all.push(folder);
             }
         }
@@ -103,11 +103,6 @@ impl Folder {
     /// The snapshot with this number.
     pub fn state(&self, number: u64) -> PathBuf {
         self.0.join(format!("{STATE}.{number}"))
-    }
-
-    /// Makes the names of new files last.
-    pub fn sync(&self) -> io::Result<()> {
-        sync_folder(&self.0)
     }
 
     /// What is there.
@@ -155,10 +150,9 @@ impl Folder {
             let mut parts = name.split('.');
             [TURNS, STATE].contains(&parts.next()?).then_some(parts.next()?.parse().ok()?)
         };
-        for entry in std::fs::read_dir(&self.0)? {
-            let entry = entry?;
-            if entry.file_name().to_str().and_then(number).is_some_and(|number| number < snapshot) {
-                match std::fs::remove_file(entry.path()) {
+        for path in disk::list(&self.0)? {
+            if path.file_name().and_then(OsStr::to_str).and_then(number).is_some_and(|number| number < snapshot) {
+                match disk::remove_file(&path) {
                     Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
                     _ => {}
                 }
@@ -172,10 +166,9 @@ impl Folder {
     /// # Errors
     /// A file cannot be removed.
     pub fn remove_parts(&self) -> io::Result<()> {
-        for entry in std::fs::read_dir(&self.0)? {
-            let path = entry?.path();
+        for path in disk::list(&self.0)? {
             if path.to_str().is_some_and(|path| path.ends_with(PART)) {
-                std::fs::remove_file(path)?;
+                disk::remove_file(&path)?;
             }
         }
         Ok(())
@@ -185,8 +178,8 @@ impl Folder {
     fn numbers(&self, kind: &str) -> io::Result<Vec<u64>> {
         let number = |name: &str| -> Option<u64> { name.strip_prefix(kind)?.strip_prefix('.')?.parse().ok() };
         let mut numbers = Vec::new();
-        for entry in std::fs::read_dir(&self.0)? {
-            numbers.extend(entry?.file_name().to_str().and_then(number));
+        for path in disk::list(&self.0)? {
+            numbers.extend(path.file_name().and_then(OsStr::to_str).and_then(number));
         }
         Ok(numbers)
     }

@@ -3,6 +3,7 @@
 use super::fleet::Resting;
 use super::{Folder, Names};
 use crate::Plan;
+use crate::disk;
 use crate::rejoin::{Cluster, Identity, Layout, Storage};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -39,7 +40,7 @@ impl<'a> Locations<'a> {
                     one.member().filter(|at| *at < role.members && one.name == format!("{}/{at}/0", role.process));
                 if member.is_some() && one.names.family(&one.name).iter().all(|place| exists(&place.name)) {
                     location.stored.extend(member);
-                    location.can_rejoin |= Folder::new(data, &one.name).path().join(Identity::FILE).exists();
+                    location.can_rejoin |= disk::exists(&Folder::new(data, &one.name).path().join(Identity::FILE));
                 }
             }
         }

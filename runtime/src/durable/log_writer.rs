@@ -4,9 +4,9 @@
 use super::SPARE_BYTES_MAX;
 use crate::answers::SinkFile;
 use crate::block_file::BlockFile;
+use crate::disk::{self, File};
 use crate::file_lock;
 use crate::limits::{BACKUP_PAUSE_MS_MAX, READ_BYTES_MAX};
-use std::fs::File;
 use std::io;
 use std::path::PathBuf;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
@@ -223,7 +223,7 @@ impl LogWriter {
             tail.file = Some(file);
         }
         let writes = shared.clone();
-        let thread = std::thread::Builder::new().name("log".into()).spawn(move || writes.write_all())?;
+        let thread = disk::spawn("log", move || writes.write_all())?;
         Ok(LogWriter { shared, thread: Some(thread) })
     }
 }

@@ -12,8 +12,8 @@ use super::folder::Folder;
 use super::replay::{MAGIC, refused};
 use super::{Head, programs, sections};
 use crate::block_file::{self, BLOCK_HEADER_BYTES, BlockError, BlockFile};
+use crate::disk::{self, Access, File};
 use crate::{ProcessArgs, ServeError};
-use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -27,7 +27,7 @@ pub fn state_files(dir: &Path) -> Result<Vec<PathBuf>, ServeError> {
     let extent = folder.extent()?;
     let logs = extent.closed().chain([extent.last]).map(|number| folder.turns(number));
     let files: Vec<_> = extent.snapshot.map(|number| folder.state(number)).into_iter().chain(logs).collect();
-    Ok(if extent.snapshot.is_none() && extent.last == 0 && !files[0].exists() { Vec::new() } else { files })
+    Ok(if extent.snapshot.is_none() && extent.last == 0 && !disk::exists(&files[0]) { Vec::new() } else { files })
 }
 
 /// A directory whose last log file has no turns.
@@ -57,7 +57,7 @@ pub fn close_log(dir: &Path) -> Result<ClosedLog, ServeError> {
             return Err(failed(BlockError::Refused("the start of the log is missing".into())));
         }
         // The process was just beginning this file.
-        std::fs::remove_file(&path).map_err(|error| failed(error.into()))?;
+        disk::remove_file(&path).map_err(|error| failed(error.into()))?;
         return close_log(dir);
     };
     let last = extent.last + u64::from(has_turns || extent.last == 0);
@@ -77,7 +77,7 @@ pub fn close_log(dir: &Path) -> Result<ClosedLog, ServeError> {
 
 /// Truncates a log file after its last whole block. Returns its first block, and whether others follow.
 fn trim(path: &Path) -> Result<Option<(Vec<u8>, bool)>, BlockError> {
-    let file = File::options().read(true).write(true).open(path)?;
+    let file = File::new(path, Access::Update)?;
     let (mut first, mut blocks) = (None, 0_u64);
     let found = block_file::read(&file, MAGIC, false, &mut |block| {
         first.get_or_insert(block);
@@ -107,7 +107,7 @@ pub fn reinstate(snapshot: &Path, empty_log: &Path, dir: &Path) -> Result<(), Se
     let mut write = || -> Result<(), BlockError> {
         let _lock = block_file::lock(&folder.lock())?;
         snapshot.write_without_clients(&folder.state(1))?;
-        Ok(std::fs::rename(empty_log, folder.turns(1))?)
+        Ok(disk::rename(empty_log, &folder.turns(1))?)
     };
     write().map_err(|error| refused(dir, error))
 }
@@ -118,7 +118,7 @@ pub fn reinstate(snapshot: &Path, empty_log: &Path, dir: &Path) -> Result<(), Se
 /// Fails if the file cannot be read.
 pub fn checksum(path: &Path) -> io::Result<(u64, u64)> {
     let mut file = File::open(path)?;
-    let length = file.metadata()?.len();
+    let length = file.length()?;
     Ok((length, u64::from_le_bytes(sections::checksum(&mut file, length)?)))
 }
 
@@ -141,7 +141,7 @@ mod tests {
             std::fs::create_dir_all(&dir).expect("a directory");
             assert_eq!(state_files(&dir).expect("it is empty"), Vec::<PathBuf>::new());
             let [_, [without_turns, whole]] = [0, 1].map(write);
-            let file = File::options().write(true).open(folder.turns(1)).expect("it is there");
+            let file = File::new(&folder.turns(1), Access::Update).expect("it is there");
             file.set_len(whole - missing).expect("it is ours");
             let closed = close_log(&dir).expect("it can be closed");
             let last = if missing == 0 { 2 } else { 1 };

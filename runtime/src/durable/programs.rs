@@ -6,11 +6,10 @@
 use super::folder::Folder;
 use super::writer::own_executable;
 use super::{Head, fleet};
-use crate::block_file::sync_folder;
+use crate::disk::{self, Access, File};
 use crate::{Place, Plan, Recovered, data_directory};
 use rustix::io::Errno;
 use rustix::process::{Pid, test_kill_process};
-use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -35,17 +34,18 @@ pub(super) fn program(data: &Path, head: &Head) -> PathBuf {
 pub fn keep_program(plan: &Plan, me: Place, data: &Path, text: Option<&str>) -> io::Result<()> {
     let head = Head::new(plan, me, &Recovered::default());
     let path = program(data, &head);
-    if !path.exists() {
+    if !disk::exists(&path) {
         remove_unused(data, &head);
         if let Some(text) = text {
-            put(&path.with_extension("plan"), |beside| std::fs::write(beside, text))?;
             // An executable that survives a power failure must have its plan.
-            sync_folder(&data.join(PROGRAMS))?;
+            put(&path.with_extension("plan"), |beside| File::with_contents(beside, Access::Truncate, text.as_bytes()))?;
         }
-        put(&path, |beside| std::fs::copy(own_executable(), beside).map(drop))?;
+        put(&path, |beside| disk::copy(&own_executable(), beside).and_then(|()| File::open(beside)))?;
+    } else {
+        // The process that has made the copy may not have synced its name yet.
+        disk::sync_name(&path)?;
     }
-    // The process that has made an existing copy may not have synced its name yet.
-    sync_folder(&data.join(PROGRAMS)).and_then(|()| sync_folder(data))
+    disk::sync_directory(data)
 }
 
 /// Removes the copies of the kind of `own` that neither it nor the last log of any process names. Keeps all if a head is unreadable.
@@ -53,31 +53,29 @@ fn remove_unused(data: &Path, own: &Head) {
     let heads = Folder::all(data).and_then(|all| all.iter().map(fleet::last_head).collect::<Result<Vec<_>, _>>());
     let Ok(heads) = heads else { return };
     let used: Vec<PathBuf> = heads.iter().chain([own]).map(|head| program(data, head)).collect();
-    for entry in std::fs::read_dir(data.join(PROGRAMS)).into_iter().flatten().flatten() {
+    for entry in disk::list(&data.join(PROGRAMS)).unwrap_or_default() {
         // A kind may be called like the prefix of an unfinished copy, whose name has only one hyphen and no plan hash.
-        let name = entry.file_name().to_string_lossy().into_owned();
+        let name = entry.file_name().unwrap_or_default().to_string_lossy();
         let is_of_kind = name.split_once('-').is_some_and(|(kind, hashes)| kind == own.kind() && hashes.len() >= 16);
-        if is_of_kind && !used.contains(&entry.path().with_extension("")) {
+        if is_of_kind && !used.contains(&entry.with_extension("")) {
             // A copy that stays only takes space.
-            let _ = std::fs::remove_file(entry.path());
+            let _ = disk::remove_file(&entry);
         }
     }
 }
 
 /// Has a file written beside its place, and moves it there.
-fn put(path: &Path, write: impl FnOnce(&Path) -> io::Result<()>) -> io::Result<()> {
+fn put(path: &Path, write: impl FnOnce(&Path) -> io::Result<File>) -> io::Result<()> {
     let folder = path.parent().unwrap_or(path);
     data_directory::create_folder(folder)?;
     // What processes have left that were killed here would fill the disk after some starts.
-    for entry in std::fs::read_dir(folder)?.flatten() {
-        let pid = entry.file_name().to_str().and_then(|name| Pid::from_raw(name.strip_prefix(PART)?.parse().ok()?));
+    for entry in disk::list(folder)? {
+        let pid = entry.file_name().and_then(|name| Pid::from_raw(name.to_str()?.strip_prefix(PART)?.parse().ok()?));
         if pid.is_some_and(|pid| test_kill_process(pid) == Err(Errno::SRCH)) {
-            let _ = std::fs::remove_file(entry.path());
+            let _ = disk::remove_file(&entry);
         }
     }
     // Several processes of the kind may do so at once.
     let beside = folder.join(format!("{PART}{}", std::process::id()));
-    let kept =
-        write(&beside).and_then(|()| File::open(&beside)?.sync_all()).and_then(|()| std::fs::rename(&beside, path));
-    kept.inspect_err(|_| drop(std::fs::remove_file(&beside)))
+    disk::replace_with(path, &beside, || write(&beside))
 }

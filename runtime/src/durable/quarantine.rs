@@ -13,7 +13,7 @@
 
 use super::{Entry, Folder, TURNS_AT_ONCE_MAX, lazy, settle_turns, turn};
 use crate::Node;
-use crate::block_file::sync_folder;
+use crate::disk::{self, Access, File};
 use crate::limits::{QUARANTINE_BYTES_MAX, QUARANTINE_SKIPPED_MAX, SCREENING_MS};
 use crate::log::Level;
 use crate::net::{Net, Target};
@@ -22,9 +22,7 @@ use crate::wire::frame::{self, Frame};
 use serde::{Deserialize, Serialize};
 use std::cell::RefCell;
 use std::collections::BTreeSet;
-use std::fs::File;
-use std::io::{self, Write};
-use std::os::unix::fs::FileExt;
+use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use twox_hash::XxHash3_64;
@@ -103,12 +101,12 @@ pub struct Screen {
 pub fn open(folder: &Folder, net: &mut Net) -> io::Result<()> {
     let folder = folder.path().to_path_buf();
     FOLDER.set(Some(folder.clone()));
-    let marker = match File::options().read(true).write(true).open(folder.join(MARKER)) {
+    let marker = match File::new(&folder.join(MARKER), Access::Update) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         opened => opened?,
     };
     let (mut held, skipped) = (list(&folder, HELD)?, list(&folder, SKIPPED)?);
-    let named = std::fs::read(folder.join(MARKER))?;
+    let named = disk::read(&folder.join(MARKER))?;
     let first_line = named.split(|byte| *byte == b'\n').next().unwrap_or_default();
     if let Ok(record) = serde_json::from_slice::<Record>(first_line)
         && !skipped.contains(&record.id)
@@ -119,7 +117,7 @@ pub fn open(folder: &Folder, net: &mut Net) -> io::Result<()> {
         let _ = save(&folder, &Record { why, ..record }, HELD);
     }
     // The operator may have skipped a message while the process was about to hold it once more.
-    held.intersection(&skipped).for_each(|id| drop(std::fs::remove_file(path(&folder, id, HELD))));
+    held.intersection(&skipped).for_each(|id| drop(disk::remove_file(&path(&folder, id, HELD))));
     net.log.line(Level::Info, "screening", &[("held", &held.difference(&skipped).count())]);
     let until = Instant::now() + Duration::from_millis(SCREENING_MS);
     net.screening = Screening::On(Box::new(Screen { folder, marker, held, skipped, until, origin: None }));
@@ -161,7 +159,7 @@ fn is_screening(net: &mut Net) -> bool {
         return true;
     }
     // If the marker stays, the next start screens once more.
-    let _ = std::fs::remove_file(screen.folder.join(MARKER));
+    let _ = disk::remove_file(&screen.folder.join(MARKER));
     net.screening = Screening::Off;
     false
 }
@@ -257,7 +255,7 @@ impl Net {
         if let (Some((record, _)), Screening::On(screen)) = (SUSPECT.take(), &mut self.screening) {
             let _ = screen.marker.write_all_at(b"\n", 0);
             if screen.held.remove(&record.id) {
-                let _ = std::fs::remove_file(path(&screen.folder, &record.id, HELD));
+                let _ = disk::remove_file(&path(&screen.folder, &record.id, HELD));
             }
         }
     }
@@ -288,27 +286,42 @@ fn line(record: &Record) -> Vec<u8> {
 
 /// Writes a record, whole or not at all.
 fn save(folder: &Path, record: &Record, status: &str) -> io::Result<()> {
-    let beside = folder.join(format!("{MARKER}.new"));
-    let mut file = File::create(&beside)?;
-    file.write_all(&line(record))?;
-    file.sync_all()?;
-    std::fs::rename(beside, path(folder, &record.id, status))?;
-    sync_folder(folder)
+    disk::replace(&path(folder, &record.id, status), &folder.join(format!("{MARKER}.new")), &line(record))
 }
 
 /// Returns the IDs of the records with a status, and removes the oldest of them beyond the limit.
 fn list(folder: &Path, status: &str) -> io::Result<BTreeSet<String>> {
     let mut found = Vec::new();
-    for entry in std::fs::read_dir(folder)? {
-        let entry = entry?;
-        if let [MARKER, id, last] = entry.file_name().to_string_lossy().split('.').collect::<Vec<_>>()[..]
+    for entry in disk::list(folder)? {
+        if let [MARKER, id, last] =
+            entry.file_name().unwrap_or_default().to_string_lossy().split('.').collect::<Vec<_>>()[..]
             && last == status
         {
-            found.push((entry.metadata().and_then(|found| found.modified()).ok(), id.to_string()));
+            found.push((disk::metadata(&entry).ok().and_then(|found| found.modified), id.to_string()));
         }
     }
     found.sort_unstable();
     let excess = found.len().saturating_sub(QUARANTINE_SKIPPED_MAX);
-    found.drain(..excess).for_each(|(_, id)| drop(std::fs::remove_file(path(folder, &id, status))));
+    found.drain(..excess).for_each(|(_, id)| drop(disk::remove_file(&path(folder, &id, status))));
     Ok(found.into_iter().map(|(_, id)| id).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use disk::simulated::scenario::*;
+
+    #[test]
+    fn a_record_survives_power_cuts_whole() {
+        let scenario = Scenario {
+            prepare: || Ok(()),
+            run: || Ok(save(Path::new("/"), &Record::default(), HELD).map(|()| acknowledge(1))?),
+            recover: || match disk::read(&path(Path::new("/"), "", HELD)) {
+                Ok(bytes) => ensure(bytes == line(&Record::default()), bytes),
+                Err(error) => ensure(acknowledged() == 0, error),
+            },
+        };
+        scenario.assert_recovers();
+        assert_syncs_are_needed(&[scenario], &[(file!(), include_str!("quarantine.rs"))]);
+    }
 }

@@ -4,10 +4,10 @@ use super::folder::Folder;
 use super::quarantine::Screening;
 use super::{Entry, Head, SAID_BYTES, lazy, snapshot, step};
 use crate::block_file::{self, BlockError};
+use crate::disk::File;
 use crate::host::choose_random;
 use crate::net::{Net, Target};
 use crate::{JournalError, Node, Recovered, ServeError, answers};
-use std::fs::File;
 use std::path::Path;
 
 /// "suki", and the version of the file format.
@@ -53,7 +53,7 @@ impl Replay<'_> {
         let path = folder.turns(number);
         let mut whole = || {
             let file = File::open(&path)?;
-            let (mut is_first, length) = (true, file.metadata()?.len());
+            let (mut is_first, length) = (true, file.length()?);
             let found = block_file::read(&file, MAGIC, false, &mut |block| {
                 self.block(&block, std::mem::replace(&mut is_first, false))
             })?;

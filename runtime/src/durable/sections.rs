@@ -4,12 +4,12 @@
 //! block of length 0 ends it, and a title of length 0 the file. Titles and entries are MessagePack; integers are little-endian.
 
 use crate::block_file::BlockError;
+use crate::disk::File;
 use crate::keep::{KeepError, SectionHeader};
 use crate::msgpack::{self, Input, Output};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::collections::BTreeSet;
-use std::fs::File;
 use std::io::{self, BufReader, Read, Seek, SeekFrom, Write};
 use std::path::Path;
 use twox_hash::XxHash3_64;
@@ -37,7 +37,7 @@ pub struct Writer {
 
 impl Writer {
     pub fn new(path: &Path) -> io::Result<Writer> {
-        Ok(Writer::to(Some(File::options().read(true).write(true).create(true).truncate(true).open(path)?)))
+        Ok(Writer::to(Some(File::create(path)?)))
     }
 
     /// One that writes to memory, and ends with [`Writer::into_bytes`].
@@ -121,15 +121,15 @@ impl Writer {
         Ok(self.end()?)
     }
 
-    /// Writes the end and the checksum, and syncs the file.
-    pub fn finish(mut self) -> io::Result<()> {
+    /// Writes the end and the checksum. Returns the file, which is not synced yet.
+    pub fn finish(mut self) -> io::Result<File> {
         self.output.buffer.extend(0_u32.to_le_bytes());
         let length = self.output.position();
-        let Some(mut file) = self.output.into_file()? else { return Ok(()) };
+        let mut file = self.output.into_file()?.ok_or(io::ErrorKind::Unsupported)?;
         // Lengths are filled in after their contents, so the checksum needs a pass of its own.
         let sum = checksum(&mut file, length)?;
         file.write_all(&sum)?;
-        file.sync_all()
+        Ok(file)
     }
 
     /// Returns the bytes that were written to memory, without a checksum.
@@ -158,7 +158,7 @@ pub fn checksum(file: &mut File, length: u64) -> io::Result<[u8; SUM_BYTES]> {
 
 /// Checks the sum of a file; returns the length of what is before it.
 pub fn check(file: &mut File) -> Result<u64, BlockError> {
-    let length = file.metadata()?.len().checked_sub(SUM_BYTES as u64).ok_or(BlockError::Damaged)?;
+    let length = file.length()?.checked_sub(SUM_BYTES as u64).ok_or(BlockError::Damaged)?;
     let (sum, mut expected) = (checksum(file, length)?, [0; SUM_BYTES]);
     file.read_exact(&mut expected)?;
     file.rewind()?;

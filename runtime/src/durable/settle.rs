@@ -6,6 +6,7 @@ use super::replay::{MAGIC, Replay, refused};
 use super::start::first_block;
 use super::{Head, memory, snapshot};
 use crate::block_file::{self, BlockError, BlockFile, FILE_HEADER_BYTES};
+use crate::disk;
 use crate::file_lock::FileLock;
 use crate::journal::{self, Journal};
 use crate::log::{Level, Logger};
@@ -128,7 +129,7 @@ impl Settling {
 
     /// Whether all turns before the current file are in a snapshot.
     pub fn has_snapshot(&self) -> bool {
-        self.number == 0 || self.folder.state(self.number).exists()
+        self.number == 0 || disk::exists(&self.folder.state(self.number))
     }
 
     /// Waits until the second process is done.
@@ -154,7 +155,7 @@ impl Settling {
                 (self.running, self.is_pending) = (None, true);
                 return;
             }
-            Ok(Some(status)) if status.success() && self.folder.state(self.number).exists() => Ok(()),
+            Ok(Some(status)) if status.success() && disk::exists(&self.folder.state(self.number)) => Ok(()),
             Ok(Some(status)) => Err(format!("the snapshot process exited with {status}")),
             Err(error) => Err(error.to_string()),
         };
@@ -179,13 +180,12 @@ impl Settling {
     /// Removes what is older than a snapshot, which may take long.
     fn tidy(&mut self, snapshot: Option<u64>) {
         let Some(number) = snapshot else { return };
-        self.snapshot_bytes = std::fs::metadata(self.folder.state(number)).map_or(0, |found| found.len());
+        self.snapshot_bytes = disk::metadata(&self.folder.state(number)).map_or(0, |found| found.length);
         let folder = self.folder.clone();
-        let tidying = std::thread::Builder::new().name("tidy".into()).spawn(move || {
+        self.tidying = disk::in_background("tidy", move || {
             // What stays is removed after the next snapshot.
             let _ = folder.remove_before(number);
         });
-        self.tidying = tidying.ok();
     }
 }
 
@@ -252,10 +252,8 @@ fn lock(folder: &Folder, is_wanted: impl Fn() -> bool) -> Result<Option<FileLock
 
 /// Writes the snapshot with this number. A failure leaves no partial file, since the disk may be full.
 fn save(folder: &Folder, number: u64, head: &Head, node: &mut dyn Node, net: &Net) -> Result<(), ServeError> {
-    snapshot::save(folder, number, &head.next(net.plan), node, net).map_err(|error| {
-        let _ = folder.remove_parts();
-        refused(&folder.state(number), error)
-    })
+    snapshot::save(folder, number, &head.next(net.plan), node, net)
+        .map_err(|error| refused(&folder.state(number), error))
 }
 
 /// Leaves processors and memory to those who need them more.

@@ -9,9 +9,9 @@ use super::sections::{self, Saved, Writer};
 use super::{Head, Names};
 use crate::Node;
 use crate::block_file::BlockError;
+use crate::disk::{self, File};
 use crate::keep::{CLIENTS_FORM, KeepError, Parts};
 use crate::net::{Net, Port};
-use std::fs::File;
 use std::io::{Read, Seek};
 use std::path::Path;
 
@@ -35,7 +35,11 @@ pub const GENERATION: &str = "generation of sessions";
 pub fn save(folder: &Folder, number: u64, head: &Head, node: &mut dyn Node, net: &Net) -> Result<(), BlockError> {
     let path = folder.state(number);
     let beside = path.with_extension(format!("{number}{PART}"));
-    let mut writer = Writer::new(&beside)?;
+    disk::replace_with(&path, &beside, || write(&beside, head, node, net))
+}
+
+fn write(path: &Path, head: &Head, node: &mut dyn Node, net: &Net) -> Result<File, BlockError> {
+    let mut writer = Writer::new(path)?;
     writer.value(HEAD, head)?;
     writer.value(NAMES, &Names::of(net.plan))?;
     writer.value(NETWORK, &net.links())?;
@@ -50,10 +54,7 @@ pub fn save(folder: &Folder, number: u64, head: &Head, node: &mut dyn Node, net:
         writer.value(MEMBERS, &members)?;
     }
     node.keep(&mut Parts::save(&mut writer))?;
-    writer.finish()?;
-    std::fs::rename(&beside, &path)?;
-    folder.sync()?;
-    Ok(())
+    Ok(writer.finish()?)
 }
 
 /// A snapshot in either form.

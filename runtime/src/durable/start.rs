@@ -4,12 +4,12 @@ use super::folder::Folder;
 use super::replay::{MAGIC, Replay, refused};
 use super::{Head, LogWriter, Settling, TurnLog, lazy, quarantine};
 use crate::block_file::{self, BLOCK_HEADER_BYTES, BlockFile};
+use crate::disk::{self, File};
 use crate::keep::Parts;
 use crate::log::Level;
 use crate::net::Net;
 use crate::wire::WireError;
 use crate::{Node, Options, Recovered, ServeError};
-use std::fs::File;
 use std::path::Path;
 use std::time::Instant;
 
@@ -28,7 +28,7 @@ pub(crate) fn open(
     options: &Options,
 ) -> Result<(), ServeError> {
     let upgrading = data.join(UPGRADING);
-    if upgrading.exists() {
+    if disk::exists(&upgrading) {
         let why =
             "an upgrade was interrupted: run `suki-opt upgrade` or `suki-opt run` with this --data to finish it".into();
         return Err(ServeError::State { path: upgrading, why });

@@ -10,6 +10,7 @@ use super::start::first_block;
 use super::succession::{self, Succession};
 use super::{Head, callers, programs, snapshot};
 use crate::block_file::{self, BlockError, BlockFile};
+use crate::disk;
 use crate::journal::Journal;
 use crate::keep::epochs::PER_EPOCH;
 use crate::keep::{Parts, SectionHeader};
@@ -68,7 +69,7 @@ pub fn inspect(plan: &Plan, layout: &Layout, is_opaque: bool, from: &Origin) -> 
     let processes = fleet::members(&from.folder, &from.family)?;
     let places: Vec<String> = plan.places().map(|place| plan.name(place)).collect();
     // Taking over ends a change of plans that was interrupted.
-    let is_changing = from.folder.join(stage::FILE).exists();
+    let is_changing = disk::exists(&from.folder.join(stage::FILE));
     for one in &processes {
         one.head.writer().check_codec().map_err(|why| ServeError::State { path: from.folder.clone(), why })?;
     }

@@ -1,6 +1,7 @@
 //! A process that crashes at any moment, and whose turns are in snapshots or not, is the same as one that never crashes.
 
 mod memory;
+mod power;
 mod timers;
 mod versions;
 
@@ -293,7 +294,7 @@ fn nothing_leaves_that_is_not_on_disk() {
     running.add(1, 5);
     let sent = running.net.clients.queue(0).expect("it has a session").outbox.unwritten().to_vec();
     let path = folder.file("turns.0");
-    let read_only = std::fs::File::open(&path).expect("it is there");
+    let read_only = File::open(&path).expect("it is there");
     let (file, _) = BlockFile::open(read_only, &path, replay::MAGIC, false, &mut |_| Ok(())).expect("it is whole");
     let shared = running.net.durable.as_ref().and_then(TurnLog::shared).expect("it is durable");
     shared.lock().file = Some(file);

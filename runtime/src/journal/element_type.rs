@@ -3,10 +3,10 @@
 
 use super::JournalError;
 use super::layout::Names;
-use crate::block_file::{FILE_HEADER_BYTES, sync_folder};
+use crate::block_file::FILE_HEADER_BYTES;
+use crate::disk;
 use crate::{Place, Plan};
-use std::fs::{self, File};
-use std::io::{self, Write};
+use std::io;
 use std::path::{Path, PathBuf};
 
 /// The logs of a process whose files do not have its types yet.
@@ -24,12 +24,13 @@ impl NewTypes {
         for (log, now) in plan.logs.iter().zip(types).filter(|(log, now)| is_here(log.role) && !now.is_empty()) {
             let names = Names::new(plan, place.member, log);
             let path = folder.join(format!("{}.log.type", names.stem));
-            let was = fs::read_to_string(&path).unwrap_or_default().trim().to_string();
+            let was = disk::read_to_string(&path).unwrap_or_default().trim().to_string();
             if was == *now {
                 continue;
             }
             let files = names.found(folder).map_err(|error| JournalError::Io { path: folder.into(), error })?;
-            let has_elements = |path: &Path| fs::metadata(path).is_ok_and(|file| file.len() > FILE_HEADER_BYTES as u64);
+            let has_elements =
+                |path: &Path| disk::metadata(path).is_ok_and(|file| file.length > FILE_HEADER_BYTES as u64);
             if !was.is_empty() && files.iter().any(|file| has_elements(&file.path)) {
                 return Err(JournalError::OtherType { path, was, now });
             }
@@ -52,13 +53,7 @@ impl NewTypes {
 fn write(path: &Path, text: &str) -> io::Result<()> {
     // Several parts may do so at once.
     let beside = path.with_extension(format!("type-{:x}", crate::ids::random_id()));
-    let written = File::create(&beside).and_then(|mut file| {
-        writeln!(file, "{text}")?;
-        file.sync_all()?;
-        fs::rename(&beside, path)
-    });
-    written.inspect_err(|_| drop(fs::remove_file(&beside)))?;
-    sync_folder(path.parent().unwrap_or(Path::new(".")))
+    disk::replace(path, &beside, format!("{text}\n").as_bytes())
 }
 
 #[cfg(test)]
@@ -66,6 +61,7 @@ mod tests {
     use super::*;
     use crate::journal::Journal;
     use crate::{Log, Process, Role};
+    use std::fs;
 
     static PLAN: Plan = Plan {
         program: "test",

@@ -1,5 +1,6 @@
 //! The files of a recovered log: one for a member, or one for each of its parts.
 
+use crate::disk;
 use crate::wire::WireError;
 use crate::{Log, Place, Plan, route};
 use std::io::{self, ErrorKind};
@@ -92,13 +93,13 @@ impl Names {
 
     /// The files in a folder, which need not exist.
     pub fn found(&self, folder: &Path) -> io::Result<Vec<LogFile>> {
-        let entries = match std::fs::read_dir(folder) {
+        let entries = match disk::list(folder) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
-            entries => entries?.collect::<io::Result<Vec<_>>>()?,
+            entries => entries?,
         };
-        let files = entries.iter().filter_map(|entry| {
-            let (layout, part) = self.parse(entry.file_name().to_str()?)?;
-            Some(LogFile { layout, part, path: entry.path() })
+        let files = entries.into_iter().filter_map(|path| {
+            let (layout, part) = self.parse(path.file_name()?.to_str()?)?;
+            Some(LogFile { layout, part, path })
         });
         Ok(files.collect())
     }

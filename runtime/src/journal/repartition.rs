@@ -7,11 +7,11 @@
 
 use super::layout::{Layout, LogFile, LogKey, Names};
 use super::{JournalError, MAGIC, read_file};
-use crate::block_file::{self, BLOCK_HEADER_BYTES, BlockError, BlockFile, FILE_HEADER_BYTES, sync_folder};
+use crate::block_file::{self, BLOCK_HEADER_BYTES, BlockError, BlockFile, FILE_HEADER_BYTES};
+use crate::disk::{self, File};
 use crate::file_lock::FileLock;
 use crate::log::{Level, Logger};
 use crate::{Place, Plan};
-use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -88,29 +88,37 @@ impl LogFolder<'_> {
         let whole = self.folder.join(self.names.of(Layout::Whole, 0));
         let help = "this plan partitions it: start a helper that recovers it with this --data";
         self.wait(&whole, help, || Ok(!has_elements(&whole)?))?;
-        fs::create_dir_all(&self.work)?;
+        disk::create_dir_all(&self.work)?;
         File::create(self.work.join(SPLIT))?;
-        Ok(sync_folder(&self.work)?)
+        Ok(disk::sync_ancestors(&self.work.join(SPLIT))?)
     }
 
     /// At the home, where the plan has the log.
     fn take_whole(&self) -> Result<(), Failure> {
         let (files, split) = (self.files()?, self.work.join(SPLIT));
-        if !self.work.exists() && files.iter().all(|file| file.layout == Layout::Whole) {
+        if !disk::exists(&self.work) && files.iter().all(|file| file.layout == Layout::Whole) {
             return Ok(());
         }
-        if files.is_empty() && split.exists() && !self.work.join(WRITTEN).exists() {
+        if files.is_empty() && disk::exists(&split) && !disk::exists(&self.work.join(WRITTEN)) {
             let why = "the previous plan partitioned this log: move the files of its partitions to this --data, or remove \
                        this file to start empty";
             return refused(split, why);
         }
         self.take(Layout::Whole, 0, None)?;
-        Ok(if_there(fs::remove_file(split))?)
+        Ok(if_there(disk::remove_file(&split))?)
+    }
+
+    /// Takes the file of a partition, and waits until the other partitions have theirs.
+    fn take(&self, layout: Layout, part: u32, key: Option<&LogKey<'_>>) -> Result<(), Failure> {
+        self.take_own(layout, part, key)?;
+        let new = self.work.join(NEW);
+        let help = "start the other partitions; if one has a different --data, stop it and move its file there";
+        Ok(self.wait(&new, help, || Ok(self.names.found(&new)?.is_empty()))?)
     }
 
     /// Leaves the file of a part in the data folder, if the log has elements.
-    fn take(&self, layout: Layout, part: u32, key: Option<&LogKey<'_>>) -> Result<(), Failure> {
-        let (lock, new) = (self.lock()?, self.work.join(NEW));
+    fn take_own(&self, layout: Layout, part: u32, key: Option<&LogKey<'_>>) -> Result<(), Failure> {
+        let (_lock, new) = (self.lock()?, self.work.join(NEW));
         self.replace()?;
         let files = self.files()?;
         if files.iter().any(|file| file.layout != layout) {
@@ -118,13 +126,11 @@ impl LogFolder<'_> {
         }
         let name = self.names.of(layout, part);
         let (from, to) = (new.join(&name), self.folder.join(&name));
-        if from.exists() && has_elements(&to)? {
+        if disk::exists(&from) && has_elements(&to)? {
             return refused(from, "--data also has a file with this name: remove the one that is out of date");
         }
-        if_there(fs::rename(from, to))?;
-        drop(lock);
-        let help = "start the other partitions; if one has a different --data, stop it and move its file there";
-        Ok(self.wait(&new, help, || Ok(self.names.found(&new)?.is_empty()))?)
+        if_there(disk::rename(&from, &to))?;
+        Ok(())
     }
 
     /// Replaces `files` by those of `layout`.
@@ -153,7 +159,7 @@ impl LogFolder<'_> {
             |file: &LogFile| block_file::open_locked(&file.path).map_err(|error| JournalError::new(&file.path, error));
         let _locks = others().map(lock).collect::<Result<Vec<_>, _>>()?;
         if filled.is_none_or(|filled| filled == layout) {
-            return Ok(others().try_for_each(|file| fs::remove_file(&file.path))?);
+            return Ok(others().try_for_each(|file| disk::remove_file(&file.path))?);
         }
         let _own_locks = files.iter().filter(|file| file.layout == layout).map(lock).collect::<Result<Vec<_>, _>>()?;
         self.write(&old, layout, key)?;
@@ -166,7 +172,7 @@ impl LogFolder<'_> {
     /// Makes the folder `written`, with the elements of the `old` files in their order.
     fn write(&self, old: &[&Path], layout: Layout, key: Option<&LogKey<'_>>) -> Result<(), Failure> {
         let writing = self.work.join(WRITING);
-        if_there(fs::remove_dir_all(&writing))?;
+        if_there(disk::remove_dir_all(&writing))?;
         let mut parts = Vec::new();
         for part in 0..layout.parts() {
             let path = writing.join(self.names.of(layout, part));
@@ -188,25 +194,27 @@ impl LogFolder<'_> {
             }
         }
         parts.iter_mut().try_for_each(|(file, block)| file.append(block))?;
-        if_there(fs::remove_dir_all(self.work.join(BEFORE)))?;
-        fs::rename(writing, self.work.join(WRITTEN))?;
-        Ok(sync_folder(&self.work)?)
+        if_there(disk::remove_dir_all(&self.work.join(BEFORE)))?;
+        disk::rename(&writing, &self.work.join(WRITTEN))?;
+        Ok(disk::sync_directory(&self.work)?)
     }
 
     /// If there is a folder `written`, lets its files take the place of all others.
     fn replace(&self) -> io::Result<()> {
         let (written, before) = (self.work.join(WRITTEN), self.work.join(BEFORE));
-        if !written.exists() {
+        if !disk::exists(&written) {
             return Ok(());
         }
-        fs::create_dir_all(&before)?;
+        disk::create_dir_all(&before)?;
         for file in self.files()? {
-            fs::rename(file.path, before.join(self.names.of(file.layout, file.part)))?;
+            disk::rename(&file.path, &before.join(self.names.of(file.layout, file.part)))?;
         }
-        sync_folder(&before)?;
-        sync_folder(self.folder)?;
-        fs::rename(written, self.work.join(NEW))?;
-        sync_folder(&self.work)
+        // Redundant sync: where renames are atomic, syncing their source suffices.
+        disk::sync_directory(&before)?;
+        // Redundant sync: where renames are atomic, syncing their destination suffices.
+        disk::sync_directory(self.folder)?;
+        disk::rename(&written, &self.work.join(NEW))?;
+        disk::sync_directory(&self.work)
     }
 
     /// All files of the log, also those that no part has taken yet.
@@ -241,7 +249,7 @@ impl LogFolder<'_> {
 
 /// Whether a file is there, and has more than a header.
 fn has_elements(path: &Path) -> io::Result<bool> {
-    if_there(fs::metadata(path).map(|file| file.len() > FILE_HEADER_BYTES as u64))
+    if_there(disk::metadata(path).map(|file| file.length > FILE_HEADER_BYTES as u64))
 }
 
 /// A file that is missing is no error.

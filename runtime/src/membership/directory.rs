@@ -3,8 +3,8 @@
 
 use super::MembershipError;
 use crate::Address;
+use crate::disk::File;
 use crate::file_lock;
-use std::fs::File;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
@@ -70,7 +70,7 @@ impl Directory {
     fn write(&self, path: PathBuf, address: &Address) -> Result<(), MembershipError> {
         let half = path.with_extension("half");
         let written = || {
-            let mut file = File::create(&half)?;
+            let mut file = File::from(std::fs::File::create(&half)?);
             // Some file systems have no locks.
             let _ = file_lock::try_lock(&file);
             writeln!(file, "{address}")?;

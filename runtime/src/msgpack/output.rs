@@ -1,8 +1,7 @@
 //! The destination of encoded values.
 
-use std::fs::File;
+use crate::disk::File;
 use std::io::{self, Write};
-use std::os::unix::fs::FileExt;
 
 /// The size at which the buffer is written to the file.
 const BUFFER_BYTES: usize = 1 << 20;

@@ -1,7 +1,7 @@
 //! The file `identity` in the folder of a durable or lazy `#[rejoin]` process.
 
 use super::{Incarnation, named, read_file, write_file};
-use crate::block_file::sync_folder;
+use crate::disk;
 use crate::durable::Folder;
 use crate::ids::{JSON_INTEGER_MAX, random_id};
 use serde::{Deserialize, Serialize};
@@ -66,7 +66,7 @@ impl Identity {
             let error = io::Error::new(ErrorKind::AlreadyExists, "the folder already belongs to a member");
             return Err(named(folder.path(), &error));
         }
-        let created = crate::data_directory::create_folder(folder.path()).and_then(|()| sync_folder(data));
+        let created = crate::data_directory::create_folder(folder.path()).and_then(|()| disk::sync_directory(data));
         created.map_err(|error| named(folder.path(), &error))?;
         self.write(data, process)
     }

@@ -3,6 +3,7 @@
 use super::{Core, reader, rejoin, turn};
 use crate::ask::lookup;
 use crate::control::CLOSED_FILE;
+use crate::disk;
 use crate::durable::{Folder, TurnLog};
 use crate::limits::{HANDSHAKES_MAX, HELLO_MS_MAX, READ_BYTES_MIN};
 use crate::net::{Connection, Net, Target};
@@ -269,7 +270,7 @@ fn begin_session(net: &mut Net, role: u16, from: From) -> Result<bool, Refusal> 
 /// Returns whether the directory of this process contains [`CLOSED_FILE`].
 fn is_closed(core: &Core) -> bool {
     let data = core.options.data.as_deref().filter(|_| core.options.durable);
-    data.is_some_and(|data| Folder::new(data, &core.plan.name(core.me)).path().join(CLOSED_FILE).exists())
+    data.is_some_and(|data| disk::exists(&Folder::new(data, &core.plan.name(core.me)).path().join(CLOSED_FILE)))
 }
 
 /// Whether nothing is wrong, and the refusal is the answer to a question.

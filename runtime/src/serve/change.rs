@@ -2,6 +2,7 @@
 
 use super::{Core, turn};
 use crate::control::{SessionPosition, StageStatus};
+use crate::disk;
 use crate::log::Level;
 use crate::net::Peer;
 use crate::stage::{self, Stage};
@@ -16,7 +17,7 @@ pub fn follow_file(core: &Core) {
     if core.net.borrow().members.is_some() {
         return;
     }
-    let named = std::fs::read_to_string(data.join(stage::FILE)).ok().and_then(|name| Stage::named(name.trim()));
+    let named = disk::read_to_string(&data.join(stage::FILE)).ok().and_then(|name| Stage::named(name.trim()));
     if named.is_some_and(|stage| core.net.borrow_mut().ask_for_stage(stage)) {
         core.turn.notify_one();
     }

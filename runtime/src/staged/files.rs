@@ -209,10 +209,7 @@ pub fn create_directory(path: &Path) -> io::Result<()> {
 
 /// In a durable process, syncs the directory that contains `path`.
 fn sync_directory(path: &Path) -> io::Result<()> {
-    if !answers::is_logged() {
-        return Ok(());
-    }
-    File::open(path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new(".")))?.sync_all()
+    if answers::is_logged() { crate::disk::sync_name(path) } else { Ok(()) }
 }
 
 #[cfg(test)]

@@ -14,6 +14,8 @@ mod manifest;
 mod replay;
 mod restore;
 mod target;
+#[cfg(test)]
+mod tests;
 mod volume;
 
 pub use coverage::{Absent, Coverage};
@@ -34,6 +36,7 @@ use crate::{Error, IoContext, Result, StopSignal};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 use suki_runtime::control::service_id;
+use suki_runtime::disk;
 use suki_runtime::rejoin::Identity;
 use target::Target;
 
@@ -82,11 +85,11 @@ impl Backup {
         let mut snapshots = Vec::new();
         for log in replay::replay_all(&work, source, stop)? {
             let dir = entry(&work, &log.process);
-            std::fs::rename(&log.snapshot, dir.join(SNAPSHOT)).context("rename", &log.snapshot)?;
-            std::fs::rename(&log.empty_log, dir.join(LOG_HEADER)).context("rename", &log.empty_log)?;
+            disk::rename(&log.snapshot, &dir.join(SNAPSHOT)).context("rename", &log.snapshot)?;
+            disk::rename(&log.empty_log, &dir.join(LOG_HEADER)).context("rename", &log.empty_log)?;
             let is_needed = |path: &PathBuf| [SNAPSHOT, LOG_HEADER, Identity::FILE].iter().any(|it| path.ends_with(it));
             for path in entries(&dir)?.iter().filter(|path| !is_needed(path)) {
-                std::fs::remove_file(path).context("remove", path)?;
+                disk::remove_file(path).context("remove", path)?;
             }
             copy_executable(&source.executables().join(PROGRAMS).join(&log.executable), &work.join(PROGRAMS))?;
             snapshots.push(Snapshot::open(&dir.join(SNAPSHOT))?);
@@ -103,7 +106,7 @@ impl Backup {
 
     /// Returns whether `dir` has the manifest of a backup.
     pub fn is_at(dir: &Path) -> bool {
-        dir.join(manifest::FILE).exists()
+        disk::exists(&dir.join(manifest::FILE))
     }
 
     /// Opens the backup in `dir`, and checks all its files against the manifest.
@@ -145,10 +148,10 @@ pub fn current_snapshots(
 /// Gives the data directory `to` the service id of `from`, if that has one.
 pub fn copy_service_id(from: &Path, to: &Path) -> Result<()> {
     let (from, to) = (from.join(service_id::FILE), to.join(service_id::FILE));
-    if !from.exists() {
+    if !disk::exists(&from) {
         return Ok(());
     }
-    std::fs::read(&from).and_then(|id| crate::directory::write_atomically(&to, id)).context("copy", &from)
+    disk::read(&from).and_then(|id| crate::directory::write_atomically(&to, id)).context("copy", &from)
 }
 
 /// Fails if `dir` has the remains of a backup or a restore that has not finished.
@@ -161,8 +164,8 @@ fn check_finished(dir: &Path) -> Result<()> {
 fn copy_executable(executable: &Path, dir: &Path) -> Result<()> {
     for from in [executable.into(), plan_file(executable)] {
         let to = dir.join(from.file_name().unwrap_or_default());
-        if from.exists() && !to.exists() {
-            std::fs::create_dir_all(dir).and_then(|()| std::fs::copy(&from, &to)).context("copy", &from)?;
+        if disk::exists(&from) && !disk::exists(&to) {
+            disk::create_dir_all(dir).and_then(|()| disk::copy(&from, &to)).context("copy", &from)?;
         }
     }
     Ok(())

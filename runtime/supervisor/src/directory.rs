@@ -7,11 +7,12 @@ use crate::{Error, IoContext, Manifest, Result};
 use rustix::io::Errno;
 use rustix::process::{Pid, getpid, test_kill_process};
 use std::cell::{Cell, OnceCell};
-use std::fs::{DirBuilder, File};
+use std::fs::DirBuilder;
 use std::hash::{BuildHasher, RandomState};
-use std::io::{self, Write};
+use std::io;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
+use suki_runtime::disk::{self, File};
 use suki_runtime::file_lock::{FileLock, is_locked};
 use suki_runtime::{Address, ProcessArgs, data_directory};
 
@@ -140,7 +141,7 @@ impl RunDirectory {
         // The original may be rebuilt at any time.
         std::fs::copy(from, &own).context("copy", from)?;
         for path in aliases.iter().map(|alias| self.executable(alias)).chain([own.clone()]) {
-            if !path.exists() {
+            if !disk::exists(&path) {
                 link_or_copy(&own, &path)?;
             }
             std::fs::write(plan_file(&path), plan).context("write", plan_file(&path))?;
@@ -181,7 +182,7 @@ impl Drop for RunDirectory {
 /// Fails if a run is using the data directory `data`.
 pub fn check_unused(data: &Path) -> Result<()> {
     crate::backup::check_startable(data)?;
-    if data.is_dir() { lock_directory(data).map(drop) } else { Ok(()) }
+    if disk::is_dir(data) { lock_directory(data).map(drop) } else { Ok(()) }
 }
 
 fn lock_directory(data: &Path) -> Result<FileLock> {
@@ -193,7 +194,7 @@ fn lock_directory(data: &Path) -> Result<FileLock> {
 /// Stores the manifest of the plan that the state in `data` belongs to, unless it is there already.
 pub fn store_manifest(data: &Path, manifest: &Manifest) -> Result<()> {
     let (path, json) = (data.join(MANIFEST), manifest.json());
-    if std::fs::read(&path).is_ok_and(|stored| stored == json.as_bytes()) {
+    if disk::read(&path).is_ok_and(|stored| stored == json.as_bytes()) {
         return Ok(());
     }
     data_directory::create(data).and_then(|()| write_atomically(&path, json)).context("write", &path)
@@ -202,10 +203,10 @@ pub fn store_manifest(data: &Path, manifest: &Manifest) -> Result<()> {
 /// Returns the manifest that [`store_manifest`] has stored in `data`, if any.
 pub fn stored_manifest(data: &Path) -> Result<Option<Manifest>> {
     let path = data.join(MANIFEST);
-    if !path.exists() {
+    if !disk::exists(&path) {
         return Ok(None);
     }
-    std::fs::read(&path).and_then(|json| Ok(Some(serde_json::from_slice(&json)?))).context("read", &path)
+    disk::read(&path).and_then(|json| Ok(Some(serde_json::from_slice(&json)?))).context("read", &path)
 }
 
 /// Stores the text of the plan that the state in `data` belongs to.
@@ -217,10 +218,10 @@ pub fn store_plan(data: &Path, text: &str) -> Result<()> {
 /// Returns the text that [`store_plan`] has stored in `data`, if any.
 pub fn stored_plan(data: &Path) -> Result<Option<String>> {
     let path = data.join(PLAN);
-    if !path.exists() {
+    if !disk::exists(&path) {
         return Ok(None);
     }
-    std::fs::read(&path).map(|bytes| Some(String::from_utf8_lossy(&bytes).into_owned())).context("read", &path)
+    disk::read(&path).map(|bytes| Some(String::from_utf8_lossy(&bytes).into_owned())).context("read", &path)
 }
 
 /// Returns the names of a plan's executables: one for each kind of process, the load driver, and optionally the gateway.
@@ -257,22 +258,17 @@ pub(crate) fn lock_file(process_dir: &Path) -> PathBuf {
 
 /// Returns the paths of the entries of a directory.
 pub(crate) fn entries(dir: &Path) -> Result<Vec<PathBuf>> {
-    std::fs::read_dir(dir).and_then(|all| all.map(|entry| entry.map(|it| it.path())).collect()).context("read", dir)
+    disk::list(dir).context("read", dir)
 }
 
 /// Returns the directories of the durable processes in a data directory.
 pub(crate) fn process_directories(data: &Path) -> Result<Vec<PathBuf>> {
-    Ok(entries(data)?.into_iter().filter(|dir| lock_file(dir).exists()).collect())
+    Ok(entries(data)?.into_iter().filter(|dir| disk::exists(&lock_file(dir))).collect())
 }
 
 /// Replaces a file atomically and durably.
 pub(crate) fn write_atomically(path: &Path, contents: impl AsRef<[u8]>) -> io::Result<()> {
-    let temporary = path.with_extension("part");
-    let mut file = File::create(&temporary)?;
-    file.write_all(contents.as_ref())?;
-    file.sync_all()?;
-    std::fs::rename(&temporary, path)?;
-    File::open(path.parent().unwrap_or(Path::new(".")))?.sync_all()
+    disk::replace(path, &path.with_extension("part"), contents.as_ref())
 }
 
 /// Creates a new directory in `parent` that only its owner can enter. Another user could replace the executables in an existing one.

@@ -10,6 +10,8 @@ mod foreign_log;
 mod members;
 pub mod provisional;
 mod report;
+#[cfg(test)]
+mod tests;
 
 use crate::directory::{entry, lock_file, process_directories};
 use crate::members::{Cluster, folders};

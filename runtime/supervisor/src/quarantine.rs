@@ -5,11 +5,11 @@
 
 use crate::directory::{entries, entry, process_directories};
 use crate::{IoContext, Result};
-use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 pub use suki_runtime::control::quarantine::Record;
 use suki_runtime::control::quarantine::{FORMAT, HELD, MARKER, SKIPPED};
+use suki_runtime::disk::{self, Access, File};
 
 /// A saved message.
 #[derive(Debug)]
@@ -25,15 +25,15 @@ pub struct Message {
 impl Message {
     /// Makes the process drop the message from its next start on.
     pub fn skip(&self) -> Result<()> {
-        let renamed = std::fs::rename(&self.file, self.file.with_extension(SKIPPED));
-        renamed.and_then(|()| File::open(self.file.with_file_name("."))?.sync_all()).context("rename", &self.file)
+        let renamed = disk::rename(&self.file, &self.file.with_extension(SKIPPED));
+        renamed.and_then(|()| disk::sync_name(&self.file)).context("rename", &self.file)
     }
 }
 
 /// Makes a process that has crashed without a panic look for the message that causes the crash.
 pub(crate) fn request_screening(data: &Path, process: &str) {
     // If the file cannot be written, the next crash tries again.
-    let _ = File::options().create(true).append(true).open(entry(data, process).join(MARKER));
+    let _ = File::new(&entry(data, process).join(MARKER), Access::UpdateOrCreate);
 }
 
 /// Returns the saved messages of all processes in `data`, held ones first.
@@ -43,7 +43,7 @@ pub fn list(data: &Path) -> Result<Vec<Message>> {
         for file in entries(&dir)? {
             let name = file.file_name().unwrap_or_default().to_string_lossy().into_owned();
             let [MARKER, _, status @ (HELD | SKIPPED)] = name.split('.').collect::<Vec<_>>()[..] else { continue };
-            if status == HELD && file.with_extension(SKIPPED).exists() {
+            if status == HELD && disk::exists(&file.with_extension(SKIPPED)) {
                 continue;
             }
             match read(&file) {
@@ -60,9 +60,29 @@ pub fn list(data: &Path) -> Result<Vec<Message>> {
 }
 
 fn read(file: &Path) -> io::Result<Record> {
-    let record: Record = serde_json::from_slice(&std::fs::read(file)?)?;
+    let record: Record = serde_json::from_slice(&disk::read(file)?)?;
     match record.format {
         FORMAT => Ok(record),
         other => Err(io::Error::other(format!("it has format {other}, but this version reads format {FORMAT}"))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use disk::simulated::scenario::*;
+
+    #[test]
+    fn skipping_survives_power_cuts() {
+        let scenario = Scenario {
+            prepare: || Ok(disk::write(Path::new("/a.held"), "")?),
+            run: || {
+                let message = Message { record: Record::default(), status: HELD.into(), file: "/a.held".into() };
+                Ok(message.skip().map(|()| acknowledge(1))?)
+            },
+            recover: || ensure(acknowledged() == 0 || disk::exists(Path::new("/a.skipped")), "a held message"),
+        };
+        scenario.assert_recovers();
+        assert_syncs_are_needed(&[scenario], &[(file!(), include_str!("quarantine.rs"))]);
     }
 }

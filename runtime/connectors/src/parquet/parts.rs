@@ -18,6 +18,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use suki_runtime::answers::{self, SinkFile};
+use suki_runtime::disk;
 use suki_runtime::log::{Level, Logger};
 
 /// A part has so many rows, or so many bytes of JSON.
@@ -146,11 +147,12 @@ impl Part {
         if std::mem::take(&mut self.columns.rows) > 0 {
             let written = self.folder.join(format!(".part-{:06}.parquet", self.number));
             self.columns.write(&written).map_err(said)?;
-            File::open(&written).and_then(|file| file.sync_all()).map_err(said)?;
-            fs::rename(written, file(&self.folder, self.number)).map_err(said)?;
+            disk::replace_with(&file(&self.folder, self.number), &written, || disk::File::open(&written))
+                .map_err(said)?;
+        } else {
+            // A crashed process may have left the part with an unsynced name, and the hidden file is the only other copy of its rows.
+            disk::sync_directory(&self.folder).map_err(said)?;
         }
-        // The hidden file is the only other copy of the rows.
-        File::open(&self.folder).and_then(|folder| folder.sync_all()).map_err(said)?;
         fs::remove_file(hidden(&self.folder, self.number)).map_err(said)
     }
 }

@@ -1,10 +1,10 @@
 use super::*;
+use crate::disk::File;
 use crate::durable::Writer;
 use crate::durable::sections;
 use crate::keep::{Parts, Share};
 use crate::op::{Groups, Join, Keyed, Quorum, Unique, UniqueJoin, Until};
 use std::collections::BTreeMap;
-use std::fs::File;
 use std::path::Path;
 
 fn stream(name: &'static str, meaning: u64) -> Stream {

@@ -78,7 +78,8 @@ impl Snapshot {
         writer.value(NETWORK, &self.links)?;
         // Clients compare generations to detect a lost session. The original may have gone on counting after the snapshot.
         writer.value(GENERATION, &(random_id() as u32))?;
-        Ok(writer.finish()?)
+        // Redundant sync: a restore syncs the whole file system before it lets processes start.
+        Ok(writer.finish()?.sync_all()?)
     }
 
     /// Returns this process's end of its session with `other`, unless it has given `other` up.

@@ -1,9 +1,12 @@
 //! Each plan finds all elements, in the order of each key, or refuses to start.
 
+mod power;
+
 use super::*;
 use crate::journal::Journal;
 use crate::wire::decode;
 use crate::{Log, Process, Role};
+use std::fs;
 
 /// A plan whose log is at so many parts; at the home for 0.
 fn plan(parts: u32) -> Plan {

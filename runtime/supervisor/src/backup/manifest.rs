@@ -5,12 +5,13 @@ use crate::directory::entries;
 use crate::migration::commit::PROGRAMS;
 use crate::{IoContext, Result, reason};
 use serde::{Deserialize, Serialize};
-use std::fs::{File, Permissions};
-use std::io::{self, Write};
-use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
+use std::fs::Permissions;
+use std::io;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Component, Path};
 use std::time::{SystemTime, UNIX_EPOCH};
 use suki_runtime::control::offline;
+use suki_runtime::disk::{self, Access, File};
 
 /// The name of the manifest.
 pub const FILE: &str = "suki-backup.json";
@@ -66,7 +67,7 @@ impl BackupManifest {
     }
 
     fn add(&mut self, files: &Path, path: &Path) -> Result<()> {
-        let permissions = if path.is_dir() {
+        let permissions = if disk::is_dir(path) {
             entries(path)?.iter().try_for_each(|entry| self.add(files, entry))?;
             Permissions::from_mode(0o700)
         } else {
@@ -77,7 +78,7 @@ impl BackupManifest {
             permissions
         };
         // File systems without Unix permissions refuse this. Their mount options decide who has access.
-        let _ = std::fs::set_permissions(path, permissions);
+        let _ = disk::set_permissions(path, permissions);
         // A sync of the whole file system would also delay the logs of a service on the same disk.
         File::open(path).and_then(|file| file.sync_all()).context("sync", path)
     }
@@ -85,22 +86,16 @@ impl BackupManifest {
     /// Writes the manifest atomically and durably, which completes the backup.
     pub(super) fn write(&self, path: &Path) -> Result<()> {
         let temporary = path.with_extension("part");
-        let write = || {
-            let mut file = File::options().write(true).create_new(true).mode(0o600).open(&temporary)?;
-            file.write_all(&serde_json::to_vec_pretty(self)?)?;
-            file.sync_all()?;
-            std::fs::rename(&temporary, path)?;
-            // The directory of the backup may be new as well.
-            let path = std::path::absolute(path)?;
-            path.ancestors().skip(1).take(2).filter_map(|dir| File::open(dir).ok()).try_for_each(|dir| dir.sync_all())
-        };
-        write().inspect_err(|_| drop(std::fs::remove_file(&temporary))).context("write", path)
+        let write = || File::with_contents(&temporary, Access::NewPrivate, &serde_json::to_vec_pretty(self)?);
+        disk::replace_with(path, &temporary, write).context("write", path)?;
+        // The directory of the backup may be new as well.
+        disk::sync_ancestors(path.parent().unwrap_or(path)).context("write", path)
     }
 
     /// Reads the manifest of the backup in `dir`.
     pub(super) fn read(dir: &Path) -> Result<Self> {
         let damaged = |why: String| Failure::Damaged { backup: dir.into(), problems: vec![format!("{FILE}: {why}")] };
-        let bytes = std::fs::read(dir.join(FILE)).context("read", dir.join(FILE))?;
+        let bytes = disk::read(&dir.join(FILE)).context("read", dir.join(FILE))?;
         let json: serde_json::Value = serde_json::from_slice(&bytes).map_err(|error| damaged(error.to_string()))?;
         if let Some(format) = json["format"].as_u64().filter(|format| *format > FORMAT) {
             return Err(Failure::LaterFormat { backup: dir.into(), format }.into());

@@ -5,10 +5,9 @@ use super::{Backup, FILES, Failure, LOG_HEADER, SNAPSHOT, check_finished};
 use crate::directory::{entries, entry, write_atomically};
 use crate::migration::commit::{BEFORE, MARKER};
 use crate::{IoContext, Result, StopSignal};
-use std::fs::DirBuilder;
-use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use suki_runtime::control::{offline, service_id};
+use suki_runtime::disk;
 
 /// Restored state that is not yet in its place. Dropping it leaves the target as it was.
 #[derive(Debug)]
@@ -24,20 +23,20 @@ impl Restoration {
     pub fn prepare(backup: &Backup, data: &Path, stop: &StopSignal) -> Result<Restoration> {
         let mut target = Target::claim(data)?;
         let (work, marker) = (target.work_directory()?, target.own(MARKER));
-        std::fs::write(&marker, "restore").context("write", &marker)?;
+        disk::write(&marker, "restore").context("write", &marker)?;
         target.sync()?;
         for file in &backup.manifest.files {
             stop.check()?;
             let (from, to) = (backup.dir.join(FILES).join(&file.name), work.join(&file.name));
-            let created = DirBuilder::new().recursive(true).mode(0o700).create(to.parent().unwrap_or(&work));
-            let copied = created.and_then(|()| std::fs::copy(&from, &to));
-            copied.and_then(|_| std::fs::set_permissions(&to, file.permissions())).context("write", &to)?;
+            let created = disk::create_private_dir_all(to.parent().unwrap_or(&work));
+            let copied = created.and_then(|()| disk::copy(&from, &to));
+            copied.and_then(|()| disk::set_permissions(&to, file.permissions())).context("write", &to)?;
         }
         for process in &backup.manifest.processes {
             stop.check()?;
             let dir = entry(&work, process);
             offline::reinstate(&dir.join(SNAPSHOT), &dir.join(LOG_HEADER), &dir)?;
-            std::fs::remove_file(dir.join(SNAPSHOT)).context("remove", dir.join(SNAPSHOT))?;
+            disk::remove_file(&dir.join(SNAPSHOT)).context("remove", dir.join(SNAPSHOT))?;
         }
         let id = work.join(service_id::FILE);
         write_atomically(&id, service_id::generate()).context("write", &id)?;
@@ -56,8 +55,8 @@ impl Restoration {
             self.target.install(path, path.file_name().unwrap_or_default())?;
         }
         self.target.sync()?;
-        std::fs::remove_file(&self.marker).context("remove", &self.marker)?;
-        std::fs::remove_dir_all(&self.work).context("remove", &self.work)?;
+        disk::remove_file(&self.marker).context("remove", &self.marker)?;
+        disk::remove_dir_all(&self.work).context("remove", &self.work)?;
         self.target.sync()?;
         self.target.keep();
         Ok(())
@@ -69,5 +68,5 @@ pub(crate) fn check_startable(data: &Path) -> Result<()> {
     if Backup::is_at(data) {
         return Err(Failure::NotStartable(data.into()).into());
     }
-    if data.is_dir() { check_finished(data) } else { Ok(()) }
+    if disk::is_dir(data) { check_finished(data) } else { Ok(()) }
 }

@@ -2,11 +2,9 @@
 
 use super::{Failure, check_finished};
 use crate::directory::entries;
-use crate::migration::files::sync_disk;
 use crate::{IoContext, Result};
-use std::fs::{DirBuilder, File};
-use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
+use suki_runtime::disk::{self, File};
 use suki_runtime::file_lock::FileLock;
 
 /// The prefix of the directory for unfinished work. The process id follows, because children of a killed command may still write.
@@ -27,8 +25,8 @@ pub struct Target {
 impl Target {
     /// Creates the directory with access for its owner only, or accepts an empty one.
     pub fn claim(path: &Path) -> Result<Target> {
-        let is_new = !path.exists();
-        DirBuilder::new().recursive(true).mode(0o700).create(path).context("create", path)?;
+        let is_new = !disk::exists(path);
+        disk::create_private_dir_all(path).context("create", path)?;
         let lock = FileLock::where_supported(File::open(path).context("open", path)?);
         check_finished(path)?;
         if entries(path)?.iter().any(|entry| !entry.ends_with("lost+found")) {
@@ -47,18 +45,19 @@ impl Target {
     /// Creates a private directory whose name marks the target as unfinished.
     pub fn work_directory(&mut self) -> Result<PathBuf> {
         let work = self.own(work_directory_name());
-        DirBuilder::new().mode(0o700).create(&work).context("create", &work)?;
+        disk::create_private_dir(&work).context("create", &work)?;
         std::path::absolute(&work).context("resolve", &work)
     }
 
     /// Moves `from` to the entry `name`.
     pub fn install(&mut self, from: &Path, name: impl AsRef<Path>) -> Result<()> {
-        std::fs::rename(from, self.own(name)).context("move", from)
+        disk::rename(from, &self.own(name)).context("move", from)
     }
 
     /// Flushes everything to disk, including the name of the directory itself.
+    #[track_caller]
     pub fn sync(&self) -> Result<()> {
-        sync_disk(&self.path).context("sync", &self.path)
+        disk::sync_file_system(&self.path).context("sync", &self.path)
     }
 
     /// Keeps the contents.
@@ -71,10 +70,10 @@ impl Drop for Target {
     fn drop(&mut self) {
         // The marks of unfinished work are created first, so they go last.
         for path in self.owned.iter().rev() {
-            let _ = std::fs::remove_dir_all(path).or_else(|_| std::fs::remove_file(path));
+            let _ = disk::remove_dir_all(path).or_else(|_| disk::remove_file(path));
         }
         if self.is_new {
-            let _ = std::fs::remove_dir(&self.path);
+            let _ = disk::remove_dir(&self.path);
         }
     }
 }

@@ -4,11 +4,11 @@ use super::{Cluster, MemberRecord};
 use crate::directory::{entries, entry, write_atomically};
 use crate::{Error, IoContext, Manifest, Result};
 use serde::{Deserialize, Serialize};
-use std::fs::File;
 use std::io::{self, ErrorKind};
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 use suki_runtime::data_directory;
+use suki_runtime::disk;
 use suki_runtime::rejoin::Identity;
 
 /// The file with the [`MemberRecord`].
@@ -43,7 +43,7 @@ pub fn decode(bytes: &[u8]) -> io::Result<MemberRecord> {
 /// Reads the record of a data directory, if it has one.
 pub(crate) fn read_record(data: &Path) -> Result<Option<MemberRecord>> {
     let path = data.join(RECORD);
-    match std::fs::read(&path) {
+    match disk::read(&path) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         bytes => bytes.and_then(|bytes| decode(&bytes)).map(Some).context("read", &path),
     }
@@ -91,8 +91,8 @@ pub(crate) fn has_members(data: &Path) -> Result<bool> {
 }
 
 fn folder_names(data: &Path) -> Result<Vec<String>> {
-    let all = if data.exists() { entries(data)? } else { Vec::new() };
-    let folders = all.iter().filter(|path| path.is_dir() && !path.ends_with("lost+found"));
+    let all = if disk::exists(data) { entries(data)? } else { Vec::new() };
+    let folders = all.iter().filter(|path| disk::is_dir(path) && !path.ends_with("lost+found"));
     Ok(folders.filter_map(|path| Some(path.file_name()?.to_str()?.into())).collect())
 }
 
@@ -134,20 +134,20 @@ pub(crate) fn set_aside(data: &Path, process: &str) -> Result<()> {
     let (folder, retired) = (entry(data, process), data.join(RETIRED));
     let to = entry(&retired, process);
     let moved = || -> io::Result<()> {
-        let names = match std::fs::read_dir(&folder) {
+        let names = match disk::list(&folder) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
-            names => names?.map(|name| name.map(|it| it.file_name())).collect::<io::Result<Vec<_>>>()?,
+            names => names?,
         };
         // An empty folder may be a new volume, which has to stay where it is mounted.
-        if names.iter().all(|name| name == "lost+found") {
+        if names.iter().all(|name| name.ends_with("lost+found")) {
             return Ok(());
         }
-        std::fs::create_dir_all(&retired)?;
-        if to.exists() {
-            std::fs::remove_dir_all(&to)?;
+        disk::create_dir_all(&retired)?;
+        if disk::exists(&to) {
+            disk::remove_dir_all(&to)?;
         }
-        std::fs::rename(&folder, &to)?;
-        File::open(data)?.sync_all()
+        disk::rename(&folder, &to)?;
+        disk::sync_directory(data)
     };
     moved().context("set aside", &folder)
 }
@@ -188,7 +188,7 @@ pub fn init(data: &Path, manifest: &Manifest, named: &[(String, u32)], joins: bo
     let checked = if joins { own } else { folder_names(data)? };
     // A process locks its folder when it starts.
     if let Some(used) =
-        checked.iter().map(|name| entry(data, name)).find(|dir| crate::directory::lock_file(dir).exists())
+        checked.iter().map(|name| entry(data, name)).find(|dir| disk::exists(&crate::directory::lock_file(dir)))
     {
         return refuse(format!("a process has already run on {}", used.display()));
     }
@@ -200,4 +200,24 @@ pub fn init(data: &Path, manifest: &Manifest, named: &[(String, u32)], joins: bo
         create(data, cluster, *slot, if joins { drawn() } else { Identity::founder() })?;
     }
     Ok(members.iter().map(|(cluster, slot)| cluster.member(*slot)).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use disk::simulated::scenario::*;
+
+    #[test]
+    fn a_retired_folder_does_not_return_after_a_power_cut() {
+        let scenario = Scenario {
+            prepare: || Ok(disk::create_dir_all(Path::new("/a/state"))?),
+            run: || Ok(set_aside(Path::new("/"), "a").map(|()| acknowledge(1))?),
+            recover: || {
+                let [is_current, is_retired] = ["/", RETIRED].map(|dir| disk::exists(&Path::new(dir).join("a/state")));
+                ensure(is_current != is_retired && (is_retired || acknowledged() == 0), (is_current, is_retired))
+            },
+        };
+        scenario.assert_recovers();
+        assert_syncs_are_needed(&[scenario], &[(file!(), include_str!("folders.rs"))]);
+    }
 }

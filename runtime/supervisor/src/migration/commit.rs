@@ -5,10 +5,10 @@
 use crate::directory::{MANIFEST, PLAN, lock_file, process_directories, write_atomically};
 use crate::members::folders::RECORD;
 use crate::{Error, Result};
-use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 use suki_runtime::control::STAGE_FILE;
+use suki_runtime::disk::{self, File};
 use suki_runtime::file_lock::FileLock;
 use suki_runtime::rejoin::Identity;
 
@@ -48,14 +48,14 @@ pub fn discard(data: &Path) -> Result<()> {
 
 /// Installs the staged state, and keeps the current state for [`roll_back`]. Deletes the previous rollback copy.
 pub fn commit(data: &Path) -> Result<()> {
-    let moved = remove(&data.join(BEFORE)).and_then(|()| run_steps(data, Step::Out));
+    let moved = remove_rollback_copy(data).and_then(|()| run_steps(data, Step::Out));
     typed(data, moved.and_then(|()| remove(&data.join(PROGRAMS))))
 }
 
 /// Commits like [`commit`], but moves the executables of the current state to the rollback copy.
 pub(super) fn commit_with_executables(data: &Path) -> Result<()> {
-    typed(data, remove(&data.join(BEFORE)).and_then(|()| run_steps(data, Step::Out)))?;
-    match std::fs::rename(data.join(PROGRAMS), data.join(BEFORE).join(PROGRAMS)) {
+    typed(data, remove_rollback_copy(data).and_then(|()| run_steps(data, Step::Out)))?;
+    match disk::rename(&data.join(PROGRAMS), &data.join(BEFORE).join(PROGRAMS)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         moved => typed(data, moved),
     }
@@ -67,44 +67,44 @@ pub fn commit_unstarted(data: &Path) -> Result<()> {
 }
 
 fn mark_unstarted(data: &Path) -> Result<()> {
-    typed(data, std::fs::write(data.join(BEFORE).join(UNSTARTED), ""))
+    typed(data, disk::write(&data.join(BEFORE).join(UNSTARTED), ""))
 }
 
 /// Commits like [`commit`], but keeps the rollback copy of a [`commit_unstarted`] whose result has never run.
 ///
 /// `run` may choose another plan than `upgrade` did. A rollback must still lead to the version before both migrations.
 pub(super) fn commit_at_start(data: &Path) -> Result<()> {
-    let entries = std::fs::read_dir(data).into_iter().flatten().flatten();
-    let states: Vec<PathBuf> = entries.map(|entry| entry.path()).filter(|path| is_state(path)).collect();
+    let states: Vec<PathBuf> = disk::list(data).into_iter().flatten().filter(|path| is_state(path)).collect();
     // A process copies its executable when it starts, and replaces its first snapshot when it stops.
-    let has_run = data.join(PROGRAMS).exists() || !states.iter().all(|state| state.join("state.1").exists());
-    if has_run || !data.join(BEFORE).join(UNSTARTED).exists() {
+    let has_run =
+        disk::exists(&data.join(PROGRAMS)) || !states.iter().all(|state| disk::exists(&state.join("state.1")));
+    if has_run || !disk::exists(&data.join(BEFORE).join(UNSTARTED)) {
         return commit(data);
     }
     let names: Vec<_> = states.iter().filter_map(|state| state.file_name()?.to_str()).collect();
-    typed(data, replace(data, &names.join(" ")))
+    typed(data, check_staged(data).and_then(|()| replace(data, &names.join(" "))))
 }
 
 /// Replaces the state of the processes `old` by the staged state.
 ///
 /// There is no rollback copy afterwards: the other fault domains keep running, so it would be inconsistent with them.
 pub(crate) fn commit_domain(data: &Path, old: &[String]) -> Result<()> {
-    typed(data, remove(&data.join(BEFORE)).and_then(|()| replace(data, &old.join(" ").replace('/', "-"))))
+    typed(data, remove_rollback_copy(data).and_then(|()| replace(data, &old.join(" ").replace('/', "-"))))
 }
 
 /// Deletes the retained executables of all plans but the one with this hash.
 pub(crate) fn remove_other_executables(data: &Path, hash: &str) {
-    for entry in std::fs::read_dir(data.join(PROGRAMS)).into_iter().flatten().flatten() {
-        if !entry.file_name().to_string_lossy().contains(hash) {
+    for entry in disk::list(&data.join(PROGRAMS)).unwrap_or_default() {
+        if !entry.file_name().unwrap_or_default().to_string_lossy().contains(hash) {
             // A file that remains only takes space.
-            let _ = std::fs::remove_file(entry.path());
+            let _ = disk::remove_file(&entry);
         }
     }
 }
 
 /// Swaps the current state with the rollback copy. Fails if a process is using the current state.
 pub fn roll_back(data: &Path) -> Result<()> {
-    if !data.join(BEFORE).is_dir() {
+    if !disk::is_dir(&data.join(BEFORE)) {
         return Err(Error::NoRollback(data.into()));
     }
     let files = process_directories(data)?.into_iter().filter_map(|dir| File::open(lock_file(&dir)).ok());
@@ -115,69 +115,94 @@ pub fn roll_back(data: &Path) -> Result<()> {
 /// Completes an interrupted commit or rollback, if there is one. Fails if `data` is a backup or an unfinished restore.
 pub fn recover(data: &Path) -> Result<()> {
     crate::backup::check_startable(data)?;
-    let Ok(marker) = std::fs::read_to_string(data.join(MARKER)) else { return Ok(()) };
+    let Ok(marker) = disk::read_to_string(&data.join(MARKER)) else { return Ok(()) };
     match (marker.strip_prefix(DELETING), STEPS.iter().find(|(_, name)| *name == marker.trim())) {
         (Some(dirs), _) => typed(data, replace(data, dirs)),
+        // The staging directory is removed before the marker, so it may be gone.
+        (None, Some((Step::In, _))) => {
+            typed(data, disk::create_dir_all(&staging(data)).and_then(|()| run_steps(data, Step::In)))
+        }
         (None, Some((step, _))) => typed(data, run_steps(data, *step)),
         (None, None) => Err(Error::Migrate(format!("{} names an unknown step", data.join(MARKER).display()))),
     }
 }
 
+/// Fails if there is no staging directory, because a commit would then leave no current state.
+fn check_staged(data: &Path) -> io::Result<()> {
+    disk::metadata(&staging(data)).map(drop)
+}
+
+/// Deletes the rollback copy atomically, by way of the staging directory. Otherwise a rollback could install a part of it.
+fn remove_rollback_copy(data: &Path) -> io::Result<()> {
+    check_staged(data)?;
+    let discarded = staging(data).join(BEFORE);
+    match disk::rename(&data.join(BEFORE), &discarded) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        moved => moved?,
+    }
+    disk::sync_directory(data)?;
+    remove(&discarded)
+}
+
+/// Records the next `step` in the marker, once the effects of the previous one are durable.
+fn mark(data: &Path, step: &str) -> io::Result<()> {
+    disk::sync_directory(data)?;
+    write_atomically(&data.join(MARKER), step)
+}
+
 /// Deletes the directories in the space-separated list `dirs`, and installs the staged state.
 fn replace(data: &Path, dirs: &str) -> io::Result<()> {
-    write_atomically(&data.join(MARKER), format!("{DELETING}{dirs}"))?;
+    mark(data, &format!("{DELETING}{dirs}"))?;
     // The list may come from the marker file, and must not reach outside the data directory.
     for name in dirs.split_whitespace().filter_map(|name| Path::new(name).file_name()) {
         remove(&data.join(name))?;
     }
-    sync(data)?;
     run_steps(data, Step::In)
 }
 
 fn run_steps(data: &Path, from: Step) -> io::Result<()> {
     for (step, word) in STEPS.iter().skip_while(|(step, _)| *step != from) {
-        write_atomically(&data.join(MARKER), word)?;
+        mark(data, word)?;
         match step {
-            Step::Back if data.join(BEFORE).exists() => std::fs::rename(data.join(BEFORE), staging(data))?,
+            Step::Back if disk::exists(&data.join(BEFORE)) => disk::rename(&data.join(BEFORE), &staging(data))?,
             Step::Back => {}
             Step::Out => move_all(data, &data.join(BEFORE))?,
             Step::In => move_all(&staging(data), data)?,
         }
     }
     remove(&staging(data))?;
-    std::fs::remove_file(data.join(MARKER))?;
-    sync(data)
+    // An empty staging directory that outlived the marker would be committed as the next state.
+    disk::sync_directory(data)?;
+    disk::remove_file(&data.join(MARKER))?;
+    disk::sync_directory(data)
 }
 
 /// Moves all state entries, and the plan and the members that they belong to. It can be repeated after an interruption.
 fn move_all(from: &Path, to: &Path) -> io::Result<()> {
-    std::fs::create_dir_all(to)?;
-    for entry in std::fs::read_dir(from)? {
-        let entry = entry?;
-        if is_state(&entry.path()) || [PLAN, MANIFEST, RECORD].iter().any(|name| entry.file_name() == *name) {
-            std::fs::rename(entry.path(), to.join(entry.file_name()))?;
+    disk::create_dir_all(to)?;
+    for entry in disk::list(from)? {
+        if is_state(&entry) || [PLAN, MANIFEST, RECORD].iter().any(|name| entry.ends_with(name)) {
+            disk::rename(&entry, &to.join(entry.file_name().unwrap_or_default()))?;
         }
     }
-    sync(to)?;
-    sync(from)
+    // Redundant sync: where renames are atomic, the next sync of the data directory suffices.
+    disk::sync_directory(to)?;
+    // Redundant sync: where renames are atomic, syncing their destination suffices.
+    disk::sync_directory(from)
 }
 
 /// Returns whether `path` is the directory of a process, a log, or the stage file. Users may keep other files beside them.
 pub(crate) fn is_state(path: &Path) -> bool {
     let name = |path: &Path| path.file_name().map_or(String::new(), |name| name.to_string_lossy().into_owned());
-    match std::fs::read_dir(path) {
-        Ok(_) if path.join(Identity::FILE).is_file() => true,
-        Ok(mut entries) => entries.any(|entry| entry.is_ok_and(|entry| name(&entry.path()).starts_with("turns."))),
+    match disk::list(path) {
+        Ok(_) if disk::is_file(&path.join(Identity::FILE)) => true,
+        Ok(entries) => entries.iter().any(|entry| name(entry).starts_with("turns.")),
         Err(_) => name(path).contains(".log") || name(path) == STAGE_FILE,
     }
 }
 
-fn sync(folder: &Path) -> io::Result<()> {
-    File::open(folder)?.sync_all()
-}
-
 fn remove(folder: &Path) -> io::Result<()> {
-    match std::fs::remove_dir_all(folder) {
+    match disk::remove_dir_all(folder) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
         _ => Ok(()),
     }

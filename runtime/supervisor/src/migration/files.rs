@@ -8,6 +8,7 @@ use crate::{IoContext, Result};
 use std::fs::{File, Metadata};
 use std::io::{self, Read};
 use std::path::Path;
+pub use suki_runtime::disk::sync_file_system as sync_disk;
 
 /// How often a directory is scanned while its files keep disappearing.
 const SCANS_MAX: usize = 100;
@@ -95,14 +96,4 @@ pub fn copy(data: &Path, to: &Path, with_executables: bool) -> Result<()> {
         sync_disk(to)
     };
     copy().context("copy the state in", data)
-}
-
-/// Flushes the file system that contains `dir`, or all file systems where the platform cannot select one.
-pub fn sync_disk(dir: &Path) -> io::Result<()> {
-    let _dir = File::open(dir)?;
-    #[cfg(target_os = "linux")]
-    rustix::fs::syncfs(_dir)?;
-    #[cfg(not(target_os = "linux"))]
-    rustix::fs::sync();
-    Ok(())
 }

@@ -5,9 +5,9 @@ use crate::directory::entries;
 use crate::members::{Cluster, folders};
 use crate::{Error, IoContext, Manifest, Result};
 use std::collections::BTreeSet;
-use std::fs::File;
 use std::path::Path;
 use suki_runtime::control::Inspection;
+use suki_runtime::disk::{self, File};
 
 /// Returns the root processes of the members of `manifest` to which the state that was `found` is migrated.
 ///
@@ -59,15 +59,20 @@ pub(super) fn copy_logs(manifest: &Manifest, found: &Inspection, data: &Path, ou
         found.processes.iter().any(|process| super::kind(process) == owner)
             || found.locations.get(owner).is_some_and(|old| !old.stored.is_empty())
     };
-    for path in entries(data)?.into_iter().filter(|path| path.is_file() && super::commit::is_state(path)) {
+    for path in entries(data)?.into_iter().filter(|path| disk::is_file(path) && super::commit::is_state(path)) {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         if name.split_once('-').is_some_and(|(owner, _)| !is_durable(owner)) {
-            let copy = out.join(&*name);
-            std::fs::copy(&path, &copy).and_then(|_| File::open(&copy)?.sync_all()).context("copy", &path)?;
-            File::open(out).and_then(|dir| dir.sync_all()).context("sync", out)?;
+            copy_log(&path, out)?;
         }
     }
     Ok(())
+}
+
+/// Copies the log at `path` durably into the directory `out`.
+pub(super) fn copy_log(path: &Path, out: &Path) -> Result<()> {
+    let copy = out.join(path.file_name().unwrap_or_default());
+    disk::copy(path, &copy).and_then(|()| File::open(&copy)?.sync_all()).context("copy", path)?;
+    disk::sync_directory(out).context("sync", out)
 }
 
 /// Adds a row for each location that has state and becomes a `#[rejoin]` cluster without a disk. The user must drop it by name.

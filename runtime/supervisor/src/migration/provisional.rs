@@ -7,25 +7,29 @@ use super::commit::{self, BEFORE, PROGRAMS};
 use crate::{IoContext, Result};
 use std::path::{Path, PathBuf};
 use suki_runtime::control::CLOSED_FILE;
+use suki_runtime::disk;
 
 /// Marks the state in `dir` as the unconfirmed result of the upgrade `id`. Returns the number of processes that have a state there.
 pub fn close(dir: &Path, id: &str) -> Result<usize> {
     let markers = markers(dir)?;
-    markers.iter().try_for_each(|marker| std::fs::write(marker, id).context("write", marker))?;
+    markers.iter().try_for_each(|marker| disk::write(marker, id).context("write", marker))?;
     Ok(markers.len())
 }
 
 /// Installs the staged state, if there is one. The previous state and its executables become the rollback copy.
 pub fn install(data: &Path) -> Result<()> {
     commit::recover(data)?;
-    if commit::staging(data).is_dir() { commit::commit_with_executables(data) } else { Ok(()) }
+    if disk::is_dir(&commit::staging(data)) { commit::commit_with_executables(data) } else { Ok(()) }
 }
 
 /// Lets the processes accept clients. The commit cannot be reverted afterwards.
 pub fn confirm(data: &Path) -> Result<()> {
-    for marker in markers(data)?.iter().filter(|marker| marker.exists()) {
-        std::fs::remove_file(marker).context("remove", marker)?;
-        super::files::sync_disk(data).context("sync", data)?;
+    for marker in &markers(data)? {
+        if disk::exists(marker) {
+            disk::remove_file(marker).context("remove", marker)?;
+        }
+        // An interrupted call may have removed the marker without syncing.
+        disk::sync_name(marker).context("sync", data)?;
     }
     Ok(())
 }
@@ -34,22 +38,21 @@ pub fn confirm(data: &Path) -> Result<()> {
 pub fn revert(data: &Path, id: &str) -> Result<()> {
     commit::recover(data)?;
     commit::discard(data)?;
-    if !markers(data)?.iter().any(|marker| std::fs::read(marker).is_ok_and(|found| found == id.as_bytes())) {
+    if !markers(data)?.iter().any(|marker| disk::read(marker).is_ok_and(|found| found == id.as_bytes())) {
         return Ok(());
     }
     let (previous, current) = (data.join(BEFORE).join(PROGRAMS), data.join(PROGRAMS));
-    if previous.exists() {
+    if disk::exists(&previous) {
         // If this fails, so does the renaming.
-        let _ = std::fs::remove_dir_all(&current);
-        std::fs::rename(&previous, &current).context("restore", &current)?;
+        let _ = disk::remove_dir_all(&current);
+        disk::rename(&previous, &current).context("restore", &current)?;
     }
     commit::roll_back(data)
 }
 
 /// Returns the path of the marker in each process directory that a commit moves.
 fn markers(data: &Path) -> Result<Vec<PathBuf>> {
-    let entries = std::fs::read_dir(data).and_then(Iterator::collect::<Result<Vec<_>, _>>).context("read", data)?;
-    let dirs = entries.iter().map(std::fs::DirEntry::path).filter(|path| path.is_dir() && commit::is_state(path));
+    let dirs = crate::directory::entries(data)?.into_iter().filter(|path| disk::is_dir(path) && commit::is_state(path));
     Ok(dirs.map(|dir| dir.join(CLOSED_FILE)).collect())
 }
 
