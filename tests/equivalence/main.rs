@@ -69,8 +69,7 @@ fn fixed_seeds_are_equivalent_and_execute_every_feature() {
 #[ignore = "campaign: SUKI_PROGRAMS programs from SUKI_FIRST_SEED on"]
 fn long_campaign_of_equivalence() {
     with_large_stack(|| {
-        let setting = |name, default| std::env::var(name).map_or(default, |text| text.parse::<u64>().expect(name));
-        let (count, mut next) = (setting("SUKI_PROGRAMS", 2_000), setting("SUKI_FIRST_SEED", 0));
+        let (count, mut next) = count_and_first_seed();
         let mut campaign = Campaign::default();
         while let left @ 1.. = count.saturating_sub(campaign.decided() as u64) {
             // Some plans equal their sources, and do not count.
@@ -80,4 +79,20 @@ fn long_campaign_of_equivalence() {
         }
         campaign.assert_no_failure();
     });
+}
+
+/// Compiles nothing, and so reaches many more programs on which the planner and the checker might disagree.
+#[test]
+#[ignore = "campaign: SUKI_PROGRAMS seeds from SUKI_FIRST_SEED on"]
+fn long_campaign_of_certificates() {
+    with_large_stack(|| {
+        let ((count, first), mut campaign) = (count_and_first_seed(), Campaign::default());
+        campaign.run((first..first + count).map(Trial::of_seed).filter(|trial| trial.failure().is_some()).collect());
+        campaign.assert_no_failure();
+    });
+}
+
+fn count_and_first_seed() -> (u64, u64) {
+    let setting = |name, default| std::env::var(name).map_or(default, |text| text.parse().expect(name));
+    (setting("SUKI_PROGRAMS", 2_000), setting("SUKI_FIRST_SEED", 0))
 }
