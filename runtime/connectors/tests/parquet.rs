@@ -10,6 +10,7 @@ use parquet::file::writer::SerializedFileWriter;
 use parquet::schema::parser::parse_message_type;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 struct Order {
@@ -68,8 +69,9 @@ struct Cell<T> {
 
 /// What is read of a file with one value in a column that a schema describes.
 fn read<D: DataType, T: Serialize + serde::de::DeserializeOwned>(column: &str, value: D::T) -> T {
-    let name = column.replace(|letter: char| !letter.is_alphanumeric(), "-");
-    let path = format!("{}/cell-{name}.parquet", env!("CARGO_TARGET_TMPDIR"));
+    // Concurrent tests use the same schemas, so each call needs its own file.
+    static FILES: AtomicUsize = AtomicUsize::new(0);
+    let path = format!("{}/cell-{}.parquet", env!("CARGO_TARGET_TMPDIR"), FILES.fetch_add(1, Ordering::Relaxed));
     let schema = Arc::new(parse_message_type(&format!("message m {{ required {column}; }}")).expect("it is a schema"));
     let file = std::fs::File::create(&path).expect("the folder can be written");
     let mut writer = SerializedFileWriter::new(file, schema, Arc::default()).expect("it can be written");
