@@ -18,6 +18,8 @@ mod charge;
 mod cloud;
 mod edge;
 mod estimate;
+mod factors;
+mod fit;
 mod gateway;
 mod graph;
 mod keys;
@@ -55,6 +57,8 @@ pub use edge::{
     Edge, Flush, MessageCalls, Peer, UnknownFlush, connections, edge, local_edge, message_calls, turn_calls,
 };
 pub use estimate::{Estimate, RoleEstimate, estimate, estimate_by, estimate_within, role_includes};
+pub use factors::{PriceFactors, TunedProfile};
+pub use fit::{Observation, fit};
 pub use gateway::{Gateway, GatewayEstimate};
 pub use keys::KeySpread;
 pub use latency::{OutputLatency, gateway_delay_ns, link_delay_ns};

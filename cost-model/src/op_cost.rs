@@ -12,7 +12,9 @@ use suki_ir::{Kind, Op};
 pub fn op_ns(target: &Target, flush: Flush, op: &Op) -> f64 {
     let stated: u64 = op.closures().iter().filter_map(|closure| closure.cost_ns()).sum();
     let waits = calls_program(op) && !op.states_cost();
-    own_ns(target, flush, op) + if waits { PROGRAM_ANSWER_NS } else { stated as f64 }
+    let factors = target.factors().unwrap_or_default();
+    let own_factor = if matches!(op, Op::PersistTo { .. }) { factors.logs } else { factors.operators };
+    own_factor * own_ns(target, flush, op) + factors.closures * if waits { PROGRAM_ANSWER_NS } else { stated as f64 }
 }
 
 /// What the operator itself costs, with closures that take no time worth a word.

@@ -51,26 +51,34 @@ pub struct ProfileError {
     pub message: String,
 }
 
+pub(crate) fn from_toml<T: serde::de::DeserializeOwned>(text: &str) -> Result<T, ProfileError> {
+    toml::from_str(text).map_err(|error| {
+        let (line, message) = line_and_message(text, &error);
+        ProfileError { line, message }
+    })
+}
+
 impl Profile {
-    /// Reads a profile.
+    /// Reads a profile without factors. [`TunedProfile`](crate::TunedProfile) reads those of `suki-opt tune` too.
     pub fn parse(text: &str) -> Result<Profile, ProfileError> {
-        let profile: Profile = toml::from_str(text).map_err(|error| {
-            let (line, message) = line_and_message(text, &error);
-            ProfileError { line, message }
-        })?;
+        from_toml::<Profile>(text)?.validated(text)
+    }
+
+    /// Checks the figures, which were read from `text`.
+    pub(crate) fn validated(self, text: &str) -> Result<Profile, ProfileError> {
         let is_wrong = |value: &f64| !value.is_finite() || *value < 0.0;
-        if profile.hash_ns.as_ref().is_some_and(is_wrong) {
+        if self.hash_ns.as_ref().is_some_and(is_wrong) {
             let line = 1 + text.lines().position(|line| line.starts_with("hash_ns")).unwrap_or(0);
             return Err(ProfileError { line, message: "`hash_ns`: expected a number of at least 0".into() });
         }
-        for (name, measured) in &profile.streams {
+        for (name, measured) in &self.streams {
             let mut figures = measured.rate.iter().chain(&measured.bytes).chain(measured.cpu_ns.values());
             if figures.any(is_wrong) {
                 let line = 1 + text.lines().position(|line| line.contains(name.as_str())).unwrap_or(0);
                 return Err(ProfileError { line, message: format!("`{name}`: expected numbers of at least 0") });
             }
         }
-        Ok(profile)
+        Ok(self)
     }
 
     /// Prices of this program: `target` gets the price of keeping elements, if that was higher, and closures of `program`

@@ -3,7 +3,7 @@
 //! `TARGETS.md` gives the measurement behind each default.
 
 use crate::target::not_negative;
-use crate::{Isolation, Target};
+use crate::{Isolation, PriceFactors, Target};
 use serde::{Deserialize, Serialize};
 use suki_ir::{AffinityKind, LocationId, LocationKind, Program};
 
@@ -35,6 +35,9 @@ pub struct Runtime {
     /// Whether requests come through the HTTP gateway. See [`Target::with_gateway`].
     #[serde(skip)]
     pub(crate) has_gateway: bool,
+    /// The fitted factors. See [`Target::with_factors`].
+    #[serde(skip)]
+    pub(crate) factors: Option<PriceFactors>,
 }
 
 impl Default for Runtime {
@@ -48,6 +51,7 @@ impl Default for Runtime {
             gateway_ns: 26_000.0,
             is_durable: false,
             has_gateway: false,
+            factors: None,
         }
     }
 }

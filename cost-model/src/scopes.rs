@@ -17,7 +17,9 @@ pub(crate) fn work_ns(target: &Target, op: &Op, result: &Stream) -> f64 {
             let is_text = ["|| lines(", "|| stdout("].iter().any(|start| connector.text().contains(start));
             if is_text { LINE_NS } else { ROW_NS }
         }
-        _ if is_keyed_aggregate(op, result) && result.scope.is_some() => target.operators.hash_ns * LOOKUP_SHARE,
+        _ if is_keyed_aggregate(op, result) && result.scope.is_some() => {
+            target.factors().unwrap_or_default().operators * target.operators.hash_ns * LOOKUP_SHARE
+        }
         _ => 0.0,
     }
 }

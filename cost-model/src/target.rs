@@ -311,7 +311,7 @@ fn not_negative_if_any<'de, D: Deserializer<'de>>(from: D) -> Result<Option<f64>
     not_negative(from).map(Some)
 }
 
-fn positive<'de, D: Deserializer<'de>>(from: D) -> Result<f64, D::Error> {
+pub(crate) fn positive<'de, D: Deserializer<'de>>(from: D) -> Result<f64, D::Error> {
     number(from, |value| value > 0.0, "expected more than 0")
 }
 

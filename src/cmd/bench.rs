@@ -18,37 +18,69 @@ use crate::args::Search;
 use crate::problem::Problem;
 use crate::ui::Ui;
 pub use arguments::Args;
-use cell::Cell;
+pub use cell::Cell;
+pub use page::headline;
 use report::Report;
 use std::path::Path;
 use suki_supervisor::{RunDirectory, StopSignal};
 
 /// Plans, builds, measures, says what came of it.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
-    suki_benches::require_linux().map_err(Problem::could_not_run)?;
-    let asked = StopSignal::listen()?;
-    let rust = Compiled::ask(&args.file, true)?;
-    let mut file = match &rust {
-        Some(rust) => rust_request(args, rust, ui)?,
-        None => FileRequest::read(&args.file, &search(args), ui)?,
-    };
-    for folder in args.out.iter().chain(&args.data) {
-        std::fs::create_dir_all(folder).map_err(|error| Problem::cannot_write(folder, &error))?;
-    }
-    if args.http && file.request.program().workload.is_none() {
-        return Err(Problem::could_not_run(format!("cannot measure {} over HTTP: it has no workload", file.name()))
-            .help("specify requests and replies in `workload { drive(..); answer(..); }`"));
-    }
-    let cells = cell::cells(args, &mut file, &asked)?;
-    let folder = RunDirectory::new()?;
-    let sides = side::build(args, &file.source(), rust.as_ref(), &cells, &folder, &asked, ui)?;
-    let measured = measure::all(args, &cells, &sides, &asked, ui)?;
-    let report = Report::new(args, &file, measured);
+    let mut bench = Bench::new(args, ui)?;
+    let cells = bench.plan()?;
+    let report = bench.measure(&cells)?;
     if let Some(out) = &args.out {
         write(out, &report)?;
     }
     ui.show(&report)?;
     report.check()
+}
+
+/// A program that is ready to be planned and measured.
+pub struct Bench<'a> {
+    /// The planning request.
+    pub file: FileRequest,
+    args: &'a Args,
+    rust: Option<Compiled>,
+    asked: StopSignal,
+    ui: &'a Ui,
+}
+
+impl<'a> Bench<'a> {
+    /// Reads the program, and creates the directories that the flags name.
+    pub fn new(args: &'a Args, ui: &'a Ui) -> Result<Self, Problem> {
+        suki_benches::require_linux().map_err(Problem::could_not_run)?;
+        let asked = StopSignal::listen()?;
+        let rust = Compiled::ask(&args.file, true)?;
+        let file = match &rust {
+            Some(rust) => rust_request(args, rust, ui)?,
+            None => FileRequest::read(&args.file, &search(args), ui)?,
+        };
+        for folder in args.out.iter().chain(&args.data) {
+            std::fs::create_dir_all(folder).map_err(|error| Problem::cannot_write(folder, &error))?;
+        }
+        if args.http && file.request.program().workload.is_none() {
+            return Err(Problem::could_not_run(format!(
+                "cannot measure {} over HTTP: it has no workload",
+                file.name()
+            ))
+            .help("specify requests and replies in `workload { drive(..); answer(..); }`"));
+        }
+        Ok(Self { file, args, rust, asked, ui })
+    }
+
+    /// Returns the plan for each budget and flush policy.
+    pub fn plan(&mut self) -> Result<Vec<Cell>, Problem> {
+        cell::cells(self.args, &mut self.file, &self.asked)
+    }
+
+    /// Builds the source and the plans, and measures them in pairs.
+    pub fn measure(&self, cells: &[Cell]) -> Result<Report, Problem> {
+        let Self { file, args, rust, asked, ui } = self;
+        let folder = RunDirectory::new()?;
+        let sides = side::build(args, &file.source(), rust.as_ref(), cells, &folder, asked, ui)?;
+        Ok(Report::new(args, file, measure::all(args, cells, &sides, asked, ui)?))
+    }
 }
 
 /// What the plans are looked for with.

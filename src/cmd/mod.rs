@@ -48,6 +48,7 @@ pub mod suggest;
 mod supervisor;
 mod target;
 mod terraform;
+mod tune;
 mod undeploy;
 mod upgrade;
 pub mod verify;
@@ -107,6 +108,7 @@ verbs! {
     simulate: Simulate,
     state: State,
     status: Status,
+    tune: Tune,
     undeploy: Undeploy,
     upgrade: Upgrade,
     verify: Verify,

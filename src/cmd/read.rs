@@ -6,7 +6,7 @@ use crate::ui::Ui;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
-use suki_cost_model::{Profile, Target};
+use suki_cost_model::{Target, TunedProfile};
 use suki_ir::limits::TEXT_BYTES_MAX;
 use suki_ir::text::Reading;
 use suki_ir::{Clause, Program, json};
@@ -158,11 +158,12 @@ pub fn target(word: &str) -> Result<Target, Problem> {
 }
 
 /// The profile in that file; without a file nothing is measured.
-pub fn profile(path: Option<&Path>) -> Result<Profile, Problem> {
-    let Some(path) = path else { return Ok(Profile::default()) };
+pub fn profile(path: Option<&Path>) -> Result<TunedProfile, Problem> {
+    let Some(path) = path else { return Ok(TunedProfile::default()) };
     let file = text_of(path, "`suki-opt profile` writes one")?;
-    let help = "a profile has one line per stream under `[streams]`, such as `NAME = { rate = 3.0, bytes = 8 }`";
-    Profile::parse(&file.text).map_err(|error| toml_problem(file, error.line, &error.message, help))
+    let help = "a profile has one line per stream under `[streams]`, such as `NAME = { rate = 3.0, bytes = 8 }`, and \
+                positive numbers under `[factors]`";
+    TunedProfile::parse(&file.text).map_err(|error| toml_problem(file, error.line, &error.message, help))
 }
 
 fn toml_problem(file: Text, number: usize, message: &str, help: &str) -> Problem {

@@ -41,7 +41,8 @@ impl FileRequest {
         let target = if search.tls { target.encrypted() } else { target };
         let target = if search.durable { target.durable() } else { target };
         let target = if search.gateway { target.with_gateway() } else { target };
-        let profile = read::profile(search.profile.as_deref())?;
+        let tuned = read::profile(search.profile.as_deref())?;
+        let (target, profile) = (tuned.adjust(target), tuned.profile);
         let options = Options { target, profile, goal: goal(search), time_limit: search.time_limit };
         let request = Request::new(program, &options).map_err(|error| problem(error, &source, &options))?;
         request.unknown_measurements().iter().for_each(|unknown| warn(unknown, ui));

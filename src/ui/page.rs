@@ -89,7 +89,8 @@ fn heading(planned: &CheckedPlan, report: &Report, paint: Paint) -> String {
     };
     let machines = count(report.machines_max as usize, instance(planned).0, instance(planned).1);
     let name = paint.bold(&report.program);
-    format!("{name} on {}, at most {machines}, {writes}\n", report.target)
+    let prices = if planned.options().target.factors().is_some() { "tuned" } else { "uncalibrated" };
+    format!("{name} on {}, at most {machines}, {writes}, {prices}\n", report.target)
 }
 
 /// What an instance has for itself, one and many.

@@ -215,3 +215,34 @@ fn wrong_arguments_are_said() {
         assert!(run.code == 2 && run.stderr.contains(words), "{run:?}");
     }
 }
+
+/// The budget allows no helper, so the test builds no further plans whatever it measures.
+#[test]
+#[ignore = "slow: builds its own programs"]
+fn a_tuned_profile_predicts_what_tune_has_fitted() {
+    let (folder, out) = (runs("tune"), crate::emit::fresh("tune"));
+    std::fs::create_dir_all(&folder).expect("the folder can be written");
+    let flags =
+        "--budget 1 --build dev --pairs 1 --seconds 1 --clients 4x50 --slow-cpu --keep-unsound --message-format json";
+    let mut tune = command(&["tune", "examples/echo.ir", "--out", out.to_str().expect("it is UTF-8")]);
+    let run = run(tune.args(flags.split(' ')).env("SUKI_CACHE", cache()).env("TMPDIR", &folder));
+    assert_eq!(run.code, 0, "{run:?}");
+    let report: Value = serde_json::from_str(&run.stdout).expect("it is JSON");
+    let [plan, profile] = ["plan", "profile"].map(|name| report[name].as_str().expect("it is a path"));
+    let [predicted, fitted] =
+        ["predicted_per_s", "fitted_per_s"].map(|name| report["trials"][0][name].as_f64().expect("a rate"));
+    assert!(fitted < predicted / 2.0, "an unoptimized build is slower than the target: {report}");
+    let planned = suki_opt(&[plan, "--profile", profile, "--message-format", "json"]);
+    let planned: Value = serde_json::from_str(&planned.stdout).expect("it is JSON");
+    is_about(&planned["before"]["throughput_per_s"], fitted);
+    assert!(suki_opt(&[plan, "--profile", profile]).stdout.contains("per turn, tuned\n"));
+    assert_eq!(left(&folder), Vec::<PathBuf>::new());
+}
+
+#[test]
+fn tune_refuses_flags_that_give_no_single_result() {
+    for [flag, value] in [["--rate", "10"], ["--flush", "each,turn"], ["--clients", "1x1,2x2"], ["--keep", "kept"]] {
+        let run = suki_opt(&["tune", "examples/voting.ir", flag, value]);
+        assert!(run.code == 2 && run.stderr.contains("cannot run `tune`") && run.stderr.contains(flag), "{run:?}");
+    }
+}

@@ -105,7 +105,8 @@ fn flushes(report: &Report) -> Vec<&'static str> {
     flushes
 }
 
-fn headline(report: &Report) -> String {
+/// Returns the program, the machine and the mode of a measurement in one line.
+pub fn headline(report: &Report) -> String {
     let Report { program, target, machine, seconds, pairs_wanted, .. } = report;
     let pairs = if *pairs_wanted == 1 { "one pair".to_string() } else { format!("medians of {pairs_wanted} pairs") };
     let cores = machine.cores;

@@ -50,7 +50,8 @@ impl Args {
         let target = self.available(program, cluster, ui)?;
         let target = if self.without_tls { target } else { target.encrypted() }.durable();
         let target = if self.http { target.with_gateway() } else { target };
-        let profile = read::profile(self.search.profile.as_deref())?;
+        let tuned = read::profile(self.search.profile.as_deref())?;
+        let (target, profile) = (tuned.adjust(target), tuned.profile);
         // Without a budget, there is room for the two gateways that run in any case.
         let fewest = || u32::try_from(self.estimate(program, &target, &profile, 0).machines).unwrap_or(u32::MAX);
         let machines_max = self.search.max_machines.unwrap_or_else(|| fewest().saturating_add(1));
