@@ -77,7 +77,8 @@ fn a_comment_needs_no_build_and_an_expression_does() {
 fn a_build_evicts_what_exceeds_the_limit() {
     let (cache, runs) = (fresh("small-cache"), runs("small-cache"));
     let old = cache.join("old-source-0123abcd");
-    drop(lock(&old));
+    // Closing the file would leave the lock with any child that another test is starting.
+    lock(&old).unlock().expect("it is locked");
     std::fs::write(old.join("large"), vec![0; 3 << 20]).expect("it can be written");
     let build = |limit: &str| {
         let mut command = runner(&["examples/echo.ir", "--plan", "source"], &runs);

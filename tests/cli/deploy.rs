@@ -21,11 +21,10 @@ mod rollout;
 mod stand_in;
 
 use crate::run::{cache, wait_until};
-use crate::support::{Run, command, in_rust, root, run, scratch, suki_opt};
+use crate::support::{Run, command, copy_executable, in_rust, root, run, scratch, suki_opt};
 use serde_json::{Value, json};
 use std::io::{Read, Write};
 use std::net::TcpStream;
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::time::{Duration, Instant};
@@ -39,9 +38,8 @@ fn path_with(name: &str, script: Option<&str>) -> PathBuf {
     let _ = std::fs::remove_dir_all(&folder);
     std::fs::create_dir_all(&folder).expect("a folder");
     if let Some(script) = script {
-        let kubectl = folder.join("kubectl");
-        std::fs::write(&kubectl, format!("#!/bin/sh\n{script}\n")).expect("a file");
-        std::fs::set_permissions(&kubectl, std::fs::Permissions::from_mode(0o755)).expect("it is ours");
+        let text = scratch(&format!("path-{name}.sh"), format!("#!/bin/sh\n{script}\n"));
+        copy_executable(&text, &folder.join("kubectl"));
     }
     folder
 }

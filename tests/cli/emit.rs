@@ -1,9 +1,8 @@
 //! `--emit rust`: a workspace on disk, which cargo builds as it is.
 
 use crate::run::cache;
-use crate::support::{Run, command, run, scratch};
+use crate::support::{Run, command, copy_executable, run, scratch};
 use serde_json::Value;
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
@@ -81,7 +80,7 @@ pub fn build_with(folder: &Path, flags: &[&str]) -> PathBuf {
         let message: Value = serde_json::from_str(line).expect("it is JSON");
         assert_ne!(message["reason"], "compiler-message", "{message}");
         if let Some(program) = message["executable"].as_str().map(Path::new) {
-            std::fs::copy(program, own.join(program.file_name().expect("files have names"))).expect("it is built");
+            copy_executable(program, &own.join(program.file_name().expect("files have names")));
         }
     }
     own
@@ -156,11 +155,11 @@ fn drive_as_composed(folder: &Path, programs: &Path) -> Value {
     let composed = json(&folder.join("deploy/compose.json"));
     let mut members = std::fs::read_to_string(folder.join("deploy/membership.toml")).expect("it is there");
     let services = composed["services"].as_object().expect("it has services");
-    // All at once, so that no two are the same.
-    let ports: Vec<TcpListener> = services.iter().map(|_| TcpListener::bind("127.0.0.1:0").expect("a port")).collect();
+    // The system could give an ephemeral port to another socket before its process has started.
+    let ports = suki_benches::ports::free_addresses(services.len());
     let mut commands = Vec::new();
     for ((host, service), port) in services.iter().zip(&ports).filter(|((host, _), _)| *host != "client") {
-        let here = port.local_addr().expect("it has one").to_string();
+        let here = port.to_string();
         members = members.replace(&format!("\"{host}:7000\""), &format!("{here:?}"));
         let words = service["command"].as_array().into_iter().flatten().filter_map(Value::as_str);
         commands.push(
@@ -174,7 +173,6 @@ fn drive_as_composed(folder: &Path, programs: &Path) -> Value {
                 .collect(),
         );
     }
-    drop(ports);
     assert!(!members.contains(":7000"), "every instance has a service:\n{members}");
     std::fs::write(folder.join("here.toml"), members).expect("it can be written");
     drive(folder, programs, &commands, "here.toml")

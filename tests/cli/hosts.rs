@@ -6,7 +6,7 @@
 //! There is no systemd: a loop of the shell does what the unit asks of it. A host ends with its standard input.
 
 use crate::emit::{build_with, fresh};
-use crate::support::{root, suki_opt};
+use crate::support::{copy_executable, root, suki_opt};
 use serde_json::Value;
 use std::io::Write;
 use std::os::unix::process::CommandExt;
@@ -153,7 +153,7 @@ fn built(name: &str, text: &str) -> (PathBuf, PathBuf) {
 fn install(program: &Path, to: &Path) {
     let next = to.with_extension("next");
     std::fs::create_dir_all(to.parent().expect("it has one")).expect("a folder");
-    std::fs::copy(program, &next).expect("it is built");
+    copy_executable(program, &next);
     std::fs::rename(next, to).expect("it is there");
 }
 

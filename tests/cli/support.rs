@@ -67,6 +67,16 @@ pub fn scratch(name: &str, content: impl AsRef<[u8]>) -> PathBuf {
     path
 }
 
+/// Copies a file and makes the copy executable.
+///
+/// A separate process writes the copy. Otherwise a child of another test could inherit the writable descriptor, and starting the
+/// copy would fail with `ETXTBSY` until that child calls `exec`.
+#[track_caller]
+pub fn copy_executable(from: &Path, to: &Path) {
+    let status = Command::new("install").arg(from).arg(to).status().expect("`install` starts");
+    assert!(status.success(), "cannot copy {} to {}", from.display(), to.display());
+}
+
 /// `actual` must be what the file `golden`, below the package's folder, says.
 #[track_caller]
 pub fn check_golden(golden: &str, actual: &str) {

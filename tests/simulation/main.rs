@@ -17,7 +17,7 @@ use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{Mutex, PoisonError};
-use support::{command, root, run};
+use support::{command, copy_executable, root, run};
 
 /// What builds write into is shared: one at a time.
 static BUILDS: Mutex<()> = Mutex::new(());
@@ -101,7 +101,7 @@ fn built_ending_with(code: i32, plan: &str, more: &[&str], files: &[PathBuf], na
     let binary = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}-simulation"));
     let _ = std::fs::remove_file(&binary);
     let profile = if more.contains(&RELEASE) { "release" } else { "debug" };
-    std::fs::copy(cache().join("target").join(profile).join("simulation"), &binary).expect("it has been built");
+    copy_executable(&cache().join("target").join(profile).join("simulation"), &binary);
     let simulation = |(number, file): (usize, &PathBuf)| Simulation {
         program: file.display().to_string(),
         binary: binary.clone(),

@@ -90,12 +90,11 @@ fn an_answer_that_does_not_come_is_an_error() {
         Fault::Forget,
         |_| {},
         async |client| {
-            let client = client.within(Duration::from_millis(300));
-            let mut errors = Vec::new();
-            for _ in 0..100 {
-                errors.extend(client.call((0, 1, None)).await.err());
+            for _ in 0..99 {
+                client.call((0, 1, None)).await.expect("an answer");
             }
-            let [error] = errors.as_slice() else { panic!("one of a hundred is forgotten: {errors:?}") };
+            let client = client.within(Duration::from_millis(300));
+            let error = client.call((0, 1, None)).await.expect_err("the hundredth is forgotten");
             assert!(error.is_unknown(), "{error}");
             assert_eq!(error.to_string(), "no reply within 300ms: the request may or may not have been applied");
         },

@@ -32,6 +32,8 @@ use tower_service::Service;
 const PATIENCE: Duration = Duration::from_secs(60);
 
 fn block_on<T>(test: impl Future<Output = T>) -> T {
+    // `tracing` disables a call site permanently if its first use coincides with the installation of the subscriber.
+    monitoring::recorder();
     tokio::runtime::Builder::new_current_thread().enable_all().build().expect("there is an event loop").block_on(test)
 }
 

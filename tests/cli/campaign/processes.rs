@@ -2,6 +2,7 @@
 
 use super::proxies::{Proxies, socket};
 use crate::run::{left, runner, runs, wait_until};
+use crate::support::copy_executable;
 use serde_json::Value;
 use std::fs::File;
 use std::io::{BufRead, BufReader, Write};
@@ -37,8 +38,7 @@ impl Programs {
         let files = |folder: &Path| std::fs::read_dir(folder).expect("it is there").flatten().map(|it| it.path());
         let own = files(&runs).next().expect("the folder of the run").join("bin");
         for program in files(&own) {
-            std::fs::copy(&program, folder.join(program.file_name().expect("it is a file")))
-                .expect("it can be written");
+            copy_executable(&program, &folder.join(program.file_name().expect("it is a file")));
         }
         let mut places: Vec<[String; 3]> = files(&at)
             .filter(|path| path.extension().is_none())

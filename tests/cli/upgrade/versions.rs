@@ -52,8 +52,7 @@ impl Counters {
             env!("CARGO")
         );
         let (text, cargo) = (scratch(&format!("{}-cargo.txt", self.name), script), self.file.with_extension("cargo"));
-        // If this process wrote the executable, a child of another test could hold it open, and it would be busy.
-        assert!(Command::new("install").arg(text).arg(&cargo).status().expect("there is an install").success());
+        crate::support::copy_executable(&text, &cargo);
         let args = [path(&self.file), "--plan", "source", "--http", "0", "--data", path(&self.data)];
         let mut command = runner(&[&args, flags].concat(), &runs(self.name));
         if !edit.is_empty() {
