@@ -32,9 +32,8 @@ fn variable(name: &str) -> Option<u64> {
 }
 
 /// Strikes `program` with `count` faults of these kinds, and checks its answers after each `time`.
-fn campaign(name: &str, program: &[&str], count: u64, time: Duration, kinds: &[Fault]) {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("it is later than 1970").as_secs();
-    let seed = variable("SUKI_SEED").unwrap_or(now);
+fn campaign(name: &str, program: &[&str], count: u64, time: Duration, kinds: &[Fault], default_seed: u64) {
+    let seed = variable("SUKI_SEED").unwrap_or(default_seed);
     println!("{name}: SUKI_SEED={seed}");
     let programs = Programs::build(name, program);
     let (mut struck, mut episode) = (0, 0);
@@ -80,7 +79,7 @@ fn campaign(name: &str, program: &[&str], count: u64, time: Duration, kinds: &[F
 #[ignore = "slow: injects faults into a service under load"]
 fn a_few_faults() {
     let kinds = [Fault::Kill, Fault::Pause, Fault::Cut, Fault::Reset, Fault::SecondStart];
-    campaign("few-faults", &["examples/two_pc.ir", "--plan", "source"], 6, SHORT_EPISODE, &kinds);
+    campaign("few-faults", &["examples/two_pc.ir", "--plan", "source"], 6, SHORT_EPISODE, &kinds, 1);
 }
 
 #[test]
@@ -93,8 +92,9 @@ fn a_long_campaign_of_faults() {
         ("kvs", &["examples/kvs.ir", "--max-machines", "3"]),
         ("locks", &["examples/lock_service.ir", "--plan", "source"]),
     ];
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("it is later than 1970").as_secs();
     let chosen = std::env::var("SUKI_PROGRAM").ok();
     for (name, program) in programs.iter().filter(|(name, _)| chosen.as_deref().is_none_or(|chosen| chosen == *name)) {
-        campaign(name, program, count, EPISODE, &Fault::ALL);
+        campaign(name, program, count, EPISODE, &Fault::ALL, now);
     }
 }

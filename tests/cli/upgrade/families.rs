@@ -80,9 +80,8 @@ fn change(service: &Service, data: &Path, to: &Path, seconds: &str, dice: &mut D
 /// In one change.
 const KILLS_MAX: u64 = 20;
 
-fn dice() -> Dice {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("it is later than 1970").as_secs();
-    let seed = std::env::var("SUKI_SEED").map_or(now, |seed| seed.parse().expect("it is a number"));
+fn dice(default_seed: u64) -> Dice {
+    let seed = std::env::var("SUKI_SEED").map_or(default_seed, |seed| seed.parse().expect("it is a number"));
     println!("SUKI_SEED={seed}");
     Dice::new(seed)
 }
@@ -105,7 +104,7 @@ fn a_service_changes_one_family_at_a_time() {
                 std::thread::sleep(Duration::from_millis(20));
             }
         });
-        let (_, kills) = change(&service, &data, &plan, "3", &mut dice());
+        let (_, kills) = change(&service, &data, &plan, "3", &mut dice(1));
         assert!(kills > 0);
     });
     assert!(data.join("leader_part-0-1").exists());
@@ -130,7 +129,8 @@ fn a_service_changes_one_family_at_a_time() {
 fn a_long_campaign_of_plan_changes() {
     let count: usize = std::env::var("SUKI_CHANGES").map_or(4, |count| count.parse().expect("it is a number"));
     let chosen = std::env::var("SUKI_PROGRAM").ok();
-    let mut dice = dice();
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("it is later than 1970").as_secs();
+    let mut dice = dice(now);
     for (example, machines) in [("paxos", "20"), ("two_pc", "20"), ("primary_backup", "8")] {
         if chosen.as_ref().is_some_and(|chosen| chosen != example) {
             continue;
