@@ -34,6 +34,8 @@ mod replay;
 #[cfg(feature = "durable")]
 mod sections;
 #[cfg(feature = "durable")]
+mod service_log;
+#[cfg(feature = "durable")]
 mod settle;
 #[cfg(feature = "durable")]
 mod snapshot;

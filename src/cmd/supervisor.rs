@@ -121,6 +121,10 @@ pub fn advice(error: &Error) -> (Exit, Option<String>) {
             "the program keeps sending with clients and timers stopped. First upgrade to a version with the same plan and \
              messages that ends this loop, which needs no draining; `suki-opt run` with the old version resumes the service"
         }
+        Error::UnappliedCalls { .. } => {
+            "run the previous version until `member list` shows its members as ready, stop it, and retry. If a call hangs or crashes \
+             it, `upgrade --drop previous-version` lets the new version apply these calls, which may change acknowledged results"
+        }
         Error::MissingExecutable { .. } => {
             "no data is lost. Restore DIR/programs from a backup; or start the previous version of the program, built with the \
              previous suki-opt, stop it with SIGTERM, and retry"

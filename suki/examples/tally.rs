@@ -25,6 +25,10 @@ pub(crate) mod first {
             self.total
         }
 
+        pub fn fee(&mut self) -> u32 {
+            self.add(1)
+        }
+
         pub fn add_later(&mut self, cx: &mut Context<Self>, delay_ms: u64, amounts: Vec<u32>) {
             amounts.into_iter().for_each(|amount| cx.after(Duration::from_millis(delay_ms)).deferred(amount));
         }
@@ -55,7 +59,7 @@ pub(crate) mod first {
     }
 }
 
-/// A compatible version: it has another order, wider integers, and a new field, method and parameter.
+/// A compatible version: it has another order, wider integers, a higher fee, and a new field, method and parameter.
 pub(crate) mod second {
     #[suki::data]
     #[derive(Default)]
@@ -70,6 +74,10 @@ pub(crate) mod second {
     impl Counter {
         fn deferred(&mut self, factor: Option<u64>, amount: u64) {
             self.add(factor, amount);
+        }
+
+        pub fn fee(&mut self) -> u64 {
+            self.add(None, 1_000)
         }
 
         pub fn bonus(&self) -> u64 {

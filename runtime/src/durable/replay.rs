@@ -81,10 +81,10 @@ impl Replay<'_> {
         }
         let head = Head::decode(block).map_err(BlockError::Refused)?;
         head.fits(self.net.plan, self.net.me, self.has_same_forms).map_err(BlockError::Refused)?;
-        if let Some(lazy) = &mut self.net.lazy {
-            lazy.has_other_plan = head.plan() != self.net.plan.hash;
-        }
         self.is_foreign = !head.is_current(self.net.plan);
+        if let Some(lazy) = &mut self.net.lazy {
+            lazy.has_other_plan = head.plan() != self.net.plan.hash || (self.is_foreign && self.node.is_opaque());
+        }
         match &self.head {
             Some(known) if known.incarnation != head.incarnation => {
                 Err(BlockError::Refused("it comes from a different folder than the preceding files".into()))

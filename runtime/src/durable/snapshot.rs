@@ -6,6 +6,7 @@ use super::folder::{Folder, PART};
 use super::head::FirstHead;
 use super::loading::Loading;
 use super::sections::{self, Saved, Writer};
+use super::service_log::ServiceLog;
 use super::{Head, Names};
 use crate::Node;
 use crate::block_file::BlockError;
@@ -27,6 +28,10 @@ pub const DETOUR: &str = "the detour";
 const MEMBERS: &str = "members";
 const LIMIT: &str = "limit of messages";
 pub const GENERATION: &str = "generation of sessions";
+
+/// The reason why a node does not start on the snapshot of another version. It cannot see which calls its peers have applied.
+const OLD_CALLS: &str = "it has calls that only the previous version may apply. Run that version on all nodes until they have been \
+                         idle for ten seconds, and stop them; or migrate all folders together with `upgrade`; or replace this member";
 
 /// Writes the snapshot with this number: first beside its place, then it is complete and moved there.
 ///
@@ -122,6 +127,10 @@ pub fn load(path: &Path, node: &mut dyn Node, net: &mut Net) -> Result<(Head, bo
             let (callers, clients_form) = (callers(&mut saved), saved.value(CLIENTS_FORM).ok());
             // Where messages are the same, states may change. Other code for the same plan may also name or lay them out differently.
             let may_differ = if head.plan() == net.plan.hash { !head.is_current(net.plan) } else { has_same_forms };
+            let mut old_log = ServiceLog::default();
+            if may_differ && node.is_opaque() {
+                old_log.read(net.me.member, &mut saved)?;
+            }
             let mut loading = if may_differ {
                 let mut streams = Vec::new();
                 node.keep(&mut Parts::check(&mut streams))?;
@@ -130,7 +139,7 @@ pub fn load(path: &Path, node: &mut dyn Node, net: &mut Net) -> Result<(Head, bo
                 Loading::own(saved)
             };
             node.keep(&mut Parts::load(&mut loading))?;
-            if let Some(why) = loading.refused() {
+            if let Some(why) = loading.refused().or_else(|| old_log.has_calls().then(|| OLD_CALLS.into())) {
                 return Err(BlockError::Refused(why));
             }
             if clients_form.is_some() && clients_form == loading.clients_form {

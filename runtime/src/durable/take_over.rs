@@ -6,6 +6,7 @@ use super::folder::Folder;
 use super::loading::{Loading, StateMigration, old_titles};
 use super::locations::{Locations, StoredLocation};
 use super::replay::{MAGIC, refused};
+use super::service_log::ServiceLog;
 use super::start::first_block;
 use super::succession::{self, Succession};
 use super::{Head, callers, programs, snapshot};
@@ -49,6 +50,9 @@ pub struct Inspection {
     /// The old locations by name. They are known only if the state may need a migration, and all of it is in snapshots.
     #[serde(default)]
     pub locations: BTreeMap<String, StoredLocation>,
+    /// By member of a program of services: the calls in the replicated log that it has yet to apply. Known only if `locations` are.
+    #[serde(default)]
+    pub unapplied: BTreeMap<u32, usize>,
 }
 
 impl Inspection {
@@ -83,11 +87,16 @@ pub fn inspect(plan: &Plan, layout: &Layout, is_opaque: bool, from: &Origin) -> 
         && processes.iter().all(|one| one.plan == plan.hash && places.contains(&one.name));
     let has_other_writer = processes.iter().any(|one| !one.head.is_current(plan));
     let (mut restless, mut refused, mut locations) = (Vec::new(), Vec::new(), BTreeMap::new());
+    let mut log = ServiceLog::default();
     if !is_own || has_other_writer {
         let unsettled = processes.iter().filter(|one| !one.is_settled);
         restless.extend(unsettled.map(|one| format!("{} has log entries that are not in a snapshot", one.name)));
         if restless.is_empty() {
-            let all = processes.iter().map(Resting::read).collect::<Result<Vec<_>, _>>()?;
+            let mut all = processes.iter().map(Resting::read).collect::<Result<Vec<_>, _>>()?;
+            for one in all.iter_mut().filter(|_| is_opaque) {
+                log.read(one.member().unwrap_or(0), &mut one.file)
+                    .map_err(|error| ServeError::State { path: from.folder.clone(), why: error.to_string() })?;
+            }
             let (found, are_all) = (Locations::new(&from.folder, &all, plan, layout), from.family.is_empty());
             restless = fleet::on_their_way(&all, are_all, |from, to| are_all && found.may_lose(from, to));
             (refused, locations) = (found.conflicts(), found.old);
@@ -102,6 +111,7 @@ pub fn inspect(plan: &Plan, layout: &Layout, is_opaque: bool, from: &Origin) -> 
         refused,
         has_other_messages: false,
         locations,
+        unapplied: log.unapplied(),
     })
 }
 

@@ -51,6 +51,8 @@ pub enum Error {
     Refused { program: String, streams: Vec<String> },
     #[error("cannot upgrade {subject}: messages are still in flight after {attempts} attempts to drain them")]
     NotDrained { subject: String, attempts: u32, in_flight: Vec<String> },
+    #[error("cannot upgrade {}: the previous version must first apply its last calls, and cannot; no data is lost", .data.display())]
+    UnappliedCalls { data: PathBuf, reasons: Vec<String> },
     #[error("cannot drain {process}: the executable that wrote its log is not in {}/programs", .data.display())]
     MissingExecutable { data: PathBuf, process: String },
     #[error("cannot drain the old processes: {0}")]
@@ -105,6 +107,7 @@ impl Error {
             | Error::NoFinalSnapshot { failures: lines, .. }
             | Error::MembersChanged { changes: lines, .. }
             | Error::TooFewMembers { reasons: lines, .. }
+            | Error::UnappliedCalls { reasons: lines, .. }
             | Error::Refused { streams: lines, .. }
             | Error::NotDrained { in_flight: lines, .. }
             | Error::Remote(RemoteFailure { notes: lines, .. }) => lines.clone(),

@@ -3,6 +3,7 @@
 //! The supervisor never interprets state itself. The old executables drain their logs into snapshots, and each new executable
 //! builds its own first snapshot from those. [`commit`] then installs the result.
 
+mod catch_up;
 pub mod commit;
 mod drain;
 pub mod files;
@@ -55,7 +56,7 @@ impl Migration<'_> {
         }
         self.check_record(data)?;
         let found = match self.drain(found, data) {
-            Ok(found) => found,
+            Ok(found) => self.catch_up(found, data, changes)?,
             Err(error) => return self.migrate_undrained(data, out, error),
         };
         let _locks = lock(data, &found.processes)?;

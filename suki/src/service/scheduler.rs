@@ -15,6 +15,7 @@ use super::{Services, audit};
 use crate::{ClientId, Incarnation, MemberId, Rng, self_incarnation};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use suki_runtime::control::is_draining;
 use suki_runtime::log;
 
 /// The ticks after which a chore without progress is sent again.
@@ -33,6 +34,10 @@ pub(crate) struct Scheduler {
 impl Scheduler {
     /// Handles a report, or a tick of the timer if there is none.
     pub fn step(&mut self, me: MemberId<Nodes>, report: Option<ShardReport>, out: &mut Vec<Submission>) {
+        // A migration may run on a copy of the state, so it must start no timer, message or effect.
+        if is_draining() {
+            return;
+        }
         let now_ms = command::now_ms();
         let dispatcher = self.dispatcher.get_or_insert_with(|| {
             // A new ID starts a new session, whose numbers may begin at zero again.

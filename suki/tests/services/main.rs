@@ -16,6 +16,7 @@ mod store;
 mod tally;
 
 mod context;
+mod integrity;
 mod kills;
 mod processes;
 mod running;

@@ -86,7 +86,7 @@ fn optimizer() -> PathBuf {
 }
 
 /// Returns a command of a version of `examples/tally.rs`.
-fn version(running: &Running, number: u8) -> Command {
+pub fn version(running: &Running, number: u8) -> Command {
     let path = running.folder.join(format!("tally{number}"));
     if !path.exists() {
         // Written here, the file could be open in the child of another test, and so be busy.
@@ -201,7 +201,7 @@ fn a_hand_written_flow_honors_idempotency_keys_across_clients_and_crashes() {
 }
 
 /// Runs a command of a version. Returns whether it has succeeded, and its output.
-fn call(running: &Running, number: u8, line: &str) -> (bool, String) {
+pub fn call(running: &Running, number: u8, line: &str) -> (bool, String) {
     let output = version(running, number).args(line.split(' ')).output().expect("it is built");
     (output.status.success(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
 }
@@ -235,10 +235,10 @@ fn an_upgrade_discards_only_what_the_user_drops() {
 }
 
 /// A node that is started without a supervisor, and killed on drop.
-struct Node(Child);
+pub struct Node(pub Child);
 
 impl Node {
-    fn start(running: &Running, member: u8, number: u8) -> Node {
+    pub fn start(running: &Running, member: u8, number: u8) -> Node {
         let log =
             File::options().append(true).create(true).open(running.folder.join("log")).expect("it can be written");
         let flags = format!("--member {member} --membership at --data data --durable yes");
@@ -260,10 +260,10 @@ impl Drop for Node {
 }
 
 /// Creates the founders, and starts each with a version.
-fn start_by_hand<const N: usize>(running: &Running, versions: [u8; N]) -> [Node; N] {
+pub fn start_by_hand<const N: usize>(running: &Running, versions: [u8; N]) -> [Node; N] {
     let (is_done, text) = call(running, 1, "member init data");
     assert!(is_done, "{text}");
-    std::fs::create_dir(running.folder.join("at")).expect("it is new");
+    std::fs::create_dir_all(running.folder.join("at")).expect("it can be written");
     std::array::from_fn(|member| Node::start(running, member as u8, versions[member]))
 }
 

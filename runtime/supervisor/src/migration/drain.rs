@@ -20,7 +20,7 @@ const REPLAY_TIMEOUT: Duration = Duration::from_secs(600);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A process with its admin socket.
-type Running = (ChildProcess, PathBuf);
+pub(super) type Running = (ChildProcess, PathBuf);
 
 impl Migration<'_> {
     /// Runs the executables that wrote `data` until all state is in snapshots and no message is in flight.
@@ -36,8 +36,6 @@ impl Migration<'_> {
             if found.restless.is_empty() {
                 break;
             }
-            // No process may start unless all can.
-            found.processes.iter().try_for_each(|process| executable(process, data).map(drop))?;
             let crash = self.run_together(&found.processes, data, FIRST_RUN * 2_u32.pow(attempt))?;
             // After the first crash a process identifies the message, and skips it if the operator has decided so.
             if let Some(crash) = crash.filter(|_| std::mem::replace(&mut has_crashed, true)) {
@@ -93,8 +91,7 @@ impl Migration<'_> {
 
     /// Runs the processes without clients for `duration`, and stops them together. Returns the crash if one panics meanwhile.
     fn run_together(&self, processes: &[StoredProcess], data: &Path, duration: Duration) -> Result<Option<Error>> {
-        let start = |(number, process)| self.start(process, number, data, "old");
-        let mut running = processes.iter().enumerate().map(start).collect::<Result<Vec<_>>>()?;
+        let mut running = self.start_together(processes, data)?;
         // Lost members and those without a disk do not take part.
         let is_absent =
             |peer: &str| processes.iter().all(|process| process.name != peer.trim_end_matches(" (rerouted)"));
@@ -128,6 +125,12 @@ impl Migration<'_> {
         Ok(())
     }
 
+    /// Starts the processes so that they find each other, but no client finds them. None starts unless all have their executables.
+    pub(super) fn start_together(&self, processes: &[StoredProcess], data: &Path) -> Result<Vec<Running>> {
+        processes.iter().try_for_each(|process| executable(process, data).map(drop))?;
+        processes.iter().enumerate().map(|(number, process)| self.start(process, number, data, "old")).collect()
+    }
+
     /// Starts a process on `data`. It can only find peers that use the same private address directory, called `addresses`.
     fn start(&self, process: &StoredProcess, number: usize, data: &Path, addresses: &str) -> Result<Running> {
         let (dir, name) = (&self.context.dir, &process.name);
@@ -154,7 +157,7 @@ impl Migration<'_> {
         Ok((child, socket))
     }
 
-    fn wait(&self, running: &mut [Running], is_ready: impl Fn(&Path) -> bool) -> Result<()> {
+    pub(super) fn wait(&self, running: &mut [Running], is_ready: impl Fn(&Path) -> bool) -> Result<()> {
         let deadline = Instant::now() + REPLAY_TIMEOUT;
         let mut pending: Vec<usize> = (0..running.len()).collect();
         while !pending.is_empty() {
@@ -170,7 +173,7 @@ impl Migration<'_> {
         Ok(())
     }
 
-    fn stop(&self, mut running: Vec<Running>) -> Result<()> {
+    pub(super) fn stop(&self, mut running: Vec<Running>) -> Result<()> {
         stop_all(running.iter_mut().map(|(child, _)| child), || self.context.stop.check())
     }
 }

@@ -1,0 +1,64 @@
+//! Faults that would change the data of a service without an error.
+
+use crate::processes::{Node, call, start_by_hand};
+use crate::running::{Running, block_on, until};
+use crate::tally::first::TallyClient;
+
+#[track_caller]
+fn assert_refused(running: &Running, number: u8, line: &str, cause: &str) {
+    let (is_done, text) = call(running, number, line);
+    assert!(!is_done && text.contains(cause), "{text}");
+}
+
+/// Starts the second version on the folder of a node that has voted for the last call.
+fn assert_node_refuses(running: &Running, cause: &str) {
+    let mut node = Node::start(running, 1, 2);
+    block_on(until("the other version exits", async || node.0.try_wait().expect("it is ours").is_some()));
+    assert!(running.log().contains(cause));
+}
+
+/// Only a majority of the wanted replicas lets the acceptors forget a call. The test wants seven, so all calls stay in the log
+/// however slowly it runs, and the node that was killed first has not applied the last ones.
+#[test]
+#[ignore = "slow: runs four upgrades, a backup and a restore"]
+fn acknowledged_calls_are_applied_by_their_own_version_after_a_crash() {
+    let running = Running::new("crashed-upgrade");
+    let path = |name: &str| running.folder.join(name);
+    std::fs::create_dir(path("at")).expect("it is new");
+    let wanted = suki_runtime::rejoin::Wanted { version: 0, clusters: [("nodes".into(), (0..7).collect())].into() };
+    wanted.write(&path("at/wanted")).expect("it can be written");
+    let [first, second, third] = start_by_hand(&running, [1; 3]);
+    let replicas_with = |number, state| call(&running, number, "state data").1.matches(state).count();
+    block_on(async {
+        let tallies = TallyClient::connect(running.options()).await.expect("it serves");
+        assert_eq!(tallies.key("a").fee().await.ok(), Some(1));
+        until("all nodes have the call", async || replicas_with(1, r#""a":{"total":1}"#) == 3).await;
+        drop(first);
+        assert_eq!(tallies.key("a").fee().await.ok(), Some(2));
+        drop((second, third));
+    });
+    assert_node_refuses(&running, "another version of the program wrote it");
+
+    let without = |names: &[&str], cause| {
+        let stored = |name| path("data").join(name);
+        names.iter().for_each(|name| std::fs::rename(stored(*name), path(name)).expect("it exists"));
+        assert_refused(&running, 2, "upgrade data", cause);
+        names.iter().for_each(|name| std::fs::rename(path(name), stored(*name)).expect("it exists"));
+    };
+    without(&["programs"], "the executable that wrote its log is not in");
+    // A restored directory has the same state, but in snapshots.
+    assert!(call(&running, 1, "backup data backup").0);
+    std::fs::rename(path("data"), path("crashed")).expect("it exists");
+    assert!(call(&running, 1, "restore backup --data data").0);
+    assert_node_refuses(&running, "calls that only the previous version may apply");
+    without(&["programs"], "unapplied calls of member 0");
+    assert!(call(&running, 2, "upgrade data --drop previous-version").0);
+    assert!(replicas_with(2, r#""sum":1}"#) > 0, "the previous version has not run");
+
+    std::fs::remove_dir_all(path("data"))
+        .and_then(|()| std::fs::rename(path("crashed"), path("data")))
+        .expect("both exist");
+    let (is_done, text) = call(&running, 2, "upgrade data");
+    assert!(is_done, "{text}");
+    assert_eq!(replicas_with(2, r#""a":{"bonus":7,"sum":2}"#), 3);
+}
