@@ -3,6 +3,7 @@
 mod arrival;
 mod broadcast;
 mod clients;
+mod clocks;
 mod detour;
 mod durable;
 mod earlier;
@@ -35,6 +36,7 @@ pub(crate) use runs::Blocks;
 pub(crate) use send_queue::{Connection, SendQueue};
 pub(crate) use synced::Lazy;
 
+use crate::clock::PeerClock;
 use crate::counters::Counters;
 use crate::durable::TurnLog;
 use crate::durable::quarantine::Screening;
@@ -51,6 +53,7 @@ use peers::Peers;
 use pressure::{Pace, Pressure};
 use send_queue::Flushed;
 use serde::Serialize;
+use std::collections::BTreeMap;
 use std::rc::Rc;
 use tokio::sync::Notify;
 
@@ -117,6 +120,8 @@ pub struct Net {
     /// Notified when clients and timers need not wait any more.
     pub(crate) capacity_available: Rc<Notify>,
     runs: runs::Runs,
+    /// The clocks of peers, by their positions.
+    clocks: BTreeMap<usize, PeerClock>,
     /// The position of the log of a durable process, except during replay.
     pub(crate) blocks: Option<Blocks>,
     /// The progress of a process with scopes, from its first turn on.
@@ -162,6 +167,7 @@ impl Net {
             end: Rc::new(Notify::new()),
             capacity_available: Rc::new(Notify::new()),
             runs: runs::Runs::default(),
+            clocks: BTreeMap::new(),
             blocks: None,
             progress: None,
             timers_armed: Rc::new(Notify::new()),

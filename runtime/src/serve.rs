@@ -24,6 +24,7 @@ mod timers;
 mod turn;
 
 use crate::block_file::Cut;
+use crate::clock::{AGREEMENT, Agreement};
 use crate::durable::TurnLog;
 use crate::ids::random_id;
 use crate::journal::{Journal, NewTypes, repartition};
@@ -300,6 +301,7 @@ async fn start(
         // Replicas with other code would compute other states from the same log, so the handshake must fail.
         net.peers.all.iter_mut().for_each(|peer| peer.agreement ^= executable);
     }
+    AGREEMENT.set(if node.is_opaque() { Agreement::Pending } else { Agreement::Unneeded });
     rejoin::start(&mut *node, &mut net, &options, has_disks)?;
     types.write()?;
     for Cut { path, bytes, kept } in &net.journal.cuts {

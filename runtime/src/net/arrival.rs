@@ -158,7 +158,8 @@ impl Net {
     }
 
     fn control(&mut self, index: usize, frame: Frame<'_>) -> Result<(), WireError> {
-        match (frame.channel, frame.payload) {
+        let payload = if frame.channel == frame::PING { self.take_clock(index, frame.payload) } else { frame.payload };
+        match (frame.channel, payload) {
             (frame::ACKNOWLEDGE, payload) => self.peers.all[index].queue.outbox.confirmed(payload),
             (frame::PING, []) => Ok(()),
             (frame::PING, [misses_others]) => {

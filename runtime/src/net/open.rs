@@ -137,7 +137,7 @@ impl Net {
 
     /// Queues a ping, which confirms a new session and shows that this process is alive.
     pub(super) fn ping_open(&mut self, index: usize) {
-        self.peers.all[index].queue.outbox.append_control(frame::PING, &[]);
+        self.ping(index, &[]);
     }
 
     /// Runs a maintenance round for an open session.

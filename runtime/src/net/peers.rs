@@ -7,7 +7,7 @@ use crate::limits::{DIAL_ROUNDS_MAX, FAMILY_AWAY_ROUNDS_MAX, SILENT_ROUNDS_MAX};
 use crate::log::Level;
 use crate::rejoin::Storage;
 use crate::session::Inbox;
-use crate::wire::frame::{self, Pieces};
+use crate::wire::frame::Pieces;
 use crate::wire::hello::Refusal;
 use crate::{ExitReason, Instance, Place, Plan, Reach};
 use std::rc::Rc;
@@ -425,6 +425,7 @@ impl Net {
     /// A maintenance round: pings the family, and finds silent, disconnected and stalled peers.
     pub(crate) fn check_peers(&mut self) {
         self.check_reports();
+        self.agree_on_time();
         for index in 0..self.peers.all.len() {
             self.check_durable_backlog(index);
             let peer = &mut self.peers.all[index];
@@ -447,7 +448,7 @@ impl Net {
                 if peer.family {
                     peer.silent_rounds += 1;
                     let misses_others = u8::from(self.peers.family_silent);
-                    peer.queue.outbox.append_control(frame::PING, &[misses_others]);
+                    self.ping(index, &[misses_others]);
                 }
             }
             self.write(super::Target::Peer(index));

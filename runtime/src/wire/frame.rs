@@ -11,6 +11,7 @@ pub const CONTROL: u16 = 0xfff0;
 /// Acknowledges received bytes; the payload is their number as `u64`.
 pub const ACKNOWLEDGE: u16 = CONTROL;
 /// Shows that the sender is alive; the payload is 1 as `u8` if it misses another process of its family.
+/// Between the nodes of a service, a [time](crate::clock) may follow as `u64`.
 pub const PING: u16 = CONTROL + 1;
 /// A piece of the next element; the last piece is a frame of the element's channel.
 pub const PIECE: u16 = CONTROL + 2;

@@ -236,6 +236,14 @@ impl Agenda {
         }
     }
 
+    /// Subtracts `by_ms` from all times, so that the work keeps its remaining delay when the clock is set back.
+    pub fn rewind(&mut self, by_ms: u64) {
+        let timers = std::mem::take(&mut self.timers).into_iter();
+        self.timers = timers.map(|((due_ms, number), timer)| ((due_ms.saturating_sub(by_ms), number), timer)).collect();
+        self.waiting.rewind(by_ms);
+        self.running.values_mut().for_each(|lease| lease.until_ms = lease.until_ms.saturating_sub(by_ms));
+    }
+
     /// Deserializes an agenda. A migration checks each call against the new version, and removes those that the user has dropped.
     pub fn deserialize_checked<'de, D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         let mut agenda = Self::deserialize(from)?;

@@ -49,12 +49,13 @@ pub(crate) struct ServiceCommand {
 impl ServiceCommand {
     /// Accepts a request, and stamps it with the time.
     pub fn accept(ServiceRequest { seq, acked, attempt, shard, envelope }: ServiceRequest) -> Self {
-        ServiceCommand { seq, acked, attempt, now_ms: now_ms(), shard: shard as u8, action: Action::Call(envelope) }
+        let (now_ms, action) = now_ms().map_or((0, Action::Untimed), |now_ms| (now_ms, Action::Call(envelope)));
+        ServiceCommand { seq, acked, attempt, now_ms, shard: shard as u8, action }
     }
 
-    /// Returns whether it calls a public method on `&self`.
+    /// Returns whether it needs no slot in the log, like a call of a public method on `&self`.
     pub fn is_read(&self) -> bool {
-        let Action::Call(envelope) = &self.action else { return false };
+        let Action::Call(envelope) = &self.action else { return matches!(self.action, Action::Untimed) };
         Services::current().find(envelope.call.parts()).is_ok_and(|(_, method)| method.is_read)
     }
 
@@ -64,9 +65,9 @@ impl ServiceCommand {
     }
 }
 
-/// Returns the clock of this process in milliseconds since 1970. It is virtual in a simulation.
-pub(super) fn now_ms() -> u64 {
-    suki_simulator::probe::now_ms().unwrap_or_else(Services::turn_ms)
+/// Returns the time in milliseconds since 1970, once the nodes have agreed on it. It is virtual in a simulation.
+pub(super) fn now_ms() -> Option<u64> {
+    suki_simulator::probe::now_ms().or_else(Services::turn_ms)
 }
 
 /// The contents of a command.
@@ -79,6 +80,8 @@ pub(crate) enum Action {
         chore: Box<Chore>,
         is_retry: bool,
     },
+    /// Replaces a call that has arrived before the node knows the time. It gets no response, so its client retries.
+    Untimed,
 }
 
 /// A scheduler's query for the work that is due in a shard.
@@ -115,6 +118,10 @@ pub(crate) enum Chore {
         effect: u64,
         attempt: u32,
         result: Option<Encoded>,
+    },
+    /// Sets the time of the shard back to that of this command, if it is still `from_ms`.
+    Rewind {
+        from_ms: u64,
     },
 }
 
@@ -157,6 +164,7 @@ pub(crate) enum ShardNews {
     Due(Vec<Due>),
     Delivered { from: u8, next: u64 },
     Started { scheduler: u64, runs: Vec<Run> },
+    Ahead { stored_ms: u64 },
 }
 
 crate::transparent!(Envelope, Action, Applied, Response, ShardReport);

@@ -68,7 +68,7 @@ impl<'a, S: Service> Context<'a, S> {
         Context { scope, rng: None, service: PhantomData }
     }
 
-    /// Returns the leader's clock when it accepted the call. It never decreases from one write of a key to the next.
+    /// Returns the time at which the leader accepted the call. Unless an operator rewinds it, it never decreases between writes of a key.
     pub fn now(&self) -> SystemTime {
         UNIX_EPOCH + Duration::from_millis(self.now_ms())
     }

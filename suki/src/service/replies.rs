@@ -116,7 +116,7 @@ impl Replies {
         let mut replies = Self::deserialize(from)?;
         if Services::phase() == Phase::Migration {
             // The time of an idle shard stands still.
-            for (name, bytes) in replies.0.unexpired(command::now_ms()) {
+            for (name, bytes) in replies.0.unexpired(command::now_ms().unwrap_or(0)) {
                 let record = Record::parse(bytes);
                 let Some(method) = &record.method else { continue };
                 let (service, key, IgnoredAny, IgnoredAny): (String, String, _, _) =

@@ -15,8 +15,9 @@ use super::{Services, audit};
 use crate::{ClientId, Incarnation, MemberId, Rng, self_incarnation};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use suki_runtime::clock::{self, REWIND, SPREAD_MS_MAX};
 use suki_runtime::control::is_draining;
-use suki_runtime::log;
+use suki_runtime::log::{self, Level, Logger};
 
 /// The ticks after which a chore without progress is sent again.
 const RETRY_TICKS: u64 = 25;
@@ -35,15 +36,13 @@ impl Scheduler {
     /// Handles a report, or a tick of the timer if there is none.
     pub fn step(&mut self, me: MemberId<Nodes>, report: Option<ShardReport>, out: &mut Vec<Submission>) {
         // A migration may run on a copy of the state, so it must start no timer, message or effect.
-        if is_draining() {
-            return;
-        }
-        let now_ms = command::now_ms();
+        let Some(now_ms) = command::now_ms().filter(|_| !is_draining()) else { return };
         let dispatcher = self.dispatcher.get_or_insert_with(|| {
             // A new ID starts a new session, whose numbers may begin at zero again.
             let Incarnation { generation, id } = self_incarnation();
             let start = Rng::new(now_ms, generation, id).next_u64();
-            Dispatcher::new(Services::current(), command::scheduler_id(me, start), audit::is_simulated())
+            let new = Dispatcher::new(Services::current(), command::scheduler_id(me, start), audit::is_simulated());
+            Dispatcher { may_rewind: clock::may_rewind(), ..new }
         });
         dispatcher.now_ms = now_ms;
         match report {
@@ -66,6 +65,8 @@ pub(super) struct Dispatcher {
     services: Services,
     id: ClientId,
     pub now_ms: u64,
+    pub may_rewind: bool,
+    has_reported_lead: bool,
     ticks: u64,
     next_seq: u64,
     shards: [View; SHARDS],
@@ -76,7 +77,18 @@ pub(super) struct Dispatcher {
 impl Dispatcher {
     pub fn new(services: Services, id: ClientId, mocks_effects: bool) -> Self {
         let shards = Default::default();
-        Dispatcher { services, id, now_ms: 0, ticks: 0, next_seq: 0, shards, mocks_effects, executor: None }
+        Dispatcher {
+            services,
+            id,
+            now_ms: 0,
+            may_rewind: false,
+            has_reported_lead: false,
+            ticks: 0,
+            next_seq: 0,
+            shards,
+            mocks_effects,
+            executor: None,
+        }
     }
 
     /// Reports the effects that have ended, and polls the shards that are due and the next one of the sweep.
@@ -112,6 +124,7 @@ impl Dispatcher {
             Some(ShardNews::Started { scheduler, runs }) if scheduler == self.id.number() => {
                 runs.into_iter().for_each(|run| self.run(run, out));
             }
+            Some(ShardNews::Ahead { stored_ms }) => self.handle_lead(shard, stored_ms, out),
             // After a restart, a replica may apply the chore of an earlier scheduler again. Those effects may have ended long ago.
             Some(ShardNews::Started { .. }) | None => {}
         }
@@ -120,6 +133,26 @@ impl Dispatcher {
         } else {
             let known = &mut self.shards[usize::from(shard)].wake_ms;
             *known = known.iter().copied().chain(wake_ms).min();
+        }
+    }
+
+    /// Reports a shard whose time is ahead of the clocks, and rewinds it if that is allowed.
+    fn handle_lead(&mut self, shard: u8, stored_ms: u64, out: &mut Vec<Submission>) {
+        // The poll may have been delayed, so only a later reading of the clock shows a lead.
+        let lead_ms = stored_ms.saturating_sub(self.now_ms);
+        if lead_ms <= SPREAD_MS_MAX {
+            return;
+        }
+        if self.may_rewind {
+            self.submit_chore(shard, Chore::Rewind { from_ms: stored_ms }, false, out);
+        }
+        if !std::mem::replace(&mut self.has_reported_lead, true) {
+            let outlook = match self.may_rewind {
+                true => "and is being set back".into(),
+                false => format!("so timers wait. If the clocks are right, start the nodes once with {REWIND}=1"),
+            };
+            let why = format!("the stored time is {} s ahead of the clocks, {outlook}", lead_ms / 1_000);
+            Logger::here().line(Level::Warn, "clock_behind_state", &[("why", &why)]);
         }
     }
 

@@ -120,10 +120,10 @@ impl Services {
         TURN_MS.set(None);
     }
 
-    /// Returns the wall clock, which is read once in each turn. All calls of the turn have arrived by then, and none is answered.
-    pub(super) fn turn_ms() -> u64 {
-        let now_ms = TURN_MS.get().unwrap_or_else(suki_runtime::host::wall_clock_ms);
-        TURN_MS.set(Some(now_ms));
+    /// Returns the agreed time, which is read once in each turn. All calls of the turn have arrived by then, and none is answered.
+    pub(super) fn turn_ms() -> Option<u64> {
+        let now_ms = TURN_MS.get().or_else(suki_runtime::clock::now_ms);
+        TURN_MS.set(now_ms);
         now_ms
     }
 

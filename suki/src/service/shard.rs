@@ -15,6 +15,7 @@ use super::table::Tables;
 use super::{Services, audit};
 use serde::{Deserialize, Serialize};
 use std::any::Any;
+use suki_runtime::clock::SPREAD_MS_MAX;
 use suki_runtime::poison::{self, MethodLabel};
 use suki_simulator::probe;
 
@@ -75,10 +76,10 @@ impl Shard {
             Action::Chore { chore, is_retry } => {
                 // A simulation must report a panic even if it ends before the retry.
                 step.is_retry = is_retry || audit::is_simulated();
-                let news = self.do_chore(&mut step, *chore);
+                let news = self.do_chore(&mut step, *chore, command.now_ms);
                 Applied { response: None, report: report(step.shard, Some(0), news) }
             }
-            Action::Poll(_) => Applied::default(),
+            Action::Poll(_) | Action::Untimed => Applied::default(),
         }
     }
 
@@ -100,9 +101,10 @@ impl Shard {
             Action::Poll(poll) => {
                 let due = Some(self.agenda.due(command.shard, poll, now_ms)).filter(|due| !due.is_empty());
                 let wake_ms = self.agenda.wake_ms(now_ms).filter(|wake_ms| Some(*wake_ms) != poll.wake_ms);
-                Applied { response: None, report: report(command.shard, wake_ms, due.map(ShardNews::Due)) }
+                let ahead = (now_ms - command.now_ms > SPREAD_MS_MAX).then_some(ShardNews::Ahead { stored_ms: now_ms });
+                Applied { response: None, report: report(command.shard, wake_ms, due.map(ShardNews::Due).or(ahead)) }
             }
-            Action::Chore { .. } => Applied::default(),
+            Action::Chore { .. } | Action::Untimed => Applied::default(),
         }
     }
 
@@ -161,7 +163,7 @@ impl Shard {
         Ok(result)
     }
 
-    fn do_chore(&mut self, step: &mut Step, chore: Chore) -> Option<ShardNews> {
+    fn do_chore(&mut self, step: &mut Step, chore: Chore, stamp_ms: u64) -> Option<ShardNews> {
         match chore {
             Chore::RunTimers => {
                 for _ in 0..BATCH_MAX {
@@ -178,6 +180,11 @@ impl Shard {
                 }
                 return Some(ShardNews::Delivered { from, next: *self.agenda.expected(from) });
             }
+            Chore::Rewind { from_ms } if from_ms == self.now_ms => {
+                self.agenda.rewind(from_ms - stamp_ms);
+                self.now_ms = stamp_ms;
+            }
+            Chore::Rewind { .. } => {}
             Chore::Acknowledge { to, next } => self.agenda.acknowledge(to, next),
             Chore::StartEffects { scheduler } => {
                 return Some(ShardNews::Started { scheduler, runs: self.agenda.start_effects(scheduler, self.now_ms) });

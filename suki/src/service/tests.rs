@@ -22,6 +22,10 @@ impl Sum {
         self.0
     }
 
+    pub fn add_in_a_second(&mut self, cx: &mut crate::Context<Self>, amount: u64) {
+        cx.after(Duration::from_secs(1)).add(amount);
+    }
+
     pub fn add_too(&mut self, amount: u64) -> u64 {
         self.add(amount)
     }
@@ -215,4 +219,32 @@ fn hanging_effects_leave_slots_for_other_keys_and_services() {
     assert_eq!(started("Mail", vec![1, 1, 2]), Some(2));
     assert_eq!(started("Mail", (3..200).collect()), Some(30));
     assert_eq!(started("Payments", vec![0; 5]), Some(5));
+}
+
+/// Applies a call of `Sum` to the shard 0, whatever its key.
+fn apply_at(shard: &mut Shard, now_ms: u64, call: MethodCall) -> Option<u64> {
+    let action = Action::Call(Envelope::new(call, Metadata::default()));
+    let applied =
+        shard.apply(Sum::service(), ServiceCommand { seq: 0, acked: 0, attempt: 0, now_ms, shard: 0, action });
+    decode(&applied.response?.outcome.into_result().ok()?).ok()
+}
+
+#[test]
+fn time_that_is_ahead_is_rewound_only_on_request_and_timers_keep_their_delay() {
+    let (services, mut shard) = (Sum::service(), Shard::default());
+    let mut dispatcher = Dispatcher::new(services, command::scheduler_id(MemberId::new(0), 0), true);
+    apply_at(&mut shard, 1_000_000_000, call("a", "add_in_a_second", 7));
+    let sums = [(0, false), (5_000, false), (6_000, true), (6_999, true), (7_000, true)].map(|(now_ms, may_rewind)| {
+        (dispatcher.now_ms, dispatcher.may_rewind) = (now_ms, may_rewind);
+        let mut out = Vec::new();
+        dispatcher.handle(ShardReport { shard: 0, wake_ms: Some(0), news: None }, &mut out);
+        while let Some((_, next)) = out.pop() {
+            // A chore may be repeated.
+            shard.apply(services, next.clone());
+            let applied = if next.is_poll() { shard.read(services, &next) } else { shard.apply(services, next) };
+            applied.report.into_iter().for_each(|report| dispatcher.handle(*report, &mut out));
+        }
+        apply_at(&mut shard, now_ms, call("a", "add", 0))
+    });
+    assert_eq!(sums, [0, 0, 0, 0, 7].map(Some));
 }

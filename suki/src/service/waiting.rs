@@ -52,6 +52,13 @@ impl Waiting {
         *self = Waiting::indexed(std::mem::take(&mut self.runs));
     }
 
+    /// Subtracts `by_ms` from all due times.
+    pub fn rewind(&mut self, by_ms: u64) {
+        for ((due_ms, number), run) in std::mem::take(self).runs {
+            self.insert((due_ms.saturating_sub(by_ms), number), run);
+        }
+    }
+
     /// Adds an effect to the indexes, or removes it.
     fn index(&mut self, owner @ (service, key): Owner, position: Position, is_added: bool) {
         let head = |all: &BTreeSet<(Owner, Position)>| {

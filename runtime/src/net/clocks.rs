@@ -1,0 +1,130 @@
+//! The exchange of clocks in pings, from which the [agreed time](crate::clock) follows.
+//!
+//! Only the nodes of a service take part. They all have the same executable, so no earlier release receives such a ping.
+
+use super::{Bond, Net, Peer, State, Target};
+use crate::clock::{self, AGREEMENT, Agreement, TOLERANCE_MS};
+use crate::host::wall_clock_ms;
+use crate::status::Status;
+use crate::wire::frame;
+
+const NO_MAJORITY: &str =
+    "no majority of the clocks is within a minute. A node that starts now accepts no calls: correct the clocks";
+const IGNORED: &str = "its clock differs from those of the other nodes by more than a second, so it uses their time";
+
+impl Net {
+    /// Queues a ping with these `flags`. The root process of a service adds the time for its helpers, and its own clock for other members.
+    pub(super) fn ping(&mut self, index: usize, flags: &[u8]) {
+        let shares_time = AGREEMENT.get() != Agreement::Unneeded && self.is_root();
+        let peer = &mut self.peers.all[index];
+        let time = shares_time.then(|| if peer.family { clock::now_ms() } else { Some(wall_clock_ms()) }).flatten();
+        let timed = time.map(|time| [flags, &time.to_le_bytes()].concat());
+        peer.queue.outbox.append_control(frame::PING, timed.as_deref().unwrap_or(flags));
+    }
+
+    /// Records the time in a ping, if it has one. Returns the flags.
+    pub(super) fn take_clock<'a>(&mut self, index: usize, payload: &'a [u8]) -> &'a [u8] {
+        let timed = payload.split_last_chunk().filter(|_| AGREEMENT.get() != Agreement::Unneeded);
+        let Some((flags, time)) = timed else { return payload };
+        self.clocks.entry(index).or_default().add(clock::offset(u64::from_le_bytes(*time)), clock::monotonic_ms());
+        if AGREEMENT.get() == Agreement::Pending {
+            self.agree_on_time();
+        }
+        flags
+    }
+
+    /// Updates the agreed time. Without a majority, the last one continues.
+    pub(super) fn agree_on_time(&mut self) {
+        if AGREEMENT.get() == Agreement::Unneeded {
+            return;
+        }
+        let (is_root, own) = (self.is_root(), clock::offset(wall_clock_ms()));
+        let counts = |peer: &Peer| if is_root { peer.bond == Bond::Open && !peer.open.is_vacant } else { peer.family };
+        let heard = self.clocks.iter().filter(|(index, _)| counts(&self.peers.all[**index]));
+        let mut offsets: Vec<i64> = heard.filter_map(|(_, clock)| clock.offset()).collect();
+        // A node that leads without having heard a peer is the only voter.
+        let is_alone = || is_root && (!self.peers.all.iter().any(counts) || Status::here().is_leader == Some(true));
+        if offsets.is_empty() && !is_alone() {
+            return;
+        }
+        offsets.extend(is_root.then_some(own));
+        let Some(agreed) = clock::median(offsets) else {
+            return self.log.once("clocks_disagree", &[("why", &NO_MAJORITY)]);
+        };
+        if AGREEMENT.replace(Agreement::Offset(agreed)) == Agreement::Pending {
+            self.ping_family();
+        } else if own.abs_diff(agreed) > TOLERANCE_MS {
+            self.log.once("clock_ignored", &[("why", &IGNORED)]);
+        }
+    }
+
+    /// Passes the time on without waiting for the next maintenance round.
+    fn ping_family(&mut self) {
+        for index in 0..self.peers.all.len() {
+            if self.peers.all[index].family && self.peers.all[index].state == State::Connected {
+                self.ping(index, &[]);
+                self.write(Target::Peer(index));
+            }
+        }
+    }
+
+    fn is_root(&self) -> bool {
+        self.plan.home(self.me) == self.me
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::clock::PeerClock;
+    use crate::journal::Journal;
+    use crate::{Flush, Place, Plan, Process};
+
+    const DAY_MS: i64 = 86_400_000;
+    static PLAN: Plan = Plan {
+        program: "test",
+        hash: 1,
+        processes: &[Process { name: "nodes", members: 3, parts: 1 }],
+        roles: &[],
+        channels: &[],
+        timers: &[],
+        logs: &[],
+    };
+
+    /// Passes pings to a node, each with its sender and the days by which that is ahead. Returns the days by which the agreed time is.
+    fn agreed_days(pings: &[(usize, i64)]) -> Option<i64> {
+        let me = Place { process: 0, member: 0, part: 0 };
+        let mut net = Net::new(&PLAN, me, 1, Flush::Turn, Journal::hosted(&PLAN, me));
+        net.peers.all[1..].iter_mut().for_each(|peer| peer.bond = Bond::Open);
+        AGREEMENT.set(Agreement::Pending);
+        net.agree_on_time();
+        for (index, days) in pings {
+            net.take_clock(*index, &wall_clock_ms().saturating_add_signed(days * DAY_MS).to_le_bytes());
+            net.agree_on_time();
+        }
+        let agreed = clock::now_ms();
+        AGREEMENT.set(Agreement::Unneeded);
+        Some((agreed?.cast_signed() - wall_clock_ms().cast_signed() + DAY_MS / 2).div_euclid(DAY_MS))
+    }
+
+    #[test]
+    fn one_wrong_clock_does_not_move_the_time() {
+        assert_eq!(agreed_days(&[]), None);
+        for days in [365, -365] {
+            assert_eq!(agreed_days(&[(1, days), (2, days)]), Some(days), "its own clock is wrong");
+            assert_eq!(agreed_days(&[(1, days), (2, 0)]), Some(0), "that of a peer is wrong");
+            assert_eq!(agreed_days(&[(1, days)]), None, "either may be wrong");
+            assert_eq!(agreed_days(&[(1, 0), (1, days)]), Some(0), "the earlier agreement continues");
+        }
+    }
+
+    #[test]
+    fn a_corrected_clock_counts_but_a_delayed_ping_does_not() {
+        let mut peer = PeerClock::default();
+        let offsets = [(0, 0), (-9_000, 9_000), (0, 9_001), (-50, 12_000), (-50, 15_000)].map(|(offset, at_ms)| {
+            peer.add(offset, at_ms);
+            peer.offset()
+        });
+        assert_eq!(offsets, [0, 0, 0, 0, -50].map(Some));
+    }
+}
