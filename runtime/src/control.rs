@@ -33,7 +33,7 @@ pub mod quarantine {
 #[cfg(feature = "durable")]
 pub mod offline {
     pub use crate::durable::offline::{
-        ClosedLog, Snapshot, check_sessions, checksum, close_log, reinstate, replay_args, state_files,
+        ClosedLog, Snapshot, check_sessions, checksum, close_log, compare_replicas, reinstate, replay_args, state_files,
     };
 }
 

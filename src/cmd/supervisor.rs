@@ -192,6 +192,10 @@ fn backup_advice(failure: &Failure) -> (Exit, Option<String>) {
         Failure::Inconsistent(_) => {
             "the directory of a process was lost, or replaced by a copy; `suki-opt state DIR` still prints the state"
         }
+        Failure::Diverged(_) => {
+            "`suki-opt state DIR` prints each replica. Fix the method, then overwrite these keys with a call, or replace the member \
+             that differs. `--without CLUSTER/SLOT` leaves it out of the backup"
+        }
         Failure::NoBackup(_) => "pass the directory that `suki-opt backup` has written",
         Failure::LaterFormat { .. } => "use that version of suki-opt",
         Failure::Damaged { .. } => return (Exit::Failed, Some("copy it again, or use another backup".into())),

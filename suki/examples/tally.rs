@@ -13,6 +13,11 @@ pub(crate) mod first {
         total: u32,
     }
 
+    /// Hides its nondeterminism from `check`.
+    fn process_id() -> u32 {
+        std::process::id()
+    }
+
     #[suki::service]
     impl Tally {
         pub fn add(&mut self, amount: u32) -> u32 {
@@ -27,6 +32,10 @@ pub(crate) mod first {
 
         pub fn fee(&mut self) -> u32 {
             self.add(1)
+        }
+
+        pub fn diverge(&mut self) {
+            self.total = process_id();
         }
 
         pub fn add_later(&mut self, cx: &mut Context<Self>, delay_ms: u64, amounts: Vec<u32>) {

@@ -4,8 +4,10 @@
 //! executable, and [`Snapshot`] reads the result.
 
 mod json;
+mod replicas;
 mod snapshot;
 
+pub use replicas::compare_replicas;
 pub use snapshot::{Snapshot, check_sessions};
 
 use super::folder::Folder;

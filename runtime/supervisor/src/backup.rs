@@ -35,7 +35,7 @@ use crate::migration::commit::PROGRAMS;
 use crate::{Error, IoContext, Result, StopSignal};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
-use suki_runtime::control::service_id;
+use suki_runtime::control::{offline, service_id};
 use suki_runtime::disk;
 use suki_runtime::rejoin::Identity;
 use target::Target;
@@ -95,6 +95,10 @@ impl Backup {
             snapshots.push(Snapshot::open(&dir.join(SNAPSHOT))?);
         }
         coverage.check_snapshots(&snapshots, &absent)?;
+        let differences = offline::compare_replicas(&mut snapshots)?;
+        if !differences.is_empty() {
+            return Err(Failure::Diverged(differences).into());
+        }
         let processes = snapshots.iter().map(|snapshot| snapshot.process().into()).collect();
         let manifest = BackupManifest::describe(&work, taken_at, processes, absent)?;
         stop.check()?;

@@ -62,3 +62,16 @@ fn acknowledged_calls_are_applied_by_their_own_version_after_a_crash() {
     assert!(is_done, "{text}");
     assert_eq!(replicas_with(2, r#""a":{"bonus":7,"sum":2}"#), 3);
 }
+
+#[test]
+fn replicas_that_differ_are_reported() {
+    let running = Running::new("diverged");
+    let _nodes = start_by_hand(&running, [1; 3]);
+    block_on(async {
+        let tallies = TallyClient::connect(running.options()).await.expect("it serves");
+        tallies.key("a").diverge().await.expect("an answer");
+        let has_all = async || call(&running, 1, "state data").1.matches(r#""a":{"total":"#).count() == 3;
+        until("all nodes have the call", has_all).await;
+    });
+    assert_refused(&running, 1, "backup data backup", r#"nodes/0/0 and nodes/1/0 differ at the key "a" of `Tally`"#);
+}

@@ -15,8 +15,8 @@ use std::path::{Path, PathBuf};
 /// A snapshot whose checksum is correct.
 #[derive(Debug)]
 pub struct Snapshot {
-    path: PathBuf,
-    file: Saved,
+    pub(super) path: PathBuf,
+    pub(super) file: Saved,
     head: Head,
     names: Names,
     links: Links,

@@ -30,6 +30,8 @@ pub enum Failure {
     CannotOmit(String),
     #[error("cannot take a backup: the states of the processes do not belong together")]
     Inconsistent(Vec<String>),
+    #[error("cannot take a backup: the replicas have diverged, so a method is not deterministic")]
+    Diverged(Vec<String>),
     #[error("{} is not a backup: it has no `{}`", .0.display(), super::manifest::FILE)]
     NoBackup(PathBuf),
     #[error("cannot read the backup {}: it has format {format}, which a later version of suki-opt writes", .backup.display())]
@@ -46,6 +48,7 @@ impl Failure {
         match self {
             Failure::Replay { log: lines, .. }
             | Failure::Inconsistent(lines)
+            | Failure::Diverged(lines)
             | Failure::Damaged { problems: lines, .. } => lines.clone(),
             _ => Vec::new(),
         }
