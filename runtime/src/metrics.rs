@@ -5,7 +5,7 @@ use crate::log::escape;
 use crate::net::{Bond, Net, Peer, State};
 use crate::profile;
 use crate::staged::Progress;
-use crate::status::Status;
+use crate::status::{DIVERGED, Status};
 use crate::tls::Tls;
 use crate::wire::hello::Refusal;
 use std::fmt::{Display, Write as _};
@@ -91,9 +91,10 @@ pub fn prometheus(net: &Net, tls: Option<&Tls>) -> String {
     let Status { is_leader, applied } = Status::here();
     let leads = is_leader.map(|is_leader| ("leader", "whether it leads a replicated log", u64::from(is_leader)));
     let applied = applied.map(|count| ("applied_commands", "commands of replicated logs in its state", count));
+    let diverged = DIVERGED.get().map(|count| ("diverged_shards", "shards that differ at another replica", count));
     let expiry =
         tls.map(|tls| ("certificate_expiry_timestamp_seconds", "when its certificate expires", tls.expiry_s()));
-    for (name, help, value) in gauges(net).into_iter().chain(leads).chain(applied).chain(expiry) {
+    for (name, help, value) in gauges(net).into_iter().chain(leads).chain(applied).chain(diverged).chain(expiry) {
         let _ = writeln!(out, "# HELP suki_{name} {help}\n# TYPE suki_{name} gauge\nsuki_{name} {value}");
     }
     for (name, help, value) in net.progress.into_iter().flat_map(epoch_totals) {

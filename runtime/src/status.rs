@@ -6,7 +6,7 @@
 
 use crate::wire::hello::Welcome;
 use std::any::TypeId;
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 
 /// The most sequences of one log whose progress is stored.
 const ORDERS_MAX: u64 = 1_024;
@@ -14,6 +14,12 @@ const ORDERS_MAX: u64 = 1_024;
 thread_local! {
     static LEADS: RefCell<Vec<(TypeId, bool)>> = const { RefCell::new(Vec::new()) };
     static APPLIED: RefCell<Vec<(TypeId, Vec<u64>)>> = const { RefCell::new(Vec::new()) };
+    pub(crate) static DIVERGED: Cell<Option<u64>> = const { Cell::new(None) };
+}
+
+/// Reports the number of shards of a service in which this node differs from another one.
+pub fn diverged(shards: usize) {
+    DIVERGED.set(Some(shards as u64));
 }
 
 /// Reports whether this process leads a log and reaches a majority. The type `Log` tells the logs of a process apart.

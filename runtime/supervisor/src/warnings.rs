@@ -32,6 +32,7 @@ impl Warning {
         let Warning { process, event, peer, why, count, .. } = self;
         let what = match event.as_str() {
             "peer_crashed" => "gave up on".to_string(),
+            "diverged" => "has diverged from".to_string(),
             "client_does_not_read" => "disconnected a client that did not read its replies".to_string(),
             "frames_too_large_at_once" => "disconnected a client: too many large messages at once".to_string(),
             "hello_refused" | "refused" => "refused a connection".to_string(),

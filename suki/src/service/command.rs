@@ -6,6 +6,7 @@ use super::Services;
 use super::agenda::{Due, Lane, Message, Run};
 use super::arguments::Encoded;
 use super::call::Envelope;
+use super::divergence::Sample;
 use crate::{ClientId, MemberId};
 use serde::{Deserialize, Serialize};
 
@@ -61,7 +62,7 @@ impl ServiceCommand {
 
     /// Returns whether it is answered by the local replica, without the log.
     pub fn is_poll(&self) -> bool {
-        matches!(self.action, Action::Poll(_))
+        matches!(self.action, Action::Poll(_) | Action::Sample { .. })
     }
 }
 
@@ -82,6 +83,10 @@ pub(crate) enum Action {
     },
     /// Replaces a call that has arrived before the node knows the time. It gets no response, so its client retries.
     Untimed,
+    /// Asks the local replica, which is that of `member`, for its last sample.
+    Sample {
+        member: u32,
+    },
 }
 
 /// A scheduler's query for the work that is due in a shard.
@@ -165,6 +170,7 @@ pub(crate) enum ShardNews {
     Delivered { from: u8, next: u64 },
     Started { scheduler: u64, runs: Vec<Run> },
     Ahead { stored_ms: u64 },
+    Sampled { member: u32, sample: Sample },
 }
 
 crate::transparent!(Envelope, Action, Applied, Response, ShardReport);

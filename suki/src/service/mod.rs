@@ -14,6 +14,7 @@
 //! | `shard`, `table`, `agenda` | the replicated state machine: the states by key, and the pending timers, messages and effects |
 //! | `replies`, `waiting` | the results for idempotency keys, and the order in which effects start |
 //! | `migration`, `compatibility` | the effect of a migration on each service, and its checks of stored data |
+//! | `divergence`, `digest` | the comparison of replicas in a running service |
 //! | `context` | the API within a method |
 //! | `scheduler`, `effect` | the part of each node that turns due work into commands, and runs effects |
 //! | `client`, `connection` | the typed client, and the untyped one below it |
@@ -30,6 +31,8 @@ mod connection;
 mod context;
 #[doc(hidden)]
 pub mod describe;
+mod digest;
+mod divergence;
 mod effect;
 mod migration;
 mod replies;

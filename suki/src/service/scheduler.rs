@@ -10,9 +10,10 @@
 use super::agenda::{Due, Lane, Run};
 use super::call::SHARDS;
 use super::command::{self, Action, Chore, Nodes, Poll, ServiceCommand, ShardNews, ShardReport};
+use super::divergence::Comparison;
 use super::effect::Executor;
 use super::{Services, audit};
-use crate::{ClientId, Incarnation, MemberId, Rng, self_incarnation};
+use crate::{AnyCluster, ClientId, Incarnation, MemberId, Rng, self_incarnation};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use suki_runtime::clock::{self, REWIND, SPREAD_MS_MAX};
@@ -21,6 +22,8 @@ use suki_runtime::log::{self, Level, Logger};
 
 /// The ticks after which a chore without progress is sent again.
 const RETRY_TICKS: u64 = 25;
+/// The ticks after which the sample of the next shard is sent.
+const SAMPLE_TICKS: u64 = 4;
 
 /// A command, with the client ID of its scheduler.
 pub(super) type Submission = (ClientId, ServiceCommand);
@@ -72,6 +75,7 @@ pub(super) struct Dispatcher {
     shards: [View; SHARDS],
     mocks_effects: bool,
     executor: Option<Executor>,
+    comparison: Comparison,
 }
 
 impl Dispatcher {
@@ -88,6 +92,7 @@ impl Dispatcher {
             shards,
             mocks_effects,
             executor: None,
+            comparison: Comparison::default(),
         }
     }
 
@@ -99,6 +104,23 @@ impl Dispatcher {
         }
         self.wake(out);
         self.poll((self.ticks % SHARDS as u64) as u8, out);
+        // A simulation compares the replicas after each call.
+        if self.ticks.is_multiple_of(SAMPLE_TICKS) && !audit::is_simulated() {
+            self.share_sample((self.ticks / SAMPLE_TICKS % SHARDS as u64) as u8, out);
+        }
+    }
+
+    /// Asks the local replica in the name of each node's scheduler, so that each gets the report.
+    fn share_sample(&self, shard: u8, out: &mut Vec<Submission>) {
+        let action = Action::Sample { member: self.member() };
+        let request = ServiceCommand { seq: 0, acked: 0, attempt: 0, now_ms: self.now_ms, shard, action };
+        out.extend(
+            (0..Nodes::slots() as u32).map(|slot| (command::scheduler_id(MemberId::new(slot), 0), request.clone())),
+        );
+    }
+
+    fn member(&self) -> u32 {
+        command::scheduler_at(self.id).map_or(0, MemberId::index)
     }
 
     /// Polls the shards that are due.
@@ -125,6 +147,10 @@ impl Dispatcher {
                 runs.into_iter().for_each(|run| self.run(run, out));
             }
             Some(ShardNews::Ahead { stored_ms }) => self.handle_lead(shard, stored_ms, out),
+            Some(ShardNews::Sampled { member, sample }) => {
+                self.comparison.add(shard, (member != self.member()).then_some(member), sample, self.now_ms);
+                suki_runtime::status::diverged(self.comparison.diverged_shards());
+            }
             // After a restart, a replica may apply the chore of an earlier scheduler again. Those effects may have ended long ago.
             Some(ShardNews::Started { .. }) | None => {}
         }

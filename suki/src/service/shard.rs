@@ -10,6 +10,7 @@ use super::call::{Envelope, Metadata, Parts};
 use super::command::{Action, Applied, Chore, Outcome, Response, ServiceCommand, ShardNews, ShardReport};
 use super::context::Scope;
 use super::describe::{Body, Descriptor, Method, Returned};
+use super::divergence::Sampler;
 use super::replies::{KeyedCall, Replies};
 use super::table::Tables;
 use super::{Services, audit};
@@ -18,6 +19,9 @@ use std::any::Any;
 use suki_runtime::clock::SPREAD_MS_MAX;
 use suki_runtime::poison::{self, MethodLabel};
 use suki_simulator::probe;
+
+/// The time within which a replica normally applies a command, by its own clock.
+const IDLE_MS: u64 = 2_000;
 
 /// The version of the stored state.
 #[derive(Default, Serialize, Deserialize)]
@@ -39,6 +43,8 @@ pub(crate) struct Shard {
     replies: Replies,
     #[serde(deserialize_with = "Agenda::deserialize_checked")]
     agenda: Agenda,
+    #[serde(skip)]
+    sampler: Sampler,
 }
 
 /// The command that is being applied.
@@ -62,6 +68,7 @@ fn report(shard: u8, wake_ms: Option<u64>, news: Option<ShardNews>) -> Option<Bo
 impl Shard {
     /// Applies a command of the log.
     pub fn apply(&mut self, services: Services, command: ServiceCommand) -> Applied {
+        self.sampler.advance(command.now_ms, self.position, || self.services.digest());
         self.now_ms = self.now_ms.max(command.now_ms);
         self.replies.expire(self.now_ms);
         let mut step = Step { services, shard: command.shard, is_retry: false, wake_ms: None };
@@ -79,7 +86,7 @@ impl Shard {
                 let news = self.do_chore(&mut step, *chore, command.now_ms);
                 Applied { response: None, report: report(step.shard, Some(0), news) }
             }
-            Action::Poll(_) | Action::Untimed => Applied::default(),
+            Action::Poll(_) | Action::Sample { .. } | Action::Untimed => Applied::default(),
         }
     }
 
@@ -103,6 +110,15 @@ impl Shard {
                 let wake_ms = self.agenda.wake_ms(now_ms).filter(|wake_ms| Some(*wake_ms) != poll.wake_ms);
                 let ahead = (now_ms - command.now_ms > SPREAD_MS_MAX).then_some(ShardNews::Ahead { stored_ms: now_ms });
                 Applied { response: None, report: report(command.shard, wake_ms, due.map(ShardNews::Due).or(ahead)) }
+            }
+            &Action::Sample { member } => {
+                // An idle shard has no command that passes the boundary.
+                self.sampler.advance(command.now_ms.saturating_sub(IDLE_MS), self.position, || self.services.digest());
+                let news = self
+                    .sampler
+                    .request(command.shard, command.now_ms)
+                    .map(|sample| ShardNews::Sampled { member, sample });
+                Applied { response: None, report: report(command.shard, None, news) }
             }
             Action::Chore { .. } | Action::Untimed => Applied::default(),
         }

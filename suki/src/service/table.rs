@@ -6,6 +6,7 @@
 
 use super::arguments::Encoded;
 use super::describe::{Descriptor, Returned};
+use super::digest::Digest;
 use super::migration::{self, Loss};
 use super::{Phase, Service, Services, compatibility};
 use serde::de::{DeserializeSeed, Error, IgnoredAny, MapAccess, Visitor};
@@ -20,6 +21,7 @@ pub(super) trait Table: erased_serde::Serialize {
     fn keys(&self) -> Box<dyn ExactSizeIterator<Item = &String> + '_>;
     /// Encodes the table with names. This avoids the dynamic call that [`erased_serde`] makes for each field.
     fn encode(&self) -> Result<Vec<u8>, String>;
+    fn add_to(&self, digest: &mut Digest);
     fn read(&self, key: &str, read: &mut dyn FnMut(&dyn Any) -> Returned) -> Returned;
     fn update(&mut self, key: &str, update: &mut dyn FnMut(&mut dyn Any) -> Returned) -> Returned;
     /// Clones the state of a key.
@@ -63,6 +65,10 @@ impl<S: Service> Table for BTreeMap<String, S> {
 
     fn encode(&self) -> Result<Vec<u8>, String> {
         encode(self)
+    }
+
+    fn add_to(&self, digest: &mut Digest) {
+        digest.add(self);
     }
 
     fn read(&self, key: &str, read: &mut dyn FnMut(&dyn Any) -> Returned) -> Returned {
@@ -113,6 +119,22 @@ impl<S: Service> Table for BTreeMap<String, S> {
 pub(super) struct Tables(Vec<(&'static Descriptor, Box<dyn Table>)>);
 
 impl Tables {
+    /// Returns the tables that have keys, by the names of their services.
+    fn used(&self) -> BTreeMap<&'static str, &dyn Table> {
+        let used = self.0.iter().filter(|(_, table)| table.keys().next().is_some());
+        used.map(|(service, table)| (service.name, &**table)).collect()
+    }
+
+    /// Hashes the states of all keys.
+    pub fn digest(&self) -> Digest {
+        let mut digest = Digest::default();
+        for (name, table) in self.used() {
+            digest.add(name);
+            table.add_to(&mut digest);
+        }
+        digest
+    }
+
     pub fn get(&self, service: &Descriptor) -> Option<&dyn Table> {
         self.0.iter().find(|(owner, _)| std::ptr::eq(*owner, service)).map(|(_, table)| &**table)
     }
@@ -128,8 +150,7 @@ impl Tables {
 
 impl Serialize for Tables {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        let used = self.0.iter().filter(|(_, table)| table.keys().next().is_some());
-        let used: BTreeMap<_, _> = used.map(|(service, table)| (service.name, table)).collect();
+        let used = self.used();
         match Services::phase() {
             Phase::Turn => {
                 let encoded = used.iter().map(|(name, table)| Ok((name, Encoded(table.encode()?))));

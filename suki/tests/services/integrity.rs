@@ -72,6 +72,7 @@ fn replicas_that_differ_are_reported() {
         tallies.key("a").diverge().await.expect("an answer");
         let has_all = async || call(&running, 1, "state data").1.matches(r#""a":{"total":"#).count() == 3;
         until("all nodes have the call", has_all).await;
+        until("a node warns", async || running.log().contains(r#""event":"diverged""#)).await;
     });
     assert_refused(&running, 1, "backup data backup", r#"nodes/0/0 and nodes/1/0 differ at the key "a" of `Tally`"#);
 }

@@ -1,0 +1,230 @@
+//! A hash of any serializable value that is the same at all replicas.
+//!
+//! Equal hash tables serialize in different orders, so the elements of a collection are summed. Their order counts only in the
+//! types that are known to have one.
+
+use serde::ser::{self, Serialize, Serializer};
+use std::any::type_name;
+use std::fmt::Error;
+use suki_runtime::idempotency::hash;
+
+/// The hash of the values so far, and the work that it took in units of one small value.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Digest {
+    pub hash: u64,
+    pub work: u64,
+}
+
+impl Digest {
+    /// Appends a value. A value that fails to serialize counts up to its failure.
+    pub fn add(&mut self, value: &(impl Serialize + ?Sized)) {
+        let _ = value.serialize(self);
+    }
+
+    fn mix(&mut self, bytes: &[u8]) {
+        self.hash = hash(self.hash, bytes);
+        self.work += 1 + bytes.len() as u64 / 64;
+    }
+}
+
+/// A collection without an order. Each element is hashed from zero.
+pub(super) struct Unordered<'a> {
+    digest: &'a mut Digest,
+    sum: u64,
+}
+
+macro_rules! numbers {
+    ($($method:ident($type:ty))*) => {
+        $(fn $method(self, value: $type) -> Result<(), Error> { self.serialize_bytes(&value.to_le_bytes()) })*
+    };
+}
+
+type Name = &'static str;
+
+impl<'a> Serializer for &'a mut Digest {
+    type Ok = ();
+    type Error = Error;
+    type SerializeSeq = Unordered<'a>;
+    type SerializeMap = Unordered<'a>;
+    type SerializeTuple = Self;
+    type SerializeTupleStruct = Self;
+    type SerializeTupleVariant = Self;
+    type SerializeStruct = Self;
+    type SerializeStructVariant = Self;
+
+    numbers! {
+        serialize_i8(i8) serialize_i16(i16) serialize_i32(i32) serialize_i64(i64) serialize_i128(i128) serialize_f32(f32)
+        serialize_u8(u8) serialize_u16(u16) serialize_u32(u32) serialize_u64(u64) serialize_u128(u128) serialize_f64(f64)
+    }
+
+    fn serialize_bytes(self, bytes: &[u8]) -> Result<(), Error> {
+        self.mix(bytes);
+        Ok(())
+    }
+
+    fn serialize_bool(self, value: bool) -> Result<(), Error> {
+        self.serialize_u8(value.into())
+    }
+
+    fn serialize_char(self, value: char) -> Result<(), Error> {
+        self.serialize_u32(value.into())
+    }
+
+    fn serialize_str(self, text: &str) -> Result<(), Error> {
+        self.serialize_bytes(text.as_bytes())
+    }
+
+    fn serialize_none(self) -> Result<(), Error> {
+        self.serialize_bool(false)
+    }
+
+    fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<(), Error> {
+        (true, value).serialize(self)
+    }
+
+    fn serialize_unit(self) -> Result<(), Error> {
+        self.serialize_bytes(&[])
+    }
+
+    fn serialize_unit_struct(self, _: Name) -> Result<(), Error> {
+        self.serialize_unit()
+    }
+
+    fn serialize_unit_variant(self, _: Name, index: u32, _: Name) -> Result<(), Error> {
+        self.serialize_u32(index)
+    }
+
+    fn serialize_newtype_struct<T: Serialize + ?Sized>(self, _: Name, value: &T) -> Result<(), Error> {
+        value.serialize(self)
+    }
+
+    fn serialize_newtype_variant<T: Serialize + ?Sized>(
+        self,
+        _: Name,
+        index: u32,
+        _: Name,
+        value: &T,
+    ) -> Result<(), Error> {
+        (index, value).serialize(self)
+    }
+
+    fn serialize_seq(self, _: Option<usize>) -> Result<Unordered<'a>, Error> {
+        Ok(Unordered { sum: hash(std::mem::take(&mut self.hash), b"begin"), digest: self })
+    }
+
+    fn serialize_map(self, length: Option<usize>) -> Result<Unordered<'a>, Error> {
+        self.serialize_seq(length)
+    }
+
+    fn serialize_tuple(self, _: usize) -> Result<Self, Error> {
+        Ok(self)
+    }
+
+    fn serialize_tuple_struct(self, _: Name, _: usize) -> Result<Self, Error> {
+        Ok(self)
+    }
+
+    fn serialize_struct(self, _: Name, _: usize) -> Result<Self, Error> {
+        Ok(self)
+    }
+
+    fn serialize_tuple_variant(self, _: Name, index: u32, _: Name, _: usize) -> Result<Self, Error> {
+        self.add(&index);
+        Ok(self)
+    }
+
+    fn serialize_struct_variant(self, _: Name, index: u32, _: Name, _: usize) -> Result<Self, Error> {
+        self.add(&index);
+        Ok(self)
+    }
+
+    fn collect_seq<I: IntoIterator<Item: Serialize>>(self, elements: I) -> Result<(), Error> {
+        // A name that is not recognized only hides a difference in order.
+        let is_ordered = ["&[", "&alloc::vec::", "&alloc::collections::vec_deque::"]
+            .iter()
+            .any(|it| type_name::<I>().starts_with(it));
+        let mut all = self.serialize_seq(None)?;
+        for (index, element) in elements.into_iter().enumerate() {
+            all.digest.hash = if is_ordered { hash(0, &index.to_le_bytes()) } else { 0 };
+            ser::SerializeSeq::serialize_element(&mut all, &element)?;
+        }
+        ser::SerializeSeq::end(all)
+    }
+}
+
+macro_rules! fields {
+    ($($trait:ident::$method:ident($($name:ty)?))*) => {
+        $(impl ser::$trait for &mut Digest {
+            type Ok = ();
+            type Error = Error;
+
+            fn $method<T: Serialize + ?Sized>(&mut self, $(_: $name,)? value: &T) -> Result<(), Error> {
+                value.serialize(&mut **self)
+            }
+
+            fn end(self) -> Result<(), Error> {
+                Ok(())
+            }
+        })*
+    };
+}
+
+fields! {
+    SerializeTuple::serialize_element() SerializeTupleStruct::serialize_field() SerializeTupleVariant::serialize_field()
+    SerializeStruct::serialize_field(Name) SerializeStructVariant::serialize_field(Name)
+}
+
+impl ser::SerializeSeq for Unordered<'_> {
+    type Ok = ();
+    type Error = Error;
+
+    fn serialize_element<T: Serialize + ?Sized>(&mut self, element: &T) -> Result<(), Error> {
+        self.digest.add(element);
+        self.sum = self.sum.wrapping_add(std::mem::take(&mut self.digest.hash));
+        Ok(())
+    }
+
+    fn end(self) -> Result<(), Error> {
+        self.digest.serialize_u64(self.sum)
+    }
+}
+
+impl ser::SerializeMap for Unordered<'_> {
+    type Ok = ();
+    type Error = Error;
+
+    fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> Result<(), Error> {
+        key.serialize(&mut *self.digest)
+    }
+
+    fn serialize_value<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), Error> {
+        ser::SerializeSeq::serialize_element(self, value)
+    }
+
+    fn end(self) -> Result<(), Error> {
+        ser::SerializeSeq::end(self)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::{HashMap, HashSet, VecDeque};
+
+    fn of(value: &impl Serialize) -> u64 {
+        let mut digest = Digest::default();
+        digest.add(value);
+        digest.hash
+    }
+
+    #[test]
+    fn order_counts_in_lists_but_not_in_hash_tables() {
+        let tables = |end| (0..end).map(|key| (key, (0..50).collect())).collect::<HashMap<u8, HashSet<u8>>>();
+        assert_eq!(of(&tables(50)), of(&tables(50)));
+        assert_ne!(of(&tables(50)), of(&tables(51)));
+        assert_ne!(of(&(1, tables(1))), of(&(2, tables(1))));
+        assert_ne!(of(&HashMap::from([(1, 2), (3, 4)])), of(&HashMap::from([(1, 4), (3, 2)])));
+        assert_ne!(of(&vec![1, 2]), of(&vec![2, 1]));
+        assert_ne!(of(&VecDeque::from([1, 2])), of(&VecDeque::from([2, 1])));
+    }
+}
