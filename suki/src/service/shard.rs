@@ -18,6 +18,7 @@ use serde::{Deserialize, Serialize};
 use std::any::Any;
 use suki_runtime::clock::SPREAD_MS_MAX;
 use suki_runtime::poison::{self, MethodLabel};
+use suki_runtime::watchdog;
 use suki_simulator::probe;
 
 /// The time within which a replica normally applies a command, by its own clock.
@@ -122,6 +123,17 @@ impl Shard {
             }
             Action::Chore { .. } | Action::Untimed => Applied::default(),
         }
+    }
+
+    /// Answers like [`read`](Self::read), and ends the process if a method exceeds the time limit. Simulations have none.
+    pub fn read_within_limit(&self, services: Services, command: &ServiceCommand) -> Applied {
+        if let Action::Call(Envelope { call, .. }) = &command.action
+            && !audit::is_simulated()
+            && let Ok((service, method)) = services.find(call.parts())
+        {
+            return watchdog::watch(service.name, method.name, || self.read(services, command));
+        }
+        self.read(services, command)
     }
 
     /// Passes the state of a key to `read`.

@@ -78,7 +78,7 @@ fn state_machine() -> Arguments {
         Box::new(MultiPaxosApply(Box::new(|shard: &mut Shard, command| shard.apply(Services::current(), command)))),
         Box::new(MultiPaxosIsRead(Box::new(ServiceCommand::is_read))),
         Box::new(MultiPaxosRead(Box::new(|shard: &Shard, command: ServiceCommand| {
-            shard.read(Services::current(), &command)
+            shard.read_within_limit(Services::current(), &command)
         }))),
     ])
 }
