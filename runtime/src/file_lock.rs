@@ -3,7 +3,7 @@
 //! The owner holds an exclusive `flock`, and other processes probe for it with a shared one. This module hides two pitfalls:
 //!
 //! - A lock belongs to all copies of its descriptor, and a child process has a copy from its fork until its `exec`. Closing the
-//!   file while another thread starts a process therefore does not release the lock. [`FileLock`] unlocks explicitly.
+//!   file while another thread starts a process therefore does not release the lock. [`File`] unlocks explicitly.
 //! - A probe holds its shared lock for a moment, which must not look like another owner.
 
 use crate::disk::File;
@@ -55,12 +55,6 @@ impl FileLock {
     }
 }
 
-impl Drop for FileLock {
-    fn drop(&mut self) {
-        let _ = self.0.flock(FlockOperation::Unlock);
-    }
-}
-
 /// Returns whether `path` exists and has an owner.
 pub fn is_locked(path: &Path) -> bool {
     File::open(path).is_ok_and(|file| has_owner(&file))
@@ -75,7 +69,7 @@ pub(crate) fn has_owner(file: &File) -> bool {
     probe == Err(Errno::WOULDBLOCK)
 }
 
-/// Locks a file that stays open until the process ends. Fails like [`FileLock::new`].
+/// Locks a file until it is dropped. Fails like [`FileLock::new`].
 pub(crate) fn try_lock(file: &File) -> io::Result<()> {
     let began = Instant::now();
     loop {
@@ -107,6 +101,11 @@ mod tests {
             assert!(is_locked(path) && FileLock::where_supported(open()).is_none());
             drop(lock);
             assert!(!is_locked(path) && FileLock::new(open()).is_ok());
+
+            let log = crate::block_file::open_locked(path).expect("it is free");
+            let _inherited = log.real().expect("a real file").try_clone().expect("a descriptor");
+            drop(log);
+            assert!(!is_locked(path));
         });
     }
 

@@ -124,6 +124,15 @@ impl File {
     }
 }
 
+impl Drop for File {
+    /// Releases any lock, which would otherwise stay with a child process that another thread is starting.
+    fn drop(&mut self) {
+        if let Some(file) = self.real() {
+            let _ = flock(file, FlockOperation::Unlock);
+        }
+    }
+}
+
 impl From<fs::File> for File {
     fn from(file: fs::File) -> File {
         File(Handle::Real(file))
