@@ -63,7 +63,13 @@ pub(super) fn bind(
         let waiting = open.iter().map(|id| (*id, input_types(plan, &bound, *id)));
         let waiting = waiting.filter(|(_, inputs)| inputs.contains(&None));
         let identified = waiting.clone().filter(|(id, inputs)| source.identifies(plan, *id, inputs));
-        let guess = identified.chain(waiting).find_map(|(id, inputs)| Some((id, source.find(plan, id, &inputs)?)));
+        // Either input of a union has its type.
+        let unions =
+            waiting.clone().filter(|(id, inputs)| *plan.op(*id) == Op::Union && inputs.iter().any(Option::is_some));
+        let guess = identified
+            .chain(unions)
+            .chain(waiting)
+            .find_map(|(id, inputs)| Some((id, source.find(plan, id, &inputs)?)));
         let Some((id, make)) = guess else { break };
         bound[id.index()] = Some(make);
         open.retain(|other| *other != id);
