@@ -17,7 +17,7 @@ mod ends;
 mod gaps;
 
 pub use ends::{ends, is_finite, is_poll_timer, polled_source};
-pub use gaps::{Gaps, REQUESTED_WINDOWS_MAX, trailing_windows};
+pub use gaps::{Gaps, Query, REQUESTED_WINDOWS_MAX, trailing_windows};
 
 use crate::op::Ticks;
 use crate::{Kind, LocationId, Op, OperatorId, Program, Stream, TickId, TickKind};

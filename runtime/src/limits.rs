@@ -38,6 +38,8 @@ pub const LATE_WINDOWS_MAX: u64 = 100;
 pub const LATE_AT_END_MAX: u64 = 2;
 /// The elements that a durable clock holds back until their epoch closes. Beyond this number they enter it as they arrive.
 pub const WITHHELD_ELEMENTS_MAX: usize = 250_000;
+/// The longest gap, in windows, that is run for an output that needs every window.
+pub const GAP_WINDOWS_MAX: u64 = 1_000_000;
 /// The empty windows that a process runs in one turn.
 pub const EMPTY_WINDOWS_PER_TURN: u64 = 64;
 /// Timer events, one a second, after which a quiet entry without `idle_after` is logged.

@@ -8,6 +8,7 @@
 //! [`Staged`] implements this protocol around the operators of either back end, which implement [`Operators`]. It is deterministic:
 //! whatever depends on timing goes through [`answers`], so that replay repeats it.
 
+mod carried;
 mod clock;
 mod ends;
 mod files;
@@ -21,6 +22,7 @@ mod sources;
 mod steps;
 mod window;
 
+pub use carried::{Carried, Contents, DebugContents};
 pub use files::{Disk, Publication};
 pub(crate) use gate::RUN;
 pub use gate::describe_frame;
@@ -108,6 +110,8 @@ pub enum Action {
 pub enum Handle<'a> {
     /// The number of elements that wait at a `batch` or a `next_round`.
     Queue(usize),
+    /// The elements that a `defer_tick` on a cycle of `windows` has for the next window.
+    Carried(Carried),
     /// The watermark of a `window`, and the first window with waiting elements.
     Window(&'a mut Watermark, Option<u64>),
     /// The encoded rows of a `write_to`.
@@ -137,17 +141,21 @@ struct Position {
     is_open: bool,
     /// The value of `number()`.
     number: u64,
-    /// Whether this process has elements that request another round or window.
+    /// Whether this process has elements that request another round.
     vote: bool,
     /// In an epoch: the index of the next step, which is past the last one after the end.
     step: usize,
     clock: Clock,
     /// The number of empty windows in a row, up to the current one.
     gap: u64,
-    /// At the clock: whether it has to learn if a process requests the next window.
+    /// The outputs that discard the results of the current window.
+    muted: Vec<u32>,
+    /// At the clock: whether it has yet to decide which outputs need the next window.
     awaits_requests: bool,
-    /// The names of the cycles that have carried elements out of the last window, each with their number.
-    carried: Vec<(String, usize)>,
+    /// By carrier: its contents at this process after the last window.
+    carriers: Vec<Carried>,
+    /// At the clock, by carrier: its contents at all processes, as of the last decision.
+    totals: Vec<Carried>,
 }
 
 /// Everything that the protocol remembers between two turns.

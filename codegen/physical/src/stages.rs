@@ -132,13 +132,18 @@ impl PhysicalPlan {
         self.scope(id).is_some() || self.stages.as_ref().is_some_and(|stages| stages.ends.awaited.contains(&id))
     }
 
-    /// Returns whether an operator discards its results in some empty windows. See [`Gaps::outputs`].
+    /// Returns whether an operator discards its results in some empty windows. See [`Gaps::queries`].
     pub fn can_be_muted(&self, id: OperatorId) -> bool {
         self.stages
             .iter()
             .flat_map(|it| it.gaps.values())
-            .flat_map(|gaps| &gaps.outputs)
-            .any(|(output, _)| *output == id)
+            .flat_map(|gaps| &gaps.queries)
+            .any(|query| query.output == id)
+    }
+
+    /// Returns whether an operator is one of the [`Gaps::carriers`], whose contents the runtime compares between windows.
+    pub fn is_carrier(&self, id: OperatorId) -> bool {
+        self.stages.iter().flat_map(|it| it.gaps.values()).any(|gaps| gaps.carriers.contains(&id))
     }
 
     /// Returns whether the state of an operator is dropped when its scope ends.

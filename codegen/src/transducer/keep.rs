@@ -44,6 +44,7 @@ impl Transducer<'_> {
                 let (routes, owners, staged) = (Routes::new(self.plan), self.owners(), self.staged_owners());
                 let kept = fields.iter().map(|field| match owners.get(&field.name) {
                     Some((id, part)) => self.keep_stream(field, *id, part, &routes),
+                    None if self.is_mute_flag(&field.name) => TokenStream::new(),
                     None if self.is_barrier_field(&field.name) => {
                         let kept = keep_plain(field);
                         quote!(if !parts.is_migration() { #kept })
@@ -215,7 +216,7 @@ impl Transducer<'_> {
     /// Returns the schema fingerprint of the state.
     fn fingerprint(&self) -> u64 {
         let fields = self.fields.borrow();
-        let fields = fields.iter().map(|field| {
+        let fields = fields.iter().filter(|field| !self.is_mute_flag(&field.name)).map(|field| {
             let (name, ty, init) = (&field.name, &field.ty, &field.init);
             quote!(#name: #ty = #init)
         });

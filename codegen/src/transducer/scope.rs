@@ -8,7 +8,7 @@ use crate::limits::BATCH_CAPACITY_RETAINED;
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 use std::collections::BTreeMap;
-use suki_ir::{Op, OperatorId, TickId, TickKind};
+use suki_ir::{Op, OperatorId, Order, TickId, TickKind};
 use suki_physical::Edge;
 use syn::Type;
 use syn::ext::IdentExt;
@@ -36,6 +36,12 @@ impl Transducer<'_> {
     fn muted(&self, id: OperatorId) -> Option<Ident> {
         (*self.plan.op(id) == Op::AllTicks && self.plan.can_be_muted(id))
             .then(|| self.field(&self.plan.names.part(id, "is_muted"), quote!(bool), quote!(false)))
+    }
+
+    /// Returns whether `field` mutes an `all_ticks`. The runtime sets it before each use, so it is not part of snapshots.
+    pub(super) fn is_mute_flag(&self, field: &Ident) -> bool {
+        let mut exits = self.operators().filter(|id| *self.plan.op(*id) == Op::AllTicks && self.plan.can_be_muted(*id));
+        self.plan.stages.is_some() && exits.any(|id| *field == self.plan.names.part(id, "is_muted"))
     }
 
     /// Wraps the `code` for an element of an `all_ticks`.
@@ -205,6 +211,15 @@ impl Transducer<'_> {
                 quote!(suki_runtime::staged::Handle::Rows(&mut self.#field))
             }
             _ if self.plan.enters_epoch(id) => queue(self.buffer(self.plan.names.get(id), self.element_type(id))),
+            _ if self.plan.is_carrier(id) => {
+                let (field, is_ordered) = (self.deferred(id), self.plan.streams[id.index()].order == Order::Total);
+                quote!({
+                    #[allow(unused_imports, reason = "only elements without `Serialize` need it")]
+                    use suki_runtime::staged::DebugContents as _;
+                    let contents = suki_runtime::staged::Contents { elements: self.#field.as_slice(), is_ordered: #is_ordered };
+                    suki_runtime::staged::Handle::Carried(contents.summary())
+                })
+            }
             _ if self.plan.is_carried(id) => queue(self.deferred(id)),
             _ => return None,
         };

@@ -24,6 +24,24 @@ pub struct Clock {
     trailing: u64,
     /// The earliest window that cannot be closed yet, although it exists.
     pub awaited: Option<u64>,
+    /// By output: the windows of the current gap that it has requested.
+    pub reaches: Vec<Reach>,
+}
+
+/// The number of windows at the start of a gap that an output requests.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub struct Reach {
+    /// If more elements may follow.
+    pub within: u64,
+    /// After the end of the input.
+    pub at_end: u64,
+}
+
+impl Reach {
+    /// Returns the number that applies to the gap before the next elements of `entries`.
+    pub fn get(self, entries: &[View]) -> u64 {
+        if entries.iter().all(|entry| entry.has_ended && entry.first.is_none()) { self.at_end } else { self.within }
+    }
 }
 
 /// An entry of `windows`, as the clock sees it. Windows are identified by their index.
@@ -65,9 +83,11 @@ impl Clock {
         self.is_withheld |= !std::mem::replace(&mut self.has_elements, true);
     }
 
-    /// Makes the next window run, and `trailing` ones after it.
-    pub fn request(&mut self, trailing: u64) {
-        self.trailing = if self.next < u64::MAX { trailing + 1 } else { 0 };
+    /// Gives each of the `outputs` of another version or plan, which numbers them differently, the largest reach so far.
+    #[cfg(feature = "durable")]
+    pub fn share_reaches(&mut self, outputs: usize) {
+        let largest = |field: fn(&Reach) -> u64| self.reaches.iter().map(field).max().unwrap_or(0);
+        self.reaches = vec![Reach { within: largest(|it| it.within), at_end: largest(|it| it.at_end) }; outputs];
     }
 
     /// Returns whether operators have received elements of the open epoch.
@@ -98,7 +118,8 @@ impl Clock {
     /// Decides on the earliest window. `trailing` windows run after one with elements, and `last` is the largest index.
     pub fn cut_window(&mut self, entries: &[View], trailing: u64, last: u64) -> Cut {
         let waiting = entries.iter().filter_map(|entry| entry.first).min();
-        let empty = Some(self.next).filter(|next| self.trailing > 0 && *next <= last);
+        let is_requested = self.next < u64::MAX && self.reaches.iter().any(|reach| self.gap < reach.get(entries));
+        let empty = Some(self.next).filter(|next| (self.trailing > 0 || is_requested) && *next <= last);
         let has_ended = entries.iter().all(|entry| entry.has_ended);
         self.awaited = self.open.or(waiting.into_iter().chain(empty).min());
         let Some(window) = self.awaited else { return if has_ended { Cut::End } else { Cut::Wait } };
@@ -118,6 +139,9 @@ impl Clock {
         }
         self.trailing = if self.has_elements { trailing } else { self.trailing.saturating_sub(1) };
         self.gap = if self.has_elements { 0 } else { self.gap + 1 };
+        if self.has_elements {
+            self.reaches.clear();
+        }
         self.trailing *= u64::from(window < last);
         (self.next, self.open, self.awaited, self.has_elements) = (window.saturating_add(1), None, None, false);
         Cut::Close(window)

@@ -3,8 +3,8 @@
 //! It never stops reading, because all channels share one connection. A frame is a tag byte, followed by a marker or by a *run*: a
 //! `Vec` of elements in the wire encoding.
 
-use super::runs;
 use super::schedule::Schedule;
+use super::{Carried, runs};
 use crate::wire::WireError;
 use crate::{Channel, Instance, Place, Plan, Reach, Sender};
 use serde::{Deserialize, Serialize};
@@ -17,7 +17,7 @@ pub(crate) const RUN: u8 = 0;
 const FRAME_OVERHEAD_BYTES: usize = 64;
 
 /// The last frame of a sender in an epoch or round.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Marker {
     /// On a data channel: all elements have been sent.
     Complete,
@@ -27,24 +27,29 @@ pub enum Marker {
     End,
     /// In a loop: whether the sender has elements for another round.
     Vote(bool),
-    /// From the clock: it has closed the window with this number, which is the last of so many empty ones.
-    Empty(u64, u64),
-    /// To the clock: whether the sender requests the window after the one with this number.
-    Request(u64, bool),
+    /// From the clock: it has closed the window with this number, which is the last of so many empty ones. These outputs
+    /// discard its results.
+    Empty(u64, u64, Vec<u32>),
+    /// To the clock: the contents of each carrier at the sender, after the window with this number.
+    Carried(u64, Vec<Carried>),
 }
 
 impl Marker {
     /// Appends its frame to `out`.
-    pub fn encode(self, out: &mut Vec<u8>) {
+    pub fn encode(&self, out: &mut Vec<u8>) {
         match self {
             Marker::Complete => out.push(1),
             Marker::Epoch(number) => out.extend([2].into_iter().chain(number.to_le_bytes())),
             Marker::End => out.push(3),
-            Marker::Vote(vote) => out.extend([4, u8::from(vote)]),
-            Marker::Empty(number, gap) => {
-                out.extend([5].into_iter().chain(number.to_le_bytes()).chain(gap.to_le_bytes()))
+            Marker::Vote(vote) => out.extend([4, u8::from(*vote)]),
+            Marker::Empty(number, gap, muted) => {
+                out.extend([5].into_iter().chain(number.to_le_bytes()).chain(gap.to_le_bytes()));
+                out.extend(muted.iter().flat_map(|output| output.to_le_bytes()));
             }
-            Marker::Request(number, vote) => out.extend([6, u8::from(vote)].into_iter().chain(number.to_le_bytes())),
+            Marker::Carried(number, all) => {
+                out.extend([6].into_iter().chain(number.to_le_bytes()));
+                out.extend(all.iter().flat_map(|it| [it.count, it.digest]).flat_map(u64::to_le_bytes));
+            }
         }
     }
 
@@ -55,8 +60,14 @@ impl Marker {
             [2, number @ ..] => word(number).map(Marker::Epoch),
             [3] => Some(Marker::End),
             [4, vote] => Some(Marker::Vote(*vote > 0)),
-            [5, both @ ..] => Some(Marker::Empty(word(both.get(..8)?)?, word(both.get(8..)?)?)),
-            [6, vote, number @ ..] => Some(Marker::Request(word(number)?, *vote > 0)),
+            [5, rest @ ..] => {
+                let muted = rest.get(16..)?.chunks(4).map(|it| it.try_into().ok().map(u32::from_le_bytes));
+                Some(Marker::Empty(word(&rest[..8])?, word(&rest[8..16])?, muted.collect::<Option<_>>()?))
+            }
+            [6, rest @ ..] => {
+                let carried = |it: &[u8]| Some(Carried { count: word(it.get(..8)?)?, digest: word(&it[8..])? });
+                Some(Marker::Carried(word(rest.get(..8)?)?, rest[8..].chunks(16).map(carried).collect::<Option<_>>()?))
+            }
             _ => None,
         }
     }
@@ -231,7 +242,7 @@ mod tests {
 
     #[test]
     fn invalid_frames_are_rejected() {
-        for frame in [&[][..], &[1, 0], &[2, 1, 2], &[4], &[5]] {
+        for frame in [&[][..], &[1, 0], &[2, 1, 2], &[4], &[5], &[5; 18], &[6], &[6; 17]] {
             assert!(Link::default().hold(frame).is_err(), "{frame:?}");
         }
     }

@@ -233,6 +233,7 @@ impl Staged {
             } else if runs(self.plan, self.me, scope.clock) {
                 position.clock =
                     old().filter(|it| it.name == *name).find_map(|it| it.clock.clone()).unwrap_or_default();
+                position.clock.share_reaches(scope.gaps.queries.len());
             }
         }
         Ok(())

@@ -49,21 +49,35 @@ pub struct Upstream {
 #[serde(default)]
 pub struct Gaps {
     pub carriers: Vec<Carrier>,
-    /// The channels on which processes request the next window from the clock.
+    /// The channels on which processes report their carriers to the clock.
     pub requests: Vec<u16>,
-    /// The number of empty windows in a row after which requests are ignored.
+    /// The number of windows after the end of the input in which carriers may request another one.
     pub requested_max: u64,
-    /// Outputs, each with the number of empty windows in a row after which it discards its results.
-    pub outputs: Vec<(u32, u64)>,
+    pub queries: Vec<Query>,
 }
 
-/// A `defer_tick` on a cycle that may hold elements back for a later window.
+/// An output of `windows`. See `suki_ir::scope::Query`.
+#[derive(Debug, Deserialize)]
+pub struct Query {
+    pub output: u32,
+    pub name: String,
+    pub depth: u64,
+    /// Indices into [`Gaps::carriers`].
+    pub carriers: Vec<usize>,
+    /// Indices into [`Gaps::carriers`].
+    pub pending: Vec<usize>,
+    pub is_dense: bool,
+}
+
+/// A `defer_tick` on a cycle.
 #[derive(Debug, Deserialize)]
 pub struct Carrier {
     pub operator: u32,
     pub role: u16,
     pub name: String,
-    /// Whether its elements request the next window.
+    /// Whether it may hold elements back for a later window.
+    pub is_filtered: bool,
+    /// Whether it may release them after any number of windows without a change.
     pub is_timed: bool,
 }
 

@@ -39,14 +39,11 @@ impl Staged {
     pub(super) fn cut(&mut self, epoch: usize, net: &mut Net) -> Next {
         let (kind, operators) = (self.schedule.scopes[epoch].kind, self.operators_of_entries(epoch));
         let has_ended = self.entries(epoch).all(|entry| self.has_entry_ended(entry));
+        let views = self.views(epoch);
         let (cut, size_ms) = match kind {
             Kind::Windows { size_ms, trailing, .. } => {
-                let Some(is_requested) = self.take_requests(epoch) else { return Next::Wait };
-                let views = self.views(epoch);
+                let Some(()) = self.take_reports(epoch) else { return Next::Wait };
                 let clock = &mut self.state.positions[epoch].clock;
-                if is_requested {
-                    clock.request(trailing);
-                }
                 let cut = clock.cut_window(&views, trailing, u64::MAX / size_ms);
                 clock.is_armed = clock.awaited.is_some() && !has_ended;
                 (cut, size_ms)
@@ -80,10 +77,16 @@ impl Staged {
             return Next::Wait;
         }
         let (number, gap) = (window * size_ms, self.state.positions[epoch].clock.gap);
-        self.state.positions[epoch].awaits_requests =
-            self.schedule.scopes[epoch].gaps.carriers.iter().any(|it| it.is_timed);
-        self.announce(epoch, if gap == 0 { Marker::Epoch(number) } else { Marker::Empty(number, gap) }, net);
-        self.begin(epoch, number, gap)
+        let Ok(muted) = self.unneeded_outputs(epoch, window, &views).map_err(|why| net.fail(why)) else {
+            return Next::Wait;
+        };
+        self.state.positions[epoch].awaits_requests = self.schedule.scopes[epoch].gaps.are_requested();
+        self.announce(
+            epoch,
+            if gap == 0 { Marker::Epoch(number) } else { Marker::Empty(number, gap, muted.clone()) },
+            net,
+        );
+        self.begin(epoch, number, gap, muted)
     }
 
     /// Starts the timer of `batches` if an element waits, which may happen while the previous epoch is still running.

@@ -88,7 +88,7 @@ impl Staged {
                 Next::Jump(to) => *at = to,
                 Next::End => {
                     *at = self.steps[epoch].len();
-                    self.warn_of_carried(epoch, "at the end of the input", net);
+                    self.warn_of_carried(epoch, net);
                 }
                 Next::Yield(to) => {
                     *at = to;
@@ -111,8 +111,8 @@ impl Staged {
         match step {
             Step::Cut => self.cut(epoch, net),
             Step::Follow => match self.announcement(epoch) {
-                Some(Marker::Epoch(number)) => self.begin(epoch, number, 0),
-                Some(Marker::Empty(number, gap)) => self.begin(epoch, number, gap),
+                Some(Marker::Epoch(number)) => self.begin(epoch, number, 0, Vec::new()),
+                Some(Marker::Empty(number, gap, muted)) => self.begin(epoch, number, gap, muted),
                 Some(_) => Next::End,
                 None => Next::Wait,
             },
@@ -136,7 +136,7 @@ impl Staged {
             Step::Finish => {
                 self.state.progress.epochs += 1;
                 let is_last = self.schedule.scopes[epoch].kind == Kind::Whole;
-                self.request_window(epoch, net);
+                self.report_carriers(epoch, net);
                 self.end_time(epoch, is_last, net);
                 match self.state.positions[epoch].gap + 1 {
                     _ if is_last => Next::End,
@@ -148,9 +148,9 @@ impl Staged {
     }
 
     /// Begins the stages of an epoch that the clock has closed.
-    pub(super) fn begin(&mut self, epoch: usize, number: u64, gap: u64) -> Next {
+    pub(super) fn begin(&mut self, epoch: usize, number: u64, gap: u64, muted: Vec<u32>) -> Next {
         let position = &mut self.state.positions[epoch];
-        (position.number, position.gap) = (number, gap);
+        (position.number, position.gap, position.muted) = (number, gap, muted);
         Next::Continue
     }
 
@@ -207,7 +207,7 @@ impl Staged {
 
     /// Returns the announcement or the votes of other processes, as far as they have arrived.
     fn control_markers(&self, scope: usize) -> impl Iterator<Item = Option<Marker>> + '_ {
-        self.gate.links_on(&self.schedule.scopes[scope].control).map(|link| self.state.links[link].marker)
+        self.gate.links_on(&self.schedule.scopes[scope].control).map(|link| self.state.links[link].marker.clone())
     }
 
     /// Returns the clock's announcement of the next epoch, if it has arrived.

@@ -50,6 +50,10 @@ impl<T> Batch<T> {
         *self.elements.borrow_mut() = taken;
     }
 
+    pub fn elements(&self) -> std::cell::Ref<'_, Vec<T>> {
+        self.elements.borrow()
+    }
+
     pub fn len(&self) -> usize {
         self.elements.borrow().len()
     }

@@ -65,8 +65,10 @@ impl Schedule {
         }
         let mut builder =
             Builder { plan, stages, participants, files: files.clone().collect(), schedule: Schedule::default() };
-        let scopes: Vec<TickId> = builder.participants.keys().copied().collect();
-        let scopes: Vec<Value> = scopes.into_iter().map(|scope| builder.scope(scope)).collect();
+        let ids: Vec<TickId> = builder.participants.keys().copied().collect();
+        let mut scopes: Vec<Value> = ids.iter().map(|scope| builder.scope(*scope)).collect();
+        // Snapshots refer to channels by number, and earlier releases had none for gaps.
+        scopes.iter_mut().zip(ids).for_each(|(scope, id)| scope["gaps"] = builder.gaps(id));
         let polling: BTreeSet<LocationId> = files.clone().chain(sinks.clone()).map(|id| plan.at(id)).collect();
         let polls: Vec<u16> = polling
             .into_iter()
@@ -138,7 +140,6 @@ impl Builder<'_> {
             }
         };
         let timer = period_ms.map(|period_ms| self.timer(format!("{}_clock", tick.name), tick.at, period_ms));
-        let gaps = self.gaps(scope);
         let entry = |id: &OperatorId| {
             json!({
                 "operator": id.0, "name": plan.label(*id), "role": role(plan.at(*id)), "upstream": self.upstream(*id),
@@ -155,7 +156,6 @@ impl Builder<'_> {
             "stages": self.stages_of(scope),
             "control": control,
             "timer": timer,
-            "gaps": gaps,
             "results": self.results(scope),
             "entries": entries.iter().map(entry).collect::<Vec<_>>(),
             "votes": votes.map(|id| (role(plan.at(id)), id.0)).collect::<Vec<_>>(),
@@ -207,23 +207,34 @@ impl Builder<'_> {
         (has_only_late && users == 1).then_some((role(at), used.argument?))
     }
 
-    /// Describes the empty windows of a scope, and adds the channels on which its processes request them.
+    /// Describes the empty windows of a scope, and adds the channels on which its processes report their carriers.
     fn gaps(&mut self, scope: TickId) -> Value {
         let (plan, stages, tick) = (self.plan, self.stages, self.plan.program.tick(scope));
         let Some(gaps) = stages.gaps.get(&scope) else { return json!({}) };
-        let carriers: Vec<OperatorId> = self.operators(scope).filter(|id| gaps.filtered.contains(id)).collect();
-        let timed = carriers.iter().filter(|id| gaps.timed.contains(id)).map(|id| plan.at(*id));
-        let requests =
-            self.control(&format!("{}_request", tick.name), &self.representatives(&timed.collect()), &[tick.at]);
+        let carriers: Vec<OperatorId> = self.operators(scope).filter(|id| gaps.carriers.contains(id)).collect();
+        let senders = self.representatives(&carriers.iter().map(|id| plan.at(*id)).collect());
+        let requests = self.control(&format!("{}_request", tick.name), &senders, &[tick.at]);
+        let name = |id: OperatorId| plan.label(stages.written.operator(id).inputs[0]);
         let carrier = |id: &OperatorId| {
-            let (name, is_timed) = (plan.label(stages.written.operator(*id).inputs[0]), gaps.timed.contains(id));
-            json!({ "operator": id.0, "role": role(plan.at(*id)), "name": name, "is_timed": is_timed })
+            json!({
+                "operator": id.0, "role": role(plan.at(*id)), "name": name(*id), "is_filtered": gaps.filtered.contains(id),
+                "is_timed": gaps.timed.contains(id),
+            })
         };
+        let indices =
+            |ids: &[OperatorId]| (0..carriers.len()).filter(|at| ids.contains(&carriers[*at])).collect::<Vec<_>>();
+        let query = |it: &scope::Query| {
+            json!({
+                "output": it.output.0, "name": plan.label(it.output), "depth": it.depth, "carriers": indices(&it.carriers),
+                "pending": indices(&it.pending), "is_dense": it.is_dense,
+            })
+        };
+        let live = gaps.queries.iter().filter(|query| plan.order().any(|id| id == query.output));
         json!({
             "carriers": carriers.iter().map(carrier).collect::<Vec<_>>(),
             "requests": requests,
             "requested_max": scope::REQUESTED_WINDOWS_MAX,
-            "outputs": gaps.outputs.iter().map(|(id, needed)| (id.0, needed)).collect::<Vec<_>>(),
+            "queries": live.map(query).collect::<Vec<_>>(),
         })
     }
 

@@ -11,10 +11,10 @@ use crate::{Data, SinkConnector, SourceConnector};
 use std::cell::Cell;
 use std::rc::Rc;
 use std::sync::Arc;
-use suki_ir::{Op, TickKind};
+use suki_ir::{Op, Order, TickKind};
 use suki_runtime::Net;
 use suki_runtime::keep::{KeepError, Parts};
-use suki_runtime::staged::{Action, Handle, Rows, Windows};
+use suki_runtime::staged::{Action, Contents, Handle, Rows, Windows};
 
 /// `place.read_from::<T>(source)` of a file that feeds an epoch.
 pub fn read<T: Data, C: SourceConnector>(source: impl Fn() -> C + Send + Sync + 'static) -> Make {
@@ -142,7 +142,12 @@ pub(super) fn carried<T: Element>(site: &mut Site<'_, '_>) {
         now.clear();
         now.swap(&own);
     });
-    site.shows(move |visit| visit(Handle::Queue(next.len())));
+    if site.builder.plan.is_carrier(site.id) {
+        let is_ordered = site.builder.plan.streams[site.id.index()].order == Order::Total;
+        site.shows(move |visit| visit(Handle::Carried(Contents { elements: &next.elements(), is_ordered }.summary())));
+    } else {
+        site.shows(move |visit| visit(Handle::Queue(next.len())));
+    }
 }
 
 /// Builds a `defer_tick` of a value in a scope.
@@ -153,6 +158,10 @@ pub(super) fn carried_value<T: Element>(site: &mut Site<'_, '_>, first: Option<T
     site.publish::<T>(now.clone());
     site.publish_special(now.clone());
     site.inlet_shared(0, next.clone());
+    let own = next.clone();
+    site.shows(move |visit| {
+        visit(Handle::Carried(Contents { elements: own.get().as_deref().as_slice(), is_ordered: false }.summary()));
+    });
     site.after_each_time(move || {
         now.clear();
         now.swap(&next);

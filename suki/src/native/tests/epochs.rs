@@ -94,7 +94,7 @@ fn flow() -> crate::Flow {
 }
 
 /// Returns the certified plan that moves the most operators to helpers, and with `sends_late` also to senders.
-fn widest_plan(source: &suki_ir::Program, sends_late: bool) -> suki_ir::Program {
+pub fn widest_plan(source: &suki_ir::Program, sends_late: bool) -> suki_ir::Program {
     let (streams, vocabulary) = (suki_ir::infer(source).0, suki_ir::check::Vocabulary::of(source).open());
     let space = suki_driver::rewrites::epochs::Space::of(source, &streams, &vocabulary, true);
     let draft = space.draft(&space.widest(source.location_ids().collect(), sends_late), &|_| 2);

@@ -2,6 +2,7 @@
 
 mod epochs;
 mod examples;
+mod gaps;
 mod history;
 mod programs;
 mod reference;

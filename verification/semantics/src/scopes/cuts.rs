@@ -5,7 +5,7 @@ use crate::{Choices, EvalContext, InterpretError, Value, ValueId};
 use std::collections::BTreeMap;
 use suki_ir::dataflow::inputs_first;
 use suki_ir::scope::{Gaps, REQUESTED_WINDOWS_MAX, entries, is_elementwise, is_finite};
-use suki_ir::{Op, OperatorId, Program, TickId, TickKind};
+use suki_ir::{Op, OperatorId, Order, Program, TickId, TickKind};
 
 /// The observable result of a finite program.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -131,25 +131,51 @@ impl Epochs<'_> {
     ) -> Result<Vec<Epoch>, InterpretError> {
         let (gaps, mut all) = (Gaps::of(self.layout.program, &self.layout.streams, scope), Vec::new());
         while let Some((mut start, mut entered)) = cuts.pop_first() {
-            let mut last = gaps.trailing;
+            // By query: the last window of this gap that it needs.
+            let mut needed: Vec<u64> = gaps.queries.iter().map(|query| query.depth).collect();
+            let mut old = BTreeMap::new();
             for gap in 0.. {
                 let mut epoch = self.epoch(scope, start, std::mem::take(&mut entered), context)?;
-                epoch
-                    .results
-                    .extend(gaps.outputs.iter().filter(|(_, needed)| gap > *needed).map(|(id, _)| (*id, Vec::new())));
-                all.push(epoch);
-                let mut carried = self.slots.iter().filter(|((id, _), _)| gaps.timed.contains(id));
-                if gap < REQUESTED_WINDOWS_MAX && carried.any(|(_, slot)| !context.store.items(*slot).is_empty()) {
-                    last = gap + 1 + gaps.trailing;
+                let new: BTreeMap<_, _> = gaps.carriers.iter().map(|id| (*id, self.carried(*id, context))).collect();
+                let (changes, holds) =
+                    (|id: &OperatorId| old.get(id) != new.get(id), |id: &OperatorId| !new[id].is_empty());
+                for (query, needed) in gaps.queries.iter().zip(&mut needed) {
+                    let filtered = || query.carriers.iter().filter(|id| gaps.filtered.contains(id));
+                    let continues = if cuts.is_empty() {
+                        let is_timed = filtered().any(|id| holds(id) && gaps.timed.contains(id));
+                        gap < REQUESTED_WINDOWS_MAX && (is_timed || filtered().any(holds) && filtered().any(changes))
+                    } else {
+                        query.is_dense || query.carriers.iter().any(changes) || query.pending.iter().any(holds)
+                    };
+                    if gap > *needed {
+                        epoch.results.entry(query.output).and_modify(Vec::clear);
+                    } else if continues {
+                        *needed = gap + 1 + query.depth;
+                    }
                 }
+                all.push(epoch);
+                let last = needed.iter().copied().fold(gaps.trailing, u64::max);
                 let Some(next) = start.checked_add(size_ms).filter(|next| gap < last && !cuts.contains_key(next))
                 else {
                     break;
                 };
-                start = next;
+                (start, old) = (next, new);
             }
         }
         Ok(all)
+    }
+
+    /// Returns the elements that a `defer_tick` has for the next window, each after its member. They are sorted unless they have an order.
+    fn carried(&self, id: OperatorId, context: &EvalContext) -> Vec<(u32, ValueId)> {
+        let mut all = Vec::new();
+        for at in self.instances(id) {
+            let elements = context.store.items(self.slots[&(id, *at)]);
+            all.extend(elements.iter().map(|x| (self.layout.instances[*at].member, *x)));
+        }
+        if self.layout.streams[id.index()].order != Order::Total {
+            all.sort_unstable();
+        }
+        all
     }
 }
 
