@@ -34,6 +34,10 @@ pub const SINK_BUFFER_BYTES: usize = 256 << 10;
 pub const LATE_IN_A_ROW_MAX: u64 = 1_000;
 /// The distance behind the watermark, in windows, at which a single late element causes a warning.
 pub const LATE_WINDOWS_MAX: u64 = 100;
+/// The distance beyond the largest time, in windows, by which a single element can advance the watermark.
+pub const JUMP_WINDOWS_MAX: u64 = 100;
+/// The jump in event time that the last element of an idle entry can make.
+pub const IDLE_JUMP_MS_MAX: u64 = 24 * 60 * 60 * 1_000;
 /// Late elements in a row at the end of the input that cause a warning.
 pub const LATE_AT_END_MAX: u64 = 2;
 /// The elements that a durable clock holds back until their epoch closes. Beyond this number they enter it as they arrive.

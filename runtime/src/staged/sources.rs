@@ -148,6 +148,9 @@ impl Staged {
             for (operator, name) in quiet {
                 let events = self.with_watermark(operator, |watermark, _| {
                     watermark.quiet_events = watermark.quiet_events.saturating_add(1);
+                    if idle_events.is_some_and(|events| watermark.quiet_events > events) {
+                        watermark.confirm_when_idle();
+                    }
                     watermark.quiet_events
                 });
                 if idle_events.is_none() && events == Some(QUIET_EVENTS_MAX) {
@@ -159,16 +162,24 @@ impl Staged {
         }
     }
 
-    /// Counts late elements, and warns if one time far in the future may have made others late. `is_last` holds at the end of the input.
+    /// Counts late elements, and warns of times far in the future. `is_last` holds at the end of the input.
     fn count_late(&mut self, epoch: usize, is_last: bool, net: &Net) {
         for (index, operator) in self.operators_of_entries(epoch).into_iter().enumerate() {
             let found = self.with_watermark(operator, |it, _| {
                 let jump = it.jump_ms.take().filter(|_| !std::mem::replace(&mut it.has_warned, true));
-                (std::mem::take(&mut it.late), it.late_in_a_row, it.largest_ms, jump)
+                let outlier = it.outlier_ms.take().filter(|_| !std::mem::replace(&mut it.has_reported_outlier, true));
+                (std::mem::take(&mut it.late), it.late_in_a_row, it.largest_ms, jump, outlier)
             });
-            let Some((late, in_a_row, largest_ms, jump)) = found else { return };
+            let Some((late, in_a_row, largest_ms, jump, outlier)) = found else { return };
             self.state.progress.late += late;
             let name = self.entries(epoch).nth(index).map_or("", |entry| &entry.name);
+            if let Some((time_ms, next_ms)) = outlier {
+                let why = format!(
+                    "an element of `{name}` has the time {time_ms}, but the next has {next_ms}; it waits for its window, and does not \
+                     advance the watermark"
+                );
+                net.log_unless_replayed(Level::Warn, "time_jump", &why);
+            }
             if let Some((time_ms, largest_ms)) = jump {
                 let why = format!(
                     "an element of `{name}` with the time {time_ms} is late, after one with the time {largest_ms}; if that time is \

@@ -1,7 +1,7 @@
 //! The state of a `window` operator. Windows are identified by their index: their start divided by their size.
 
 use super::Handle;
-use crate::limits::LATE_WINDOWS_MAX;
+use crate::limits::{IDLE_JUMP_MS_MAX, JUMP_WINDOWS_MAX, LATE_WINDOWS_MAX};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -11,8 +11,15 @@ use std::collections::BTreeMap;
 pub struct Watermark {
     pub(super) size_ms: u64,
     pub(super) late_after_ms: u64,
-    /// The largest time so far.
+    /// The largest time so far, apart from outliers.
     pub(super) largest_ms: u64,
+    /// The time of the last element, if it is far ahead. It counts only if the next element is far ahead too.
+    unconfirmed_ms: Option<u64>,
+    /// A time that the next element did not confirm and that has not been reported yet, and the time of that element.
+    pub(super) outlier_ms: Option<(u64, u64)>,
+    /// Whether an outlier was reported since the process started.
+    #[serde(skip)]
+    pub(super) has_reported_outlier: bool,
     /// Elements of earlier windows are late.
     pub(super) passed: u64,
     /// Late elements that have not been counted yet.
@@ -28,6 +35,53 @@ pub struct Watermark {
     /// Whether a jump was reported since the process started.
     #[serde(skip)]
     pub(super) has_warned: bool,
+}
+
+impl Watermark {
+    #[inline]
+    fn is_far_ahead(&self, time_ms: u64) -> bool {
+        time_ms.saturating_sub(self.largest_ms).saturating_sub(self.late_after_ms)
+            > self.size_ms.saturating_mul(JUMP_WINDOWS_MAX)
+    }
+
+    #[inline]
+    fn advance(&mut self, time_ms: u64) {
+        self.largest_ms = time_ms;
+        self.passed = self.passed.max(time_ms.saturating_sub(self.late_after_ms) / self.size_ms);
+    }
+
+    /// Confirms or rejects the last time by the next one. Returns whether that makes the next one late.
+    #[inline]
+    fn is_late_after_jump(&mut self, time_ms: u64) -> bool {
+        let Some(unconfirmed_ms) = self.unconfirmed_ms.take() else { return false };
+        if self.is_far_ahead(time_ms) {
+            self.advance(time_ms.min(unconfirmed_ms));
+        }
+        if self.is_far_ahead(unconfirmed_ms) {
+            self.outlier_ms.get_or_insert((unconfirmed_ms, time_ms));
+        } else {
+            self.advance(unconfirmed_ms);
+        }
+        time_ms / self.size_ms < self.passed
+    }
+
+    /// Advances to the time of an element that is not late. One time far ahead has no effect, because it may be wrong.
+    #[inline]
+    fn observe(&mut self, time_ms: u64) {
+        match time_ms > self.largest_ms {
+            true if self.is_far_ahead(time_ms) => self.unconfirmed_ms = Some(time_ms),
+            true => self.advance(time_ms),
+            false => {}
+        }
+    }
+
+    /// Accepts the last time of an idle entry, which no element confirms, if it is the first or a pause can explain it.
+    pub(super) fn confirm_when_idle(&mut self) {
+        let is_plausible = |time_ms: &mut u64| self.largest_ms == 0 || *time_ms - self.largest_ms <= IDLE_JUMP_MS_MAX;
+        if let Some(time_ms) = self.unconfirmed_ms.take_if(is_plausible) {
+            self.advance(time_ms);
+        }
+    }
 }
 
 /// The elements that wait at a `window` operator until the clock admits their window.
@@ -56,7 +110,7 @@ impl<T> Windows<T> {
         let mark = &mut self.watermark;
         let window = time_ms / mark.size_ms;
         mark.quiet_events = 0;
-        if window < mark.passed {
+        if window < mark.passed || mark.is_late_after_jump(time_ms) {
             (mark.late, mark.late_in_a_row) = (mark.late + 1, mark.late_in_a_row + 1);
             if mark.passed - window > LATE_WINDOWS_MAX && time_ms < mark.largest_ms {
                 mark.jump_ms.get_or_insert((time_ms, mark.largest_ms));
@@ -64,10 +118,7 @@ impl<T> Windows<T> {
             return Some(element);
         }
         mark.late_in_a_row = 0;
-        if time_ms > mark.largest_ms {
-            mark.largest_ms = time_ms;
-            mark.passed = mark.passed.max(time_ms.saturating_sub(mark.late_after_ms) / mark.size_ms);
-        }
+        mark.observe(time_ms);
         self.waiting.entry(window).or_default().push(element);
         None
     }
@@ -81,5 +132,36 @@ impl<T> Windows<T> {
     pub fn handle(&mut self) -> Handle<'_> {
         self.watermark.waiting = self.waiting.values().next().map_or(0, Vec::len);
         Handle::Window(&mut self.watermark, self.waiting.keys().next().copied())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW: u64 = 1_700_000_000_000;
+
+    /// Checks the late elements and the largest accepted time, once the entry is idle. Times count from `NOW`.
+    #[track_caller]
+    fn check(times: &[u64], late: &[u64], largest: u64) {
+        let mut windows = Windows::new(10, 0);
+        let found: Vec<u64> = times.iter().filter_map(|time| windows.offer(NOW + time, *time)).collect();
+        windows.watermark.confirm_when_idle();
+        assert_eq!((&found[..], windows.watermark.largest_ms - NOW), (late, largest));
+    }
+
+    #[test]
+    fn an_isolated_time_does_not_advance_the_watermark() {
+        check(&[NOW, 1, 2], &[], 2);
+        check(&[1, NOW, 2, NOW, 15, 3], &[3], 15);
+        check(&[1, 2, NOW], &[], 2);
+    }
+
+    #[test]
+    fn the_next_element_or_a_pause_confirms_a_jump() {
+        check(&[1, 2, NOW, NOW + 1, 3], &[3], NOW + 1);
+        check(&[25, 1], &[1], 25);
+        check(&[1], &[], 1);
+        check(&[1, 2, 5_000], &[], 5_000);
     }
 }

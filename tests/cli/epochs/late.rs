@@ -4,8 +4,18 @@ use super::{Rust, bid, events, folder};
 use std::fs;
 
 #[test]
-fn one_time_far_in_the_future_gets_a_warning() {
-    let events: String = [bid(u64::MAX, 1, 1)].into_iter().chain((0..1_000).map(|time| bid(time, 1, 1))).collect();
+fn one_time_far_in_the_future_makes_no_event_late() {
+    let events = [5, 9_000_000, 6, 7].map(|time| bid(time, 1, 1)).concat();
+    let folder = folder("outlier", &[("events.jsonl", events.as_bytes())]);
+    let finished = Rust.finish("nexmark", &folder);
+    assert!(finished.code == 0 && finished.stderr.contains("has the time 9000000, but the next has 6"), "{finished:?}");
+    let files = ["q5/0.csv", "q5/9000000.csv"].map(|path| fs::read_to_string(folder.join(path)).expect("it exists"));
+    assert_eq!(files.each_ref().map(|rows| rows.trim()), ["1,3", "1,1"]);
+}
+
+#[test]
+fn two_times_far_in_the_future_get_a_warning() {
+    let events: String = [u64::MAX; 2].into_iter().chain(0..1_000).map(|time| bid(time, 1, 1)).collect();
     let finished = Rust.finish("nexmark", &folder("future", &[("events.jsonl", events.as_bytes())]));
     let warning = format!("1000 elements of `in_panes` in a row are late, after one with the time {}", u64::MAX);
     assert!(finished.code == 0 && finished.stderr.contains(&warning), "{finished:?}");
@@ -14,7 +24,7 @@ fn one_time_far_in_the_future_gets_a_warning() {
 #[test]
 fn a_jump_in_time_gets_a_warning_even_if_few_elements_follow() {
     for (times, warning) in [
-        ([900_000, 5, 900_001], "with the time 5 is late, after one with the time 900000"),
+        ([900_000, 900_000, 5], "with the time 5 is late, after one with the time 900000"),
         ([9_000, 5, 6], "2 elements of `in_panes` in a row are late, after one with the time 9000"),
     ] {
         let events = times.map(|time| bid(time, 1, 1)).concat();

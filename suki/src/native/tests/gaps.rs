@@ -188,3 +188,14 @@ fn a_huge_gap_is_skipped_at_a_fixed_point_and_refused_without_one() {
     let refusal = published(&counting, &counting.program).expect_err("the gap is too long");
     assert!(refusal.contains("needs every window of `pane`"), "{refusal}");
 }
+
+#[test]
+fn times_that_jump_are_windowed_as_in_the_interpreter() {
+    let flow = flow(&[], &[]);
+    TIMES.set(vec![1, u64::MAX, 2, 13]);
+    assert_eq!(interpreted(&flow).values().map(Vec::len).collect::<Vec<_>>(), [2, 1, 1]);
+    for mut random in (0..40).map(Seeded::new) {
+        TIMES.set((0..8).map(|_| [0, 0, 990, 2_000, 9_000][random.choose(5)] + random.choose(30) as u64).collect());
+        assert_eq!(published(&flow, &flow.program), Ok(interpreted(&flow)), "{:?}", times());
+    }
+}

@@ -7,6 +7,9 @@ use suki_ir::dataflow::inputs_first;
 use suki_ir::scope::{Gaps, REQUESTED_WINDOWS_MAX, entries, is_elementwise, is_finite};
 use suki_ir::{Op, OperatorId, Order, Program, TickId, TickKind};
 
+/// The distance beyond the largest time, in windows, by which a single element can advance the watermark.
+const JUMP_WINDOWS_MAX: u64 = 100;
+
 /// The observable result of a finite program.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Evaluation {
@@ -104,16 +107,29 @@ impl Epochs<'_> {
     ) -> Result<Cuts, InterpretError> {
         let mut cuts = Cuts::new();
         for (entry, elements) in all {
-            let (mut watermark, late) = (0, late.entry(entry).or_default());
+            let (mut largest, mut unconfirmed, late) = (0_u64, None::<u64>, late.entry(entry).or_default());
+            let horizon = |largest: u64| {
+                largest.saturating_add(late_after_ms).saturating_add(size_ms.saturating_mul(JUMP_WINDOWS_MAX))
+            };
             // The entry is at the clock, which has one instance.
             for x in elements.concat() {
                 let time = self.evaluator(entry, self.instances(entry)[0], context).result(0, &[x])?;
                 let time = context.store.as_number(time);
                 let start = time - time % size_ms;
-                watermark = time.saturating_sub(late_after_ms).max(watermark);
-                if start.checked_add(size_ms).is_some_and(|end| end <= watermark) {
+                let is_late = |largest: u64| {
+                    start.checked_add(size_ms).is_some_and(|end| end <= largest.saturating_sub(late_after_ms))
+                };
+                if let Some(previous) = unconfirmed.take_if(|_| !is_late(largest)).filter(|_| time > horizon(largest)) {
+                    largest = if previous <= horizon(time) { previous } else { time };
+                }
+                if is_late(largest) {
                     late.push(context.store.value(x));
                 } else {
+                    if time > horizon(largest) {
+                        unconfirmed = Some(time);
+                    } else {
+                        largest = largest.max(time);
+                    }
                     cuts.entry(start).or_default().entry(entry).or_insert_with(|| vec![Vec::new()])[0].push(x);
                 }
             }
