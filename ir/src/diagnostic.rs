@@ -345,4 +345,6 @@ codes! {
     WrongWriter = "S0113", Error;
     /// A volatile state at a lazy location that reads a `source_iter`.
     LostItems = "S0114", Warning;
+    /// Finite sources whose end does not reach an epoch or the end of the program.
+    BlockedEnd = "S0115", Warning;
 }

@@ -16,7 +16,7 @@
 mod ends;
 mod gaps;
 
-pub use ends::{ends, is_finite, is_poll_timer, polled_source};
+pub use ends::{end_obstacle, ends, is_finite, is_poll_timer, polled_source};
 pub use gaps::{Gaps, Query, REQUESTED_WINDOWS_MAX, trailing_windows};
 
 use crate::op::Ticks;

@@ -167,6 +167,7 @@ pages! {
     S0112: wrong_entry,
     S0113: wrong_writer,
     S0114: lost_items,
+    S0115: blocked_end,
 }
 
 #[cfg(test)]

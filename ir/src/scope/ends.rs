@@ -1,6 +1,6 @@
 //! Finiteness: the streams that the end of input reaches.
 
-use super::{is_finite_source, of_operators, readers};
+use super::{entered, is_finite_source, of_operators, readers};
 use crate::connectors::READ_MS;
 use crate::op::Ticks;
 use crate::{Fact, Kind, Op, OperatorId, Program, Stream, TickId};
@@ -21,6 +21,46 @@ pub fn is_poll_timer(program: &Program, id: OperatorId, readers: &[OperatorId]) 
 /// A stream ends with its inputs, and all streams of a tick or epoch end together. The end does not pass a cycle outside these,
 /// `persist_to`, or a channel that may lose elements.
 pub fn ends(program: &Program) -> Vec<bool> {
+    let EndGraph { nodes, ends, .. } = end_graph(program);
+    nodes.into_iter().map(|node| ends[node]).collect()
+}
+
+/// Returns an operator at which the end of finite sources stops, although an epoch or the end of the program depends on it.
+pub fn end_obstacle(program: &Program) -> Option<OperatorId> {
+    let EndGraph { nodes, followers, ends } = program.has_scopes().then(|| end_graph(program))?;
+    let sources = program.operator_ids().filter(|id| program.operator(*id).op.kind() == Kind::Source);
+    let mut endless: Vec<usize> = sources.map(|id| nodes[id.index()]).filter(|node| !ends[*node]).collect();
+    let (should_end, mut is_stuck) = (endless.is_empty(), ends.iter().map(|ends| !ends).collect::<Vec<_>>());
+    while let Some(node) = endless.pop() {
+        if std::mem::take(&mut is_stuck[node]) {
+            endless.extend(&followers[node]);
+        }
+    }
+    let mut causes = vec![None; ends.len()];
+    for node in (0..ends.len()).filter(|node| is_stuck[*node]) {
+        followers[node].iter().for_each(|follower| causes[*follower] = Some(node));
+    }
+    let is_entry = |op: &Op| entered(op).is_some_and(|tick| program.tick_kind(tick).is_epoch());
+    let inputs = program.operators.iter().filter(|it| is_entry(&it.op)).flat_map(|entry| &entry.inputs);
+    let mut awaited = inputs.filter_map(|id| nodes.get(id.index())).chain(nodes.iter().filter(|_| should_end));
+    let mut node = *awaited.find(|node| is_stuck[**node])?;
+    while let Some(cause) = causes[node].take() {
+        node = cause;
+    }
+    program.operator_ids().find(|id| nodes[id.index()] == node)
+}
+
+/// The paths of the end of input. A tick or epoch is one node, and so is each operator outside these.
+struct EndGraph {
+    /// By operator.
+    nodes: Vec<usize>,
+    /// By node: those that read it.
+    followers: Vec<Vec<usize>>,
+    /// By node.
+    ends: Vec<bool>,
+}
+
+fn end_graph(program: &Program) -> EndGraph {
     let (readers, count) = (readers(program), program.operators.len());
     let groups = groups(program, &readers);
     let node = |id: OperatorId| groups[id.index()].map_or(id.index(), |tick| count + tick.index());
@@ -50,7 +90,11 @@ pub fn ends(program: &Program) -> Vec<bool> {
             ended.extend((awaited[*follower] == 0).then_some(*follower));
         }
     }
-    program.operator_ids().map(|id| awaited[node(id)] == 0).collect()
+    EndGraph {
+        nodes: program.operator_ids().map(node).collect(),
+        followers,
+        ends: awaited.iter().map(|it| *it == 0).collect(),
+    }
 }
 
 /// Returns by operator the epoch or the local tick that contains its result.

@@ -20,9 +20,10 @@ impl Staged {
         entry.is_finite && self.has_upstream_ended(&entry.upstream)
     }
 
-    /// Returns whether all sources, epochs and incoming channels of this process have ended.
+    /// Returns whether all sources, epochs and incoming channels of this process are known to have ended.
     pub(super) fn has_everything_ended(&self) -> bool {
-        self.state.ended.iter().all(|it| *it)
+        !self.schedule.is_end_blocked
+            && self.state.ended.iter().all(|it| *it)
             && (0..self.steps.len()).all(|epoch| self.has_ended(epoch))
             && self.gate.outer_links().all(|link| self.state.links[link].marker.is_some())
     }

@@ -14,6 +14,9 @@ pub struct Schedule {
     pub polls: Vec<u16>,
     /// Whether the program ends by itself.
     pub is_finite: bool,
+    /// Whether finite sources cause work whose end cannot be detected.
+    #[serde(default)]
+    pub is_end_blocked: bool,
     #[serde(default)]
     pub outer: Vec<Outer>,
     /// The files of late elements, which each run replaces. Each follows the role that writes it.

@@ -88,6 +88,7 @@ impl Schedule {
         let text = json!({
             "scopes": scopes, "files": files, "sinks": sinks, "polls": polls, "is_finite": is_finite, "outer": outer,
             "late_files": late_files, "histories": builder.histories(),
+            "is_end_blocked": scope::end_obstacle(&stages.written).is_some(),
         });
         Schedule { text: text.to_string(), ..builder.schedule }
     }

@@ -2,7 +2,7 @@
 
 use crate::check::graph::Graph;
 use crate::check::place::Place;
-use crate::scope::{ends, entered, is_finite_source, is_poll_timer};
+use crate::scope::{end_obstacle, ends, entered, is_finite_source, is_poll_timer};
 use crate::{Code, Diagnostic, Kind, LocationId, Op, OperatorId, TickId, TickKind};
 use std::collections::BTreeSet;
 
@@ -34,6 +34,9 @@ pub(in crate::check) fn check(graph: &Graph, places: &[Place], broken: &[bool]) 
     // An operator with an error may have been meant as the missing entry or `next_round`.
     let is_whole = !broken.contains(&true)
         && program.operator_ids().all(|id| graph.inputs(id).count() == graph.op(id).inputs.len());
+    if is_whole && !found.iter().any(Diagnostic::is_error) {
+        found.extend(end_obstacle(program).map(|id| blocked_end(graph, id)));
+    }
     for scope in program.scopes().filter(|scope| !uses[scope.index()].locations.is_empty()) {
         let (uses, tick) = (&uses[scope.index()], program.tick(scope));
         let error = |code, message: String, help: &str| Diagnostic::new(code, tick.span, message).help(help);
@@ -94,6 +97,16 @@ fn endless_entries(graph: &Graph, broken: &[bool]) -> Vec<Diagnostic> {
         })
     };
     graph.program.operator_ids().filter(|id| !broken[id.index()]).filter_map(report).collect()
+}
+
+fn blocked_end(graph: &Graph, id: OperatorId) -> Diagnostic {
+    Diagnostic::new(
+        Code::BlockedEnd,
+        graph.span(id),
+        "the end of the input stops here, so the work behind it never finishes",
+    )
+    .label("`persist_to`, a cycle outside scopes, or a hop that may lose elements")
+    .help("use `#[durable]` instead of `persist_to`, `rounds` for a cycle, or a reliable hop")
 }
 
 fn unread_late(graph: &Graph, id: OperatorId) -> Option<Diagnostic> {

@@ -227,3 +227,26 @@ fn malformed_declarations_say_what_is_expected() {
         assert!(found[0].contains(words), "{declaration}: {found:?}");
     }
 }
+
+#[test]
+fn an_obstacle_to_the_end_of_the_input_is_a_warning() {
+    let obstacle = |statements: &str| {
+        let (program, _) = valid(statements);
+        let found = crate::scope::end_obstacle(&program).map(|id| program.operator(id).op.name());
+        assert_eq!(check(&program).iter().any(|it| it.code == Code::BlockedEnd), found.is_some());
+        found
+    };
+    let (logged, timer) = ("let x = rows.persist_to(\"log\").unique();", "let y = p.interval(1s);");
+    assert_eq!(obstacle(&format!("{logged} let n = job.number();")), Some("persist_to"));
+    assert_eq!(obstacle("#[lossy] let x = rows.send(q); let y = x.send(p).batch(atom);"), Some("send"));
+    assert_eq!(
+        obstacle("let x: (u64, u64) = rows.union(x.send(q).send(p)).unique(); let y = x.batch(atom);"),
+        Some("unique")
+    );
+    assert_eq!(
+        obstacle(&format!("{logged} {timer} let z = x.batch(atom); let n = atom.number();")),
+        Some("persist_to")
+    );
+    assert_eq!(obstacle(&format!("{logged} {timer} let z = y.batch(atom);")), None);
+    assert_eq!(obstacle("let x = rows.send(q);"), None);
+}

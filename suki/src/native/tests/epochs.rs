@@ -178,3 +178,19 @@ fn no_epoch_is_early_lost_or_repeated_under_crashes() {
 fn long_campaign_of_epochs_under_crashes() {
     crashes("3000");
 }
+
+#[suki::flow]
+fn lossy_results(a: A, b: B, job: Job) {
+    #[lossy]
+    let sent = a.source_iter(|| vec![1u64]).batch(job).write_to(suki::csv("all")).all_ticks().send(b);
+    let _seen = sent.inspect(|x| x.to_string());
+}
+
+/// A supervisor that is stopped exits with 0 if all processes have finished, although elements may be in flight here.
+#[test]
+fn work_behind_a_blocked_end_is_never_reported_as_finished() {
+    let flow = crate::build(lossy_results).unwrap_or_else(|problems| panic!("{problems}"));
+    let executable = Executable::planned("lossy", &flow.program, &flow.program, &flow.makes)
+        .unwrap_or_else(|unbound| panic!("{unbound:#?}"));
+    assert_eq!(files(&executable.simulated()).map_err(|why| why.ends_with("cannot finish")), Err(true));
+}
