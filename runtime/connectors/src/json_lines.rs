@@ -1,12 +1,11 @@
 //! Files with a JSON value on each line.
 
 use crate::position::{Checksum, Position, advance};
-use crate::text::Text;
+use crate::text::{Bytes, Text};
 use crate::{ROW_BYTES_MAX, excerpt, fail, line_of, sink, type_name};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::fmt;
-use std::fs::File;
 use std::io::{BufRead, BufReader, Read};
 use suki_runtime::staged::{Format, Target};
 
@@ -32,7 +31,7 @@ pub fn json_lines(path: &str) -> JsonLinesConnector {
 struct Lines {
     path: String,
     /// None at its end.
-    file: Option<BufReader<Text<File>>>,
+    file: Option<BufReader<Text<Bytes>>>,
     number: u64,
     line: Vec<u8>,
     checksum: Checksum,

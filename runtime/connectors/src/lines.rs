@@ -1,12 +1,11 @@
 //! Text files with one `String` on each line.
 
 use crate::position::{Checksum, Position, advance};
-use crate::text::Text;
+use crate::text::{Bytes, Text};
 use crate::{ROW_BYTES_MAX, excerpt, fail, sink, stdout};
 use serde::{Deserialize, Serialize};
 use std::any::Any;
 use std::fmt;
-use std::fs::File;
 use std::io::{BufRead, BufReader, Read};
 use suki_runtime::staged::{Format, Target};
 
@@ -70,7 +69,7 @@ impl Format for LinesConnector {
 struct Reader {
     path: String,
     /// None at its end.
-    file: Option<BufReader<Text<File>>>,
+    file: Option<BufReader<Text<Bytes>>>,
     number: u64,
     line: Vec<u8>,
     checksum: Checksum,

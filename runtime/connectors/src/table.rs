@@ -11,14 +11,13 @@ mod write;
 
 use crate::fail;
 use crate::position::{Checksum, Position, advance};
-use crate::text::Text;
+use crate::text::{Bytes, Text};
 use csv::{ReaderBuilder, StringRecord};
 use layout::Layout;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use spaces::{RowStart, Unspaced};
 use std::fmt;
-use std::fs::File;
 use std::io::{Chain, Cursor, Read};
 use std::ops::RangeInclusive;
 use suki_runtime::log::{Level, Logger};
@@ -137,7 +136,7 @@ impl Format for CsvConnector {
 }
 
 /// What was read to find out the layout, and the rest.
-type Content = Unspaced<Chain<Cursor<Vec<u8>>, Text<File>>>;
+type Content = Unspaced<Chain<Cursor<Vec<u8>>, Text<Bytes>>>;
 
 /// A file that is being read.
 struct Rows {

@@ -2,11 +2,25 @@
 
 use crate::fail;
 use encoding_rs::{Decoder, DecoderResult, Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+use flate2::read::MultiGzDecoder;
 use std::fs::File;
 use std::io::{self, BufRead, Cursor, Read};
 
 /// Bytes that are read at once, and those that tell how a file is encoded.
 const PIECE_BYTES: usize = 64 << 10;
+
+const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
+
+/// The bytes of a file, after decompression.
+pub type Bytes = Box<dyn Read + Send + Sync>;
+
+/// Decompresses a file that begins like gzip, whatever its name. Reading fails if it is truncated or corrupt.
+fn decompressed(mut file: impl Read + Send + Sync + 'static) -> io::Result<Bytes> {
+    let mut magic = Vec::new();
+    file.by_ref().take(GZIP_MAGIC.len() as u64).read_to_end(&mut magic)?;
+    let (is_gzip, all) = (magic == GZIP_MAGIC, Cursor::new(magic).chain(file));
+    Ok(if is_gzip { Box::new(MultiGzDecoder::new(all)) } else { Box::new(all) })
+}
 
 /// The text of a file, as UTF-8 without a byte order mark.
 pub struct Text<R> {
@@ -18,14 +32,14 @@ pub struct Text<R> {
     is_at_end: bool,
 }
 
-impl Text<File> {
+impl Text<Bytes> {
     /// Opens a file; one in Windows-1252 says nothing of it, so its reader must.
     pub fn open(path: &str, is_windows_1252: bool) -> Self {
         let file = File::open(path).unwrap_or_else(|error| {
             let folder = std::env::current_dir().map(|folder| folder.display().to_string()).unwrap_or_default();
             fail(&format!("{path} cannot be read from the working directory {folder}: {error}"))
         });
-        match Text::new(file, is_windows_1252) {
+        match decompressed(file).and_then(|bytes| Text::new(bytes, is_windows_1252)) {
             Ok(Ok(text)) => text,
             Ok(Err(what)) => fail(&format!("{path} is {what}")),
             Err(error) => fail(&format!("{path} cannot be read: {error}")),
@@ -40,6 +54,9 @@ impl<R: Read> Text<R> {
         from.by_ref().take(PIECE_BYTES as u64).read_to_end(&mut first)?;
         if let Some((_, what)) = OTHERS.iter().find(|(mark, _)| first.starts_with(mark)) {
             return Ok(Err(what));
+        }
+        if first.get(257..).is_some_and(|rest| rest.starts_with(b"ustar\0") || rest.starts_with(b"ustar  \0")) {
+            return Ok(Err("a tar archive, not text: extract its files"));
         }
         let unmarked = || (if is_windows_1252 { WINDOWS_1252 } else { without_mark(&first) }, 0);
         let (encoding, mark_bytes) = Encoding::for_bom(&first).unwrap_or_else(unmarked);
@@ -75,7 +92,7 @@ impl<R: Read> Text<R> {
 const OTHERS: [(&[u8], &str); 4] = [
     (b"PK\x03\x04", "a workbook or archive, not text: save the sheet as CSV"),
     (&[0xd0, 0xcf, 0x11, 0xe0], "a legacy workbook, not text: save the sheet as CSV"),
-    (&[0x1f, 0x8b], "compressed: use `program(\"zcat FILE\")`, or decompress it"),
+    (&GZIP_MAGIC, "compressed twice: decompress it once"),
     (b"PAR1", "a Parquet file, not text: read it with `parquet(\"..\")`"),
 ];
 
@@ -133,8 +150,9 @@ mod tests {
     #[test]
     fn what_is_no_text_is_called_by_its_name() {
         let refused = |bytes: &[u8]| Text::new(bytes, false).expect("it can be read").err();
+        assert!(refused(&[&[0; 257][..], b"ustar\0"].concat()).is_some_and(|what| what.contains("tar")));
         assert!(refused(b"PK\x03\x04..").is_some_and(|what| what.contains("CSV")));
-        assert!(refused(&[0x1f, 0x8b, 8]).is_some_and(|what| what.contains("zcat")));
+        assert!(refused(&[0x1f, 0x8b, 8]).is_some_and(|what| what.contains("twice")));
     }
 
     #[test]

@@ -322,3 +322,40 @@ fn a_stored_position_that_did_not_count_blank_rows_stays_valid() {
     let stored = serde_json::json!({ "path": path, "options": options, "taken": 2 });
     assert_eq!(serde_json::from_value::<CsvConnector>(stored).expect("it is a position").read::<String>(), ["c"]);
 }
+
+fn gzip(text: &str) -> Vec<u8> {
+    let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+    std::io::Write::write_all(&mut encoder, text.as_bytes()).expect("it writes to memory");
+    encoder.finish().expect("it writes to memory")
+}
+
+#[test]
+fn all_members_of_a_gzip_file_are_read() {
+    let path = file("members.gz", [gzip("\u{feff}1\r\n2"), gzip("3\n")].concat());
+    assert_eq!(json_lines(&path).read::<u64>(), [1, 23]);
+    assert_eq!(csv(&path).read::<u64>(), [1, 23]);
+    assert_eq!(suki_connectors::lines(&path).read::<String>(), ["1", "23"]);
+}
+
+#[test]
+fn a_damaged_gzip_file_is_refused() {
+    let whole = gzip(&(0..40_000).map(|number| format!("{number}\n")).collect::<String>());
+    let mut flipped = whole.clone();
+    flipped[whole.len() - 6] ^= 1;
+    for (damaged, cause) in [
+        (&whole[..5], "end of file"),
+        (&whole[..whole.len() * 3 / 4], "incomplete"),
+        (&whole[..whole.len() - 1], "end of file"),
+        (&flipped[..], "checksum"),
+    ] {
+        let path = file("damaged.gz", damaged);
+        let (mut json, mut table, mut lines) = (json_lines(&path), csv(&path), suki_connectors::lines(&path));
+        for why in [
+            refused(|| while !json.read::<u64>().is_empty() {}),
+            refused(|| while !table.read::<u64>().is_empty() {}),
+            refused(|| while !lines.read::<String>().is_empty() {}),
+        ] {
+            assert!(why.contains("damaged.gz") && why.contains(cause), "{why}");
+        }
+    }
+}
