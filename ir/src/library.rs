@@ -51,5 +51,5 @@ macro_rules! modules {
 }
 
 modules! {
-    backup, broadcast, commit, election, gossip, lattices, leases, locks, pool, register, replicated, store,
+    analytics, backup, broadcast, commit, election, gossip, lattices, leases, locks, pool, register, replicated, store,
 }

@@ -89,7 +89,7 @@ fn order(graph: &Graph, data: &Data, id: OperatorId, ty: &Ty) -> Option<Diagnost
     let name = graph.op(id).op.name();
     let part = data.traits(ty).order?;
     let suggestion = match part.as_str() {
-        "f32" | "f64" => "use an integer, or a type that implements `Ord` with `total_cmp`",
+        "f32" | "f64" => "convert it with `float_key` of `std::analytics`, which also has `float_sums`",
         _ => "use a `BTreeMap`, a `BTreeSet` or a sorted `Vec`",
     };
     Some(

@@ -1,6 +1,7 @@
 //! Scopes that feed each other.
 
 use suki::prelude::*;
+use suki::protocols::{float_sums, sessions, top};
 
 #[suki::data]
 struct Row { key: u64, value: u64 }
@@ -40,4 +41,12 @@ pub fn composed(a: A, b: B, minute: Minute, second: Second, job: Job) {
     let held = define_held.is(times.send(b).union(held.filter(|x| !x.1).map(|x| x.0).defer_tick()).cross_singleton(second.number()).map(|x| (x.0, x.0 + 7_000 <= *x.1)));
     let _due = held.filter(|x| x.1).map(|x| x.0).write_to(suki::csv("due"));
     let _late = times.late().union(known.late().map(|x| x.0)).send(b).union(starts.late());
+
+    // The flows of the library.
+    let events = times.map(|time| (time % 3, time, time % 2));
+    let visits = sessions(events, second, 2500);
+    let _visits = visits.map(|x| (x.0, x.1[0].0, x.1.len())).write_to(suki::csv("visits"));
+    let _latest = top(times, 2).enumerate().write_to(suki::csv("latest"));
+    let shares = times.map(|time| (time % 2, 1.0 / time as f64));
+    let _sums = float_sums(shares).map(|x| (x.0, x.1.to_bits())).write_to(suki::csv("sums"));
 }

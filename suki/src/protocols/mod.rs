@@ -6,6 +6,7 @@
 // The types, constants and functions of each protocol are generated from `ir/std`; see "Library protocols" in CONTRIBUTING.md.
 // They are included rather than declared as modules, because stored plans depend on the module paths of types.
 
+mod analytics;
 #[allow(clippy::type_complexity, reason = "generated wrappers of closures")]
 mod backup;
 mod broadcast;
@@ -26,6 +27,7 @@ use serde::{Serialize, de::DeserializeOwned};
 use std::fmt::Debug;
 use std::hash::Hash;
 
+pub use analytics::{float_key, float_sums, key_float, sessions, top, unix_ms};
 pub use backup::backed_up;
 pub use broadcast::{Placed, Post, ordered, reliable};
 pub use commit::{Decision, Outcome, commit};

@@ -10,7 +10,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-const OUTPUTS: [&str; 7] = ["none.csv", "joined", "counts", "busy", "fresh", "recent", "due"];
+const OUTPUTS: [&str; 10] =
+    ["none.csv", "joined", "counts", "busy", "fresh", "recent", "due", "visits", "latest", "sums"];
 /// Prints the times after the first that have not been read. While the file `more` exists, blank lines follow.
 const FEED: &[u8] = b"tail -n +$((SUKI_TAKEN + 2)) times; while [ -e more ] && echo; do sleep 0.1; done";
 
@@ -32,6 +33,7 @@ fn expected(times: &[u64]) -> BTreeMap<String, String> {
     };
     let within = |second: u64| times.iter().filter(move |time| **time / 1_000 == second);
     let unless_zero = |count: usize| Vec::from_iter((count > 0).then(|| count.to_string()));
+    let by_key = [0, 1, 2].map(|key| times.iter().copied().filter(|time| time % 3 == key).collect::<Vec<_>>());
     for second in 0..times[times.len() - 1] / 1_000 + 60 {
         let count = |key: u64, ago: u64| {
             second.checked_sub(ago).into_iter().flat_map(within).filter(|time| **time % 3 == key).count()
@@ -51,6 +53,15 @@ fn expected(times: &[u64]) -> BTreeMap<String, String> {
             second,
             times.iter().filter(|time| time.div_ceil(1_000) + 7 == second).map(u64::to_string).collect(),
         );
+        let sessions = by_key.iter().flat_map(|times| times.chunk_by(|time, next| next - time < 2_500));
+        let ended = sessions.filter(|it| (it[it.len() - 1] + 2_500).div_ceil(1_000) == second);
+        write("visits", second, ended.map(|it| format!("{},{},{}", it[0] % 3, it[0], it.len())).collect());
+        write("latest", second, within(second).rev().zip(0..2).map(|(time, rank)| format!("{rank},{time}")).collect());
+        let sum = |key: u64| {
+            let shares = within(second).rev().filter(|time| **time % 2 == key).map(|time| 1.0 / *time as f64);
+            shares.reduce(|sum, share| sum + share).map(|sum| format!("{key},{}", sum.to_bits()))
+        };
+        write("sums", second, (0..2).filter_map(sum).collect());
         if second % 60 == 0 {
             write("busy", second, unless_zero((second..second + 60).filter(|it| within(*it).count() > 0).count()));
         }

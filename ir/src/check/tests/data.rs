@@ -41,7 +41,7 @@ fn keys() {
         r#"
             S0032 `max` orders values of `f64`, but `f64` has no total order
             at max() -- expected a type that implements `Ord`
-            help: use an integer, or a type that implements `Ord` with `total_cmp`
+            help: convert it with `float_key` of `std::analytics`, which also has `float_sums`
         "#,
     );
     check(

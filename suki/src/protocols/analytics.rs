@@ -1,0 +1,98 @@
+//! Session windows, top k, sums of floats and ISO 8601 times, for programs with epochs.
+
+#![allow(clippy::redundant_closure, reason = "closures are written as in the language's library")]
+#![allow(clippy::type_complexity, reason = "elements are tuples, as in the language's library")]
+
+use crate::prelude::*;
+use crate::{Batched, Location, Windows};
+
+include!("generated/analytics.rs");
+
+/// Groups `(key, time, value)` events into sessions, which end after `gap_ms` without an event of their key.
+///
+/// The times must be those by which the events entered `pane`. The first window that starts at or after the end of a session has its
+/// key with its sorted `(time, value)` pairs.
+#[rustfmt::skip] // Closures are written as in the language's library.
+#[suki::flow]
+pub fn sessions<Key: crate::Key + Ord, Value: Data + Ord, W: Windows, L: Location>(
+    events: Stream<(Key, u64, Value), In<W, L>>,
+    pane: W,
+    gap_ms: u64,
+) -> Stream<(Key, Vec<(u64, Value)>), In<W, L>> {
+    let (open, define_open) = later::<Stream<(Key, Vec<(u64, Value)>), In<W, L>>>();
+    let new = events.map(|(key, time, value)| (key, vec![(time, value)]));
+    let pieces = new.union(open.defer_tick());
+    let merged = pieces.sort()
+        .key_by(|(key, _)| key.clone())
+        .fold(|| Vec::<Vec<(u64, Value)>>::new(), |all, (_, piece)| match all.last_mut() {
+            Some(last) if piece[0].0 < last[last.len() - 1].0.saturating_add(gap_ms) => last.extend(piece),
+            _ => all.push(piece),
+        })
+        .entries()
+        .flat_map(|(key, all)| all.into_iter().map(move |events| (key.clone(), events)));
+    let marked = merged.cross_singleton(pane.number())
+        .map(|((key, events), now)| (events[events.len() - 1].0.saturating_add(gap_ms) <= *now, (key, events)));
+    let open = define_open.is(marked.filter(|(is_over, _)| !*is_over).map(|(_, session)| session));
+    marked.filter(|(is_over, _)| *is_over).map(|(_, session)| session)
+}
+
+/// Returns the `count` largest items of each epoch or tick, in descending order. It stores only that many.
+#[rustfmt::skip] // Closures are written as in the language's library.
+#[suki::flow]
+pub fn top<Item: Data + Ord, P: Batched>(items: Stream<Item, P>, count: usize) -> Stream<Item, P> {
+    let best = items.fold(|| Vec::<Item>::new(), #[commutative] |best, item| {
+        best.insert(best.partition_point(|other| *other > item), item);
+        best.truncate(count);
+    });
+    best.flat_map(|best| best)
+}
+
+/// Returns the sum of each key in each epoch or tick. It adds in ascending order, so every plan rounds alike.
+#[rustfmt::skip] // Closures are written as in the language's library.
+#[suki::flow]
+pub fn float_sums<Key: crate::Key + Ord, P: Batched>(values: Stream<(Key, f64), P>) -> Stream<(Key, f64), P> {
+    let keys = values.map(|(key, value)| (key, float_key(value)));
+    keys.sort()
+        .key_by(|(key, _)| key.clone())
+        .fold(|| 0.0f64, |sum, (_, value)| *sum += key_float(value))
+        .entries()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn float_keys_preserve_order_and_bits() {
+        let values = [f64::NEG_INFINITY, -2.5, -1.0, -0.0, 0.0, 5e-324, 1.0, f64::INFINITY, f64::NAN.abs()];
+        assert!(values.map(float_key).is_sorted_by(|x, y| x < y));
+        assert_eq!(values.map(|value| key_float(float_key(value)).to_bits()), values.map(f64::to_bits));
+    }
+
+    #[test]
+    fn times_are_parsed_with_their_offsets() {
+        for (text, expected) in [
+            ("1970-01-01", 0),
+            ("2000-02-29T23:59:59Z", 951_868_799_000),
+            ("2100-03-01T00:00:00.5-08:30", 4_107_573_000_500),
+            ("2024-12-31 20:15:00.125987 +01:00", 1_735_672_500_125),
+            ("2026-06-01T01:02:03,25+0545", 1_780_255_023_250),
+            ("2026-06-01 01:02:03-03", 1_780_286_523_000),
+        ] {
+            assert_eq!(unix_ms(text), Some(expected), "{text}");
+        }
+    }
+
+    #[test]
+    fn invalid_and_ambiguous_times_are_rejected() {
+        for date in
+            ["", "01/02/2024", "2024/01/02", "2023-02-29", "2024-13-01", "2024-01-00", "0000-01-01", "2024-01-0ä"]
+        {
+            assert_eq!(unix_ms(date), None, "{date}");
+        }
+        for time in ["10:00:00", "24:00:00Z", "10:00:00.Z", "10:00:00 PM", "10:00:00 CET", "10:00:00Z01", "00:00:00+01"]
+        {
+            assert_eq!(unix_ms(&format!("1970-01-01T{time}")), None, "{time}");
+        }
+    }
+}
