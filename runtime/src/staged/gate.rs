@@ -237,7 +237,7 @@ mod tests {
         assert_eq!([link.next_run(), link.next_run(), link.next_run()], [Some(vec![RUN, 1]), None, None]);
         assert_eq!(link.marker.take(), Some(Marker::Complete));
         assert_eq!([link.next_run(), link.next_run()], [Some(vec![RUN, 2]), None]);
-        assert_eq!((link.marker, link.held_bytes()), (Some(Marker::Epoch(7)), 0));
+        assert_eq!((link.held_bytes(), link.marker), (0, Some(Marker::Epoch(7))));
     }
 
     #[test]
