@@ -395,7 +395,7 @@ impl Net {
 
     /// Returns the memory that long messages have left in buffers.
     pub(crate) fn trim(&mut self) {
-        self.peers.all.iter_mut().for_each(|peer| peer.queue.outbox.trim());
+        self.peers.all.iter_mut().for_each(|peer| peer.queue.outbox.trim_unless_busy());
         self.scratch.clear();
         self.scratch.shrink_to(READ_BYTES_MAX);
         self.own.shrink_to(READ_BYTES_MAX);

@@ -1,17 +1,22 @@
 //! A map for sequence numbers, such as the slots of a log or the requests of a session.
 
+use serde::ser::SerializeMap;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::cmp::Ordering;
 use std::collections::VecDeque;
 use std::fmt;
+use std::hash::{Hash, Hasher};
 
 /// Capacity below which a map does not shrink.
 const CAPACITY_MIN: usize = 256;
 
+/// Memory that [`SequenceMap::remove`] leaves to a map. A table of requests in flight empties and fills with each batch.
+const SPARE_BYTES_MAX: usize = 512 << 10;
+
 /// An ordered map whose keys mostly arrive in ascending order, and leave from the front.
 ///
 /// It is serialized, compared and printed exactly as a `BTreeMap<u64, V>`, so it can replace one in stored state. Appending and
-/// removing from the front take constant time, as does finding a key if the keys are evenly spaced. Other searches take logarithmic
+/// removing take amortized constant time, as does finding a key if the keys were evenly spaced. Other searches take logarithmic
 /// time. An insertion moves the entries between its key and the nearer end.
 ///
 /// ```
@@ -20,12 +25,16 @@ const CAPACITY_MIN: usize = 256;
 /// log.remove_below(32);
 /// assert_eq!(format!("{log:?}"), r#"{32: "command", 64: "command"}"#);
 /// ```
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct SequenceMap<V>(VecDeque<(u64, V)>);
+#[derive(Clone)]
+pub struct SequenceMap<V> {
+    /// In ascending order. A removal from the middle leaves a vacant entry, so that no other entry moves.
+    entries: VecDeque<(u64, Option<V>)>,
+    vacant: usize,
+}
 
 impl<V> Default for SequenceMap<V> {
     fn default() -> Self {
-        SequenceMap(VecDeque::new())
+        SequenceMap { entries: VecDeque::new(), vacant: 0 }
     }
 }
 
@@ -37,93 +46,125 @@ impl<V> SequenceMap<V> {
 
     /// Returns the number of entries.
     pub fn len(&self) -> usize {
-        self.0.len()
+        self.entries.len() - self.vacant
     }
 
     /// Checks whether there are no entries.
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.len() == 0
+    }
+
+    fn iter(&self) -> impl DoubleEndedIterator<Item = (&u64, &V)> {
+        self.entries.iter().filter_map(|(key, value)| Some((key, value.as_ref()?)))
     }
 
     /// Returns the keys in ascending order.
     pub fn keys(&self) -> impl DoubleEndedIterator<Item = &u64> {
-        self.0.iter().map(|(key, _)| key)
+        self.iter().map(|(key, _)| key)
     }
 
     /// Returns the values in the order of their keys.
     pub fn values(&self) -> impl DoubleEndedIterator<Item = &V> {
-        self.0.iter().map(|(_, value)| value)
+        self.iter().map(|(_, value)| value)
     }
 
     /// Consumes the map, and returns the values in the order of their keys.
     pub fn into_values(self) -> impl Iterator<Item = V> {
-        self.0.into_iter().map(|(_, value)| value)
+        self.entries.into_iter().filter_map(|(_, value)| value)
     }
 
     /// Returns the value of `key`.
     #[inline]
     pub fn get(&self, key: &u64) -> Option<&V> {
-        self.search(*key).ok().map(|at| &self.0[at].1)
+        self.entries[self.search(*key).ok()?].1.as_ref()
     }
 
     /// Returns the value of `key` for a change.
     #[inline]
     pub fn get_mut(&mut self, key: &u64) -> Option<&mut V> {
-        self.search(*key).ok().map(|at| &mut self.0[at].1)
+        self.search(*key).ok().and_then(|at| self.entries[at].1.as_mut())
     }
 
-    /// Removes `key`, and returns its value. Like [`Self::remove_below`], it frees the memory of a map that is mostly empty.
+    /// Removes `key`, and returns its value. It frees the memory of a large map that is mostly empty.
     #[inline]
     pub fn remove(&mut self, key: &u64) -> Option<V> {
         let at = self.search(*key).ok()?;
-        let entry = if at == 0 { self.0.pop_front() } else { self.0.remove(at) };
-        self.remove_below(0);
-        entry.map(|(_, value)| value)
+        let value = self.entries[at].1.take()?;
+        self.vacant += 1;
+        self.discard(0, CAPACITY_MIN.max(SPARE_BYTES_MAX / size_of::<(u64, Option<V>)>()));
+        Some(value)
     }
 
     /// Returns the value of `key`, which becomes the result of `init` if there is none.
     #[inline]
     pub fn get_or_insert_with(&mut self, key: u64, init: impl FnOnce() -> V) -> &mut V {
-        let at = self.search(key).unwrap_or_else(|at| {
-            self.insert_at(at, key, init());
-            at
-        });
-        &mut self.0[at].1
+        let at = self.position(key);
+        self.entries[at].1.get_or_insert_with(|| {
+            let value = init();
+            self.vacant -= 1;
+            value
+        })
     }
 
     /// Sets the value of `key`, and returns the previous one.
     #[inline]
     pub fn insert(&mut self, key: u64, value: V) -> Option<V> {
-        match self.search(key) {
-            Ok(at) => return Some(std::mem::replace(&mut self.0[at].1, value)),
-            Err(at) => self.insert_at(at, key, value),
+        if self.is_above_all(key) {
+            self.entries.push_back((key, Some(value)));
+            return None;
         }
-        None
+        let at = self.position(key);
+        let previous = self.entries[at].1.replace(value);
+        self.vacant -= usize::from(previous.is_none());
+        previous
     }
 
     /// Removes all keys below `end`, and frees the memory of a map that is mostly empty.
     #[inline]
     pub fn remove_below(&mut self, end: u64) {
-        while self.0.front().is_some_and(|(key, _)| *key < end) {
-            self.0.pop_front();
+        self.discard(end, CAPACITY_MIN);
+    }
+
+    /// Removes the keys below `end`, and bounds both vacant entries and unused capacity.
+    #[inline]
+    fn discard(&mut self, end: u64, capacity_min: usize) {
+        while let Some((key, value)) = self.entries.front()
+            && (*key < end || value.is_none())
+        {
+            self.vacant -= usize::from(value.is_none());
+            self.entries.pop_front();
         }
-        if self.0.capacity() > CAPACITY_MIN.max(8 * self.0.len()) {
-            self.0.shrink_to(CAPACITY_MIN.max(2 * self.0.len()));
+        if self.vacant > CAPACITY_MIN && self.vacant > 8 * self.len() {
+            self.entries.retain(|(_, value)| value.is_some());
+            self.vacant = 0;
+        }
+        if self.entries.capacity() > capacity_min.max(8 * self.entries.len()) {
+            self.entries.shrink_to(capacity_min.max(2 * self.entries.len()));
         }
     }
 
+    /// Returns the position of `key`, which gets a vacant entry if it has none.
     #[inline]
-    fn insert_at(&mut self, at: usize, key: u64, value: V) {
-        if at == self.0.len() { self.0.push_back((key, value)) } else { self.0.insert(at, (key, value)) }
+    fn position(&mut self, key: u64) -> usize {
+        self.search(key).unwrap_or_else(|at| {
+            self.entries.insert(at, (key, None));
+            self.vacant += 1;
+            at
+        })
+    }
+
+    #[inline(always)]
+    fn is_above_all(&self, key: u64) -> bool {
+        self.entries.back().is_none_or(|(last, _)| *last < key)
     }
 
     /// Finds the position of `key`, or else the position at which it belongs.
     #[inline(always)]
     fn search(&self, key: u64) -> Result<usize, usize> {
-        if self.0.back().is_none_or(|(last, _)| *last < key) {
-            return Err(self.0.len());
+        if self.is_above_all(key) {
+            return Err(self.entries.len());
         }
-        match key.cmp(&self.0[0].0) {
+        match key.cmp(&self.entries[0].0) {
             Ordering::Less => Err(0),
             Ordering::Equal => Ok(0),
             Ordering::Greater => self.search_inside(key),
@@ -132,31 +173,63 @@ impl<V> SequenceMap<V> {
 
     /// Searches for a key that is above the first one.
     fn search_inside(&self, key: u64) -> Result<usize, usize> {
-        let first = self.0[0].0;
-        let spacing = self.0.get(1).map_or(1, |(second, _)| second - first);
+        let first = self.entries[0].0;
+        let spacing = self.entries.get(1).map_or(1, |(second, _)| second - first);
         let guess = (key.wrapping_sub(first) / spacing) as usize;
-        match self.0.get(guess) {
+        match self.entries.get(guess) {
             Some((found, _)) if *found == key => Ok(guess),
-            _ => self.0.binary_search_by_key(&key, |(key, _)| *key),
+            // A late key, all of whose predecessors have arrived.
+            Some((found, _)) if *found > key && self.entries[guess - 1].0 < key => Err(guess),
+            _ => self.entries.binary_search_by_key(&key, |(key, _)| *key),
         }
+    }
+}
+
+impl<V: PartialEq> PartialEq for SequenceMap<V> {
+    fn eq(&self, other: &Self) -> bool {
+        self.len() == other.len() && self.iter().eq(other.iter())
+    }
+}
+
+impl<V: Eq> Eq for SequenceMap<V> {}
+
+impl<V: PartialOrd> PartialOrd for SequenceMap<V> {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        self.iter().partial_cmp(other.iter())
+    }
+}
+
+impl<V: Ord> Ord for SequenceMap<V> {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.iter().cmp(other.iter())
+    }
+}
+
+impl<V: Hash> Hash for SequenceMap<V> {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        state.write_usize(self.len());
+        self.iter().for_each(|entry| entry.hash(state));
     }
 }
 
 impl<V: fmt::Debug> fmt::Debug for SequenceMap<V> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_map().entries(self.keys().zip(self.values())).finish()
+        f.debug_map().entries(self.iter()).finish()
     }
 }
 
 impl<V: Serialize> Serialize for SequenceMap<V> {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        to.collect_map(self.0.iter().map(|(key, value)| (key, value)))
+        let mut map = to.serialize_map(Some(self.len()))?;
+        self.iter().try_for_each(|(key, value)| map.serialize_entry(key, value))?;
+        map.end()
     }
 }
 
 impl<'de, V: Deserialize<'de>> Deserialize<'de> for SequenceMap<V> {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        std::collections::BTreeMap::deserialize(from).map(|sorted| SequenceMap(sorted.into_iter().collect()))
+        let sorted = std::collections::BTreeMap::<u64, V>::deserialize(from)?;
+        Ok(SequenceMap { entries: sorted.into_iter().map(|(key, value)| (key, Some(value))).collect(), vacant: 0 })
     }
 }
 
@@ -196,10 +269,28 @@ mod tests {
     }
 
     #[test]
+    fn a_removal_from_the_middle_moves_no_entry() {
+        let mut map = SequenceMap::new();
+        (0..1_000).for_each(|key| assert_eq!(map.insert(key, key), None));
+        let addresses = |map: &SequenceMap<u64>| [0, 998].map(|key| map.get(&key).map(std::ptr::from_ref));
+        let before = addresses(&map);
+        (1..1_000).step_by(2).for_each(|key| assert_eq!(map.remove(&key), Some(key)));
+        assert_eq!(addresses(&map), before);
+    }
+
+    #[test]
+    fn an_entry_that_stays_does_not_retain_the_vacant_ones() {
+        let mut map = SequenceMap::new();
+        map.insert(0, 0);
+        (1..10_000).for_each(|key| assert_eq!((map.insert(key, key), map.remove(&key)), (None, Some(key))));
+        assert!(map.len() == 1 && map.entries.capacity() <= 2 * CAPACITY_MIN, "{}", map.entries.capacity());
+    }
+
+    #[test]
     fn it_shrinks_after_a_burst() {
         let mut map = SequenceMap::new();
         (0..100_000).for_each(|key| assert_eq!(map.insert(key, key), None));
         map.remove_below(99_999);
-        assert!(map.len() == 1 && map.0.capacity() <= CAPACITY_MIN, "{}", map.0.capacity());
+        assert!(map.len() == 1 && map.entries.capacity() <= CAPACITY_MIN, "{}", map.entries.capacity());
     }
 }

@@ -34,6 +34,8 @@ pub struct Outbox {
     written_before: usize,
     /// Position in the stream of `bytes[start]`.
     acknowledged: u64,
+    /// The value of `acknowledged` at the last call of `trim_unless_busy`.
+    acknowledged_at_trim: u64,
     /// The control frames in the buffer.
     control: VecDeque<Control>,
     control_bytes: usize,
@@ -264,6 +266,14 @@ impl Outbox {
     pub fn confirmed(&mut self, payload: &[u8]) -> Result<(), WireError> {
         let position = payload.try_into().map(u64::from_le_bytes).map_err(|_| WireError::Control)?;
         self.acknowledge(position).map_err(|_| WireError::Control)
+    }
+
+    /// Trims the buffer unless more than its capacity has passed through it since the last call: it would only grow again.
+    pub(crate) fn trim_unless_busy(&mut self) {
+        let before = std::mem::replace(&mut self.acknowledged_at_trim, self.acknowledged);
+        if self.acknowledged.saturating_sub(before) <= self.bytes.capacity() as u64 {
+            self.trim();
+        }
     }
 
     /// Returns the memory of a buffer that is mostly unused.
