@@ -1,4 +1,4 @@
-//! Compares two sides in pairs of runs: machines drift, so only neighbouring runs are comparable.
+//! Compares two sides in pairs of runs: machines drift, so only runs at the same core speed are comparable.
 
 use crate::Error;
 use crate::run::Run;
@@ -16,7 +16,7 @@ pub struct Comparison {
     pub rejected: Vec<String>,
 }
 
-/// Two runs, one right after the other.
+/// Two comparable runs, usually one right after the other.
 #[derive(Clone, Debug, Serialize)]
 pub struct Pair {
     /// The baseline.
@@ -42,6 +42,8 @@ pub type Measure<'a> = dyn FnMut() -> Result<Run, Error> + 'a;
 /// Measures until there are `wanted` valid pairs, or too many were rejected. The order within pairs alternates. `tell`
 /// is called for each pair, each rejection and each undecided check.
 ///
+/// A run of a rejected pair may be valid by itself. If the speed of its core is known, it can still form a pair with a later run.
+///
 /// # Errors
 /// A measurement fails, or a run has a wrong reply, since the speed of a wrong program has no meaning.
 pub fn compare(
@@ -52,6 +54,7 @@ pub fn compare(
     tell: &mut dyn FnMut(&str),
 ) -> Result<Comparison, Error> {
     let mut comparison = Comparison::default();
+    let mut unpaired = Unpaired::default();
     for attempt in 0..wanted * ATTEMPTS_MAX {
         if comparison.pairs.len() == wanted {
             break;
@@ -71,15 +74,38 @@ pub fn compare(
             run.outcome.undecided().iter().for_each(|check| tell(&format!("not verified: {check}")));
         }
         let found = faults(&pair);
-        if found.is_empty() {
+        found.iter().for_each(|fault| tell(&format!("rejected: {fault}")));
+        let valid = if found.is_empty() { vec![pair] } else { unpaired.add(pair, faults) };
+        comparison.rejected.extend(found);
+        for pair in valid.into_iter().take(wanted - comparison.pairs.len()) {
             tell(&format!("{:.0}/s and {:.0}/s: {:.2}", pair.base_per_s(), pair.other_per_s(), pair.ratio()));
             comparison.pairs.push(pair);
-        } else {
-            found.iter().for_each(|fault| tell(&format!("rejected: {fault}")));
-            comparison.rejected.extend(found);
         }
     }
     Ok(comparison)
+}
+
+/// The runs of rejected pairs, from oldest to newest.
+#[derive(Default)]
+struct Unpaired {
+    base: Vec<Run>,
+    other: Vec<Run>,
+}
+
+impl Unpaired {
+    /// Adds the runs of `rejected`, and removes the valid pairs that they form with earlier runs. The newest partner is preferred.
+    fn add(&mut self, rejected: Pair, faults: &dyn Fn(&Pair) -> Vec<String>) -> Vec<Pair> {
+        self.base.extend(rejected.base.core_speed.map(|_| rejected.base));
+        self.other.extend(rejected.other.core_speed.map(|_| rejected.other));
+        let mut valid = Vec::new();
+        for at in (0..self.base.len()).rev() {
+            let fits = |other: &Run| faults(&Pair { base: self.base[at].clone(), other: other.clone() }).is_empty();
+            if let Some(partner) = self.other.iter().rposition(fits) {
+                valid.push(Pair { base: self.base.remove(at), other: self.other.remove(partner) });
+            }
+        }
+        valid
+    }
 }
 
 impl Pair {
@@ -184,6 +210,21 @@ mod tests {
         assert_eq!(said, ["100/s and 220/s: 2.20", "rejected: slow", "110/s and 220/s: 2.00"]);
         assert_eq!((comparison.ratio().median, comparison.rejected.len()), (2.1, 1));
         assert_eq!(*order.borrow(), "abbaab");
+    }
+
+    #[test]
+    fn runs_at_the_same_speed_are_paired_once() {
+        let side = |gain: f64, speeds: [f64; 3]| {
+            let mut speeds = speeds.into_iter().chain(std::iter::repeat(1_000.0 * gain));
+            move || {
+                Ok(speeds.next().map(|speed| Run { core_speed: Some(speed), ..run(gain * speed) }).expect("it repeats"))
+            }
+        };
+        let (mut base, mut other) = (side(1.0, [10.0, 20.0, 20.0]), side(3.0, [20.0, 10.0, 10.0]));
+        let faults =
+            |pair: &Pair| if pair.base.core_speed == pair.other.core_speed { vec![] } else { vec!["drift".into()] };
+        let comparison = compare(3, &mut base, &mut other, &faults, &mut |_| {}).expect("nothing fails");
+        assert_eq!(comparison.pairs.iter().map(Pair::ratio).collect::<Vec<_>>(), [3.0, 3.0]);
     }
 
     #[test]

@@ -41,15 +41,34 @@ pub fn faults_of_pair(pair: &Pair, cores: usize, paced: bool) -> Vec<String> {
     found
 }
 
+/// Checks whether so many requests were in flight that clients retried them.
+#[must_use]
+pub fn is_overloaded(run: &Run) -> bool {
+    retried_share(run) > RETRIED_MAX
+}
+
+/// Checks whether no process used up its quota.
+#[must_use]
+pub fn is_unsaturated(run: &Run) -> bool {
+    let least = match run.kept_by {
+        Quotas::Processes => SLOW_CPU_UTILISATION_MIN,
+        Quotas::Kernel | Quotas::None => BOTTLENECK_UTILISATION_MIN,
+    };
+    run.bottleneck.utilisation < least
+}
+
+fn retried_share(run: &Run) -> f64 {
+    run.outcome.retried as f64 / run.outcome.requests.max(1) as f64
+}
+
 /// Describes why a run is not valid, with the same arguments.
 fn faults(run: &Run, cores: usize, paced: bool) -> Vec<String> {
     let mut faults = Vec::new();
     if run.outcome.measured == 0 {
         faults.push("no reply during the measurement".into());
     }
-    let retried = run.outcome.retried as f64 / run.outcome.requests.max(1) as f64;
-    if retried > RETRIED_MAX {
-        let percent = retried * 100.0;
+    if is_overloaded(run) {
+        let percent = retried_share(run) * 100.0;
         faults.push(format!(
             "{percent:.0} % of the requests were retried before their replies arrived: too many clients"
         ));
@@ -57,11 +76,7 @@ fn faults(run: &Run, cores: usize, paced: bool) -> Vec<String> {
     if run.quotas_cores() == 0.0 {
         return faults;
     }
-    let least = match run.kept_by {
-        Quotas::Processes => SLOW_CPU_UTILISATION_MIN,
-        Quotas::Kernel | Quotas::None => BOTTLENECK_UTILISATION_MIN,
-    };
-    if !paced && run.bottleneck.utilisation < least {
+    if !paced && is_unsaturated(run) {
         let percent = run.bottleneck.utilisation * 100.0;
         faults.push(format!(
             "the busiest location, {}, used {percent:.1} % of its quota: it is not the bottleneck",

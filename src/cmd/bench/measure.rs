@@ -101,27 +101,30 @@ impl<'a> One<'a, '_> {
         let (pairs, run_s) = (args.pairs as usize, args.warm_up + args.seconds());
         let mut later = Runs::default().and(2 * pairs * self.remaining, run_s);
         let mut clients = self.clients(quota);
-        if let (None, Some(quota), None) = (self.clients, quota, rate_per_s) {
+        let chooses_load = self.clients.is_none() && rate_per_s.is_none() && quota.is_some();
+        if let Some(quota) = quota.filter(|_| chooses_load) {
             let (trials, trial_s) = self.trials();
             later = later.and(2 * trials * self.remaining, args.warm_up + trial_s);
             self.saturate(sides, &mut clients, quota, later.and(2 * pairs, run_s)).map_err(problem)?;
         }
-        let runs_left = std::cell::Cell::new(2 * pairs);
+        let (runs, clients) = (std::cell::Cell::new(0), clients.map(std::cell::Cell::new));
         let run = |side: usize| {
-            runs_left.set(runs_left.get() - 1);
-            let what = format!("{}: pair {} of {pairs}, {}", self.name(), pairs - runs_left.get() / 2, SIDES[side]);
-            self.progress.start_run(&what, run_s, later.and(runs_left.get(), run_s));
-            self.run(sides[side], quota, clients[side], args.seconds())
+            let done = runs.replace(runs.get() + 1);
+            // Each rejection adds a pair.
+            let total = pairs.max(done / 2 + 1);
+            let what = format!("{}: pair {} of {total}, {}", self.name(), done / 2 + 1, SIDES[side]);
+            self.progress.start_run(&what, run_s, later.and(2 * total - done - 1, run_s));
+            let run = self.run(sides[side], quota, clients[side].get(), args.seconds())?;
+            if chooses_load && !args.keep_unsound {
+                clients[side].set(saturation::corrected(clients[side].get(), &run));
+            }
+            Ok(run)
         };
-        let rejections = |pair: &Pair| {
-            let found = if args.keep_unsound { Vec::new() } else { faults(pair) };
-            runs_left.set(runs_left.get() + if found.is_empty() { 0 } else { 2 });
-            found
-        };
+        let rejections = |pair: &Pair| if args.keep_unsound { Vec::new() } else { faults(pair) };
         let mut print = |line: &str| self.progress.print(&format!("{}: {line}", self.name()));
         let comparison = compare(pairs, &mut || run(0), &mut || run(1), &rejections, &mut print).map_err(problem)?;
         let unsound = comparison.pairs.iter().flat_map(faults).collect();
-        let [clients, plan_clients] = clients;
+        let [clients, plan_clients] = clients.map(std::cell::Cell::into_inner);
         Ok(Measured { cell, clients, plan_clients, rate_per_s, quota, comparison, unsound, same_as: None })
     }
 

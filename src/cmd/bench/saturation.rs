@@ -3,6 +3,8 @@
 use super::arguments::Clients;
 use crate::args::When;
 use suki_benches::quota::Quota;
+use suki_benches::run::Run;
+use suki_benches::validity;
 
 /// The number of trials at the predicted load. A single one may coincide with other work on the core.
 const TRIALS: usize = 2;
@@ -79,6 +81,18 @@ pub fn climb<E>(predicted: Clients, mut run: impl FnMut(Clients) -> Result<Trial
     Ok(best)
 }
 
+/// Returns the load for the next run of a side. It changes only if `clients` made `run` invalid.
+pub fn corrected(clients: Clients, run: &Run) -> Clients {
+    let outstanding = if validity::is_overloaded(run) {
+        clients.outstanding - clients.outstanding / 4
+    } else if validity::is_unsaturated(run) {
+        clients.outstanding + clients.outstanding.div_ceil(4)
+    } else {
+        clients.outstanding
+    };
+    Clients { outstanding, ..clients }
+}
+
 fn quarter_of(clients: Clients) -> Clients {
     Clients { outstanding: clients.outstanding.div_ceil(4), ..clients }
 }
@@ -96,6 +110,16 @@ mod tests {
             Ok::<_, ()>(Trial { per_s: if trials == slow { per_s / 3.0 } else { per_s }, core_speed: 1.0 })
         });
         found.expect("no trial fails").outstanding
+    }
+
+    #[test]
+    fn a_load_that_made_a_run_invalid_is_corrected() {
+        let next = |(retried, utilisation)| {
+            let mut run = Run::default();
+            (run.outcome.requests, run.outcome.retried, run.bottleneck.utilisation) = (100, retried, utilisation);
+            corrected(Clients { connections: 10, outstanding: 40, think_ms: 0 }, &run).outstanding
+        };
+        assert_eq!([(0, 1.0), (30, 1.0), (30, 0.5), (0, 0.5)].map(next), [40, 30, 30, 50]);
     }
 
     #[test]
