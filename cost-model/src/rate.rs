@@ -185,7 +185,7 @@ fn assumptions(rules: &Rules, found: &[Rate], sizes: &[Size], cut: &BTreeSet<Ope
             }),
             unsized_streams
                 .contains(&id)
-                .then(|| format!("assumed to be {size} bytes when encoded; set with #[bytes]")),
+                .then(|| format!("assumed to be {size:.0} bytes when encoded; set with #[bytes]")),
         ];
         assumptions.extend(said.into_iter().flatten().map(|said| Assumption::about(program, &consumers, id, &said)));
     }
