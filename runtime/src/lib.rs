@@ -7,7 +7,7 @@
 //! applications call a program with; `journal` logs on disk, `durable` processes that survive crashes, both in
 //! `block_file`s; `disk` real and simulated file operations; `data_directory` keeps state private; `file_lock` marks files as in use; `service_id` separates a restored service from its original; `staged` progress tracking for epochs and loops; `stage` how running processes change to another plan; `ask` requests to other programs; `answers` what programs and files say to closures; `keep` what snapshots save, `msgpack` in which form; `op`, `lattice`, `sequence` the state of operators; `guard` run-time checks of split states; `value` untyped values; `counters`,
 //! `metrics`, `log` monitoring; `control` the interface to supervisors; `poison` rollback of requests that panic; `release` how clients free retained answers; `idempotency` keys that name requests; `notice` messages
-//! from closures to clients; `clock` the time on which the nodes of a service agree; `status` leadership and progress of replicated logs; `serde_impls` macros for data formats; `watchdog` the time limit of reads; `limits`.
+//! from closures to clients; `clock` the time on which the nodes of a service agree; `status` leadership and progress of replicated logs; `serde_impls` macros for data formats; `watchdog` the time limit of methods; `service_metrics` their gauges; `limits`.
 //! **Out of scope**: programs, plans, rules. This crate depends on none of ours: generated code is the only
 //! connection.
 //!
@@ -63,6 +63,7 @@ pub mod sequence;
 mod serde_impls;
 mod serve;
 mod service_id;
+pub mod service_metrics;
 mod session;
 mod stage;
 pub mod staged;

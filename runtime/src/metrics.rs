@@ -103,6 +103,7 @@ pub fn prometheus(net: &Net, tls: Option<&Tls>) -> String {
             "# HELP suki_{name}_total {help}\n# TYPE suki_{name}_total counter\nsuki_{name}_total {value}"
         );
     }
+    crate::service_metrics::write(&mut out);
     let channels = traffic(net).map(|(channel, numbers)| (escape(channel), numbers));
     out.push_str(&labelled(channels, "channel", "counter", "_total"));
     let peers = queues(net).map(|(peer, numbers)| (escape(&peer.name), numbers));

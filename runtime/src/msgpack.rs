@@ -4,6 +4,7 @@
 //! `Some(None)` and `Some(())` would look like `None`; they are an extension of their own. So are integers of more than 64
 //! bits.
 
+pub mod json;
 mod output;
 mod read;
 #[cfg(test)]

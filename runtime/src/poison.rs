@@ -18,6 +18,8 @@
 //! ```
 
 mod checkpoint;
+#[doc(hidden)]
+pub mod keyed;
 #[cfg(test)]
 mod tests;
 
@@ -29,7 +31,7 @@ use checkpoint::Slot;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::any::Any;
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::cmp::Ordering;
 use std::fmt;
 use std::hash::{Hash, Hasher};
@@ -45,6 +47,10 @@ thread_local! {
     static EXTERNAL_CALLS: Cell<u64> = const { Cell::new(0) };
     /// The service and the method that are running.
     static METHOD: Cell<Option<[&'static str; 2]>> = const { Cell::new(None) };
+    /// The key of that method.
+    static KEY: RefCell<String> = const { RefCell::new(String::new()) };
+    /// The argument of [`contained`], until the guard takes it.
+    static CONTAINED: Cell<Option<bool>> = const { Cell::new(None) };
 }
 
 /// Names the running method of a service in the log of a panic on this thread, until it is dropped.
@@ -58,9 +64,19 @@ impl MethodLabel {
         MethodLabel(METHOD.replace(Some([service, method])))
     }
 
-    /// Returns the service and the method that are running on this thread.
-    pub(crate) fn current() -> Option<[&'static str; 2]> {
-        METHOD.get()
+    /// Adds the key.
+    #[inline]
+    pub fn at(self, key: &str) -> Self {
+        KEY.with_borrow_mut(|own| {
+            own.clear();
+            own.push_str(key);
+        });
+        self
+    }
+
+    /// Returns the service and the method that are running on this thread, and their key.
+    pub(crate) fn current() -> Option<([&'static str; 2], String)> {
+        METHOD.get().map(|name| (name, KEY.with_borrow(String::clone)))
     }
 }
 
@@ -80,12 +96,14 @@ impl Drop for MethodLabel {
 pub struct Guarded<S> {
     state: S,
     checkpoint: Slot,
+    /// Whether the machine has called [`contained`].
+    contains_panics: bool,
 }
 
 impl<S> Guarded<S> {
     /// Guards `state`.
     pub fn new(state: S) -> Self {
-        Guarded { state, checkpoint: Slot::default() }
+        Guarded { state, checkpoint: Slot::default(), contains_panics: false }
     }
 
     /// Returns the state.
@@ -106,11 +124,20 @@ impl<S: Serialize + DeserializeOwned> Guarded<S> {
     where
         R: Serialize + DeserializeOwned,
     {
+        if self.contains_panics {
+            let value = machine(&mut self.state, request);
+            return (CONTAINED.take() != Some(true)).then_some(value);
+        }
         let mut checkpoint = self.checkpoint.lock();
         checkpoint.record(&self.state, &request);
         let calls = EXTERNAL_CALLS.get();
         match attempt(|| machine(&mut self.state, request)) {
             Ok(value) => {
+                if let Some(has_failed) = CONTAINED.take() {
+                    self.contains_panics = true;
+                    checkpoint.discard();
+                    return (!has_failed).then_some(value);
+                }
                 // A rollback must not repeat an external call.
                 if checkpoint.is_full() || EXTERNAL_CALLS.get() != calls {
                     checkpoint.clear();
@@ -130,6 +157,30 @@ impl<S: Serialize + DeserializeOwned> Guarded<S> {
 /// Calls a function that changes no state, such as one that finds the key of a request. Returns `None` if it panics.
 pub fn catch<T>(function: impl FnOnce() -> T) -> Option<T> {
     attempt(function).ok()
+}
+
+/// Calls a function like [`catch`].
+///
+/// # Errors
+/// Returns the message of its panic.
+#[inline]
+pub fn catch_message<T>(function: impl FnOnce() -> T) -> Result<T, String> {
+    attempt(function).map_err(|panic| message(&*panic).into())
+}
+
+/// Returns the text in the payload of a panic.
+pub(crate) fn message(payload: &dyn Any) -> &str {
+    let text = payload.downcast_ref::<&str>().copied();
+    text.or_else(|| payload.downcast_ref::<String>().map(String::as_str)).unwrap_or("a panic without a message")
+}
+
+/// Reports the outcome of a request to [`Guarded::apply`], as the last step of a machine that rolls back its own panics.
+///
+/// The guard then takes no further checkpoint, and no longer catches the panics that escape.
+#[doc(hidden)]
+#[inline]
+pub fn contained(has_failed: bool) {
+    CONTAINED.set(Some(has_failed));
 }
 
 /// Declares that the owner of this thread catches its panics, as a thread pool does. They are logged, and do not end the process.

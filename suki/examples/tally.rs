@@ -18,6 +18,13 @@ pub(crate) mod first {
         std::process::id()
     }
 
+    /// Never returns in a process whose ID is listed, or in any if none is.
+    fn hang_in(processes: &[u32]) {
+        while processes.is_empty() || processes.contains(&process_id()) {
+            std::thread::park();
+        }
+    }
+
     #[suki::service]
     impl Tally {
         pub fn add(&mut self, amount: u32) -> u32 {
@@ -32,6 +39,11 @@ pub(crate) mod first {
 
         pub fn fee(&mut self) -> u32 {
             self.add(1)
+        }
+
+        pub fn hang(&mut self, processes: Vec<u32>) {
+            self.total += 100;
+            hang_in(&processes);
         }
 
         pub fn diverge(&mut self) {

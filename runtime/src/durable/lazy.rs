@@ -12,6 +12,7 @@ use crate::counters::Counters;
 use crate::limits::LAZY_BLOCK_BYTES;
 use crate::net::Net;
 use crate::rejoin::{self_incarnation, set_self_incarnation};
+use crate::watchdog::overdue;
 use crate::{Flush, Node};
 
 /// Runs a turn, logs its elements, and sends what need not wait for them.
@@ -23,6 +24,9 @@ pub(crate) fn turn(node: &mut dyn Node, net: &mut Net) {
     net.counters.turns += 1;
     // If an element cannot be sent, the turn has not happened.
     let Some(lazy) = net.lazy.as_mut().filter(|_| net.ended.is_none()) else { return };
+    if let Some(bytes) = &overdue::take_found() {
+        lazy.log.note(Entry::Answer { bytes }, true);
+    }
     let is_logged = std::mem::take(&mut lazy.logs_next) || lazy.log.is_due;
     if let Some(shared) = lazy.log.shared().filter(|_| is_logged || !lazy.is_idle()) {
         let mut tail = shared.lock();
@@ -164,6 +168,7 @@ pub(super) fn replay(node: &mut dyn Node, net: &mut Net, block: &[u8]) -> Result
             Some(Entry::Element { channel, sender, payload }) => {
                 node.receive(channel, sender, payload).map_err(|error| error.to_string())?;
             }
+            Some(Entry::Answer { bytes }) => overdue::replay(bytes)?,
             Some(Entry::Turn) => replay_turn(node, net)?,
             _ => return Err("it has an unknown entry".into()),
         }

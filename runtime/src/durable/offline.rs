@@ -3,7 +3,6 @@
 //! Only the executable that wrote a log can replay it. [`close_log`] prepares a private copy of a process's directory for that
 //! executable, and [`Snapshot`] reads the result.
 
-mod json;
 mod replicas;
 mod snapshot;
 

@@ -79,6 +79,9 @@ pub(crate) fn open(
     }
     net.journal.cuts.extend(cut);
     quarantine::open(&folder, net).map_err(|error| refused(folder.path(), error.into()))?;
+    if node.is_opaque() {
+        crate::watchdog::overdue::open(folder.path()).map_err(|error| refused(folder.path(), error.into()))?;
+    }
     if is_foreign || was_earlier_release {
         // Each file has one writer: the executable that began this one may be unable to replay the entries that follow.
         extent.last += 1;

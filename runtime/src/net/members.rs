@@ -142,6 +142,7 @@ impl Net {
 
     /// Takes the contents of the file `wanted`, unless this process already has that version or a later one.
     pub(crate) fn want(&mut self, wanted: Wanted) {
+        crate::watchdog::overdue::follow(&wanted);
         let Some(members) = &mut self.members else { return };
         let before = members.view.wanted.as_ref().map(|known| known.version);
         if before >= Some(wanted.version) {

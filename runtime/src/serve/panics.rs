@@ -34,12 +34,13 @@ pub fn install_for_thread(name: String) {
 
 fn report(name: &str, panic: &PanicHookInfo<'_>) {
     let log = Logger::new(name.into(), 0);
-    let (why, at) = (message(panic), panic.location().map(ToString::to_string).unwrap_or_default());
+    let (why, at) = (poison::message(panic.payload()), panic.location().map(ToString::to_string).unwrap_or_default());
     let label = poison::MethodLabel::current();
     let mut fields: Vec<(&str, &dyn Display)> = vec![("why", &why), ("at", &at)];
-    if let Some([service, method]) = &label {
+    if let Some(([service, method], key)) = &label {
         fields.push(("service", service));
         fields.push(("method", method));
+        fields.push(("key", key));
     }
     if poison::catches_panic() {
         // A replayed turn has logged its failures before.
@@ -66,9 +67,4 @@ fn report(name: &str, panic: &PanicHookInfo<'_>) {
         std::process::exit(quarantine::EXIT_CODE);
     }
     std::process::abort();
-}
-
-fn message<'a>(panic: &'a PanicHookInfo<'_>) -> &'a str {
-    let text = panic.payload().downcast_ref::<&str>().copied();
-    text.or_else(|| panic.payload().downcast_ref::<String>().map(String::as_str)).unwrap_or("a panic without a message")
 }

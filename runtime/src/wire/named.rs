@@ -46,6 +46,17 @@ pub fn decode_nested<T>(
     seed.deserialize(&mut msgpack::Input::of_bytes(bytes, depth_max)).map_err(|error| error.to_string())
 }
 
+/// Converts the value at the start of `bytes` to JSON, without its type.
+///
+/// # Errors
+/// Fails if it is incomplete, or nested too deeply.
+pub fn to_json(bytes: &[u8]) -> Result<String, String> {
+    let mut json = Vec::new();
+    msgpack::json::transcode(&mut msgpack::Input::of_bytes(bytes, DEPTH_MAX), &mut json)
+        .map_err(|it| it.to_string())?;
+    String::from_utf8(json).map_err(|error| error.to_string())
+}
+
 /// Splits `bytes` behind their first value, which may be nested to any depth.
 ///
 /// # Errors

@@ -26,13 +26,15 @@ struct Panic {
     at: String,
     service: Option<String>,
     method: Option<String>,
+    key: Option<String>,
 }
 
 impl Panic {
     /// Describes the position. In generated code, the file is named after the function or `let` of the program.
     fn place(&self) -> String {
         if let (Some(service), Some(method)) = (&self.service, &self.method) {
-            return format!("in `{service}::{method}` at {}", self.at);
+            let key = self.key.as_ref().map(|key| format!(", for the key {key:?}")).unwrap_or_default();
+            return format!("in `{service}::{method}` at {}{key}", self.at);
         }
         let file = ["messages/src/items/", "closures/src/items/"].iter().find_map(|dir| self.at.strip_prefix(dir));
         match file.and_then(|file| file.split_once('.')) {

@@ -9,6 +9,7 @@
 //! **Out of scope**: planning and compiling; Kubernetes (`suki-deploy`); terminal output and advice. Failures are returned as
 //! an [`Error`], and [`Progress`] goes to a callback.
 
+pub mod addresses;
 pub mod admin;
 pub mod backup;
 mod child;

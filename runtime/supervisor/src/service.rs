@@ -27,6 +27,7 @@ impl<'a> Service<'a> {
         self.publish_plan()?;
         let dir = &self.group.context.dir;
         self.inbox = dir.is_durable().then(|| Inbox::open(&dir.data())).transpose()?;
+        crate::addresses::publish(dir)?;
         let Some(address) = http else { return Ok(None) };
         let launch = Launch { executable: self.group.context.dir.executable(gateway), threads };
         let (gateway, url) = Gateway::start(address, &launch, &mut self.group)?;

@@ -53,7 +53,8 @@ pub fn data(arguments: TokenStream, item: TokenStream) -> TokenStream {
 /// A method may take a `Context`. For `impl Queue`, the macro adds `Queue::service()`, which returns the program, and `QueueClient`.
 ///
 /// The options are `key = Type` (default: `String`), `name = "Queue"` for the name in calls and stored state, and
-/// `idempotency_window = duration` (default: 24 hours).
+/// `idempotency_window = duration` (default: 24 hours). With `version = 2, convert(1 = function)`, an upgrade passes each state of
+/// version 1, which is the default, to a `fn(Old) -> Self`.
 #[proc_macro_attribute]
 pub fn service(arguments: TokenStream, item: TokenStream) -> TokenStream {
     service::expand(arguments.into(), item.into()).into()

@@ -8,12 +8,13 @@ use crate::words;
 use method::{Function, Method};
 use proc_macro2::TokenStream;
 use quote::{format_ident, quote, quote_spanned};
+use std::collections::BTreeSet;
 use syn::ext::IdentExt;
-use syn::parse::Parser;
+use syn::parse::{ParseStream, Parser};
 use syn::spanned::Spanned;
-use syn::{Attribute, Error, Expr, Ident, ImplItem, ImplItemFn, ItemImpl, LitStr, Type, parse_quote};
+use syn::{Attribute, Error, Expr, Ident, ImplItem, ImplItemFn, ItemImpl, LitInt, LitStr, Token, Type, parse_quote};
 
-const OPTIONS: [&str; 3] = ["key", "name", "idempotency_window"];
+const OPTIONS: [&str; 5] = ["key", "name", "idempotency_window", "version", "convert"];
 
 /// The arguments of the attribute.
 #[derive(Default)]
@@ -21,6 +22,9 @@ struct Options {
     key: Option<Type>,
     name: Option<LitStr>,
     idempotency_window: Option<Expr>,
+    version: Option<u32>,
+    /// The functions that convert the state, each with the version that it reads.
+    conversions: Vec<(LitInt, Expr)>,
 }
 
 impl Options {
@@ -30,6 +34,15 @@ impl Options {
             match meta.path.get_ident().map(Ident::to_string).unwrap_or_default().as_str() {
                 "key" => options.key = Some(meta.value()?.parse()?),
                 "idempotency_window" => options.idempotency_window = Some(meta.value()?.parse()?),
+                "version" => options.version = Some(meta.value()?.parse::<LitInt>()?.base10_parse()?),
+                "convert" => {
+                    if !meta.input.peek(syn::token::Paren) {
+                        return Err(meta.error("name the version that the function reads: `convert(1 = function)`"));
+                    }
+                    let list;
+                    syn::parenthesized!(list in meta.input);
+                    options.conversions.extend(list.parse_terminated(conversion, Token![,])?);
+                }
                 "name" => {
                     let name: LitStr = meta.value()?.parse()?;
                     if syn::parse_str::<Ident>(&name.value()).is_err() {
@@ -44,8 +57,24 @@ impl Options {
             Ok(())
         });
         parser.parse2(arguments)?;
+        let mut versions = BTreeSet::from([options.version.unwrap_or(1)]);
+        for (version, _) in &options.conversions {
+            if !versions.insert(version.base10_parse()?) {
+                return words::error(
+                    version.span(),
+                    "each conversion reads another version, and none reads the current `version = ..`",
+                );
+            }
+        }
         Ok(options)
     }
+}
+
+/// Parses `1 = function`.
+fn conversion(input: ParseStream<'_>) -> syn::Result<(LitInt, Expr)> {
+    let version = input.parse()?;
+    input.parse::<Token![=]>()?;
+    Ok((version, input.parse()?))
 }
 
 /// Returns the block unchanged, followed by the generated items or by the errors.
@@ -105,6 +134,8 @@ fn generate(arguments: TokenStream, item: &TokenStream) -> syn::Result<TokenStre
     let name = options.name.map_or_else(|| owner.unraw().to_string(), |name| name.value());
     let key = options.key.unwrap_or_else(|| parse_quote!(::std::string::String));
     let window = options.idempotency_window.map(|window| quote!(service.idempotency_window(#window);));
+    registrations.extend(options.version.map(|version| quote!(service.version(#version);)));
+    registrations.extend(options.conversions.iter().map(|(from, function)| quote!(service.convert(#from, #function);)));
     let (service_docs, methods_docs, client_docs) = (
         docs(&block.attrs).join("\n"),
         format!("The methods of one key of `{owner}`. Each passes a call to the destination `D`."),
@@ -210,6 +241,8 @@ mod tests {
         check("", "struct Queue;", "applies only to `impl` blocks");
         check("", "impl<T> Queue<T> {}", "cannot be generic");
         check("", "impl Clone for Queue {}", "cannot be the `impl` of a trait");
+        check("convert(1 = f)", "impl Queue {}", "none reads the current");
+        check("version = 2, convert = f", "impl Queue {}", "name the version");
         check("keys = u64", "impl Queue {}", "did you mean `key`?");
         check("kye = u64", "impl Queue {}", "expected one of `key`");
         check("name = \"a/b\"", "impl Queue {}", "is an identifier");

@@ -20,6 +20,7 @@ cargo run -- member list DIR       show the members of a running service; `membe
 cargo run -- backup DIR OUT        write a verified backup of a running or stopped service
 cargo run -- restore OUT [FLAGS]   restore a backup into `--data DIR`, for this version and plan
 cargo run -- state DIR             print the state in a data directory or a backup as JSON lines
+cargo run -- admin keys DIR        list the keys or the pending work of a running service; cancel or retry that work
 cargo run -- quarantine list DIR   list messages that crash durable processes; `quarantine skip DIR ID` drops one
 cargo run -- deploy [FLAGS]        deploy to Kubernetes; `status` shows the deployment, and `undeploy` removes it
 
@@ -75,6 +76,7 @@ pub(super) fn of_command(command: &str) -> Option<String> {
     Some(match command {
         "check" => "Usage: cargo run -- check\n\nReports errors and warnings in the program.".into(),
         "ir" => "Usage: cargo run -- ir\n\nPrints the program as the optimizer reads it.".into(),
+        "admin" => super::admin::USAGE.into(),
         "plan" => PLAN.into(),
         "run" => run(),
         "bench" => bench(),

@@ -1,5 +1,6 @@
 //! The command line of a program, and all file I/O of this crate.
 
+mod admin;
 mod application;
 mod delegated;
 mod embedded;
@@ -109,6 +110,7 @@ fn start(built: Result<Flow, Problems>) -> ExitCode {
         }
         "run" => run_processes(&flow, arguments),
         "gateway" => return gateway::serve(&flow, arguments),
+        "admin" => admin::run(&flow, &arguments),
         "drive" => measure::drive_running(&flow, arguments),
         "simulate" => {
             chosen(&flow, &mut arguments).and_then(|(one, is_planned)| simulate(&flow, &one, is_planned, arguments))

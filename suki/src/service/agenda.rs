@@ -3,12 +3,15 @@
 //! Messages between two shards form a channel. The sender numbers them and retains each until it is acknowledged, and the receiver
 //! applies only the number that it expects. So each message is applied once and in order, however often a batch is delivered.
 
+pub(super) mod repair;
+
 use super::call::MethodCall;
 use super::command::{Chore, Poll};
+use super::timers::Timers;
 use super::waiting::{Position, Waiting};
 use super::{Phase, Services, compatibility};
 use serde::{Deserialize, Deserializer, Serialize};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 /// The timers or messages in one chore, at most.
@@ -24,6 +27,8 @@ const LEASE_MS: u64 = ATTEMPT_TIMEOUT.as_millis() as u64 + 5_000;
 /// The delay after the first failed attempt. It doubles up to the maximum.
 const BACKOFF_MS: u64 = 100;
 const BACKOFF_MS_MAX: u64 = 60_000;
+/// The characters of the error of a failed call, at most.
+const ERROR_CHARS_MAX: usize = 1_000;
 
 /// A call that a method has made.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -55,9 +60,15 @@ impl Message {
 /// The way in which a [`Message`] is carried out.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Delivery {
-    Timer { due_ms: u64 },
+    Timer {
+        due_ms: u64,
+    },
     Message,
-    Effect { id: String },
+    Effect {
+        id: String,
+    },
+    /// It is not carried out, but names the key whose timers are cancelled.
+    CancelTimers,
 }
 
 /// A queue of work in a shard. A scheduler has one chore in flight for each.
@@ -107,13 +118,20 @@ struct Channel {
     queue: VecDeque<Message>,
 }
 
+/// A timer or message whose method has failed.
+#[derive(Serialize, Deserialize)]
+struct Failed {
+    message: Message,
+    at_ms: u64,
+    why: String,
+}
+
 /// The pending work of a shard.
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct Agenda {
-    /// The number of the next timer or effect.
+    /// The number of the last timer, effect or failed call.
     next: u64,
-    /// By due time and number.
-    timers: BTreeMap<(u64, u64), Message>,
+    timers: Timers,
     /// By receiving shard.
     outgoing: BTreeMap<u8, Channel>,
     /// By sending shard: the number of the next message.
@@ -122,6 +140,13 @@ pub(super) struct Agenda {
     running: BTreeMap<u64, Lease>,
     /// The number of attempts at all effects so far.
     started: u64,
+    /// The numbers of the timers that carry a result or a retry, which no method can cancel. See [`Agenda::mark_immediate`].
+    immediate: Option<BTreeSet<u64>>,
+    #[serde(default)]
+    failed: BTreeMap<u64, Failed>,
+    /// The incoming messages that an operator has cancelled, by sending shard and number.
+    #[serde(default)]
+    cancelled: BTreeSet<(u8, u64)>,
 }
 
 impl Agenda {
@@ -131,7 +156,7 @@ impl Agenda {
         match delivery {
             Delivery::Timer { due_ms } => {
                 self.timers.insert((due_ms, self.next), message);
-                (self.timers.keys().next() == Some(&(due_ms, self.next))).then_some(due_ms)
+                (self.timers.first() == Some(&(due_ms, self.next))).then_some(due_ms)
             }
             Delivery::Message => {
                 let queue = &mut self.outgoing.entry(message.call.shard()).or_default().queue;
@@ -142,14 +167,46 @@ impl Agenda {
                 self.waiting.insert((now_ms, self.next), Run { effect: self.next, id, attempt: 0, message });
                 Some(0)
             }
+            Delivery::CancelTimers => {
+                for position in self.timers.of_key(&message.call) {
+                    if self.immediate.as_ref().is_none_or(|immediate| !immediate.contains(&position.1)) {
+                        self.timers.remove(position);
+                    }
+                }
+                None
+            }
         }
+    }
+
+    /// Adds a call of this shard as a timer that is due at once.
+    fn add_immediate(&mut self, message: Message, now_ms: u64) {
+        self.add(Delivery::Timer { due_ms: now_ms }, message, now_ms);
+        self.immediate.get_or_insert_default().insert(self.next);
+    }
+
+    /// Completes the state of a release that did not mark results. Any timer that was due at its last command may be one.
+    #[inline]
+    pub fn mark_immediate(&mut self, last_ms: u64) {
+        let due = || self.timers.all().range(..=(last_ms, u64::MAX)).map(|((_, number), _)| *number).collect();
+        self.immediate.get_or_insert_with(due);
+    }
+
+    /// Retains a call for the operator.
+    pub fn add_failed(&mut self, message: Message, why: &str, at_ms: u64) {
+        self.next += 1;
+        self.failed.insert(self.next, Failed { message, at_ms, why: why.chars().take(ERROR_CHARS_MAX).collect() });
+    }
+
+    /// Returns whether a reader of the first format would lose nothing.
+    pub fn fits_first_format(&self) -> bool {
+        self.failed.is_empty() && self.cancelled.is_empty()
     }
 
     /// Returns the chores that are due and not in flight. `shard` is the number of this shard.
     pub fn due(&self, shard: u8, poll: &Poll, now_ms: u64) -> Vec<Due> {
         let is_idle = |lane, mark| !poll.in_flight.contains(&(lane, mark));
         let mut due = Vec::new();
-        if let Some(&(_, mark)) = self.timers.keys().next().filter(|(due_ms, _)| *due_ms <= now_ms)
+        if let Some(&(_, mark)) = self.timers.first().filter(|(due_ms, _)| *due_ms <= now_ms)
             && is_idle(Lane::Timers, mark)
         {
             due.push(Due { lane: Lane::Timers, mark, chore: Chore::RunTimers });
@@ -175,13 +232,28 @@ impl Agenda {
 
     /// Returns the next time after `now_ms` at which a lane that is not due becomes so.
     pub fn wake_ms(&self, now_ms: u64) -> Option<u64> {
-        let firsts = [self.timers.keys().next(), self.waiting.first_after(now_ms)];
+        let firsts = [self.timers.first(), self.waiting.first_after(now_ms)];
         firsts.into_iter().flatten().map(|(due_ms, _)| *due_ms).filter(|due_ms| *due_ms > now_ms).min()
     }
 
     /// Removes the first timer if it is due.
     pub fn pop_timer(&mut self, now_ms: u64) -> Option<Message> {
-        self.timers.first_entry().filter(|first| first.key().0 <= now_ms).map(|first| first.remove())
+        self.remove_timer(*self.timers.first().filter(|(due_ms, _)| *due_ms <= now_ms)?)
+    }
+
+    fn remove_timer(&mut self, position: Position) -> Option<Message> {
+        if let Some(immediate) = &mut self.immediate {
+            immediate.remove(&position.1);
+        }
+        self.timers.remove(position)
+    }
+
+    /// Takes the number of a message from a shard. Returns whether to apply it: it is the next one, and is not cancelled.
+    pub fn receive(&mut self, from: u8, number: u64) -> bool {
+        let expected = self.expected(from);
+        let is_next = number == *expected;
+        *expected += u64::from(is_next);
+        is_next && !self.cancelled.remove(&(from, number))
     }
 
     /// Returns the number of the next message from a shard.
@@ -226,7 +298,7 @@ impl Agenda {
         match result {
             Some(result) => {
                 if let Some(reply) = run.message.reply(result) {
-                    self.add(Delivery::Timer { due_ms: now_ms }, reply, now_ms);
+                    self.add_immediate(reply, now_ms);
                 }
             }
             None => {
@@ -238,8 +310,9 @@ impl Agenda {
 
     /// Subtracts `by_ms` from all times, so that the work keeps its remaining delay when the clock is set back.
     pub fn rewind(&mut self, by_ms: u64) {
-        let timers = std::mem::take(&mut self.timers).into_iter();
-        self.timers = timers.map(|((due_ms, number), timer)| ((due_ms.saturating_sub(by_ms), number), timer)).collect();
+        let timers = std::mem::take(self.timers.all_mut()).into_iter();
+        *self.timers.all_mut() =
+            timers.map(|((due_ms, number), timer)| ((due_ms.saturating_sub(by_ms), number), timer)).collect();
         self.waiting.rewind(by_ms);
         self.running.values_mut().for_each(|lease| lease.until_ms = lease.until_ms.saturating_sub(by_ms));
     }
@@ -250,7 +323,8 @@ impl Agenda {
         if Services::phase() == Phase::Migration {
             let retains =
                 |message: &mut Message, is_effect| compatibility::retains(Services::current(), message, is_effect);
-            agenda.timers.retain(|_, timer| retains(timer, false));
+            agenda.failed.retain(|_, failed| retains(&mut failed.message, false));
+            agenda.timers.all_mut().retain(|_, timer| retains(timer, false));
             agenda.waiting.retain(|run| retains(&mut run.message, true));
             agenda.running.retain(|_, lease| retains(&mut lease.run.message, true));
             for message in agenda.outgoing.values_mut().flat_map(|channel| &mut channel.queue) {

@@ -83,6 +83,12 @@ impl MethodCall {
         str::from_utf8(key).map(|key| Parts { service, method, key, arguments }).unwrap_or_default()
     }
 
+    /// Returns only the service and the method, which avoids validating the key.
+    pub(super) fn names(&self) -> Parts<'_> {
+        let [service, method, ..] = self.split().unwrap_or_default();
+        Parts { service, method, key: "", arguments: &[] }
+    }
+
     /// Returns the shard of the key.
     pub fn shard(&self) -> u8 {
         let [_, _, key, _] = self.split().unwrap_or_default();

@@ -7,6 +7,7 @@ use super::agenda::{Due, Lane, Message, Run};
 use super::arguments::Encoded;
 use super::call::Envelope;
 use super::divergence::Sample;
+use super::suspension::Progress;
 use crate::{ClientId, MemberId};
 use serde::{Deserialize, Serialize};
 
@@ -57,12 +58,12 @@ impl ServiceCommand {
     /// Returns whether it needs no slot in the log, like a call of a public method on `&self`.
     pub fn is_read(&self) -> bool {
         let Action::Call(envelope) = &self.action else { return matches!(self.action, Action::Untimed) };
-        Services::current().find(envelope.call.parts()).is_ok_and(|(_, method)| method.is_read)
+        Services::current().is_read(&envelope.call)
     }
 
     /// Returns whether it is answered by the local replica, without the log.
     pub fn is_poll(&self) -> bool {
-        matches!(self.action, Action::Poll(_) | Action::Sample { .. })
+        matches!(self.action, Action::Poll(_) | Action::Sample { .. } | Action::Progress { .. })
     }
 }
 
@@ -76,7 +77,7 @@ pub(super) fn now_ms() -> Option<u64> {
 pub(crate) enum Action {
     Call(Envelope),
     Poll(Box<Poll>),
-    /// A chore. If it `is_retry`, its first attempt may have been rolled back because a method has panicked.
+    /// A chore. Only earlier releases read `is_retry`, which their stored logs must have.
     Chore {
         chore: Box<Chore>,
         is_retry: bool,
@@ -85,6 +86,10 @@ pub(crate) enum Action {
     Untimed,
     /// Asks the local replica, which is that of `member`, for its last sample.
     Sample {
+        member: u32,
+    },
+    /// Asks the local replica, which is that of `member`, for its progress. A suspended one reports that in place of its sample instead.
+    Progress {
         member: u32,
     },
 }
@@ -127,6 +132,11 @@ pub(crate) enum Chore {
     /// Sets the time of the shard back to that of this command, if it is still `from_ms`.
     Rewind {
         from_ms: u64,
+    },
+    /// Resumes the replicas at which the call at `position` has exceeded the time limit.
+    Verdict {
+        position: u64,
+        is_skipped: bool,
     },
 }
 
@@ -171,6 +181,7 @@ pub(crate) enum ShardNews {
     Started { scheduler: u64, runs: Vec<Run> },
     Ahead { stored_ms: u64 },
     Sampled { member: u32, sample: Sample },
+    Progressed { member: u32, progress: Progress },
 }
 
 crate::transparent!(Envelope, Action, Applied, Response, ShardReport);

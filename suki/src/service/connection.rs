@@ -23,13 +23,12 @@ pub(crate) struct Invocation<'a> {
 }
 
 impl Invocation<'_> {
-    fn into_request(self) -> Result<ServiceRequest, Error> {
+    fn into_envelope(self) -> Result<Envelope, Error> {
         let Invocation { service, key, method, arguments, metadata } = self;
         let idempotency_key = metadata.idempotency_key.as_deref();
         idempotency_key.map_or(Ok(()), idempotency::check_key).map_err(Error::InvalidIdempotencyKey)?;
         let call = MethodCall::new(service, key, method, arguments).map_err(Error::Rejected)?;
-        let shard = call.shard().into();
-        Ok(ServiceRequest { seq: 0, acked: 0, attempt: 0, shard, envelope: Envelope::new(call, metadata) })
+        Ok(Envelope::new(call, metadata))
     }
 }
 
@@ -48,9 +47,20 @@ impl Connection {
 
     /// Sends a call, and returns its encoded result.
     pub fn call(&self, invocation: Invocation<'_>) -> impl Future<Output = Result<Vec<u8>, Error>> + Send + use<> {
-        let (client, request) = (self.0.clone(), invocation.into_request());
+        self.send(invocation.into_envelope())
+    }
+
+    /// Sends an encoded call like [`call`](Self::call), or returns the error of its encoding.
+    pub fn send(
+        &self,
+        envelope: Result<Envelope, Error>,
+    ) -> impl Future<Output = Result<Vec<u8>, Error>> + Send + use<> {
+        let client = self.0.clone();
         async move {
-            let value = Value::new((MemberId::<Nodes>::new(0), request?));
+            let envelope = envelope?;
+            let request =
+                ServiceRequest { seq: 0, acked: 0, attempt: 0, shard: envelope.call.shard().into(), envelope };
+            let value = Value::new((MemberId::<Nodes>::new(0), request));
             let reply = client.call(At { port: CALLS, value }).await?.value.take::<Reply<Response>>();
             reply.ok_or_else(|| Error::Program("the program has no services".into()))?.value.outcome.into_result()
         }

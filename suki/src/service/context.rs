@@ -12,11 +12,11 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 /// The inputs of a call besides the state, and the calls that it has made.
 pub(super) struct Scope<'a> {
-    services: Services,
+    pub services: Services,
     pub call: Parts<'a>,
-    metadata: Option<&'a Metadata>,
-    now_ms: u64,
-    position: u64,
+    pub metadata: Option<&'a Metadata>,
+    pub now_ms: u64,
+    pub position: u64,
     outputs: RefCell<Vec<(Delivery, Message)>>,
 }
 
@@ -104,6 +104,11 @@ impl<'a, S: Service> Context<'a, S> {
     pub fn after(&mut self, delay: Duration) -> S::Methods<Timer<'a>> {
         let delay_ms = u64::try_from(delay.as_nanos().div_ceil(1_000_000)).unwrap_or(u64::MAX);
         S::methods(Timer { scope: self.scope, own: self.own(), due_ms: self.now_ms().saturating_add(delay_ms) })
+    }
+
+    /// Cancels all timers that this key has set so far, also in this call. Its messages, its effects and their results are unaffected.
+    pub fn cancel_timers(&mut self) {
+        self.scope.push(Delivery::CancelTimers, self.own().checked("", Ok(Vec::new())));
     }
 
     /// Sends a message to a key of any service of the program: `cx.to::<Inventory>(item).reserve(2)`.

@@ -2,11 +2,13 @@
 
 use super::arguments::{self, Fields, Names, Parameters, Value};
 use super::context::Scope;
+use super::conversion::{self, Conversion};
 use super::effect::{EffectHandler, Running};
 use super::table::{self, ReadTable, Table};
 use super::{Attempt, Context, Service};
 use crate::problem::{Place, Problem};
 use std::any::{Any, TypeId, type_name};
+use std::collections::BTreeMap;
 use std::marker::PhantomData;
 use std::time::Duration;
 use suki_gateway::BadJson;
@@ -53,6 +55,11 @@ pub struct Descriptor {
     pub(super) at: Place,
     pub(super) new_table: fn() -> Box<dyn Table>,
     pub(super) read_table: ReadTable,
+    pub(super) encode_state: fn(&dyn Any, &mut Vec<u8>) -> Result<(), String>,
+    /// The version of the state.
+    pub(super) version: u32,
+    /// By the version that they read.
+    pub(super) conversions: BTreeMap<u32, Conversion>,
 }
 
 /// A method that can be called by name.
@@ -156,6 +163,9 @@ impl<S: Service> Builder<S> {
             at: std::panic::Location::caller(),
             new_table: table::new::<S>,
             read_table: table::read::<S>,
+            encode_state: |state, out| named::encode(state.downcast_ref::<S>().expect(OWN_STATE), out),
+            version: 1,
+            conversions: BTreeMap::new(),
         };
         Builder(descriptor, PhantomData)
     }
@@ -163,6 +173,16 @@ impl<S: Service> Builder<S> {
     /// Sets the time for which idempotency keys are stored.
     pub fn idempotency_window(&mut self, window: Duration) {
         self.0.idempotency_window = window;
+    }
+
+    /// Sets the version of the state.
+    pub fn version(&mut self, version: u32) {
+        self.0.version = version;
+    }
+
+    /// Adds the function that converts the state of a key from another version.
+    pub fn convert<Old: Value>(&mut self, version: u32, convert: fn(Old) -> S) {
+        self.0.conversions.insert(version, conversion::new(convert));
     }
 
     /// Adds a method on `&self`. `body` calls the function `F`.

@@ -90,7 +90,7 @@ impl Run {
             let (service, effect) = services.find_effect(call)?;
             let mut running = (effect.start)(run.attempt(), call.arguments)?;
             let running = std::future::poll_fn(|context| {
-                let _label = poison::MethodLabel::new(service.name, effect.name);
+                let _label = poison::MethodLabel::new(service.name, effect.name).at(call.key);
                 running.as_mut().poll(context)
             });
             let late = |_| format!("no result within {ATTEMPT_TIMEOUT:?}");
@@ -100,7 +100,10 @@ impl Run {
         let task = spawn_local(handled.instrument(tracing::info_span!("effect", %name, id, attempt, traceparent)));
         let result = task.await.unwrap_or_else(|error| Err(error.to_string()));
         if let Err(why) = &result {
-            log::plain(&format!("warning: attempt {attempt} at the effect `{name}` ({id}) failed: {why}"));
+            log::plain(&format!(
+                "warning: attempt {attempt} at the effect `{name}` ({id}) of the key {:?} failed: {why}",
+                name.key
+            ));
         }
         self.finished(result.ok())
     }

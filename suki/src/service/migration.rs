@@ -40,6 +40,8 @@ pub(super) enum Loss {
     Call { key: String, why: String },
     /// The results for idempotency keys.
     Result { key: String, why: String },
+    /// The guarantee that the commands in a suspended shard are applied by the version that has accepted them.
+    Suspended,
 }
 
 impl Loss {
@@ -71,6 +73,10 @@ impl Loss {
             Loss::Result { key, why } => format!(
                 "a retry with an idempotency key would not get its stored result at the key {key:?} ({count} in all): {why}; keep the \
                  signature until the idempotency window has passed"
+            ),
+            Loss::Suspended => format!(
+                "commands wait behind a write that has exceeded the time limit ({count} in all); run all members with the previous \
+                 version until `suki_service_suspended_shards` is 0"
             ),
         };
         format!("{problem}, or accept the loss with `upgrade --drop {name}`")

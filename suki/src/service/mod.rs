@@ -12,14 +12,17 @@
 //! | `services`, `workload` | a program of services, and its generated calls |
 //! | `call`, `command` | the elements of the flow's streams |
 //! | `shard`, `table`, `agenda` | the replicated state machine: the states by key, and the pending timers, messages and effects |
-//! | `replies`, `waiting` | the results for idempotency keys, and the order in which effects start |
-//! | `migration`, `compatibility` | the effect of a migration on each service, and its checks of stored data |
+//! | `replies`, `timers`, `waiting` | the results for idempotency keys, and the order in which timers and effects start |
+//! | `rollback`, `suspension` | the containment of writes that panic, or exceed the time limit |
+//! | `admin` | the operator's requests to list, cancel and retry work |
+//! | `migration`, `compatibility`, `conversion` | the effect of a migration on each service, and its checks and conversions of stored data |
 //! | `divergence`, `digest` | the comparison of replicas in a running service |
 //! | `context` | the API within a method |
 //! | `scheduler`, `effect` | the part of each node that turns due work into commands, and runs effects |
 //! | `client`, `connection` | the typed client, and the untyped one below it |
 //! | `test`, `audit` | unit tests under virtual time, and the comparison of replicas in simulations |
 
+pub(crate) mod admin;
 mod agenda;
 mod arguments;
 mod audit;
@@ -29,6 +32,7 @@ pub(crate) mod command;
 mod compatibility;
 mod connection;
 mod context;
+mod conversion;
 #[doc(hidden)]
 pub mod describe;
 mod digest;
@@ -36,19 +40,22 @@ mod divergence;
 mod effect;
 mod migration;
 mod replies;
+mod rollback;
 mod scheduler;
 mod services;
 mod shard;
+mod suspension;
 mod table;
 mod test;
 #[cfg(test)]
 mod tests;
+mod timers;
 mod waiting;
 mod workload;
 
 pub use arguments::Value;
 pub use call::KeyTooLong;
-pub(crate) use call::{Metadata, SHARDS};
+pub(crate) use call::{Envelope, Metadata, SHARDS};
 pub use client::{Client, Pending, Remote};
 pub(crate) use connection::{Connection, Invocation};
 pub use context::{Context, Continuation, Outbox, Sent, Timer};

@@ -12,6 +12,7 @@ use super::call::SHARDS;
 use super::command::{self, Action, Chore, Nodes, Poll, ServiceCommand, ShardNews, ShardReport};
 use super::divergence::Comparison;
 use super::effect::Executor;
+use super::suspension::{Progress, Votes};
 use super::{Services, audit};
 use crate::{AnyCluster, ClientId, Incarnation, MemberId, Rng, self_incarnation};
 use serde::{Deserialize, Serialize};
@@ -19,6 +20,7 @@ use std::collections::BTreeMap;
 use suki_runtime::clock::{self, REWIND, SPREAD_MS_MAX};
 use suki_runtime::control::is_draining;
 use suki_runtime::log::{self, Level, Logger};
+use suki_runtime::watchdog::overdue;
 
 /// The ticks after which a chore without progress is sent again.
 const RETRY_TICKS: u64 = 25;
@@ -76,6 +78,7 @@ pub(super) struct Dispatcher {
     mocks_effects: bool,
     executor: Option<Executor>,
     comparison: Comparison,
+    votes: Votes,
 }
 
 impl Dispatcher {
@@ -93,6 +96,7 @@ impl Dispatcher {
             mocks_effects,
             executor: None,
             comparison: Comparison::default(),
+            votes: Votes::default(),
         }
     }
 
@@ -106,13 +110,16 @@ impl Dispatcher {
         self.poll((self.ticks % SHARDS as u64) as u8, out);
         // A simulation compares the replicas after each call.
         if self.ticks.is_multiple_of(SAMPLE_TICKS) && !audit::is_simulated() {
-            self.share_sample((self.ticks / SAMPLE_TICKS % SHARDS as u64) as u8, out);
+            self.share(
+                (self.ticks / SAMPLE_TICKS % SHARDS as u64) as u8,
+                Action::Sample { member: self.member() },
+                out,
+            );
         }
     }
 
     /// Asks the local replica in the name of each node's scheduler, so that each gets the report.
-    fn share_sample(&self, shard: u8, out: &mut Vec<Submission>) {
-        let action = Action::Sample { member: self.member() };
+    fn share(&self, shard: u8, action: Action, out: &mut Vec<Submission>) {
         let request = ServiceCommand { seq: 0, acked: 0, attempt: 0, now_ms: self.now_ms, shard, action };
         out.extend(
             (0..Nodes::slots() as u32).map(|slot| (command::scheduler_id(MemberId::new(slot), 0), request.clone())),
@@ -140,6 +147,7 @@ impl Dispatcher {
     pub fn handle(&mut self, ShardReport { shard, wake_ms, news }: ShardReport, out: &mut Vec<Submission>) {
         match news {
             Some(ShardNews::Due(chores)) => chores.into_iter().for_each(|due| self.submit_due(shard, due, out)),
+            Some(ShardNews::Progressed { member, progress }) => self.handle_progress(shard, member, progress, out),
             Some(ShardNews::Delivered { from, next }) => {
                 self.submit_chore(from, Chore::Acknowledge { to: shard, next }, false, out);
             }
@@ -159,6 +167,16 @@ impl Dispatcher {
         } else {
             let known = &mut self.shards[usize::from(shard)].wake_ms;
             *known = known.iter().copied().chain(wake_ms).min();
+        }
+    }
+
+    /// Counts the report of a replica. If that is suspended, submits any verdict, and shares the progress of the local replica.
+    fn handle_progress(&mut self, shard: u8, member: u32, progress: Progress, out: &mut Vec<Submission>) {
+        if let Some(verdict) = self.votes.add(shard, member, progress, &overdue::voters(Nodes::founders() as u32)) {
+            self.submit_chore(shard, verdict, false, out);
+        }
+        if progress.awaited.is_some() {
+            self.share(shard, Action::Progress { member: self.member() }, out);
         }
     }
 

@@ -1,10 +1,10 @@
 //! A program that consists of services.
 
 use super::arguments::{self, Value};
-use super::call::Parts;
+use super::call::{MethodCall, Parts};
 use super::describe::{Descriptor, Effect, Method};
 use super::workload::{self, Generated, Generator};
-use super::{Attempt, EffectHandler, Service};
+use super::{Attempt, EffectHandler, Service, admin};
 use crate::problem::{Place, Problem};
 use crate::{Nobody, Protocol, Rng, lower};
 use std::any::{TypeId, type_name};
@@ -154,6 +154,12 @@ impl Services {
         let service = self.get(call.service).ok_or_else(|| missing(call))?;
         let method = service.methods.iter().find(|method| method.name.as_bytes() == call.method);
         Ok((service, method.ok_or_else(|| missing(call))?))
+    }
+
+    /// Returns whether a call changes nothing.
+    pub(super) fn is_read(self, call: &MethodCall) -> bool {
+        let call = call.names();
+        self.find(call).map_or_else(|_| admin::is_listing(call), |(_, method)| method.is_read)
     }
 
     /// Finds the method that a client calls.

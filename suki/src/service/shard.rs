@@ -1,24 +1,29 @@
 //! The replicated state machine of one shard.
 //!
-//! The replicated log rolls a command back if it panics. That is the right outcome for the call of a client, but a timer or message
-//! that panics would block all those behind it. The retry of a chore therefore clones the state of each key before it calls a
-//! method, and drops a call that panics. First attempts avoid the cost of that clone.
+//! A method that fails leaves only its position behind. Its client is notified; a timer or message is retained for the operator.
+
+mod listing;
+#[cfg(test)]
+mod tests;
 
 use super::agenda::{Agenda, BATCH_MAX, Delivery, Message};
-use super::arguments::Encoded;
+use super::arguments::{self, Encoded};
 use super::call::{Envelope, Metadata, Parts};
 use super::command::{Action, Applied, Chore, Outcome, Response, ServiceCommand, ShardNews, ShardReport};
 use super::context::Scope;
-use super::describe::{Body, Descriptor, Method, Returned};
+use super::describe::{Body, Descriptor, Returned};
 use super::divergence::Sampler;
 use super::replies::{KeyedCall, Replies};
+use super::rollback::{self, Rollback, Target};
+use super::suspension::Suspension;
 use super::table::Tables;
-use super::{Services, audit};
+use super::{Services, admin, audit};
 use serde::{Deserialize, Serialize};
 use std::any::Any;
+use std::cell::RefCell;
 use suki_runtime::clock::SPREAD_MS_MAX;
 use suki_runtime::poison::{self, MethodLabel};
-use suki_runtime::watchdog;
+use suki_runtime::watchdog::{self, overdue};
 use suki_simulator::probe;
 
 /// The time within which a replica normally applies a command, by its own clock.
@@ -29,6 +34,8 @@ const IDLE_MS: u64 = 2_000;
 enum Format {
     #[default]
     V1,
+    /// It has failed calls, cancelled messages or held commands, which a reader of `V1` would discard.
+    V2,
 }
 
 /// The state of a shard.
@@ -46,13 +53,28 @@ pub(crate) struct Shard {
     agenda: Agenda,
     #[serde(skip)]
     sampler: Sampler,
+    #[serde(default, deserialize_with = "Suspension::deserialize_checked")]
+    suspension: Suspension,
+    #[serde(skip)]
+    rollback: RefCell<Rollback>,
+}
+
+/// The reason why a call has had no effect.
+enum Failure {
+    /// It does not fit this version.
+    Rejected(String),
+    /// It has panicked, or exceeded the time limit.
+    Aborted(String),
 }
 
 /// The command that is being applied.
 struct Step {
     services: Services,
     shard: u8,
-    is_retry: bool,
+    /// The position of the shard before it.
+    start: u64,
+    /// Whether panics are caught.
+    is_isolated: bool,
     wake_ms: Option<u64>,
 }
 
@@ -67,46 +89,96 @@ fn report(shard: u8, wake_ms: Option<u64>, news: Option<ShardNews>) -> Option<Bo
 }
 
 impl Shard {
-    /// Applies a command of the log.
+    /// Applies a command in a unit test, which a panic fails.
     pub fn apply(&mut self, services: Services, command: ServiceCommand) -> Applied {
+        self.execute(services, command, false).unwrap_or_default()
+    }
+
+    /// Applies a command of the log. It must be the machine of a [`poison::Guarded`], to which it reports a failed call.
+    pub fn apply_isolated(&mut self, services: Services, command: ServiceCommand) -> Applied {
+        let applied = if self.suspension.blocks(command.shard, self.position) {
+            self.suspension.hold(command);
+            // Held commands get no response, and the sweep of the scheduler replaces their reports.
+            while let Some(command) = self.suspension.release(self.position) {
+                self.execute(services, command, true);
+            }
+            Some(Applied::default())
+        } else {
+            self.execute(services, command, true)
+        };
+        let fits_first = self.agenda.fits_first_format() && self.suspension.awaited().is_none();
+        self.format = if fits_first { Format::V1 } else { Format::V2 };
+        poison::contained(applied.is_none());
+        applied.unwrap_or_default()
+    }
+
+    /// Returns `None` if the command is a client's call, and is aborted.
+    fn execute(&mut self, services: Services, command: ServiceCommand, is_isolated: bool) -> Option<Applied> {
         self.sampler.advance(command.now_ms, self.position, || self.services.digest());
+        self.agenda.mark_immediate(self.now_ms);
         self.now_ms = self.now_ms.max(command.now_ms);
         self.replies.expire(self.now_ms);
-        let mut step = Step { services, shard: command.shard, is_retry: false, wake_ms: None };
-        match command.action {
+        let mut step = Step { services, shard: command.shard, start: self.position, is_isolated, wake_ms: None };
+        Some(match command.action {
             Action::Call(envelope) => {
                 self.position += 1;
                 audit::applied_once(command.seq, &envelope.call, self.position);
-                let outcome = self.write(&mut step, &envelope).unwrap_or_else(Outcome::Rejected);
+                let outcome = match self.write(&mut step, &envelope) {
+                    Ok(outcome) => outcome,
+                    Err(Failure::Rejected(why)) => Outcome::Rejected(why),
+                    Err(Failure::Aborted(_)) => return None,
+                };
                 let response = Some(Response { position: self.position, is_write: true, outcome });
                 Applied { response, report: report(step.shard, step.wake_ms, None) }
             }
-            Action::Chore { chore, is_retry } => {
-                // A simulation must report a panic even if it ends before the retry.
-                step.is_retry = is_retry || audit::is_simulated();
+            Action::Chore { chore, .. } => {
                 let news = self.do_chore(&mut step, *chore, command.now_ms);
                 Applied { response: None, report: report(step.shard, Some(0), news) }
             }
-            Action::Poll(_) | Action::Sample { .. } | Action::Untimed => Applied::default(),
-        }
+            Action::Poll(_) | Action::Sample { .. } | Action::Progress { .. } | Action::Untimed => Applied::default(),
+        })
     }
 
     /// Answers a read or a poll.
     pub fn read(&self, services: Services, command: &ServiceCommand) -> Applied {
-        let now_ms = self.now_ms.max(command.now_ms);
+        self.answer(services, command, false)
+    }
+
+    /// Answers like [`read`](Self::read), and ends the process if a method exceeds the time limit. Simulations have none.
+    pub fn read_within_limit(&self, services: Services, command: &ServiceCommand) -> Applied {
+        self.answer(services, command, !audit::is_simulated())
+    }
+
+    fn answer(&self, services: Services, command: &ServiceCommand, is_watched: bool) -> Applied {
+        let (now_ms, is_suspended) = (self.now_ms.max(command.now_ms), self.suspension.awaited().is_some());
+        let progress = |member| {
+            let progress = self.suspension.progress(command.shard, self.position);
+            Applied {
+                response: None,
+                report: report(command.shard, None, Some(ShardNews::Progressed { member, progress })),
+            }
+        };
         match &command.action {
             Action::Call(Envelope { call, metadata }) => {
                 let scope = Scope::new(services, call.parts(), metadata.as_deref(), now_ms, self.position);
-                let result = services.find_public(scope.call).and_then(|(service, method)| {
-                    let Body::Read(read) = &method.body else { return Err(format!("`{}` is not a read", scope.call)) };
-                    let (_span, _label) = (scope.span(), MethodLabel::new(service.name, method.name));
-                    self.look_up(service, scope.call.key, &mut |state| read(state, &scope))
-                        .map_err(|why| invalid_arguments(scope.call, &why))
-                });
+                let result = if admin::is_listing(scope.call) {
+                    self.list(services, command.shard, scope.call.arguments)
+                } else if is_suspended {
+                    return Applied::default();
+                } else {
+                    self.run_read(&scope, is_watched)
+                };
                 let outcome = result.map_or_else(Outcome::Rejected, |result| Outcome::Returned(Encoded(result)));
                 Applied { response: Some(Response { position: self.position, is_write: false, outcome }), report: None }
             }
+            &Action::Sample { member } if is_suspended => progress(member),
+            &Action::Progress { member } if !is_suspended => progress(member),
             Action::Poll(poll) => {
+                self.report_metrics(command.shard);
+                self.rollback.borrow_mut().expire();
+                if is_suspended {
+                    return Applied::default();
+                }
                 let due = Some(self.agenda.due(command.shard, poll, now_ms)).filter(|due| !due.is_empty());
                 let wake_ms = self.agenda.wake_ms(now_ms).filter(|wake_ms| Some(*wake_ms) != poll.wake_ms);
                 let ahead = (now_ms - command.now_ms > SPREAD_MS_MAX).then_some(ShardNews::Ahead { stored_ms: now_ms });
@@ -121,19 +193,17 @@ impl Shard {
                     .map(|sample| ShardNews::Sampled { member, sample });
                 Applied { response: None, report: report(command.shard, None, news) }
             }
-            Action::Chore { .. } | Action::Untimed => Applied::default(),
+            Action::Chore { .. } | Action::Progress { .. } | Action::Untimed => Applied::default(),
         }
     }
 
-    /// Answers like [`read`](Self::read), and ends the process if a method exceeds the time limit. Simulations have none.
-    pub fn read_within_limit(&self, services: Services, command: &ServiceCommand) -> Applied {
-        if let Action::Call(Envelope { call, .. }) = &command.action
-            && !audit::is_simulated()
-            && let Ok((service, method)) = services.find(call.parts())
-        {
-            return watchdog::watch(service.name, method.name, || self.read(services, command));
-        }
-        self.read(services, command)
+    fn run_read(&self, scope: &Scope<'_>, is_watched: bool) -> Returned {
+        let ((service, method), key) = (scope.services.find_public(scope.call)?, scope.call.key);
+        let Body::Read(read) = &method.body else { return Err(format!("`{}` is not a read", scope.call)) };
+        let (_span, _label) = (scope.span(), MethodLabel::new(service.name, method.name).at(key));
+        let run = || self.look_up(service, key, &mut |state| read(state, scope));
+        let result = if is_watched { watchdog::watch([service.name, method.name], key, None, run) } else { run() };
+        result.map_err(|why| invalid_arguments(scope.call, &why))
     }
 
     /// Passes the state of a key to `read`.
@@ -149,41 +219,63 @@ impl Shard {
         }
     }
 
-    /// Applies the call of a client, unless its idempotency key has a reply. An error means that the call is rejected.
-    fn write(&mut self, step: &mut Step, Envelope { call, metadata }: &Envelope) -> Result<Outcome, String> {
-        let (call, metadata) = (call.parts(), metadata.as_deref());
-        let (service, method) = step.services.find_public(call)?;
+    /// Applies the call of a client, unless its idempotency key has a reply.
+    fn write(&mut self, step: &mut Step, envelope: &Envelope) -> Result<Outcome, Failure> {
+        let (call, metadata) = (envelope.call.parts(), envelope.metadata.as_deref());
+        if admin::is_request(call) {
+            return self.repair(step, call.arguments).map_err(Failure::Rejected);
+        }
+        let (service, method) = step.services.find_public(call).map_err(Failure::Rejected)?;
+        let target = Target { service, method, call: &envelope.call };
         let Some(Metadata { idempotency_key: Some(name), caller, .. }) = metadata else {
-            return Ok(Outcome::Returned(Encoded(self.invoke(step, service, method, call, metadata)?)));
+            return Ok(Outcome::Returned(Encoded(self.invoke(step, target, call, metadata)?)));
         };
-        let keyed =
-            KeyedCall::new(call, method, caller.as_deref(), name).map_err(|why| invalid_arguments(call, &why))?;
-        if let Some(outcome) = self.replies.find(&keyed, self.now_ms) {
+        let keyed = KeyedCall::new(call, method, caller.as_deref(), name)
+            .map_err(|why| Failure::Rejected(invalid_arguments(call, &why)))?;
+        // The comparison may run the author's deserializers.
+        if let Some(outcome) =
+            poison::catch_message(|| self.replies.find(&keyed, self.now_ms)).map_err(Failure::Aborted)?
+        {
             return Ok(outcome);
         }
-        let result = Encoded(self.invoke(step, service, method, call, metadata)?);
+        let result = Encoded(self.invoke(step, target, call, metadata)?);
         let window_ms = u64::try_from(service.idempotency_window.as_millis()).unwrap_or(u64::MAX);
         self.replies.insert(keyed, &result.0, self.now_ms.saturating_add(window_ms));
         Ok(Outcome::Returned(result))
+    }
+
+    /// Applies an operator's request to cancel or retry work.
+    fn repair(&mut self, step: &mut Step, request: &[u8]) -> Result<Outcome, String> {
+        let (repair, kind, number) = arguments::decode(request)?;
+        self.agenda.repair(repair, kind, number, self.now_ms)?;
+        step.wake(Some(0));
+        Ok(Outcome::Returned(Encoded(arguments::encode(&())?)))
     }
 
     /// Runs a method, and adds its timers, messages and effects to the agenda. After an error nothing has changed.
     fn invoke(
         &mut self,
         step: &mut Step,
-        service: &'static Descriptor,
-        method: &Method,
+        target: Target<'_>,
         call: Parts<'_>,
         metadata: Option<&Metadata>,
-    ) -> Returned {
+    ) -> Result<Vec<u8>, Failure> {
+        let verdict = self.suspension.take_verdict(self.position);
+        if verdict == Some(true) {
+            return Err(Failure::Aborted("it has exceeded the time limit at all members".into()));
+        }
         let scope = Scope::new(step.services, call, metadata, self.now_ms, self.position);
-        let (table, _span) = (self.services.get_or_insert(service), scope.span());
-        let _label = MethodLabel::new(service.name, method.name);
-        let result = match &method.body {
-            Body::Read(read) => table.read(call.key, &mut |state| read(state, &scope)),
-            Body::Write(write) => table.update(call.key, &mut |state| write(state, &scope)),
+        let (table, _span) = (self.services.get_or_insert(target.service), scope.span());
+        let _label = MethodLabel::new(target.service.name, target.method.name).at(call.key);
+        let result = if step.is_isolated {
+            let write = overdue::Write { shard: step.shard, start: step.start, position: self.position };
+            let watched = (verdict.is_none() && !audit::is_simulated()).then_some(write);
+            self.rollback.get_mut().attempt(table, target, &scope, watched).map_err(Failure::Aborted)?
+        } else {
+            rollback::run(table, target.method, &scope, |_| {})
         };
-        let (result, outputs) = (result.map_err(|why| invalid_arguments(call, &why))?, scope.into_outputs());
+        let result = result.map_err(|why| Failure::Rejected(invalid_arguments(call, &why)))?;
+        let outputs = scope.into_outputs();
         audit::replicas_agree(call, self.position, table, &result, &outputs);
         for (delivery, message) in outputs {
             step.wake(self.agenda.add(delivery, message, self.now_ms));
@@ -201,8 +293,7 @@ impl Shard {
             }
             Chore::Deliver { from, first, messages } => {
                 for (number, message) in (first..).zip(messages) {
-                    if number == *self.agenda.expected(from) {
-                        *self.agenda.expected(from) += 1;
+                    if self.agenda.receive(from, number) {
                         self.deliver(step, message);
                     }
                 }
@@ -212,7 +303,7 @@ impl Shard {
                 self.agenda.rewind(from_ms - stamp_ms);
                 self.now_ms = stamp_ms;
             }
-            Chore::Rewind { .. } => {}
+            Chore::Rewind { .. } | Chore::Verdict { .. } => {}
             Chore::Acknowledge { to, next } => self.agenda.acknowledge(to, next),
             Chore::StartEffects { scheduler } => {
                 return Some(ShardNews::Started { scheduler, runs: self.agenda.start_effects(scheduler, self.now_ms) });
@@ -232,19 +323,24 @@ impl Shard {
         self.position += 1;
         let call = message.call.parts();
         let metadata = Metadata { traceparent: message.traceparent.clone(), ..Metadata::default() };
-        let (found, is_retry) = (step.services.find(call), step.is_retry);
-        let service = found.as_ref().ok().map(|(service, _)| *service).filter(|_| is_retry);
-        let saved = service.map(|service| (service, self.services.get_or_insert(service).save(call.key)));
-        let run = || {
-            let result = found.and_then(|(service, method)| self.invoke(step, service, method, call, Some(&metadata)));
-            result.unwrap_or_else(|why| panic!("{why}"))
-        };
-        let result = if is_retry { poison::catch(run) } else { Some(run()) };
-        let Some(result) = result else {
-            if let Some((service, saved)) = saved {
-                self.services.get_or_insert(service).restore(call.key, saved);
+        let result = step.services.find(call).map_err(Failure::Rejected).and_then(|(service, method)| {
+            self.invoke(step, Target { service, method, call: &message.call }, call, Some(&metadata))
+        });
+        // No client would see a rejection, so it is reported as a panic.
+        if let Err(Failure::Rejected(why)) = &result {
+            let reject = || panic!("cannot call the key {:?}: {why}", call.key);
+            if step.is_isolated {
+                poison::catch::<()>(reject);
+            } else {
+                reject();
             }
-            return probe::report_panic(&format!("{:?}", message.call));
+        }
+        let result = match result {
+            Ok(result) => result,
+            Err(Failure::Rejected(why) | Failure::Aborted(why)) => {
+                probe::report_panic(&format!("{:?}", message.call));
+                return self.agenda.add_failed(message, &why, self.now_ms);
+            }
         };
         if let Some(reply) = message.reply(&result) {
             self.agenda.add(Delivery::Message, reply, self.now_ms);

@@ -101,7 +101,7 @@ impl Test {
     /// Applies a call as if it came from a client.
     pub(super) fn call(&self, call: MethodCall, metadata: Metadata) -> Result<Vec<u8>, Error> {
         let replica = &mut *self.0.borrow_mut();
-        let is_read = replica.services.find(call.parts()).is_ok_and(|(_, method)| method.is_read);
+        let is_read = replica.services.is_read(&call);
         let (shard, now_ms) = (call.shard(), replica.dispatcher.now_ms);
         let action = Action::Call(Envelope::new(call, metadata));
         let command = ServiceCommand { seq: 0, acked: 0, attempt: 0, now_ms, shard, action };

@@ -13,7 +13,7 @@ const SHARED_MAX: usize = 32;
 /// The running effects of a service, at most.
 const RUNNING_MAX: usize = 64;
 
-/// The due time and the number of an effect.
+/// The due time and the number of an effect or a timer.
 pub(super) type Position = (u64, u64);
 /// The hashes of a service and of one of its keys.
 type Owner = (u64, u64);
@@ -36,6 +36,10 @@ impl Waiting {
         let mut waiting = Waiting::default();
         runs.into_iter().for_each(|(position, run)| waiting.insert(position, run));
         waiting
+    }
+
+    pub fn all(&self) -> &BTreeMap<Position, Run> {
+        &self.runs
     }
 
     pub fn insert(&mut self, position: Position, run: Run) {

@@ -17,6 +17,7 @@ mod tally;
 
 mod context;
 mod integrity;
+mod isolation;
 mod kills;
 mod processes;
 mod running;

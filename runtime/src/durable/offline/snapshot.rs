@@ -1,6 +1,5 @@
 //! The contents of a snapshot, as far as they can be read without the program.
 
-use super::json;
 use crate::ServeError;
 use crate::block_file::BlockError;
 use crate::durable::replay::refused;
@@ -9,6 +8,7 @@ use crate::durable::snapshot::{GENERATION, HEAD, NAMES, NETWORK, open_saved};
 use crate::durable::{Head, Names};
 use crate::ids::random_id;
 use crate::keep::SectionHeader;
+use crate::msgpack::json;
 use crate::net::Links;
 use std::path::{Path, PathBuf};
 

@@ -75,7 +75,9 @@ pub(crate) fn services(nodes: Nodes, clients: Callers) {
 fn state_machine() -> Arguments {
     Arc::new([
         Box::new(MultiPaxosOrdersIn(Box::new(|shards| shards))),
-        Box::new(MultiPaxosApply(Box::new(|shard: &mut Shard, command| shard.apply(Services::current(), command)))),
+        Box::new(MultiPaxosApply(Box::new(|shard: &mut Shard, command| {
+            shard.apply_isolated(Services::current(), command)
+        }))),
         Box::new(MultiPaxosIsRead(Box::new(ServiceCommand::is_read))),
         Box::new(MultiPaxosRead(Box::new(|shard: &Shard, command: ServiceCommand| {
             shard.read_within_limit(Services::current(), &command)

@@ -6,6 +6,8 @@ use crate::service::arguments::{Arguments, Encoded, Names, decode, encode};
 use crate::service::call::{Envelope, Metadata, MethodCall};
 use crate::service::command::{Action, Chore, Outcome, Poll, ServiceCommand, ShardNews};
 use crate::service::replies::{KeyedCall, Replies};
+use crate::service::suspension::Suspension;
+use crate::service::table::Tables;
 use crate::service::{Attempt, Service, Shard};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -196,4 +198,49 @@ fn stored_results_that_no_retry_could_get_are_counted_until_they_expire() {
     Stored::replied(&ticket, &json!("sold"), u64::MAX).migrate(&refused);
     Stored::replied(&json!({}), &json!(1), u64::MAX).migrate(&refused);
     Stored::replied(&ticket, &json!("sold"), 1).migrate(&[]);
+}
+
+#[suki::data]
+#[derive(Default)]
+struct Price {
+    amount: u64,
+}
+
+#[suki::service(version = 3, convert(1 = Self::from_text, 2 = |euros: Price| Price { amount: euros.amount * 100 }))]
+impl Price {
+    fn from_text(cents: String) -> Self {
+        Price { amount: cents.parse().expect("a number") }
+    }
+}
+
+#[test]
+fn a_state_is_converted_once_or_refused() {
+    let migrate = |stored: Value| {
+        Price::service().begin_migration(&[]);
+        decode::<Tables>(&encode(&stored).expect("bytes")).map(|tables| json!(tables))
+    };
+    let new = json!({ "Price@3": { "a": { "amount": 200 } } });
+    for stored in
+        [json!({ "Price": { "a": "200", "b": "0" } }), json!({ "Price@2": { "a": { "amount": 2 } } }), new.clone()]
+    {
+        assert_eq!(migrate(stored), Ok(new.clone()));
+        assert!(FINDINGS.take().losses.is_empty());
+    }
+    assert!(migrate(json!({ "Price@2": { "a": { "amount": 2, "tax": 1 } } })).is_ok());
+    assert!(FINDINGS.take().losses.keys().eq(["Price.tax"]));
+    for (name, cause) in [("Price", "panics at the key \"a\": a number"), ("Price@4", "`convert(4 = function)`")] {
+        let result = migrate(json!({ name: { "a": "much" } }));
+        assert!(result.as_ref().is_err_and(|why| why.contains(cause)), "{result:?}");
+    }
+}
+
+#[test]
+fn failed_and_held_calls_are_checked() {
+    let mut stored = Stored::default();
+    stored.agenda.add_failed(Message { call: call("gone", &[], ()), then: None, traceparent: None }, "a bug", 0);
+    stored.migrate(&[("Hall::gone", 1)]);
+    let mut suspension = Suspension::default();
+    suspension.hold(command(Action::Untimed));
+    assert!(Suspension::deserialize_checked(json!(suspension)).is_ok());
+    assert!(FINDINGS.take().losses.keys().eq(["previous-version"]));
 }

@@ -1,0 +1,60 @@
+//! Failed calls in real processes, and the command `admin`.
+
+use crate::processes::{call, version};
+use crate::running::{Running, block_on, until};
+use crate::tally::first::TallyClient;
+use serde_json::Value;
+use std::time::Duration;
+
+fn items(running: &Running, number: u8, line: &str) -> Value {
+    let (_, text) = call(running, number, &format!("admin {line} --timeout 90"));
+    serde_json::from_str::<Value>(&text).unwrap_or_else(|_| panic!("{text}"))["items"].take()
+}
+
+#[test]
+fn a_failed_timer_is_retried_after_an_upgrade_to_its_fix() {
+    let mut running = Running::new("admin");
+    running.start(&mut version(&running, 1));
+    block_on(async {
+        let tallies = TallyClient::connect(running.options()).await.expect("it serves");
+        tallies.key("a").add_later(0, vec![13]).await.expect("an answer");
+        until("a warning names the key", async || running.log().contains("for the key \"a\"")).await;
+    });
+    let failed = items(&running, 1, "failed at")[0].take();
+    assert!(failed["method"] == "deferred" && failed["arguments"]["amount"] == 13, "{failed}");
+    let (is_done, text) = call(&running, 2, "migrate data --live");
+    assert!(is_done, "{text}");
+    let retry = format!("admin retry data {} --timeout 90", failed["id"].as_str().expect("an ID"));
+    assert_eq!([(); 2].map(|()| call(&running, 2, &retry).0), [true, false]);
+    block_on(until("it has run", async || items(&running, 2, "keys data --key a")[0]["state"]["sum"] == 13));
+    running.stop();
+    assert!(call(&running, 2, "admin keys data").1.contains("it is not running"));
+}
+
+/// The first write hangs everywhere, and is skipped. The second one returns at one member, so all must apply it.
+#[test]
+#[ignore = "campaign: waits several times for the time limit of a method"]
+fn all_replicas_treat_an_overdue_write_alike() {
+    let mut running = Running::new("overdue");
+    running.start(&mut version(&running, 1));
+    block_on(async {
+        let tallies = TallyClient::connect(running.options()).await.expect("it serves");
+        let hasty = tallies.within(Duration::from_secs(5));
+        tallies.key("a").add(1).await.expect("an answer");
+        for (members, total) in [(&[][..], 1), (&[0, 1], 101)] {
+            let processes =
+                members.iter().map(|member| running.process(*member).and_then(|id| id.parse().ok()).expect("it runs"));
+            let _ = hasty.key("a").hang(processes.collect()).await;
+            until("the key answers", async || hasty.key("a").total().await.ok() == Some(total)).await;
+            // This replays copies of the logs.
+            let has_resumed = async || {
+                let (_, text) = call(&running, 1, "state data");
+                text.matches(&format!(r#""a":{{"total":{total}}}"#)).count() == 3 && !text.contains(r#""held":[{"#)
+            };
+            until("all replicas have resumed", has_resumed).await;
+        }
+    });
+    assert!(running.log().contains("the write `Tally::hang` at the key \"a\" has not returned"));
+    let (is_done, text) = call(&running, 1, "backup data backup");
+    assert!(is_done, "{text}");
+}
