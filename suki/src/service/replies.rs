@@ -39,7 +39,8 @@ pub(super) struct KeyedCall<'a> {
 impl<'a> KeyedCall<'a> {
     /// Fails if the arguments are malformed.
     pub fn new(call: Parts<'a>, method: &'a Method, caller: Option<&str>, key: &str) -> Result<Self, String> {
-        let name = serde_json::json!([String::from_utf8_lossy(call.service), call.key, caller, key]).to_string();
+        let name = serde_json::to_string(&(String::from_utf8_lossy(call.service), call.key, caller, key))
+            .map_err(|error| error.to_string())?;
         let hash = if call.arguments.len() > ARGUMENT_BYTES_MAX { sparse_fingerprint } else { fingerprint };
         Ok(KeyedCall { name, method, arguments: call.arguments, fingerprint: hash(method.name, call.arguments)? })
     }

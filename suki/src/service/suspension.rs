@@ -12,6 +12,7 @@ use super::migration::Loss;
 use super::{Phase, Services};
 use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use suki_runtime::log::{Level, Logger};
 use suki_runtime::watchdog::overdue;
 
 /// The part of a shard that concerns overdue writes. It differs between replicas while one of them is suspended.
@@ -104,8 +105,13 @@ impl Votes {
     /// Takes a report. Returns the verdict that its replica awaits, if the reports so far determine it.
     pub fn add(&mut self, shard: u8, member: u32, progress: Progress, voters: &BTreeSet<u32>) -> Option<Chore> {
         let reports = self.0.entry(shard).or_default();
-        reports.insert(member, progress);
+        let previous = reports.insert(member, progress);
         let position = progress.awaited?;
+        if previous.is_none_or(|previous| previous.awaited != progress.awaited) {
+            let why =
+                format!("a write has exceeded the time limit, so shard {shard} waits for the reports of all members");
+            Logger::here().line(Level::Warn, "shard_suspended", &[("peer", &format!("nodes/{member}")), ("why", &why)]);
+        }
         let has_ended = reports.values().any(|report| report.passed >= position);
         let is_overdue = |voter| reports.get(voter).is_some_and(|report| report.awaited == Some(position));
         (has_ended || voters.iter().all(is_overdue)).then_some(Chore::Verdict { position, is_skipped: !has_ended })

@@ -37,7 +37,7 @@ impl Destination for Generating {
 
     fn call<R: Value>(self, method: &'static str, parameters: Names, arguments: impl Arguments) -> Generated {
         let call = self.1.call(method, parameters, &arguments);
-        if let Err(why) = self.0.find_public(call.parts()) {
+        if let Err(why) = self.0.find_public(call.names()) {
             panic!("the workload makes a call that clients cannot: {why}");
         }
         Generated { call, metadata: Metadata::default() }
