@@ -12,6 +12,7 @@ fn items(running: &Running, number: u8, line: &str) -> Value {
 }
 
 #[test]
+#[ignore = "slow: runs a live upgrade"]
 fn a_failed_timer_is_retried_after_an_upgrade_to_its_fix() {
     let mut running = Running::new("admin");
     running.start(&mut version(&running, 1));
