@@ -158,10 +158,12 @@ mod tests {
         for (position, checks) in [(1, CHECKS_SLOW - 1), (2, CHECKS_SLOW), (3, CHECKS_MAX + 1)] {
             watchdog.watch(NAME, "a", Some((Write { shard: 7, start: 0, position }, &folder)), || {
                 if exceeds(&watchdog, checks) {
-                    overdue::open(&folder).expect("it can be read");
+                    // A real process ends here, so the write never returns.
+                    watchdog.call().write = None;
                 }
             });
         }
+        overdue::open(&folder).expect("it can be read");
         std::fs::remove_dir_all(&folder).expect("it is ours");
         assert_eq!([1, 2, 3].map(|position| overdue::has_returned(7, position)), [false, true, false]);
         assert_eq!([6, 7].map(|shard| overdue::find(shard, 0, |_| true)), [None, Some(3)]);
