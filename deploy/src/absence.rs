@@ -87,7 +87,7 @@ mod tests {
     use serde_json::json;
     use suki_codegen::deploy::{LOST_EXIT_CODE, STORAGE_ANNOTATION};
 
-    /// Returns one cluster with a letter for each member: `r` is ready, `d` is down, and `l` is lost.
+    /// Returns one cluster with a letter for each member: `r` is ready, `d` is down, `c` is catching up after it was lost, and `l` is lost.
     fn cluster(members: &str, generation: u64) -> Workloads {
         let member = |(slot, letter): (usize, char)| {
             let labels = json!({ HOME_LABEL: "nodes", FAMILY_LABEL: slot.to_string() });
@@ -95,6 +95,10 @@ mod tests {
             let metadata = json!({ "name": slot.to_string(), "labels": labels, "annotations": annotations, "generation": generation });
             let status = match letter {
                 'r' => json!({ "conditions": [{ "type": "Ready", "status": "True" }] }),
+                'c' => {
+                    let last = json!({ "terminated": { "exitCode": LOST_EXIT_CODE } });
+                    json!({ "containerStatuses": [{ "started": true, "lastState": last }] })
+                }
                 'l' => {
                     json!({ "containerStatuses": [{ "lastState": { "terminated": { "exitCode": LOST_EXIT_CODE } } }] })
                 }
@@ -123,6 +127,8 @@ mod tests {
     #[test]
     fn only_a_minority_that_is_lost_or_was_down_before_is_skipped() {
         check("rrr", "rlr", 60, "-s-");
+        check("rrr", "rcr", 60, "---");
+        check("rdr", "cdc", 0, "-s-");
         check("rdr", "rdr", 60, "-t-");
         check("rdr", "rdr", 0, "-s-");
         check("rdr", "rrr", 0, "---");

@@ -6,6 +6,7 @@
 
 mod session;
 
+pub(crate) use session::Session;
 pub use session::serve;
 
 use crate::objects::is_started;
@@ -13,10 +14,10 @@ use crate::record::Record;
 use crate::volumes::Volumes;
 use crate::wait::Workloads;
 use crate::{Deployed, Error, Result};
-use session::Session;
 use std::cell::{Cell, RefCell};
 use std::path::Path;
 use std::time::Duration;
+use suki_codegen::deploy::DATA;
 use suki_supervisor::backup::{Backup, Coverage, Source};
 use suki_supervisor::members::{Cluster, folders};
 use suki_supervisor::{StopSignal, store_manifest};
@@ -74,7 +75,7 @@ impl Source for Pods<'_> {
     }
 
     fn origin(&self) -> String {
-        suki_codegen::deploy::DATA.into()
+        DATA.into()
     }
 }
 
@@ -91,10 +92,12 @@ impl Pods<'_> {
         let with_disk = manifest.instances().filter(|it| deployment.claim_name(manifest, it).is_some());
         let mut processes: Vec<String> =
             with_disk.map(|it| it.name()).filter(|name| is_selected(&name.replace('/', "-")) && runs(name)).collect();
-        let start = |name: &String| Session::start(kubectl, crate::pod_name(deployment, name), to);
+        let start = |name: &String| {
+            let pod = crate::pod_name(deployment, name);
+            Ok(Session::start(kubectl.attach(&pod, &["cut", DATA])?, pod, to))
+        };
         let mut sessions = processes.iter().map(start).collect::<Result<Vec<_>>>()?;
-        sessions.iter_mut().try_for_each(|session| session.reply(stop).map(drop))?;
-        self.cut(&mut sessions, stop)?;
+        self.longest_pause.set(cut(&mut sessions, stop)?);
         // The members must be those of the same instant.
         if self.record()?.members != record.members {
             return Err(Error::Concurrent(deployment.name.clone()));
@@ -102,7 +105,7 @@ impl Pods<'_> {
         sessions.iter_mut().for_each(Session::request_files);
         sessions.iter_mut().try_for_each(|session| session.finish(stop))?;
         // A member that has not started yet has no executable.
-        processes.sort_by_key(|name| !all.is_ready(&deployment.set_name(name)));
+        processes.sort_by_key(|name| !all.is_live(&deployment.set_name(name)));
         Volumes { kubectl, deployment }.download_executables(&processes, self.scratch)?;
         if manifest.has_rejoin() {
             folders::write_record(to, &record.members)?;
@@ -117,25 +120,26 @@ impl Pods<'_> {
         record.check_finished()?;
         if record.manifest == *manifest { Ok(record) } else { Err(Error::Concurrent(deployment.name.clone())) }
     }
+}
 
-    /// Pauses all pods until that has succeeded once.
-    fn cut(&self, sessions: &mut [Session], stop: &StopSignal) -> Result<()> {
-        let mut causes = Vec::new();
-        for attempt in 0..ATTEMPTS {
-            std::thread::sleep(if attempt == 0 { Duration::ZERO } else { RETRY_DELAY });
-            sessions.iter_mut().for_each(Session::pause);
-            sessions.iter_mut().try_for_each(|session| session.reply(stop).map(drop))?;
-            sessions.iter_mut().for_each(Session::resume);
-            causes.clear();
-            for session in &mut *sessions {
-                let (paused, cause) = session.outcome(stop)?;
-                self.longest_pause.set(self.longest_pause.get().max(paused));
-                causes.extend(cause);
-            }
-            if causes.is_empty() {
-                return Ok(());
-            }
+/// Waits for the greetings, and pauses all logs until that has succeeded once. Returns the longest pause.
+pub(crate) fn cut(sessions: &mut [Session], stop: &StopSignal) -> Result<Duration> {
+    sessions.iter_mut().try_for_each(|session| session.reply(stop).map(drop))?;
+    let (mut causes, mut longest) = (Vec::new(), Duration::ZERO);
+    for attempt in 0..ATTEMPTS {
+        std::thread::sleep(if attempt == 0 { Duration::ZERO } else { RETRY_DELAY });
+        sessions.iter_mut().for_each(Session::pause);
+        sessions.iter_mut().try_for_each(|session| session.reply(stop).map(drop))?;
+        sessions.iter_mut().for_each(Session::resume);
+        causes.clear();
+        for session in &mut *sessions {
+            let (paused, cause) = session.outcome(stop)?;
+            longest = longest.max(paused);
+            causes.extend(cause);
         }
-        Err(Error::NoCut { attempts: ATTEMPTS, causes })
+        if causes.is_empty() {
+            return Ok(longest);
+        }
     }
+    Err(Error::NoCut { attempts: ATTEMPTS, causes })
 }

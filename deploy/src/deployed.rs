@@ -99,7 +99,7 @@ impl<'a> Deployed<'a> {
         let (deployment, all) = (&self.deployment, Workloads::read(self.kubectl, &self.deployment.selector())?);
         let instances = deployment.instances(&self.manifest);
         let available =
-            instances.filter(|it| it.kind.rejoin.is_none() || all.is_ready(&deployment.set_name(&it.name())));
+            instances.filter(|it| it.kind.rejoin.is_none() || all.is_live(&deployment.set_name(&it.name())));
         Volumes { kubectl: self.kubectl, deployment }.download(&available.map(|it| it.name()).collect::<Vec<_>>(), to)
     }
 

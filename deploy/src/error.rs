@@ -38,6 +38,8 @@ pub enum Error {
     NoNamespace(String),
     #[error("cannot deploy: the image pull secret `{0}` does not exist in the namespace")]
     NoPullSecret(String),
+    #[error("cannot deploy: the secret `{0}` does not exist in the namespace")]
+    NoSecret(String),
     #[error(
         "cannot create volumes: the cluster has no {}",
         .class.as_ref().map_or("default storage class".into(), |class| format!("storage class `{class}`"))
@@ -90,6 +92,10 @@ pub enum Error {
     NoCut { attempts: u32, causes: Vec<String> },
     #[error("cannot take a backup: pod {pod} does not send its state")]
     NoBackupSession { pod: String, output: Vec<String> },
+    #[error("cannot read the data directory of the host {host}")]
+    Host { host: String, output: Vec<String> },
+    #[error("cannot take a backup: `{name}` on {host} conflicts with that on another host")]
+    HostsConflict { host: String, name: String },
     #[error("pod {pod} failed to start: {cause}")]
     PodFailed { pod: String, cause: String, log: Vec<String> },
     #[error("pod {pod} of the previous version failed before the upgrade replaced it: {cause}")]
@@ -137,6 +143,7 @@ impl Error {
             | Error::ForeignObjects { objects: lines, .. }
             | Error::EarlierClaims { claims: lines, .. }
             | Error::OrphanedClaims { claims: lines, .. }
+            | Error::Host { output: lines, .. }
             | Error::NoCut { causes: lines, .. }
             | Error::NoBackupSession { output: lines, .. }
             | Error::PodFailed { log: lines, .. }

@@ -20,6 +20,11 @@ use tar::{Builder, Header};
 pub const BIN: &str = "/usr/local/bin";
 /// The directory of the shared libraries in an image, wherever this host has them.
 const LIB: &str = "/usr/local/lib";
+/// The bundles of root certificates in Debian, Red Hat and SUSE. An image has the first path.
+const ROOTS: [&str; 3] =
+    ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem"];
+/// The variable with which OpenSSL and rustls-native-certs find such a bundle.
+const ROOTS_VARIABLE: &str = "SSL_CERT_FILE";
 /// The label with the operating system of a node.
 pub(crate) const OS_LABEL: &str = "kubernetes.io/os";
 /// The label with the architecture of a node.
@@ -45,6 +50,14 @@ impl Image {
     /// # Errors
     /// Fails if an executable is for another architecture, or if its libraries cannot be found.
     pub fn new(repository: &str, files: &[PathBuf]) -> Result<Self> {
+        Self::with_roots(repository, files, None)
+    }
+
+    /// Describes an image like [`Image::new`], whose TLS clients trust the certificates in the PEM file `roots`.
+    ///
+    /// # Errors
+    /// Also fails if that file cannot be read.
+    pub fn with_roots(repository: &str, files: &[PathBuf], roots: Option<&Path>) -> Result<Self> {
         let own = std::env::current_exe().context("locate", "suki-opt")?;
         let (host, mut all) = (machine(&own)?, BTreeMap::new());
         for file in files {
@@ -56,11 +69,17 @@ impl Image {
             }
             all.insert(Path::new(BIN).join(name), file.clone());
         }
+        let mut variables = vec![format!("PATH={BIN}"), format!("LD_LIBRARY_PATH={LIB}")];
+        if let Some(roots) = roots {
+            File::open(roots).context("read the root certificates in", roots)?;
+            all.insert(ROOTS[0].into(), roots.into());
+            variables.push(format!("{ROOTS_VARIABLE}={}", ROOTS[0]));
+        }
         let mut layer = Hashed::default();
         write_layer(&all, &mut layer).context("read", "the files of the image")?;
         let config = json!({
             "os": "linux", "architecture": architecture(),
-            "config": { "Env": [format!("PATH={BIN}"), format!("LD_LIBRARY_PATH={LIB}")] },
+            "config": { "Env": variables },
             "rootfs": { "type": "layers", "diff_ids": [format!("sha256:{}", hex(&layer.hash.finalize()))] },
         });
         let config = config.to_string();
@@ -83,6 +102,12 @@ impl Image {
         };
         Ok(write().context("write", archive)?)
     }
+}
+
+/// Returns the bundle of root certificates that this host trusts, if it has one.
+pub fn host_roots() -> Option<PathBuf> {
+    let chosen = std::env::var_os(ROOTS_VARIABLE).filter(|path| !path.is_empty());
+    chosen.map(PathBuf::from).or_else(|| ROOTS.iter().map(PathBuf::from).find(|path| path.is_file()))
 }
 
 /// Fails unless this host can build an image.
@@ -208,6 +233,20 @@ mod tests {
         let names: Vec<String> = entries(&archived["layer.tar"]).into_keys().collect();
         assert!(names.contains(&"usr/local/bin/sh".into()), "{names:?}");
         assert!(names.iter().any(|name| name.starts_with("usr/local/lib/libc.")), "{names:?}");
+        std::fs::remove_dir_all(&folder).expect("it is ours");
+    }
+
+    #[test]
+    fn root_certificates_are_where_the_variable_points() {
+        let folder = folder("roots");
+        let (archive, roots) = (folder.join("image.tar"), folder.join("ours.pem"));
+        let image = || Image::with_roots("some", &[], Some(&roots));
+        assert!(image().is_err_and(|error| error.to_string().contains("ours.pem")));
+        std::fs::write(&roots, "ours").expect("a file");
+        image().and_then(|image| image.write(&archive)).expect("it can be written");
+        let archived = entries(&std::fs::read(&archive).expect("it exists"));
+        assert_eq!(entries(&archived["layer.tar"])[&ROOTS[0][1..]], b"ours");
+        assert!(String::from_utf8_lossy(&archived["config.json"]).contains(&format!("SSL_CERT_FILE={}", ROOTS[0])));
         std::fs::remove_dir_all(&folder).expect("it is ours");
     }
 

@@ -2,7 +2,8 @@
 //!
 //! A [`Rollout`] takes a manifest and a directory of executables, whichever back end built them, and brings a cluster to that
 //! version. It talks to the cluster only through the user's `kubectl`, and needs no container engine. [`Deployed`] inspects and
-//! removes what is running, [`Members`] replaces and adds members, and [`backup`] copies the state.
+//! removes what is running, [`Members`] replaces and adds members, and [`backup`] copies the state. [`hosts`] lists and backs up members
+//! on plain hosts.
 //!
 //! **Scope**: rollouts with state migration, changes of members, backups, images, volumes, autoscaling decisions, certificates and Terraform.
 //! **Out of scope**: the Kubernetes objects themselves (`suki_codegen::deploy`); planning and compiling; terminal output and
@@ -18,6 +19,7 @@ pub mod certificates;
 pub mod claims;
 mod deployed;
 mod error;
+pub mod hosts;
 pub mod image;
 mod kubectl;
 mod loader;

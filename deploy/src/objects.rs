@@ -56,10 +56,15 @@ pub fn is_started(pod: &Value) -> bool {
     is_ready(pod) || pod["status"]["containerStatuses"][0]["state"]["running"].is_object()
 }
 
-/// Returns the last termination of the container of a pod that is not ready.
+/// Returns whether the process of a pod has loaded its state. Unlike readiness, this does not depend on other members.
+pub fn is_live(pod: &Value) -> bool {
+    is_ready(pod) || pod["status"]["containerStatuses"][0]["started"] == true
+}
+
+/// Returns the last termination of the container of a pod that is not [live](is_live).
 pub fn last_exit(pod: &Value) -> Option<&Value> {
     let container = &pod["status"]["containerStatuses"][0];
-    container["state"].get("terminated").or(container["lastState"].get("terminated")).filter(|_| !is_ready(pod))
+    container["state"].get("terminated").or(container["lastState"].get("terminated")).filter(|_| !is_live(pod))
 }
 
 /// Returns whether a pod has found that its volume lacks the state of its member.

@@ -24,6 +24,9 @@ pub fn check(kubectl: &Kubectl, deployment: &Deployment, objects: &[Value], pull
     if let Some(secret) = pull_secrets.iter().find(|secret| kubectl.lacks("secret", secret)) {
         return Err(Error::NoPullSecret(secret.clone()));
     }
+    if let Some(secret) = deployment.environment.secrets.iter().find(|secret| kubectl.lacks("secret", secret)) {
+        return Err(Error::NoSecret(secret.clone()));
+    }
     if let Certificates::Issuer { kind, name } = &deployment.certificates
         && kubectl.lacks(&format!("{}.cert-manager.io", kind.to_lowercase()), name)
     {

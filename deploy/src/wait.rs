@@ -4,7 +4,7 @@
 //! rollout, which needs no agreement between clocks.
 
 use crate::absence::Absence;
-use crate::objects::{component, is_ready, is_set, is_started, is_terminating};
+use crate::objects::{component, is_live, is_ready, is_set, is_started, is_terminating};
 use crate::{Error, Kubectl, Result, name_of};
 use serde_json::Value;
 use std::cell::{Cell, RefCell};
@@ -57,6 +57,11 @@ impl Workloads {
     /// Returns whether a StatefulSet has a ready pod with its current template.
     pub fn is_ready(&self, set: &str) -> bool {
         self.current_pod(set).is_some_and(is_ready)
+    }
+
+    /// Returns whether a StatefulSet has a pod with its current template whose process has loaded its state.
+    pub fn is_live(&self, set: &str) -> bool {
+        self.current_pod(set).is_some_and(is_live)
     }
 
     /// Returns why a StatefulSet has no running container, unless it has one.
@@ -340,7 +345,7 @@ fn health(pod: &Value, earlier: Option<u64>, restarts: Restarts) -> Health {
         }
         _ if count >= RESTARTS_MAX => Health::Exited(format!("it exited {count} times")),
         Some(reason) => Health::Pending(reason.into()),
-        None => Health::Pending("starting, or not connected to all peers yet".into()),
+        None => Health::Pending("starting, catching up, or not connected to all peers yet".into()),
     }
 }
 

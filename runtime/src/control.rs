@@ -2,6 +2,8 @@
 //!
 //! A supervisor also runs executables of earlier releases, so fields are never renamed, and new ones need a default.
 
+pub mod admin_address;
+
 #[cfg(feature = "durable")]
 pub use crate::durable::{
     Inspection, Origin, Outcome, ProcessMigration, StateMigration, StoredLocation, StoredProcess,

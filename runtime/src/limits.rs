@@ -115,6 +115,8 @@ pub const SILENT_ROUNDS_MAX: u32 = 12;
 pub const FAMILY_AWAY_ROUNDS_MAX: u32 = 4;
 /// Rounds without a connection or without a byte, after which a session with a `#[rejoin]` member ends.
 pub const SESSION_ROUNDS_MAX: u32 = 12;
+/// Rounds in one write to the disk, or without the confirmation of a leader, after which a process is not ready.
+pub const READY_ROUNDS_MAX: u32 = 20;
 /// How often the limit on rounds without a byte is doubled for a member that comes back after it was silent.
 pub const SILENCE_DOUBLINGS_MAX: u32 = 8;
 /// Rounds without a connection to a peer that comes first in the plan, and so connects, before this process does it.

@@ -2,7 +2,7 @@
 
 use crate::cpu_throttle::process_cpu_ns;
 use crate::log::escape;
-use crate::net::{Bond, Net, Peer, State};
+use crate::net::{Net, Peer, State};
 use crate::profile;
 use crate::staged::Progress;
 use crate::status::{DIVERGED, Status};
@@ -94,7 +94,13 @@ pub fn prometheus(net: &Net, tls: Option<&Tls>) -> String {
     let diverged = DIVERGED.get().map(|count| ("diverged_shards", "shards that differ at another replica", count));
     let expiry =
         tls.map(|tls| ("certificate_expiry_timestamp_seconds", "when its certificate expires", tls.expiry_s()));
-    for (name, help, value) in gauges(net).into_iter().chain(leads).chain(applied).chain(diverged).chain(expiry) {
+    let readiness = [
+        ("ready", "whether /ready succeeds", u64::from(net.obstacle().is_none())),
+        ("sync_wait_seconds", "time for which the current write has waited for the disk", net.readiness.sync_wait_s()),
+    ];
+    for (name, help, value) in
+        gauges(net).into_iter().chain(readiness).chain(leads).chain(applied).chain(diverged).chain(expiry)
+    {
         let _ = writeln!(out, "# HELP suki_{name} {help}\n# TYPE suki_{name} gauge\nsuki_{name} {value}");
     }
     for (name, help, value) in net.progress.into_iter().flat_map(epoch_totals) {
@@ -170,13 +176,6 @@ pub fn json(net: &Net) -> String {
 fn by_number(sums: impl Iterator<Item = (usize, u64)>) -> String {
     let sums = sums.map(|(number, sum)| format!("\"{number}\":{sum}"));
     format!("{{{}}}", sums.collect::<Vec<_>>().join(","))
-}
-
-/// Whether the others can rely on the process: it has met all its peers, and its family is complete. Peers that are away
-/// later change nothing, and neither do `#[rejoin]` members.
-pub fn is_ready(net: &Net) -> bool {
-    let has_met = |peer: &Peer| peer.met.is_some() || peer.state == State::Failed || peer.bond == Bond::Open;
-    !net.stopping && net.peers.family_stands() && net.peers.all.iter().all(|peer| !peer.wanted || has_met(peer))
 }
 
 /// Whether all peers are connected, and which ones are missing.

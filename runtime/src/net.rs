@@ -15,6 +15,7 @@ mod notices;
 mod open;
 mod peers;
 mod pressure;
+mod readiness;
 mod replies;
 mod requests;
 mod runs;
@@ -122,6 +123,7 @@ pub struct Net {
     runs: runs::Runs,
     /// The clocks of peers, by their positions.
     clocks: BTreeMap<usize, PeerClock>,
+    pub(crate) readiness: readiness::Readiness,
     /// The position of the log of a durable process, except during replay.
     pub(crate) blocks: Option<Blocks>,
     /// The progress of a process with scopes, from its first turn on.
@@ -168,6 +170,7 @@ impl Net {
             capacity_available: Rc::new(Notify::new()),
             runs: runs::Runs::default(),
             clocks: BTreeMap::new(),
+            readiness: readiness::Readiness::default(),
             blocks: None,
             progress: None,
             timers_armed: Rc::new(Notify::new()),

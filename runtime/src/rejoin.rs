@@ -17,7 +17,7 @@ pub use change::Change;
 pub(crate) use greeting::{Contact, GREETING_BYTES, Greeting};
 pub use identity::Identity;
 pub use layout::{Cluster, Layout, Storage};
-pub use status::{MembersStatus, SlotStatus};
+pub use status::{MembersStatus, Obstacle, SlotStatus};
 pub use wanted::Wanted;
 
 use crate::disk::{self, File};

@@ -7,6 +7,7 @@ mod admin;
 mod alone;
 mod change;
 mod dial;
+mod divergence;
 mod earlier_log;
 mod maintenance;
 mod pacing;
@@ -326,7 +327,7 @@ async fn start(
     crate::ask::attach(&core);
     spawn_local(accept::accept(core.clone(), listener));
     if let Some((listener, address)) = admin {
-        core.net.borrow().log.line(Level::Info, "admin", &[("address", &address)]);
+        admin::announce(&core, &address);
         spawn_local(admin::answer(core.clone(), listener));
     }
     dial::dial_peers(&core);

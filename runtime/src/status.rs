@@ -15,6 +15,12 @@ thread_local! {
     static LEADS: RefCell<Vec<(TypeId, bool)>> = const { RefCell::new(Vec::new()) };
     static APPLIED: RefCell<Vec<(TypeId, Vec<u64>)>> = const { RefCell::new(Vec::new()) };
     pub(crate) static DIVERGED: Cell<Option<u64>> = const { Cell::new(None) };
+    pub(crate) static IS_OUTVOTED: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Reports that no majority of the nodes has the state of this one. The process then stops, and does not start again.
+pub fn outvoted() {
+    IS_OUTVOTED.set(true);
 }
 
 /// Reports the number of shards of a service in which this node differs from another one.

@@ -100,6 +100,7 @@ const HEADINGS: &[Heading] = &[
     ("Serving", &["deploy"], &["http", "autoscale", "cpu-percent", "cooldown", "cert-manager", "without-tls"]),
     ("Cluster", &["deploy"], &["name", "context", "namespace", "fault-domain", "apart", "timeout", "dry-run"]),
     ("Image", &["deploy"], &["plan", "build", "image", "image-pull-secret", "load"]),
+    ("Pods", &["deploy"], &["env", "env-from-secret", "memory"]),
     ("State", &["deploy"], &["disk", "storage-class", "restore", "drop", "rename"]),
     ("Planning goal", PLANNERS, &[
         "max-machines", "objective", "max-latency", "min-throughput", "max-price", "time-limit", "prove",

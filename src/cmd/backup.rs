@@ -2,7 +2,7 @@
 
 use super::deploy::cluster;
 use super::scratch::Scratch;
-use super::target::Target;
+use super::target::{Hosts, Target};
 use crate::problem::Problem;
 use crate::ui::number::{bytes, count};
 use crate::ui::{Paint, Render, Ui};
@@ -16,7 +16,7 @@ use suki_supervisor::{StopSignal, stored_manifest};
 /// Write a consistent, verified backup of the state in DIR, whose service may be running, or of a deployment
 ///
 /// The backup has every write that was acknowledged before the command. A service on this host is neither paused nor contacted; on
-/// Kubernetes, writes wait for about one round trip to the cluster. `restore` turns the backup into a data directory, `deploy
+/// Kubernetes or with --host, writes wait for about one round trip. `restore` turns the backup into a data directory, `deploy
 /// --restore` into a deployment, and `state` prints its contents.
 #[derive(Debug, clap::Args)]
 #[group(id = "backup")]
@@ -24,6 +24,10 @@ pub struct Args {
     /// The service.
     #[command(flatten)]
     target: Target,
+
+    /// Its hosts.
+    #[command(flatten)]
+    hosts: Hosts,
 
     /// Directory for the backup; it must be empty or not exist
     #[arg(value_name = "OUT")]
@@ -44,12 +48,16 @@ struct Taken<'a> {
 /// Takes the backup, and prints a summary.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let (stop, kubectl) = (StopSignal::listen()?, args.target.connect(&[])?);
-    let live = ui.live();
+    let (live, hosts) = (ui.live(), args.hosts.of(&args.target));
     live.say("copying and verifying the state");
     let (Backup { manifest, .. }, paused) = match &kubectl {
         Some(kubectl) => {
             let (deployed, scratch) = (cluster::find(kubectl, &args.target.name())?, Scratch::new("backup")?);
             suki_deploy::backup::take(&deployed, &args.out, &args.without, scratch.path(), &stop)?
+        }
+        None if !hosts.is_empty() => {
+            let scratch = Scratch::new("backup")?;
+            suki_deploy::hosts::backup(&hosts, &args.out, &args.without, scratch.path(), &stop)?
         }
         None => {
             let data = &args.target.service;

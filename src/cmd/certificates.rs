@@ -1,5 +1,6 @@
 //! `suki-opt certificates`: issues the TLS certificates of a program.
 
+use super::compiled::Compiled;
 use super::generate::program_name;
 use super::read::{self, reason};
 use crate::problem::Problem;
@@ -15,7 +16,7 @@ use suki_deploy::certificates::{directory, issue};
 /// holds the private key of the certificate authority. Do not copy it to other machines.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The program or plan that will run, or a workspace written by `--emit rust`
+    /// The program or plan that will run, the executable of a Rust program, or a workspace written by `--emit rust`
     #[arg(value_name = "FILE|FOLDER")]
     program: PathBuf,
 
@@ -45,6 +46,10 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
 
 /// Returns the identities of a program or a generated workspace.
 fn read_identities(path: &Path, ui: &Ui) -> Result<Vec<Identity>, Problem> {
+    let of = |manifest: &Manifest| [manifest.identities(), vec![metrics_identity(&manifest.program)]].concat();
+    if let Some(compiled) = Compiled::ask(path, false)? {
+        return Ok(of(&compiled.manifest));
+    }
     if !path.is_dir() {
         let source = read::source(path)?;
         let program = read::usable(&source, "create certificates for", ui)?;
@@ -58,7 +63,7 @@ fn read_identities(path: &Path, ui: &Ui) -> Result<Vec<Identity>, Problem> {
     };
     let text = std::fs::read_to_string(&path).map_err(|error| problem(reason(&error)))?;
     let manifest: Manifest = serde_json::from_str(&text).map_err(|error| problem(error.to_string()))?;
-    Ok([manifest.identities(), vec![metrics_identity(&manifest.program)]].concat())
+    Ok(of(&manifest))
 }
 
 /// The issued certificates. Keys are never shown.

@@ -29,7 +29,7 @@ use page::Served;
 use programs::Programs;
 use std::path::PathBuf;
 use std::time::Duration;
-use suki_codegen::deploy::{Apart, Certificates, Deployment, FaultDomain, host_name};
+use suki_codegen::deploy::{Apart, Certificates, Deployment, Environment, FaultDomain, host_name};
 use suki_codegen::{Manifest, rust, served};
 use suki_deploy::image::{self, Image};
 use suki_deploy::{ImageLoader, Kubectl, LABEL_MAX, Rollout, RolloutOptions};
@@ -111,6 +111,18 @@ pub struct Args {
     /// Disable TLS, so that anyone who can reach a port can connect; use this only if the network restricts access
     #[arg(long, conflicts_with = "cert_manager")]
     without_tls: bool,
+
+    /// Environment variable of processes and gateways; can be repeated
+    #[arg(long, value_name = "NAME=VALUE", value_parser = flags::variable)]
+    env: Vec<(String, String)>,
+
+    /// Secret whose keys become environment variables of processes and gateways; can be repeated
+    #[arg(long, value_name = "NAME")]
+    env_from_secret: Vec<String>,
+
+    /// Memory request of each process that declares none [default: 64Mi]
+    #[arg(long, value_name = "SIZE", value_parser = flags::mebibytes)]
+    memory: Option<u64>,
 
     /// Volume size for each process
     #[arg(long, value_name = "SIZE", default_value = "10Gi")]
@@ -215,7 +227,9 @@ fn deploy(args: &Args, asked: &StopSignal, ui: &Ui) -> Result<(), Problem> {
     let own = context.dir.executable("suki-opt");
     std::env::current_exe().and_then(|program| std::fs::copy(program, &own)).context("copy", "suki-opt")?;
     let files: Vec<PathBuf> = names.iter().map(|name| context.dir.executable(name)).chain([own]).collect();
-    let image = Image::new(&args.repository(&manifest), &files)?;
+    // Generated code has no HTTPS client.
+    let roots = deployment.one.as_ref().and_then(|_| image::host_roots());
+    let image = Image::with_roots(&args.repository(&manifest), &files, roots.as_deref())?;
     let changed = rollout.apply(&image)?;
     deployment.image = image.name;
     capacity.review(&kubectl, &deployment, &manifest, ui);
@@ -327,6 +341,11 @@ impl Args {
         let image = format!("{}:{NOT_BUILT}", self.repository(manifest));
         Deployment {
             namespace: self.cluster.namespace.clone(),
+            memory_mib: self.memory,
+            environment: Environment {
+                variables: self.env.iter().cloned().collect(),
+                secrets: self.env_from_secret.clone(),
+            },
             disk: self.disk.clone(),
             storage_class: self.storage_class.clone(),
             domain: match self.fault_domain {

@@ -6,7 +6,7 @@ use super::compiled::Compiled;
 use super::deploy::cluster;
 use super::suggest::mend;
 use super::supervisor::{ADOPT_REJOIN, member_advice};
-use super::target::Target;
+use super::target::{Hosts, Target};
 use super::workspace;
 use crate::problem::Problem;
 use crate::ui::Ui;
@@ -15,6 +15,7 @@ use std::time::{Duration, Instant};
 use suki_deploy::{Kubectl, Members};
 use suki_supervisor::StopSignal;
 use suki_supervisor::members::request::{Outcome, Request, Response, Status};
+use suki_supervisor::members::unsupervised::HostReport;
 use suki_supervisor::members::{Health, Member, Phase, Refusal, blocker, folders};
 
 /// The time between two requests for the status.
@@ -26,6 +27,7 @@ const DEPLOYED_FACTOR: u32 = 3;
 /// The time that the supervisor gets to respond. It does not during a live upgrade.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 
+const BY_HAND: &str = "see \"Processes that you start yourself\" in the runbook of the manual";
 const CONTINUES: &str = "the service continues with the change; repeat the command to wait again";
 const RECORDED: &str = "the change is recorded, and the service keeps answering; repeat the command to complete it";
 const LOST_MAJORITY: &str = "If members stay behind, the service has lost its majority: bring back the current folders of the lost \
@@ -47,6 +49,8 @@ enum Action {
     List {
         #[command(flatten)]
         target: Target,
+        #[command(flatten)]
+        hosts: Hosts,
     },
     /// Replace a member by an empty one, and wait until that has caught up; its folders are moved to DIR/retired, and its
     /// volume claims are retained
@@ -79,6 +83,9 @@ enum Action {
         /// Create members that join an existing service; without this they are founders, which is safe only before its first start
         #[arg(long, requires = "members")]
         join: bool,
+        /// With --join: the version of the file `wanted` that will announce these members; it must exceed all earlier ones
+        #[arg(long, value_name = "VERSION", requires = "join")]
+        wanted: Option<u32>,
     },
 }
 
@@ -109,7 +116,10 @@ fn name_and_number(text: &str, separator: char) -> Option<(String, u32)> {
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let stop = &StopSignal::listen()?;
     let (target, status) = match &args.action {
-        Action::List { target } => (target, list(target, stop)?),
+        Action::List { target, hosts } => match unsupervised(target, hosts, ui)? {
+            Some(report) => return show(&report.status(), |_| BY_HAND.into(), ui),
+            None => (target, list(target, stop)?),
+        },
         Action::Replace { service, member: (cluster, slot) } => {
             let request = Request::Replace { cluster: cluster.clone(), slot: *slot };
             (&service.target, service.change(&request, &format!("replace {cluster}/{slot}"), stop, ui)?)
@@ -118,13 +128,36 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
             let request = Request::Scale { cluster: cluster.clone(), count: *count };
             (&service.target, service.change(&request, &format!("scale `{cluster}` to {count}"), stop, ui)?)
         }
-        Action::Init { data, program, members, join } => return init(data, program, members, *join, ui),
+        Action::Init { data, program, members, join, wanted } => {
+            return init(data, program, members, *join, *wanted, ui);
+        }
     };
-    ui.show(&status)?;
+    show(&status, |member| fix(member, target), ui)
+}
+
+/// Prints the members, and the `advice` for each one that is down.
+fn show(status: &Status, advice: impl Fn(&Member) -> String, ui: &Ui) -> Result<(), Problem> {
+    ui.show(status)?;
     for member in status.members.iter().filter(|member| member.is_wanted() && member.health.is_down()) {
-        ui.warning(&member.to_string(), &fix(member, target));
+        ui.warning(&member.to_string(), &advice(member));
     }
     Ok(())
+}
+
+/// Observes the members if they run without a supervisor. A host that fails causes only a warning, unless all do.
+fn unsupervised(target: &Target, hosts: &Hosts, ui: &Ui) -> Result<Option<HostReport>, Problem> {
+    let hosts = hosts.of(target);
+    if hosts.is_empty() {
+        let has_record = target.deployed || target.service.join(folders::RECORD).exists();
+        return Ok(if has_record { None } else { HostReport::collect(&target.service).ok() });
+    }
+    let mut errors = Vec::new();
+    let reports = hosts.iter().filter_map(|host| host.report().map_err(|error| errors.push(error)).ok());
+    let Some(report) = reports.reduce(HostReport::and) else { return Err(errors.swap_remove(0).into()) };
+    for error in errors {
+        ui.warning(&error.to_string(), error.details().first().map_or("check `ssh`", String::as_str));
+    }
+    Ok(Some(report))
 }
 
 fn list(target: &Target, stop: &StopSignal) -> Result<Status, Problem> {
@@ -140,13 +173,29 @@ fn deployed<'a>(kubectl: &'a Kubectl, target: &Target) -> Result<Members<'a>, Pr
     Ok(Members::of(&cluster::find(kubectl, &target.name())?))
 }
 
-fn init(data: &Path, program: &Path, members: &[(String, u32)], joins: bool, ui: &Ui) -> Result<(), Problem> {
+fn init(
+    data: &Path,
+    program: &Path,
+    members: &[(String, u32)],
+    joins: bool,
+    wanted: Option<u32>,
+    ui: &Ui,
+) -> Result<(), Problem> {
     let manifest = match Compiled::ask(program, false)? {
         Some(compiled) => compiled.manifest,
         None => workspace::manifest(program)
             .map_err(|problem| problem.help("pass a workspace written by `suki-opt FILE --emit rust=FOLDER`"))?,
     };
-    let created = folders::init(data, &manifest, members, joins)?;
+    let created = match wanted {
+        Some(version) => folders::join(data, &manifest, members, version)?,
+        None => folders::init(data, &manifest, members, joins)?,
+    };
+    if joins && wanted.is_none() {
+        ui.warning(
+            "without --wanted, the member cannot join if its predecessor was created with that flag or under a later clock",
+            "repeat the command with `--wanted VERSION`, the next version of the file `wanted`",
+        );
+    }
     ui.say(&format!("created {} in {}", created.join(", "), data.display()));
     Ok(())
 }
@@ -155,6 +204,10 @@ fn send(request: &Request, data: &Path, stop: &StopSignal) -> Result<Result<Stat
     match request.send(data, Instant::now() + RESPONSE_TIMEOUT, stop)? {
         Response::Accepted(status) => Ok(Ok(status)),
         Response::Refused(refusal) => Ok(Err(refusal)),
+        // The supervisor of an earlier release lacks this step.
+        Response::Failed(error) if error.starts_with("unknown variant `prepare_replacement`") => {
+            send(&Request::List, data, stop)
+        }
         Response::Failed(error) => {
             Err(Problem::could_not_run(format!("the service could not record the change: {error}")))
         }
@@ -192,7 +245,12 @@ impl Service {
     ) -> Result<Status, Problem> {
         let (target, began, live) = (&self.target, Instant::now(), ui.live());
         let (factor, continues) = if target.deployed { (DEPLOYED_FACTOR, RECORDED) } else { (1, CONTINUES) };
-        let (timeout, mut next) = (Duration::from_secs(self.timeout.into()), request);
+        let first = match request.clone() {
+            Request::Replace { cluster, slot } => Request::PrepareReplacement { cluster, slot },
+            other => other,
+        };
+        let (timeout, mut next, mut asked) = (Duration::from_secs(self.timeout.into()), &first, began);
+        let mut grace = (GRACE * factor).min(timeout);
         loop {
             let response = send(next).map_err(|problem| match stop.received() {
                 Some(_) if matches!(next, Request::List) => problem.help(continues),
@@ -200,10 +258,13 @@ impl Service {
                 None => problem,
             })?;
             match response {
-                Err(refusal) => match awaited(&refusal).filter(|_| began.elapsed() < (GRACE * factor).min(timeout)) {
+                Err(refusal) => match awaited(&refusal).filter(|_| asked.elapsed() < grace) {
                     Some(member) => live.say(&format!("waiting: {member}")),
                     None => return Err(refused(what, target, refusal)),
                 },
+                Ok(_) if matches!(next, Request::PrepareReplacement { .. }) => {
+                    (next, asked, grace) = (request, Instant::now(), GRACE * factor);
+                }
                 Ok(status) => {
                     let open = match request.outcome(&status) {
                         Outcome::Complete => return Ok(status),

@@ -1,4 +1,4 @@
-//! The commands that `suki-opt deploy`, `status`, `member` and `backup` run inside pods.
+//! The commands that `suki-opt deploy`, `status`, `member` and `backup` run inside pods, or on plain hosts.
 
 mod member;
 
@@ -13,6 +13,7 @@ use std::process::Command;
 use std::time::Duration;
 use suki_codegen::deploy::{ADMIN_PORT, DATA, GATEWAY_PORT};
 use suki_deploy::archive::{pack, unpack};
+use suki_supervisor::members::unsupervised::HostReport;
 use suki_supervisor::migration::{commit, files, provisional};
 use suki_supervisor::{IoContext, POLL_INTERVAL, StopSignal, admin, describe_exit};
 
@@ -76,6 +77,8 @@ enum Action {
     Cut,
     /// Write the executables that wrote the state to standard output
     Programs,
+    /// Print the state of the members that run on a plain host
+    Report,
 }
 
 /// Runs the action.
@@ -122,6 +125,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
             let members = get(ADMIN_PORT, "/members", admin::STATUS_TIMEOUT).context("read", "the members")?;
             ui.write(&format!("{members}\n"))?;
         }
+        Action::Report => ui.write(&format!("{}\n", serde_json::json!(HostReport::collect(data)?)))?,
         Action::Start => args.member.start(data, ui)?,
         Action::Create => args.member.create(data)?,
         Action::Cut => suki_deploy::backup::serve(data, io::stdin(), ui.stream())?,

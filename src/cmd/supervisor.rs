@@ -106,7 +106,8 @@ pub fn advice(error: &Error) -> (Exit, Option<String>) {
         }
         Error::FixedMemberLost { .. } => return (Exit::Failed, Some(format!("mount its volume, or {ADOPT_REJOIN}"))),
         Error::NotServing(_) => {
-            "start it with `suki-opt run FILE --data DIR` and --http or --serve, which works while members are lost"
+            "start it with `suki-opt run FILE --data DIR` and --http or --serve, which works while members are lost. Processes \
+             that you start yourself can only be listed, and need --admin and a membership file"
         }
         Error::TooFewMembers { .. } => {
             "mount their volumes or fix the causes; if their state is gone, use `suki-opt restore`"
@@ -114,7 +115,7 @@ pub fn advice(error: &Error) -> (Exit, Option<String>) {
         Error::Unresponsive(_) => "try again if it is replaying its log. If it hangs, kill it: `run` restarts it",
         Error::Init { .. } => {
             "founders are created once, before the first start. For a replacement or an additional member, move any old folders \
-             away and add --join; under `run`, use `member replace` and `member scale`"
+             away and add `--join --wanted VERSION`; under `run`, use `member replace` and `member scale`"
         }
         Error::NotRunning(_) => "name a process of an occupied slot",
         Error::NotDrained { .. } => {

@@ -5,6 +5,7 @@ use super::supervisor::quoted;
 use crate::problem::Problem;
 use std::path::PathBuf;
 use suki_deploy::Kubectl;
+use suki_deploy::hosts::Host;
 
 /// A service on this host or on Kubernetes.
 #[derive(Debug, clap::Args)]
@@ -53,5 +54,20 @@ impl Target {
             quoted(&self.service),
             flags.collect::<String>()
         )
+    }
+}
+
+/// The plain hosts of a service.
+#[derive(Debug, clap::Args)]
+pub struct Hosts {
+    /// DIR is on these hosts, which `ssh` reaches and which have `suki-opt`; separate them with commas
+    #[arg(long, value_name = "HOST", value_delimiter = ',', conflicts_with = "deployed")]
+    host: Vec<String>,
+}
+
+impl Hosts {
+    /// Returns the data directory of `target` on each host.
+    pub fn of<'a>(&'a self, target: &'a Target) -> Vec<Host<'a>> {
+        self.host.iter().map(|name| Host { name, data: &target.service }).collect()
     }
 }

@@ -50,6 +50,10 @@ pub(crate) mod first {
             self.total = process_id();
         }
 
+        pub fn diverge_at(&mut self, process: u32) {
+            self.total = 1 + u32::from(process_id() == process);
+        }
+
         pub fn add_later(&mut self, cx: &mut Context<Self>, delay_ms: u64, amounts: Vec<u32>) {
             amounts.into_iter().for_each(|amount| cx.after(Duration::from_millis(delay_ms)).deferred(amount));
         }

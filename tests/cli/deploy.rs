@@ -151,6 +151,29 @@ fn compiled() -> PathBuf {
 }
 
 #[test]
+fn pods_get_variables_secrets_and_memory() {
+    let deploy = |flags: &str| {
+        let mut deploy =
+            command(&["deploy", &compiled().display().to_string(), "--dry-run", "--without-tls", "--http"]);
+        run(deploy.args(flags.split(' ')).env("PATH", path_with("variables", None)))
+    };
+    let shown = deploy("--env A=1 --env A=b=$(C) --env-from-secret keys --memory 1.5Gi");
+    let list: Value = serde_json::from_str(&shown.stdout).expect("it is JSON");
+    for (kind, memory) in [("StatefulSet", "1536Mi"), ("Deployment", "64Mi")] {
+        let item = list["items"].as_array().into_iter().flatten().find(|item| item["kind"] == kind);
+        let container = &item.expect("there is one")["spec"]["template"]["spec"]["containers"][0];
+        assert_eq!([&container["env"][2]["name"], &container["env"][2]["value"]], ["A", "b=$$(C)"]);
+        assert_eq!(container["envFrom"][0]["secretRef"]["name"], "keys");
+        assert_eq!(container["resources"]["requests"]["memory"], memory);
+        assert!(container["volumeMounts"].to_string().contains("/tmp"));
+    }
+    for wrong in ["--env A", "--env =1", "--env SUKI_PLAN=x", "--env-from-secret A", "--memory 512"] {
+        let refused = deploy(wrong);
+        assert!(refused.code == 2 && refused.stderr.contains("invalid"), "{refused:?}");
+    }
+}
+
+#[test]
 fn a_program_in_rust_is_all_of_its_processes() {
     let program = compiled().display().to_string();
     let deploy = |args: &[&str]| {

@@ -6,7 +6,7 @@
 use super::certificates::{self, Certificates};
 use super::members::{STORAGE_ANNOTATION, VOLUME, storage_text};
 use super::place::{self, Apart, FaultDomain, INSTANCE_LABEL};
-use super::{ADMIN_PORT, DATA, MEMBERSHIP, PORT, STOP_S, names, object};
+use super::{ADMIN_PORT, DATA, Environment, MEMBERSHIP, PORT, STOP_S, names, object};
 use crate::manifest::{Instance, Manifest};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
@@ -53,6 +53,12 @@ pub struct Deployment {
     pub machines: BTreeMap<String, String>,
     /// The type of machine for processes that wish for none; none: any.
     pub machine: Option<String>,
+    /// The memory request of each process that declares none, in MiB.
+    #[serde(default)]
+    pub memory_mib: Option<u64>,
+    /// The variables of processes and gateways.
+    #[serde(default)]
+    pub environment: Environment,
     /// How large the volume of an instance is.
     pub disk: String,
     /// The class of volumes; none: that of the cluster.
@@ -113,6 +119,8 @@ impl Deployment {
             gateway_cpu_milli: CPU_MILLI,
             machines: BTreeMap::new(),
             machine: None,
+            memory_mib: None,
+            environment: Environment::default(),
             disk: "10Gi".into(),
             storage_class: None,
             domain: FaultDomain::default(),
@@ -235,7 +243,8 @@ impl Deployment {
         let memory = |mib: u64| memory(wishes.memory_with_programs(mib));
         let limits = object([("cpu", wishes.cpu_milli.map(cpu)), ("memory", wishes.memory_mib.map(memory))]);
         let requests = json!({
-            "cpu": cpu(wishes.cpu_milli.unwrap_or(predicted)), "memory": memory(wishes.memory_mib.unwrap_or(MEMORY_MIB)),
+            "cpu": cpu(wishes.cpu_milli.unwrap_or(predicted)),
+            "memory": memory(wishes.memory_mib.or(self.memory_mib).unwrap_or(MEMORY_MIB)),
         });
         let probe = |path: &str| json!({ "path": path, "port": "admin" });
         let runs = self.pause.is_none();
@@ -260,7 +269,7 @@ impl Deployment {
             ("resources", Some(json!({ "requests": requests, "limits": limits }))),
             ("ports", Some(ports(&[("peers", PORT), ("admin", ADMIN_PORT)]))),
             // The first one waits while the state is read, the second finds a process that is stuck. The third says whether
-            // the others know it, which stays true while some of them are away.
+            // the others can rely on it. That may need a majority, so neither starts nor addresses may depend on it.
             ("startupProbe", runs.then(|| probed(probe("/live"), 2, 2, START_PROBES))),
             ("livenessProbe", runs.then(|| probed(probe("/live"), 10, 10, 6))),
             ("readinessProbe", runs.then(|| probed(probe("/ready"), 2, 5, 2))),
@@ -295,6 +304,14 @@ impl Deployment {
             if let (Some(command), None) = (container["command"].as_array_mut(), &self.pause) {
                 command.extend([json!("--tls"), json!(certificates::FOLDER)]);
             }
+        }
+        if self.pause.is_none() {
+            self.environment.add_to(&mut container);
+        }
+        // The effects of a Rust program may need temporary files, and the root file system is read-only.
+        if self.one.is_some() {
+            volumes.push(json!({ "name": "tmp", "emptyDir": {} }));
+            mounts.push(json!({ "name": "tmp", "mountPath": "/tmp" }));
         }
         if let Some(own) = container["volumeMounts"].as_array_mut() {
             own.extend(mounts);

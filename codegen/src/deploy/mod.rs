@@ -6,6 +6,7 @@
 mod budgets;
 mod certificates;
 mod compose;
+mod environment;
 mod kubernetes;
 mod members;
 mod monitor;
@@ -14,6 +15,7 @@ mod place;
 mod systemd;
 
 pub use certificates::{CertificateOf, Certificates};
+pub use environment::Environment;
 pub use kubernetes::{Deployment, GATEWAY_PORT, OneProgram, PAUSED, PLAN};
 pub use members::{LOST_EXIT_CODE, MEMBER_RECORD, STORAGE_ANNOTATION};
 pub use names::host_name;

@@ -1,16 +1,15 @@
-//! The dialogue between `backup` and one pod, over the standard streams of `kubectl exec`.
+//! The dialogue between `backup` and one pod, over the standard streams of `kubectl exec`. A plain host has the same one over `ssh`.
 //!
 //! Each request and each reply is one line. The pod begins with a greeting, and its last reply is followed by an archive.
 
 use crate::archive::{pack, unpack};
-use crate::{Error, Kubectl, Result};
+use crate::{Error, Result};
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::path::Path;
 use std::process::Child;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
-use suki_codegen::deploy::DATA;
 use suki_supervisor::backup::{PAUSE_MAX, Volume};
 use suki_supervisor::{IoContext, POLL_INTERVAL, StopSignal};
 
@@ -68,7 +67,8 @@ pub fn serve(data: &Path, input: impl Read + Send + 'static, mut output: impl Wr
 /// The command's end of the dialogue. Dropping it ends the dialogue, and with it any pause.
 pub struct Session {
     pod: String,
-    kubectl: Child,
+    /// The command that runs `suki-opt pod cut` there.
+    transport: Child,
     replies: Receiver<String>,
     /// The thread that passes the replies on, and then unpacks the archive.
     reader: Option<JoinHandle<io::Result<()>>>,
@@ -76,9 +76,8 @@ pub struct Session {
 
 impl Session {
     /// Starts the dialogue with a pod, whose files will go to the directory `to`. The first [`reply`](Self::reply) is its greeting.
-    pub fn start(kubectl: &Kubectl, pod: String, to: &Path) -> Result<Self> {
-        let mut kubectl = kubectl.attach(&pod, &["cut", DATA])?;
-        let (output, to, (sender, replies)) = (kubectl.stdout.take(), to.to_path_buf(), channel());
+    pub fn start(mut transport: Child, pod: String, to: &Path) -> Self {
+        let (output, to, (sender, replies)) = (transport.stdout.take(), to.to_path_buf(), channel());
         let reader = std::thread::spawn(move || {
             let mut output = BufReader::new(output.ok_or(io::ErrorKind::BrokenPipe)?);
             for (number, line) in output.by_ref().lines().enumerate() {
@@ -91,7 +90,7 @@ impl Session {
             unpack(&mut output, &to)?;
             io::copy(&mut output, &mut io::sink()).map(drop)
         });
-        Ok(Session { pod, kubectl, replies, reader: Some(reader) })
+        Session { pod, transport, replies, reader: Some(reader) }
     }
 
     /// Asks the pod to pause its log. It confirms that with a [`reply`](Self::reply).
@@ -107,12 +106,12 @@ impl Session {
     /// Asks the pod for the files of its last cut.
     pub fn request_files(&mut self) {
         self.request(SEND);
-        self.kubectl.stdin = None;
+        self.transport.stdin = None;
     }
 
     fn request(&mut self, request: &str) {
-        // After a failure there is no reply, and kubectl names the cause.
-        let _ = self.kubectl.stdin.as_mut().map(|input| input.write_all(format!("{request}\n").as_bytes()));
+        // After a failure there is no reply, and the transport names the cause.
+        let _ = self.transport.stdin.as_mut().map(|input| input.write_all(format!("{request}\n").as_bytes()));
     }
 
     /// Waits for the next reply.
@@ -145,10 +144,11 @@ impl Session {
         }
         let received = self.reader.take().map(|reader| reader.join().expect("it does not panic"));
         let received = received.unwrap_or_else(|| Err(io::ErrorKind::UnexpectedEof.into()));
-        self.kubectl.stdin = None;
-        let errors = self.kubectl.stderr.take().and_then(|errors| io::read_to_string(errors).ok()).unwrap_or_default();
+        self.transport.stdin = None;
+        let errors =
+            self.transport.stderr.take().and_then(|errors| io::read_to_string(errors).ok()).unwrap_or_default();
         let mut output: Vec<String> = errors.lines().map(Into::into).collect();
-        match (self.kubectl.wait().is_ok_and(|status| status.success()), received) {
+        match (self.transport.wait().is_ok_and(|status| status.success()), received) {
             (true, Ok(())) => return Ok(()),
             (_, received) => output.extend(received.err().as_ref().map(suki_supervisor::reason)),
         }
@@ -159,7 +159,7 @@ impl Session {
 impl Drop for Session {
     fn drop(&mut self) {
         // It has usually exited.
-        let _ = self.kubectl.kill().and_then(|()| self.kubectl.wait());
+        let _ = self.transport.kill().and_then(|()| self.transport.wait());
         // The directory is about to be removed, so nothing may write to it any more.
         let _ = self.reader.take().map(JoinHandle::join);
     }

@@ -57,10 +57,10 @@ impl Rollout<'_> {
         let Some(record) = self.record()? else { return Ok(false) };
         let Some(upgrade) = record.upgrade.as_ref().filter(|it| it.phase != Phase::Restoring) else { return Ok(false) };
         if upgrade.phase == Phase::Finishing {
-            // Processes that are not ready cannot serve anyway. The next rollout confirms their state.
+            // Processes that do not run cannot serve anyway. The next rollout confirms their state.
             let all = self.watch.workloads()?;
             let mut names = self.deployment.processes(&record.manifest);
-            names.retain(|name| all.is_ready(&self.deployment.set_name(name)));
+            names.retain(|name| all.is_live(&self.deployment.set_name(name)));
             self.volumes().confirm(&names)?;
             return self.command_gateways("go-on").map(|()| false);
         }

@@ -165,7 +165,7 @@ impl Rollout<'_> {
             let connected = counters["peers"].as_array()?.iter().filter(|peer| peer["state"] == "here");
             let peers = connected.filter_map(|peer| Some(peer["name"].as_str()?.into())).collect();
             let is_caught_up = manifest.has_rejoin()
-                && query(kubectl, deployment, name).is_some_and(|status| status.has_completed(version));
+                && query(kubectl, deployment, name).is_some_and(|status| status.is_ready(version));
             Some(Connections { peers, clients: counters["clients_connected"].as_u64().unwrap_or(0), is_caught_up })
         };
         in_parallel(processes, processes.len().max(1), |name| Ok::<_, ()>(read(name))).unwrap_or_default()

@@ -4,6 +4,7 @@
 
 use crate::headers::{IDEMPOTENCY_KEY, TRACEPARENT};
 use crate::load::http::exchange;
+use crate::proxy;
 use crate::respond::{Refused, refused};
 use hyper::StatusCode;
 use hyper::http::request::Parts;
@@ -27,7 +28,7 @@ const ATTEMPT: (Duration, Duration) = (Duration::from_secs(2), Duration::from_mi
 /// No gateway took the request in time, or its response did not arrive.
 pub async fn forward(address: &str, head: &Parts, body: &str) -> Result<(StatusCode, String), Refused> {
     let (began, mut request) = (Instant::now(), format!("POST {} HTTP/1.1\r\nHost: {address}\r\n", head.uri.path()));
-    for name in [IDEMPOTENCY_KEY, TRACEPARENT] {
+    for name in [IDEMPOTENCY_KEY, TRACEPARENT, proxy::SECRET, proxy::CALLER] {
         for value in head.headers.get_all(name) {
             request.push_str(&format!("{name}: {}\r\n", String::from_utf8_lossy(value.as_bytes())));
         }

@@ -17,6 +17,7 @@ mod http2;
 pub mod load;
 mod metrics;
 mod options;
+mod proxy;
 mod relay;
 mod respond;
 mod routes;

@@ -1,5 +1,6 @@
 //! The flags of a gateway.
 
+use crate::proxy::{self, Proxy};
 use std::path::PathBuf;
 use std::time::Duration;
 use suki_runtime::client::application;
@@ -34,12 +35,19 @@ pub struct Settings {
     pub(crate) transfer_timeout: Duration,
     pub(crate) origins: Vec<String>,
     pub(crate) path_prefix: String,
+    pub(crate) proxy: Option<Proxy>,
 }
 
 impl Default for Settings {
     fn default() -> Self {
         let transfer_timeout = Duration::from_secs(30);
-        Settings { body_bytes: 64 << 20, transfer_timeout, origins: Vec::new(), path_prefix: String::new() }
+        Settings {
+            body_bytes: 64 << 20,
+            transfer_timeout,
+            origins: Vec::new(),
+            path_prefix: String::new(),
+            proxy: None,
+        }
     }
 }
 
@@ -98,6 +106,8 @@ impl Options {
             is_shared: false,
             scratch: None,
         };
+        let secret = std::env::var_os(proxy::VARIABLE);
+        options.settings.proxy = secret.map(|secret| Proxy::new(&secret.to_string_lossy())).transpose()?;
         let set = |(flag, name): (&str, &str)| {
             Some((flag.to_string(), std::env::var(name).ok().filter(|it| !it.is_empty())?))
         };

@@ -5,6 +5,7 @@ use crate::headers::{self, Origins};
 use crate::health::Monitor;
 use crate::metrics::{Metrics, Timing};
 use crate::options::Settings;
+use crate::proxy::Proxy;
 use crate::relay::{Admission, Relay};
 use crate::routes::{Route, Routes};
 use crate::service::{Failure, Metadata, Service, Target};
@@ -42,6 +43,7 @@ pub struct Router {
     document: &'static str,
     routes: Routes,
     origins: Origins,
+    pub(crate) proxy: Option<Proxy>,
     uploads: Uploads,
     metrics: Metrics,
     monitor: Monitor,
@@ -62,6 +64,7 @@ impl Router {
         let routes = Routes::new(&settings.path_prefix, inputs, outputs, service.methods());
         Router {
             origins: Origins(settings.origins),
+            proxy: settings.proxy,
             uploads: Uploads::new(settings.body_bytes, settings.transfer_timeout),
             metrics: Metrics::new(&routes.calls()),
             monitor: Monitor::new(service.connection()),
@@ -101,7 +104,7 @@ impl Router {
                 timing.finish(response.status());
                 response
             }
-            Ok(Route::Events(output)) => self.events(output, request.headers().contains_key("last-event-id")),
+            Ok(Route::Events(output)) => self.events(output, request.headers()),
             Ok(Route::Document) => text(StatusCode::OK, self.document),
             // These futures are boxed, so that they do not enlarge that of a call.
             Ok(Route::Health) => Box::pin(self.health()).await,
@@ -146,6 +149,9 @@ impl Router {
         B: Body<Data = Bytes, Error: Display> + Unpin,
     {
         let mut metadata = headers::metadata(&request, &self.origins)?;
+        if let Some(proxy) = &self.proxy {
+            metadata.caller = proxy.caller(request.headers())?;
+        }
         let (head, body) = request.into_parts();
         let (_in_flight, successor) = match self.relay.enter().await {
             Admission::Serve(call) => (call, None),
@@ -197,7 +203,11 @@ impl Router {
         }
     }
 
-    fn events(&self, output: &'static str, is_reconnect: bool) -> Response<Content> {
+    fn events(&self, output: &'static str, headers: &header::HeaderMap) -> Response<Content> {
+        if let Some(Err(refused)) = self.proxy.as_ref().map(|proxy| proxy.caller(headers)) {
+            return problem(refused);
+        }
+        let is_reconnect = headers.contains_key("last-event-id");
         let response = Response::new(Content::events(self.service.watch(output), is_reconnect));
         let response =
             with(with(response, header::CONTENT_TYPE, "text/event-stream"), header::CACHE_CONTROL, "no-cache");

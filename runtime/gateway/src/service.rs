@@ -75,7 +75,7 @@ pub enum Target {
     },
 }
 
-/// The identity of an authenticated caller. Middleware inserts it into the extensions of a request; no header can set it.
+/// The identity of an authenticated caller. Middleware inserts it into the extensions of a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Caller(pub String);
 

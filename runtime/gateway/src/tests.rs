@@ -21,6 +21,7 @@ impl Service for Echo {
     }
 
     fn invoke(&self, _: Target, body: &str, metadata: Metadata) -> Answer {
+        let body = body.replace("caller", &format!("{:?}", metadata.caller));
         self.call(0, &body.replace("whoami", &format!("{} {:?}", self.0, metadata.idempotency_key)))
     }
 
@@ -41,10 +42,15 @@ fn start(connections_max: usize) -> SocketAddr {
 /// Starts a gateway like [`start`], which also serves `connections_max` requests at once over HTTP/2. Its
 /// connections may be idle for three seconds, and the pages of `app.test` may call it.
 fn start_with(connections_max: usize, relay: Relay) -> (SocketAddr, Arc<Relay>) {
+    start_behind(None, connections_max, relay)
+}
+
+fn start_behind(proxy: Option<proxy::Proxy>, connections_max: usize, relay: Relay) -> (SocketAddr, Arc<Relay>) {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("there is a free port");
     let address = listener.local_addr().expect("it is bound");
     listener.set_nonblocking(true).expect("it is a socket");
-    let server = server(address, connections_max, relay);
+    let mut server = server(address, connections_max, relay);
+    server.router.proxy = proxy;
     let relay = Arc::clone(&server.router.relay);
     spawn(async move { accept(server, TcpListener::from_std(listener).expect("it is a socket")).await.is_ok() });
     (address, relay)
@@ -296,4 +302,26 @@ fn every_route_checks_the_host() {
 #[test]
 fn compressed_bodies_are_unsupported() {
     check(send(start(1), "Content-Encoding: gzip\r\nContent-Length: 1\r\n\r\n7"), 415, "accept-encoding: identity");
+}
+
+#[test]
+fn only_a_proxy_with_the_secret_names_the_caller() {
+    let call = |address, headers: &str| send(address, &format!("{headers}Content-Length: 6\r\n\r\ncaller"));
+    let (secret, ada) = ("Suki-Proxy-Secret: 0123456789abcdef\r\n", "Suki-Caller: ada\r\n");
+    let behind = |next| start_behind(proxy::Proxy::new("0123456789abcdef\n").ok(), 10, Relay::among_others(next));
+    let (address, both) = (behind(None).0, [secret, ada].concat());
+    check(call(start(10), &both), 200, "None");
+    check(call(address, &both), 200, "Some(\"ada\")");
+    check(call(address, secret), 200, "None");
+    check(call(address, &[secret, ada, ada].concat()), 400, "one value");
+    for wrong in [ada, &both.replace("def", "de"), &both.replace("def", "deg")] {
+        check(call(address, wrong), 403, "through the proxy");
+    }
+    assert!(proxy::Proxy::new("").is_err());
+
+    let (stopping, relay) = behind(Some(address.to_string()));
+    relay.hold(true);
+    let held = call(stopping, &both);
+    spawn(async move { relay.leave().await });
+    check(held, 200, "Some(\"ada\")");
 }

@@ -94,6 +94,14 @@ impl ServiceLog {
         !self.calls.is_empty()
     }
 
+    /// Returns the number of calls that a replica has applied, and that one which lags behind could still obtain.
+    pub fn retained(&self) -> usize {
+        let is_applied = |(shard, slot): &&(u32, u64)| {
+            self.replicas.values().filter_map(|positions| positions.get(shard)).any(|position| *slot < position.next)
+        };
+        self.calls.keys().filter(is_applied).count()
+    }
+
     /// Returns the members that may still apply calls, each with the number of these.
     pub fn unapplied(&self) -> BTreeMap<u32, usize> {
         let counts = self.replicas.iter().map(|(member, positions)| {

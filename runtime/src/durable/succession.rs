@@ -46,6 +46,7 @@ pub fn identity(
         };
         identity.starts = identity.starts.max(found.starts);
         identity.is_outdated |= found.is_outdated;
+        identity.has_diverged |= found.has_diverged;
     }
     Ok(Succession::State(identity))
 }

@@ -53,6 +53,9 @@ pub struct Inspection {
     /// By member of a program of services: the calls in the replicated log that it has yet to apply. Known only if `locations` are.
     #[serde(default)]
     pub unapplied: BTreeMap<u32, usize>,
+    /// The applied calls that are still in that log, where a member that misses the migration would find them.
+    #[serde(default)]
+    pub retained: usize,
 }
 
 impl Inspection {
@@ -112,6 +115,7 @@ pub fn inspect(plan: &Plan, layout: &Layout, is_opaque: bool, from: &Origin) -> 
         has_other_messages: false,
         locations,
         unapplied: log.unapplied(),
+        retained: log.retained(),
     })
 }
 

@@ -162,8 +162,9 @@ impl Net {
         match (frame.channel, payload) {
             (frame::ACKNOWLEDGE, payload) => self.peers.all[index].queue.outbox.confirmed(payload),
             (frame::PING, []) => Ok(()),
-            (frame::PING, [misses_others]) => {
-                self.peers.all[index].misses_others = *misses_others > 0;
+            (frame::PING, [flags]) => {
+                self.peers.all[index].misses_others = flags & !super::readiness::STALLED > 0;
+                self.readiness.pinged(index, *flags);
                 Ok(())
             }
             (frame::PRESSURE, [distance]) => {

@@ -70,7 +70,7 @@ impl Members {
     }
 
     /// Returns whether a root process belongs to a `#[rejoin]` member that is not wanted.
-    fn is_vacant(&self, plan: &'static Plan, root: Place) -> bool {
+    pub fn is_vacant(&self, plan: &'static Plan, root: Place) -> bool {
         let mut clusters = self.clusters_at(plan, root).peekable();
         clusters.peek().is_some() && clusters.all(|cluster| !self.is_wanted(plan, cluster, root.member))
     }
@@ -131,6 +131,9 @@ impl Net {
 
     /// Reports that this member has completed a version of [`Wanted`]. A lazy process first syncs its log.
     pub fn ready(&mut self, version: u64) {
+        if self.durable.as_ref().is_none_or(|log| log.is_live()) {
+            self.readiness.renew_lease();
+        }
         let Some(members) = self.members.as_mut().filter(|members| members.view.completed < Some(version)) else {
             return;
         };
@@ -274,7 +277,7 @@ impl Net {
 
     /// Returns the response to `GET /members`.
     pub(crate) fn members_status(&self) -> MembersStatus {
-        let mut status = MembersStatus { format: FORMAT, ..MembersStatus::default() };
+        let mut status = MembersStatus { format: FORMAT, obstacle: self.obstacle(), ..MembersStatus::default() };
         let Some(members) = &self.members else { return status };
         let (plan, view) = (self.plan, &members.view);
         (status.incarnation, status.ready) = (members.greeting.incarnation, view.completed);

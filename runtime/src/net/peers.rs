@@ -448,7 +448,8 @@ impl Net {
                 if peer.family {
                     peer.silent_rounds += 1;
                     let misses_others = u8::from(self.peers.family_silent);
-                    self.ping(index, &[misses_others]);
+                    let stalled = u8::from(self.is_lazy() && self.readiness.is_stalled()) * super::readiness::STALLED;
+                    self.ping(index, &[misses_others | stalled]);
                 }
             }
             self.write(super::Target::Peer(index));

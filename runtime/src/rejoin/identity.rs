@@ -21,11 +21,18 @@ pub struct Identity {
     pub starts: u64,
     /// Whether a peer has shown that the folder is an old copy. The process does not start again.
     pub is_outdated: bool,
+    /// Whether no majority of the replicas of its service had the state of this one. The process does not start again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_diverged: bool,
 }
 
 impl Identity {
     /// The name of the file.
     pub const FILE: &str = "identity";
+    /// The reason why a process that [has diverged](Self::has_diverged) does not run, and the remedy.
+    pub const DIVERGED: &str = "its state has diverged from that of other nodes, because a method is not deterministic. If a majority \
+        still runs, replace this member. Otherwise start all nodes with SUKI_SERVE_DIVERGED=1, overwrite the keys that `backup` names, \
+        and restart them without it";
 
     /// Returns the identity of a member that is created with its service.
     pub fn founder() -> Identity {

@@ -4,17 +4,30 @@
 
 use super::pending::Pending;
 use super::{Core, change, turn};
+use crate::control::admin_address;
 use crate::limits::{ADMIN_CONNECTIONS_MAX, HELLO_MS_MAX, REQUEST_BYTES_MAX};
-use crate::metrics;
+use crate::log::Level;
 use crate::net::Net;
 use crate::tls::{self, Door, Tls};
 use crate::transport::{Listener, Reading, Writing};
+use crate::{Address, Membership, metrics};
 use std::rc::Rc;
 use std::time::Duration;
 use tokio::io::AsyncReadExt;
 use tokio::task::spawn_local;
 
 const JSON: &str = "application/json";
+
+/// Logs the address. A `#[rejoin]` process with a membership file also publishes it for `member list`.
+pub fn announce(core: &Core, address: &Address) {
+    let net = core.net.borrow();
+    net.log.line(Level::Info, "admin", &[("address", address)]);
+    if let (Some(data), Some(_), Membership::Fixed(_)) = (&core.options.data, &net.members, &*core.options.membership)
+        && let Err(error) = admin_address::publish(data, &core.plan.name(core.me), address)
+    {
+        net.log.line(Level::Warn, "admin_address_not_written", &[("why", &error)]);
+    }
+}
 
 /// Answers requests forever.
 pub async fn answer(core: Rc<Core>, listener: Listener) {
@@ -81,9 +94,10 @@ fn respond(net: &Net, tls: Option<&Tls>, request: &[u8], is_trusted: bool) -> (&
     match words.collect::<Vec<_>>().as_slice() {
         // The loop answers, so it turns.
         [b"GET", b"/live", _] => ("200 OK", "text/plain", "live\n".into()),
-        [b"GET", b"/ready", _] => match metrics::is_ready(net) {
-            true => ("200 OK", "text/plain", "ready\n".into()),
-            false => ("503 Service Unavailable", "text/plain", "not ready\n".into()),
+        [b"GET", b"/ready", _] => match net.obstacle() {
+            None => ("200 OK", "text/plain", "ready\n".into()),
+            Some(why) if is_trusted => ("503 Service Unavailable", "text/plain", format!("not ready: {why}\n")),
+            Some(_) => ("503 Service Unavailable", "text/plain", "not ready\n".into()),
         },
         [b"GET", b"/health", _] if !is_trusted => {
             let ready = metrics::health(net).0;

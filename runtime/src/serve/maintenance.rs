@@ -1,6 +1,6 @@
 //! Periodic maintenance, independent of arriving messages.
 
-use super::{Core, change, rejoin};
+use super::{Core, change, divergence, rejoin};
 use crate::durable::{TurnLog, lazy};
 use crate::limits::{FRAME_ROUNDS_MAX, MAINTENANCE_MS};
 use crate::log::Level;
@@ -32,6 +32,8 @@ pub async fn maintain(core: Rc<Core>) {
             net.log.once("certificate", &[("why", &why)]);
         }
         rejoin::follow_wanted(&core, &mut net);
+        divergence::enforce(&core, &mut net);
+        net.check_readiness();
         net.check_peers();
         net.check_clients(FRAME_ROUNDS_MAX);
         net.check_settling();

@@ -1,6 +1,6 @@
 //! The start and the handshakes of a process in a program with `#[rejoin]`.
 
-use super::{Core, turn};
+use super::{Core, divergence, turn};
 use crate::durable::{Folder, lazy};
 use crate::ids::random_id;
 use crate::limits::SESSION_ROUNDS_MAX;
@@ -27,6 +27,7 @@ fn identity(data: &Path, name: &str) -> Result<Identity, ServeError> {
             "the folder is an old copy: a peer has seen a later start of this process. Put back the latest folder, or replace \
              the member with `suki-opt member replace`",
         )),
+        Some(found) if !divergence::may_start(&found) => Err(refused(Identity::DIVERGED)),
         Some(found) if found.starts > 0 && folder.check_unused().is_ok() => Err(refused(
             "the process has run before, but its log is missing. Replace the member with `suki-opt member replace`",
         )),
@@ -64,6 +65,7 @@ pub fn start(node: &mut dyn Node, net: &mut Net, options: &Options, has_disks: b
             // The folder is locked by now.
             let mut identity = Identity::read(data, &name).map_err(|error| failed(data, &error))?.unwrap_or_default();
             identity.starts += 1;
+            divergence::start(&mut identity);
             identity.incarnation.generation += u64::from(storage == Storage::Lazy && is_root);
             identity.write(data, &name).map_err(|error| failed(data, &error))?;
             let incarnation = (is_root || storage == Storage::Durable).then_some(identity.incarnation);

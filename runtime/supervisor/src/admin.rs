@@ -4,9 +4,11 @@ use rustix::net::{AddressFamily, SocketAddrUnix, SocketType, connect};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::io::{self, Read, Write};
+use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::time::Duration;
+use suki_runtime::Address;
 use suki_runtime::control::StageStatus;
 use suki_runtime::rejoin::MembersStatus;
 use suki_runtime::staged::Progress;
@@ -77,6 +79,18 @@ pub(crate) fn members(socket: &Path) -> Option<MembersStatus> {
     } else {
         serde_json::from_str(&body).ok()
     }
+}
+
+/// Returns the view like [`members`], from a process on this host that may listen on TCP.
+pub(crate) fn members_at(address: &Address) -> Option<MembersStatus> {
+    let address: SocketAddr = match address {
+        Address::Unix(socket) => return members(socket),
+        Address::Tcp(address) => address.parse().ok()?,
+    };
+    let ip = if address.ip().is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { address.ip() };
+    let stream = TcpStream::connect_timeout(&SocketAddr::new(ip, address.port()), STATUS_TIMEOUT).ok()?;
+    stream.set_read_timeout(Some(STATUS_TIMEOUT)).ok()?;
+    serde_json::from_str(&get(stream, "/members").ok()?).ok()
 }
 
 /// Returns the progress of a process with epochs, if it responds quickly. It does not while it closes a large stage.

@@ -31,6 +31,7 @@ pub use target::work_directory_name;
 pub use volume::{Cut, PAUSE_MAX, Pause, Volume};
 
 use crate::directory::{entries, entry, plan_file};
+use crate::members::folders;
 use crate::migration::commit::PROGRAMS;
 use crate::{Error, IoContext, Result, StopSignal};
 use std::path::{Path, PathBuf};
@@ -95,7 +96,10 @@ impl Backup {
             snapshots.push(Snapshot::open(&dir.join(SNAPSHOT))?);
         }
         coverage.check_snapshots(&snapshots, &absent)?;
-        let differences = offline::compare_replicas(&mut snapshots)?;
+        let mut differences = offline::compare_replicas(&mut snapshots)?;
+        // A node that has stopped falls behind, so its state can no longer be compared.
+        let stopped = snapshots.iter().map(Snapshot::process).filter(|name| folders::has_diverged(&work, name));
+        differences.extend(stopped.map(|name| format!("{name} has stopped, because it differed from other nodes")));
         if !differences.is_empty() {
             return Err(Failure::Diverged(differences).into());
         }

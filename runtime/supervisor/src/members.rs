@@ -19,6 +19,7 @@ mod record;
 pub mod request;
 #[cfg(test)]
 mod tests;
+pub mod unsupervised;
 
 pub use cluster::Cluster;
 pub use health::{Health, Member, Observation};

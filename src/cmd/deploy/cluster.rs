@@ -74,6 +74,11 @@ fn advice(error: &Error) -> (Exit, Option<String>) {
         Error::NoBackupSession { .. } => "if an earlier version of suki-opt has deployed the service, deploy it again first; \
                                           `--without CLUSTER/SLOT` leaves out a `#[rejoin]` member"
             .into(),
+        Error::Host { .. } => "`ssh HOST suki-opt --version` must work without a password, as a user who can read DIR. To back up \
+                               without a host, replace its --host with `--without CLUSTER/SLOT`"
+            .into(),
+        Error::HostsConflict { .. } => "name each host of one service once, and remove the folders of members that have moved".into(),
+        Error::NoSecret(name) => format!("create it with `kubectl create secret generic {name} --from-env-file=FILE`"),
         Error::NotLinux(_) => "run `deploy` on Linux with the architecture of the nodes: in a container, a virtual machine, or a \
                                pod of the cluster"
             .into(),

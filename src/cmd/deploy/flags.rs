@@ -5,6 +5,7 @@ use crate::args::Search;
 use crate::cmd::compiled::Compiled;
 use crate::cmd::read;
 use crate::problem::Problem;
+use suki_codegen::deploy::Environment;
 use suki_deploy::{MIB, bytes};
 
 /// The longest name of an object.
@@ -75,6 +76,7 @@ impl Args {
             ("--cert-manager", issuer.map(|(_, name)| name)),
         ];
         let secrets = self.image_pull_secret.iter().map(|name| ("--image-pull-secret", Some(name.as_str())));
+        let secrets = secrets.chain(self.env_from_secret.iter().map(|name| ("--env-from-secret", Some(name.as_str()))));
         match named.into_iter().chain(secrets).find(|(_, name)| name.is_some_and(|name| !is_name(name))) {
             None => Ok(()),
             Some((flag, name)) => wrong(
@@ -83,6 +85,25 @@ impl Args {
             ),
         }
     }
+}
+
+/// Parses a value of `--env`.
+pub(super) fn variable(text: &str) -> Result<(String, String), &'static str> {
+    let is_valid = |name: &str| {
+        name.starts_with(|first: char| !first.is_ascii_digit())
+            && name.chars().all(|it| it.is_ascii_alphanumeric() || it == '_')
+    };
+    match text.split_once('=') {
+        Some((name, _)) if Environment::RESERVED.contains(&name) => Err("`deploy` sets this variable itself"),
+        Some((name, value)) if is_valid(name) => Ok((name.into(), value.into())),
+        _ => Err("expected a name of letters, digits and `_`, and a value, such as REGION=eu"),
+    }
+}
+
+/// Parses a value of `--memory`.
+pub(super) fn mebibytes(text: &str) -> Result<u64, &'static str> {
+    let mib = bytes(text).map(|bytes| bytes / MIB).filter(|mib| (1.0..=MIB * 1_024.0).contains(mib));
+    mib.map(|mib| mib.ceil() as u64).ok_or("expected a size from 1Mi to 1Pi, such as 512Mi or 4Gi")
 }
 
 /// Returns whether `text` is a valid object name.

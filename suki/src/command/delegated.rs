@@ -25,7 +25,7 @@ pub(super) fn call(flow: &Flow, verb: &str, flags: &[String]) -> Failure {
         log::plain(&format!("warning: {message}; {help}"));
     }
     match verb {
-        "bench" | "deploy" | "run" => optimizer.arg(own).args(flags),
+        "bench" | "certificates" | "deploy" | "run" => optimizer.arg(own).args(flags),
         "upgrade" | "migrate" if named.is_none() && !help::is_requested(flags) => {
             let help =
                 format!("use `cargo run -- {verb} DIR [FLAGS]`, with the directory that was given to `run --data`");
@@ -35,7 +35,8 @@ pub(super) fn call(flow: &Flow, verb: &str, flags: &[String]) -> Failure {
         "upgrade" => optimizer.args(before).arg(own).args(after),
         "member" if before == ["init"] && !after.is_empty() && !help::is_requested(flags) => {
             // The program follows the data directory, which is the first argument that is no flag.
-            let end = after.iter().position(|flag| !flag.starts_with('-')).map_or(after.len(), |at| at + 1);
+            let is_positional = |at: &usize| !after[*at].starts_with('-') && flags[*at] != "--wanted";
+            let end = (0..after.len()).find(is_positional).map_or(after.len(), |at| at + 1);
             optimizer.args(before).args(&after[..end]).arg(own).args(&after[end..])
         }
         "member" | "quarantine" | "backup" | "state" => optimizer.args(flags),

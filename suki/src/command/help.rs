@@ -22,6 +22,7 @@ cargo run -- restore OUT [FLAGS]   restore a backup into `--data DIR`, for this 
 cargo run -- state DIR             print the state in a data directory or a backup as JSON lines
 cargo run -- admin keys DIR        list the keys or the pending work of a running service; cancel or retry that work
 cargo run -- quarantine list DIR   list messages that crash durable processes; `quarantine skip DIR ID` drops one
+cargo run -- certificates [FLAGS]  create or renew the TLS certificates of processes that you start yourself
 cargo run -- deploy [FLAGS]        deploy to Kubernetes; `status` shows the deployment, and `undeploy` removes it
 
 `run` and `simulate` use the stored plan, if there is one, unless `--as-written` is given.

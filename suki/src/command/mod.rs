@@ -126,7 +126,7 @@ fn start(built: Result<Flow, Problems>) -> ExitCode {
         "deploy" | "status" | "undeploy" | "upgrade" | "migrate" | "member" | "quarantine" => {
             Err(delegated::call(&flow, &verb, &arguments))
         }
-        "backup" | "restore" | "state" => Err(delegated::call(&flow, &verb, &arguments)),
+        "backup" | "restore" | "state" | "certificates" => Err(delegated::call(&flow, &verb, &arguments)),
         "describe" => delegated::describe(&flow, arguments),
         "" | "help" | "--help" | "-h" => {
             log::product(help::COMMANDS);

@@ -3,6 +3,9 @@
 //! Each replica hashes a shard when the time of its commands passes a boundary, so all do it after the same call. The boundaries of a
 //! larger state are further apart, which bounds the share of time for hashing; a call only compares two numbers. The schedulers
 //! exchange the samples without the log, so nothing is written.
+//!
+//! A node is *outvoted*, and stops, if most of the nodes that it hears share another state. If no state has a majority, all stop after a
+//! delay in which a node that is restarting can still break the tie.
 
 use super::call::SHARDS;
 use super::digest::Digest;
@@ -10,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use suki_runtime::log::{Level, Logger};
+use suki_runtime::status;
 
 /// The shortest time between two boundaries. Each sample must reach the other nodes meanwhile.
 const PERIOD_MS_MIN: u64 = 8_192;
@@ -57,40 +61,89 @@ impl Sampler {
 }
 
 /// The comparison of a node's samples with those of its peers.
+///
+/// It measures time in the node's own samples, so neither a pause nor a step of the clock makes a peer seem silent.
 #[derive(Default)]
 pub(super) struct Comparison {
+    now: u64,
     own: BTreeMap<u8, Sample>,
-    /// The shards and peers whose last comparable sample has differed, each with the time of its last sample of any position.
-    differing: BTreeMap<(u8, u32), u64>,
+    peers: BTreeMap<u32, Peer>,
+    /// The shards in which this node has no majority, each with the time at which it has found that.
+    disputed: BTreeMap<u8, u64>,
+}
+
+#[derive(Default)]
+struct Peer {
+    heard: u64,
+    samples: BTreeMap<u8, Sample>,
+    /// The shards whose last comparable sample has differed.
+    differing: BTreeSet<u8>,
 }
 
 impl Comparison {
-    /// The time after which a silent peer, which may have been removed, no longer counts.
-    const SILENCE_MS: u64 = 60_000;
+    /// The time, about a minute, after which a silent peer no longer counts. It may have been removed.
+    const SILENCE: u64 = 750;
+    /// The time after a start in which the first samples of all running peers arrive.
+    const WARM_UP: u64 = SHARDS as u64;
+    /// The time, about 20 s, for which a tie may last. It is less than `SILENCE`, so the nodes that stop first still count.
+    const PATIENCE: u64 = 256;
 
-    /// Takes a sample of a `peer`, or of this node if there is none, and logs a new difference.
-    pub fn add(&mut self, shard: u8, peer: Option<u32>, sample: Sample, now_ms: u64) {
-        let Some(peer) = peer else {
-            self.own.insert(shard, sample);
-            return self.differing.retain(|_, heard_ms| now_ms < *heard_ms + Self::SILENCE_MS);
-        };
-        let has_differed = self.differing.remove(&(shard, peer)).is_some();
-        let own = self.own.get(&shard).filter(|own| own.position == sample.position);
-        if own.map_or(has_differed, |own| *own != sample) {
-            self.differing.insert((shard, peer), now_ms);
-            if !has_differed {
+    /// Takes a sample of a `peer`, or of this node if there is none, and reports the result to the runtime.
+    pub fn report(&mut self, shard: u8, peer: Option<u32>, sample: Sample) {
+        if self.add(shard, peer, sample) {
+            status::outvoted();
+        }
+        status::diverged(self.diverged_shards());
+    }
+
+    /// Stores a sample. Returns whether the sample shows that this node is outvoted.
+    fn add(&mut self, shard: u8, from: Option<u32>, sample: Sample) -> bool {
+        if let Some(from) = from {
+            let peer = self.peers.entry(from).or_default();
+            peer.heard = self.now;
+            peer.samples.insert(shard, sample);
+        } else {
+            self.now += 1;
+            self.peers.retain(|_, peer| self.now < peer.heard + Self::SILENCE);
+        }
+        let is_new = from.is_some() || self.own.insert(shard, sample) != Some(sample);
+        let differs = is_new && self.compare(shard, from);
+        let (nodes, opponents) = (1 + self.peers.len(), self.peers.values().filter(|it| it.differing.contains(&shard)));
+        let others: Vec<&Sample> = opponents.filter_map(|peer| peer.samples.get(&shard)).collect();
+        if 2 * others.len() < nodes {
+            self.disputed.remove(&shard);
+        } else if differs {
+            // A peer that has stopped must not tip the balance when another one falls silent, so only news begins a dispute.
+            self.disputed.entry(shard).or_insert(self.now);
+        }
+        let has_winner = others.iter().any(|one| 2 * others.iter().filter(|other| *other == one).count() > nodes);
+        let deadline = |since: &u64| if has_winner { Self::WARM_UP } else { since + Self::PATIENCE };
+        self.disputed.get(&shard).is_some_and(|since| self.now >= deadline(since))
+    }
+
+    /// Compares a shard with that of one peer, or of all, and logs new differences. Returns whether there is a difference.
+    fn compare(&mut self, shard: u8, from: Option<u32>) -> bool {
+        let Some(own) = self.own.get(&shard) else { return false };
+        let mut differs = false;
+        for (member, peer) in self.peers.iter_mut().filter(|(member, _)| from.is_none_or(|from| from == **member)) {
+            let Some(theirs) = peer.samples.get(&shard).filter(|it| it.position == own.position) else { continue };
+            differs |= theirs != own;
+            if theirs == own {
+                peer.differing.remove(&shard);
+            } else if peer.differing.insert(shard) {
                 let why = format!(
                     "shard {shard} has different states after {} calls, so a method is not deterministic. `state` prints each replica",
-                    sample.position
+                    own.position
                 );
-                Logger::here().line(Level::Warn, "diverged", &[("peer", &format!("nodes/{peer}")), ("why", &why)]);
+                Logger::here().line(Level::Warn, "diverged", &[("peer", &format!("nodes/{member}")), ("why", &why)]);
             }
         }
+        differs
     }
 
     /// Returns the number of shards that differ from those of some peer.
-    pub fn diverged_shards(&self) -> usize {
-        self.differing.keys().map(|(shard, _)| shard).collect::<BTreeSet<_>>().len()
+    fn diverged_shards(&self) -> usize {
+        self.peers.values().flat_map(|peer| &peer.differing).collect::<BTreeSet<_>>().len()
     }
 }
 
@@ -126,9 +179,38 @@ mod tests {
         let mut comparison = Comparison::default();
         let samples = [(None, 1, 1), (Some(1), 2, 2), (Some(1), 1, 2), (Some(1), 2, 3), (None, 2, 3), (Some(1), 2, 3)];
         let counts = samples.map(|(peer, position, hash)| {
-            comparison.add(0, peer, Sample { position, hash }, 0);
+            comparison.add(0, peer, Sample { position, hash });
             comparison.diverged_shards()
         });
-        assert_eq!(counts, [0, 0, 1, 1, 1, 0]);
+        assert_eq!(counts, [0, 0, 1, 1, 0, 0]);
+    }
+
+    /// Returns the nodes that stop if they have these `hashes`, and each sends its sample so many `times`.
+    fn outvoted(hashes: &[u64], times: u64) -> Vec<usize> {
+        let stops = |me: &usize| {
+            let mut comparison = Comparison::default();
+            (0..times).flat_map(|_| hashes.iter().enumerate()).any(|(from, &hash)| {
+                comparison.add(0, (from != *me).then_some(from as u32), Sample { position: 1, hash })
+            })
+        };
+        (0..hashes.len()).filter(stops).collect()
+    }
+
+    #[test]
+    fn only_the_nodes_of_a_majority_continue() {
+        for times in [Comparison::WARM_UP + 1, 2 * Comparison::SILENCE] {
+            assert!(outvoted(&[1, 1, 1], times).is_empty());
+            assert_eq!(outvoted(&[2, 1, 1], times), [0]);
+            assert_eq!(outvoted(&[1, 1, 2], times), [2]);
+            assert_eq!(outvoted(&[2, 2, 1, 1, 1], times), [0, 1]);
+        }
+    }
+
+    #[test]
+    fn without_a_majority_all_stop_after_a_delay() {
+        for hashes in [&[1, 2][..], &[1, 2, 3], &[1, 1, 2, 2]] {
+            assert!(outvoted(hashes, Comparison::PATIENCE).is_empty());
+            assert_eq!(outvoted(hashes, Comparison::PATIENCE + 1).len(), hashes.len());
+        }
     }
 }

@@ -156,8 +156,7 @@ impl Dispatcher {
             }
             Some(ShardNews::Ahead { stored_ms }) => self.handle_lead(shard, stored_ms, out),
             Some(ShardNews::Sampled { member, sample }) => {
-                self.comparison.add(shard, (member != self.member()).then_some(member), sample, self.now_ms);
-                suki_runtime::status::diverged(self.comparison.diverged_shards());
+                self.comparison.report(shard, (member != self.member()).then_some(member), sample);
             }
             // After a restart, a replica may apply the chore of an earlier scheduler again. Those effects may have ended long ago.
             Some(ShardNews::Started { .. }) | None => {}

@@ -1,6 +1,6 @@
 //! Faults that would change the data of a service without an error.
 
-use crate::processes::{Node, call, start_by_hand};
+use crate::processes::{Node, call, start_by_hand, version};
 use crate::running::{Running, block_on, until};
 use crate::tally::first::TallyClient;
 
@@ -17,17 +17,22 @@ fn assert_node_refuses(running: &Running, cause: &str) {
     assert!(running.log().contains(cause));
 }
 
-/// Only a majority of the wanted replicas lets the acceptors forget a call. The test wants seven, so all calls stay in the log
-/// however slowly it runs, and the node that was killed first has not applied the last ones.
+/// Only a majority of the wanted replicas lets the acceptors forget a call. This wants seven, so all calls stay in the log however
+/// slowly a test runs.
+fn start_without_trimming(running: &Running) -> [Node; 3] {
+    std::fs::create_dir(running.folder.join("at")).expect("it is new");
+    let wanted = suki_runtime::rejoin::Wanted { version: 0, clusters: [("nodes".into(), (0..7).collect())].into() };
+    wanted.write(&running.folder.join("at/wanted")).expect("it can be written");
+    start_by_hand(running, [1; 3])
+}
+
+/// The node that is killed first has not applied the last call.
 #[test]
 #[ignore = "slow: runs four upgrades, a backup and a restore"]
 fn acknowledged_calls_are_applied_by_their_own_version_after_a_crash() {
     let running = Running::new("crashed-upgrade");
     let path = |name: &str| running.folder.join(name);
-    std::fs::create_dir(path("at")).expect("it is new");
-    let wanted = suki_runtime::rejoin::Wanted { version: 0, clusters: [("nodes".into(), (0..7).collect())].into() };
-    wanted.write(&path("at/wanted")).expect("it can be written");
-    let [first, second, third] = start_by_hand(&running, [1; 3]);
+    let [first, second, third] = start_without_trimming(&running);
     let replicas_with = |number, state| call(&running, number, "state data").1.matches(state).count();
     block_on(async {
         let tallies = TallyClient::connect(running.options()).await.expect("it serves");
@@ -64,15 +69,44 @@ fn acknowledged_calls_are_applied_by_their_own_version_after_a_crash() {
 }
 
 #[test]
-fn replicas_that_differ_are_reported() {
-    let running = Running::new("diverged");
-    let _nodes = start_by_hand(&running, [1; 3]);
+#[ignore = "slow: runs an upgrade"]
+fn a_migration_leaves_no_old_call_for_an_absent_member() {
+    let running = Running::new("absent");
+    let [absent, second, third] = start_without_trimming(&running);
+    drop(absent);
     block_on(async {
         let tallies = TallyClient::connect(running.options()).await.expect("it serves");
-        tallies.key("a").diverge().await.expect("an answer");
-        let has_all = async || call(&running, 1, "state data").1.matches(r#""a":{"total":"#).count() == 3;
-        until("all nodes have the call", has_all).await;
-        until("a node warns", async || running.log().contains(r#""event":"diverged""#)).await;
+        assert_eq!(tallies.key("a").fee().await.ok(), Some(1));
+        std::fs::remove_dir_all(running.folder.join("data/nodes-0-0")).expect("it exists");
+        let has_both = async || call(&running, 1, "state data").1.matches(r#""a":{"total":1}"#).count() == 2;
+        until("the others have the call", has_both).await;
+        drop((second, third));
     });
-    assert_refused(&running, 1, "backup data backup", r#"nodes/0/0 and nodes/1/0 differ at the key "a" of `Tally`"#);
+    let has_call = || call(&running, 1, "state data --stream answers_scan").1.contains(r#""Call""#);
+    assert!(has_call());
+    let (is_done, text) = call(&running, 2, "upgrade data");
+    assert!(is_done && !has_call(), "{text}");
+    assert_eq!(call(&running, 2, "state data").1.matches(r#""sum":1}"#).count(), 2);
+}
+
+#[test]
+#[ignore = "slow: waits for a comparison, and replaces a member"]
+fn a_replica_that_differs_from_the_majority_stops_until_it_is_replaced() {
+    let mut running = Running::new("outvoted");
+    running.start(&mut version(&running, 1));
+    let process = running.process(0).and_then(|id| id.parse().ok()).expect("it runs");
+    let members = || call(&running, 1, "member list data").1;
+    block_on(async {
+        let tallies = TallyClient::connect(running.options()).await.expect("it serves");
+        // A replica that lags behind would copy the result.
+        until("all are ready", async || members().matches("ready").count() == 3).await;
+        tallies.key("a").diverge_at(process).await.expect("an answer");
+        until("it fails at each start", async || members().contains("its state has diverged")).await;
+        assert_eq!(tallies.key("a").add(1).await.ok(), Some(2));
+    });
+    assert_refused(&running, 1, "backup data backup", "nodes/0/0 has stopped, because it differed");
+    for line in ["member replace data nodes/0", "backup data backup"] {
+        let (is_done, text) = call(&running, 1, line);
+        assert!(is_done, "{text}");
+    }
 }

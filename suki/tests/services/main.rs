@@ -16,6 +16,7 @@ mod store;
 mod tally;
 
 mod context;
+mod hosts;
 mod integrity;
 mod isolation;
 mod kills;

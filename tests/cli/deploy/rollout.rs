@@ -398,6 +398,7 @@ fn missing_prerequisites_are_reported_before_anything_is_applied() {
     let [node, class] = [1, 2];
     lacks(|_| (), &["-n", "other"], &["namespace `other` does not exist", "kubectl create namespace other"]);
     lacks(|_| (), &["--image-pull-secret", "registry"], &["secret `registry` does not exist"]);
+    lacks(|_| (), &["--env-from-secret", "keys"], &["secret `keys` does not exist", "create secret generic keys"]);
     lacks(|_| (), &["--storage-class", "fast"], &["no storage class `fast`", "--storage-class: standard"]);
     lacks(|all| all[class]["metadata"]["annotations"] = json!({}), &[], &["no default storage class"]);
     lacks(|all| all[class]["provisioner"] = json!("kubernetes.io/aws-ebs"), &[], &["ebs.csi.aws.com", "add-on"]);

@@ -1,5 +1,6 @@
 //! The members of a service as a data directory stores them: the record, and a folder for each process.
 
+use super::record::GENERATIONS_PER_MEMBER;
 use super::{Cluster, MemberRecord};
 use crate::directory::{entries, entry, write_atomically};
 use crate::{Error, IoContext, Manifest, Result};
@@ -17,6 +18,8 @@ pub const RECORD: &str = "members";
 pub const RETIRED: &str = "retired";
 /// The version of the record's format.
 const FORMAT: u32 = 1;
+/// Exceeds the generations that are times in microseconds, and leaves room for all versions among the exact numbers of JSON.
+const ABOVE_CLOCKS: u64 = 1 << 52;
 
 #[derive(Serialize, Deserialize)]
 struct Stored {
@@ -101,6 +104,11 @@ pub(crate) fn is_missing(data: &Path, process: &str) -> bool {
     matches!(Identity::read(data, process), Ok(None))
 }
 
+/// Returns whether a process has stopped because its replica differs from the others.
+pub(crate) fn has_diverged(data: &Path, process: &str) -> bool {
+    matches!(Identity::read(data, process), Ok(Some(identity)) if identity.has_diverged)
+}
+
 /// Returns the reason why a member with the storage `id` cannot start on its folders, if there is one.
 pub(crate) fn defect(data: &Path, cluster: &Cluster, slot: u32, id: Option<u64>) -> Option<String> {
     cluster.processes(slot).iter().find_map(|process| process_defect(data, process, id))
@@ -160,6 +168,30 @@ pub(crate) fn set_aside(data: &Path, process: &str) -> Result<()> {
 /// # Errors
 /// Fails without a change if a member does not exist or has state, or if it would be a founder of a service that has already run.
 pub fn init(data: &Path, manifest: &Manifest, named: &[(String, u32)], joins: bool) -> Result<Vec<String>> {
+    init_as(data, manifest, named, joins.then_some(&|| Identity::draw(0)))
+}
+
+/// Creates members like [`init`] that join with this `version` of the wanted slots, which orders them after their predecessors.
+///
+/// # Errors
+/// Fails without a change if a member does not exist or has state.
+pub fn join(data: &Path, manifest: &Manifest, named: &[(String, u32)], version: u32) -> Result<Vec<String>> {
+    let draw = || {
+        let mut identity = Identity::draw(0);
+        identity.incarnation.generation = ABOVE_CLOCKS + u64::from(version) * GENERATIONS_PER_MEMBER;
+        identity
+    };
+    init_as(data, manifest, named, Some(&draw))
+}
+
+/// Creates members with the identities that `draw` makes, or else founders.
+fn init_as(
+    data: &Path,
+    manifest: &Manifest,
+    named: &[(String, u32)],
+    draw: Option<&dyn Fn() -> Identity>,
+) -> Result<Vec<String>> {
+    let joins = draw.is_some();
     let refuse = |why: String| Err(Error::Init { data: data.into(), why });
     let all = Cluster::all(manifest, true);
     let clusters = || all.iter().filter(|cluster| cluster.has_disk).filter_map(|it| Some((it, it.founders?)));
@@ -196,8 +228,12 @@ pub fn init(data: &Path, manifest: &Manifest, named: &[(String, u32)], joins: bo
     crate::store_manifest(data, manifest)?;
     for (cluster, slot) in &members {
         let earlier = Identity::read(data, &cluster.root(*slot)).context("read the identity in", data)?;
-        let drawn = || earlier.filter(|it| *it != Identity::founder()).unwrap_or_else(|| Identity::draw(0));
-        create(data, cluster, *slot, if joins { drawn() } else { Identity::founder() })?;
+        // A repeated call keeps the ID, unless it names another version.
+        let repeat = |new: Identity| {
+            let version = |it: &Identity| it.incarnation.generation.checked_sub(ABOVE_CLOCKS);
+            earlier.filter(|it| *it != Identity::founder() && version(it) == version(&new)).unwrap_or(new)
+        };
+        create(data, cluster, *slot, draw.map_or_else(Identity::founder, |draw| repeat(draw())))?;
     }
     Ok(members.iter().map(|(cluster, slot)| cluster.member(*slot)).collect())
 }

@@ -4,7 +4,7 @@ use super::{Cluster, MemberRecord, Phase, Slot};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
-use suki_runtime::rejoin::MembersStatus;
+use suki_runtime::rejoin::{MembersStatus, Obstacle};
 
 /// The condition of a member's processes and folders.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -16,9 +16,11 @@ pub enum Health {
     Failing(String),
     /// Its root process does not respond: it is starting, or stuck.
     Unreachable,
+    /// A write to its disk does not complete.
+    Stalled,
     /// It lacks a session with a running member.
     Connecting,
-    /// It has not completed the current version.
+    /// It has not completed the current version, or has lost contact with a majority since.
     Behind,
     /// It has completed the current version.
     Ready,
@@ -42,7 +44,7 @@ pub struct Member {
 }
 
 /// The facts that a platform knows about the members, each by the name of the root process.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Observation {
     /// The reports of the root processes that respond.
     pub statuses: BTreeMap<String, MembersStatus>,
@@ -81,10 +83,13 @@ impl Health {
     pub fn of(cluster: &str, slot: u32, version: u64, own: &MembersStatus, views: &[&MembersStatus]) -> Health {
         let id = own.incarnation.map(|incarnation| incarnation.id);
         let mut seen = views.iter().filter_map(|view| view.clusters.get(cluster)?.iter().find(|it| it.slot == slot));
+        if own.obstacle == Some(Obstacle::Stalled) {
+            return Health::Stalled;
+        }
         // An observer may not have noticed yet that the previous member of the slot is gone.
         if seen.any(|seen| !seen.is_joined || seen.incarnation.map(|incarnation| incarnation.id) != id) {
             Health::Connecting
-        } else if own.has_completed(version) {
+        } else if own.is_ready(version) {
             Health::Ready
         } else {
             Health::Behind
@@ -119,6 +124,7 @@ impl Member {
             (_, Phase::Retiring) => "retiring",
             (Health::Lost(_), _) => "lost",
             (Health::Failing(_), _) => "failing",
+            (Health::Stalled, _) => "stalled",
             (_, Phase::Starting | Phase::Joining) => "joining",
             (Health::Unreachable, Phase::Active) => "unreachable",
             (Health::Connecting, Phase::Active) => "connecting",

@@ -124,13 +124,14 @@ impl MemberRecord {
 
     /// Returns whether, in each cluster that reports `ready`, most occupied slots have a member that runs and is not changing.
     ///
-    /// An unreachable member does not count: it may turn out to be lost.
+    /// An unreachable or stalled member does not count: it may turn out to be lost.
     fn has_majorities(&self, clusters: &[Cluster], members: &[Member]) -> bool {
         clusters.iter().filter(|cluster| cluster.reports_ready).all(|cluster| {
             let slots = self.slots(cluster);
             let active = slots.iter().filter(|(_, slot)| slot.phase == Phase::Active);
             let healths = active.map(|(at, _)| health(members, cluster, *at));
-            2 * healths.filter(|health| !health.is_down() && **health != Health::Unreachable).count() > slots.len()
+            2 * healths.filter(|health| matches!(health, Health::Connecting | Health::Behind | Health::Ready)).count()
+                > slots.len()
         })
     }
 
@@ -148,6 +149,25 @@ impl MemberRecord {
             return Ok(());
         }
         Err(Refusal::Stalled { cluster: cluster.name().into(), members: unsettled })
+    }
+
+    /// Raises the version if [`replace`](Self::replace) would destroy state that the other members have to stand in for.
+    ///
+    /// They are ready again only after a write, so the replacement is refused even if a disk has hung unnoticed in an idle service.
+    ///
+    /// # Errors
+    /// Fails as `replace` would.
+    pub fn prepare_replacement(
+        &mut self,
+        clusters: &[Cluster],
+        members: &[Member],
+        (name, slot): (&str, u32),
+    ) -> Result<(), Refusal> {
+        let (cluster, mut trial) = (find(clusters, name)?, self.clone());
+        trial.replace(clusters, members, (name, slot), Identity::founder())?;
+        let has_state = !matches!(health(members, cluster, slot), Health::Lost(_));
+        self.version += u64::from(trial != *self && has_state && cluster.reports_ready);
+        Ok(())
     }
 
     /// Begins to replace a member by an empty one with a new `identity`. Does nothing if a new member is already joining there.

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use suki_runtime::rejoin::{Identity, Wanted};
 
 /// The generations that a member has to itself. A lazy member uses one at each start.
-const GENERATIONS_PER_MEMBER: u64 = 1_000_000;
+pub(super) const GENERATIONS_PER_MEMBER: u64 = 1_000_000;
 
 /// The members of all `#[rejoin]` clusters of a service.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,7 +63,7 @@ impl Slot {
         Slot { id: cluster.has_disk.then_some(identity.incarnation.id), phase, pending: Some(identity), is_down: false }
     }
 
-    fn active(id: Option<u64>) -> Slot {
+    pub(super) fn active(id: Option<u64>) -> Slot {
         Slot { id, phase: Phase::Active, pending: None, is_down: false }
     }
 }

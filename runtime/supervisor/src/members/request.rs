@@ -25,6 +25,7 @@ const RESPONSE: &str = "response1";
 #[allow(missing_docs, reason = "`MemberRecord` documents the operations")]
 pub enum Request {
     List,
+    PrepareReplacement { cluster: String, slot: u32 },
     Replace { cluster: String, slot: u32 },
     Scale { cluster: String, count: u32 },
 }
@@ -124,6 +125,9 @@ impl Request {
     pub fn apply(&self, record: &mut MemberRecord, clusters: &[Cluster], members: &[Member]) -> Result<(), Refusal> {
         match self {
             Request::List => Ok(()),
+            Request::PrepareReplacement { cluster, slot } => {
+                record.prepare_replacement(clusters, members, (cluster, *slot))
+            }
             Request::Replace { cluster, slot } => {
                 record.replace(clusters, members, (cluster, *slot), Identity::draw(0))
             }

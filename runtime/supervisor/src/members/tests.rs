@@ -6,7 +6,7 @@ use crate::{Error, Manifest};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use suki_runtime::rejoin::{Identity, MembersStatus, SlotStatus};
+use suki_runtime::rejoin::{Identity, MembersStatus, Obstacle, SlotStatus};
 
 /// Returns a plan with `nodes`, which has a helper of two partitions, and a fixed cluster `front`.
 fn manifest(founders: Option<u32>, slots: u32) -> Manifest {
@@ -411,4 +411,44 @@ fn a_record_without_a_generation_takes_that_of_the_folders() {
     folders::create(&data.0, &clusters[0], 1, ahead).expect("it can be written");
     let record = folders::open_record(&data.0, "p", &clusters).expect("it can be read");
     assert_eq!(record.generation, ahead.incarnation.generation);
+}
+
+#[test]
+fn members_that_join_by_hand_are_ordered_by_version_and_not_by_time() {
+    let data = Data::new("join");
+    let [later, earlier, repeated, last] = [2, 1, 1, u32::MAX].map(|version| {
+        folders::join(&data.0, &manifest(Some(3), 7), &[("nodes".into(), 1)], version).expect("it has not run");
+        Identity::read(&data.0, "nodes/1/0").ok().flatten().expect("it exists").incarnation
+    });
+    assert!(draw_ahead().incarnation < earlier && earlier.generation + 100_000 < later.generation);
+    assert!(repeated == earlier && last.generation < 1 << 53);
+}
+
+#[test]
+fn the_others_must_complete_a_new_version_before_state_is_destroyed() {
+    let prepare = |health: &[(u32, Health)]| {
+        let mut service = Service::new();
+        service.health.extend(health.iter().cloned());
+        let members = service.members();
+        let result = service.record.prepare_replacement(&service.clusters, &members, ("nodes", 1));
+        assert!(!service.record.is_changing());
+        (result.is_ok(), service.record.version)
+    };
+    assert_eq!(
+        [prepare(&[]), prepare(&[(1, Health::Stalled)]), prepare(&[(1, lost())])],
+        [(true, 1), (true, 1), (true, 0)]
+    );
+    assert_eq!([prepare(&[(0, Health::Stalled)]), prepare(&[(0, Health::Stalled), (1, lost())])], [(false, 0); 2]);
+}
+
+#[test]
+fn a_version_from_the_past_does_not_make_a_member_ready() {
+    let health = |obstacle| {
+        let own = MembersStatus { reports_ready: true, ready: Some(0), obstacle, ..MembersStatus::default() };
+        Health::of("nodes", 1, 0, &own, &[])
+    };
+    assert_eq!(
+        [None, Some(Obstacle::Behind), Some(Obstacle::Stalled)].map(health),
+        [Health::Ready, Health::Behind, Health::Stalled]
+    );
 }

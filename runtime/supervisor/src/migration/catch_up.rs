@@ -2,6 +2,9 @@
 //!
 //! The old nodes run together without clients. Their election recovers every call that may have been acknowledged, and a node reports
 //! `ready` once it has applied them all. The snapshots decide whether that has succeeded, so no time limit here affects safety.
+//!
+//! If a member may be missing, the nodes also run until the acceptors have forgotten these calls. That member can then catch up only by
+//! copying the migrated state.
 
 use super::drain::Running;
 use super::{Migration, StreamChanges};
@@ -16,36 +19,51 @@ const PREVIOUS_VERSION: &str = "previous-version";
 const ATTEMPTS: u32 = 4;
 /// The time that the nodes get in the first attempt. It doubles with each further one.
 const TIMEOUT: Duration = Duration::from_secs(20);
+/// The time by which each attempt leaves ready nodes running longer than the one before, so that they trim their logs.
+const LINGER: Duration = Duration::from_secs(3);
 
 impl Migration<'_> {
     /// Runs the executables that wrote the drained state in `data` until no replica has a call left to apply.
     pub(super) fn catch_up(&self, mut found: Inspection, data: &Path, changes: &StreamChanges) -> Result<Inspection> {
-        if found.unapplied.is_empty() || changes.drop.iter().any(|name| name == PREVIOUS_VERSION) {
+        let is_complete = self.has_all_members(&found, data)?;
+        let is_done = |found: &Inspection| found.unapplied.is_empty() && (is_complete || found.retained == 0);
+        if is_done(&found) || changes.drop.iter().any(|name| name == PREVIOUS_VERSION) {
             return Ok(found);
         }
         let _step = self.context.working("applying the last calls with the previous version");
         for attempt in 0..ATTEMPTS {
-            if let Err(cause) = self.run_until_ready(&found, data, TIMEOUT * 2_u32.pow(attempt)) {
+            if let Err(cause) = self.run_until_ready(&found, data, attempt) {
                 self.context.stop.check()?;
                 return Err(refusal(&found, data, [vec![cause.to_string()], cause.details()].concat()));
             }
             found = self.drain(self.inspect(data)?, data)?;
-            if found.unapplied.is_empty() {
+            if is_done(&found) {
                 return Ok(found);
             }
         }
         Err(refusal(&found, data, vec![format!("the nodes have not caught up in {ATTEMPTS} attempts")]))
     }
 
-    fn run_until_ready(&self, found: &Inspection, data: &Path, timeout: Duration) -> Result<()> {
+    /// Returns whether every member has state in `data`. Without a record, there may be members on other hosts.
+    fn has_all_members(&self, found: &Inspection, data: &Path) -> Result<bool> {
+        let Some(record) = folders::read_record(data)? else { return Ok(false) };
+        let is_stored = |root: String| found.processes.iter().any(|process| process.name == root);
+        let clusters = Cluster::all(self.manifest, true);
+        Ok(clusters.iter().all(|cluster| record.slots(cluster).keys().all(|at| is_stored(cluster.root(*at)))))
+    }
+
+    fn run_until_ready(&self, found: &Inspection, data: &Path, attempt: u32) -> Result<()> {
         let roots = self.voters(found, data)?;
         let mut running = self.start_together(&found.processes, data)?;
         self.wait(&mut running, |socket| admin::counters(socket).is_some())?;
         let is_ready = |(child, socket): &Running| {
             !roots.contains(&child.name) || admin::members(socket).is_some_and(|it| it.has_completed(it.wanted))
         };
-        let deadline = Instant::now() + timeout;
-        while !running.iter().all(is_ready) && Instant::now() < deadline {
+        let mut deadline = Instant::now() + TIMEOUT * 2_u32.pow(attempt);
+        while Instant::now() < deadline {
+            if running.iter().all(is_ready) {
+                deadline = deadline.min(Instant::now() + LINGER * attempt);
+            }
             self.context.stop.check()?;
             running.iter_mut().try_for_each(|(child, _)| child.check_running())?;
             std::thread::sleep(POLL_INTERVAL);
@@ -77,5 +95,7 @@ impl Migration<'_> {
 
 fn refusal(found: &Inspection, data: &Path, cause: Vec<String>) -> Error {
     let members = found.unapplied.iter().map(|(member, count)| format!("unapplied calls of member {member}: {count}"));
-    Error::UnappliedCalls { data: data.into(), reasons: members.chain(cause).collect() }
+    let retained =
+        found.unapplied.is_empty().then(|| format!("calls that an absent member may lack: {}", found.retained));
+    Error::UnappliedCalls { data: data.into(), reasons: members.chain(retained).chain(cause).collect() }
 }
