@@ -198,6 +198,8 @@ pub enum Product {
     Json,
     /// Why the plan means the same, as JSON.
     Certificate,
+    /// The saturated e-graph, in the JSON format of `egraph-serialize`.
+    Egraph,
     /// What each location and stream costs, as written and as planned.
     Cost,
     /// Program and plan as machines with their loads and messages, a picture for everybody.
@@ -218,11 +220,12 @@ pub enum Product {
 
 impl Product {
     /// All of them.
-    pub const ALL: [Product; 12] = [
+    pub const ALL: [Product; 13] = [
         Product::Plan,
         Product::Ir,
         Product::Json,
         Product::Certificate,
+        Product::Egraph,
         Product::Cost,
         Product::Machines,
         Product::Dot,
@@ -240,6 +243,7 @@ impl Product {
             Product::Ir => "ir",
             Product::Json => "json",
             Product::Certificate => "certificate",
+            Product::Egraph => "egraph",
             Product::Cost => "cost",
             Product::Machines => "machines",
             Product::Dot => "dot",

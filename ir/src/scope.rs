@@ -15,9 +15,11 @@
 
 mod ends;
 mod gaps;
+mod pinned;
 
 pub use ends::{end_obstacle, ends, is_finite, is_poll_timer, polled_source};
 pub use gaps::{Gaps, Query, REQUESTED_WINDOWS_MAX, trailing_windows};
+pub use pinned::{feeders, is_pinned, keeps_ends, sensitive_entries, unfusable};
 
 use crate::op::Ticks;
 use crate::{Kind, LocationId, Op, OperatorId, Program, Stream, TickId, TickKind};

@@ -5,7 +5,7 @@
 
 use crate::goal::Goal;
 use crate::limits::{GAIN_TOLD_MIN, ORDERS_MAX};
-use crate::optimize::{Failure, predict};
+use crate::optimize::{Failure, Purpose, plan};
 use serde::Serialize;
 use suki_cost_model::{Flush, Profile, Target, estimate};
 use suki_ir::{AffinityKind, Diagnostic, Fact, Kind, LocationKind, Op, Operator, OperatorId, Order, Program, Shape};
@@ -67,7 +67,7 @@ pub struct Alternative {
     #[serde(flatten)]
     pub change: Change,
     /// Units of workload per second of the best plan with it, as the search predicts them. Where no plan brings
-    /// [`GAIN_TOLD_MIN`], what none exceeds.
+    /// [`GAIN_TOLD_MIN`], it is at least that of the plan without the change.
     pub throughput_per_s: f64,
     /// Over what the best plan without it does. A fact about rates makes no machine faster: what it says of the program as it is
     /// written as well is no gain.
@@ -208,7 +208,9 @@ pub fn alternative(
         base_per_s
     };
     let Changed { program, target, goal, conditions } = changed;
-    let throughput_per_s = predict(&program, profile, &target, &goal, (conditions, base_per_s * GAIN_TOLD_MIN))?;
+    let purpose = Purpose::Advice { conditions, per_s_min: base_per_s * GAIN_TOLD_MIN };
+    let (outcome, _) = plan((&program, profile, &target), &goal, purpose, &mut |_| Ok(()))?;
+    let throughput_per_s = outcome.after.throughput_per_s.max(base_per_s);
     Ok(Alternative { change, throughput_per_s, gain: throughput_per_s / base_per_s })
 }
 

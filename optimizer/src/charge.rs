@@ -197,7 +197,8 @@ impl Charges {
                 .collect()
         };
         match logical {
-            Logical::Source { .. } | Logical::Forget | Logical::Variable { .. } => Vec::new(),
+            Logical::Source { origin, .. } => self.inside(prices, site, *origin),
+            Logical::Forget | Logical::Variable { .. } => Vec::new(),
             Logical::Stateless(stages) => stages.iter().flat_map(each_input).collect(),
             Logical::Union => self.union(space, prices, site, choice),
             Logical::ArrivalOrder { .. } => each_input(&Op::ArrivalOrder),
@@ -259,7 +260,7 @@ impl Charges {
         crossing.into_iter().chain(inside.iter().flat_map(|id| self.inside(prices, site, *id))).collect()
     }
 
-    /// What an operator of a tick costs where its group is.
+    /// What an operator of a tick or scope costs where its group is.
     fn inside(&self, prices: &Prices, site: &Site, id: OperatorId) -> Vec<Charge> {
         let operator = prices.encoded.program().operator(id);
         let each_ns = op_ns(prices.target, prices.flush, &operator.op);

@@ -15,6 +15,7 @@ pub mod charge;
 mod cycle;
 mod disjoint_sets;
 mod duplicate_sends;
+pub mod export;
 pub mod extract;
 mod goal;
 mod groupings;

@@ -1,5 +1,6 @@
 //! From a program to a plan.
 
+mod advice;
 mod as_written;
 mod barriers;
 mod candidate;
@@ -18,19 +19,19 @@ pub(crate) use report::uses;
 
 use crate::bound::{Effort, Resources};
 use crate::charge::NetworkWeights;
-use crate::extract::staircase::choose;
-use crate::goal::{ConstraintViolation, Constraints, Goal};
+
+use crate::goal::{ConstraintViolation, Goal};
 use crate::inference::Inference;
 use crate::limits::CANDIDATES_MAX;
 use crate::outcome::Outcome;
 use crate::relaxation::Relaxation;
-use crate::saturate::{Saturated, saturate, saturate_by};
+use crate::saturate::{Saturated, saturate_by};
 use crate::volume::Volumes;
 use candidate::{AsWritten, Candidate};
 use egg::Id;
-use given::{machines_max, plannable, well_formed};
+use given::{machines_max, well_formed};
 use refused::Forbidden;
-use suki_cost_model::{Flush, Profile, Rates, Target, estimate, estimate_by, piggyback, rates_by};
+use suki_cost_model::{Flush, Profile, Rates, Target, estimate_by, piggyback, rates_by};
 use suki_ir::{Affinity, AffinityKind, Diagnostic, Fact, LocationId, OperatorId, Program, Span};
 use suki_rewrites::barrier::Barriers;
 use suki_rewrites::condition::Conditions;
@@ -117,18 +118,55 @@ pub fn optimize_checked(
     goal: &Goal,
     check: &mut Check<'_>,
 ) -> Result<(Outcome, Vec<RefusedCandidate>), Failure> {
+    plan((program, profile, target), goal, Purpose::Plan, check)
+}
+
+/// The use that is made of a search. All uses share the same rules and mechanisms.
+#[derive(Clone, Copy)]
+pub(crate) enum Purpose<'a> {
+    /// A plan with tight bounds.
+    Plan,
+    /// The throughput of the best plan under `conditions`. An e-graph that cannot reach `per_s_min` is not searched.
+    Advice { conditions: Conditions, per_s_min: f64 },
+    /// Each saturated e-graph is passed to the function, and none is searched.
+    Inspect(&'a dyn Fn(&Saturated)),
+}
+
+impl Purpose<'_> {
+    fn conditions(self) -> Conditions {
+        if let Purpose::Advice { conditions, .. } = self { conditions } else { Conditions::all() }
+    }
+
+    /// Returns whether a condition is lifted. The outcome then has the figures of a plan, but the text of the source.
+    fn is_hypothetical(self) -> bool {
+        self.conditions() != Conditions::all()
+    }
+}
+
+/// Searches with all mechanisms.
+pub(crate) fn plan(
+    (program, profile, target): (&Program, &Profile, &Target),
+    goal: &Goal,
+    purpose: Purpose<'_>,
+    check: &mut Check<'_>,
+) -> combiners::Found {
     let rules: Vec<Rule> =
         rules().iter().filter(|it| !goal.keeps_closures || !it.invents_closures()).copied().collect();
-    if program.has_scopes() {
-        return epochs::search((program, profile, target), goal, check);
-    }
     let search = |program: &Program, check: &mut Check<'_>| {
         let search = |barriers: &Barriers, check: &mut Check<'_>| {
-            optimize_with((&rules, barriers), (program, profile, target), goal, check)
+            optimize_with((&rules, barriers), (program, profile, target), (goal, purpose), check)
         };
-        barriers::search_with_barriers((program, profile), goal, check, &search)
+        barriers::search_with_barriers((program, profile), (goal, purpose), check, &search)
     };
-    combiners::search_with_combiners((program, profile, target), goal, check, &search)
+    let search = |check: &mut Check<'_>| {
+        combiners::search_with_combiners((program, profile, target), (goal, purpose), check, &search)
+    };
+    match purpose {
+        Purpose::Plan | Purpose::Advice { .. } if program.has_scopes() && !purpose.is_hypothetical() => {
+            epochs::search((program, profile, target), goal, check, &search)
+        }
+        _ => search(check),
+    }
 }
 
 /// [`optimize_checked`] under other rules than those of the table: for tests that show what a wrong one leads to.
@@ -141,13 +179,13 @@ pub fn optimize_by(
     goal: &Goal,
     check: &mut Check<'_>,
 ) -> Result<(Outcome, Vec<RefusedCandidate>), Failure> {
-    optimize_with((rules, &Barriers::default()), (program, profile, target), goal, check)
+    optimize_with((rules, &Barriers::default()), (program, profile, target), (goal, Purpose::Plan), check)
 }
 
 fn optimize_with(
     (rules, barriers): (&[Rule], &Barriers),
     (program, profile, target): (&Program, &Profile, &Target),
-    goal: &Goal,
+    (goal, purpose): (&Goal, Purpose<'_>),
     check: &mut Check<'_>,
 ) -> Result<(Outcome, Vec<RefusedCandidate>), Failure> {
     let inference = Inference::default();
@@ -159,16 +197,21 @@ fn optimize_with(
         check(&mut outcome).map_err(as_written_is_refused)?;
         return Ok((outcome, Vec::new()));
     }
-    let mut fusions = fusions(program, goal, Conditions::all())?;
-    let encoded = || {
-        let mut encoded = encode_with(program, &streams, Conditions::all());
+    let conditions = purpose.conditions();
+    let mut fusions = fusions(program, goal, conditions)?;
+    let encoded = |conditions| {
+        let mut encoded = encode_with(program, &streams, conditions);
         (encoded.keeps_closures, encoded.has_gateway) = (goal.keeps_closures, target.has_gateway());
         encoded.checks_overflow = goal.checks_overflow;
         encoded.use_barriers(barriers);
         encoded
     };
-    let saturated = saturate_by(rules, encoded(), NODES_MAX);
-    let mut choice = Choice::of(saturated, inference, profile, target, goal, Conditions::all());
+    let saturated = saturate_by(rules, encoded(conditions), NODES_MAX);
+    let mut choice = Choice::of(saturated, inference, profile, target, goal, purpose);
+    let lawful = || saturate_by(rules, encoded(Conditions::all()), NODES_MAX);
+    if let Some(outcome) = choice.without_plan(&written, &fusions, &lawful)? {
+        return Ok((outcome, Vec::new()));
+    }
     let (mut forbidden, mut refused, mut bounds) = (Forbidden::default(), Vec::new(), None);
     while refused.len() < CANDIDATES_MAX {
         let candidate = match choice.candidate(&fusions, &written) {
@@ -187,7 +230,7 @@ fn optimize_with(
             break;
         }
         forbidden.restrict(&mut fusions);
-        let mut saturated = saturate_by(&forbidden.left(rules), encoded(), NODES_MAX);
+        let mut saturated = saturate_by(&forbidden.left(rules), encoded(conditions), NODES_MAX);
         forbidden.cut(&mut saturated);
         choice.go_to(saturated);
     }
@@ -202,36 +245,6 @@ fn as_written_is_refused(objections: Vec<Objection>) -> Failure {
     Failure::Plan(format!("the checker rejected the program as written: {}", reasons.join("; ")))
 }
 
-/// Units of workload per second of the best plan that is found when rules obey `conditions`. Without all of them it is
-/// no plan, only a figure: what the others cost. Where no plan does `per_s_min`, it is what none exceeds, and no plan is looked
-/// for.
-pub(crate) fn predict(
-    program: &Program,
-    profile: &Profile,
-    target: &Target,
-    goal: &Goal,
-    (conditions, per_s_min): (Conditions, f64),
-) -> Result<f64, Failure> {
-    let inference = Inference::default();
-    let streams = plannable(program, &inference)?;
-    let fusions = fusions(program, goal, conditions)?;
-    let mut encoded = encode_with(program, &streams, conditions);
-    encoded.has_gateway = target.has_gateway();
-    let saturated = saturate(encoded);
-    let choice = Choice::of(saturated, inference, profile, target, goal, conditions);
-    if per_s_min > 0.0 {
-        let bound_per_s = choice.rough_bound_per_s(&fusions);
-        if bound_per_s < per_s_min {
-            return Ok(bound_per_s);
-        }
-    }
-    let steps = choice.search(&fusions, false).map_or_else(Vec::new, |found| found.steps);
-    let score = |step: usize| Some((steps[step].0.found.score.clone(), ()));
-    let (_, best, ()) = choose(steps.iter().map(|(step, _)| step), &Constraints::from(goal), score)
-        .ok_or_else(|| Failure::Budget { budget: choice.machines_max, needed: choice.machines_of_source() })?;
-    Ok(best.per_s)
-}
-
 /// A saturated program with what is asked of it.
 struct Choice<'a> {
     profile: &'a Profile,
@@ -242,8 +255,7 @@ struct Choice<'a> {
     machines_max: u32,
     saturated: Saturated,
     inference: Inference,
-    /// Whether all rules obey their conditions: else plans are figures only, and have no text.
-    is_lawful: bool,
+    purpose: Purpose<'a>,
 }
 
 impl<'a> Choice<'a> {
@@ -253,23 +265,13 @@ impl<'a> Choice<'a> {
         profile: &'a Profile,
         target: &'a Target,
         goal: &'a Goal,
-        conditions: Conditions,
+        purpose: Purpose<'a>,
     ) -> Self {
         let (program, streams) = (saturated.encoded.program(), saturated.encoded.streams());
         let rates = inference.read(program, |items, _| rates_by(program, streams, items, profile));
         let volumes = Volumes::of(&saturated.encoded, &rates);
         let machines_max = machines_max(program, goal, target);
-        Self {
-            profile,
-            rates,
-            volumes,
-            target,
-            goal,
-            machines_max,
-            saturated,
-            inference,
-            is_lawful: conditions == Conditions::all(),
-        }
+        Self { profile, rates, volumes, target, goal, machines_max, saturated, inference, purpose }
     }
 
     /// Chooses from another e-graph of the same program.
@@ -285,12 +287,6 @@ impl<'a> Choice<'a> {
             Resources::of(&Relaxation::of(&problem)).bound_with(None, Effort::BRIEF).period_ns
         });
         1e9 / bounds_ns.fold(f64::INFINITY, f64::min)
-    }
-
-    /// Instances that the program needs as it is written.
-    fn machines_of_source(&self) -> u64 {
-        let encoded = &self.saturated.encoded;
-        estimate(encoded.program(), encoded.streams(), self.profile, self.target, self.goal.flush).machines
     }
 
     /// Whether so much may be under way around some cycle, and no more.

@@ -17,6 +17,7 @@ pub use build::{PartialRates, Rewritten, insert};
 pub(crate) use build::{closure, merging_operator};
 pub use obstacle::obstacles;
 
+use crate::condition::{Condition, Conditions};
 use crate::rule::{Apply, Rule, Strength};
 use crate::{Certificate, Instance, Logical, Term};
 use obstacle::{Obstacle, require};
@@ -94,7 +95,12 @@ impl Combiner {
 
 /// Returns disjoint places for combiners in a program without errors, in the order of their first readers.
 pub fn find(program: &Program, streams: &[Stream], scope: Scope<'_>) -> Vec<Combiner> {
-    Finder::new(program, streams, scope).find()
+    find_with(program, streams, scope, Conditions::all())
+}
+
+/// Returns the places that [`find`] would if only `conditions` were in force.
+pub fn find_with(program: &Program, streams: &[Stream], scope: Scope<'_>, conditions: Conditions) -> Vec<Combiner> {
+    Finder::new(program, streams, scope).find(conditions)
 }
 
 /// Turns a certificate for the result of [`insert`] into one for `source`.
@@ -184,7 +190,7 @@ impl<'a> Finder<'a> {
         Self { program, streams, scope, readers: program.consumers(), subset: Subset::of(program), closedness }
     }
 
-    fn find(&self) -> Vec<Combiner> {
+    fn find(&self, conditions: Conditions) -> Vec<Combiner> {
         if !self.can_bind_parameters() {
             return Vec::new();
         }
@@ -193,7 +199,8 @@ impl<'a> Finder<'a> {
         let trees = program.operator_ids().filter_map(|root| self.tree(root, &combinable, &merges).ok());
         let mut found: Vec<Combiner> =
             trees.chain(program.operator_ids().filter_map(|id| self.watermark(id))).collect();
-        let (delivery, first) = (Delivery::of(program, self.streams), self.first_elements());
+        let (mut delivery, first) = (Delivery::of(program, self.streams), self.first_elements());
+        delivery.bundles.retain(|bundle| conditions.hold(Condition::of_bundle(program, bundle)));
         found.retain(|combiner| !first.contains(&combiner.root) && self.keeps_bundles(combiner, &delivery));
         // Of nested trees the largest wins, which keeps its aggregates consistent with one another.
         found.sort_by_key(|combiner| std::cmp::Reverse(combiner.tree.len()));
@@ -224,9 +231,10 @@ impl<'a> Finder<'a> {
         self.is_closed(id) && self.subset.over(&self.streams[id.index()].element).hashable(&Value::Element).is_ok()
     }
 
-    /// Lists the aggregates whose results are read.
+    /// Lists the aggregates outside scopes whose results are read.
     fn aggregates(&self) -> impl Iterator<Item = OperatorId> + '_ {
-        let is_read = |id: &OperatorId| !self.readers[id.index()].is_empty();
+        let is_read =
+            |id: &OperatorId| !self.readers[id.index()].is_empty() && self.streams[id.index()].scope.is_none();
         self.program.operator_ids().filter(|id| self.op(*id).kind() == Kind::Aggregate).filter(is_read)
     }
 
@@ -249,7 +257,8 @@ impl<'a> Finder<'a> {
             let op = self.op(id);
             let fits = selects(op) || matches!(op, Op::Map(_) | Op::KeyBy(_) | Op::Batch(_) | Op::Persist);
             let is_private = self.readers[id.index()].iter().all(|reader| found.contains(reader));
-            if fits && is_private && self.is_closed(id) && found.insert(id) {
+            if fits && self.streams[id.index()].scope.is_none() && is_private && self.is_closed(id) && found.insert(id)
+            {
                 open.push(id);
             }
         }
@@ -259,7 +268,7 @@ impl<'a> Finder<'a> {
     /// Returns whether a stream is an unkeyed collection outside ticks.
     fn is_free(&self, id: OperatorId) -> bool {
         let stream = &self.streams[id.index()];
-        stream.group().is_none() && stream.shape == Shape::Collection
+        stream.group().or(stream.scope).is_none() && stream.shape == Shape::Collection
     }
 
     fn check_root(&self, id: OperatorId) -> Result<(), Obstacle> {

@@ -1,6 +1,8 @@
 //! The conditions of the rules, by name, so that each can be shown to matter.
 
 use serde::Serialize;
+use suki_ir::delivery::Bundle;
+use suki_ir::{Kind, Program};
 
 /// A condition that some rule needs. Each has a counter-example: a program that changes its meaning without it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize)]
@@ -99,6 +101,12 @@ impl Condition {
         Condition::GapsUnobservable,
         Condition::ReadersDistribute,
     ];
+
+    /// Returns the condition that keeps the paths of a bundle in step.
+    pub(crate) fn of_bundle(program: &Program, bundle: &Bundle) -> Self {
+        let has_watermark = bundle.ends.iter().any(|end| program.operator(*end).op.kind() == Kind::Keyed);
+        if has_watermark { Condition::WatermarkBehindData } else { Condition::SenderOrder }
+    }
 }
 
 /// The conditions in force: all of them, except in a test that shows what one is for.

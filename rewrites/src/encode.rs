@@ -50,7 +50,8 @@ pub struct Encoded {
     pub written: usize,
     /// The class of each operator's stream; none for operators that no output needs.
     pub classes: Vec<Option<Id>>,
-    /// The classes of all sinks, in order of the operators, and of logs and inspections that nothing reads; then of
+    /// The classes of all sinks, in order of the operators, and of logs and inspections that nothing reads; then of scopes and
+    /// their inputs; then of
     /// unneeded operators that may decide the type of an open stream.
     pub sinks: Vec<Id>,
     /// Each feedback variable with the class of its definition, ascending.
@@ -219,6 +220,9 @@ pub fn encode_with(program: &Program, streams: &[Stream], conditions: Conditions
             sinks.push(encoder.build(id));
         }
     }
+    let mut pinned = encoder.pinned_roots();
+    pinned.retain(|class| !sinks.contains(class));
+    sinks.extend(pinned);
     encoder.define_variables();
     while let Some(id) = constraints::unneeded_reader(&encoder.program, streams, &encoder.constraints, &encoder.classes)
     {

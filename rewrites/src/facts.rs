@@ -222,6 +222,10 @@ fn logical_facts(graph: &Graph, logical: &Logical, children: &[Id]) -> StreamFac
         pared: false,
     };
     match logical {
+        Logical::Source { origin, .. } if suki_ir::scope::is_pinned(program, &graph.analysis.streams, *origin) => {
+            let stream = &graph.analysis.streams[origin.index()];
+            make(program.family(stream.at), None, stream.order)
+        }
         Logical::Source { op, .. } => {
             let known = op.properties();
             let order = if known.order == ResultOrder::Total { Order::Total } else { Order::None };

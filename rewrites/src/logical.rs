@@ -9,7 +9,7 @@ use suki_ir::{LocationId, Op, OperatorId, TickId};
 /// source program that it is; otherwise hash-consing would merge two independent choices.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Logical {
-    /// `input` or `interval`. No children.
+    /// A source such as `input`, or a [pinned](suki_ir::scope::is_pinned) operator, whose inputs are roots of their own. No children.
     Source {
         /// The source operator.
         origin: OperatorId,

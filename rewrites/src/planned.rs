@@ -3,8 +3,7 @@
 use crate::encode::dependences;
 use suki_ir::{Fact, Kind, Op, OperatorId, Program, Stream};
 
-/// Returns the first operator that keeps a program out of the e-graph: it has no terms for a scope, whose plans are those of
-/// [`epochs`](crate::epochs). No rule speaks of a tick that hears again of what it has caused
+/// Returns the first operator that keeps a program out of the e-graph. No rule speaks of a tick that hears again of what it has caused
 /// without leaving the location, or of a `defer_tick` on a cycle that no stream of a tick enters.
 ///
 /// ```
@@ -17,10 +16,11 @@ use suki_ir::{Fact, Kind, Op, OperatorId, Program, Stream};
 /// ```
 pub fn unsupported(program: &Program, streams: &[Stream]) -> Option<OperatorId> {
     let is_tickless = |id: &OperatorId| {
-        matches!(program.operator(*id).op, Op::DeferTick { .. }) && streams[id.index()].group().is_none()
+        matches!(program.operator(*id).op, Op::DeferTick { .. })
+            && streams[id.index()].group().or(streams[id.index()].scope).is_none()
     };
-    let is_scoped = |id: &OperatorId| streams[id.index()].scope.is_some();
-    program.operator_ids().find(|id| is_scoped(id) || is_tickless(id)).or_else(|| looped_tick(program, streams))
+
+    program.operator_ids().find(is_tickless).or_else(|| looped_tick(program, streams))
 }
 
 /// The first operator that is never moved: a lossy hop, or what [`unsupported`] finds.

@@ -25,7 +25,7 @@ pub struct Args {
     #[arg(value_name = "FILE", required = true)]
     file: Option<PathBuf>,
 
-    /// Outputs, separated by commas: plan, ir, json, certificate, cost, machines, dot, mermaid, svg, html, rust, terraform.
+    /// Outputs, separated by commas: plan, ir, json, certificate, egraph, cost, machines, dot, mermaid, svg, html, rust, terraform.
     /// `KIND=PATH` writes an output to a file
     #[arg(long, value_name = "KIND[=PATH]", value_delimiter = ',', default_value = "plan")]
     pub emit: Vec<Emit>,
@@ -107,6 +107,7 @@ fn product(kind: Product, plan: &CheckedPlan, file: &FileRequest, args: &Args, u
         Product::Ir => plan.program().to_string(),
         Product::Json => suki_ir::json::write(plan.program()),
         Product::Certificate => plan.certificate_json() + "\n",
+        Product::Egraph => plan.egraph_json().map_err(|error| file.problem(error))? + "\n",
         Product::Cost => ui.render(&[Cost::of("program", &CostedProgram::source(plan)), Cost::of("plan", &costed())]),
         Product::Machines => machines::svg(plan),
         Product::Dot => view::dot::dot(&costed().picture()),

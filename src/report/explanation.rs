@@ -34,7 +34,7 @@ pub struct Explanation {
     pub laws: Vec<Suggestion>,
     /// The expressions that prevent a partition because the checker cannot read them.
     pub unreadable: Vec<Unreadable>,
-    /// Whether the program has epochs, so that no other plan was searched.
+    /// Whether the program has epochs.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_epochs: bool,
     /// The conditions that prevent a barrier.

@@ -7,7 +7,7 @@ use serde::Serialize;
 use suki_cost_model::{Assumption, Bound, GatewayEstimate, RoleEstimate, role_includes};
 use suki_driver::explain::{Costliest, costliest};
 use suki_driver::{CheckedPlan, ChosenRegion, CostedProgram};
-use suki_ir::view::field_name;
+use suki_ir::view::{self, field_name};
 use suki_ir::{LocationId, LocationKind, OperatorId, Program};
 use suki_optimizer::RuleUse;
 use suki_optimizer::saturate::Coverage;
@@ -235,7 +235,10 @@ fn finite(value: f64) -> Option<f64> {
 
 fn locations(planned: &CostedProgram<'_>, certificate: &Certificate) -> Vec<Location> {
     let (plan, after) = (planned.program, planned.estimate);
-    let key_name = |operator, key: &Key| in_short(key, &|path| field_name(plan, &planned.streams, operator, path));
+    let key_name = |operator, key: &Key| match key {
+        Key::Closure(closure) => view::key_name(closure),
+        _ => in_short(key, &|path| field_name(plan, &planned.streams, operator, path)),
+    };
     let alive = |family: LocationId| {
         let name = &plan.location(family).name;
         after.roles.iter().any(|role| role_includes(&role.name, name))

@@ -155,7 +155,7 @@ fn steps(planned: &CheckedPlan, report: &Report) -> Table {
 }
 
 fn placed(planned: &CheckedPlan, report: &Report) -> String {
-    if planned.source().has_scopes() {
+    if planned.source().has_scopes() && report.egraph.nodes == 0 {
         let bound = Some(planned.outcome().extraction.bound_throughput_per_s).filter(|bound| bound.is_finite());
         return format!("within epochs: the work that stays at root processes allows {}", per_s(bound));
     }
@@ -278,15 +278,17 @@ fn network(figures: &Figures) -> String {
 }
 
 /// Lists assumptions, regions and suggestions in at most `rows_max` rows, after all rule counts if `verbose` is set.
+/// The first assumption and the suggestion are never left out.
 fn reasons(report: &Report, verbose: bool, rows_max: usize) -> Table {
     let mut table = table();
     for (name, times) in words::uses(&report.rules).into_iter().filter(|_| verbose) {
         let times = Cell::new(grouped(times as u64)).set_alignment(CellAlignment::Right);
         table.add_row([Cell::new(name), times, Cell::new(words::of(name).unwrap_or_default())]);
     }
-    // The suggestion is cut first, because `explain` also prints it.
-    let rows_max = rows_max.saturating_sub(usize::from(!report.assumptions.is_empty()));
-    let last = regions(report).into_iter().chain(last(report)).take(rows_max);
+    let suggestion = suggestion(report);
+    let rows_max =
+        rows_max.saturating_sub(usize::from(!report.assumptions.is_empty()) + usize::from(suggestion.is_some()));
+    let last = regions(report).into_iter().chain(costliest(report)).take(rows_max).chain(suggestion);
     if let Some(first) = report.assumptions.first() {
         let more = match report.assumptions.len() - 1 {
             0 => String::new(),
@@ -295,7 +297,7 @@ fn reasons(report: &Report, verbose: bool, rows_max: usize) -> Table {
         table.add_row(["caveat", "", &format!("{}{more}", in_short(first, ASSUMPTION_CHARACTERS_MAX))]);
     }
     for (name, words) in last {
-        table.add_row([name, "", &words]);
+        table.add_row([name, "", &in_short(&words, REASON_CHARACTERS_MAX)]);
     }
     flush_left(&mut table);
     if let Some(column) = table.column_mut(0) {
@@ -319,15 +321,15 @@ fn regions(report: &Report) -> Vec<(&'static str, String)> {
         let why = it.instead.as_ref().map(|other| format!("; {}: {}", other.region, figures(other)));
         let words =
             format!("{}: {}{} ({})", it.choice.region, figures(&it.choice), why.unwrap_or_default(), names.join(", "));
-        ("region", in_short(&words, REASON_CHARACTERS_MAX))
+        ("region", words)
     });
     rows.collect()
 }
 
-/// What binds the plan, and the next step, which was not taken.
-fn last(report: &Report) -> Vec<(&'static str, String)> {
+/// Returns the row for the most expensive operator at the bottleneck.
+fn costliest(report: &Report) -> Option<(&'static str, String)> {
     let is_cpu = matches!(report.after.bound, Bound::Instance | Bound::Cores);
-    let binds = report.costliest.as_ref().filter(|_| is_cpu).map(|most| {
+    report.costliest.as_ref().filter(|_| is_cpu).map(|most| {
         let operator = in_short(&most.operator, OPERATOR_CHARACTERS_MAX);
         let bottleneck = &report.after.bottleneck;
         let within = if most.statement.contains('"') {
@@ -336,8 +338,12 @@ fn last(report: &Report) -> Vec<(&'static str, String)> {
             format!(" in `{}`", in_short(&most.statement, STATEMENT_CHARACTERS_MAX))
         };
         ("costliest", format!("`{bottleneck}`: {} of its CPU is `{operator}`{within}", percent(most.share)))
-    });
-    let refused = report.refused.as_ref().map(|step| {
+    })
+}
+
+/// Returns the row for the best change.
+fn suggestion(report: &Report) -> Option<(&'static str, String)> {
+    report.refused.as_ref().map(|step| {
         let (gain, words) = (step.alternative.gain, &step.words);
         let why = match step.alternative.change {
             // What a condition asks for is more than a line: `explain` has it.
@@ -345,9 +351,7 @@ fn last(report: &Report) -> Vec<(&'static str, String)> {
             _ => format!("{gain:.2}x with {}: {words}", step.how),
         };
         ("suggestion", why)
-    });
-    let within = |(name, words): (&'static str, String)| (name, in_short(&words, REASON_CHARACTERS_MAX));
-    binds.into_iter().chain(refused).map(within).collect()
+    })
 }
 
 fn closing(planned: &CheckedPlan, report: &Report) -> String {

@@ -44,10 +44,6 @@ impl Render for Explanation {
             page.push_str(&format!("\n  {}: {}\n", paint.bold(rule.name), rule.statement));
             page.push_str(&format!("    if       {}\n    because  {}\n", rule.condition, rule.reason));
         }
-        if self.has_epochs {
-            return page
-                + "\nno changes are suggested for programs with epochs; the manual lists what stays at root processes\n";
-        }
         page.push_str(&format!("\n{}\n", paint.bold("changes that would raise throughput, each planned separately")));
         suggestions(&mut page, &self.more, "none found in the program, the budget or the flags");
         page.push_str(&format!(

@@ -98,7 +98,11 @@ fn verdict(
     }
     // What closures cost is no part of what they do: a plan may have learnt it from a profile.
     let (source, plan) = (&*without_costs(source), &*without_costs(plan));
-    if source.has_scopes() || plan.has_scopes() {
+    // A plan that changes the inside of epochs gives each operator an origin. Any other plan leaves them as they are.
+    let is_by_origins = certificate.origins.len() >= plan.operators.len()
+        && certificate.variables.is_empty()
+        && certificate.instances.is_empty();
+    if is_by_origins && (source.has_scopes() || plan.has_scopes()) {
         let equated = scopes::check(source, plan, certificate).map_err(limited)?;
         return Ok((Checked { instances: 0, placements: plan.operators.len() }, equated));
     }
@@ -183,6 +187,7 @@ fn verdict_with(
         is_origin: &is_origin,
         loses_order: lost_orders((plan, certificate), &plan_streams, planned, memo)?,
     };
+    scopes::check_pinned(&source_view, &plan_view).map_err(|refusal| vec![refusal])?;
     let subset = Subset::of(source);
     let (twins, equated) = check_equivalence(&source_view, &plan_view, &subset, certificate, &mut refusals)
         .unwrap_or_else(|refusal| {
@@ -232,7 +237,7 @@ fn check_equivalence(
     let mut equalities = matching::equalities(&sides, &table, certificate, refusals);
     equalities.extend(&unseen);
     let mut classes = Congruence::close(&terms, &equalities)?;
-    for (id, original, left, right) in roots(plan, &logic, &planned) {
+    for (id, original, left, right) in roots((source.program, plan), &logic, &planned) {
         if !classes.equal(left, right) {
             refusals.push(Refusal::Unequal {
                 site: Site::of(Side::Plan, plan.program, id),
@@ -350,13 +355,23 @@ fn unused_instances(
 }
 
 /// Every pair that must be equal, with the operators that they are of: plan, source, source's term, plan's term.
-/// Roots are outputs, logs, inspections and the definitions of feedback variables.
-fn roots(plan: &View<'_>, logic: &Encoding, planned: &Encoding) -> Vec<(OperatorId, OperatorId, TermId, TermId)> {
+/// Roots are outputs, logs, inspections, the inputs of pinned operators and the definitions of feedback variables.
+fn roots(
+    (source, plan): (&Program, &View<'_>),
+    logic: &Encoding,
+    planned: &Encoding,
+) -> Vec<(OperatorId, OperatorId, TermId, TermId)> {
     let mut roots = Vec::new();
     for id in plan.program.operator_ids() {
         let root = is_root(&plan.program.operator(id).op);
         if let (true, Some(original)) = (root, plan.origins[id.index()]) {
             roots.push((id, original, logic.terms[original.index()], planned.terms[id.index()]));
+        }
+        if let (true, Some(original)) = (plan.is_opaque(id), plan.origins[id.index()]) {
+            let inputs = source.operator(original).inputs.iter().zip(&plan.program.operator(id).inputs);
+            roots.extend(
+                inputs.map(|(left, right)| (id, original, logic.terms[left.index()], planned.terms[right.index()])),
+            );
         }
     }
     for (id, right) in &planned.definitions {

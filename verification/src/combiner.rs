@@ -250,6 +250,7 @@ pub fn in_epoch((source, streams): (&Program, &[Stream]), subset: &Subset, id: O
 
 impl<'a> Conditions<'a> {
     fn part(&self, id: OperatorId) -> Checked<Part<'a>> {
+        require(self.streams[id.index()].scope.is_none(), "the elements enter an epoch")?;
         match &self.source.operator(id).op {
             Op::Map(_) => Ok(Part::Map),
             Op::Filter(_) | Op::FilterMap(_) | Op::FlatMap(_) => Ok(Part::Selects),
@@ -274,7 +275,8 @@ impl<'a> Conditions<'a> {
 
     fn tree(&self, root: OperatorId, mut open: Vec<OperatorId>) -> Checked<Tree<'a>> {
         let (source, stream) = (self.source, &self.streams[root.index()]);
-        let is_inside = stream.group().is_some() || source.location(stream.at).kind == LocationKind::External;
+        let is_inside =
+            stream.group().or(stream.scope).is_some() || source.location(stream.at).kind == LocationKind::External;
         require(!is_inside && stream.shape == Shape::Collection, "the stream is no collection outside ticks")?;
         require(!self.first_elements.contains(&root), "inputs could overtake recovered elements or a source_iter")?;
         require(

@@ -234,7 +234,7 @@ table! {
     Op::Exchange { .. } =>               1      Move         Outside     Always   First  Pass  Agree;
     Op::Gather { .. } =>                 1      Move         Outside     Always   First  Pass  Agree;
     Op::Replicate { .. } =>              1      Move         Outside     Always   First  Pass  Agree;
-    // A program with scopes is never encoded. Only the inputs of these are read.
+    // The operators of scopes are encoded as sources, whatever their kind of term.
     Op::Read { .. } =>                   0      Source       Outside     Never    Never  End   Agree;
     Op::Number { .. } =>                 0      InTick       Inside      Never    Never  End   Agree;
     Op::Write(_) =>                      1      Effect       Inside      Never    Never  End   Differ;

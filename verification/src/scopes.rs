@@ -1,4 +1,4 @@
-//! Plans of programs with epochs.
+//! Plans that change the inside of epochs. `pinned` has the conditions for those that change the rest of the program.
 //!
 //! The certificate has no terms. It names an *origin* for each operator of the plan, and claims that in each epoch the partitions
 //! of that operator together have the elements of its origin. The claims are checked one operator at a time. That is an induction
@@ -14,6 +14,9 @@
 //! outside scopes, are unchanged. So the plan cuts the same epochs, and has the same effects.
 
 mod partitions;
+mod pinned;
+
+pub use pinned::check_pinned;
 
 use crate::conditions::Keys;
 use crate::kernel::structure::{is_placed, source_is_no_plan};

@@ -29,6 +29,7 @@ pub fn streams_despite(
     let streams = inferred(tolerated, side, program, vocabulary, memo)?;
     let wrong: Vec<Refusal> = program
         .operator_ids()
+        .filter(|id| !suki_ir::scope::is_pinned(program, &streams, *id))
         .filter_map(|id| {
             let reason = edge(program, &streams, id).err()?;
             Some(operator(side, program, id, reason))

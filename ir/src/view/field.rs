@@ -1,6 +1,7 @@
 //! Readable names for fields of stream elements.
 
-use crate::{LocationKind, Op, OperatorId, Program, Stream};
+use crate::{Closure, LocationKind, Op, OperatorId, Program, Stream};
+use quote::ToTokens;
 use syn::{Expr, Member};
 
 /// Names the field at `path` in the output of `operator` by tracing it back to where it is computed.
@@ -43,6 +44,18 @@ pub fn field_name(program: &Program, streams: &[Stream], operator: OperatorId, p
         at = program.operator(*input);
     }
     named.unwrap_or_else(|| [&["element"], &path[..]].concat().join("."))
+}
+
+/// Names a key by the expression that its closure returns, such as `shard_of(request)`.
+pub fn key_name(key: &Closure) -> String {
+    let Some(closure) = key.parsed() else { return key.to_string() };
+    let mut result = &*closure.body;
+    while let Expr::Block(block) = result
+        && let Some(syn::Stmt::Expr(last, None)) = block.block.stmts.last()
+    {
+        result = last;
+    }
+    select(result, &[]).unwrap_or_else(|| crate::text::tokens(result.to_token_stream()))
 }
 
 /// Returns the field at `path` of `expr`, if it is a variable or a field of one.

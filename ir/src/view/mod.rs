@@ -12,7 +12,7 @@ pub mod mermaid;
 mod picture;
 pub mod svg;
 
-pub use field::field_name;
+pub use field::{field_name, key_name};
 pub use label::{call, in_short};
 pub use layout::Layout;
 pub use picture::{Card, Edge, Lane, Picture};

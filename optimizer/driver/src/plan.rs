@@ -63,6 +63,16 @@ impl CheckedPlan {
         serde_json::to_string(self.certificate()).expect("certificates have a JSON form")
     }
 
+    /// Returns the saturated e-graph as JSON, in the format of the `egraph-serialize` crate.
+    ///
+    /// # Errors
+    /// Fails if the program cannot be saturated again.
+    pub fn egraph_json(&self) -> Result<String, PlanError> {
+        let Options { profile, target, .. } = self.options();
+        let graph = suki_optimizer::export::egraph(self.source(), profile, target, &self.goal, &self.outcome.egraph)?;
+        Ok(serde_json::to_string(&graph).expect("e-graphs have a JSON form"))
+    }
+
     /// Returns the predicted performance of the source.
     pub fn before(&self) -> &Estimate {
         &self.outcome.before

@@ -1,7 +1,9 @@
-//! The reasons why a plan does not partition an operator: closures outside the checker's subset, and conditions of barriers and combiners.
+//! The reasons why a plan does not partition an operator at its bottleneck:
+//! closures outside the checker's subset, and conditions of barriers and combiners.
 
 use crate::{CheckedPlan, CostedProgram};
 use serde::Serialize;
+use suki_cost_model::role_includes;
 use suki_ir::compare::twins;
 use suki_ir::view::Picture;
 use suki_ir::{Op, OperatorId, Program};
@@ -23,12 +25,22 @@ pub struct Unreadable {
     pub fix: &'static str,
 }
 
-/// Returns for each operator of the source whether the plan runs it on several partitions.
-fn partitioned(plan: &CheckedPlan) -> Vec<bool> {
+/// The load, relative to that of the busiest process, from which a process counts as a bottleneck.
+const BOTTLENECK_LOAD_MIN: f64 = 0.8;
+
+/// Returns for each operator of the source whether the plan runs it on several partitions, or away from every bottleneck.
+fn harmless(plan: &CheckedPlan) -> Vec<bool> {
     let (planned, back) = (CostedProgram::plan(plan), twins(plan.source(), plan.program()).back);
+    let busiest = plan.after().roles.iter().map(|role| role.load).fold(0.0, f64::max);
+    let is_bottleneck = |at| {
+        let mut roles = plan.after().roles.iter().filter(|role| role.load >= busiest * BOTTLENECK_LOAD_MIN);
+        roles.any(|role| role_includes(&role.name, &plan.program().location(at).name))
+    };
     let mut found = vec![false; plan.source().operators.len()];
     for (written, stream) in back.iter().zip(planned.streams.iter()) {
-        written.iter().for_each(|id| found[id.index()] |= plan.program().parts(stream.at) > 1);
+        written
+            .iter()
+            .for_each(|id| found[id.index()] |= plan.program().parts(stream.at) > 1 || !is_bottleneck(stream.at));
     }
     found
 }
@@ -41,22 +53,19 @@ fn located(program: &Program, picture: &Picture, id: OperatorId, unknown: Unknow
 
 /// Lists the condition that prevents a barrier for each `scan` or tick that the plan leaves whole, and whose state might be shared.
 pub fn barrier_obstacles(plan: &CheckedPlan) -> Vec<Unreadable> {
-    let (source, is_split) = (CostedProgram::source(plan), partitioned(plan));
+    let (source, is_harmless) = (CostedProgram::source(plan), harmless(plan));
     let found = barrier::obstacles(plan.source(), &source.streams, &|id| source.rates.of(id).total);
-    let (picture, whole) = (source.picture(), found.into_iter().filter(|(id, _)| !is_split[id.index()]));
+    let (picture, whole) = (source.picture(), found.into_iter().filter(|(id, _)| !is_harmless[id.index()]));
     whole.map(|(id, unknown)| located(plan.source(), &picture, id, unknown)).collect()
 }
 
 /// Lists the reason for each aggregate of a busy stream that the plan neither partitions nor combines.
 pub fn combiner_obstacles(plan: &CheckedPlan) -> Vec<Unreadable> {
-    if plan.source().has_scopes() {
-        return Vec::new();
-    }
-    let (source, is_split) = (CostedProgram::source(plan), partitioned(plan));
+    let (source, is_harmless) = (CostedProgram::source(plan), harmless(plan));
     let is_busy = |id: OperatorId| source.rates.of(id).total >= combiner::RATE_MIN;
     let scope = combiner::Scope { keeps_closures: plan.goal().keeps_closures, with_keys: true, is_busy: &is_busy };
     let found = combiner::obstacles(plan.source(), &source.streams, scope, plan.certificate());
-    let (picture, whole) = (source.picture(), found.into_iter().filter(|(id, _)| !is_split[id.index()]));
+    let (picture, whole) = (source.picture(), found.into_iter().filter(|(id, _)| !is_harmless[id.index()]));
     whole.map(|(id, unknown)| located(plan.source(), &picture, id, unknown)).collect()
 }
 
@@ -65,7 +74,7 @@ pub fn combiner_obstacles(plan: &CheckedPlan) -> Vec<Unreadable> {
 /// It omits a `scan` whose rare events fail a condition of sweeps. Its first such expression may be a valid sweep, and
 /// [`barrier_obstacles`] names the invalid one.
 pub fn unreadable(plan: &CheckedPlan) -> Vec<Unreadable> {
-    let (source, is_split) = (CostedProgram::source(plan), partitioned(plan));
+    let (source, is_harmless) = (CostedProgram::source(plan), harmless(plan));
     let (program, picture, memo) = (plan.source(), source.picture(), Memo::of(plan.source()));
     let mut swept = barrier::obstacles(program, &source.streams, &|id| source.rates.of(id).total);
     swept.retain(|(_, unknown)| unknown.is_about_sweep());
@@ -73,7 +82,7 @@ pub fn unreadable(plan: &CheckedPlan) -> Vec<Unreadable> {
         let operator = program.operator(id);
         let input = &source.streams[operator.inputs.first()?.index()];
         let unknown = match &operator.op {
-            Op::Scan { init, step } if input.shape != suki_ir::Shape::Keyed && !is_split[id.index()] => {
+            Op::Scan { init, step } if input.shape != suki_ir::Shape::Keyed && !is_harmless[id.index()] => {
                 memo.why_whole(init, step, &input.element, plan.goal().keeps_closures)
             }
             // Programs in Rust route by no closure.

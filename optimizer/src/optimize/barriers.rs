@@ -3,8 +3,8 @@
 //! The search does not price the signals of a barrier, so it could prefer one to a better plan. The program is therefore planned
 //! once without barriers and once with them, and the better estimate wins.
 
-use super::Check;
 use super::combiners::{Found, best_of};
+use super::{Check, Purpose};
 use crate::goal::Goal;
 use std::collections::BTreeSet;
 use suki_cost_model::{Assumption, Profile, rates};
@@ -16,7 +16,7 @@ use suki_rewrites::limits::{RAISES_RATE, RARE_RATE_STEPS};
 /// Returns the best plan that `search` finds for `program`, with or without barriers.
 pub(super) fn search_with_barriers(
     (program, profile): (&Program, &Profile),
-    goal: &Goal,
+    (goal, purpose): (&Goal, Purpose<'_>),
     check: &mut Check<'_>,
     search: &dyn Fn(&Barriers, &mut Check<'_>) -> Found,
 ) -> Found {
@@ -30,7 +30,7 @@ pub(super) fn search_with_barriers(
         let rates = std::cell::LazyCell::new(|| rates(program, &streams, profile));
         let barriers = barrier::find(program, &streams, &|id| rates.of(id).total);
         let found = (!barriers.is_empty()).then(|| search(&barriers, &mut |_| Ok(())).ok()).flatten();
-        let found = found.filter(|(outcome, _)| has_barrier(&outcome.plan));
+        let found = found.filter(|(outcome, _)| purpose.is_hypothetical() || has_barrier(&outcome.plan));
         Vec::from_iter(found.map(|(mut outcome, _)| {
             let raise =
                 outcome.plan.operator_ids().find(|id| outcome.plan.operator(*id).op == Op::Barrier(Step::Raise));

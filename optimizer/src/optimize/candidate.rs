@@ -12,6 +12,7 @@ use crate::score::Score;
 use crate::stop::Stop;
 use egg::Id;
 use suki_cost_model::{Estimate, annotate_by, estimate_within};
+use suki_ir::scope::keeps_ends;
 use suki_ir::{Diagnostic, LocationId, OperatorId, Program, Span, Stream};
 use suki_rewrites::Certificate;
 use suki_rewrites::certify::certify;
@@ -124,7 +125,7 @@ impl Choice<'_> {
         let (goal, before) = (self.goal, source.estimate);
         let (constraints, budget) = (Constraints::from(goal), u64::from(self.machines_max));
         let too_few = || Failure::Budget { budget: self.machines_max, needed: before.machines };
-        let Found { steps, bounds, has_withheld, ended } = self.search(fusions, true).ok_or_else(too_few)?;
+        let Found { steps, bounds, has_withheld, ended } = self.search(fusions).ok_or_else(too_few)?;
         let is_source_an_option =
             goal.objective == Objective::Throughput && source.keeps(goal, self.machines_max).is_ok();
         let price = |position: usize| {
@@ -187,7 +188,8 @@ impl Choice<'_> {
         written.report((egraph, extraction), (self.goal.objective, self.machines_max), before)
     }
 
-    /// Decodes and prices a step. Returns `None` if it sends a message twice, or gives one partition to a helper that needs several.
+    /// Decodes and prices a step. Returns `None` if it sends a message twice, blocks the end of the input,
+    /// or gives one partition to a helper that needs several.
     fn write(&self, step: &Step, fusion: &Fusion, before: &Estimate) -> Option<Written> {
         let encoded = &self.saturated.encoded;
         let (space, derivations) = (&self.saturated.space, &self.saturated.derivations);
@@ -197,6 +199,9 @@ impl Choice<'_> {
         }
         let decoded = self.decode(fusion, selection, &step.found.score);
         if suki_rewrites::barrier::is_degenerate(&decoded) || encoded.gathers_siblings(&decoded) {
+            return None;
+        }
+        if !keeps_ends(encoded.program(), &decoded.program, decoded.origins.iter().map(|it| (it.source, it.plan))) {
             return None;
         }
         let certificate = certify(encoded, derivations, space, selection, &decoded);

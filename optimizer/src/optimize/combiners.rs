@@ -3,7 +3,7 @@
 //! A combiner lowers the rates of all streams behind it, but the search prices each stream at one rate. So the program is planned
 //! once as written and once with combiners, and the better plan wins.
 
-use super::{Check, Failure, RefusedCandidate};
+use super::{Check, Failure, Purpose, RefusedCandidate};
 use crate::goal::{Goal, Objective};
 use crate::limits::{MACHINE_GAIN_MIN, MACHINES_DEFAULT};
 use crate::outcome::Outcome;
@@ -18,16 +18,16 @@ const KEYS_PER_BATCH: f64 = 1_000.0;
 const RATE_STEPS: f64 = 10_000.0;
 
 /// A plan with the better candidates that were refused.
-pub(super) type Found = Result<(Outcome, Vec<RefusedCandidate>), Failure>;
+pub(crate) type Found = Result<(Outcome, Vec<RefusedCandidate>), Failure>;
 
 /// Returns the best plan that `search` finds for `program`, with or without combiners.
 pub(super) fn search_with_combiners(
     (program, profile, target): (&Program, &Profile, &Target),
-    goal: &Goal,
+    (goal, purpose): (&Goal, Purpose<'_>),
     check: &mut Check<'_>,
     search: &dyn Fn(&Program, &mut Check<'_>) -> Found,
 ) -> Found {
-    best_of(search(program, check), goal, check, || candidates((program, profile, target), goal, search))
+    best_of(search(program, check), goal, check, || candidates((program, profile, target), (goal, purpose), search))
 }
 
 /// Returns the best plan that `check` accepts, among `best` and the unchecked plans that `candidates` computes.
@@ -79,7 +79,7 @@ fn cover(winner: &mut Outcome, loser: &Outcome) {
 /// Plans the program with all combiners, and with those of unkeyed aggregates only: keyed ones can often be partitioned instead.
 fn candidates(
     (program, profile, target): (&Program, &Profile, &Target),
-    goal: &Goal,
+    (goal, purpose): (&Goal, Purpose<'_>),
     search: &dyn Fn(&Program, &mut Check<'_>) -> Found,
 ) -> Vec<Outcome> {
     let mut reduced = program.operators.iter().filter_map(|operator| match operator.op.kind() {
@@ -99,18 +99,23 @@ fn candidates(
     // The merges that compiled programs can use are also those that overflow only where the source does.
     let keeps_closures = goal.keeps_closures || goal.checks_overflow;
     let scope = |with_keys| Scope { keeps_closures, with_keys, is_busy: &is_busy };
-    let mut choices = vec![combiner::find(program, &streams, scope(true))];
+    let find = |with_keys| combiner::find_with(program, &streams, scope(with_keys), purpose.conditions());
+    let mut choices = vec![find(true)];
     if choices[0].is_empty() {
         return Vec::new();
     }
-    choices.insert(0, combiner::find(program, &streams, scope(false)));
+    choices.insert(0, find(false));
     choices.dedup();
     let before = estimate(program, &streams, profile, target, goal.flush);
     let partial_rates = |combiner: &Combiner| partial_rates(combiner, &rates, &before, target);
     let plan = |combiners: &Vec<Combiner>| {
         let rewritten = combiner::insert(program, &streams, combiners, &partial_rates)?;
         let (mut outcome, _) = search(&rewritten.program, &mut |_| Ok(())).ok()?;
-        if !rewritten.exits.iter().any(|exit| is_sent(&outcome, *exit)) {
+        let is_used = match purpose.is_hypothetical() {
+            true => outcome.after.throughput_per_s > outcome.before.throughput_per_s,
+            false => rewritten.exits.iter().any(|exit| is_sent(&outcome, *exit)),
+        };
+        if !is_used {
             return None;
         }
         let mut certificate = outcome.certificate.clone();

@@ -26,10 +26,13 @@ const TOLERANCE: f64 = 0.001;
 const PARTS_MAX: u32 = 256;
 
 /// Returns the best plan found for a program with scopes that `check` accepts.
+///
+/// It changes either the inside of epochs, or the rest of the program, which `outside` plans.
 pub(super) fn search(
     (program, profile, target): (&Program, &Profile, &Target),
     goal: &Goal,
     check: &mut Check<'_>,
+    outside: &dyn Fn(&mut Check<'_>) -> Found,
 ) -> Found {
     let streams = &well_formed(program, &Inference::default())?;
     let vocabulary = &Vocabulary::of(program).open();
@@ -50,7 +53,13 @@ pub(super) fn search(
         Ok((outcome, Vec::new()))
     });
     let per_s_min = if unchanged.is_ok() { before.throughput_per_s * GAIN_MIN } else { 0.0 };
-    best_of(unchanged, goal, check, || search.candidates(per_s_min))
+    best_of(unchanged, goal, check, || {
+        let has_outside = program.operator_ids().any(|id| !suki_ir::scope::is_pinned(program, streams, id));
+        let found = has_outside.then(|| outside(&mut |_| Ok(())).ok()).flatten().map(|(outcome, _)| outcome);
+        let mut candidates = search.candidates(per_s_min);
+        candidates.extend(found.filter(|outcome| outcome.after.throughput_per_s > per_s_min));
+        candidates
+    })
 }
 
 struct Search<'a> {

@@ -38,10 +38,13 @@ pub fn fusions(program: &Program, goal: &Goal, conditions: Conditions) -> Result
         return Ok(vec![Vec::new()]);
     }
     let opaque = opaque_hops(program, conditions);
+    let unfusable = suki_ir::scope::unfusable(program, &suki_ir::infer(program).0);
     let may_share = |one: LocationId, other: LocationId| {
         let region = |id: LocationId| program.location(id).wishes.region.as_ref();
         one == other
             || program.rejoin_alike(one, other)
+                && !unfusable.contains(&one)
+                && !unfusable.contains(&other)
                 && region(one).zip(region(other)).is_none_or(|(one, other)| one == other)
                 && !(authors_word && are_separated(program, one, other))
                 && !opaque.iter().any(|ends| *ends == [one, other] || *ends == [other, one])

@@ -7,22 +7,12 @@ use crate::inference::Inference;
 use crate::limits::MACHINES_DEFAULT;
 use suki_cost_model::{Isolation, Target};
 use suki_ir::{Diagnostic, LocationKind, Program, Stream};
-use suki_rewrites::unsupported;
 
 /// What inference says of a program that has no errors.
 pub(super) fn well_formed(program: &Program, inference: &Inference) -> Result<Vec<Stream>, Failure> {
     inference.of(program, |streams, diagnostics, _| {
         if diagnostics.iter().any(Diagnostic::is_error) { Err(Failure::Program(diagnostics)) } else { Ok(streams) }
     })
-}
-
-/// The same of one that rules speak of.
-pub(super) fn plannable(program: &Program, inference: &Inference) -> Result<Vec<Stream>, Failure> {
-    let streams = well_formed(program, inference)?;
-    match unsupported(program, &streams) {
-        Some(id) => Err(Failure::Operator(program.operator(id).op.name())),
-        None => Ok(streams),
-    }
 }
 
 /// Instances that a plan may use, by what they may cost too.

@@ -4,8 +4,8 @@
 //! load per process, so it gets weighted averages of them. An average is at most the maximum, so each weighting yields bounds
 //! for all plans.
 
-use super::Choice;
 use super::fusions::helper_fusions;
+use super::{Choice, Purpose};
 use crate::charge::{Charges, NetworkWeights, Prices};
 use crate::extract::Task;
 use crate::extract::staircase::{Bounds, Staircase, Step};
@@ -78,8 +78,9 @@ impl Choice<'_> {
 
     /// Searches every way of fusing locations. Returns `None` if no plan fits the budget.
     ///
-    /// Without `tightens`, no work is spent on bounds that the search does not need itself.
-    pub(super) fn search(&self, fusions: &[Vec<Vec<LocationId>>], tightens: bool) -> Option<Found> {
+    /// Only the search for a plan spends work on bounds that it does not need itself.
+    pub(super) fn search(&self, fusions: &[Vec<Vec<LocationId>>]) -> Option<Found> {
+        let tightens = matches!(self.purpose, Purpose::Plan);
         let constraints = Constraints::from(self.goal);
         // A latency limit that the fastest plan meets should not change the result.
         let is_limited = constraints.objective != Objective::Latency && constraints.needs_latency();
@@ -110,7 +111,7 @@ impl Choice<'_> {
     fn staircase(&self, fusion: &Fusion, constraints: &Constraints, tightens: bool) -> Option<Staircase> {
         let relaxation = Relaxation::of(&fusion.problem);
         let latency_ns = |plan: &Plan, score: &Score| {
-            if !self.is_lawful {
+            if self.purpose.is_hypothetical() {
                 return relaxation.latency_least_ns(plan);
             }
             let plan = self.decode(fusion, &plan.selection(&fusion.problem), score).program;

@@ -1,6 +1,7 @@
 //! The conditions that prevent a combiner, for explanations.
 
 use super::{Finder, RULE, Scope};
+use crate::condition::Conditions;
 use crate::{Certificate, Logical};
 use std::collections::BTreeSet;
 use suki_ir::{OperatorId, Program, Stream};
@@ -121,7 +122,7 @@ pub fn obstacles(
         })
         .collect();
     let finder = Finder::new(program, streams, scope);
-    let (found, merges) = (finder.find(), finder.merges());
+    let (found, merges) = (finder.find(Conditions::all()), finder.merges());
     let (combinable, first) = (finder.combinable(&merges), finder.first_elements());
     let check = |id: OperatorId| {
         let before = |id: &OperatorId| combinable.contains(id).then(|| finder.input(*id));

@@ -3,6 +3,7 @@
 mod barrier;
 mod helpers;
 mod names;
+mod pinned;
 mod region;
 
 use crate::encode::Encoded;
@@ -75,6 +76,7 @@ pub fn decode(encoded: &Encoded, space: &Space, selection: &Selection, layout: &
     for root in &space.roots {
         decoder.emit(*root);
     }
+    decoder.connect_scopes();
     decoder.define();
     decoder.keep_inputs();
     names::preserve_key_facts(encoded, &mut decoder.plan);

@@ -14,7 +14,7 @@ use crate::{Distribution, HopKind, Key, Logical};
 use egg::Id;
 use rustc_hash::FxHashSet;
 use suki_ir::delivery::Bundle;
-use suki_ir::{Kind, LocationKind, Op, OperatorId, Order, Ty};
+use suki_ir::{Kind, LocationKind, Op, OperatorId, Order, Ty, scope};
 
 /// The restricted classes of an e-graph whose algebra is complete.
 #[derive(Default)]
@@ -33,7 +33,7 @@ impl Restricted {
     pub(super) fn of(encoded: &Encoded) -> Self {
         let mut found = Self { by_sender: by_sender(encoded), unmoved: first_items(encoded), ..Self::default() };
         for bundle in encoded.bundles() {
-            if encoded.has_watermark(bundle) {
+            if Condition::of_bundle(encoded.program(), bundle) == Condition::WatermarkBehindData {
                 let streams = bundle.local.iter().chain(&bundle.ends).flat_map(|id| encoded.classes_of(*id));
                 found.at_home.extend(streams.flat_map(|class| encoded.with_forgotten(class)));
             } else {
@@ -48,6 +48,10 @@ impl Restricted {
             found.ungathered.extend(encoded.with_forgotten(class).filter(|bag| *bag != class));
         }
         found.at_home.extend(encoded.bags_of(&commits.at_root));
+        let scoped: Vec<OperatorId> =
+            encoded.program().operator_ids().filter(|id| encoded.streams()[id.index()].scope.is_some()).collect();
+        found.unmoved.extend(encoded.bags_of(&scoped));
+        found.at_home.extend(encoded.bags_of(scoped.iter().chain(&encoded.sensitive_feeders())));
         found
     }
 }
@@ -72,12 +76,21 @@ impl Encoded {
         let operands = stages.filter(|stage| stage.op.kind() != Kind::Hop).flat_map(|stage| &stage.inputs);
         let streams = self.bundles().flat_map(|bundle| &bundle.streams).chain(&borders).chain(operands);
         let streams = streams.chain(&siblings.streams).chain(&siblings.causes).chain(&commits.unmoved);
-        self.frozen = self.bags_of(streams).collect();
+        self.frozen = self.bags_of(streams.chain(&self.sensitive_feeders())).collect();
         for class in Vec::from_iter(commits.single.iter().flat_map(|id| self.classes_of(*id))) {
             self.constrain(class, Constraints { is_single: true, ..Constraints::default() });
         }
         self.graph.rebuild();
         (self.siblings, self.commits) = (siblings, commits);
+    }
+
+    /// Lists the streams before epochs that stay as they are written.
+    fn sensitive_feeders(&self) -> Vec<OperatorId> {
+        let (program, streams) = (self.program(), self.streams());
+        scope::sensitive_entries(program, streams)
+            .into_iter()
+            .flat_map(|id| scope::feeders(program, streams, id))
+            .collect()
     }
 
     /// Lists the classes of `operators`, with and without their order.
@@ -105,8 +118,7 @@ impl Encoded {
     /// The bundles that some output needs, and whose condition is in force.
     pub(crate) fn bundles(&self) -> impl Iterator<Item = &Bundle> {
         self.delivery.bundles.iter().filter(|bundle| {
-            let condition =
-                if self.has_watermark(bundle) { Condition::WatermarkBehindData } else { Condition::SenderOrder };
+            let condition = Condition::of_bundle(self.program(), bundle);
             self.conditions.hold(condition) && bundle.ends.iter().any(|end| self.is_needed(*end))
         })
     }
@@ -198,10 +210,6 @@ impl Encoded {
         Some(self.graph.find(input))
     }
 
-    fn has_watermark(&self, bundle: &Bundle) -> bool {
-        bundle.ends.iter().any(|end| self.program().operator(*end).op.kind() == Kind::Keyed)
-    }
-
     /// The class of an operator's stream, and for a feedback variable also that of its definition.
     pub(super) fn classes_of(&self, id: OperatorId) -> impl Iterator<Item = Id> {
         self.classes[id.index()].into_iter().chain(self.definition(id)).map(|class| self.graph.find(class))
@@ -272,6 +280,10 @@ fn first_items(encoded: &Encoded) -> FxHashSet<Id> {
             }
         }
     }
+    let enters_scope = |op: &Op| scope::entered(op).is_some_and(|tick| program.tick_kind(tick).is_scope());
+    let entering =
+        program.operators.iter().filter(|it| enters_scope(&it.op)).flat_map(|it| encoded.classes_of(it.inputs[0]));
+    read.extend(entering.filter(|class| carrying.contains(class)));
     reached(read, |class| {
         let inputs = graph[class].nodes.iter().flat_map(|node| &node.children).map(|child| graph.find(*child));
         inputs.filter(|input| carrying.contains(input)).collect()

@@ -9,9 +9,11 @@ use crate::lineage::Value;
 use crate::{HopKind, Logical};
 use egg::Id;
 use rustc_hash::FxHashSet;
+use std::collections::BTreeSet;
 use std::rc::Rc;
 use suki_ir::check::Vocabulary;
 use suki_ir::delivery::Delivery;
+use suki_ir::scope::is_pinned;
 use suki_ir::{Kind, LocationKind, Op, OperatorId, Order, Program, Shape, TickId, Ty};
 
 pub(super) struct Encoder {
@@ -58,6 +60,7 @@ impl Encoder {
     fn needs(&self, id: OperatorId) -> Vec<OperatorId> {
         let operator = self.program.operator(id);
         match self.crossing(id) {
+            _ if self.is_opaque(id) => Vec::new(),
             Some(Crossing::Leaves) => {
                 let parts = self.region_of(id).map_or_else(Vec::new, |tick| self.region_parts(tick));
                 parts.into_iter().chain(operator.inputs.iter().copied()).collect()
@@ -67,6 +70,18 @@ impl Encoder {
             Some(Crossing::Enters) | None if self.variables[id.index()] => Vec::new(),
             Some(Crossing::Enters) | None => operator.inputs.clone(),
         }
+    }
+
+    /// Returns whether an operator belongs to a scope, and is therefore encoded as a source.
+    fn is_opaque(&self, id: OperatorId) -> bool {
+        is_pinned(&self.program, &self.graph.analysis.streams, id) && self.program.operator(id).op.kind() != Kind::Hop
+    }
+
+    /// Builds the operators of scopes and their inputs, which every plan computes at root processes.
+    pub(super) fn pinned_roots(&mut self) -> BTreeSet<Id> {
+        let program = self.program.clone();
+        let pinned: Vec<OperatorId> = program.operator_ids().filter(|id| self.is_opaque(*id)).collect();
+        pinned.iter().flat_map(|id| program.operator(*id).inputs.iter().chain([id])).map(|id| self.build(*id)).collect()
     }
 
     fn crossing(&self, id: OperatorId) -> Option<Crossing> {
@@ -99,7 +114,15 @@ impl Encoder {
         if self.variables[id.index()] {
             return self.add(Logical::Variable { origin: id }, Vec::new());
         }
-        let op = home_op(&program, &operator.op);
+        let mut op = home_op(&program, &operator.op);
+        if self.is_opaque(id) {
+            for closure in op.closures_mut() {
+                if let Some((bare, _)) = closure.without_origin() {
+                    *closure = bare;
+                }
+            }
+            return self.add(Logical::Source { origin: id, op }, Vec::new());
+        }
         if let Some(kind) = HopKind::of(&op) {
             return self.hop(id, kind);
         }

@@ -191,6 +191,10 @@ impl Placing<'_> {
 
     fn operator(&self, id: OperatorId, rule: &str) -> Result<(), String> {
         let (op, at) = (self.op(id), self.place(id));
+        if self.view.is_opaque(id) {
+            let is_at_root = rule == "implement-source" && *self.claims[id.index()] == Distribution::One;
+            return if is_at_root { Ok(()) } else { Err("an operator of a scope is placed like a source".into()) };
+        }
         let in_group = self.stream(id).group().is_some();
         let known = rules(op, in_group, op.target().is_some_and(|to| self.is_helper(to)));
         if !known.contains(&rule) {

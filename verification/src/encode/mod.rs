@@ -80,6 +80,7 @@ impl Encoder<'_> {
         let id = OperatorId::new(node);
         let inputs = self.inputs(id).iter().map(|input| input.index());
         match properties(&self.view.program.operator(id).op).term {
+            _ if self.view.is_opaque(id) => Vec::new(),
             TermKind::Deferred => Vec::new(),
             TermKind::Exit => self.left_tick(id).map(|tick| self.region_node(tick)).into_iter().chain(inputs).collect(),
             _ if self.view.variable(id).is_some() || self.view.is_own_snapshot(id) => Vec::new(),
@@ -102,6 +103,9 @@ impl Encoder<'_> {
         let id = OperatorId::new(node);
         let operator = self.view.program.operator(id);
         let mut op = translated(&operator.op, self.view.families, self.view.ticks);
+        if self.view.is_opaque(id) {
+            return terms.add(Logical::Source { origin: self.view.origin(id)?, op }, Vec::new());
+        }
         let twin = self.view.origins[node].filter(|origin| self.view.is_origin[origin.index()] && decides_type(&op));
         if let (Some(origin), Some(closure)) = (twin, op.closures_mut().into_iter().next()) {
             *closure = closure.with_origin(origin);

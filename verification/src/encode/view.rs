@@ -47,6 +47,11 @@ impl View<'_> {
         properties(&operator.op).clock == Clock::Read && operator.inputs.first().is_some_and(reads)
     }
 
+    /// Returns whether an operator belongs to a scope. Its term is that of a source, and its inputs are compared separately.
+    pub fn is_opaque(&self, id: OperatorId) -> bool {
+        suki_ir::scope::is_pinned(self.program, self.streams, id) && self.program.operator(id).op.kind() != Kind::Hop
+    }
+
     /// The feedback variable that a hop is.
     pub fn variable(&self, id: OperatorId) -> Option<OperatorId> {
         let origin = self.origins[id.index()]?;

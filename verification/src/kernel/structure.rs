@@ -5,6 +5,7 @@ use crate::Permissions;
 use crate::encode;
 use crate::operators::{TermKind, any_aggregate, decides_type, properties};
 use crate::refusal::{Refusal, Side, Site};
+use suki_ir::scope::is_pinned;
 use suki_ir::{
     AffinityKind, Kind, Location, LocationId, LocationKind, Op, OperatorId, Program, Stream, TickId, Wishes,
 };
@@ -49,7 +50,7 @@ pub fn translated(op: &Op, families: &[LocationId], ticks: &[TickId]) -> Op {
         Op::First | Op::Last | Op::Sort | Op::Delta | Op::UnwrapOr | Op::Ready => op.clone(),
         Op::AllTicks | Op::AllTicksAtomic | Op::EndAtomic | Op::Persist | Op::Enumerate => op.clone(),
         Op::CrossSingleton | Op::FilterIfSome | Op::FilterIfNone => op.clone(),
-        // No rule places these.
+        // `scopes::check_pinned` requires that the locations and scopes of these keep their IDs.
         Op::Read { .. } | Op::Write(_) | Op::Window { .. } | Op::Late | Op::NextRound | Op::Number { .. } => op.clone(),
         // They are no part of what a plan means, and no operator of a source is compared with them.
         Op::Exchange { .. } | Op::Gather { .. } | Op::Replicate { .. } | Op::Barrier(_) => op.clone(),
@@ -95,7 +96,7 @@ pub fn correspond(
         return None;
     }
     affinities(source, plan, &families, permissions, refusals);
-    let origins = origins((source, plan), certificate, (&families, &ticks), refusals);
+    let origins = origins((source, plan), source_streams, certificate, (&families, &ticks), refusals);
     (refusals.len() == before).then_some(Correspondence { families, ticks, origins, variables })
 }
 
@@ -174,6 +175,7 @@ fn variables(
 
 fn origins(
     (source, plan): (&Program, &Program),
+    streams: &[Stream],
     certificate: &Certificate,
     (families, ticks): (&[LocationId], &[TickId]),
     refusals: &mut Vec<Refusal>,
@@ -192,8 +194,8 @@ fn origins(
         if index > 0 && certificate.origins[index - 1].plan >= origin.plan {
             refuse("not in ascending order");
         }
-        let is_hop = operator.op.kind() == Kind::Hop;
-        if !is_hop && !is_linear(&operator.op) && !decides_type(&original.op) {
+        let may_have_one = operator.op.kind() == Kind::Hop || is_pinned(source, streams, origin.source);
+        if !may_have_one && !is_linear(&operator.op) && !decides_type(&original.op) {
             refuse("unexpected origin");
         } else if translated(&operator.op, families, ticks) != original.op {
             refuse("the operator differs from its origin");

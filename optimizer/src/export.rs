@@ -1,0 +1,130 @@
+//! The saturated e-graph in the JSON format of the `egraph-serialize` crate, which e-graph viewers read.
+//!
+//! That crate is no dependency, because it enables `preserve_order` of `serde_json` for every crate in the same build.
+
+use crate::optimize::{Purpose, plan};
+use crate::saturate::Saturated;
+use crate::{EGraphReport, Failure, Goal};
+use serde::Serialize;
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use suki_cost_model::{Profile, Target};
+use suki_ir::{LocationId, Op, Program};
+use suki_rewrites::{Distribution, Logical, Place, Role};
+
+/// An e-graph with its logical classes, `stream-N`, and its located ones, `site-N`.
+///
+/// The first node of a site names its place and its stream. Each other node is a rule that provides the stream there. All nodes
+/// have the format's default cost, because the cost of a plan is no sum over its nodes.
+#[derive(Debug, Default, Serialize)]
+pub struct SerializedEGraph {
+    nodes: BTreeMap<String, Node>,
+    root_eclasses: Vec<String>,
+    class_data: BTreeMap<String, ClassData>,
+}
+
+#[derive(Debug, Serialize)]
+struct Node {
+    op: String,
+    /// One node of each operand's class.
+    children: Vec<String>,
+    eclass: String,
+    cost: f64,
+}
+
+#[derive(Debug, Serialize)]
+struct ClassData {
+    r#type: String,
+}
+
+/// Saturates `program` again, and returns the e-graph that the `report` of its plan describes.
+///
+/// If the plan comes from no e-graph, the result is that of the program as written. It is empty if the program cannot be encoded.
+///
+/// # Errors
+/// Fails if the program has errors, or if the goal names an unknown location.
+pub fn egraph(
+    program: &Program,
+    profile: &Profile,
+    target: &Target,
+    goal: &Goal,
+    report: &EGraphReport,
+) -> Result<SerializedEGraph, Failure> {
+    let found = RefCell::new(None);
+    let inspect = |saturated: &Saturated| {
+        if found.borrow().is_none() || (saturated.nodes, saturated.classes) == (report.nodes, report.classes) {
+            found.replace(Some(SerializedEGraph::of(saturated)));
+        }
+    };
+    plan((program, profile, target), goal, Purpose::Inspect(&inspect), &mut |_| Ok(()))?;
+    Ok(found.into_inner().unwrap_or_default())
+}
+
+impl SerializedEGraph {
+    fn of(Saturated { encoded, space, .. }: &Saturated) -> Self {
+        let stream = |class: &egg::Id| format!("stream-{}", encoded.graph.find(*class));
+        let site = |index: &usize| format!("site-{index}");
+        let mut graph = Self { root_eclasses: space.roots.iter().map(site).collect(), ..Self::default() };
+        for class in encoded.graph.classes() {
+            let nodes = class.nodes.iter().filter_map(|node| {
+                Some((label(encoded.program(), encoded.logical(node)?), node.children.iter().map(stream).collect()))
+            });
+            graph.add_class(stream(&class.id), class.data.stream().inferred.to_string(), nodes);
+        }
+        for (index, located) in space.sites.iter().enumerate() {
+            let place = place(encoded.program(), &located.place);
+            let demand = (format!("at {place}"), vec![stream(&located.stream)]);
+            let choices = located.choices.iter().map(|it| (it.rule.to_string(), it.needs.iter().map(site).collect()));
+            graph.add_class(site(&index), place, std::iter::once(demand).chain(choices));
+        }
+        graph
+    }
+
+    /// Adds a class, given the label and the operand classes of each node.
+    fn add_class(&mut self, class: String, r#type: String, nodes: impl Iterator<Item = (String, Vec<String>)>) {
+        for (number, (op, operands)) in nodes.enumerate() {
+            let children = operands.into_iter().map(|class| class + ".0").collect();
+            self.nodes.insert(format!("{class}.{number}"), Node { op, children, eclass: class.clone(), cost: 1.0 });
+        }
+        self.class_data.insert(class, ClassData { r#type });
+    }
+}
+
+fn label(program: &Program, logical: &Logical) -> String {
+    let call =
+        |op: &Op| format!("{}({})", op.name(), op.closures().iter().map(|it| it.text()).collect::<Vec<_>>().join(", "));
+    match logical {
+        Logical::Stateless(stages) => stages.iter().map(call).collect::<Vec<_>>().join("."),
+        Logical::Keyed(op) | Logical::Whole(op) | Logical::InTick(op) | Logical::Scan { op, .. } => call(op),
+        Logical::Hop { kind, to, .. } => {
+            format!("{}({})", format!("{kind:?}").to_lowercase(), program.location(*to).name)
+        }
+        Logical::Union => "union".into(),
+        Logical::Forget => "forget order".into(),
+        Logical::Region { tick, .. } => format!("tick {}", program.tick(*tick).name),
+        Logical::Trigger { batch } => format!("trigger of {}", suki_ir::view::call(program, *batch)),
+        Logical::Source { origin, .. }
+        | Logical::Variable { origin }
+        | Logical::ArrivalOrder { origin, .. }
+        | Logical::Deal { origin, .. }
+        | Logical::Effect { origin, .. }
+        | Logical::Sink { origin, .. }
+        | Logical::Project { output: origin }
+        | Logical::Argument { batch: origin }
+        | Logical::Deferred { defer: origin } => suki_ir::view::call(program, *origin),
+    }
+}
+
+fn place(program: &Program, place: &Place) -> String {
+    let name = |at: LocationId| &program.location(at).name;
+    let role = match place.role {
+        Role::Home(at) => name(at).clone(),
+        Role::Solo(at, number) => format!("helper {number} of {}", name(at)),
+        Role::Split(at, number) => format!("partitioned helper {number} of {}", name(at)),
+    };
+    match &place.distribution {
+        Distribution::One | Distribution::Any => role,
+        Distribution::Hash(key) => format!("{role}, by {key}"),
+        Distribution::Replicated => format!("{role}, replicated"),
+    }
+}
