@@ -150,8 +150,10 @@ pub(crate) fn plan(
     purpose: Purpose<'_>,
     check: &mut Check<'_>,
 ) -> combiners::Found {
-    let rules: Vec<Rule> =
-        rules().iter().filter(|it| !goal.keeps_closures || !it.invents_closures()).copied().collect();
+    // Stored pairs cannot be migrated to another order of their joins.
+    let pins_state = |rule: &Rule| rule.name == "reorder-joins" && target.link.sync_ns > 0.0;
+    let is_excluded = |rule: &Rule| goal.keeps_closures && rule.invents_closures() || pins_state(rule);
+    let rules: Vec<Rule> = rules().iter().filter(|rule| !is_excluded(rule)).copied().collect();
     let search = |program: &Program, check: &mut Check<'_>| {
         let search = |barriers: &Barriers, check: &mut Check<'_>| {
             optimize_with((&rules, barriers), (program, profile, target), (goal, purpose), check)

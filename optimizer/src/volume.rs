@@ -96,7 +96,10 @@ impl Volumes {
                         found.extend(self.combined(encoded, class.id, node));
                         found.extend(self.selected(encoded, class.id, node));
                     }
-                    Some(Logical::Union | Logical::Keyed(_)) => found.extend(self.selected(encoded, class.id, node)),
+                    Some(Logical::Union | Logical::Keyed(_)) => {
+                        found.extend(self.selected(encoded, class.id, node));
+                        found.extend(self.reordered(encoded, class.id, node));
+                    }
                     _ => {}
                 }
             }
@@ -154,6 +157,25 @@ impl Volumes {
             stream = run.children[0];
         }
         Vec::new()
+    }
+
+    /// Estimates `join(x, z)` in `join(join(x, z), y)`. It assumes that an element of `x` finds as many partners in `y` as it does in
+    /// the source, whether or not it has one in `z`.
+    fn reordered(&self, encoded: &Encoded, this: Id, late: &Node) -> Option<(Id, Volume)> {
+        let (Some(Logical::Keyed(Op::Join { until: None })), (pairs, None)) =
+            (encoded.logical(late), self.known(encoded, late.children[0]))
+        else {
+            return None;
+        };
+        let early = encoded.graph[pairs].nodes.iter().find(|node| node.head == late.head)?;
+        let (x, y) = (early.children[0], late.children[1]);
+        let written = |inputs: [Id; 2]| {
+            self.known(encoded, encoded.graph.lookup(Node { head: late.head, children: inputs.into_iter().collect() })?)
+                .1
+        };
+        let (written, (x, input)) = (written([x, y]).or_else(|| written([y, x]))?, self.known(encoded, x));
+        let share = if written.rate.total > 0.0 { self.0.get(&this)?.rate.total / written.rate.total } else { 1.0 };
+        Some((pairs, less(sized(encoded, input?, x, pairs), share)))
     }
 
     /// What is left of the inputs of an operator when they are selected before it instead of behind it: the same share.

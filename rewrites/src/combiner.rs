@@ -11,15 +11,18 @@
 //! In an [epoch](crate::epochs), the batch is the share of one instance, so the copy of the aggregate needs no tick.
 
 mod build;
+mod hoist;
 mod obstacle;
 
 pub use build::{PartialRates, Rewritten, insert};
 pub(crate) use build::{closure, merging_operator};
+pub use hoist::at_senders;
 pub use obstacle::obstacles;
 
 use crate::condition::{Condition, Conditions};
 use crate::rule::{Apply, Rule, Strength};
 use crate::{Certificate, Instance, Logical, Term};
+use hoist::Hoist;
 use obstacle::{Obstacle, require};
 use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::check::{Closedness, Memo, Vocabulary, closedness};
@@ -32,7 +35,7 @@ pub(crate) const RULE: Rule = Rule {
     strength: Strength::Refines,
     statement: "merge(all_ticks(aggregate(batch(x)))) refines aggregate(x)",
     condition: "x is unordered or a watermark; the aggregate is count, max, min, an associative reduce, or a fold whose results \
-                can be merged; outside the theorem: only stateless operators, batch and persist lie between x and the \
+                can be merged; outside the theorem: only stateless operators, send, batch and persist lie between x and the \
                 aggregate, and nothing else reads them; the partial results of a partition stay in order; no delivery \
                 guarantee relates these paths to others",
     reason: "A partial result stands for a batch that the aggregate could have received at once.",
@@ -73,6 +76,7 @@ pub struct Combiner {
     tree: BTreeSet<OperatorId>,
     aggregates: BTreeMap<OperatorId, Merge>,
     is_packed: bool,
+    hoist: Hoist,
 }
 
 /// The way in which partial results of an aggregate are merged.
@@ -114,9 +118,10 @@ pub fn certify(certificate: &mut Certificate, source: &Program, combiners: &[Com
         terms.len() as u32 - 1
     };
     for combiner in combiners {
-        let left = term(combiner.root);
+        let (root, readers) = combiner.named(source);
+        let left = term(root);
         let instance = |reader: &OperatorId| Instance { rule: RULE.name.into(), left, right: term(*reader) };
-        instances.extend(combiner.readers.iter().map(instance));
+        instances.extend(readers.iter().map(instance));
     }
 }
 
@@ -289,7 +294,7 @@ impl<'a> Finder<'a> {
         // A stage that all paths share stays outside the combiner, and is the root itself.
         let is_shared = |id: &OperatorId| selects(self.op(*id)) || matches!(self.op(*id), Op::Map(_));
         require(readers.len() > 1 || readers.iter().any(|reader| !is_shared(reader)), Obstacle::Path)?;
-        self.check_root(root)?;
+        let hoist = self.hoist(root, &readers)?;
         require(self.streams[root.index()].order == Order::None, Obstacle::Ordered)?;
         let (mut tree, mut aggregates, mut open) = (BTreeSet::new(), BTreeMap::new(), readers.clone());
         while let Some(id) = open.pop() {
@@ -307,7 +312,7 @@ impl<'a> Finder<'a> {
         require(aggregates.len() <= AGGREGATES_MAX, Obstacle::TooMany)?;
         require(!is_packed || !self.scope.keeps_closures, Obstacle::Compiled)?;
         require(!is_packed || self.subset.has_standard_vec(), Obstacle::Names)?;
-        Ok(Combiner { root, readers, tree, aggregates, is_packed })
+        Ok(Combiner { root, readers, tree, aggregates, is_packed, hoist })
     }
 
     /// Returns a combiner for the watermark of an operator, which reads only its maximum.
@@ -322,14 +327,17 @@ impl<'a> Finder<'a> {
             tree,
             aggregates,
             is_packed: false,
+            hoist: Hoist::None,
         })
     }
 
     /// Returns whether the combiner delays all paths of each bundle or none of them.
     fn keeps_bundles(&self, combiner: &Combiner, delivery: &Delivery) -> bool {
-        let is_delayed = |id: &OperatorId| combiner.tree.contains(id) || combiner.readers.contains(id);
+        let is_delayed = |id: &OperatorId| {
+            combiner.tree.contains(id) || combiner.readers.contains(id) || combiner.hoist.batches().contains(id)
+        };
         let is_covered = |end: &OperatorId| match self.op(*end) {
-            Op::Batch(_) => combiner.tree.contains(end),
+            Op::Batch(_) => is_delayed(end),
             Op::Snapshot(_) => combiner.aggregates.contains_key(&self.input(*end)),
             _ => false,
         };

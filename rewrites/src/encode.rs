@@ -15,6 +15,7 @@ pub(crate) mod logs;
 mod merges;
 mod placement_index;
 mod siblings;
+mod state_keys;
 mod structure;
 mod union;
 mod unread_order;

@@ -1,4 +1,4 @@
-//! Plans for programs with epochs.
+//! Plans for the inside of epochs.
 //!
 //! A stream in an epoch is one complete collection for each time, so a plan only has to compute the same collections. No tick
 //! group, delivery promise or watermark restricts it, and the e-graph is not needed. A [`Choice`] decides three things about an
@@ -14,9 +14,10 @@
 mod conditions;
 mod draft;
 mod graph;
-mod keys;
+pub(crate) mod keys;
 
 pub use conditions::Space;
+pub(crate) use conditions::is_estimate;
 pub use draft::Draft;
 
 use crate::rule::{Apply, Rule, Strength};

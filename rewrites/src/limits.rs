@@ -61,3 +61,9 @@ pub const KEY_CASES_MAX: usize = 256;
 pub const RAISES_RATE: f64 = 0.0001;
 /// The steps per unit in which plans state the rates of rare events and their signals.
 pub const RARE_RATE_STEPS: f64 = 1e7;
+
+/// The maps that a filter passes on its way before an expensive one.
+pub const MAPS_PASSED_MAX: usize = 8;
+
+/// The nesting depth to which the fields that a map copies are found.
+pub const COPIED_DEPTH_MAX: usize = 4;

@@ -52,8 +52,15 @@ pub struct Rule {
 }
 
 /// Rules whose results may have closures that are not the program's. Keys that choose parts do not count: they are fields.
-const INVENTIVE: [&str; 5] =
-    ["push-down-tagged", "project-early", "project-before-join", "filter-before-join", "combine-early"];
+const INVENTIVE: [&str; 7] = [
+    "push-down-tagged",
+    "project-early",
+    "project-before-join",
+    "filter-before-join",
+    "filter-before-map",
+    "reorder-joins",
+    "combine-early",
+];
 
 impl Rule {
     /// Whether plans may get closures by it that the program does not have. A program whose closures are compiled already, as
@@ -176,6 +183,8 @@ pub fn rules() -> &'static [Rule] {
         algebra::project_early::RULE,
         algebra::project_before_join::RULE,
         algebra::filter_before_join::RULE,
+        algebra::filter_before_map::RULE,
+        algebra::reorder_joins::RULE,
         algebra::stateless_before_union::RULE,
         algebra::unique_elimination::RULE,
         algebra::unique_early::RULE,

@@ -16,6 +16,8 @@ pub fn of(name: &str) -> Option<&'static str> {
         "project-early" => "unused fields dropped early",
         "project-before-join" => "unused fields dropped before a join",
         "filter-before-join" => "filters moved before a join",
+        "filter-before-map" => "filters moved before a map",
+        "reorder-joins" => "joins on one key reordered",
         "stateless-before-union" => "stateless work moved before a union",
         "unique-elimination" => "redundant deduplication removed",
         "unique-early" => "deduplication moved to the sender",

@@ -4,6 +4,7 @@
 //! readers, writes the combiner into the source itself (`build`), and then checks the plan against the result as usual.
 
 mod build;
+mod hoist;
 
 use crate::conditions::{first_elements, synchronized_paths};
 use crate::encode::View;
@@ -58,6 +59,10 @@ struct Tree<'a> {
     reader: OperatorId,
     parts: BTreeMap<OperatorId, Part<'a>>,
     aggregates: Vec<Aggregate<'a>>,
+    /// The batches that enter the combiner instead of their tick, if the root is their union.
+    batches: Vec<OperatorId>,
+    /// Whether the root is a `send`, before which the combiner runs.
+    is_at_sender: bool,
 }
 
 impl<'a> Tree<'a> {
@@ -123,8 +128,14 @@ pub fn apply(source: &Program, plan: &Program, certificate: &Certificate) -> Res
         let (Some(root), Some(readers)) = (named(group[0].left), readers) else {
             return Err(refuse(index, "its instances must come last, and name operators of the source"));
         };
-        let tree = conditions.tree(root, readers).map_err(|reason| refuse(index, reason))?;
-        if !tree.parts.keys().chain(tree.parts.is_empty().then_some(&tree.reader)).all(|id| rewritten.insert(*id)) {
+        let tree = conditions.hoisted_tree(root, readers).map_err(|reason| refuse(index, reason))?;
+        if !tree
+            .parts
+            .keys()
+            .chain(&tree.batches)
+            .chain(tree.parts.is_empty().then_some(&tree.reader))
+            .all(|id| rewritten.insert(*id))
+        {
             return Err(refuse(index, "an operator belongs to two combiners"));
         }
         match ticks.next() {
@@ -164,11 +175,11 @@ impl Combined {
             for reader in &readers[id.index()] {
                 let op = &plan.operator(*reader).op;
                 match op.kind() {
-                    Kind::Move if is_spread => {
+                    Kind::Hop | Kind::Move if is_spread => {
                         let reason = "the partial results of one partition may overtake one another".into();
                         return Err(vec![Refusal::Operator { site: Site::of(Side::Plan, plan, *reader), reason }]);
                     }
-                    Kind::Move => open.push((*reader, op.target().is_some_and(|to| plan.parts(to) > 1))),
+                    Kind::Hop | Kind::Move => open.push((*reader, op.target().is_some_and(|to| plan.parts(to) > 1))),
                     Kind::Stateless | Kind::Ordered => open.push((*reader, is_spread)),
                     _ => {}
                 }
@@ -275,8 +286,9 @@ impl<'a> Conditions<'a> {
 
     fn tree(&self, root: OperatorId, mut open: Vec<OperatorId>) -> Checked<Tree<'a>> {
         let (source, stream) = (self.source, &self.streams[root.index()]);
+        let batches = if stream.clock.is_some() { self.united_batches(root, &open)? } else { Vec::new() };
         let is_inside =
-            stream.group().or(stream.scope).is_some() || source.location(stream.at).kind == LocationKind::External;
+            stream.atomic.or(stream.scope).is_some() || source.location(stream.at).kind == LocationKind::External;
         require(!is_inside && stream.shape == Shape::Collection, "the stream is no collection outside ticks")?;
         require(!self.first_elements.contains(&root), "inputs could overtake recovered elements or a source_iter")?;
         require(
@@ -286,7 +298,14 @@ impl<'a> Conditions<'a> {
         self.is_closed(root)?;
         let can_bind = build::PARAMETERS.iter().all(|name| self.subset.can_bind(name));
         require(can_bind, "an item of the program has the name of a parameter of the combiner")?;
-        let mut tree = Tree { root, reader: open[0], parts: BTreeMap::new(), aggregates: Vec::new() };
+        let mut tree = Tree {
+            root,
+            reader: open[0],
+            parts: BTreeMap::new(),
+            aggregates: Vec::new(),
+            batches,
+            is_at_sender: false,
+        };
         if open.len() == 1 && self.has_watermark(tree.reader).is_ok() {
             is_lawful(&self.subset, stream)?;
             return self.keeps_paths_in_step(&tree).map(|()| tree);
@@ -320,12 +339,14 @@ impl<'a> Conditions<'a> {
 
     /// Requires that a combiner on one path of a bundle lies on all of them.
     fn keeps_paths_in_step(&self, tree: &Tree<'a>) -> Checked<()> {
-        let is_delayed = |id: &OperatorId| *id == tree.reader || tree.parts.contains_key(id);
+        let is_delayed =
+            |id: &OperatorId| *id == tree.reader || tree.parts.contains_key(id) || tree.batches.contains(id);
         // An end is a `batch`, a `snapshot`, or an operator with a watermark.
         let is_covered = |end: &OperatorId| {
             let operator = self.source.operator(*end);
             let reads_aggregate = tree.parts.get(&operator.inputs[0]) == Some(&Part::Aggregate);
-            operator.op.kind() == Kind::Boundary && (tree.parts.contains_key(end) || reads_aggregate)
+            operator.op.kind() == Kind::Boundary
+                && (tree.parts.contains_key(end) || tree.batches.contains(end) || reads_aggregate)
         };
         let mut touched = self.synchronized.iter().filter(|(ends, streams)| ends.iter().chain(streams).any(is_delayed));
         require(

@@ -347,7 +347,7 @@ impl Claims<'_> {
 }
 
 /// Lists the facts that say more than what an operator costs.
-fn binding_facts(operator: &Operator) -> impl Iterator<Item = &Fact> {
+pub fn binding_facts(operator: &Operator) -> impl Iterator<Item = &Fact> {
     operator.facts.iter().filter(|fact| match fact {
         Fact::Rate(_) | Fact::Selectivity(_) | Fact::Bytes(_) | Fact::Keys(_) | Fact::HotKey(_) => false,
         // Clients only reach root processes, so they have one address anyway.

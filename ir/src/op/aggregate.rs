@@ -58,3 +58,15 @@ macro_rules! aggregates {
     };
 }
 pub(super) use aggregates;
+
+impl crate::Op {
+    /// Returns whether this is a `fold` whose step is empty, so that an unkeyed one always yields its initial value.
+    pub fn is_constant_fold(&self) -> bool {
+        let Self::Fold { step, .. } = self else { return false };
+        step.parsed().is_some_and(|step| match &*step.body {
+            syn::Expr::Block(body) => body.block.stmts.is_empty(),
+            syn::Expr::Tuple(unit) => unit.elems.is_empty(),
+            _ => false,
+        })
+    }
+}

@@ -5,7 +5,7 @@ use suki_rewrites::{Certificate, Distribution, FORMAT_VERSION, Origin, Placement
 
 /// Why a program without errors, whose `streams` are those of inference, may replace itself.
 pub fn certificate_as_written(program: &Program, streams: &[Stream]) -> Certificate {
-    // A program with scopes is not encoded. It has no feedback variables, and each of its operators names its origin.
+    // The checker does not encode such a program with scopes. It has no feedback variables, and each of its operators names its origin.
     let has_scopes = program.has_scopes();
     let is_variable = if has_scopes { vec![false; streams.len()] } else { encode::variables(program, streams) };
     let variables: Vec<OperatorId> = program.operator_ids().filter(|id| is_variable[id.index()]).collect();

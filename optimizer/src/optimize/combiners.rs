@@ -77,6 +77,7 @@ fn cover(winner: &mut Outcome, loser: &Outcome) {
 }
 
 /// Plans the program with all combiners, and with those of unkeyed aggregates only: keyed ones can often be partitioned instead.
+/// Each choice is also tried with its combiners at the senders.
 fn candidates(
     (program, profile, target): (&Program, &Profile, &Target),
     (goal, purpose): (&Goal, Purpose<'_>),
@@ -106,6 +107,9 @@ fn candidates(
     }
     choices.insert(0, find(false));
     choices.dedup();
+    let early = choices.iter().map(|combiners| combiner::at_senders(program, &streams, scope(true), combiners));
+    let early: Vec<_> = early.filter(|combiners| !choices.contains(combiners)).collect();
+    choices.extend(early);
     let before = estimate(program, &streams, profile, target, goal.flush);
     let partial_rates = |combiner: &Combiner| partial_rates(combiner, &rates, &before, target);
     let plan = |combiners: &Vec<Combiner>| {
@@ -151,7 +155,7 @@ fn is_sent(outcome: &Outcome, exit: OperatorId) -> bool {
     while let Some(id) = open.pop() {
         for reader in &readers[id.index()] {
             match outcome.plan.operator(*reader).op.kind() {
-                Kind::Move => return true,
+                Kind::Move | Kind::Hop => return true,
                 Kind::Stateless | Kind::Ordered => open.push(*reader),
                 _ => {}
             }

@@ -10,10 +10,13 @@ use crate::support::read;
 use crate::wrong_ticks::{
     COUNTS, PAIRS, SAYS, at_every_partition, by_client, filter_before, flat_map_before, unique_after,
 };
-use algebra::{changed_first, crossing, doubled, doubting, gapped, joined, misread, swapped, uniqued, unordered};
+use algebra::{
+    changed_first, crossing, doubled, doubting, gapped, joined, misread, swapped, unadapted, ungrouped, uniqued,
+    unordered,
+};
 use programs::{
-    ANSWERS, COPIES, ITEMS, KEYED, LOGGED, LOOP, MEMBERS, NUMBERS, ORDERED, QUEUES, SHOP, SIZES, STAGES, SUMS, TICK,
-    TWO, VOTES,
+    ANSWERS, COPIES, FILTERED, ITEMS, KEYED, LOGGED, LOOP, MEMBERS, NUMBERS, ORDERED, QUEUES, SHOP, SIZES, STAGES,
+    SUMS, THREE, TICK, TWO, VOTES,
 };
 use smallvec::smallvec;
 use std::collections::BTreeMap;
@@ -73,6 +76,8 @@ const MUTANTS: &[Mutant] = &[
     derived("project-early", "other parts are kept than are read", misread, STAGES),
     derived("project-before-join", "a value is changed before it is joined", joined::<0>, TWO),
     derived("filter-before-join", "the other side's partners are dropped", joined::<1>, TWO),
+    derived("filter-before-map", "the filter is not rewritten", unadapted, FILTERED),
+    derived("reorder-joins", "the values are not regrouped", ungrouped, THREE),
     derived("stateless-before-union", "copies are removed from each side", uniqued, COPIES),
     derived("unique-elimination", "there may be copies", doubting, COPIES),
     derived("unique-early", "copies of several streams are removed before they meet", uniqued, COPIES),

@@ -1,5 +1,7 @@
 //! What would allow more.
 
+use crate::support::plan::Ask;
+use crate::support::read;
 use suki_cost_model::{Flush, Profile, Target};
 use suki_ir::{OperatorId, Program};
 use suki_optimizer::Goal;
@@ -37,4 +39,31 @@ fn a_word_too_many_and_the_law_that_it_meets_are_found() {
     assert!(found[0].gain > 7.0, "{found:?}");
     let laws: Vec<Change> = gains(&program, laws()).into_iter().map(|alternative| alternative.change).collect();
     assert_eq!(laws, [Change::Without { condition: Condition::ClientsDoNotChange }]);
+}
+
+#[test]
+fn advice_has_the_throughput_of_the_plan_with_the_change() {
+    let word_count = include_str!("../../../examples/epochs/word_count.ir");
+    for text in [&crate::sequences::program("peak"), word_count] {
+        let [few, many] = [3, 6].map(|machines| Ask { flush: Flush::Turn, ..Ask::machines(machines) });
+        let asked = (Change::Machines { machines_max: 6 }, few.of(text).after.throughput_per_s);
+        let advice = alternative(&read(text).0, &Profile::default(), &few.target(), &few.goal(), asked).unwrap();
+        assert!(advice.gain > 1.5, "{advice:?}");
+        assert_eq!(advice.throughput_per_s, many.of(text).after.throughput_per_s);
+    }
+}
+
+#[test]
+fn the_exported_egraph_is_that_of_the_plan() {
+    let (ask, text) = (Ask { flush: Flush::Turn, ..Ask::machines(8) }, crate::sequences::program("peak"));
+    let report = ask.of(&text).egraph;
+    let graph =
+        suki_optimizer::export::egraph(&read(&text).0, &Profile::default(), &ask.target(), &ask.goal(), &report);
+    let graph = serde_json::to_value(graph.unwrap()).unwrap();
+    let [nodes, classes] = ["nodes", "class_data"].map(|field| graph[field].as_object().unwrap());
+    assert_eq!(classes.len(), report.classes);
+    assert!(nodes.values().any(|node| node["op"] == "tick combiner_1"));
+    let mut children = nodes.values().flat_map(|node| node["children"].as_array().unwrap());
+    assert!(children.all(|child| nodes.contains_key(child.as_str().unwrap())));
+    assert!(classes.contains_key(graph["root_eclasses"][0].as_str().unwrap()));
 }

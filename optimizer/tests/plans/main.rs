@@ -5,8 +5,10 @@
 mod support;
 
 mod alternatives;
+mod around_epochs;
 mod barriers;
 mod combiners;
+mod composition;
 mod decisions;
 mod definitions;
 mod epochs;

@@ -2,6 +2,7 @@
 
 pub mod combine_early;
 pub mod filter_before_join;
+pub mod filter_before_map;
 pub mod forget_before_hop;
 pub mod forget_early;
 pub mod fuse_stateless;
@@ -9,6 +10,7 @@ pub mod project_before_join;
 pub mod project_early;
 pub mod push_down;
 pub mod push_down_tagged;
+pub mod reorder_joins;
 pub mod stateless_before_union;
 pub mod unique_early;
 pub mod unique_elimination;
@@ -41,6 +43,11 @@ pub(crate) fn all_nodes(encoded: &Encoded, class: Id) -> Vec<(Node, Rc<Logical>)
 /// Whether a class has a node that `is` the one: to be asked before closures are read, which takes longer.
 pub(crate) fn has(encoded: &Encoded, class: Id, is: impl Fn(&Logical) -> bool) -> bool {
     encoded.graph[class].nodes.iter().any(|node| encoded.logical(node).is_some_and(&is))
+}
+
+/// Returns whether the source program computes a stream.
+pub(crate) fn is_written(encoded: &Encoded, stream: Id) -> bool {
+    encoded.program().operator_ids().any(|id| encoded.is_class_of(id, stream))
 }
 
 /// The stages of a stateless head that may be rewritten.

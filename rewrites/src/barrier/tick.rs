@@ -199,6 +199,7 @@ impl Finder<'_> {
                 Some(Flow::Value)
             }
             [Flow::Value, Flow::Value] if reads_value || *op == Op::UnwrapOr => Some(Flow::Value),
+            [Flow::Fresh | Flow::Events] if shape == Shape::Singleton && op.is_constant_fold() => Some(Flow::Value),
             [Flow::Fresh, Flow::Value] if reads_value => Some(Flow::Fresh),
             _ if inputs.iter().any(|flow| flow.is_shared()) || !matches!(shape, Shape::Collection | Shape::Keyed) => {
                 None

@@ -145,6 +145,7 @@ impl Builder<'_> {
             }
             self.merge(*id, merge, input);
         }
+        combiner.hoist.apply(&mut self.rewritten.program, self.streams, tick, [entry, exit, arrived]);
         if combiner.aggregates.is_empty() {
             let inputs = &mut self.operator(combiner.readers[0]).inputs;
             inputs.pop();

@@ -62,6 +62,9 @@ impl Names {
         stream: Id,
         moved: bool,
     ) -> Option<String> {
+        if matches!(operator.op, Op::Join { .. }) && !self.knows(stream) {
+            operator.name = self.joined(encoded, stream).filter(|name| self.taken.insert(name.clone()));
+        }
         let sources = self.by_class.get(&stream).map_or(&[][..], Vec::as_slice);
         let same_op = |id: &&OperatorId| encoded.program().operator(**id).op.name() == operator.op.name();
         let source = sources.iter().find(same_op).or(sources.first())?;
@@ -91,6 +94,20 @@ impl Names {
         }
         operator.name = Some(name);
         None
+    }
+
+    /// Names a reordered join after its inputs, so that a migration does not give it the state of a join in another order.
+    fn joined(&self, encoded: &Encoded, stream: Id) -> Option<String> {
+        if let Some(written) = self.by_class.get(&encoded.graph.find(stream)) {
+            return Some(
+                suki_ir::state::names(encoded.program(), &[], |_| "output".into())
+                    .swap_remove(written[0].index())
+                    .replace("r#", ""),
+            );
+        }
+        let [join] = &encoded.graph[stream].nodes[..] else { return None };
+        let Logical::Keyed(Op::Join { until: None }) = encoded.logical(join)? else { return None };
+        Some(format!("{}_with_{}", self.joined(encoded, join.children[0])?, self.joined(encoded, join.children[1])?))
     }
 
     /// Whether some operator of the source yields the stream.

@@ -3,6 +3,7 @@
 use super::commits::Commits;
 use super::logs::reached;
 use super::siblings::Siblings;
+use super::state_keys::state_keys;
 use super::{Constraints, Encoded};
 use crate::condition::Condition;
 use crate::decode::Decoded;
@@ -12,15 +13,17 @@ use crate::placement::keys;
 use crate::rule::{Demand, Derived, Side};
 use crate::{Distribution, HopKind, Key, Logical};
 use egg::Id;
-use rustc_hash::FxHashSet;
+use rustc_hash::{FxHashMap, FxHashSet};
 use suki_ir::delivery::Bundle;
 use suki_ir::{Kind, LocationKind, Op, OperatorId, Order, Ty, scope};
 
 /// The restricted classes of an e-graph whose algebra is complete.
 #[derive(Default)]
 pub(super) struct Restricted {
-    /// Streams that keep the order of each sender. Spread over any parts, they have each sender at one part.
+    /// Streams that keep the order of each sender. Spread over any parts, they have each sender, or each of their
+    /// `state_keys`, at one part.
     by_sender: FxHashSet<Id>,
+    state_keys: FxHashMap<Id, Vec<Key>>,
     /// Streams that are made at the home of their location only.
     at_home: FxHashSet<Id>,
     /// Streams that are read where they are made.
@@ -31,7 +34,12 @@ pub(super) struct Restricted {
 
 impl Restricted {
     pub(super) fn of(encoded: &Encoded) -> Self {
-        let mut found = Self { by_sender: by_sender(encoded), unmoved: first_items(encoded), ..Self::default() };
+        let mut found = Self {
+            by_sender: by_sender(encoded),
+            state_keys: state_keys(encoded),
+            unmoved: first_items(encoded),
+            ..Self::default()
+        };
         for bundle in encoded.bundles() {
             if Condition::of_bundle(encoded.program(), bundle) == Condition::WatermarkBehindData {
                 let streams = bundle.local.iter().chain(&bundle.ends).flat_map(|id| encoded.classes_of(*id));
@@ -48,9 +56,13 @@ impl Restricted {
             found.ungathered.extend(encoded.with_forgotten(class).filter(|bag| *bag != class));
         }
         found.at_home.extend(encoded.bags_of(&commits.at_root));
-        let scoped: Vec<OperatorId> =
-            encoded.program().operator_ids().filter(|id| encoded.streams()[id.index()].scope.is_some()).collect();
+        let (program, streams) = (encoded.program(), encoded.streams());
+        let pinned: Vec<OperatorId> =
+            program.operator_ids().filter(|id| scope::is_pinned(program, streams, *id)).collect();
+        let (scoped, outside): (Vec<_>, Vec<_>) =
+            pinned.into_iter().partition(|id| streams[id.index()].scope.is_some());
         found.unmoved.extend(encoded.bags_of(&scoped));
+        found.at_home.extend(outside.into_iter().flat_map(|id| encoded.classes_of(id)));
         found.at_home.extend(encoded.bags_of(scoped.iter().chain(&encoded.sensitive_feeders())));
         found
     }
@@ -126,6 +138,11 @@ impl Encoded {
     /// Whether the stream must keep the order of each sender.
     pub(crate) fn keeps_senders(&self, stream: Id) -> bool {
         self.settled.restricted.by_sender.contains(&stream)
+    }
+
+    /// Returns the fields that are part of the key of every state that observes the order of a stream.
+    pub(crate) fn state_keys(&self, stream: Id) -> &[Key] {
+        self.settled.restricted.state_keys.get(&stream).map_or(&[], Vec::as_slice)
     }
 
     /// Whether the stream is made at home only. Helpers get it from there.

@@ -50,7 +50,7 @@ fn field(vocabulary: &Vocabulary, ty: &Ty, name: &str) -> Option<Ty> {
 }
 
 /// The fields of a tuple or of a struct without parameters.
-fn fields(vocabulary: &Vocabulary, ty: &Ty) -> Option<Vec<(String, Ty)>> {
+pub(crate) fn fields(vocabulary: &Vocabulary, ty: &Ty) -> Option<Vec<(String, Ty)>> {
     match ty {
         Ty::Tuple(items) => Some(items.iter().enumerate().map(|(i, item)| (i.to_string(), item.clone())).collect()),
         Ty::Path(name, arguments) if arguments.is_empty() => vocabulary.structs.get(name).cloned(),

@@ -257,6 +257,6 @@ impl<'a> Space<'a> {
 }
 
 /// Returns whether a fact only informs the cost model.
-fn is_estimate(fact: &Fact) -> bool {
+pub(crate) fn is_estimate(fact: &Fact) -> bool {
     matches!(fact, Fact::Rate(_) | Fact::Selectivity(_) | Fact::Bytes(_) | Fact::Keys(_) | Fact::HotKey(_))
 }

@@ -54,7 +54,7 @@ fn applied(key: &Key, element: &Value) -> Option<Value> {
 }
 
 /// Converts a value that only selects fields of the element. A constant is no key, because it fills one partition.
-fn fields(value: &Value) -> Option<Key> {
+pub(crate) fn fields(value: &Value) -> Option<Key> {
     match value {
         Value::Element => Some(Key::whole()),
         Value::Field(of, name) => match fields(of)? {

@@ -59,6 +59,11 @@ pub(crate) fn look(kept: &Value, f: &Closure) -> Option<Closure> {
     over_kept(f, Taking::Reference, &Value::argument(), kept)
 }
 
+/// Rewrites the condition `f` of a map's `result` as a condition of its argument.
+pub(crate) fn look_before(result: &Value, f: &Closure) -> Option<Closure> {
+    over_kept(f, Taking::Reference, result, &Value::argument())
+}
+
 /// What `f` makes of a `(MemberId, T)` when it leaves the id as it is: the closure without the id.
 pub(crate) fn tagged(f: &Closure) -> Option<Closure> {
     let mut closure = (*f.parsed()?).clone();

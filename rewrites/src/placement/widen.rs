@@ -52,7 +52,8 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     }
     let by = |key| encoded.need(role, Distribution::Hash(key), stream);
     if encoded.keeps_senders(stream) {
-        return encoded.sender_keys(stream).into_iter().map(|key| offer(by(key))).collect();
+        let keys = encoded.sender_keys(stream).into_iter().chain(encoded.state_keys(stream).iter().cloned());
+        return keys.map(|key| offer(by(key))).collect();
     }
     let is_key = keys::is_key(encoded, &encoded.graph[stream].data.stream().element);
     let whole = (is_key || encoded.carries_partial_joins(stream)).then(|| by(Key::whole()));

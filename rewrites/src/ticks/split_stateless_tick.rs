@@ -10,7 +10,7 @@ pub(crate) const RULE: Rule = Rule {
     name: "split-stateless-tick",
     strength: Strength::Refines,
     statement: "a tick at each partition of at(L, any, x) refines one tick of x",
-    condition: "the group has one batch, keeps nothing from tick to tick, and its input and outputs are unordered",
+    condition: "the group has one batch or is a combiner, keeps nothing from tick to tick, and its input and outputs are unordered",
     reason: "The batch of one partition is a batch that the single tick could have taken.",
     counter_example: "With persist().count() in the tick, each partition reports only the elements that it has seen.",
     theorem: "split_stateless_tick",
@@ -54,5 +54,5 @@ pub(crate) fn is_stateless(program: &Program, streams: &[Stream], tick: TickId) 
             matches!(op.kind(), Kind::Stateless | Kind::Aggregate)
         }
     });
-    fits && batches == 1 && aggregates > 0
+    fits && (batches == 1 || program.tick(tick).name.starts_with(suki_ir::combiner::TICK_PREFIX)) && aggregates > 0
 }

@@ -82,3 +82,7 @@ Proof.
   intros (L & M) (_ & _ & _ & R) (P & B & _) T.
   pose proof (L _ (S (version second)) P). pose proof (M (S (version second)) (version first)). lia.
 Qed.
+
+(** A fold with an empty step has the same value at every partition, whichever elements it gets. *)
+Theorem constant_fold {T A} (start : T) (x : list A) : fold_left (fun s _ => s) x start = start.
+Proof. induction x; auto. Qed.

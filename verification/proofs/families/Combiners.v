@@ -83,11 +83,12 @@ Lemma yields_stateless {I O} (body : list I -> list O) ts :
   yields (fun (s : unit) b => (s, body b)) tt ts = flat_map body ts.
 Proof. induction ts as [|b ts IH]; simpl; auto. now rewrite IH. Qed.
 
-(** [ts p] are the batches of partition [p]. One tick can take the same batches, and then yields the same bag. *)
+(** [ts p] are the batches of partition [p]. One tick can take the same batches, and then yields the same bag. With
+    several inputs, [I] is the sum of their types. *)
 (** rule: split-stateless-tick *)
 (** kind: refines *)
 (** statement: a tick at each partition of at(L, any, x) refines one tick of x *)
-(** condition: the group has one batch, keeps nothing from tick to tick, and its input and outputs are unordered *)
+(** condition: the group has one batch or is a combiner, keeps nothing from tick to tick, and its input and outputs are unordered *)
 (** needs: none *)
 Theorem split_stateless_tick {I O} (body : list I -> list O) n (ts : family (list I)) x :
   let tick := fun (s : unit) b => (s, body b) in

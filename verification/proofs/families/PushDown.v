@@ -12,7 +12,7 @@ Theorem swap_filters {A} (p q : A -> bool) x : filter p (filter q x) = filter q 
 Proof. apply filter_filter. Qed.
 
 (** A filter before a map that keeps what it looks at. *)
-(** waits: filter-before-map *)
+(** rule: filter-before-map *)
 (** statement: filter(p, map(f, x)) = map(f, filter(p . f, x)) *)
 (** condition: none *)
 (** needs: none *)
@@ -57,6 +57,63 @@ Theorem filter_before_join {V W} (p : keyed (V * W) -> bool) (x : list (keyed V)
 Proof.
   split; intros q E; rewrite (filter_ext _ _ E); [apply filter_before_join_left | apply filter_before_join_right].
 Qed.
+
+(** ** The order of joins *)
+
+Lemma flat_map_map {A B C} (f : A -> B) (g : B -> list C) x : flat_map g (map f x) = flat_map (fun a => g (f a)) x.
+Proof. induction x; simpl; congruence. Qed.
+
+Lemma flat_map_pointwise {A B} (f g : A -> list B) x :
+  (forall a, Permutation (f a) (g a)) -> Permutation (flat_map f x) (flat_map g x).
+Proof. intros H. induction x; simpl; auto using Permutation_app. Qed.
+
+Lemma swap_loops {A B C} (f : A -> B -> list C) x y :
+  Permutation (flat_map (fun a => flat_map (f a) y) x) (flat_map (fun b => flat_map (fun a => f a b) x) y).
+Proof.
+  induction x as [|a x IH]; simpl; [induction y; auto|]. rewrite IH. clear IH.
+  induction y as [|b y IH]; simpl; auto. rewrite <- IH, <- !app_assoc. apply Permutation_app_head, Permutation_app_swap_app.
+Qed.
+
+Lemma map_filter_loop {A B} (f : A -> B) p x : map f (filter p x) = flat_map (fun a => if p a then [f a] else []) x.
+Proof. induction x as [|a x IH]; simpl; auto. destruct (p a); simpl; congruence. Qed.
+
+Lemma map_loop {A B} (f : A -> B) x : map f x = flat_map (fun a => [f a]) x.
+Proof. induction x; simpl; congruence. Qed.
+
+(** rule: reorder-joins *)
+(** statement: join(join(x, y), z) = map(regroup, join(join(x, z), y)), and the same with the sides of a join swapped *)
+(** condition: none *)
+(** needs: none *)
+Theorem reorder_joins {U V W} (x : list (keyed U)) (y : list (keyed V)) (z : list (keyed W)) :
+  Permutation (join (join x y) z)
+    (map (fun c => (fst c, ((fst (fst (snd c)), snd (snd c)), snd (fst (snd c))))) (join (join x z) y)) /\
+  Permutation (join x y) (map (fun c => (fst c, (snd (snd c), fst (snd c)))) (join y x)).
+Proof.
+  unfold join, keyed in *. split.
+  - rewrite map_flat_map, !flat_map_flat_map. apply flat_map_pointwise. intros a. rewrite !flat_map_map. simpl.
+    etransitivity; [apply flat_map_pointwise; intros b; rewrite map_loop; reflexivity|].
+    etransitivity; [apply swap_loops|]. apply flat_map_pointwise. intros c. now rewrite map_map, map_loop.
+  - rewrite map_flat_map. unfold of_key.
+    etransitivity; [apply flat_map_pointwise; intros a; rewrite map_filter_loop; reflexivity|].
+    etransitivity; [apply swap_loops|]. apply flat_map_pointwise. intros [k v]. rewrite map_map, map_filter_loop.
+    apply flat_map_pointwise. intros [l u]. simpl. rewrite (Nat.eqb_sym l k). destruct (Nat.eqb_spec k l); now subst.
+Qed.
+
+(** ** Keys across channels *)
+
+(** [y] interleaves the partitions of [x], which are chosen by a function of the state's key. Each key keeps its order. *)
+Theorem order_by_state_key {A} (key : A -> Code) (part : Code -> Code) x y :
+  (forall p, of_key (fun a => part (key a)) p y = of_key (fun a => part (key a)) p x) ->
+  forall v, of_key key v y = of_key key v x.
+Proof.
+  intros H v.
+  assert (E : forall z, of_key key v z = of_key key v (of_key (fun a => part (key a)) (part v) z)).
+  { intros z. unfold of_key. rewrite filter_filter. induction z as [|a z IH]; simpl; auto.
+    destruct (Nat.eqb_spec (key a) v) as [K|]; simpl; auto. rewrite K, Nat.eqb_refl. now f_equal. }
+  now rewrite (E y), H, <- E.
+Qed.
+
+(** ** Projections *)
 
 (** Only what the receiver reads is sent: a field that nobody reads may be dropped before a join, or before any
     channel. *)

@@ -29,6 +29,8 @@ pub enum Made {
     Part(Vec<String>),
     /// A tuple.
     Tuple(Vec<Made>),
+    /// A value of which only some fields are known. It has no spelling.
+    Record(Vec<(String, Made)>),
     /// Any other expression.
     Computed(String),
 }
@@ -89,6 +91,7 @@ impl Made {
         match self {
             Made::Part(path) => path.iter().map(String::len).sum(),
             Made::Tuple(items) => items.iter().map(|item| 1 + item.length()).sum(),
+            Made::Record(fields) => fields.len(),
             Made::Computed(text) => text.len(),
         }
     }
@@ -100,6 +103,15 @@ impl Made {
                 Member::Unnamed(index) => items.get(index.index as usize).cloned(),
                 Member::Named(_) => None,
             },
+            Made::Record(fields) => {
+                let name = name.to_token_stream().to_string();
+                Some(
+                    fields
+                        .iter()
+                        .find(|(known, _)| *known == name)
+                        .map_or(Made::Record(Vec::new()), |(_, field)| field.clone()),
+                )
+            }
             Made::Computed(text) => Some(Made::Computed(format!("({text}).{}", name.to_token_stream()))),
         }
     }
@@ -114,6 +126,7 @@ impl Made {
                 let items = items.iter().map(Made::spelled).collect::<Option<Vec<_>>>()?;
                 Some(syn::parse_quote!((#(#items,)*)))
             }
+            Made::Record(_) => None,
             Made::Computed(text) => syn::parse_str(&format!("({text})")).ok(),
         }
     }

@@ -36,6 +36,27 @@ impl Sides<'_> {
         if p.conditions == q.conditions { Ok(()) } else { Err(COMPUTE_OTHERWISE) }
     }
 
+    /// `Join(Join(x, y), z) = Map(f)(Join(Join(x, z), y))`, with the sides of the joins on the left in any order, when f puts each value
+    /// where the left has it.
+    pub(super) fn reorder_joins(&self, left: TermId, right: TermId) -> Verdict {
+        let inputs = |term: TermId| match (self.terms.head(term), self.terms.children(term)) {
+            (Logical::Keyed(Op::Join { until: None }), [one, other]) => Ok([*one, *other]),
+            _ => Err("a side does not have two joins without watermarks"),
+        };
+        let (f, triples) = self.stateless(right)?;
+        let ([pairs, y], outer, f) = (inputs(triples)?, inputs(left)?, Function::of(Made::element(), f)?);
+        let [x, z] = inputs(pairs)?;
+        let pair =
+            |one: Made, other: Made, at: usize| Made::Tuple(if at == 0 { vec![one, other] } else { vec![other, one] });
+        let fits = |(side, first): (usize, usize)| {
+            let inner = pair(Made::part(&["1", "0", "0"]), Made::part(&["1", "1"]), first);
+            let result = Made::Tuple(vec![Made::part(&["0"]), pair(inner, Made::part(&["1", "0", "1"]), side)]);
+            inputs(outer[side]).is_ok_and(|inner| [inner[first], inner[1 - first], outer[1 - side]] == [x, y, z])
+                && f.only_makes(&result)
+        };
+        if [(0, 0), (0, 1), (1, 0), (1, 1)].into_iter().any(fits) { Ok(()) } else { Err(COMPUTE_OTHERWISE) }
+    }
+
     /// `Map(f)(Join(x, y)) = Join(Map(g)(x), Map(h)(y))`, when f makes of a pair the pair of what g and h make, and
     /// nobody touches the key.
     pub(super) fn project_before_join(&self, left: TermId, right: TermId) -> Verdict {

@@ -1,10 +1,13 @@
 //! Instances of the rules whose condition is about what closures compute.
 
 mod combine;
+mod filters;
 mod function;
 mod hops;
 mod joins;
 mod unique;
+
+pub use filters::FilteredMap;
 
 use crate::encode::{Encoding, View};
 use crate::kernel::terms::{TermId, Terms};
@@ -57,6 +60,8 @@ impl Sides<'_> {
             "project-early" => self.project_early(left, right),
             "project-before-join" => self.project_before_join(left, right),
             "filter-before-join" => self.filter_before_join(left, right),
+            "filter-before-map" => FilteredMap::of(self.terms, left, right).map(drop),
+            "reorder-joins" => self.reorder_joins(left, right),
             "stateless-before-union" => self.stateless_before_union(left, right),
             "unique-elimination" => self.unique_elimination(left, right),
             "unique-early" => self.unique_early(left, right),

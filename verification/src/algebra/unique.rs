@@ -109,6 +109,6 @@ fn position(made: &Made, path: &[String]) -> Option<Vec<String>> {
             let inside = position(item, path)?;
             Some(std::iter::once(index.to_string()).chain(inside).collect())
         }),
-        Made::Computed(_) => None,
+        Made::Record(_) | Made::Computed(_) => None,
     }
 }

@@ -101,6 +101,7 @@ impl<'a> Builder<'a> {
                 operator.op = merge;
             }
         }
+        tree.hoist(&mut self.program, self.streams, tick, [entry, exit, arrived]);
     }
 
     fn partial_type(&self, aggregate: &Aggregate<'_>) -> &'a Ty {
@@ -171,6 +172,6 @@ fn merge(aggregate: &Aggregate<'_>) -> Option<Op> {
     Some(Op::Fold { init: (*init).clone(), step: closure(&format!("#[commutative] {parameters} {{ {body} }}")) })
 }
 
-fn closure(text: &str) -> Closure {
+pub(super) fn closure(text: &str) -> Closure {
     Closure::from_canonical(text.parse().map_or_else(|_| text.to_string(), suki_ir::text::tokens), Span::NONE)
 }

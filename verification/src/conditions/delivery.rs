@@ -16,7 +16,7 @@ use crate::encode::View;
 use crate::kernel::terms::TermId;
 use crate::operators::any_aggregate;
 use std::collections::BTreeSet;
-use suki_ir::{Op, OperatorId, Order};
+use suki_ir::{Op, OperatorId, Order, Shape};
 
 /// The class of each operator's term, in the source and in the plan. Empty if the programs have no terms.
 #[derive(Default)]
@@ -242,10 +242,12 @@ impl Placing<'_> {
         let chosen = plan.ids().filter(|id| matches!(plan.flow(*id), Flow::Choice | Flow::Entry)).filter_map(|id| {
             let origin = self.view.origins[id.index()]
                 .filter(|origin| source.flow(*origin) == Flow::Entry || read.contains(origin))?;
-            Some((*source.inputs(origin).first()?, *plan.inputs(id).first()?))
+            let is_keyed = plan.flow(id) == Flow::Choice && self.stream(id).shape == Shape::Keyed;
+            Some((*source.inputs(origin).first()?, *plan.inputs(id).first()?, is_keyed))
         });
-        let streams = chosen.chain(forks).filter(|(written, _)| senders.contains(written));
-        broken.extend(streams.filter_map(|(_, planned)| self.keeps_senders(&plan, planned).err()));
+        let forks = forks.into_iter().map(|(written, planned)| (written, planned, false));
+        let streams = chosen.chain(forks).filter(|(written, ..)| senders.contains(written));
+        broken.extend(streams.filter_map(|(_, planned, is_keyed)| self.keeps_senders(&plan, planned, is_keyed).err()));
         broken.extend(commits::uncovered(&source, &plan, classes, &self.keys));
         if broken.is_empty() {
             broken = siblings::separated(&source, &plan, classes, &self.keys);

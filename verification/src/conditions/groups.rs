@@ -65,7 +65,12 @@ impl Placing<'_> {
                 return Err("the distribution of a stream in a tick without keys is unknown".into());
             }
         }
-        if batches == 1 { Ok(()) } else { Err("a tick with several inputs is partitioned without a key".into()) }
+        let is_combiner = self.view.program.tick(tick).name.starts_with(suki_ir::combiner::TICK_PREFIX);
+        if batches == 1 || is_combiner {
+            Ok(())
+        } else {
+            Err("a tick with several inputs is partitioned without a key".into())
+        }
     }
 
     /// What is left out comes by itself, to where the pairs of its key are.

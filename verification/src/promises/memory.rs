@@ -27,6 +27,14 @@ impl Compared<'_> {
                 refusals.push(instance.refusal("the join would retain the partners of dropped elements forever"));
             }
         }
+        for instance in self.instances.iter().filter(|instance| instance.rule == "reorder-joins") {
+            let outer =
+                instance.sides.iter().filter_map(|side| self.spine(*side).take(2).find(|term| self.is_join(*term)));
+            let mut joins = outer.flat_map(|join| self.terms.children(join).iter().copied().chain([join]));
+            if joins.any(|term| self.is_join(term) && freeing.contains(&self.class(term))) {
+                refusals.push(instance.refusal("another order of the joins would retain pairs that the source frees"));
+            }
+        }
         let plan = self.plan.view.program;
         let frees = operators_that_free(plan);
         for id in plan.operator_ids().filter(|id| freeing.contains(&self.plan.classes[id.index()])) {
@@ -72,7 +80,10 @@ impl Compared<'_> {
 
     /// Returns the class of the join that a side of an instance is, or is applied to.
     fn join(&self, side: TermId) -> Option<TermId> {
-        let is_join = |term: &TermId| matches!(self.terms.head(*term), Logical::Keyed(Op::Join { .. }));
-        self.spine(side).take(2).find(is_join).map(|join| self.class(join))
+        self.spine(side).take(2).find(|term| self.is_join(*term)).map(|join| self.class(join))
+    }
+
+    fn is_join(&self, term: TermId) -> bool {
+        matches!(self.terms.head(term), Logical::Keyed(Op::Join { .. }))
     }
 }

@@ -1,31 +1,50 @@
 //! A plan panics only where its source would.
 //!
 //! A closure that crosses a hop runs in another fault domain, and one that crosses a join sees more elements. Both must be total. The
-//! other rules apply each closure to the same elements in the same fault domain.
+//! other rules apply each closure to the same elements, or to fewer, in the same fault domain.
 
 use super::{Compared, Instance};
+use crate::algebra::FilteredMap;
 use crate::kernel::terms::TermId;
 use crate::refusal::Refusal;
 use rustc_hash::FxHashMap;
 use std::cell::LazyCell;
 use suki_ir::check::{is_determined, stage_type};
+use suki_ir::dataflow::Dataflow;
 use suki_ir::{LocationKind, Op, Ty};
 use suki_rewrites::{HopKind, Logical};
-use suki_subset::{Passed, Subset};
+use suki_subset::{Passed, Subset, Value};
 
 /// The largest number of passes that carry types from one term of a class to the readers of another.
 const PASSES_MAX: usize = 16;
 
 impl Compared<'_> {
-    /// Returns the instances that move a closure which may panic.
+    /// Returns the instances that move a closure which may panic, or whose other conditions on types fail.
     pub fn check_panics(&self, subset: &Subset) -> Vec<Refusal> {
         let types = LazyCell::new(|| self.types());
         let element = |term: TermId| types.get(&self.class(term)).cloned().unwrap_or(Ty::Unknown);
         let vocabulary = self.source.view.vocabulary;
+        let live = LazyCell::new(|| Dataflow::of(self.source.view.program, self.source.view.streams).order);
         let check = |instance: &Instance<'_>| -> Result<(), String> {
             if instance.rule == "combine-early" && *self.terms.head(instance.sides[0]) == Logical::Whole(Op::Merge) {
                 let is_own = vocabulary.has_own_merge(&element(instance.sides[0]));
                 return if is_own { Err("the program's own `merge` may panic".into()) } else { Ok(()) };
+            }
+            let [left, right] = instance.sides;
+            if instance.rule == "filter-before-map" {
+                let found =
+                    FilteredMap::of(self.terms, left, right).or_else(|_| FilteredMap::of(self.terms, right, left))?;
+                found.filters_agree(subset, vocabulary, &element(found.input))?;
+                let is_computed = self.source.members(self.class(found.unfiltered)).iter().any(|id| live.contains(id));
+                let total = || subset.over(&element(found.input)).total(found.map.text(), Passed::ByValue);
+                return if is_computed { Ok(()) } else { total().map_err(|unknown| unknown.to_string()) };
+            }
+            if instance.rule == "reorder-joins" {
+                // A result may take its key from another input.
+                return subset
+                    .over(&element(left))
+                    .hashable(&Value::Element.field("0"))
+                    .map_err(|unknown| unknown.to_string());
             }
             if !["push-down", "push-down-tagged", "filter-before-join"].contains(&instance.rule) {
                 return Ok(());

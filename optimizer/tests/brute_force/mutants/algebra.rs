@@ -187,3 +187,23 @@ pub(super) fn gapped(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
     hops.retain(|hop| matches!(encoded.logical(hop), Some(Logical::Hop { .. })));
     hops.into_iter().map(|hop| exchanged(encoded, node, hop)).collect()
 }
+
+/// A filter moves before a map with its closure unchanged.
+pub(super) fn unadapted(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
+    let Some((Op::Filter(_), below)) = below(encoded, node) else { return Vec::new() };
+    let maps = below.into_iter().filter(|(_, logical)| matches!(logical, Logical::Stateless(_)));
+    maps.map(|(map, _)| exchanged(encoded, node, map)).collect()
+}
+
+/// `join(join(x, x), z)` becomes `join(join(z, x), x)`, whose values stay where they are.
+pub(super) fn ungrouped(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
+    let is_inner = |inner: &&Node| inner.head == node.head && inner.children.get(1) == inner.children.first();
+    let inner = node.children.first().and_then(|first| encoded.graph[*first].nodes.iter().find(is_inner));
+    let Some(inner) = inner.cloned() else { return Vec::new() };
+    let join = |inputs: [egg::Id; 2]| Node { head: node.head, children: inputs.into_iter().collect() };
+    let early = join([node.children[1], inner.children[0]]);
+    let late = join([encoded.graph.add(early.clone()), inner.children[0]]);
+    let (same, triples) = (stage(encoded, Op::Map, "|x| x"), encoded.graph.add(late.clone()));
+    let right = Side::over(over(encoded, same, triples).0, Side::over(late, Side::leaf(early)));
+    vec![Derived { left: Side::over(node.clone(), Side::leaf(inner)), right }]
+}

@@ -125,3 +125,13 @@ pub const SIZES: &str = r#"
     clients.output("out", all.map(#[monotone] |all| (ClientId::new(0), Max::new(all.len() as u64))));
     workload { observe("out", lattice); }
 "#;
+pub const FILTERED: &str = r#"
+    process a; external clients;
+    let x = clients.input::<(u64, u64)>("in").send(a).map(|(client, (k, v))| (client, (v, k)));
+    clients.output("out", x.filter(|(_, (k, _))| *k > 0));
+"#;
+pub const THREE: &str = r#"
+    process a; external clients;
+    let x = clients.input::<u64>("in").send(a);
+    clients.output("out", x.join(x).join(clients.input::<u64>("other").send(a)));
+"#;

@@ -176,7 +176,7 @@ fn every_operator_is_generated() {
 }
 
 /// Programs for rules that depend on all readers of a stream, whose conditions random statements hardly ever meet.
-const SHAPES: [(&str, bool); 8] = [
+const SHAPES: [(&str, bool); 10] = [
     (
         "let sums = pairs.arrival_order().TOTALS;
         clients.output(\"out\", sums.send(b).map(|x| (ClientId::new(0), x))); workload { observe(\"out\", bag); }",
@@ -212,8 +212,9 @@ const SHAPES: [(&str, bool); 8] = [
         "tick t at a; #[rate(0.001)] let sets = pairs.filter(|x| x.1 < 2);
         let seen = pairs.filter(|x| x.1 > 0).unordered().batch(t).cross_singleton(sets.batch(t).persist().count());
         clients.output(\"out\", seen.map(|x| (x.0.0, *x.1)).all_ticks().unordered().map(|x| (0, x)));",
-        false,
-    ),
+        false, ),
+("clients.output(\"out\", pairs.map(#[cost_ns(9)] |x| (x.1, x.0)).filter(|x| x.0 < 2).map(|x| (0, x)));", false),
+("clients.output(\"out\", pairs.join(pairs).join(pairs.map(|x| (x.1, x.0))).map(|x| (0, x)));", false),
 ];
 
 /// Checks random plans of [`SHAPES`], without and with a crash.

@@ -3,6 +3,7 @@
 //!
 //! `SUKI_BLESS=1` regenerates the two tables of `README.md`.
 
+mod order;
 mod shares;
 mod table;
 mod traps;

@@ -93,6 +93,8 @@ pub const RULES: &[Mutant] = &[
         sent: &[&[12, 13]],
         ..NONE
     },
+    crate::order::FILTER_BEFORE_MAP,
+    crate::order::REORDER_JOINS,
     Mutant {
         rule: "stateless-before-union",
         wrong: "the operator is applied to only one input",

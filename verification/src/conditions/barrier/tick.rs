@@ -228,6 +228,7 @@ impl Placing<'_> {
             (_, [History]) if op.kind() == Kind::Aggregate || matches!(op, Op::First | Op::Last) => Some(Value),
             (_, [Value]) if keeps_value || matches!(op, Op::Snapshot(_)) => Some(Value),
             (_, [Value, Value]) if reads_value(op) || *op == Op::UnwrapOr => Some(Value),
+            (_, [Fresh | Events]) if stream.shape == Shape::Singleton && op.is_constant_fold() => Some(Value),
             (_, [Fresh, Value]) if reads_value(op) => Some(Fresh),
             _ if !is_partitioned => None,
             (Op::Batch(_), []) | (Op::Union, [Fresh, Fresh]) | (Op::AntiJoin, [Fresh, _]) => Some(Fresh),

@@ -3,6 +3,7 @@
 use super::{Broken, Flow, Graph, reached};
 use crate::conditions::Placing;
 use crate::encode::View;
+use crate::limits::KEY_PARTS_MAX;
 use std::collections::BTreeSet;
 use suki_ir::{LocationKind, OperatorId, Order};
 use suki_rewrites::{Distribution, Key};
@@ -46,11 +47,14 @@ fn tags(graph: &Graph<'_>, hop: OperatorId) -> bool {
 
 impl Placing<'_> {
     /// Checks that each instance gets its share of a stream in the order of each sender. A channel keeps that order, and so does
-    /// a helper that has each sender at one part.
-    pub(super) fn keeps_senders(&self, plan: &Graph<'_>, stream: OperatorId) -> Result<(), Broken> {
+    /// a helper that has each sender at one part. If the reader `is_keyed`, so does a helper that has each of its keys at one part.
+    pub(super) fn keeps_senders(&self, plan: &Graph<'_>, stream: OperatorId, is_keyed: bool) -> Result<(), Broken> {
         let reordered = |id| (id, String::from("one sender's elements may reach a stateful operator out of order"));
         // The channel that takes elements from several parts, until the one is found that has spread them.
         let (mut id, mut merges) = (stream, None);
+        let is_keyed = is_keyed && self.keys.canonical_type(&self.keys.first(&self.stream(stream).element)).is_ok();
+        // The fields of `id` on which elements with the same key agree.
+        let mut fields = Vec::from_iter(is_keyed.then(|| vec![String::from("0")]));
         for _ in plan.ids() {
             let flow = plan.flow(id);
             if flow == Flow::Input {
@@ -61,7 +65,9 @@ impl Placing<'_> {
             }
             let input = self.inputs(id)[0];
             if flow.is_channel() {
-                if let Some(merge) = merges.filter(|_| !self.is_by_sender(plan, id)) {
+                let is_by_key =
+                    matches!(self.distribution(id), Distribution::Hash(Key::Path(path)) if fields.contains(path));
+                if let Some(merge) = merges.filter(|_| !is_by_key && !self.is_by_sender(plan, id)) {
                     return Err(reordered(merge));
                 }
                 merges = self.is_split(self.place(input)).then_some(id);
@@ -69,6 +75,8 @@ impl Placing<'_> {
                     return merges.map_or(Ok(()), |merge| Err(reordered(merge)));
                 }
             }
+            fields =
+                fields.into_iter().flat_map(|field| self.fields_before(plan, id, field)).take(KEY_PARTS_MAX).collect();
             id = input;
         }
         Err(reordered(id))
@@ -109,41 +117,55 @@ impl Placing<'_> {
         let Distribution::Hash(Key::Path(path)) = self.distribution(id) else { return false };
         let mut path = path.clone();
         for _ in plan.ids() {
-            match plan.flow(id) {
-                Flow::Hop => {
-                    if tags(plan, id) {
-                        match path.first().map(String::as_str) {
-                            Some("0") => return true,
-                            Some(_) => path.remove(0),
-                            None => return false,
-                        };
-                    }
-                    // The member that an element names does not arrive with it.
-                    if self.op(id).name() == "demux" {
-                        path.insert(0, String::from("1"));
-                    }
-                }
-                Flow::Each => match self.field_before(id, path) {
-                    Some(before) => path = before,
-                    None => return false,
-                },
-                Flow::Move | Flow::Inspect | Flow::Log => {}
-                _ => return false,
+            if plan.flow(id) == Flow::Hop && tags(plan, id) && path.first().is_some_and(|name| name == "0") {
+                return true;
+            }
+            match self.value_before(plan, id, path).as_ref().and_then(as_path) {
+                Some(before) => path = before,
+                None => return false,
             }
             id = self.inputs(id)[0];
         }
         false
     }
 
-    /// The field of a stateless operator's input that the field at `path` of each result is a copy of.
-    fn field_before(&self, id: OperatorId, path: Vec<String>) -> Option<Vec<String>> {
-        self.keys.over(&self.stream(self.inputs(id)[0]).element);
-        let field = self.keys.of(&Key::Path(path), &self.yielded(id).ok()?).ok()?;
-        let (mut value, mut before) = (&field, Vec::new());
-        while let Value::Field(of, name) = value {
-            before.insert(0, name.clone());
-            value = of;
-        }
-        (*value == Value::Element).then_some(before)
+    /// Returns the field at `path` of an operator's result as a function of its input.
+    fn value_before(&self, plan: &Graph<'_>, id: OperatorId, mut path: Vec<String>) -> Option<Value> {
+        self.keys.over(&self.stream(*self.inputs(id).first()?).element);
+        let result = match plan.flow(id) {
+            Flow::Hop => {
+                if tags(plan, id) && (path.is_empty() || path.remove(0) != "1") {
+                    return None;
+                }
+                // The member that an element names does not arrive with it.
+                if self.op(id).name() == "demux" { Value::Element.field("1") } else { Value::Element }
+            }
+            Flow::Each => self.yielded(id).ok()?,
+            Flow::Move | Flow::Inspect | Flow::Log => Value::Element,
+            _ => return None,
+        };
+        self.keys.of(&Key::Path(path), &result).ok()
     }
+
+    /// Lists the fields of an operator's input that the field at `path` of its result contains.
+    fn fields_before(&self, plan: &Graph<'_>, id: OperatorId, path: Vec<String>) -> Vec<Vec<String>> {
+        let (mut open, mut found) = (Vec::from_iter(self.value_before(plan, id, path)), Vec::new());
+        while let Some(value) = open.pop() {
+            match value {
+                Value::Tuple(items) => open.extend(items),
+                other => found.extend(as_path(&other)),
+            }
+        }
+        found
+    }
+}
+
+/// Returns the path of a value that is a field of the element.
+fn as_path(mut value: &Value) -> Option<Vec<String>> {
+    let mut path = Vec::new();
+    while let Value::Field(of, name) = value {
+        path.insert(0, name.clone());
+        value = of;
+    }
+    (*value == Value::Element).then_some(path)
 }
