@@ -292,7 +292,8 @@ impl<'a> Finder<'a> {
         let readers: BTreeSet<OperatorId> = self.readers[root.index()].iter().copied().collect();
         let readers: Vec<OperatorId> = readers.intersection(combinable).copied().collect();
         // A stage that all paths share stays outside the combiner, and is the root itself.
-        let is_shared = |id: &OperatorId| selects(self.op(*id)) || matches!(self.op(*id), Op::Map(_));
+        let is_shared =
+            |id: &OperatorId| self.is_free(root) && (selects(self.op(*id)) || matches!(self.op(*id), Op::Map(_)));
         require(readers.len() > 1 || readers.iter().any(|reader| !is_shared(reader)), Obstacle::Path)?;
         let hoist = self.hoist(root, &readers)?;
         require(self.streams[root.index()].order == Order::None, Obstacle::Ordered)?;

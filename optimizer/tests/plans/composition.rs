@@ -106,6 +106,7 @@ fn a_union_of_batches_is_combined() {
     for aggregate in ["max()", "count()", "filter(|n| *n > 9).count()", "key_by(|n| *n % 8).count().values().max()"] {
         assert_gains(&reporting(&UNITED.replace("max()", aggregate)), 10.0);
     }
+    assert_gains(&reporting(&UNITED.replace(".persist()", ".filter(|n| *n > 9).persist()")), 10.0);
 }
 
 #[test]

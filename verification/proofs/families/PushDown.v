@@ -91,11 +91,13 @@ Theorem reorder_joins {U V W} (x : list (keyed U)) (y : list (keyed V)) (z : lis
 Proof.
   unfold join, keyed in *. split.
   - rewrite map_flat_map, !flat_map_flat_map. apply flat_map_pointwise. intros a. rewrite !flat_map_map. simpl.
-    etransitivity; [apply flat_map_pointwise; intros b; rewrite map_loop; reflexivity|].
-    etransitivity; [apply swap_loops|]. apply flat_map_pointwise. intros c. now rewrite map_map, map_loop.
+    etransitivity; [apply flat_map_pointwise; intros b; apply Permutation_refl', map_loop|].
+    etransitivity; [apply (swap_loops (fun (b : Code * V) (c : Code * W) => [(fst a, (snd a, snd b, snd c))]))|].
+    apply flat_map_pointwise. intros c. now rewrite map_map, map_loop.
   - rewrite map_flat_map. unfold of_key.
-    etransitivity; [apply flat_map_pointwise; intros a; rewrite map_filter_loop; reflexivity|].
-    etransitivity; [apply swap_loops|]. apply flat_map_pointwise. intros [k v]. rewrite map_map, map_filter_loop.
+    etransitivity; [apply flat_map_pointwise; intros a; apply Permutation_refl', map_filter_loop|].
+    pose (pairs (a : Code * U) (b : Code * V) := if fst b =? fst a then [(fst a, (snd a, snd b))] else []).
+    etransitivity; [apply (swap_loops pairs)|]. unfold pairs. apply flat_map_pointwise. intros [k v]. rewrite map_map, map_filter_loop.
     apply flat_map_pointwise. intros [l u]. simpl. rewrite (Nat.eqb_sym l k). destruct (Nat.eqb_spec k l); now subst.
 Qed.
 
