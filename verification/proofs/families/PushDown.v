@@ -77,8 +77,20 @@ Qed.
 Lemma map_filter_loop {A B} (f : A -> B) p x : map f (filter p x) = flat_map (fun a => if p a then [f a] else []) x.
 Proof. induction x as [|a x IH]; simpl; auto. destruct (p a); simpl; congruence. Qed.
 
-Lemma map_loop {A B} (f : A -> B) x : map f x = flat_map (fun a => [f a]) x.
-Proof. induction x; simpl; congruence. Qed.
+Lemma swap_filtered {A B C} (f : A -> B -> C) (p : A -> B -> bool) x y :
+  Permutation (flat_map (fun a => map (f a) (filter (p a) y)) x)
+    (flat_map (fun b => flat_map (fun a => if p a b then [f a b] else []) x) y).
+Proof.
+  eapply Permutation_trans; [|exact (swap_loops (fun a b => if p a b then [f a b] else []) x y)].
+  apply flat_map_pointwise. intros a. now rewrite map_filter_loop.
+Qed.
+
+Lemma swap_maps {A B C} (f : A -> B -> C) x y :
+  Permutation (flat_map (fun a => map (f a) y) x) (flat_map (fun b => map (fun a => f a b) x) y).
+Proof.
+  induction x as [|a x IH]; simpl; [induction y; auto|]. rewrite IH. clear IH.
+  induction y as [|b y IH]; simpl; auto. apply perm_skip. rewrite <- IH. apply Permutation_app_swap_app.
+Qed.
 
 (** rule: reorder-joins *)
 (** statement: join(join(x, y), z) = map(regroup, join(join(x, z), y)), and the same with the sides of a join swapped *)
@@ -91,13 +103,11 @@ Theorem reorder_joins {U V W} (x : list (keyed U)) (y : list (keyed V)) (z : lis
 Proof.
   unfold join, keyed in *. split.
   - rewrite map_flat_map, !flat_map_flat_map. apply flat_map_pointwise. intros a. rewrite !flat_map_map. simpl.
-    etransitivity; [apply flat_map_pointwise; intros b; apply Permutation_refl', map_loop|].
-    etransitivity; [apply (swap_loops (fun (b : Code * V) (c : Code * W) => [(fst a, (snd a, snd b, snd c))]))|].
-    apply flat_map_pointwise. intros c. now rewrite map_map, map_loop.
-  - rewrite map_flat_map. unfold of_key.
-    etransitivity; [apply flat_map_pointwise; intros a; apply Permutation_refl', map_filter_loop|].
-    pose (pairs (a : Code * U) (b : Code * V) := if fst b =? fst a then [(fst a, (snd a, snd b))] else []).
-    etransitivity; [apply (swap_loops pairs)|]. unfold pairs. apply flat_map_pointwise. intros [k v]. rewrite map_map, map_filter_loop.
+    eapply Permutation_trans; [exact (swap_maps (fun (b : Code * V) (c : Code * W) => (fst a, (snd a, snd b, snd c))) _ _)|].
+    apply flat_map_pointwise. intros c. now rewrite map_map.
+  - rewrite map_flat_map. unfold of_key. eapply Permutation_trans.
+    { exact (swap_filtered (fun (a : Code * U) (b : Code * V) => (fst a, (snd a, snd b))) (fun a b => fst b =? fst a) x y). }
+    apply flat_map_pointwise. intros [k v]. rewrite map_map, map_filter_loop.
     apply flat_map_pointwise. intros [l u]. simpl. rewrite (Nat.eqb_sym l k). destruct (Nat.eqb_spec k l); now subst.
 Qed.
 
