@@ -3,6 +3,11 @@
 //! A combiner reduces each batch of a stream to partial results, which the program's own aggregate then merges. It consists of
 //! ordinary operators. The back ends and the reference interpreter recognize it by the names and closures defined here.
 
+mod merge;
+
+pub(crate) use merge::member;
+pub use merge::{CONTENT, Combine, FieldPath, ITEMS, VALUES, field_access, merged_parts, merging_step};
+
 use crate::{Kind, Op, OperatorId, Program, Stream};
 
 /// The start of the name of a combiner's tick.

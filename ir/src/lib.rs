@@ -16,6 +16,7 @@
 //! | [`membership`], [`durability`] | members that come and go, and the streams that a lazy location logs | data |
 //! | [`scope`] | epochs and loops: their entries and participants, and whether a program ends | data |
 //! | [`dataflow`] | what is needed to run it | data, analysis |
+//! | [`projection`] | routing keys that programs in Rust evaluate as data | data, analysis |
 //! | [`state`] | what its saved states are | data, syntax |
 //! | `reading` | both, for a program with its files | syntax, analysis |
 //! | [`view`], [`mod@compare`] | pictures and differences | all |
@@ -47,6 +48,7 @@ pub mod op;
 mod placed;
 mod positions;
 mod program;
+pub mod projection;
 mod reading;
 pub mod scope;
 pub mod slots;

@@ -161,7 +161,14 @@ fn merge(
         }
         Op::Fold { init, step } => match subset.fold_merges(init.text(), step.text(), value) {
             Some(fields) if *value == Ty::path("u64") && fields.values().eq([&Combine::Add]) => Ok(Merge::Sum),
-            Some(fields) => require(!is_compiled, Obstacle::Compiled).map(|()| Merge::Fields(fields)),
+            Some(fields) => {
+                let layouts = std::cell::LazyCell::new(|| suki_ir::projection::Layouts::of(program));
+                let is_data = || {
+                    subset.merges_as_data(step.text(), value)
+                        && fields.keys().all(|path| layouts.positions(value, path).is_some())
+                };
+                require(!is_compiled || is_data(), Obstacle::Compiled).map(|()| Merge::Fields(fields))
+            }
             None if subset.fold_updates(step.text(), value).is_some() => Err(Obstacle::InitialValue),
             None => Err(Obstacle::FoldStep),
         },

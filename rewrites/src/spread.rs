@@ -170,7 +170,8 @@ impl Tracer<'_> {
         let known = self.known.before.get(&(operator, number)).cloned();
         let before = known.unwrap_or_else(|| {
             let key = Key::Path(self.known.paths[number as usize].clone());
-            let key = self.encoded.graph.analysis.lineage.pull_back(&key, stages);
+            let element = &self.encoded.graph[input].data.stream().element;
+            let key = self.encoded.graph.analysis.lineage.pull_back_typed(&key, stages, element);
             let before = key.map(|key| self.known.numbers(&key)).unwrap_or_default();
             self.known.before.insert((operator, number), before.clone());
             before

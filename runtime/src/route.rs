@@ -5,6 +5,7 @@
 
 use crate::wire::{Codec, Wire};
 use serde::Serialize;
+use serde::ser::SerializeTuple;
 use std::cell::RefCell;
 use twox_hash::XxHash3_64;
 
@@ -69,6 +70,24 @@ pub fn stable_hash<T, K: Serialize>(value: &T, key: impl FnOnce(&T) -> K) -> u64
     crate::poison::catch(|| part_of(&key(value), u32::MAX)).map_or(0, u64::from)
 }
 
+/// A key of any type. It has the encoding of that key, and so its partition.
+#[derive(Clone, Debug)]
+pub struct AnyKey(Vec<u8>);
+
+/// Erases the type of a routing key, so that each variant of an element can be routed by a key of another type.
+pub fn any_key<K: Serialize>(key: K) -> AnyKey {
+    let mut bytes = Vec::new();
+    AnyKey(Wire::encode(&key, &mut bytes).map_or(Vec::new(), |()| bytes))
+}
+
+impl Serialize for AnyKey {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut bytes = serializer.serialize_tuple(self.0.len())?;
+        self.0.iter().try_for_each(|byte| bytes.serialize_element(byte))?;
+        bytes.end()
+    }
+}
+
 /// The part that handles a key with this encoding.
 pub fn part_of_encoded(key: &[u8], parts: u32) -> u32 {
     let hash = XxHash3_64::oneshot_with_seed(if parts == u32::MAX { STABLE_SEED } else { SEED }, key);
@@ -109,6 +128,12 @@ mod tests {
             counts[part_of(&key, 3) as usize] += 1;
         }
         assert!(counts.iter().all(|count| (9_500..10_500).contains(count)), "{counts:?}");
+    }
+
+    #[test]
+    fn a_key_keeps_its_partition_without_its_type() {
+        assert_eq!(part_of(&any_key(("name", 7_u16)), 1_000), part_of(&("name", 7_u16), 1_000));
+        assert_eq!(striped_part_of(&any_key(7_u64), 1_000), striped_part_of(&7_u64, 1_000));
     }
 
     fn fullest(keys: impl Iterator<Item = u64>, parts: u32) -> u64 {

@@ -4,7 +4,7 @@ use super::{root, sources};
 use std::collections::BTreeSet;
 
 /// The modules of `ir`, and which of the others each may use. All other files there are the program as data, and use none.
-const MODULES_OF_IR: [(&str, &[&str]); 9] = [
+const MODULES_OF_IR: [(&str, &[&str]); 10] = [
     ("text", &[]),
     ("json", &["text"]),
     // Messages quote expressions as they are printed.
@@ -12,6 +12,7 @@ const MODULES_OF_IR: [(&str, &[&str]); 9] = [
     ("delivery", &[]),
     ("dataflow", &["check", "delivery"]),
     ("state", &["text"]),
+    ("projection", &["check"]),
     ("reading", &["text", "check"]),
     ("view", &["text", "check"]),
     ("compare", &["text", "check", "view"]),

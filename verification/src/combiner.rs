@@ -148,7 +148,8 @@ pub fn apply(source: &Program, plan: &Program, certificate: &Certificate) -> Res
         rest.terms.truncate(group[0].left as usize);
         index += group.len();
     }
-    let (program, changed, exits) = builder.finish();
+    let (mut program, changed, exits) = builder.finish();
+    conditions.subset.restore_fold_types((source, &streams), &mut program);
     let inferred = well_formed::streams(Side::Source, &program, &vocabulary, &mut Memo::default())?;
     if aggregates.iter().any(|id| inferred[id.index()].element != streams[id.index()].element) {
         return Err(refuse(first, "the type of an aggregate changes"));

@@ -7,6 +7,7 @@ use crate::plan::Plan;
 use crate::program_items::items;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
+use suki_ir::barrier::is_behind_barrier;
 use suki_ir::op::builtin_aggregate;
 use suki_ir::state::copied_side;
 use suki_ir::{Closure, Op, OperatorId};
@@ -98,7 +99,12 @@ impl<'a> Routes<'a> {
     /// other parts.
     pub fn entries(&self, id: OperatorId, init: &Closure, step: &Closure) -> Option<(EntryKey, Share)> {
         let is_own = TABLES.iter().any(|name| self.structs.contains(*name));
-        let entries = self.memo.state_keys(init, step, &self.plan.streams[self.plan.input(id, 0).index()].element);
+        let element = &self.plan.streams[self.plan.input(id, 0).index()].element;
+        let entries = match is_behind_barrier(self.plan.program, id) && !self.plan.is_keyed(id) {
+            true => self.memo.keys_behind_barrier(init, step, element),
+            false => None,
+        };
+        let entries = entries.unwrap_or_else(|| self.memo.state_keys(init, step, element));
         let share = |entry: &EntryKey| (entry.clone(), self.share(id, self.plan.input(id, 0), &entry.key));
         let shares = entries.keys.iter().filter(|_| !is_own).map(share);
         let shares: Vec<_> = shares.collect();
@@ -111,7 +117,10 @@ impl<'a> Routes<'a> {
         let Op::Scan { init, step } = self.plan.op(id) else { return false };
         let element = &self.plan.streams[self.plan.input(id, 0).index()].element;
         let reads_constants = || self.memo.subset().over(element).reads_constants(init.text(), step.text());
-        !self.plan.is_keyed(id) && (self.memo.shared_keys(init, step, element).is_some() || reads_constants())
+        !self.plan.is_keyed(id)
+            && (is_behind_barrier(self.plan.program, id)
+                || self.memo.shared_keys(init, step, element).is_some()
+                || reads_constants())
     }
 
     /// Returns whether snapshots hold the single map of a scan entry by entry. Stored snapshots depend on the answer, so it
@@ -201,12 +210,16 @@ impl<'a> Routes<'a> {
             Op::Map(_)
             | Op::Filter(_)
             | Op::FilterMap(_)
+            | Op::FlatMap(_)
             | Op::KeyBy(_)
             | Op::Entries
             | Op::Unordered
             | Op::Keys
             | Op::Values => before(&match key {
-                Known::Key(key) => Known::Key(self.memo.pull_back(key, std::slice::from_ref(op))?),
+                Known::Key(key) => {
+                    let element = &self.plan.streams[self.plan.input(id, 0).index()].element;
+                    Known::Key(self.memo.pull_back_typed(key, std::slice::from_ref(op), element)?)
+                }
                 Known::Value(value) => Known::Value(over(value, &result(op))),
             }),
             _ => None,

@@ -84,6 +84,9 @@ const RUNTIME: &str = "pub mod suki_runtime {
         }
     }
     pub mod route {
+        #[derive(Clone, Debug)]
+        pub struct AnyKey;
+        pub fn any_key<K>(_: K) -> AnyKey { AnyKey }
         pub fn part_of<K>(_: &K, _: u32) -> u32 { 0 }
         pub fn part_of_encoded(_: &[u8], _: u32) -> u32 { 0 }
         pub fn stable_hash<T, K>(_: &T, _: impl FnOnce(&T) -> K) -> u64 { 0 }

@@ -70,11 +70,14 @@ fn aggregates_scale_with_the_partitions() {
             "clients.output(\"acks\", arrived.map(|(client, event)| (client, event.user)));",
             "events.count().snapshot(t)",
         ),
-    ];
-    let needs_closures = [
-        "events.fold(|| Stats { count: 0, sum: 0, high: 0 }, #[commutative] |stats, event| {
+        (
+            "",
+            "events.fold(|| Stats { count: 0, sum: 0, high: 0 }, #[commutative] |stats, event| {
             stats.count += 1; stats.sum += event.value; if event.value > stats.high { stats.high = event.value; }
         }).snapshot(t)",
+        ),
+    ];
+    let needs_closures = [
         "events.key_by(|event| event.user).fold(|| 0i64, #[commutative] |sum, event| *sum -= event.delta)
             .snapshot(t).values().min()",
         "events.count().snapshot(t).cross_singleton(arrived.map(|(_, event)| event.value).max().snapshot(t))

@@ -31,6 +31,7 @@ mod roots;
 mod sequences;
 mod services;
 mod sizing;
+mod spellings;
 mod ticks;
 mod twice;
 mod untuned;

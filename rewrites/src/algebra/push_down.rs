@@ -101,7 +101,10 @@ pub(super) fn crosses(encoded: &Encoded, stage: &Op) -> bool {
     let one_output = match stage {
         Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) => true,
         Op::Values | Op::Keys | Op::Entries | Op::Unordered => true,
-        Op::FlatMap(_) => !encoded.conditions.hold(Condition::OneOutputPerInput),
+        Op::FlatMap(f) => {
+            !encoded.conditions.hold(Condition::OneOutputPerInput)
+                || encoded.graph.analysis.lineage.subset().returns_option(f.text())
+        }
         _ => false,
     };
     let own_id = stage

@@ -76,6 +76,9 @@ impl Finder<'_> {
             let result = |f: &str| lineage.subset().over(&from.element).result(f, Passed::ByValue, &Value::Element);
             fixed.push(input);
             match self.op(id) {
+                Op::Scan { step, .. } => return lineage.subset().emitted(step.text()),
+                Op::Values | Op::KeyBy(_) => id = input,
+                Op::FlatMap(f) if lineage.subset().returns_option(f.text()) => return result(f.text()).if_some(),
                 Op::Map(f) => return result(f.text()),
                 Op::FilterMap(f) => return result(f.text()).if_some(),
                 Op::Filter(_) | Op::Unordered => id = input,

@@ -193,7 +193,8 @@ impl Finder<'_> {
             [Flow::Events, Flow::Events] if *op == Op::Union => Some(Flow::Events),
             [Flow::Events] if *op == Op::Persist => Some(Flow::History),
             [Flow::Events] if shape.is_running() => Some(Flow::Value),
-            [Flow::History] if is_stage => Some(Flow::History),
+            [Flow::History] if is_stage || matches!(op, Op::KeyBy(_)) => Some(Flow::History),
+            [Flow::Value] if matches!(op, Op::Values | Op::Keys | Op::Entries) => Some(Flow::History),
             [Flow::History] if op.kind() == Kind::Aggregate || matches!(op, Op::First | Op::Last) => Some(Flow::Value),
             [Flow::Value] if matches!(op, Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::Snapshot(_)) => {
                 Some(Flow::Value)

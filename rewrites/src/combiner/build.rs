@@ -4,10 +4,10 @@
 //! operators in the same order.
 
 use super::{Combiner, Merge, path, selects};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use suki_ir::combiner::{KEYED_SUM, LIFT, PARTIAL_SUFFIX, REKEY, SUM, TICK_PREFIX, ZERO};
 use suki_ir::{Closure, Diagnostic, Fact, Op, Operator, OperatorId, Program, Span, Stream, Tick, TickId, Ty};
-use suki_subset::{Combine, FieldPath, Subset};
+use suki_subset::Subset;
 
 /// The predicted rates of a combiner, in elements per unit of workload.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -44,6 +44,7 @@ pub fn insert(
     let rewritten = Rewritten { program: source.clone(), exits: Vec::new(), keyed: Vec::new() };
     let mut builder = Builder { source, streams, subset: Subset::of(source), taken, rewritten };
     combiners.iter().for_each(|combiner| builder.add(combiner, rates(combiner)));
+    builder.subset.restore_fold_types((source, streams), &mut builder.rewritten.program);
     let (inferred, diagnostics) = suki_ir::infer(&builder.rewritten.program);
     let mut aggregates = combiners.iter().flat_map(|combiner| combiner.aggregates.keys());
     let is_valid = !diagnostics.iter().any(Diagnostic::is_error)
@@ -227,34 +228,10 @@ pub(crate) fn merging_operator(aggregate: &Op, merge: &Merge, is_keyed: bool) ->
     match (merge, aggregate) {
         (Merge::Sum, _) => Op::Fold { init: closure(ZERO), step: closure(if is_keyed { KEYED_SUM } else { SUM }) },
         (Merge::Fields(fields), Op::Fold { init, .. }) => {
-            Op::Fold { init: init.clone(), step: field_by_field(fields, is_keyed) }
+            Op::Fold { init: init.clone(), step: closure(&suki_ir::combiner::merging_step(fields, is_keyed)) }
         }
         (_, same) => same.clone(),
     }
-}
-
-fn field_by_field(fields: &BTreeMap<FieldPath, Combine>, is_keyed: bool) -> Closure {
-    let statement = |(path, combine): (&FieldPath, &Combine)| {
-        let fields = suki_subset::field_access(path);
-        let (target, receiver) = match path.is_empty() {
-            true => ("*merged".to_string(), "(*merged)".to_string()),
-            false => (format!("merged{fields}"), format!("merged{fields}")),
-        };
-        let assign = |sign| format!("{target} {sign}= partial{fields};");
-        let call = |method| format!("{target} = {receiver}.{method}(partial{fields});");
-        match combine {
-            Combine::Add => assign("+"),
-            Combine::Xor => assign("^"),
-            Combine::Or => assign("|"),
-            Combine::And => assign("&"),
-            Combine::WrappingAdd => call("wrapping_add"),
-            Combine::SaturatingAdd => call("saturating_add"),
-            Combine::Max => call("max"),
-            Combine::Min => call("min"),
-        }
-    };
-    let (partial, body) = (if is_keyed { "(_, partial)" } else { "partial" }, fields.iter().map(statement));
-    closure(&format!("#[commutative] |merged, {partial}| {{ {} }}", body.collect::<String>()))
 }
 
 /// Returns a closure in canonical form.

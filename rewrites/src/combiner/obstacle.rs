@@ -71,7 +71,7 @@ impl Obstacle {
             }
             Obstacle::Compiled => (
                 "needs a new closure or a signed sum in its combiner, which a program in Rust cannot get",
-                "use one aggregate for each stream, no filter inside the tick, and sums of type `u64`",
+                "use one aggregate for each stream, no filter inside the tick, and unsigned sums in a plain tuple or struct",
             ),
             Obstacle::Path => (
                 "reads its stream through an operator that a combiner cannot pass, or whose results have another reader",

@@ -131,7 +131,9 @@ impl Paths<'_> {
         match self.op(id) {
             Op::CrossProduct => true,
             Op::Join { .. } => !self.frees.get_or_init(|| operators_that_free(self.encoded.program()))[id.index()],
-            Op::FlatMap(closure) => closure.text() != LIFT,
+            Op::FlatMap(closure) => {
+                closure.text() != LIFT && !self.encoded.graph.analysis.lineage.subset().returns_option(closure.text())
+            }
             Op::Scan { step, .. } => !self.encoded.graph.analysis.lineage.subset().emits_at_most_one(step.text()),
             _ => false,
         }

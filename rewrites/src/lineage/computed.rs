@@ -146,6 +146,9 @@ impl Follower<'_> {
     }
 
     fn call(self, call: &syn::ExprCall, names: &[String], tail: bool) -> bool {
+        if let Some(key) = suki_ir::projection::erased_key(call) {
+            return self.value(key, names);
+        }
         let Expr::Path(path) = &*call.func else { return false };
         let hidden = path.path.get_ident().is_some_and(|name| names.contains(&name.to_string()));
         match self.functions.at(&path.path).filter(|_| !hidden) {

@@ -36,11 +36,12 @@ fn apply(reader: &Reader<'_>, key: &Key, element: &Value) -> Value {
 }
 
 /// Returns the output of a stateless operator for `input`, if each input has at most one.
-fn output(reader: &Reader<'_>, input: Value, stage: &Op) -> Option<Value> {
+fn output((subset, reader): (&Subset, &Reader<'_>), input: Value, stage: &Op) -> Option<Value> {
     Some(match stage {
         Op::Filter(_) | Op::Entries | Op::Unordered => input,
         Op::Map(f) => reader.result(f.text(), Passed::ByValue, &input),
         Op::FilterMap(f) => reader.result(f.text(), Passed::ByValue, &input).if_some(),
+        Op::FlatMap(f) if subset.returns_option(f.text()) => reader.result(f.text(), Passed::ByValue, &input).if_some(),
         Op::KeyBy(f) => Value::tuple(vec![reader.result(f.text(), Passed::ByReference, &input), input]),
         Op::Keys => input.field("0"),
         Op::Values => input.field("1"),
@@ -108,17 +109,31 @@ impl Memo {
 
     /// Pulls `key` back through stateless operators whose input has the type `element`, if the subset confirms the result.
     pub(crate) fn pull_back_confirmed(&self, key: &Key, stages: &[Op], element: &Ty) -> Option<Key> {
-        self.pull_back(key, stages).filter(|before| self.is_same_key(key, stages, before, element))
+        self.pull_back_typed(key, stages, element).filter(|before| self.is_same_key(key, stages, before, element))
+    }
+
+    /// Pulls `key` back like [`Memo::pull_back`]. Where that loses it in a single operator, the subset may find it among the fields
+    /// of the `element`.
+    pub fn pull_back_typed(&self, key: &Key, stages: &[Op], element: &Ty) -> Option<Key> {
+        self.pull_back(key, stages).or_else(|| match stages {
+            [_] => tables::fields(&apply(&self.subset().over(element), key, &self.output(stages, element))),
+            _ => None,
+        })
+    }
+
+    fn output(&self, stages: &[Op], element: &Ty) -> Rc<Value> {
+        self.confirmed.results.get(&(stages.to_vec(), element.clone()), || {
+            let reader = self.subset().over(element);
+            let result =
+                stages.iter().try_fold(Value::Element, |input, stage| output((self.subset(), &reader), input, stage));
+            Rc::new(result.unwrap_or(Value::Never))
+        })
     }
 
     /// Returns whether `key` of the output of `stages` is `before` of their input.
     pub(crate) fn is_same_key(&self, key: &Key, stages: &[Op], before: &Key, element: &Ty) -> bool {
         let reader = self.subset().over(element);
-        let result = self.confirmed.results.get(&(stages.to_vec(), element.clone()), || {
-            let result = stages.iter().try_fold(Value::Element, |input, stage| output(&reader, input, stage));
-            Rc::new(result.unwrap_or(Value::Never))
-        });
-        let after = apply(&reader, key, &result);
+        let after = apply(&reader, key, &self.output(stages, element));
         after.is_known() && after == apply(&reader, before, &Value::Element)
     }
 
@@ -146,7 +161,9 @@ impl Memo {
         self.confirmed.tables.get(&(init.clone(), step.clone(), element.clone()), || {
             let is_confirmed = |key: &Key| self.can_route(key, element) && self.separates(key, init, step, element);
             let read = self.entries(init, step);
-            if read.keys.iter().any(|entry| is_confirmed(&entry.key)) || !self.subset().has_table(init.text()) {
+            if read.keys.iter().any(|entry| is_confirmed(&entry.key))
+                || !self.subset().has_table(init.text(), step.text())
+            {
                 return read;
             }
             let found = tables::keys((self.subset(), &self.functions), (init, step), element).unwrap_or_default();
@@ -159,14 +176,17 @@ impl Memo {
     ///
     /// If they share all of it, there is one key without tables, which means nothing.
     pub fn shared_keys(&self, init: &Closure, step: &Closure, element: &Ty) -> Option<Rc<Entries>> {
+        let needs_none =
+            |it: &EntryKey| self.can_route(&it.key, element) && self.separates(&it.key, init, step, element);
+        self.keys_behind_barrier(init, step, element)
+            .filter(|_| !self.table_keys(init, step, element).keys.iter().any(needs_none))
+    }
+
+    /// Returns the keys of a scan behind a barrier. A stored plan may have a barrier that the scan does not need.
+    pub fn keys_behind_barrier(&self, init: &Closure, step: &Closure, element: &Ty) -> Option<Rc<Entries>> {
         self.confirmed.shared.get(&(init.clone(), step.clone(), element.clone()), || {
             let reader = self.subset().over(element);
             let accesses = reader.sharing(init.text(), step.text())?.accesses;
-            let needs_none =
-                |it: &EntryKey| self.can_route(&it.key, element) && self.separates(&it.key, init, step, element);
-            if self.table_keys(init, step, element).keys.iter().any(needs_none) {
-                return None;
-            }
             if accesses.iter().next().is_none() {
                 return Some(Rc::new(Entries { keys: vec![EntryKey { key: Key::whole(), tables: Vec::new() }] }));
             }
@@ -193,14 +213,19 @@ impl Memo {
         hashable.and_then(|()| reader.total(key.text(), Passed::ByReference)).err()
     }
 
-    /// Returns the reason why a `scan` that has tables cannot be partitioned. With `by_fields`, closures cannot route.
+    /// Returns the reason why a `scan` that has tables cannot be partitioned. With `by_fields`, only projections can route.
     pub fn why_whole(&self, init: &Closure, step: &Closure, element: &Ty, by_fields: bool) -> Option<Unknown> {
-        if !self.subset().has_table(init.text()) && !super::TABLES.iter().any(|table| init.text().contains(table)) {
+        if !self.subset().has_table(init.text(), step.text())
+            && !super::TABLES.iter().any(|table| init.text().contains(table))
+        {
             return None;
         }
+        let selects = |key: &Key| match key {
+            Key::Closure(key) => suki_ir::projection::selects_by_variant(key),
+            other => super::fields(other).is_some(),
+        };
         let entries = self.table_keys(init, step, element);
-        let keys =
-            || entries.keys.iter().map(|entry| &entry.key).filter(|key| !by_fields || matches!(key, Key::Path(_)));
+        let keys = || entries.keys.iter().map(|entry| &entry.key).filter(|key| !by_fields || selects(key));
         if keys().any(|key| self.can_route(key, element) && self.separates(key, init, step, element)) {
             return None;
         }

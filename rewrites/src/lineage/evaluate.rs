@@ -97,6 +97,9 @@ impl<'a> Reader<'a> {
     }
 
     fn call_by_path(self, call: &syn::ExprCall, scope: &Scope) -> Value {
+        if let Some(key) = suki_ir::projection::erased_key(call) {
+            return self.evaluate(key, scope, Absent::Counts);
+        }
         let Expr::Path(path) = &*call.func else { return Value::Unknown };
         let Some(last) = path.path.segments.last() else { return Value::Unknown };
         let name = last.ident.to_string();

@@ -8,7 +8,8 @@ use rustc_hash::FxHashMap;
 use std::cell::RefCell;
 use std::hash::Hash;
 use std::rc::Rc;
-use suki_ir::{Closure, Op, Program};
+use suki_ir::projection::{Layouts, selects_by_variant};
+use suki_ir::{Closure, Op, Program, Ty};
 
 type Stages = Vec<Op>;
 
@@ -17,6 +18,8 @@ type Stages = Vec<Op>;
 pub struct Memo {
     /// The functions of the program.
     pub(super) functions: Rc<Functions>,
+    /// [`Memo::is_projection`].
+    projections: Known<(Closure, Ty), bool>,
     /// [`super::result`] of stateless operators.
     results: Known<Op, Rc<Value>>,
     /// [`remaining::picks`].
@@ -62,6 +65,16 @@ impl Memo {
     pub fn of(program: &Program) -> Self {
         let confirmed = Confirmed::new(suki_subset::Subset::of(program));
         Self { functions: Rc::new(Functions::of(program)), confirmed, ..Self::default() }
+    }
+
+    /// Returns whether `key` only selects data, so that a program in Rust can route by it without compiled code.
+    pub(crate) fn is_projection(&self, program: &Program, key: &Key, element: &Ty) -> bool {
+        match key {
+            Key::Closure(key) => self.projections.get(&(key.clone(), element.clone()), || {
+                selects_by_variant(key) && Layouts::of(program).key_by_variant(key, element).is_some()
+            }),
+            other => super::fields(other).is_some(),
+        }
     }
 
     fn reader(&self) -> Reader<'_> {

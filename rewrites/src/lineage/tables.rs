@@ -9,6 +9,8 @@
 
 mod print;
 
+pub(super) use print::fields;
+
 use super::{EntryKey, Functions};
 use crate::limits::{ACCESSES_MAX, KEY_CASES_MAX, KEYS_PER_OPERATOR_MAX, POSITION_DEPTH_MAX, POSITIONS_MAX};
 use suki_ir::{Closure, Ty};
@@ -38,16 +40,27 @@ pub(super) fn keys(
     (init, step): (&Closure, &Closure),
     element: &Ty,
 ) -> Result<Vec<EntryKey>, Unknown> {
-    keys_of((subset, functions), &subset.over(element).accesses(init.text(), step.text())?, element)
+    let accesses = subset.over(element).accesses(init.text(), step.text())?;
+    keys_of((subset, functions), &accesses, element)
+        .or_else(|why| search((subset, functions), &accesses, element, true).map_err(|_| why))
 }
 
-/// Lists the keys that separate `accesses`, and fails like [`keys`].
+/// Lists the keys of one type that separate `accesses`, and fails like [`keys`].
 pub(super) fn keys_of(
     (subset, functions): (&Subset, &Functions),
     accesses: &Accesses<'_>,
     element: &Ty,
 ) -> Result<Vec<EntryKey>, Unknown> {
-    let mut search = Search { subset, reader: subset.over(element), accesses: Vec::new() };
+    search((subset, functions), accesses, element, false)
+}
+
+fn search(
+    (subset, functions): (&Subset, &Functions),
+    accesses: &Accesses<'_>,
+    element: &Ty,
+    mixes_types: bool,
+) -> Result<Vec<EntryKey>, Unknown> {
+    let mut search = Search { subset, mixes_types, reader: subset.over(element), accesses: Vec::new() };
     let mut candidates: Vec<Positions<'_>> = vec![Vec::new()];
     for (table, entry, text) in accesses.iter().filter(|(_, entry, _)| **entry != Value::Never) {
         if search.accesses.contains(&(table, entry)) {
@@ -111,6 +124,8 @@ pub(super) fn not_routable(expression: &str) -> Unknown {
 struct Search<'a> {
     subset: &'a Subset,
     reader: Reader<'a>,
+    /// Whether variants that use different tables may have keys of different types.
+    mixes_types: bool,
     /// The distinct accesses so far, each with its table.
     accesses: Vec<(&'a str, &'a Value)>,
 }
@@ -143,7 +158,7 @@ impl Search<'_> {
         };
         let accesses: Vec<(Value, Value)> = self.accesses.iter().map(with_key).collect::<Option<_>>()?;
         let mut types = accesses.iter().map(|(_, key)| self.reader.type_of(key).owned());
-        let ty = types.next().filter(|first| types.all(|other| other == *first))?;
+        let ty = types.next().filter(|first| self.mixes_types || types.all(|other| other == *first))?;
         let mut budget = KEY_CASES_MAX;
         Some((self.cases(&accesses, &mut Vec::new(), &mut budget)?, ty))
     }

@@ -39,7 +39,7 @@ pub(crate) fn spreads(encoded: &Encoded, element: &Ty, key: &Key) -> bool {
         return !matches!(key, Key::Closure(key) if reader.total(key.text(), suki_subset::Passed::ByReference).is_err());
     }
     let is_allowed = match encoded.keeps_closures {
-        true => crate::lineage::fields(key).is_some(),
+        true => encoded.graph.analysis.lineage.is_projection(encoded.program(), key, element),
         false => encoded.graph.analysis.lineage.subset().can_serialize_key(element, || key.to_closure_text()),
     };
     is_allowed

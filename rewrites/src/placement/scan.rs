@@ -49,8 +49,10 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
 /// Returns the candidate keys of an unkeyed scan with these `inputs`, if its state consists of tables that may be partitioned.
 pub(crate) fn entries(encoded: &Encoded, logical: &Logical, inputs: &[Id]) -> Option<Rc<Entries>> {
     let Logical::Scan { op: Op::Scan { init, step }, keyed: false } = logical else { return None };
-    let found = encoded.graph.analysis.lineage.table_keys(init, step, &encoded.graph[inputs[0]].data.stream().element);
-    let is_allowed = |entry: &EntryKey| matches!(entry.key, Key::Path(_)) || !encoded.keeps_closures;
+    let (lineage, element) = (&encoded.graph.analysis.lineage, &encoded.graph[inputs[0]].data.stream().element);
+    let found = lineage.table_keys(init, step, element);
+    let is_allowed =
+        |entry: &EntryKey| !encoded.keeps_closures || lineage.is_projection(encoded.program(), &entry.key, element);
     found.keys.iter().any(is_allowed).then_some(found)
 }
 

@@ -50,12 +50,23 @@ pub(super) struct Merge {
     saved: BTreeMap<Vec<Step>, BTreeSet<Value>>,
     /// None if there is nothing to compare: there is one state, or they are copies.
     keys: Option<SeenKeys>,
+    /// For each saved state, its collections that are not empty.
+    filled: Vec<BTreeSet<Vec<Step>>>,
+    /// The collections that should be copies, but whose entries are spread over the saved states.
+    spread: BTreeSet<String>,
 }
 
 impl Merge {
     pub fn new<T: Serialize>(initial: &T, is_split: bool) -> Self {
         let keys = is_split.then(SeenKeys::default);
-        Merge { initial: numbers(initial), constants: filled(initial), saved: BTreeMap::new(), keys }
+        Merge {
+            initial: numbers(initial),
+            constants: filled(initial),
+            saved: BTreeMap::new(),
+            keys,
+            filled: Vec::new(),
+            spread: BTreeSet::new(),
+        }
     }
 
     /// Examines a `saved` state. The numbers of the first one are copied to `state`, whose tables are still empty.
@@ -70,13 +81,21 @@ impl Merge {
         }
         if let Some(keys) = &mut self.keys {
             visit(saved, keys);
+            self.filled.push(filled(saved));
         }
         is_copied
     }
 
-    /// Allows equal keys in all collections but `tables`, because each partition has a copy of them.
+    /// Expects equal keys in all collections but `tables`, because each partition has a copy of them.
     pub fn ignore_duplicates_outside(&mut self, tables: &[String]) {
         if let Some(keys) = &mut self.keys {
+            let is_spread = |path: &&Vec<Step>| {
+                self.filled.len() > 1 && keys.duplicates.get(*path).is_none_or(|it| it.listed.is_empty())
+            };
+            let spread = self.filled.iter().flatten().filter(is_spread).map(|path| path_text(path));
+            // serde may know a partitioned table by another name.
+            let are_named = tables.iter().all(|table| keys.names.contains(table));
+            self.spread = spread.filter(|name| are_named && !tables.contains(name)).collect();
             keys.duplicates.retain(|path, _| tables.contains(&path_text(path)));
         }
     }
@@ -96,7 +115,11 @@ impl Merge {
         let tables = filled(merged);
         let duplicates =
             tables.difference(&self.constants).filter_map(|path| keys.duplicates.get(path)?.conflict(&path_text(path)));
-        self.saved.iter().filter_map(number).chain(duplicates).collect()
+        let spread = self
+            .spread
+            .iter()
+            .map(|name| format!("the partitions have different entries in `{name}`, which all keys share"));
+        self.saved.iter().filter_map(number).chain(duplicates).chain(spread).collect()
     }
 }
 
@@ -148,6 +171,8 @@ struct SeenKeys {
     /// The path of that table, followed by the encoding of the last key.
     bytes: Vec<u8>,
     path_length: usize,
+    /// The paths of all tables, as text.
+    names: BTreeSet<String>,
     hashes: FxHashSet<[u64; 2]>,
     duplicates: BTreeMap<Vec<Step>, Duplicates>,
 }
@@ -155,6 +180,7 @@ struct SeenKeys {
 impl Visitor for SeenKeys {
     fn table(&mut self, path: &[Step]) -> bool {
         self.table = path.to_vec();
+        self.names.insert(path_text(path));
         self.bytes = format!("{}:", path_text(path)).into();
         self.path_length = self.bytes.len();
         true

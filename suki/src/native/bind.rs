@@ -1,11 +1,14 @@
 //! Which compiled operator an operator of a plan is.
 
 use super::make::{Make, Type};
+use super::op::fields::Parts;
 use super::op::{first_tick, interval, partial_numbers, random};
 use super::pick::Picks;
 use std::fmt;
 use suki_ir::barrier::Step;
-use suki_ir::{Op, OperatorId, Shape};
+use suki_ir::combiner::merged_parts;
+use suki_ir::projection::Layouts;
+use suki_ir::{Op, OperatorId, Shape, Ty};
 use suki_physical::PhysicalPlan;
 
 /// An operator of a plan for which the program has no compiled code.
@@ -86,7 +89,7 @@ pub(super) fn bind(
     let misfits = plan.order().filter(|id| !open.contains(id) && !fits(id));
     let mut unbound: Vec<Unbound> =
         blamed.into_iter().copied().chain(misfits).map(|id| unbound(plan, id, &bound)).collect();
-    unbound.extend(plan.order().filter_map(|id| no_pick(plan, id)));
+    unbound.extend(plan.order().filter_map(|id| bind_key(plan, id, bound[id.index()].as_mut()?)));
     if unbound.is_empty() { Ok(bound) } else { Err(unbound) }
 }
 
@@ -118,6 +121,27 @@ impl Source<'_> {
             && self.candidates(plan, id, inputs).windows(2).all(|pair| types(pair[0]) == types(pair[1]))
     }
 
+    /// Returns the operators that merge partial results as the `fold` at `id` does, one for each `fold` with its initializer.
+    fn merges(&self, plan: &PhysicalPlan, id: OperatorId) -> Vec<Make> {
+        let Op::Fold { init, step } = plan.op(id) else { return Vec::new() };
+        let is_keyed = plan.shape(plan.input(id, 0)) == Shape::Keyed;
+        let accumulator = match &plan.streams[id.index()].element {
+            Ty::Tuple(pair) if is_keyed => &pair[1],
+            other => other,
+        };
+        let parts: Option<Parts> = merged_parts(step, is_keyed).and_then(|parts| {
+            let layouts = Layouts::of(&plan.program);
+            parts.into_iter().map(|(path, combine)| Some((layouts.positions(accumulator, &path)?, combine))).collect()
+        });
+        let merge = |other: OperatorId| match self.physical.op(other) {
+            Op::Fold { init: own, .. } if own.text() == init.text() => {
+                Some(self.makes[other.index()].merging.as_ref()?(parts.clone()?))
+            }
+            _ => None,
+        };
+        self.physical.program.operator_ids().filter_map(merge).collect()
+    }
+
     fn find(&self, plan: &PhysicalPlan, id: OperatorId, inputs: &[Option<Type>]) -> Option<Make> {
         let op = plan.op(id);
         match op {
@@ -136,7 +160,12 @@ impl Source<'_> {
         if let Some(found) = candidates.first() {
             return Some(self.makes[found.index()].clone());
         }
-        let mut partials = self.makes.iter().filter_map(|make| (make.partial)(op)).chain(partial_numbers(op));
+        let mut partials = self
+            .makes
+            .iter()
+            .filter_map(|make| (make.partial)(op))
+            .chain(partial_numbers(op))
+            .chain(self.merges(plan, id));
         if let Some(found) = partials.find(|make| make.inputs.iter().copied().map(Some).eq(inputs.iter().copied())) {
             return Some(found);
         }
@@ -188,16 +217,16 @@ fn unbound(plan: &PhysicalPlan, id: OperatorId, bound: &[Option<Make>]) -> Unbou
     described(plan, id, format!("the program has no equivalent operator for `{types}`; {fix}"))
 }
 
-/// Keys that choose parts have to be fields.
-fn no_pick(plan: &PhysicalPlan, id: OperatorId) -> Option<Unbound> {
+/// Sets the partitioning key of an operator. Returns the problem if that key does more than select fields.
+fn bind_key(plan: &PhysicalPlan, id: OperatorId, make: &mut Make) -> Option<Unbound> {
     let key = match plan.op(id) {
         Op::RecoverPart { key, .. } => key,
         _ if plan.is_channel(id) => plan.topology.channel(id).key()?,
         _ => return None,
     };
-    Picks::of(key)
-        .is_none()
-        .then(|| described(plan, id, "its partitioning key must consist of fields of the element".into()))
+    let by_variant = || Layouts::of(&plan.program).key_by_variant(key, &plan.streams[id.index()].element);
+    make.key = Picks::of(key).or_else(|| by_variant().map(Picks::from));
+    make.key.is_none().then(|| described(plan, id, "its partitioning key must consist of fields of the element".into()))
 }
 
 fn described(plan: &PhysicalPlan, id: OperatorId, why: String) -> Unbound {

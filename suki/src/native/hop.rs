@@ -113,8 +113,8 @@ impl<C: 'static, A: Arrives<T, S>, T: Element, S: Element> Push<(MemberId<C>, T)
 }
 
 /// Returns the partitioning key of a channel, as fields of a payload from `sender`.
-pub(super) fn key(channel: &Channel, sender: pick::Sender) -> Option<Picks> {
-    let key = Picks::of(channel.key()?)?;
+pub(super) fn key(makes: &[Option<Make>], channel: &Channel, sender: pick::Sender) -> Option<Picks> {
+    let key = makes[channel.id.index()].as_ref()?.key.clone()?;
     Some(if channel.tag.is_some() { key.before(sender) } else { key })
 }
 
@@ -144,6 +144,7 @@ impl Router {
         let (topology, place, me) = (&site.builder.plan.topology, site.builder.me, site.builder.me.member);
         let channel @ Channel { route: Route { members, parts, is_local }, roles, .. } = topology.channel(site.id);
         let key = key(
+            site.builder.makes,
             channel,
             if channel.tag == Some(Tag::Client) { pick::Sender::Client } else { pick::Sender::Member(me) },
         );

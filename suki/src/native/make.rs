@@ -32,8 +32,12 @@ pub struct Make {
     pub(super) leave: Option<Build>,
     /// What a hop or log carries.
     pub(super) carried: Option<Type>,
+    /// The key by which a channel or log of a plan is partitioned.
+    pub(super) key: Option<Picks>,
     /// Makes the operators that a plan may add to combine the input of this aggregate.
     pub(super) partial: fn(&Op) -> Option<Make>,
+    /// Makes the `fold` that merges the partial results of this one.
+    pub(super) merging: Option<Arc<dyn Fn(op::fields::Parts) -> Make + Send + Sync>>,
     /// Where it is written; none for one that a plan adds.
     pub(crate) at: Option<Place>,
     /// The services whose methods its closures call.
@@ -56,7 +60,9 @@ impl Make {
             build: Arc::new(build),
             leave: None,
             carried: None,
+            key: None,
             partial: |_| None,
+            merging: None,
             at: None,
             services: None,
             #[cfg(test)]

@@ -6,6 +6,7 @@ use std::cell::RefCell;
 // The only error is that the element has no such field.
 use std::fmt::Error as Absent;
 use suki_ir::Closure;
+use suki_ir::projection::{Projection, VARIANT};
 use suki_physical::Partitions;
 use suki_runtime::route::{part_of_encoded, striped_part_of_encoded};
 use suki_runtime::{ser_compounds, ser_methods};
@@ -21,6 +22,22 @@ pub(crate) enum Picks {
     Tuple(Vec<Picks>),
     /// Who sends the element.
     Sender(Sender),
+    /// See [`Projection::Zeros`].
+    Zeros(usize),
+    /// Pairs of a variant, which adds nothing to the key, and the key of the elements that have it.
+    Cases(Vec<Picks>),
+}
+
+impl From<Projection> for Picks {
+    fn from(projection: Projection) -> Self {
+        let case = |(variant, key): (_, Projection)| Picks::Tuple(vec![Picks::One(variant), key.into()]);
+        match projection {
+            Projection::Part(path) => Picks::One(path),
+            Projection::Tuple(items) => Picks::Tuple(items.into_iter().map(Picks::from).collect()),
+            Projection::Zeros(count) => Picks::Zeros(count),
+            Projection::Cases(cases) => Picks::Cases(cases.into_iter().map(case).collect()),
+        }
+    }
 }
 
 /// What an element arrives with.
@@ -71,7 +88,8 @@ impl Picks {
                 _ => Picks::Tuple(vec![Picks::Sender(sender), Picks::One(Vec::new())]),
             },
             Picks::Tuple(items) => Picks::Tuple(items.into_iter().map(|item| item.before(sender)).collect()),
-            Picks::Sender(_) => self,
+            Picks::Cases(cases) => Picks::Cases(cases.into_iter().map(|case| case.before(sender)).collect()),
+            Picks::Sender(_) | Picks::Zeros(_) => self,
         }
     }
 
@@ -80,7 +98,8 @@ impl Picks {
         match self {
             Picks::One(path) => Picks::One([fields, path].concat()),
             Picks::Tuple(items) => Picks::Tuple(items.iter().map(|item| item.behind(fields)).collect()),
-            Picks::Sender(_) => self.clone(),
+            Picks::Cases(cases) => Picks::Cases(cases.iter().map(|case| case.behind(fields)).collect()),
+            Picks::Sender(_) | Picks::Zeros(_) => self.clone(),
         }
     }
 
@@ -118,6 +137,11 @@ impl Picks {
         match self {
             Picks::One(path) => element.serialize(Field { path, key }),
             Picks::Tuple(items) => items.iter().try_for_each(|item| item.write(element, key)),
+            Picks::Zeros(count) => {
+                key.resize(key.len() + count, 0);
+                Ok(())
+            }
+            Picks::Cases(cases) => cases.iter().find_map(|case| case.write(element, key).ok()).ok_or(Absent),
             Picks::Sender(Sender::Member(member)) => Field { path: &[], key }.leaf(&member.to_le_bytes()),
             Picks::Sender(Sender::OtherClient(client)) => Field { path: &[], key }.leaf(&client.to_le_bytes()),
             Picks::Sender(Sender::Client) => Field { path: &[], key }.leaf(&client::sending().number().to_le_bytes()),
@@ -168,10 +192,20 @@ impl<'a> Field<'a> {
 
     /// The fields of a struct or tuple, of which the path names one.
     fn fields(self) -> Result<Fields<'a>, Absent> {
-        Ok(Fields { is_found: self.path.is_empty(), field: self, next: 0 })
+        Ok(Fields { is_found: self.path.is_empty(), field: self, next: 0, is_skipped: false })
     }
 
-    /// The same for what has no names: a list, a map or a variant, after its length or number.
+    /// Enters a variant whose encoding starts with `tag`. If the path leads into it, the tag is not written.
+    fn variant(self, position: u32, tag: &[u8]) -> Result<Fields<'a>, Absent> {
+        match self.path.split_first() {
+            Some((first, path)) if first.strip_prefix(VARIANT).is_some_and(|it| it.parse() == Ok(position)) => {
+                Ok(Fields { is_skipped: path.is_empty(), ..Field { path, key: self.key }.fields()? })
+            }
+            _ => self.items(tag),
+        }
+    }
+
+    /// Enters a list, a map or a variant, after its length or number.
     fn items(self, before: &[u8]) -> Result<Fields<'a>, Absent> {
         Field { path: self.path, key: &mut *self.key }.leaf(before)?;
         self.fields()
@@ -182,6 +216,8 @@ struct Fields<'a> {
     field: Field<'a>,
     next: usize,
     is_found: bool,
+    /// Whether the path ends at the variant that has these fields.
+    is_skipped: bool,
 }
 
 impl Fields<'_> {
@@ -189,12 +225,22 @@ impl Fields<'_> {
         let at = self.next;
         self.next += 1;
         let path = match self.field.path.split_first() {
+            None if self.is_skipped => return Ok(()),
             None => &[],
-            Some((first, rest)) if name.map_or_else(|| first.parse() == Ok(at), |name| name == first) => rest,
+            Some((first, rest))
+                if first.parse().map_or_else(|_| name == Some(first), |position: usize| position == at) =>
+            {
+                rest
+            }
             Some(_) => return Ok(()),
         };
         self.is_found = true;
         value.serialize(Field { path, key: self.field.key })
+    }
+
+    fn only<T: Serialize + ?Sized>(mut self, value: &T) -> Result<(), Absent> {
+        self.field(None, value)?;
+        self.done()
     }
 
     fn done(self) -> Result<(), Absent> {
@@ -229,13 +275,14 @@ impl<'a> Serializer for Field<'a> {
         serialize_bool(value) => self.leaf(&[value.into()]);
         serialize_char(value) => self.leaf(value.encode_utf8(&mut [0; 4]).as_bytes());
         serialize_str(value) => self.serialize_bytes(value.as_bytes());
-        serialize_none() => self.leaf(&[0]);
-        serialize_some(value) => self.items(&[1])?.field(None, value);
+        serialize_none() => self.variant(0, &[0])?.done();
+        serialize_some(value) => self.variant(1, &[1])?.only(value);
         serialize_unit() | serialize_unit_struct(_) => self.leaf(&[]);
-        serialize_unit_variant(_, at, _) => self.leaf(&at.to_le_bytes());
-        serialize_newtype_variant(_, at, _, value) => self.items(&at.to_le_bytes())?.field(None, value);
+        serialize_unit_variant(_, at, _) => self.variant(at, &at.to_le_bytes())?.done();
+        serialize_newtype_variant(_, at, _, value) => self.variant(at, &at.to_le_bytes())?.only(value);
         serialize_tuple(_) | serialize_tuple_struct(_, _) | serialize_struct(_, _) => self.fields();
-        serialize_tuple_variant(_, at, _, _) | serialize_struct_variant(_, at, _, _) => self.items(&at.to_le_bytes());
+        serialize_tuple_variant(_, at, _, _) | serialize_struct_variant(_, at, _, _)
+            => self.variant(at, &at.to_le_bytes());
         serialize_map(length) => self.serialize_seq(length);
     }
 
@@ -248,9 +295,7 @@ impl<'a> Serializer for Field<'a> {
         Field { path, key }.leaf(value)
     }
     fn serialize_newtype_struct<T: Serialize + ?Sized>(self, _: &'static str, value: &T) -> Result<(), Absent> {
-        let mut fields = self.fields()?;
-        fields.field(None, value)?;
-        fields.done()
+        self.fields()?.only(value)
     }
     fn serialize_seq(self, length: Option<usize>) -> Result<Fields<'a>, Absent> {
         // A path leads on to the first element, or to the first key of a map, by `0`.
@@ -262,7 +307,8 @@ impl<'a> Serializer for Field<'a> {
 mod tests {
     use super::*;
     use serde::{Deserialize, Serialize};
-    use suki_ir::{Quoted, Span};
+    use suki_ir::projection::Layouts;
+    use suki_ir::{Quoted, Span, Ty};
     use suki_runtime::route::{part_of, striped_part_of};
 
     #[derive(Clone, Serialize, Deserialize)]
@@ -301,6 +347,48 @@ mod tests {
         let (picks, parts) = (picks("|x| x.slot.clone()").unwrap(), Partitions { count: 7, is_striped: true });
         for slot in 0..20 {
             assert_eq!(picks.part(&Vote { slot, text: String::new() }, parts), striped_part_of(&slot, 7));
+        }
+    }
+
+    #[test]
+    fn a_key_by_variant_has_the_encoding_of_the_compiled_one() {
+        #[derive(Serialize)]
+        #[serde(rename_all = "lowercase", rename_all_fields = "UPPERCASE")]
+        enum Op {
+            Put { text: String, name: String },
+            Cast(u8, Vote),
+            Get(Option<String>),
+            Ping,
+        }
+        let items = "struct Vote { slot: u64, text: String }
+            enum Op { Put { text: String, name: String }, Cast(u8, Vote), Get(Option<String>), Ping }";
+        let (layouts, element) =
+            (Layouts::of(&suki_ir::parse(items).0), Ty::Tuple(vec![Ty::path("u32"), Ty::path("Op")]));
+        let picks =
+            |text: &str| layouts.key_by_variant(&Quoted::from_canonical(text, Span::NONE), &element).map(Picks::from);
+        let text = "|x| match &x.1 { Op::Put { name: y, .. } => y.clone(), Op::Cast(_, y, ..) => y.text.clone(), \
+            Op::Get(y) => match &y { Option::Some(y, ..) => y.clone(), Option::None { .. } => String::new() }, \
+            Op::Ping { .. } => String::new() }";
+        let (key, name) = (picks(text).unwrap(), || "name".to_string());
+        for (op, expected) in [
+            (Op::Put { text: "text".into(), name: name() }, "name"),
+            (Op::Cast(1, Vote { slot: 2, text: name() }), "name"),
+            (Op::Get(Some(name())), "name"),
+            (Op::Get(None), ""),
+            (Op::Ping, ""),
+        ] {
+            let parts = Partitions { count: 1_000, is_striped: false };
+            assert_eq!(key.part_if_present(&(7, &op), parts), Some(part_of(&expected, 1_000)));
+            assert_eq!(key.clone().before(Sender::Member(7)).encoded(&op), key.encoded(&(7, &op)));
+        }
+        for arm in [
+            "Op::Get(y) if y.is_some() => y",
+            "Op::Cast(0, y) => y",
+            "Op::Cast(.., y) => y",
+            "Op::Cast(ZERO, y) => y",
+            "Op::Get(y) => y.is_some()",
+        ] {
+            assert_eq!(picks(&format!("|x| match &x.1 {{ {arm} }}")), None, "{arm}");
         }
     }
 

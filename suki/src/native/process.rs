@@ -148,8 +148,8 @@ impl Node for Process {
         let Shared { plan, makes, .. } = &*self.shared;
         let keys = self.entries().filter_map(|(id, _)| {
             let Op::RecoverPart { key, at, .. } = plan.op(*id) else { return None };
-            let (picks, ty, parts) =
-                (Picks::of(key)?, makes[id.index()].as_ref()?.element, plan.topology.partitions(*at));
+            let make = makes[id.index()].as_ref()?;
+            let (picks, ty, parts) = (make.key.clone()?, make.element, plan.topology.partitions(*at));
             Some(LogKey::new(plan.topology.log(*id)?, &parts.log_key(key), move |element| {
                 ty.part(element, &picks, parts)
             }))
@@ -205,7 +205,7 @@ impl Node for Process {
             Sender::Peer(peer) => pick::Sender::Member(peer.member),
             Sender::Client(client) => pick::Sender::OtherClient(client.number()),
         };
-        match hop::key(channel, sender) {
+        match hop::key(makes, channel, sender) {
             Some(key) => carried.part(payload, &key, plan.topology.partitions(channel.to)),
             // The payload is still checked.
             None => carried.part(payload, &Picks::Tuple(Vec::new()), Partitions::ONE),

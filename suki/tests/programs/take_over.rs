@@ -165,6 +165,64 @@ fn lowest_by_key(shop: Shop, round: Round, clients: Clients) {
     clients.output("told", told);
 }
 
+#[suki::data]
+#[serde(rename_all = "UPPERCASE")]
+struct Totals {
+    by_buyer: [u64; 4],
+    checksum: u8,
+    last: Option<u64>,
+}
+
+#[suki::flow]
+fn totals(shop: Shop, round: Round, clients: Clients) {
+    let totals = clients.input::<Ask>("asks").send(shop).fold(
+        || Totals { by_buyer: [0; 4], checksum: 0, last: None },
+        #[commutative]
+        |totals, (_, ask)| {
+            totals.by_buyer[ask.buyer as usize] += 1;
+            totals.checksum = totals.checksum.wrapping_add(ask.item as u8);
+            totals.last = totals.last.max(Some(ask.id));
+        },
+    );
+    clients.output("told", totals.snapshot(round).map(|totals| (ClientId::new(0), totals)).all_ticks());
+}
+
+#[suki::flow]
+fn totals_by_key(shop: Shop, round: Round, clients: Clients) {
+    let totals = clients.input::<Ask>("asks").send(shop).key_by(|(_, ask)| ask.item).fold(
+        || (0_u64, u64::MAX),
+        #[commutative]
+        |totals, (_, ask)| *totals = (totals.0 + 1, totals.1.min(ask.id)),
+    );
+    clients.output("told", totals.snapshot(round).values().max().map(|best| (ClientId::new(0), best)).all_ticks());
+}
+
+#[suki::data]
+#[serde(rename_all = "snake_case")]
+enum Note {
+    Put { text: u64, name: String },
+    Get { name: String },
+    Delete(String),
+    Claim(u32),
+}
+
+#[suki::flow]
+fn notes(shop: Shop, clients: Clients) {
+    let told = clients.input::<Note>("asks").send(shop).arrival_order().scan(
+        || (BTreeMap::<String, u64>::new(), BTreeSet::<u32>::new()),
+        |(notes, claimed), (client, note), out| {
+            let old = match note {
+                Note::Put { name, text } => notes.insert(name, text),
+                Note::Get { name } => notes.get(&name).copied(),
+                Note::Delete(name) => notes.remove(&name),
+                Note::Claim(number) => claimed.insert(number).then_some(0),
+            };
+            out.push((client, old));
+        },
+    );
+    clients.output("told", told.unordered());
+}
+
 /// A node that its host does not have alone.
 struct Lent(Rc<RefCell<Box<dyn Node>>>);
 
@@ -187,11 +245,11 @@ pub fn go_on(one: &Executable, states: &mut Vec<Vec<Image>>, asks: &[Ask]) -> Ve
 }
 
 /// Like [`go_on`], but sends each request to its `port`.
-pub fn go_on_at(
+pub fn go_on_at<T: suki::native::Element>(
     one: &Executable,
     states: &mut Vec<Vec<Image>>,
-    asks: &[Ask],
-    port: fn(&Ask) -> &'static str,
+    asks: &[T],
+    port: fn(&T) -> &'static str,
 ) -> Vec<Vec<u8>> {
     let (plan, client) = (one.plan(), ClientId::new(0));
     let clients = [(plan.roles.iter().position(|role| role.process.is_none()).expect("it has clients") as u16, client)];
@@ -269,6 +327,28 @@ fn states_by_key_and_tables_in_a_scan_are_divided_anew() {
 }
 
 #[test]
+fn a_store_is_partitioned_by_the_key_in_each_variant() {
+    let flow = suki::build(notes).expect("it is right");
+    let (mut rng, mut unchanged, mut changed) = (Rng::new(7, 0, 0), Vec::new(), Vec::new());
+    for machines in [1, 8, 5, 1] {
+        let note = |text| match (rng.below(5), rng.below(30).to_string()) {
+            (0, name) => Note::Get { name },
+            (1, name) => Note::Delete(name),
+            (2, _) => Note::Claim(text as u32 % 30),
+            (_, name) => Note::Put { text, name },
+        };
+        let (notes, plan) = (Vec::from_iter((0..100).map(note)), executable(&flow, &planned(&flow, machines)));
+        let mut parts = BTreeSet::new();
+        for note in &notes {
+            plan.send("asks", ClientId::new(0), note, |_, to, _| _ = parts.insert(to.part));
+        }
+        assert!(2 * parts.len() > machines as usize, "{parts:?}");
+        let expected = go_on_at(&executable(&flow, &flow.program), &mut unchanged, &notes, |_| "asks");
+        assert_eq!(go_on_at(&plan, &mut changed, &notes, |_| "asks"), expected);
+    }
+}
+
+#[test]
 fn states_move_between_fused_helpers() {
     let flow = suki::build(colocated).expect("it is right");
     let plans = [planned(&flow, 6), planned(&flow, 4)];
@@ -293,7 +373,13 @@ fn states_move_between_hashed_and_striped_partitions() {
 
 #[test]
 fn aggregates_keep_their_state_when_combiners_come_and_go() {
-    for flow in [suki::build(counted), suki::build(summed_by_key), suki::build(lowest_by_key)] {
+    for flow in [
+        suki::build(counted),
+        suki::build(summed_by_key),
+        suki::build(lowest_by_key),
+        suki::build(totals),
+        suki::build(totals_by_key),
+    ] {
         let flow = flow.expect("it is right");
         let plans = [planned(&flow, 8), planned(&flow, 5)];
         assert!(plans.iter().all(|plan| plan.ticks.len() == 2), "{}", plans[0]);

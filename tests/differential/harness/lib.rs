@@ -72,6 +72,7 @@ macro_rules! tuples {
 tuples!((A 0) (A 0, B 1) (A 0, B 1, C 2) (A 0, B 1, C 2, D 3) (A 0, B 1, C 2, D 3, E 4));
 
 impl<L> Wire for MemberId<L> {}
+impl<const N: usize> Wire for [u64; N] {}
 impl Wire for BTreeSet<u64> {}
 impl Wire for BTreeMap<u64, u64> {}
 

@@ -12,6 +12,7 @@ impl Sides<'_> {
         for stage in stages {
             let f = match stage {
                 Op::Map(f) | Op::Filter(f) | Op::FilterMap(f) => f,
+                Op::FlatMap(f) if suki_subset::Subset::of(self.source).returns_option(f.text()) => f,
                 Op::Values | Op::Keys | Op::Entries | Op::Unordered => continue,
                 _ => return Err("a stage may yield more than one output per input, or creates a keyed stream"),
             };

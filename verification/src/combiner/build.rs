@@ -5,7 +5,7 @@
 use super::{Aggregate, Part, Tree};
 use std::collections::BTreeSet;
 use suki_ir::{Closure, Op, Operator, OperatorId, Program, Span, Stream, Tick, TickId, Ty};
-use suki_subset::{Combine, Subset};
+use suki_subset::Subset;
 
 /// The names that the closures below bind.
 pub(super) const PARAMETERS: [&str; 4] = ["key", "merged", "packed", "partial"];
@@ -153,23 +153,8 @@ fn merge(aggregate: &Aggregate<'_>) -> Option<Op> {
         let step = closure(&format!("#[commutative] {parameters} *merged += partial"));
         return Some(Op::Fold { init: closure("|| 0u64"), step });
     };
-    let mut body = String::new();
-    for (path, combine) in fields {
-        let of = |name: &str| format!("{name}{}", suki_subset::field_access(path));
-        let (place, operand) = (if path.is_empty() { "*merged".into() } else { of("merged") }, of("partial"));
-        let receiver = if path.is_empty() { format!("({place})") } else { place.clone() };
-        body += &match combine {
-            Combine::Add => format!("{place} += {operand};"),
-            Combine::Xor => format!("{place} ^= {operand};"),
-            Combine::Or => format!("{place} |= {operand};"),
-            Combine::And => format!("{place} &= {operand};"),
-            Combine::WrappingAdd => format!("{place} = {receiver}.wrapping_add({operand});"),
-            Combine::SaturatingAdd => format!("{place} = {receiver}.saturating_add({operand});"),
-            Combine::Max => format!("{place} = {receiver}.max({operand});"),
-            Combine::Min => format!("{place} = {receiver}.min({operand});"),
-        };
-    }
-    Some(Op::Fold { init: (*init).clone(), step: closure(&format!("#[commutative] {parameters} {{ {body} }}")) })
+    let step = closure(&suki_ir::combiner::merging_step(fields, aggregate.key.is_some()));
+    Some(Op::Fold { init: (*init).clone(), step })
 }
 
 pub(super) fn closure(text: &str) -> Closure {

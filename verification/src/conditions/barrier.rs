@@ -121,7 +121,9 @@ impl Placing<'_> {
                 from.is_some_and(|from| plan.location(plan.family(from.at)).kind == LocationKind::Process);
             match self.op(id) {
                 _ if !seen.insert(id) => {}
-                Op::Map(_) | Op::FilterMap(_) => {
+                Op::Scan { step, .. } => found.push(self.keys.emitted(step.text())),
+                Op::Values | Op::KeyBy(_) => open.extend(self.inputs(id)),
+                Op::Map(_) | Op::FilterMap(_) | Op::FlatMap(_) => {
                     self.keys.over(&self.stream(self.inputs(id)[0]).element);
                     found.push(self.yielded(id).unwrap_or(Value::Element));
                 }

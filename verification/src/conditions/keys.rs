@@ -120,6 +120,16 @@ impl<'a> Keys<'a> {
         self.subset.emits_at_most_one(step)
     }
 
+    /// Returns the constructors that all results of a `scan` share.
+    pub fn emitted(&self, step: &str) -> Value {
+        self.subset.emitted(step)
+    }
+
+    /// Returns whether the closure of a `flat_map` certainly returns an `Option`.
+    pub fn returns_option(&self, closure: &str) -> bool {
+        self.subset.returns_option(closure)
+    }
+
     /// Returns the result of a closure that borrows `argument`.
     pub fn borrowed(&self, closure: &str, argument: &Value) -> Value {
         self.reader.borrow().result(closure, Passed::ByReference, argument)

@@ -106,6 +106,7 @@ impl Placing<'_> {
             Op::Filter(_) | Op::Entries | Op::Unordered => Value::Element,
             Op::Map(f) => self.keys.consumed(f.text()),
             Op::FilterMap(f) => self.keys.consumed(f.text()).if_some(),
+            Op::FlatMap(f) if self.keys.returns_option(f.text()) => self.keys.consumed(f.text()).if_some(),
             Op::KeyBy(f) => Value::tuple(vec![self.keys.borrowed(f.text(), &Value::Element), Value::Element]),
             Op::Keys => Value::Element.field("0"),
             Op::Values => Value::Element.field("1"),

@@ -14,7 +14,7 @@ pub(crate) fn vocabulary_if_long(program: &Program, items: &Items) -> Option<Voc
         let known = length.parse().ok().or_else(|| items.numbers.get(length).copied());
         known.is_none_or(|length| length > LENGTH_MAX)
     };
-    let before_brackets = crate::items::rust_texts(program).flat_map(|text| text.rsplit(']').skip(1));
+    let before_brackets = crate::texts::rust_texts(program).flat_map(|text| text.rsplit(']').skip(1));
     let mut lengths = before_brackets.filter_map(|text| Some(text.rsplit('[').next()?.rsplit_once(';')?.1.trim()));
     lengths.any(is_long).then(|| Vocabulary::of(program))
 }

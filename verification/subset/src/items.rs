@@ -4,13 +4,13 @@ use crate::limits::DEPTH_MAX;
 use crate::lower::{Lowering, is_harmless, name};
 use crate::names::{Names, Resolved};
 use crate::syntax::Function;
+use crate::texts::{has_nested_impl, texts};
 use crate::types::{Container, Type};
 use crate::unknown::{self, Unknown};
 use crate::value::{NONE, SOME, Value};
-use proc_macro2::{Delimiter, TokenStream, TokenTree};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::cell::OnceCell;
-use suki_ir::{Op, Program, Ty};
+use suki_ir::{Program, Ty};
 
 /// Traits that make equality or order differ from those of the fields.
 const EQUALITY: &str = "PartialEq Eq PartialOrd Ord Hash";
@@ -34,6 +34,9 @@ pub(crate) struct Data {
     pub constructors: Vec<(String, Fields)>,
     pub derives_default: bool,
     has_own_equality: bool,
+    is_generic: bool,
+    /// Whether it has an `impl From` whose source type is not known.
+    has_other_conversions: bool,
     /// Whether a trait may add methods that its `impl` does not show.
     has_other_methods: bool,
     /// The methods of its trait implementations.
@@ -44,6 +47,8 @@ pub(crate) struct Data {
 #[derive(Debug)]
 struct Declared {
     of: Option<String>,
+    /// The generics of its `impl`.
+    generics: syn::Generics,
     signature: syn::Signature,
     body: syn::Block,
     is_certain: bool,
@@ -59,6 +64,11 @@ pub(crate) struct Items {
     declared: FxHashSet<String>,
     /// The names of the functions in all `impl` blocks.
     methods: FxHashSet<String>,
+    /// Those among them that implement a trait. Only these can apply to a type of the standard library.
+    trait_methods: FxHashSet<String>,
+    /// Those among them that may be implemented for a type that is not the program's.
+    extensions: FxHashSet<String>,
+    pub unit_variants: FxHashSet<String>,
     pub aliases: FxHashMap<String, syn::Type>,
     pub constants: FxHashMap<String, Type>,
     /// The values of constants that are natural numbers.
@@ -83,11 +93,15 @@ impl Items {
                 items.read_impl(block);
             }
         }
+        // Instances of a generic type are not told apart, so no `Deref` may lead from one to another.
+        if items.implements("deref") {
+            items.data.retain(|_, data| !data.is_generic);
+        }
         all.iter().for_each(|item| items.define(item));
         // The evaluator of constants ignores casts, so only those that lose nothing may reach it.
         let is_exact = |item: &&syn::Item| matches!(item, syn::Item::Const(constant) if !may_truncate(&constant.expr));
         let exact: Vec<&syn::Item> = all.iter().copied().filter(is_exact).collect();
-        items.numbers = suki_ir::check::constants(&exact).into_iter().collect();
+        items.numbers.extend(suki_ir::check::constants(&exact));
         items
     }
 
@@ -95,6 +109,8 @@ impl Items {
         let (ident, generics, attributes, mut inner): (_, _, _, Vec<&syn::Attribute>) = match item {
             syn::Item::Struct(item) => (&item.ident, &item.generics, &item.attrs, attributes(&item.fields).collect()),
             syn::Item::Enum(item) => {
+                let units = item.variants.iter().filter(|variant| matches!(variant.fields, syn::Fields::Unit));
+                self.unit_variants.extend(units.map(|unit| format!("{}::{}", name(&item.ident), name(&unit.ident))));
                 let inner =
                     item.variants.iter().flat_map(|variant| variant.attrs.iter().chain(attributes(&variant.fields)));
                 (&item.ident, &item.generics, &item.attrs, inner.collect())
@@ -102,12 +118,14 @@ impl Items {
             syn::Item::Type(item) if item.generics.params.is_empty() => {
                 return drop(self.aliases.insert(name(&item.ident), (*item.ty).clone()));
             }
-            syn::Item::Fn(item) => return self.add_function(None, &item.sig, &item.block, true),
+            syn::Item::Fn(item) => {
+                return self.add_function(name(&item.sig.ident), None, (&item.sig, &item.block), true);
+            }
             _ => return,
         };
         self.declared.insert(name(ident));
         inner.retain(|attribute| !is_harmless(attribute));
-        let mut data = Data::default();
+        let mut data = Data { is_generic: !generics.params.is_empty(), ..Data::default() };
         for derived in derives(attributes) {
             match self.names.resolve(&derived) {
                 Resolved::Std(known) => data.derives_default |= known == "Default",
@@ -115,10 +133,11 @@ impl Items {
                     let last = derived.last().map_or("", String::as_str);
                     data.has_own_equality |= is_listed(EQUALITY, last);
                     data.has_other_methods |= !is_listed(BENIGN, last);
+                    data.has_other_conversions |= last == "From";
                 }
             }
         }
-        if generics.params.is_empty() && inner.is_empty() {
+        if generics.type_params().count() == generics.params.len() && inner.is_empty() {
             self.data.insert(name(ident), data);
         }
     }
@@ -140,7 +159,9 @@ impl Items {
         let functions: Vec<&syn::ImplItemFn> = functions.collect();
         let methods = functions.iter().map(|function| name(&function.sig.ident));
         self.methods.extend(methods.clone());
+        self.trait_methods.extend(methods.clone().filter(|_| implemented.is_some()));
         let Type::Own(of) = written.peeled() else {
+            self.extensions.extend(methods);
             // A path such as `crate::Id`, or a generic alias, may name any type of the program.
             let is_declared = matches!(&*block.self_ty, syn::Type::Path(ty) if ty.path.segments.len() == 1
                 && self.declared.contains(&name(&ty.path.segments[0].ident)));
@@ -161,29 +182,61 @@ impl Items {
         if let Some(implemented) = &implemented {
             data.has_own_equality |= is_listed(EQUALITY, implemented)
                 || methods.clone().any(|method| is_listed("eq cmp partial_cmp hash", &method));
-            data.has_other_methods |= !is_listed(EQUALITY, implemented) && !is_listed(BENIGN, implemented);
+            data.has_other_methods |=
+                ![EQUALITY, BENIGN, "Add AddAssign Sub SubAssign"].iter().any(|list| is_listed(list, implemented));
             data.trait_methods.extend(methods);
         }
-        if implemented.is_none_or(|implemented| implemented == "Default") && written.references() == 0 {
-            for function in functions {
-                let is_certain =
-                    block.generics.params.is_empty() && block.attrs.iter().chain(&function.attrs).all(is_harmless);
-                self.add_function(Some(of), &function.sig, &function.block, is_certain);
+        for function in functions.into_iter().filter(|_| written.references() == 0) {
+            let path = match implemented.as_deref() {
+                None | Some("Default") => Some(format!("{of}::{}", name(&function.sig.ident))),
+                Some("AddAssign") => Some(format!("{of}::+=")),
+                Some("From") => self.declare_conversion(of, block, &function.sig),
+                Some(_) => None,
+            };
+            let is_certain = block.attrs.iter().chain(&function.attrs).all(is_harmless);
+            if let Some(path) = path {
+                self.add_function(path, Some((of, &block.generics)), (&function.sig, &function.block), is_certain);
             }
         }
     }
 
-    fn add_function(&mut self, of: Option<&String>, signature: &syn::Signature, body: &syn::Block, is_certain: bool) {
-        let path = of.map_or_else(|| name(&signature.ident), |of| format!("{of}::{}", name(&signature.ident)));
+    /// Returns the path for the function of an `impl From`.
+    fn declare_conversion(&mut self, of: &str, block: &syn::ItemImpl, from: &syn::Signature) -> Option<String> {
+        let syn::FnArg::Typed(parameter) = from.inputs.first()? else { return None };
+        let source = Lowering::new(self, None).ty(&parameter.ty).owned();
+        self.data.get_mut(of)?.has_other_conversions |= source.has_other() || !block.generics.params.is_empty();
+        Some(format!("{of}::from({source})"))
+    }
+
+    /// Returns the path of the `impl From` that certainly converts a value of type `source` to the type `of`.
+    pub fn conversion(&self, source: &Type, of: &str) -> Option<String> {
+        let (data, source) = (self.data.get(of)?, source.owned());
+        let is_certain = !data.has_other_conversions && !data.is_generic && source != Type::Own(of.into());
+        Some(format!("{of}::from({source})")).filter(|path| is_certain && self.functions.contains_key(path))
+    }
+
+    fn add_function(
+        &mut self,
+        path: String,
+        of: Option<(&String, &syn::Generics)>,
+        (signature, body): (&syn::Signature, &syn::Block),
+        is_certain: bool,
+    ) {
         let is_certain = is_certain && !self.functions.contains_key(&path);
-        let (of, signature, body) = (of.cloned(), signature.clone(), body.clone());
-        self.functions.insert(path, Declared { of, signature, body, is_certain, lowered: OnceCell::new() });
+        let (of, generics) = of.map(|(of, generics)| (Some(of.clone()), generics.clone())).unwrap_or_default();
+        let (signature, body) = (signature.clone(), body.clone());
+        self.functions.insert(path, Declared { of, generics, signature, body, is_certain, lowered: OnceCell::new() });
     }
 
     /// Reads the types of fields and constants, once it is known which types are in the subset.
     fn define(&mut self, item: &syn::Item) {
         let fields = |of: &syn::Ident, fields: &syn::Fields| -> Fields {
             let lowering = Lowering::new(self, Some(name(of)));
+            if let syn::Item::Struct(syn::ItemStruct { generics, .. })
+            | syn::Item::Enum(syn::ItemEnum { generics, .. }) = item
+            {
+                lowering.declare_parameters(generics, &Type::Other);
+            }
             let field = |(index, field): (usize, &syn::Field)| {
                 (field.ident.as_ref().map_or_else(|| index.to_string(), name), lowering.ty(&field.ty))
             };
@@ -197,6 +250,7 @@ impl Items {
                 };
                 (&item.ident, item.variants.iter().map(variant).collect())
             }
+            syn::Item::Impl(block) if block.trait_.is_none() => return self.define_constants(block),
             syn::Item::Const(item) => {
                 let ty = Lowering::new(self, None).ty(&item.ty);
                 return drop(self.constants.insert(name(&item.ident), ty));
@@ -208,11 +262,30 @@ impl Items {
         }
     }
 
+    /// Reads the associated constants of an inherent `impl`.
+    fn define_constants(&mut self, block: &syn::ItemImpl) {
+        let Type::Own(of) = Lowering::new(self, None).ty(&block.self_ty) else { return };
+        for item in &block.items {
+            let syn::ImplItem::Const(item) = item else { continue };
+            if !self.data[&of].is_generic && block.attrs.iter().chain(&item.attrs).all(is_harmless) {
+                let (path, ty) = (format!("{of}::{}", name(&item.ident)), Lowering::new(self, None).ty(&item.ty));
+                if let syn::Expr::Lit(syn::ExprLit { lit: syn::Lit::Int(number), .. }) = &item.expr {
+                    self.numbers.extend(number.base10_parse().ok().map(|number| (path.clone(), number)));
+                }
+                self.constants.insert(path, ty);
+            }
+        }
+    }
+
     /// Returns the function that a path resolves to, or the reason why it is outside the subset.
     pub fn function(&self, path: &str) -> Option<Result<&Function, Unknown>> {
         let declared = self.functions.get(path)?;
         let lowered = declared.lowered.get_or_init(|| match declared.is_certain {
-            true => Lowering::new(self, declared.of.clone()).function(&declared.signature, &declared.body),
+            true => Lowering::new(self, declared.of.clone()).function(
+                &declared.generics,
+                &declared.signature,
+                &declared.body,
+            ),
             false => Err(unknown::ATTRIBUTE.at(format_args!("fn {path}"))),
         });
         Some(lowered.as_ref().map_err(Unknown::clone))
@@ -230,6 +303,31 @@ impl Items {
     /// Returns whether any `impl` of the program has a function called `name`.
     pub fn declares_method(&self, name: &str) -> bool {
         self.methods.contains(name)
+    }
+
+    /// Returns whether a trait implementation of the program has one of the functions in the list `names`.
+    pub fn implements(&self, names: &str) -> bool {
+        names.split_whitespace().any(|name| self.trait_methods.contains(name))
+    }
+
+    /// Returns whether the program may implement one of the functions in the list `names` for a type that is not its own.
+    pub fn extends(&self, names: &str) -> bool {
+        names.split_whitespace().any(|name| self.extensions.contains(name))
+    }
+
+    /// Returns the path of the function that `+=` calls on a type, if the type has exactly one `impl AddAssign`.
+    pub fn add_assign(&self, ty: &Type) -> Option<String> {
+        let Type::Own(of) = ty else { return None };
+        (!self.data.get(of)?.has_other_methods && !self.extends("add_assign")).then(|| format!("{of}::+="))
+    }
+
+    /// Returns whether a key of this type cannot be partitioned by anything but its whole value.
+    pub fn is_atomic_key(&self, ty: &Type) -> bool {
+        let is_atomic = |ty: &Type| matches!(ty, Type::Int(Some(_)) | Type::Text | Type::Id(_));
+        let wraps = |name: &str| {
+            self.constructor(name).is_some_and(|(_, fields)| matches!(fields.as_slice(), [(_, ty)] if is_atomic(ty)))
+        };
+        self.is_key(ty) && !self.implements("borrow") && (is_atomic(ty) || matches!(ty, Type::Own(name) if wraps(name)))
     }
 
     /// Returns whether dropping a value of a type runs an `impl Drop` of the program for that very type.
@@ -324,46 +422,6 @@ impl Items {
             other => other.children().iter().all(|child| self.is_derived(child, floats, seen, depth)),
         }
     }
-}
-
-/// Lists the items, closures and types of a program.
-pub(crate) fn rust_texts(program: &Program) -> impl Iterator<Item = &str> {
-    let quoted = program.operators.iter().flat_map(|operator| {
-        let element = match &operator.op {
-            Op::Input { element, .. } | Op::Recover { element, .. } | Op::RecoverPart { element, .. } => Some(element),
-            _ => None,
-        };
-        operator.op.closures().into_iter().chain(&operator.annotation).chain(element)
-    });
-    program.items.iter().map(|item| item.text.as_str()).chain(quoted.map(|quoted| quoted.text()))
-}
-
-/// Collects all Rust text of a program that may declare an item or name a type. Most texts do neither, and are not tokenized.
-fn texts(program: &Program) -> Vec<TokenStream> {
-    let is_module = |before: &str| {
-        !before
-            .rsplit(|c: char| !c.is_alphanumeric() && c != '_')
-            .next()
-            .is_some_and(|word| word.starts_with(char::is_uppercase))
-    };
-    let has_module =
-        |text: &str| text.match_indices("::").any(|(at, _)| is_module(&text[..at]) && !text[at..].starts_with("::<"));
-    let has_impl = |text: &str| text.match_indices("impl").any(|(at, _)| at > 0);
-    rust_texts(program).filter(|text| has_module(text) || has_impl(text)).filter_map(|text| text.parse().ok()).collect()
-}
-
-/// Returns whether a statement inside braces begins with `impl`.
-fn has_nested_impl(tokens: TokenStream, in_braces: bool) -> bool {
-    let mut begins = in_braces;
-    tokens.into_iter().any(|token| {
-        let is_start =
-            matches!(&token, TokenTree::Group(_)) || matches!(&token, TokenTree::Punct(sign) if sign.as_char() == ';');
-        match (std::mem::replace(&mut begins, in_braces && is_start), token) {
-            (true, TokenTree::Ident(word)) => word == "impl",
-            (_, TokenTree::Group(group)) => has_nested_impl(group.stream(), group.delimiter() == Delimiter::Brace),
-            _ => false,
-        }
-    })
 }
 
 /// Returns whether a constant expression may have a cast to a type that does not hold every `u64`.

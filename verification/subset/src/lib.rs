@@ -22,6 +22,7 @@
 //! ```
 
 mod arrays;
+mod changes;
 mod eval;
 mod exclusion;
 mod items;
@@ -33,6 +34,7 @@ mod outputs;
 mod sharing;
 mod split;
 mod syntax;
+mod texts;
 mod types;
 mod unknown;
 mod value;
@@ -83,14 +85,26 @@ impl Subset {
         Reader { subset: self, element: self.items.inferred(element) }
     }
 
-    /// Returns whether the initial state that `init` creates contains a table.
-    pub fn has_table(&self, init: &str) -> bool {
-        self.state(init).is_ok_and(|state| state.has_table())
+    /// Returns whether the initial state of a `scan` contains a table. Its type may be stated by `init` or by `step`.
+    pub fn has_table(&self, init: &str, step: &str) -> bool {
+        self.state(init, step).is_ok_and(|state| state.has_table())
     }
 
     /// Returns whether the `step` of a `scan` certainly emits at most one element for each input.
     pub fn emits_at_most_one(&self, step: &str) -> bool {
         self.with(step, |step| Ok(outputs::pushes_at_most_once(step))).unwrap_or(false)
+    }
+
+    /// Returns the constructors that all results of a `scan` share, whatever its state and its element are.
+    pub fn emitted(&self, step: &str) -> Value {
+        self.with(step, |step| Evaluator::new(&self.items).emitted(step)).unwrap_or_else(Value::from)
+    }
+
+    /// Returns whether a closure of one parameter returns an `Option`, whatever the type of that parameter is.
+    pub fn returns_option(&self, closure: &str) -> bool {
+        let element = Typed { value: Value::Element, ty: Type::Other };
+        let result = self.with(closure, |closure| Evaluator::new(&self.items).run(closure, vec![element]));
+        result.is_ok_and(|result| matches!(result.ty, Type::Std(Container::Option, _)))
     }
 
     /// Returns whether new code may call a parameter `name`. A pattern with the name of a constant binds nothing.
@@ -130,8 +144,10 @@ impl Subset {
         fields.map(|(name, _)| name.clone()).collect()
     }
 
-    fn state(&self, init: &str) -> Result<Part, Unknown> {
-        let initial = self.with(init, |init| Evaluator::new(&self.items).run(init, Vec::new()))?;
+    fn state(&self, init: &str, step: &str) -> Result<Part, Unknown> {
+        let stated = self.with(step, |step| Ok(step.parameters.first().map(|state| state.ty().clone())));
+        let hint = if let Ok(Some(Type::Ref(ty))) = stated { *ty } else { Type::Infer };
+        let initial = self.with(init, |init| Evaluator::new(&self.items).initial(init, &hint))?;
         Ok(Part::of(&self.items, String::new(), &initial.value, &initial.ty))
     }
 
@@ -218,7 +234,7 @@ impl<'a> Reader<'a> {
     /// # Errors
     /// Returns the first expression that may use the state in another way.
     pub fn accesses(&self, init: &str, step: &str) -> Result<Accesses<'a>, Unknown> {
-        let mut state = self.subset.state(init)?;
+        let mut state = self.subset.state(init, step)?;
         if state.has_table() {
             state.share_constants();
         }
@@ -227,7 +243,7 @@ impl<'a> Reader<'a> {
 
     /// Returns whether a `scan` whose tables can be partitioned reads constants other than numbers in its state.
     pub fn reads_constants(&self, init: &str, step: &str) -> bool {
-        self.subset.state(init).is_ok_and(|state| self.accesses_to(&state, step).is_err())
+        self.subset.state(init, step).is_ok_and(|state| self.accesses_to(&state, step).is_err())
             && self.accesses(init, step).is_ok()
     }
 

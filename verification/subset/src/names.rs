@@ -179,6 +179,11 @@ impl Names {
         is_own || self.other.contains(name) || self.imports.contains_key(name)
     }
 
+    /// Returns whether any item declares or imports a name.
+    pub fn is_declared(&self, name: &str) -> bool {
+        self.own.contains(name) || self.is_taken(name)
+    }
+
     /// Returns whether `name` is a standard collection that the program has not imported.
     pub fn needs_path(&self, name: &str) -> bool {
         let has_glob = self.globs.iter().any(|glob| glob.last().is_some_and(|module| module == "collections"));

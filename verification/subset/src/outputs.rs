@@ -52,42 +52,8 @@ impl Output<'_> {
     }
 
     fn occurs_in(&self, expr: &Expr) -> bool {
-        let inside = |expr: &Expr| self.occurs_in(expr);
-        match expr {
-            Expr::Literal(..) | Expr::Path(_) => self.is(expr),
-            Expr::Macro(_, words) => words.iter().any(|word| word == self.0),
-            Expr::Field(inner, _) | Expr::Borrow { place: inner, .. } | Expr::Deref(inner) => inside(inner),
-            Expr::Unary(_, inner) | Expr::Cast(inner, _) | Expr::Labelled(inner) => inside(inner),
-            Expr::Test(_, inner) | Expr::Try(inner) => inside(inner),
-            Expr::Binary(_, a, b) | Expr::Assign(_, a, b) | Expr::Index(a, b) | Expr::For(_, a, b) => {
-                inside(a) || inside(b)
-            }
-            Expr::Tuple(items) | Expr::Format(_, items) | Expr::Effect(_, items) => items.iter().any(inside),
-            Expr::List { items, length, .. } => items.iter().chain(length.as_deref()).any(inside),
-            Expr::Struct { fields, base, .. } => {
-                fields.iter().map(|(_, value)| value).chain(base.as_deref()).any(inside)
-            }
-            Expr::Range(start, end) => start.as_deref().into_iter().chain(end.as_deref()).any(inside),
-            Expr::Call(first, arguments) | Expr::Method { receiver: first, arguments, .. } => {
-                inside(first) || arguments.iter().any(inside)
-            }
-            Expr::Closure(closure) => inside(&closure.body),
-            Expr::Block(statements, tail) => {
-                let has_it = |statement: &Statement| match statement {
-                    Statement::Expr(expr) => inside(expr),
-                    Statement::Let { value, otherwise, .. } => value.iter().chain(otherwise).any(inside),
-                };
-                statements.iter().any(has_it) || tail.as_deref().is_some_and(inside)
-            }
-            Expr::If(condition, then, otherwise) => {
-                inside(condition) || inside(then) || otherwise.as_deref().is_some_and(inside)
-            }
-            Expr::Match(value, arms) => {
-                inside(value) || arms.iter().any(|arm| arm.guard.iter().chain([&arm.body]).any(inside))
-            }
-            Expr::Loop(condition, body) => condition.as_deref().is_some_and(inside) || inside(body),
-            Expr::Return(value) | Expr::Jump(value) => value.as_deref().is_some_and(inside),
-            Expr::Continue => false,
-        }
+        expr.contains(&|expr| {
+            self.is(expr) || matches!(expr, Expr::Macro(_, words) if words.iter().any(|word| word == self.0))
+        })
     }
 }

@@ -69,7 +69,7 @@ impl<'a> Reader<'a> {
     /// program agree on it, and so do their migrations.
     pub fn sharing(&self, init: &str, step: &str) -> Option<Sharing<'a>> {
         let (component, events) = events(&self.subset.items, &self.element)?;
-        let mut state = self.subset.state(init).ok()?;
+        let mut state = self.subset.state(init, step).ok()?;
         let tables = Some(state.tables()).filter(|tables| tables.len() <= SHARING_TABLES_MAX)?;
         let mut choices: Vec<u32> = (0..1 << tables.len()).collect();
         choices.sort_by_key(|chosen| chosen.count_zeros());
@@ -91,7 +91,7 @@ impl<'a> Reader<'a> {
     /// global, if all tables are partitioned.
     pub fn why_not_shared(&self, init: &str, step: &str) -> Option<Unknown> {
         let items = &self.subset.items;
-        let ((_, events), mut state) = (events(items, &self.element)?, self.subset.state(init).ok()?);
+        let ((_, events), mut state) = (events(items, &self.element)?, self.subset.state(init, step).ok()?);
         let tables = state.tables();
         state.share_all_but(&tables.iter().map(String::as_str).collect::<Vec<_>>());
         let first = |step: &Function| {

@@ -26,7 +26,8 @@ impl<'a> Accesses<'a> {
     /// Checks that each table is accessed with keys of one type, so that no `impl Borrow` takes part.
     pub(crate) fn new(items: &'a Items, mut accesses: Vec<Access>) -> Result<Self, Unknown> {
         let mut types: BTreeMap<&str, Type> = BTreeMap::new();
-        for Access { table, entry, text } in accesses.iter_mut().filter(|access| access.entry.value != Value::Never) {
+        for Access { table, entry, text, .. } in accesses.iter_mut().filter(|access| access.entry.value != Value::Never)
+        {
             *entry = comparable(items, entry, text);
             let known = types.entry(table).or_insert_with(|| entry.ty.clone());
             if entry.ty == Type::Infer || !entry.ty.fits(known) {
@@ -52,7 +53,7 @@ impl<'a> Accesses<'a> {
             return Err(unknown::NO_COMMON_KEY.at("the step"));
         }
         let mut common: BTreeMap<&str, Option<BTreeSet<Position>>> = BTreeMap::new();
-        for Access { table, entry, text } in &self.accesses {
+        for Access { table, entry, text, .. } in &self.accesses {
             let (common, mut cases) = (common.entry(table).or_default(), CASES_MAX);
             self.narrow(common, (&entry.value, key), &mut Vec::new(), &mut cases)
                 .ok_or_else(|| unknown::TOO_LARGE.at(text))?;

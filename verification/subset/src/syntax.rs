@@ -1,7 +1,9 @@
 //! The core language. Closures and functions are lowered to it, and nothing else is evaluated.
 
+use crate::changes::{self, Changes};
 use crate::types::Type;
 use std::fmt;
+use std::rc::Rc;
 
 /// A path without generic arguments, with `Self` replaced.
 pub(crate) type Path = Vec<String>;
@@ -43,7 +45,7 @@ pub(crate) enum Expr {
         turbofish: Option<Type>,
         arguments: Vec<Expr>,
     },
-    Closure(Box<Function>),
+    Closure(Rc<Function>),
     Block(Vec<Statement>, Option<Box<Expr>>),
     /// A block that a `break` may leave.
     Labelled(Box<Expr>),
@@ -84,9 +86,19 @@ pub(crate) struct Arm {
 /// A closure or a function. The first parameter of a method is `self`.
 #[derive(Debug)]
 pub(crate) struct Function {
+    /// Whether it has type parameters, which are lowered to [`Type::Infer`].
+    pub is_generic: bool,
     pub parameters: Vec<Pattern>,
     pub result: Type,
     pub body: Expr,
+    pub changes: Rc<Changes>,
+}
+
+impl Function {
+    pub fn new(parameters: Vec<Pattern>, result: Type, body: Expr) -> Self {
+        let changes = changes::of(&body).into();
+        Function { is_generic: false, parameters, result, body, changes }
+    }
 }
 
 #[derive(Debug)]
@@ -154,6 +166,48 @@ impl Pattern {
     /// Returns whether the pattern binds a name with `mut` or `ref mut`.
     pub fn binds_mutably(&self) -> bool {
         self.contains(&|pattern| matches!(pattern, Pattern::Name { is_mutable: true, .. }))
+    }
+}
+
+impl Expr {
+    /// Returns whether the expression or a part of it satisfies `is`.
+    pub fn contains(&self, is: &dyn Fn(&Expr) -> bool) -> bool {
+        let inside = |expr: &Expr| expr.contains(is);
+        match self {
+            _ if is(self) => true,
+            Expr::Field(inner, _) | Expr::Borrow { place: inner, .. } | Expr::Deref(inner) => inside(inner),
+            Expr::Unary(_, inner) | Expr::Cast(inner, _) | Expr::Labelled(inner) => inside(inner),
+            Expr::Test(_, inner) | Expr::Try(inner) => inside(inner),
+            Expr::Binary(_, a, b) | Expr::Assign(_, a, b) | Expr::Index(a, b) | Expr::For(_, a, b) => {
+                inside(a) || inside(b)
+            }
+            Expr::Tuple(items) | Expr::Format(_, items) | Expr::Effect(_, items) => items.iter().any(inside),
+            Expr::List { items, length, .. } => items.iter().chain(length.as_deref()).any(inside),
+            Expr::Struct { fields, base, .. } => {
+                fields.iter().map(|(_, value)| value).chain(base.as_deref()).any(inside)
+            }
+            Expr::Range(start, end) => start.as_deref().into_iter().chain(end.as_deref()).any(inside),
+            Expr::Call(first, arguments) | Expr::Method { receiver: first, arguments, .. } => {
+                inside(first) || arguments.iter().any(inside)
+            }
+            Expr::Closure(closure) => inside(&closure.body),
+            Expr::Block(statements, tail) => {
+                let has_it = |statement: &Statement| match statement {
+                    Statement::Expr(expr) => inside(expr),
+                    Statement::Let { value, otherwise, .. } => value.iter().chain(otherwise).any(inside),
+                };
+                statements.iter().any(has_it) || tail.as_deref().is_some_and(inside)
+            }
+            Expr::If(condition, then, otherwise) => {
+                inside(condition) || inside(then) || otherwise.as_deref().is_some_and(inside)
+            }
+            Expr::Match(value, arms) => {
+                inside(value) || arms.iter().any(|arm| arm.guard.iter().chain([&arm.body]).any(inside))
+            }
+            Expr::Loop(condition, body) => condition.as_deref().is_some_and(inside) || inside(body),
+            Expr::Return(value) | Expr::Jump(value) => value.as_deref().is_some_and(inside),
+            Expr::Literal(..) | Expr::Path(_) | Expr::Macro(..) | Expr::Continue => false,
+        }
     }
 }
 

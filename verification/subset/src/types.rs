@@ -29,7 +29,7 @@ pub enum Type {
     Ref(Box<Type>),
     /// A container of the standard library with its type arguments.
     Std(Container, Vec<Type>),
-    /// A struct or enum of the program without generic parameters.
+    /// A struct or enum of the program. In the types of its fields, type parameters are [`Type::Other`].
     Own(String),
 }
 
@@ -160,7 +160,12 @@ impl Type {
 
     /// Returns whether a part of the type is not known.
     pub(crate) fn has_other(&self) -> bool {
-        *self == Type::Other || self.children().iter().any(Type::has_other)
+        self.contains(&|ty| *ty == Type::Other)
+    }
+
+    /// Returns whether the type or a part of it satisfies `is`.
+    pub(crate) fn contains(&self, is: &dyn Fn(&Type) -> bool) -> bool {
+        is(self) || self.children().iter().any(|child| child.contains(is))
     }
 
     /// Returns whether this is a number, `bool` or `char`.

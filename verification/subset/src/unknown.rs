@@ -61,7 +61,8 @@ pub(crate) const VARIES: Cause = Cause("is not determined by the element alone",
 pub(crate) const UNTYPED: Cause =
     Cause("has an ambiguous type", "give the literal a suffix, as in `8u32`, or annotate its `let`");
 pub(crate) const UNLISTED: Cause = Cause("is not a listed operation on a known type", KEY_FIRST);
-pub(crate) const GENERIC: Cause = Cause("is generic", "write it for concrete types and constants");
+pub(crate) const GENERIC: Cause =
+    Cause("is generic", "use no const parameter, and only bounds such as `Ord`, `Hash` and `Clone`");
 pub(crate) const DEREF: Cause = Cause("may call an `impl Deref`", "name the field, without `*` or a coercion");
 pub(crate) const EARLY_EXIT: Cause =
     Cause("exits the function early", "use `if` or `match` with a value in each branch");

@@ -89,6 +89,7 @@ fn a_sweep_may_continue_with_the_entries_that_another_selected() {
     for selected in [OLD, FILLED] {
         for then in [
             "for key in old { s.own.remove(&key); }",
+            "for key in old { s.other.remove(&key); }",
             "for key in &old { let Some(at) = s.own.remove(key) else { continue }; out.push(at); }",
             "s.now += 1; out.extend(old.into_iter().filter_map(|key| s.own.remove(&key)))",
         ] {
@@ -98,6 +99,8 @@ fn a_sweep_may_continue_with_the_entries_that_another_selected() {
     for reset in [
         "s.own = BTreeMap::new()",
         "s.own = Default::default()",
+        "s.own.retain(|key, _| s.other.remove(key).is_some())",
+        &INIT.replace("||", "*s ="),
         "for (key, at) in std::mem::take(&mut s.own) { out.push(key + at); }",
         "let all = std::mem::take(&mut s.own); for (key, at) in all { s.own.insert(key, at / 2); }",
     ] {
@@ -112,7 +115,7 @@ fn a_selection_shows_nothing_of_other_entries() {
             "s.now = old.len() as u64",
             "out.extend(old.first().copied())",
             "for key in old { s.own.remove(&(key + 1)); }",
-            "for key in old { s.other.remove(&key); }",
+            "for key in old { s.other.remove(&(key + 1)); }",
             "for key in old { s.own.remove(&k); }",
             "for mut key in old { key += 1; s.own.remove(&key); }",
             "for key in &mut old { *key += 1; s.own.remove(key); }",
@@ -129,16 +132,36 @@ fn a_selection_shows_nothing_of_other_entries() {
     }
     for rare in [
         &format!("{FILLED} old.push(k); for key in old {{ out.push(key); }}"),
-        &format!("{FILLED} for key in s.other.keys() {{ old.push(*key); }} for key in old {{ s.own.remove(&key); }}"),
+        &format!("{FILLED} for key in s.other.values() {{ old.push(*key); }} for key in old {{ s.own.remove(&key); }}"),
         &format!(
             "{FILLED} for _ in 0..2 {{ for key in &old {{ s.own.remove(key); }} for _ in s.own.keys() {{ old.push(7); }} }}"
         ),
         "let times: BTreeSet<u64> = s.own.values().copied().collect(); for at in times { out.push(at); }",
         "let next: Vec<u64> = s.own.values().copied().collect(); for key in next { s.own.remove(&key); }",
         "s.own = BTreeMap::from([(k, 1)])",
+        &INIT.replace("||", "*s =").replace("own: BTreeMap::new()", "own: BTreeMap::from([(k, 1)])"),
+        "s.own.retain(|_, at| s.other.remove(at).is_some())",
+        "let mut n = 0u64; let mut next = || { n += 1; n }; s.own.retain(|_, at| *at < next())",
+        "if k > 3 { return; } s.own.remove(&k)",
+        "let 0 = k else { s.own.remove(&k); return }",
         "let mut new = BTreeMap::new(); new.insert(k, 1); s.own = new",
         "s.other = std::mem::take(&mut s.own)",
     ] {
         assert!(!is_shared("()", rare), "{rare}");
     }
+}
+
+/// The two tables are partitioned by different components, so equal keys are in different partitions.
+#[test]
+fn a_compound_key_of_a_sweep_stays_with_its_table() {
+    let is_shared = |table: &str| {
+        let step = format!(
+            "|s, event, out| match event {{
+                Event::Use(k) => {{ s.0.insert((k, 1u64)); s.1.insert((2u64, k)); }}
+                Event::Tick(_) => {{ let all: Vec<_> = s.0.iter().copied().collect(); for key in all {{ {table}.remove(&key); }} }} }}"
+        );
+        let init = "|| (BTreeSet::<(u64, u64)>::new(), BTreeSet::<(u64, u64)>::new())";
+        subset().over(&Ty::path("Event")).sharing(init, &step).is_some()
+    };
+    assert!(is_shared("s.0") && !is_shared("s.1"));
 }

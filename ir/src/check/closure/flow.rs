@@ -11,7 +11,7 @@ impl Reader<'_> {
     pub(super) fn control_flow(&mut self, expression: &Expr) -> Ty {
         match expression {
             Expr::Block(block) => self.block(&block.block),
-            Expr::If(branch) => self.in_scope(|reader| reader.branch(branch)),
+            Expr::If(branch) => self.branch(branch),
             Expr::Match(branches) => self.branches(branches),
             Expr::Let(condition) => {
                 let matched = self.expression(&condition.expr);
@@ -80,8 +80,11 @@ impl Reader<'_> {
     }
 
     fn branch(&mut self, branch: &syn::ExprIf) -> Ty {
-        self.expression(&branch.cond);
-        let then = self.block(&branch.then_branch);
+        // The names of an `if let` are not visible in its `else`.
+        let then = self.in_scope(|reader| {
+            reader.expression(&branch.cond);
+            reader.block(&branch.then_branch)
+        });
         match &branch.else_branch {
             Some((_, otherwise)) => common(vec![then, self.expression(otherwise)]),
             None => Ty::unit(),

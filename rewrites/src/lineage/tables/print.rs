@@ -39,7 +39,7 @@ fn reads_element(cases: &Cases) -> bool {
 }
 
 /// Converts a field of the element, or a tuple of fields.
-fn fields(value: &Value) -> Option<Key> {
+pub(in crate::lineage) fn fields(value: &Value) -> Option<Key> {
     match value {
         Value::Element => Some(Key::whole()),
         Value::Field(of, name) if is_member(name) => match fields(of)? {
@@ -90,9 +90,12 @@ impl Printer<'_> {
     }
 
     fn cases(&mut self, cases: &Cases, ty: &Type) -> Option<String> {
+        let mixes_types = self.search.mixes_types;
+        let erased = |key: String| if mixes_types { format!("{}({key})", suki_ir::projection::ANY_KEY) } else { key };
         match cases {
-            Cases::Value(value) => self.value(value),
-            Cases::Free => self.any(ty),
+            Cases::Value(value) if mixes_types && !is_exact(&self.ty(value)) => None,
+            Cases::Value(value) => self.value(value).map(erased),
+            Cases::Free => self.any(ty).map(erased),
             Cases::Match(subject, _) if !is_exact(ty) || matches!(self.ty(subject), Type::Ref(_)) => None,
             Cases::Match(subject, arms) => {
                 let place = self.place(subject)?;
@@ -256,6 +259,22 @@ impl Printer<'_> {
         }
     }
 
+    /// Prints an iterator over borrowed pieces of a string, or an `Option` of one piece.
+    fn pieces(&mut self, value: &Value) -> Option<String> {
+        let Value::Operation(name, _, operands) = value else { return None };
+        let (receiver, arguments) = operands.split_first()?;
+        let receiver = match name.as_str() {
+            ".last" | ".next" | ".nth" => self.pieces(receiver)?,
+            ".lines" | ".rsplit" | ".split" | ".split_whitespace" | ".splitn" | ".strip_prefix" | ".strip_suffix" => {
+                self.operand(receiver)?
+            }
+            _ => return None,
+        };
+        let literal =
+            |argument| constant(argument).filter(|text| text.starts_with(['"', '\'']) || is_number_literal(argument));
+        Some(format!("{receiver}{name}({})", arguments.iter().map(literal).collect::<Option<Vec<_>>>()?.join(", ")))
+    }
+
     /// Prints a listed method whose arguments are scalars, or patterns of a string.
     fn method(&mut self, name: &str, ty: &Type, operands: &[Value]) -> Option<String> {
         let (receiver, arguments) = operands.split_first()?;
@@ -264,6 +283,10 @@ impl Printer<'_> {
             Type::Std(Container::Option, content) => content.iter().all(Type::is_scalar),
             other => other.is_scalar() || matches!(other, Type::Text | Type::Id(_)),
         };
+        if let (".unwrap_or", [default], Type::Text) = (name, arguments, ty) {
+            let default = constant(default).filter(|text| text.starts_with('"'))?;
+            return Some(format!("{}.unwrap_or({default}).to_owned()", self.pieces(receiver)?));
+        }
         let receiver = self.operand(receiver).filter(|_| is_plain)?;
         let arguments = arguments.iter().map(|argument| match constant(argument) {
             Some(literal) if of == Type::Text && literal.starts_with('"') => Some(literal.to_string()),

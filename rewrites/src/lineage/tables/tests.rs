@@ -75,6 +75,18 @@ fn elements_without_an_access_are_routed_by_any_field() {
 }
 
 #[test]
+fn independent_tables_may_have_keys_of_different_types() {
+    let keys = |more: &str| {
+        let step = format!(
+            "match x.op {{ Op::Put {{ key }} => {{ m.0.insert(key, 1); {more} }} Op::Get(_, key) => drop(m.1.remove(&(key as u8))), _ => {{}} }}"
+        );
+        keys("(BTreeMap::new(), BTreeMap::new())", &step)
+    };
+    assert!(keys("").contains("Op::Get(_, y1, ..) => suki_runtime::route::any_key(y1.clone() as u8)"), "{}", keys(""));
+    assert!(keys("m.1.insert(key as u8, 1);").contains("shares no key"));
+}
+
+#[test]
 fn computed_keys_are_printed() {
     let first = |step: &str| keys("BTreeMap::new()", step).split("; ").next().map(String::from);
     for (key, expect) in [

@@ -126,3 +126,16 @@ fn a_key_of_a_keyed_scan_at_two_parts_is_refused() {
     assert_eq!(refused(vec![part([1, 2]), part([3, 4])]), None);
     assert!(refused(vec![part([1, 2]), part([2, 4])]).is_some_and(|why| why.contains("an entry for the keys 2.")));
 }
+
+#[test]
+fn a_partitioned_table_cannot_become_a_shared_one() {
+    let conflicts = |shared: [u8; 2]| {
+        let mut state = (Vec::<u8>::new(), Vec::<u8>::new());
+        let mut merge = super::Merge::new(&state, true);
+        (0..).zip(shared).for_each(|(own, shared)| assert!(merge.add(&mut state, &(vec![own], vec![shared]))));
+        merge.ignore_duplicates_outside(&["0".into()]);
+        merge.conflicts(&state, false)
+    };
+    assert_eq!(conflicts([7, 7]), [""; 0]);
+    assert_eq!(conflicts([7, 8]), ["the partitions have different entries in `1`, which all keys share"]);
+}

@@ -1,6 +1,6 @@
 //! Adapters that run the aggregate functions of the runtime on unkeyed and keyed streams.
 
-use super::partial;
+use super::{fields, partial};
 use crate::native::data::{Element, Key};
 use crate::native::make::{Make, Type};
 use crate::native::push::{Push, Store};
@@ -72,7 +72,13 @@ pub fn fold<T: Element, A: Element>(
     step: impl Fn(&mut A, T) + Send + Sync + 'static,
 ) -> Make {
     let ((init, own_init), (step, own_step)) = (shared(init), shared(step));
-    aggregate(function::fold(move || own_init(), move |value, x| own_step(value, x)))
+    let start = init.clone();
+    let merging = move |parts| {
+        let start = start.clone();
+        aggregate(function::fold(move || start(), move |merged, partial: A| fields::merge(&parts, merged, &partial)))
+    };
+    let make = aggregate(function::fold(move || own_init(), move |value, x| own_step(value, x)));
+    Make { merging: Some(Arc::new(merging)), ..make }
         .with([untyped::init(move || init()), untyped::change(move |value, x| step(value, x))])
 }
 
@@ -82,7 +88,14 @@ pub fn keyed_fold<K: Key, V: Element, A: Element>(
     step: impl Fn(&mut A, V) + Send + Sync + 'static,
 ) -> Make {
     let ((init, own_init), (step, own_step)) = (shared(init), shared(step));
-    keyed_aggregate::<K, V, A>(function::fold(move || own_init(), move |value, x| own_step(value, x)))
+    let start = init.clone();
+    let merging = move |parts| {
+        let start = start.clone();
+        let step = move |merged: &mut A, (_, partial): (K, A)| fields::merge(&parts, merged, &partial);
+        keyed_aggregate::<K, (K, A), A>(function::fold(move || start(), step))
+    };
+    let make = keyed_aggregate::<K, V, A>(function::fold(move || own_init(), move |value, x| own_step(value, x)));
+    Make { merging: Some(Arc::new(merging)), ..make }
         .with([untyped::init(move || init()), untyped::change(move |value, x| step(value, x))])
 }
 

@@ -15,6 +15,7 @@ mod delta;
 mod disk;
 mod each;
 mod enumerate;
+pub(super) mod fields;
 mod join;
 mod merge;
 mod output;

@@ -224,6 +224,7 @@ impl Placing<'_> {
                 Some(Events)
             }
             (Op::Persist, [Events]) => Some(History),
+            (Op::KeyBy(_), [History]) | (Op::Values | Op::Keys | Op::Entries, [Value]) => Some(History),
             (_, [Events]) if op.kind() == Kind::Aggregate && stream.atomic.is_some() => Some(Value),
             (_, [History]) if op.kind() == Kind::Aggregate || matches!(op, Op::First | Op::Last) => Some(Value),
             (_, [Value]) if keeps_value || matches!(op, Op::Snapshot(_)) => Some(Value),

@@ -22,7 +22,7 @@ pub(super) fn separated(source: &Graph<'_>, plan: &Graph<'_>, classes: &Classes,
     let mut found = Vec::new();
     for id in reached(compared.observers.iter().map(|(written, _)| *written), |id| source.local_inputs(id)) {
         let multiplies = source.op(id).closures().last().is_some_and(|closure| match source.op(id).name() {
-            "flat_map" => closure.text() != LIFT,
+            "flat_map" => closure.text() != LIFT && !keys.returns_option(closure.text()),
             name => name == "scan" && !keys.emits_at_most_one(closure.text()),
         });
         if multiplies || matches!(source.flow(id), Flow::Pairs | Flow::PairsUntil) && !frees[id.index()] {

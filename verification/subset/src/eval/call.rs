@@ -10,11 +10,48 @@ use crate::value::{NONE, SOME, Value};
 
 /// The operation that creates an empty container.
 pub(crate) const EMPTY: &str = "new";
+/// The operation that creates an array or `Vec` of equal items.
+pub(crate) const REPEATED: &str = "[;]";
+
+/// Returns a list of copies of `item`. Its length is unknown.
+pub(super) fn repeated(item: Value, ty: &Type, at: &Expr) -> Value {
+    Value::Operation(REPEATED.into(), ty.owned(), vec![item, unknown::UNLISTED.at(at).into()])
+}
 
 impl<'a> Evaluator<'a> {
     /// Evaluates the closure of an operator, which rustc calls with exactly the types of `arguments`.
     pub(crate) fn run(&mut self, closure: &Function, arguments: Vec<Typed>) -> Evaluated {
         self.apply_closure(closure, arguments.into_iter().map(Operand::Value).collect())
+    }
+
+    /// Evaluates the initializer of a state of type `ty`.
+    pub(crate) fn initial(&mut self, init: &Function, ty: &Type) -> Evaluated {
+        let has_exit = init.body.contains(&|expr| matches!(expr, Expr::Return(_) | Expr::Try(_) | Expr::Macro(..)));
+        if has_exit || init.result != Type::Infer { self.run(init, Vec::new()) } else { self.expecting(&init.body, ty) }
+    }
+
+    /// Evaluates an expression without variables, or else the default of `ty`. Fails unless it is known and total.
+    pub(crate) fn constant_of(&mut self, expr: Option<&Expr>, ty: &Type) -> Option<Value> {
+        let found = match expr {
+            Some(expr) => self.value_as(expr, ty),
+            None => self.default(ty, &Expr::Tuple(Vec::new())),
+        };
+        // The type of an array fixes its length, and zero has one spelling.
+        let value = found.ok()?.value.rewritten(&|value| match value {
+            Value::Operation(name, ty @ Type::Std(Container::Array, item), operands) if name == REPEATED => {
+                Some(Value::operation(
+                    name,
+                    ty,
+                    vec![operands[0].clone().typed_as(&item[0].completed(&Type::Int(Some("u128"))))],
+                ))
+                .filter(|_| operands[0].parts().is_empty())
+            }
+            Value::Operation(name, ty @ Type::Int(_), _) if name == EMPTY => {
+                Some(Value::operation("0", ty, Vec::new()))
+            }
+            _ => None,
+        });
+        (value.is_known() && self.failures.partial.is_none() && self.failures.overflow.is_none()).then_some(value)
     }
 
     /// Evaluates the body of a closure in the current scope.
@@ -23,6 +60,7 @@ impl<'a> Evaluator<'a> {
             return Err(unknown::SYNTAX.at("a call with the wrong number of arguments"));
         }
         let outer = (std::mem::take(&mut self.exits), std::mem::replace(&mut self.result, closure.result.clone()));
+        let changes = self.changes.replace(closure.changes.clone());
         let result = self.scoped(|this| {
             for (parameter, argument) in closure.parameters.iter().zip(arguments) {
                 this.bind(parameter, argument)?;
@@ -33,6 +71,7 @@ impl<'a> Evaluator<'a> {
             })
         });
         (self.exits, self.result) = outer;
+        self.changes = changes;
         result
     }
 
@@ -49,7 +88,10 @@ impl<'a> Evaluator<'a> {
         self.fuel -= reserve;
         let outer = (std::mem::take(&mut self.scope), std::mem::take(&mut self.failures));
         self.calls.push(path.into());
-        let result = function.clone().and_then(|function| self.apply_closure(function, arguments));
+        let result = function.clone().and_then(|function| {
+            let arguments = self.uncoerced(function, arguments, at)?;
+            self.apply_closure(function, arguments)
+        });
         self.calls.pop();
         self.fuel += reserve;
         let Failures { partial, overflow } = std::mem::replace(&mut self.failures, outer.1);
@@ -58,7 +100,9 @@ impl<'a> Evaluator<'a> {
         self.failures.partial = self.failures.partial.take().or(partial);
         self.failures.overflow = self.failures.overflow.take().or(overflow);
         match (result, values, function) {
-            (Ok(result), Some(values), Ok(function)) if is_total => Ok(opaque(path, function, values, result)),
+            (Ok(result), Some(values), Ok(function)) if is_total && !function.is_generic => {
+                Ok(opaque(path, function, values, result))
+            }
             (Err(unknown), Some(_), function) => {
                 self.failures.partial.get_or_insert_with(|| unknown.clone());
                 let ty = function.map_or(Type::Other, |function| function.result.clone());
@@ -84,6 +128,12 @@ impl<'a> Evaluator<'a> {
     }
 
     pub(super) fn call(&mut self, callee: &Expr, arguments: &[Expr], hint: &Type, at: &Expr) -> Evaluated {
+        if let Some(local) = self.local(callee) {
+            let hints = local.function.parameters.iter().map(Pattern::ty).chain(std::iter::repeat(&Type::Infer));
+            let arguments = arguments.iter().zip(hints).map(|(argument, hint)| self.argument(argument, hint));
+            let arguments = arguments.collect::<Evaluated<_>>()?;
+            return self.call_local(&local, arguments, at);
+        }
         let resolved = match callee {
             Expr::Closure(closure) => {
                 let arguments = arguments.iter().map(|argument| self.value(argument).map(Operand::Value));
@@ -111,6 +161,11 @@ impl<'a> Evaluator<'a> {
                 if let Some(of) = path.strip_suffix("::default").filter(|_| arguments.is_empty()) {
                     return self.default(&Type::Own(of.into()), at);
                 }
+                if let (Some(of), [source], None) = (path.strip_suffix("::from"), arguments, self.items.function(&path))
+                {
+                    let source = self.value(source)?;
+                    return self.convert(source, &Type::Own(of.into()), at);
+                }
                 let arguments = self.arguments(&path, Vec::new(), arguments)?;
                 self.apply(&path, arguments, at)
             }
@@ -129,6 +184,23 @@ impl<'a> Evaluator<'a> {
         }
     }
 
+    /// Evaluates the conversion of `source` to the type `target` by `From` or `Into`.
+    pub(super) fn convert(&mut self, source: Typed, target: &Type, at: &Expr) -> Evaluated {
+        let value = match (source.ty.peeled(), target) {
+            (Type::Text, Type::Text) => source.value,
+            (from, Type::Int(Some(_))) if from == target => source.value,
+            (Type::Int(Some(_)) | Type::Bool | Type::Char, Type::Int(Some(_))) => {
+                Value::operation("as", target, vec![source.value])
+            }
+            (from, Type::Own(of)) => {
+                let path = self.items.conversion(from, of).unwrap_or_default();
+                return self.apply(&path, vec![Operand::Value(source)], at);
+            }
+            _ => return Ok(self.unlisted(unknown::UNLISTED, at)),
+        };
+        Ok(Typed { value, ty: target.clone() })
+    }
+
     /// Evaluates `stable_hash(&value, key)` of the runtime. Its result is unknown, but it is total if `key` is total and yields a key.
     fn stable_hash(&mut self, arguments: &[Expr], at: &Expr) -> Evaluated {
         let [value, key] = arguments else { return Err(unknown::SYNTAX.at(at)) };
@@ -136,24 +208,15 @@ impl<'a> Evaluator<'a> {
         // Type arguments could make rustc convert the value, and `key` would then receive another type.
         let is_exact =
             matches!(&value.ty, Type::Ref(ty) if matches!(**ty, Type::Own(_))) && !self.items.declares_method("deref");
-        let key = match key {
-            Expr::Closure(closure) => Some(self.apply_closure(closure, vec![Operand::Value(value)])?),
-            Expr::Path(path) if self.variable(path).is_none() => match self.items.names.resolve(path) {
-                Resolved::Own(path) => Some(self.apply(&path, vec![Operand::Value(value)], at)?),
-                Resolved::Std(_) | Resolved::Other => None,
-            },
-            other => self.value(other).map(|_| None)?,
-        };
-        Ok(match key {
-            Some(key) if is_exact && self.items.is_key(&key.ty) => {
-                Typed::unknown(unknown::UNLISTED, at, Type::Int(Some("u64")))
-            }
-            _ => self.unlisted(unknown::UNLISTED, at),
+        let key = self.call_argument(key, vec![Operand::Value(value)])?;
+        Ok(match is_exact && self.items.is_key(&key.ty) {
+            true => Typed::unknown(unknown::UNLISTED, at, Type::Int(Some("u64"))),
+            false => self.unlisted(unknown::UNLISTED, at),
         })
     }
 
     /// Evaluates a listed function of the standard library or the runtime.
-    fn standard(&mut self, path: &str, arguments: Vec<Typed>, hint: &Type, at: &Expr) -> Evaluated {
+    pub(super) fn standard(&mut self, path: &str, arguments: Vec<Typed>, hint: &Type, at: &Expr) -> Evaluated {
         let (of, name) = path.rsplit_once("::").unwrap_or(("", path));
         let ty = Type::standard(of, Vec::new());
         let opaque = |ty: Type| Typed::unknown(unknown::UNLISTED, at, ty);
@@ -162,13 +225,17 @@ impl<'a> Evaluator<'a> {
                 value: arguments[0].value.clone().some(),
                 ty: Type::of(Container::Option, arguments[0].ty.clone()),
             },
+            // The result has the encoding of the key, and can only be serialized.
+            (_, _, [key]) if path == "route::any_key" && self.items.is_key(&key.ty) => {
+                Typed { value: key.value.clone(), ty: Type::Other }
+            }
             ("default", _, []) if of == "Default" => return self.default(hint, at),
             ("new" | "default", _, []) => return self.default(&ty, at),
             ("with_capacity", Type::Std(..) | Type::Text, [size]) if self.is_small(&size.value) => {
                 return self.default(&ty, at);
             }
             ("from", Type::Text, [text]) if *text.ty.peeled() == Type::Text => Typed { value: text.value.clone(), ty },
-            ("from", Type::Int(_), [number]) if number.ty.is_scalar() => {
+            ("from", Type::Int(_) | Type::Float(_), [number]) if number.ty.is_scalar() => {
                 Typed { value: Value::operation("as", &ty, vec![number.value.clone()]), ty }
             }
             ("min" | "max", _, [a, b]) if of.is_empty() => {
@@ -181,12 +248,16 @@ impl<'a> Evaluator<'a> {
             ("new", Type::Id(_), [_]) => opaque(ty),
             ("new", _, [_]) if of == "Box" => opaque(Type::Other),
             ("Ok" | "Err" | "Max" | "Min" | "Pair" | "drop", _, _) if of.is_empty() => opaque(Type::Other),
+            // A method, called as a function.
+            (_, _, [receiver, rest @ ..]) if (ty.is_scalar() || ty == Type::Text) && ty == *receiver.ty.peeled() => {
+                return self.listed(receiver.clone(), name, &Type::Infer, rest, at);
+            }
             _ => self.unlisted(unknown::UNLISTED, at),
         })
     }
 
     /// Evaluates `Default::default()` for a type.
-    fn default(&mut self, ty: &Type, at: &Expr) -> Evaluated {
+    pub(super) fn default(&mut self, ty: &Type, at: &Expr) -> Evaluated {
         if self.items.has_drop(ty) {
             self.may_fail(unknown::DROPS, at);
         }
@@ -210,7 +281,8 @@ impl<'a> Evaluator<'a> {
                     Value::tuple(items.iter().map(|ty| Ok(this.default(ty, at)?.value)).collect::<Evaluated<_>>()?)
                 }
                 Type::Std(Container::Option, _) => Value::made(NONE, Vec::new()),
-                Type::Std(container, _) if *container != Container::Array => Value::operation(EMPTY, ty, Vec::new()),
+                Type::Std(Container::Array, item) => repeated(this.default(&item[0], at)?.value, ty, at),
+                Type::Std(..) => Value::operation(EMPTY, ty, Vec::new()),
                 _ if ty.is_scalar() || *ty == Type::Text => Value::operation(EMPTY, ty, Vec::new()),
                 _ => return Ok(this.unlisted(unknown::UNLISTED, at)),
             };
@@ -220,10 +292,10 @@ impl<'a> Evaluator<'a> {
 }
 
 impl Operand<'_> {
-    fn value(&self) -> Option<Typed> {
+    pub(super) fn value(&self) -> Option<Typed> {
         match self {
             Operand::Value(value) => Some(value.clone()),
-            Operand::State(_) => None,
+            Operand::State(_) | Operand::Closure(_) => None,
         }
     }
 }

@@ -1,5 +1,6 @@
 //! Blocks, branches, loops and early exits.
 
+use super::closure::Local;
 use super::{Evaluated, Evaluator, Operand, Typed};
 use crate::syntax::{Arm, Expr, Pattern, Statement};
 use crate::types::{Container, Type};
@@ -9,26 +10,43 @@ use std::fmt::Display;
 
 impl Evaluator<'_> {
     pub(super) fn block(&mut self, statements: &[Statement], tail: Option<&Expr>, hint: &Type) -> Evaluated {
-        let mut diverges = false;
         for statement in statements {
-            match statement {
-                Statement::Expr(expr) => diverges |= self.value(expr)?.value == Value::Never,
-                Statement::Let { pattern, value: Some(value), otherwise: None }
-                    if self.selection(pattern, value)? => {}
-                Statement::Let { pattern, value, otherwise } => {
-                    let operand = match value {
-                        Some(value) => self.initializer(pattern, value)?,
-                        None => {
-                            Operand::Value(Typed::unknown(unknown::MUTABLE, "a `let` without a value", Type::Infer))
-                        }
-                    };
-                    otherwise.as_ref().map(|otherwise| self.value(otherwise)).transpose()?;
-                    self.bind(pattern, operand)?;
-                }
+            if !self.statement(statement)? {
+                return Ok(Typed::NEVER);
             }
         }
-        let result = tail.map_or(Ok(Typed::UNIT), |tail| self.expecting(tail, hint))?;
-        Ok(if diverges { Typed::NEVER } else { result })
+        tail.map_or(Ok(Typed::UNIT), |tail| self.expecting(tail, hint))
+    }
+
+    /// Evaluates a statement, and returns whether the next one may be reached.
+    fn statement(&mut self, statement: &Statement) -> Evaluated<bool> {
+        let (pattern, value, otherwise) = match statement {
+            Statement::Expr(expr) => return Ok(self.value(expr)?.value != Value::Never),
+            Statement::Let { pattern, value, otherwise } => (pattern, value, otherwise),
+        };
+        let operand = match (pattern, value, otherwise) {
+            (Pattern::Name { name, by_reference: false, inner: None, .. }, Some(Expr::Closure(function)), None) => {
+                let local = Local { function: function.clone(), scope: self.scope.clone() };
+                self.fuel =
+                    self.fuel.checked_sub(local.scope.len()).ok_or_else(|| unknown::TOO_LARGE.at("the closure"))?;
+                self.scope.push((name.clone(), Operand::Closure(local.into())));
+                return Ok(true);
+            }
+            (_, Some(value), None) if self.selection(pattern, value)? => return Ok(true),
+            (_, Some(value), _) => self.initializer(pattern, value)?,
+            (_, None, _) => Operand::Value(Typed::unknown(unknown::MUTABLE, "a `let` without a value", Type::Infer)),
+        };
+        if matches!(operand, Operand::Value(Typed { value: Value::Never, .. })) {
+            return Ok(false);
+        }
+        let (outer, is_state) = (self.scope.len(), matches!(operand, Operand::State(_)));
+        let matches = self.bind(pattern, operand)?.as_boolean().filter(|_| !is_state);
+        if let Some(otherwise) = otherwise.as_ref().filter(|_| matches != Some(true)) {
+            let bound = self.scope.split_off(outer);
+            self.value(otherwise)?;
+            self.scope.extend(bound);
+        }
+        Ok(matches != Some(false))
     }
 
     /// Merges the results of two branches. rustc gives both one type, and may call `Deref` to do so.
@@ -131,6 +149,16 @@ impl Evaluator<'_> {
             _ => Type::Other,
         };
         Ok(Typed::unknown(unknown::UNLISTED, at, ty))
+    }
+
+    /// Evaluates `(start..end).contains(item)`, which is total for primitive types.
+    pub(super) fn range_contains(&mut self, operands: [Option<&Expr>; 3], at: &Expr) -> Evaluated {
+        for operand in operands.into_iter().flatten() {
+            if !self.value(operand)?.ty.peeled().is_scalar() {
+                self.may_fail(unknown::UNLISTED, at);
+            }
+        }
+        Ok(Typed::unknown(unknown::UNLISTED, at, Type::Bool))
     }
 
     /// Evaluates `operand?`.

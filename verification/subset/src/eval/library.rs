@@ -49,6 +49,8 @@ pub(super) enum Needs {
     Positive,
     /// Its argument, a size to allocate, must be a constant.
     Constant,
+    /// Its two arguments must be ascending constants.
+    Bounds,
     /// The receiver, or its items, must have derived comparisons.
     Comparable,
     /// The keys of the map or set must be keys in the sense of the subset.
@@ -89,20 +91,31 @@ const INTEGERS: &[Method] = &[
     total("to_string", &[], Text),
     needing(Needs::Overflow, "pow", &[U32], This),
     needing(Needs::Positive, "div_euclid rem_euclid", &[This], This),
+    needing(Needs::Bounds, "clamp", &[This, This], This),
+    total("checked_ilog10 checked_ilog2", &[], Opt(&U32)),
 ];
 
-const SIGNED: &[Method] = &[needing(Needs::Overflow, "abs", &[], This)];
+const SIGNED: &[Method] = &[
+    needing(Needs::Overflow, "abs", &[], This),
+    total("is_negative is_positive", &[], Bool),
+    total("signum", &[], This),
+];
 
 const UNSIGNED: &[Method] = &[
     needing(Needs::Positive, "div_ceil", &[This], This),
     total("abs_diff", &[This], This),
     total("is_multiple_of", &[This], Bool),
+    total("is_power_of_two", &[], Bool),
 ];
 
 const FLOATS: &[Method] = &[total("abs ceil floor round sqrt trunc", &[], This), total("is_finite is_nan", &[], Bool)];
 
 const ASCII: &[Method] = &[
-    total("is_ascii is_ascii_alphabetic is_ascii_alphanumeric is_ascii_digit", &[], Bool),
+    total(
+        "is_ascii is_ascii_alphabetic is_ascii_alphanumeric is_ascii_digit is_ascii_hexdigit is_ascii_lowercase is_ascii_uppercase is_ascii_whitespace",
+        &[],
+        Bool,
+    ),
     total("to_ascii_lowercase to_ascii_uppercase", &[], This),
 ];
 
@@ -119,7 +132,7 @@ const TEXTS: &[Method] = &[
     total("rsplit_once split_once", &[Pattern], Opt(&Pair(&STR, &STR))),
     total("contains ends_with starts_with", &[Pattern], Bool),
     total("eq_ignore_ascii_case", &[STR], Bool),
-    total("find", &[Pattern], Opt(&SIZE)),
+    total("find rfind", &[Pattern], Opt(&SIZE)),
     total("replace", &[Pattern, STR], Text),
     total("len", &[], SIZE),
     total("is_ascii is_empty", &[], Bool),
@@ -129,6 +142,7 @@ const TEXTS: &[Method] = &[
     total("char_indices", &[], Iter(&Pair(&SIZE, &Shape::Char))),
     total("lines split_whitespace", &[], Iter(&STR)),
     total("rsplit split", &[Pattern], Iter(&STR)),
+    total("splitn", &[SIZE, Pattern], Iter(&STR)),
     total("push", &[Shape::Char], Unit),
     total("push_str", &[STR], Unit),
     total("make_ascii_lowercase make_ascii_uppercase", &[], Unit),
@@ -148,10 +162,18 @@ const OPTIONS: &[Method] = &[
     total("and_then", &[Closure(&[Item], &Opt(&Free))], Opt(&Free)),
     total("map_or", &[Free, Closure(&[Item], &Free)], Free),
     total("unwrap_or_else", &[Closure(&[], &Item)], Item),
+    total("or_else", &[Closure(&[], &This)], This),
+    total("map_or_else", &[Closure(&[], &Free), Closure(&[Item], &Free)], Free),
 ];
 
-const RESULTS: &[Method] =
-    &[total("is_err is_ok", &[], Bool), total("ok", &[], Opt(&Key)), total("unwrap_or", &[Key], Key)];
+const TEXT_OPTIONS: &[Method] = &[total("as_deref", &[], Opt(&STR))];
+
+const RESULTS: &[Method] = &[
+    total("is_err is_ok", &[], Bool),
+    total("is_ok_and", &[TEST], Bool),
+    total("ok", &[], Opt(&Key)),
+    total("unwrap_or", &[Key], Key),
+];
 
 const COLLECTIONS: &[Method] = &[total("len", &[], SIZE), total("is_empty", &[], Bool)];
 
@@ -197,6 +219,7 @@ const ITERATORS: &[Method] = &[
     total("all any", &[TEST], Bool),
     total("position", &[TEST], Opt(&SIZE)),
     total("find", &[TEST_BORROWED], Opt(&Item)),
+    total("find_map", &[Closure(&[Item], &Opt(&Free))], Opt(&Free)),
     total("count", &[], SIZE),
     total("last next", &[], Opt(&Item)),
     total("nth", &[SIZE], Opt(&Item)),
@@ -221,6 +244,7 @@ pub(super) fn find(receiver: &Type, name: &str) -> Option<&'static Method> {
         Type::Id("MemberId") => &[MEMBERS],
         Type::Id("ClientId") => &[CLIENTS],
         Type::Std(container, arguments) => match container {
+            Container::Option if arguments[0] == Type::Text => &[OPTIONS, SEQUENCES, TEXT_OPTIONS],
             Container::Option => &[OPTIONS, SEQUENCES],
             Container::Result => &[RESULTS],
             Container::Vec | Container::Array if *arguments[0].peeled() == Type::Text => {

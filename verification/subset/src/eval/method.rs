@@ -17,7 +17,16 @@ impl<'a> Evaluator<'a> {
         arguments: &[Expr],
         at: &Expr,
     ) -> Evaluated {
+        if let (Expr::Range(start, end), "contains", [item]) = (receiver, name, arguments) {
+            return self.range_contains([start.as_deref(), end.as_deref(), Some(item)], at);
+        }
         let receiver = match self.place(receiver)? {
+            Some(place) if place.is_output() && self.global.is_none() && name == "push" && arguments.len() == 1 => {
+                let pushed = self.value(&arguments[0])?.value;
+                let value = Value::from(unknown::VARIES.at(at)).select(pushed, self.pushed.clone());
+                self.pushed = self.bounded(|_| Ok(Typed { value, ty: Type::Other }))?.value;
+                return Ok(Typed::UNIT);
+            }
             Some(place) if place.is_table() => return self.table_method(place, name, arguments, at),
             Some(place)
                 if place.is_shared() && !(place.is_group() && self.items.method(place.ty(), name).is_some()) =>
@@ -35,6 +44,7 @@ impl<'a> Evaluator<'a> {
         let ty = match &receiver {
             Operand::Value(value) => &value.ty,
             Operand::State(place) => place.ty(),
+            Operand::Closure(_) => &Type::Other,
         };
         if let Some(path) = self.items.method(ty, name) {
             let arguments = self.arguments(&path, vec![receiver], arguments)?;
@@ -43,6 +53,7 @@ impl<'a> Evaluator<'a> {
         let receiver = match receiver {
             Operand::Value(value) => value,
             Operand::State(place) => return Err(place.misused(at)),
+            Operand::Closure(_) => return Err(unknown::SYNTAX.at(at)),
         };
         match (name, receiver.ty.peeled(), arguments) {
             ("clone" | "to_owned", ..)
@@ -52,6 +63,16 @@ impl<'a> Evaluator<'a> {
             {
                 let ty = if let Type::Ref(inner) = receiver.ty { *inner } else { receiver.ty };
                 Ok(Typed { value: receiver.value, ty })
+            }
+            ("into", _, []) if !self.items.declares_method(name) => self.convert(receiver, target, at),
+            ("unwrap_or_default", Type::Std(Container::Option | Container::Result, content), []) => {
+                let default = match content[0].peeled() {
+                    ty @ Type::Int(_) => Typed { value: Value::operation("0", ty, Vec::new()), ty: ty.clone() },
+                    Type::Text => Typed { value: Value::operation("\"\"", &Type::Text, Vec::new()), ty: Type::Text },
+                    ty @ (Type::Bool | Type::Float(_) | Type::Std(Container::Vec, _)) => self.default(ty, at)?,
+                    _ => return Ok(self.unlisted(unknown::UNLISTED, at)),
+                };
+                self.listed(receiver, "unwrap_or", target, &[default], at)
             }
             // Only `bool` has these methods in the standard library.
             ("then_some" | "then", Type::Bool | Type::Other, [argument]) if !self.items.declares_method(name) => {
@@ -76,7 +97,7 @@ impl<'a> Evaluator<'a> {
         let (mut free, mut found) = (Type::Infer, Vec::new());
         for (index, argument) in arguments.iter().enumerate() {
             let value = match (shapes.get(index), argument) {
-                (Some(Shape::Closure(takes, _)), Expr::Closure(closure)) if takes.len() == closure.parameters.len() => {
+                (Some(Shape::Closure(takes, _)), callee) => {
                     // The accumulator of a `fold` comes from an earlier argument.
                     let source = found.iter().fold(receiver.value.clone(), |source, it: &Typed| {
                         if it.value.is_known() { source } else { it.value.clone() }
@@ -84,12 +105,8 @@ impl<'a> Evaluator<'a> {
                     let parameter =
                         |shape: &Shape| Operand::Value(self.item_of(&source, shape.of(&receiver.ty, &free), at));
                     let parameters = takes.iter().map(parameter).collect();
-                    let ty = self.apply_closure(closure, parameters)?.ty;
+                    let ty = self.call_argument(callee, parameters)?.ty;
                     Typed::unknown(unknown::UNLISTED, at, ty)
-                }
-                // A function that is passed by name is not followed.
-                (Some(Shape::Closure(..)), other) => {
-                    self.value(other).map(|_| self.unlisted(unknown::UNLISTED, other))?
                 }
                 _ => self.value(argument)?,
             };
@@ -133,7 +150,7 @@ impl<'a> Evaluator<'a> {
         }
         let item = library::item(&receiver.ty).unwrap_or_else(|| receiver.ty.clone());
         let is_listed = match method.needs {
-            Needs::Nothing | Needs::Overflow | Needs::Positive | Needs::Constant => true,
+            Needs::Nothing | Needs::Overflow | Needs::Positive | Needs::Constant | Needs::Bounds => true,
             Needs::Comparable => self.items.is_comparable(&item),
             Needs::Keys => self.items.is_key(&receiver.ty.argument(0)),
             // The program may implement `Sum` and `FromIterator` of a standard type for items of its own.
@@ -154,6 +171,7 @@ impl<'a> Evaluator<'a> {
             Needs::Overflow => self.may_overflow(at),
             Needs::Number if name == "sum" => self.may_overflow(at),
             Needs::Positive if self.positive(&operands[1]).is_none() => self.may_fail(unknown::MAY_PANIC, at),
+            Needs::Bounds if !self.are_ascending(&operands[1], &operands[2]) => self.may_fail(unknown::MAY_PANIC, at),
             Needs::Constant if !self.is_small(&operands[1]) => self.may_fail(unknown::MAY_PANIC, at),
             _ => {}
         }

@@ -4,9 +4,11 @@
 //! expression that may panic. An expression that is merely not understood gets an unknown value, and evaluation continues. An
 //! error ends the evaluation: the closure may then do anything.
 //!
-//! The evaluator relies on rustc for one fact: a variable that is not declared `mut`, and is no `&mut`, keeps its value.
+//! The evaluator relies on rustc for this: a variable that is not declared `mut`, and is no `&mut`, keeps its value. So does
+//! a field that is neither assigned to nor borrowed mutably.
 
 mod call;
+mod closure;
 mod control;
 mod library;
 mod method;
@@ -23,7 +25,7 @@ use crate::syntax::{Expr, Path};
 use crate::types::{Container, Type};
 use crate::unknown::{self, Cause, Unknown};
 use crate::value::{NONE, Value};
-pub(crate) use call::EMPTY;
+pub(crate) use call::{EMPTY, REPEATED};
 use state::Place;
 pub(crate) use state::{Access, Part};
 
@@ -50,6 +52,7 @@ impl Typed {
 enum Operand<'a> {
     Value(Typed),
     State(Place<'a>),
+    Closure(std::rc::Rc<closure::Local<'a>>),
 }
 
 /// The ways in which evaluation may fail to produce a result, each with its first occurrence.
@@ -80,6 +83,10 @@ pub(crate) struct Evaluator<'a> {
     global: Option<shared::Global>,
     /// The number of expressions so far that may leave a loop.
     jumps: usize,
+    /// The changes of the innermost function or closure.
+    changes: Option<std::rc::Rc<crate::changes::Changes>>,
+    /// Any of the elements that have been pushed to the output list, if that is a place and the event is not global.
+    pushed: Value,
 }
 
 impl<'a> Evaluator<'a> {
@@ -97,6 +104,8 @@ impl<'a> Evaluator<'a> {
             accesses,
             global: None,
             jumps: 0,
+            changes: None,
+            pushed: Value::Never,
         }
     }
 
@@ -160,6 +169,10 @@ impl<'a> Evaluator<'a> {
     fn coerce(&mut self, found: Typed, expected: &Type, at: impl std::fmt::Display) -> Typed {
         let ty = expected.completed(&found.ty);
         match (found.ty.peeled(), expected.peeled()) {
+            // The expected type may be a slice.
+            (Type::Std(Container::Array, _), Type::Other) if found.ty.references() > 0 && *expected == Type::Other => {
+                Typed::unknown(unknown::DEREF, at, ty)
+            }
             _ if found.value == Value::Never || found.ty.fits(expected) => {
                 Typed { value: found.value.typed_as(&ty), ty }
             }
@@ -202,7 +215,10 @@ impl<'a> Evaluator<'a> {
     fn compute(&mut self, expr: &Expr, hint: &Type) -> Evaluated {
         match expr {
             Expr::Literal(text, ty) => Ok(Typed { value: Value::operation(text, ty, Vec::new()), ty: ty.clone() }),
-            Expr::Path(path) => Ok(self.path(path, expr)),
+            Expr::Path(path) => match self.local(expr) {
+                Some(local) => self.escape(&local.function, expr),
+                None => Ok(self.path(path, expr)),
+            },
             Expr::Field(base, name) => {
                 let base = self.outside_state(base)?;
                 let ty = self.items.field(&base.ty, None, name);
@@ -239,13 +255,7 @@ impl<'a> Evaluator<'a> {
             Expr::Method { receiver, name, turbofish, arguments } => {
                 self.method(receiver, name, turbofish.as_ref().unwrap_or(hint), arguments, expr)
             }
-            // The body runs, if at all, while this element is processed.
-            Expr::Closure(closure) => {
-                let cause = if self.global.is_some() { unknown::MUTABLE } else { unknown::VARIES };
-                let argument = Operand::Value(Typed::unknown(cause, "the parameter of a closure", Type::Other));
-                self.apply_closure(closure, vec![argument; closure.parameters.len()])?;
-                Ok(Typed::unknown(unknown::UNLISTED, expr, Type::Other))
-            }
+            Expr::Closure(closure) => self.escape(closure, expr),
             Expr::Format(template, arguments) => self.format(template, arguments, expr),
             Expr::Effect(name, arguments) => {
                 arguments.iter().try_for_each(|argument| self.value(argument).map(drop))?;
@@ -257,7 +267,9 @@ impl<'a> Evaluator<'a> {
                 })
             }
             Expr::Macro(_, words) => {
-                if words.iter().any(|word| matches!(self.variable(&vec![word.clone()]), Some(Operand::State(_)))) {
+                if words.iter().any(|word| {
+                    matches!(self.variable(&vec![word.clone()]), Some(Operand::State(_) | Operand::Closure(_)))
+                }) {
                     return Err(unknown::MACRO.at(expr));
                 }
                 let result = self.unlisted(unknown::MACRO, expr);
@@ -329,7 +341,7 @@ impl<'a> Evaluator<'a> {
             if !self.is_small(&length) {
                 self.may_fail(unknown::MAY_PANIC, at);
             }
-            return Ok(Typed::unknown(unknown::UNLISTED, at, ty));
+            return Ok(Typed { value: call::repeated(items[0].value.clone(), &ty, at), ty });
         }
         let values = items.into_iter().map(|found| self.coerce(found, &item, at).value).collect();
         Ok(Typed { value: Value::operation("[]", &ty, values), ty })
@@ -349,7 +361,9 @@ impl<'a> Evaluator<'a> {
         for (field, value) in given {
             fields.push((field.clone(), self.value_as(value, &self.items.field(&ty, Some(&name), field))?.value));
         }
-        if let Some(base) = base.map(|base| self.outside_state(base)).transpose()? {
+        if let Some(base) = base {
+            let base =
+                if matches!(base, Expr::Call(..)) { self.expecting(base, &ty)? } else { self.outside_state(base)? };
             let others = declared.iter().filter(|(field, _)| given.iter().all(|(set, _)| set != field));
             fields.extend(others.map(|(field, _)| (field.clone(), base.value.field(field))));
         }

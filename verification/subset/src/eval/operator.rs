@@ -17,7 +17,8 @@ impl Evaluator<'_> {
         if sign == "-" && matches!(ty, Type::Int(_)) && !matches!(operand, Expr::Literal(..)) {
             self.may_overflow(at);
         }
-        Ok(Typed { value: Value::operation(sign, &ty, vec![value]), ty })
+        let negated = value.as_boolean().map(|is_true| Value::boolean(!is_true));
+        Ok(Typed { value: negated.unwrap_or_else(|| Value::operation(sign, &ty, vec![value])), ty })
     }
 
     pub(super) fn binary(&mut self, sign: &str, left: &Expr, right: &Expr, at: &Expr) -> Evaluated {
@@ -80,6 +81,12 @@ impl Evaluator<'_> {
         (number > 0 && u64::from(number.ilog2()) + u64::from(is_signed) < bits(ty)).then_some(number)
     }
 
+    /// Returns whether two values are natural constants, of which the first is not larger.
+    pub(super) fn are_ascending(&self, low: &Value, high: &Value) -> bool {
+        let low = if low.as_constant() == Some("0") { Some(0) } else { self.positive(low) };
+        low.zip(self.positive(high)).is_some_and(|(low, high)| low <= high)
+    }
+
     /// Returns whether a value is a constant number of items that can certainly be allocated.
     pub(super) fn is_small(&self, length: &Value) -> bool {
         self.positive(length).is_some_and(|length| length <= crate::limits::LENGTH_MAX)
@@ -108,6 +115,9 @@ impl Evaluator<'_> {
 
     pub(super) fn cast(&mut self, operand: &Expr, ty: &Type, at: &Expr) -> Evaluated {
         let found = self.value(operand)?;
+        if matches!(ty, Type::Std(container, _) if container.is_map() || container.is_set()) {
+            return Ok(self.coerce(found, ty, at));
+        }
         if !ty.is_scalar() {
             return Ok(self.unlisted(unknown::UNLISTED, at));
         }

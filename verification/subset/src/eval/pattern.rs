@@ -14,6 +14,7 @@ impl<'a> Evaluator<'a> {
             let value = match operand {
                 Operand::Value(value) => this.bind_value(pattern, value)?,
                 Operand::State(place) => this.bind_state(pattern, place).map(|()| Value::boolean(true))?,
+                Operand::Closure(_) => return Err(unknown::SYNTAX.at("a pattern for a closure")),
             };
             Ok(Typed { value, ty: Type::Bool })
         });
@@ -33,7 +34,13 @@ impl<'a> Evaluator<'a> {
                     None => Value::boolean(true),
                 };
                 // If the name is a constant, it equals the value that it matches, so binding it does no harm.
-                let value = if pattern.binds_mutably() { unknown::MUTABLE.at(name).into() } else { found.value };
+                let value = match pattern.binds_mutably() {
+                    true => self
+                        .unchanged_fields(name, &found)
+                        .filter(|_| pattern.is_plain())
+                        .unwrap_or_else(|| unknown::MUTABLE.at(name).into()),
+                    false => found.value,
+                };
                 let ty = if *by_reference { found.ty.reference() } else { found.ty };
                 self.scope.push((name.clone(), Operand::Value(Typed { value, ty })));
                 Ok(condition)
@@ -58,6 +65,18 @@ impl<'a> Evaluator<'a> {
                 Ok(undecided())
             }
         }
+    }
+
+    /// Returns a struct that is bound to the `mut` variable `name`, without the fields that may change.
+    fn unchanged_fields(&self, name: &str, found: &Typed) -> Option<Value> {
+        let Type::Own(of) = &found.ty else { return None };
+        let (_, declared) =
+            self.items.constructor(of).filter(|_| found.value.is_known() && !self.items.declares_method("clone"))?;
+        let mut fields: Vec<_> = declared.iter().map(|(field, _)| (field.clone(), found.value.field(field))).collect();
+        for (_, changed) in self.changes.as_ref()?.iter().filter(|(variable, _)| variable == name) {
+            fields.iter_mut().find(|(field, _)| Some(field) == changed.as_ref())?.1 = unknown::MUTABLE.at(name).into();
+        }
+        Some(Value::made(of, fields))
     }
 
     fn bind_fields(&mut self, path: Option<&Path>, fields: &[(String, Pattern)], found: Typed) -> Evaluated<Value> {

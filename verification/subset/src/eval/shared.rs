@@ -11,7 +11,8 @@ use crate::unknown;
 use crate::value::Value;
 
 /// Methods of standard types that cannot change their receiver.
-const READS: &str = "as_deref as_ref as_slice as_str back chars contains contains_key copied ends_with first first_key_value front get \
+const READS: &str = "and_then binary_search expect map_or_else partition_point unwrap_or_else \
+                     as_deref as_ref as_slice as_str back chars contains contains_key copied ends_with first first_key_value front get \
                      get_key_value is_empty is_none is_none_or is_some is_some_and iter keys last last_key_value len map map_or \
                      range starts_with to_string to_vec unwrap unwrap_or unwrap_or_default values";
 /// Further such methods of strings. For a `VecDeque`, some of these names are methods of `Read` and `BufRead`, which consume it.
@@ -50,7 +51,7 @@ impl<'a> Evaluator<'a> {
     fn apply_global(mut self, step: &Function, state: &'a Part, event: Typed) -> Evaluated<Emits> {
         let [state, out] = [state, OUTPUT].map(|part| Operand::State(Place::behind_reference(part)));
         self.apply_closure(step, vec![state, Operand::Value(event), out])?;
-        match self.accesses.iter().find(|access| !access.is_swept()) {
+        match self.accesses.iter().find(|access| !access.is_swept) {
             Some(access) => Err(unknown::OTHER_ENTRY.at(&access.text)),
             None => Ok(self.global.unwrap_or_default().emits),
         }
@@ -108,7 +109,7 @@ impl<'a> Evaluator<'a> {
             _ if place.is_borrowed() && is_listed(SELECTS, name) => false,
             ty => ty.is_scalar() && super::library::find(ty, name).is_some(),
         };
-        let is_read = is_read && !self.items.declares_method(name);
+        let is_read = is_read && !self.items.implements(name);
         self.shared(place, is_read, at)?;
         // The result of any other method may be a mutable reference.
         Ok(match is_read {

@@ -169,17 +169,12 @@ pub(crate) struct Access {
     pub entry: Typed,
     /// The expression, for messages.
     pub text: String,
+    /// Whether the key is that of the entry that a sweep is at, and is certain to belong to the same partition.
+    pub is_swept: bool,
 }
 
 /// The prefix of the symbol for the key of a swept entry. No literal or path begins with it.
 const SWEPT: &str = "entry of ::";
-
-impl Access {
-    /// Returns whether it is an access of a sweep to the entry that the sweep is at.
-    pub fn is_swept(&self) -> bool {
-        matches!(&self.entry.value, Value::Operation(name, ..) if name.strip_prefix(SWEPT) == Some(self.table.as_str()))
-    }
-}
 
 impl<'a> Place<'a> {
     pub fn ty(&self) -> &'a Type {
@@ -208,9 +203,23 @@ impl<'a> Place<'a> {
     }
 
     /// Returns the symbol for the key of the entry that a sweep over this table is at.
-    pub fn swept_key(&self) -> Typed {
+    ///
+    /// Tables with one atomic key type are partitioned alike, so they have the same symbol.
+    pub fn swept_key(&self, items: &Items) -> Typed {
         let ty = self.ty().argument(0);
-        Typed { value: Value::operation(&format!("{SWEPT}{}", self.part.name), &ty, Vec::new()), ty }
+        let table = if items.is_atomic_key(&ty) { "*" } else { &self.part.name };
+        Typed { value: Value::operation(&format!("{SWEPT}{table}"), &ty, Vec::new()), ty }
+    }
+
+    /// Returns whether assigning `value` leaves all partitioned tables within this place empty.
+    pub fn is_emptied_by(&self, value: &Value) -> bool {
+        match &self.part.kind {
+            _ if self.is_shared() => true,
+            Kind::Group(fields) => {
+                fields.iter().all(|(name, part)| Place { part, ..*self }.is_emptied_by(&value.field(name)))
+            }
+            _ => matches!(value, Value::Operation(name, Type::Std(..), _) if name == EMPTY),
+        }
     }
 
     pub fn is_borrowed(&self) -> bool {
@@ -247,6 +256,13 @@ impl<'a> Evaluator<'a> {
         let out = Typed::unknown(unknown::MUTABLE, "out", Type::Infer);
         let state = Operand::State(Place { part: state, references: 1 });
         self.apply_closure(step, vec![state, Operand::Value(element), Operand::Value(out)]).map(drop)
+    }
+
+    /// Evaluates the step of a `scan` that uses its output list only for `push`, and returns any of its results.
+    pub(crate) fn emitted(mut self, step: &Function) -> Evaluated<Value> {
+        let any = Operand::Value(Typed::unknown(unknown::MUTABLE, "a parameter", Type::Other));
+        self.apply_closure(step, vec![any.clone(), any, Operand::State(Place::behind_reference(OUTPUT))])?;
+        Ok(self.pushed)
     }
 
     /// Returns the place in the state that an expression names or borrows, if it does.
@@ -363,7 +379,7 @@ impl<'a> Evaluator<'a> {
             false => wide.clone().into(),
         };
         let entry = Typed { value: Value::tuple((0..types.len()).map(component).collect()), ty };
-        self.accesses.push(Access { table: table.part.name.clone(), entry, text: at.to_string() });
+        self.accesses.push(Access { table: table.part.name.clone(), entry, text: at.to_string(), is_swept: false });
         Ok(Typed::unknown(unknown::VARIES, at, Type::Other))
     }
 
@@ -383,8 +399,22 @@ impl<'a> Evaluator<'a> {
             Expr::Method { receiver, name, .. } => format!("{receiver}.{name}({entry})"),
             other => other.to_string(),
         };
-        let entry = self.value(entry)?;
-        self.accesses.push(Access { table: table.part.name.clone(), entry, text });
+        let converts = |expr: &Expr| matches!(expr, Expr::Method { name, .. } if name == "into");
+        let takes_key = matches!(at, Expr::Method { name, .. } if is_listed("entry insert replace", name));
+        let entry = match entry {
+            // Without an `impl Borrow`, a type of the program is looked up only by itself.
+            Expr::Borrow { is_mutable: false, place }
+                if converts(place)
+                    && matches!(table.ty().argument(0), Type::Own(_))
+                    && !self.items.implements("borrow") =>
+            {
+                self.expecting(place, &table.ty().argument(0))?
+            }
+            _ if takes_key => self.expecting(entry, &table.ty().argument(0))?,
+            _ => self.value(entry)?,
+        };
+        let is_swept = self.global.is_some() && entry.value == table.swept_key(self.items).value;
+        self.accesses.push(Access { table: table.part.name.clone(), entry, text, is_swept });
         Ok(Typed::unknown(unknown::VARIES, at, Type::Other))
     }
 }

@@ -1,9 +1,8 @@
 //! Sweeps: the ways in which a global event may use a partitioned table. Each treats every entry by itself.
 //!
 //! A sweep may also store its items in a variable, a *selection*, which nothing but a later sweep can read. The items keep a symbol for
-//! the key of their entry, so that sweep may access this entry, and no other.
+//! the key of their entry, so that sweep may access the entries with this key, and no others.
 
-use super::call::EMPTY;
 use super::shared::Global;
 use super::state::{Place, SELECTION, UNUSABLE};
 use super::{Evaluated, Evaluator, Operand, Typed};
@@ -57,23 +56,30 @@ impl Evaluator<'_> {
                 })?;
             }
             Expr::Assign(None, target, value) => {
-                let Some(table) = self.place(target)?.filter(|it| it.is_table() && !it.is_borrowed()) else {
+                let Some(table) = self
+                    .place(target)?
+                    .filter(|it| (it.is_table() || it.is_group() && !it.is_shared()) && !it.is_borrowed())
+                else {
                     return Ok(false);
                 };
                 let new = self.value_as(value, table.ty())?.value;
-                if !matches!(new, Value::Operation(name, Type::Std(..), _) if name == EMPTY) {
+                if !table.is_emptied_by(&new) {
                     return Err(table.misused(expr));
                 }
                 self.sweep(expr, |_| Ok(()))?;
             }
-            Expr::Method { receiver, name, arguments, .. } if !self.items.declares_method(name) => {
+            Expr::Method { receiver, name, arguments, .. } if !self.items.implements(name) => {
                 let place = self.place(receiver)?;
                 let (is_table, is_output) =
                     (place.is_some_and(|it| it.is_table()), place.is_some_and(|it| it.is_output()));
                 match (name.as_str(), arguments.as_slice()) {
                     ("clear", []) if is_table => self.sweep(expr, |_| Ok(()))?,
-                    ("retain", [keeps @ Expr::Closure(_)]) if is_table => {
-                        self.sweep(expr, |this| this.value(keeps).map(drop))?
+                    ("retain", [Expr::Closure(keeps)]) if is_table => {
+                        let key = self.first_item(receiver, "keys")?;
+                        let value = Typed::unknown(unknown::MUTABLE, "the parameter of a closure", Type::Other);
+                        let entry =
+                            key.into_iter().chain([value]).map(Operand::Value).take(keeps.parameters.len()).collect();
+                        self.sweep(expr, |this| this.apply_closure(keeps, entry).map(drop))?
                     }
                     ("for_each", [body @ Expr::Closure(_)]) => {
                         let Some(pass) = self.pass(receiver)? else { return Ok(false) };
@@ -97,7 +103,7 @@ impl Evaluator<'_> {
                     ("push", [item]) if place.is_some_and(|it| it.is_selection()) && !self.may_write_shared() => {
                         let item = self.value(item)?;
                         // A coercion could turn the key of the entry into another value.
-                        let is_exact = !self.items.declares_method("deref");
+                        let is_exact = !self.items.implements("deref");
                         let open = self.selection_of(receiver).filter(|selection| is_exact && !selection.is_read);
                         let known = &mut open.ok_or_else(|| unknown::SELECTION_USE.at(expr))?.item;
                         let either = Value::from(unknown::VARIES.at(expr)).select(known.value.clone(), item.value);
@@ -124,7 +130,7 @@ impl Evaluator<'_> {
             Expr::Method { receiver, name, turbofish, .. } if name == "collect" => {
                 // A set would merge the items of different entries.
                 let is_list = matches!(turbofish.as_ref().unwrap_or(pattern.ty()), Type::Std(Container::Vec, _));
-                let is_standard = !self.items.declares_method(name) && !self.items.declares_method("from_iter");
+                let is_standard = !self.items.implements(name) && !self.items.implements("from_iter");
                 let Some(pass) = self.pass(receiver)?.filter(|_| is_list && is_standard) else { return Ok(false) };
                 self.sweep(value, |this| this.adapted(pass, value))?
             }
@@ -181,7 +187,7 @@ impl Evaluator<'_> {
     fn pass<'e>(&mut self, mut items: &'e Expr) -> Evaluated<Option<Pass<'e>>> {
         let mut adapters = Vec::new();
         while let Expr::Method { receiver, name, arguments, .. } = items {
-            if self.items.declares_method(name) || !arguments.iter().all(|it| matches!(it, Expr::Closure(_))) {
+            if self.items.implements(name) || !arguments.iter().all(|it| matches!(it, Expr::Closure(_))) {
                 return Ok(None);
             }
             if is_listed(ITERATORS, name) && arguments.is_empty() {
@@ -211,7 +217,8 @@ impl Evaluator<'_> {
             return Ok(None);
         }
         let is_owned = iterator == "drain" || taken.is_some() && iterator.starts_with("into_");
-        let (key, value) = (lent(place.swept_key(), !is_owned), Typed::unknown(unknown::VARIES, source, Type::Other));
+        let (key, value) =
+            (lent(place.swept_key(self.items), !is_owned), Typed::unknown(unknown::VARIES, source, Type::Other));
         Ok(Some(match place.ty().container().is_some_and(Container::is_map) {
             true if iterator.contains("values") => value,
             true if !iterator.contains("keys") => {
@@ -250,7 +257,8 @@ impl Evaluator<'_> {
         }
         let outer = self.scope.clone();
         for (_, operand) in &mut self.scope {
-            if matches!(operand, Operand::Value(it) if !it.value.is_known() && (!it.ty.is_scalar() || may_change(&it.value)))
+            if matches!(operand, Operand::Closure(_))
+                || matches!(operand, Operand::Value(it) if !it.value.is_known() && (!it.ty.is_scalar() || may_change(&it.value)))
             {
                 *operand = Operand::State(Place::behind_reference(UNUSABLE));
             }

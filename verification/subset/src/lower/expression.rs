@@ -50,12 +50,16 @@ impl Lowering<'_> {
                 (attrs, if label.is_some() { Expr::Jump(None) } else { Expr::Continue })
             }
             E::Call(syn::ExprCall { attrs, func, paren_token: _, args }) => {
-                (attrs, Expr::Call(self.boxed(func)?, self.all(args)?))
+                let call = Expr::Call(self.boxed(func)?, self.all(args)?);
+                match self.created_table(func) {
+                    Some(ty) => (attrs, Expr::Cast(Box::new(call), ty)),
+                    None => (attrs, call),
+                }
             }
             E::Cast(syn::ExprCast { attrs, expr, as_token: _, ty }) => {
                 (attrs, Expr::Cast(self.boxed(expr)?, self.ty(ty)))
             }
-            E::Closure(closure) => (&closure.attrs, Expr::Closure(Box::new(self.closure(closure)?))),
+            E::Closure(closure) => (&closure.attrs, Expr::Closure(self.closure(closure)?.into())),
             E::Field(syn::ExprField { attrs, base, dot_token: _, member: field }) => {
                 (attrs, Expr::Field(self.boxed(base)?, member(field)))
             }
@@ -143,6 +147,17 @@ impl Lowering<'_> {
             E::Unsafe(_) => return Err(unknown::SYNTAX.at("unsafe { .. }")),
             _ => return Err(unknown::SYNTAX.at("unstable syntax")),
         })
+    }
+
+    /// Returns the type of the table that `callee` creates, if it states the type of the keys, as `BTreeMap::<u64, _>::new` does.
+    fn created_table(&self, callee: &E) -> Option<Type> {
+        let E::Path(syn::ExprPath { attrs: _, qself: None, path }) = callee else { return None };
+        let mut path = path.clone();
+        let function = name(&path.segments.pop()?.value().ident);
+        path.segments.pop_punct().filter(|_| crate::items::is_listed("default new with_capacity", &function))?;
+        let ty = self.ty(&syn::Type::Path(syn::TypePath { qself: None, path }));
+        let is_table = matches!(ty, Type::Std(container, _) if container.is_map() || container.is_set());
+        (is_table && self.items.is_key(&ty.argument(0))).then_some(ty)
     }
 
     fn arm(&self, arm: &syn::Arm) -> Lowered<Arm> {

@@ -4,6 +4,7 @@
 //! field that the core does not represent, such as an attribute, makes the whole closure or function unknown.
 
 mod expression;
+mod local;
 mod macros;
 mod pattern;
 
@@ -13,7 +14,7 @@ use crate::names::Resolved;
 use crate::syntax::{Expr, Function, Path, Pattern, Statement};
 use crate::types::{Container, Type};
 use crate::unknown::{self, Unknown};
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use syn::ext::IdentExt;
 use unicode_normalization::UnicodeNormalization;
 
@@ -72,11 +73,12 @@ pub(crate) struct Lowering<'a> {
     depth: Cell<u32>,
     /// Expansions of type aliases so far, which could otherwise double at each level.
     expansions: Cell<usize>,
+    locals: RefCell<local::Locals>,
 }
 
 impl<'a> Lowering<'a> {
     pub fn new(items: &'a Items, this: Option<String>) -> Self {
-        Self { items, this, depth: Cell::new(0), expansions: Cell::new(0) }
+        Self { items, this, depth: Cell::new(0), expansions: Cell::new(0), locals: RefCell::default() }
     }
 
     fn nested<T>(&self, lower: impl FnOnce() -> Lowered<T>) -> Lowered<T> {
@@ -108,10 +110,11 @@ impl<'a> Lowering<'a> {
             return Err(unknown::SYNTAX.at("async |..| .."));
         };
         let parameters = inputs.iter().map(|input| self.pattern(input)).collect::<Lowered<_>>()?;
-        Ok(Function { parameters, result: self.result(output, Type::Infer), body: self.expr(body)? })
+        Ok(Function::new(parameters, self.result(output, Type::Infer), self.expr(body)?))
     }
 
-    pub fn function(&self, signature: &syn::Signature, body: &syn::Block) -> Lowered<Function> {
+    /// Lowers a function. `outer` are the generics of its `impl`.
+    pub fn function(&self, outer: &syn::Generics, signature: &syn::Signature, body: &syn::Block) -> Lowered<Function> {
         let syn::Signature {
             constness: _,
             asyncness: None,
@@ -119,7 +122,7 @@ impl<'a> Lowering<'a> {
             abi: None,
             fn_token: _,
             ident,
-            generics: syn::Generics { lt_token: _, params, gt_token: _, where_clause: None },
+            generics,
             paren_token: _,
             inputs,
             variadic: None,
@@ -129,11 +132,14 @@ impl<'a> Lowering<'a> {
             return Err(unknown::GENERIC.at(format_args!("fn {}", signature.ident)));
         };
         // A parameter of type `impl Trait` needs no check: nothing is known of its type.
-        if !params.iter().all(|parameter| matches!(parameter, syn::GenericParam::Lifetime(_))) {
+        if !self.is_parametric(outer) || !self.is_parametric(generics) {
             return Err(unknown::GENERIC.at(format_args!("fn {ident}")));
         }
+        self.declare_parameters(outer, &Type::Infer);
+        self.declare_parameters(generics, &Type::Infer);
+        let is_generic = !self.locals.borrow().parameters.is_empty();
         let parameters = inputs.iter().map(|input| self.parameter(input)).collect::<Lowered<_>>()?;
-        Ok(Function { parameters, result: self.result(output, Type::UNIT), body: self.block(body)? })
+        Ok(Function { is_generic, ..Function::new(parameters, self.result(output, Type::UNIT), self.block(body)?) })
     }
 
     fn parameter(&self, parameter: &syn::FnArg) -> Lowered<Pattern> {
@@ -165,14 +171,15 @@ impl<'a> Lowering<'a> {
 
     fn block(&self, block: &syn::Block) -> Lowered<Expr> {
         let syn::Block { brace_token: _, stmts } = block;
-        let (mut statements, mut tail) = (Vec::new(), None);
+        let outer = self.locals.borrow().items.len();
+        let (mut statements, mut tail) = (self.local_items(stmts)?, None);
         for (index, statement) in stmts.iter().enumerate() {
             let (expr, semicolon) = match statement {
                 syn::Stmt::Local(local) => {
                     statements.push(self.local(local)?);
                     continue;
                 }
-                syn::Stmt::Item(_) => return Err(unknown::SYNTAX.at("an item inside a block")),
+                syn::Stmt::Item(_) => continue,
                 syn::Stmt::Expr(expr, semicolon) => (self.expr(expr)?, semicolon),
                 syn::Stmt::Macro(syn::StmtMacro { attrs, mac, semi_token }) => {
                     match plain(attrs).and(self.invocation(mac))? {
@@ -188,6 +195,7 @@ impl<'a> Lowering<'a> {
                 statements.push(Statement::Expr(expr));
             }
         }
+        self.locals.borrow_mut().items.truncate(outer);
         Ok(Expr::Block(statements, tail))
     }
 
@@ -203,16 +211,22 @@ impl<'a> Lowering<'a> {
         Ok(Statement::Let { pattern: self.pattern(pat)?, value, otherwise })
     }
 
-    /// Lowers a path. Its generic arguments are dropped: generic items of the program are outside the subset, and the listed
-    /// items of the standard library mean the same for all arguments.
+    /// Lowers a path. Its generic arguments are dropped: the accepted items of the program and of the standard
+    /// library mean the same for all arguments.
     fn path(&self, qualified: &Option<syn::QSelf>, path: &syn::Path) -> Path {
         let syn::Path { leading_colon, segments } = path;
         let mut names: Path = segments.iter().map(|syn::PathSegment { ident, arguments: _ }| name(ident)).collect();
+        let is_parameter = self.type_parameter(&names[0]).is_some() && names.len() > 1;
+        if let Some((_, path)) =
+            self.locals.borrow().items.iter().find(|(local, _)| *local == names[0] && leading_colon.is_none())
+        {
+            names.splice(..1, path.clone());
+        }
         if let (Some(this), Some(first)) = (&self.this, names.first_mut().filter(|first| *first == "Self")) {
             first.clone_from(this);
         }
         let is_standard = names.first().is_some_and(|root| root == "std" || root == "core");
-        if qualified.is_some() || (leading_colon.is_some() && !is_standard) {
+        if is_parameter || qualified.is_some() || (leading_colon.is_some() && !is_standard) {
             names.insert(0, "<_>".into());
         }
         // An alias of a table or of a type of the program names its variants and functions, too.
@@ -230,11 +244,23 @@ impl<'a> Lowering<'a> {
         let aliased = self.items.aliases.get(name)?;
         let is_certain = self.items.names.resolve(&[name.to_string()]) == Resolved::Own(name.to_string());
         self.expansions.set(self.expansions.get() + 1);
-        Some(if is_certain && self.expansions.get() < VALUE_MAX { self.ty(aliased) } else { Type::Other })
+        let locals = self.locals.take();
+        let ty = if is_certain && self.expansions.get() < VALUE_MAX { self.ty(aliased) } else { Type::Other };
+        self.locals.replace(locals);
+        Some(ty)
+    }
+
+    fn type_parameter(&self, name: &str) -> Option<Type> {
+        self.locals.borrow().parameters.iter().find(|(parameter, _)| parameter == name).map(|(_, ty)| ty.clone())
     }
 
     /// Lowers a type. Lifetimes and mutability are dropped, and so are the lengths of arrays.
     pub fn ty(&self, ty: &syn::Type) -> Type {
+        if let syn::Type::Path(syn::TypePath { qself: None, path }) = ty
+            && let Some(parameter) = path.get_ident().and_then(|ident| self.type_parameter(&name(ident)))
+        {
+            return parameter;
+        }
         let lower = || match ty {
             syn::Type::Paren(syn::TypeParen { paren_token: _, elem }) => self.ty(elem),
             syn::Type::Infer(_) => Type::Infer,

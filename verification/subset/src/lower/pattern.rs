@@ -33,7 +33,8 @@ impl Lowering<'_> {
             Pat::Ident(syn::PatIdent { attrs, by_ref, mutability, ident, subpat }) => {
                 let inner = subpat.as_ref().map(|(_, inner)| self.pattern(inner).map(Box::new)).transpose()?;
                 let (is_mutable, by_reference) = (mutability.is_some(), by_ref.is_some());
-                (attrs, Pattern::Name { name: name(ident), is_mutable, by_reference, inner })
+                let variant = self.local_pattern(name(ident))?;
+                (attrs, variant.unwrap_or(Pattern::Name { name: name(ident), is_mutable, by_reference, inner }))
             }
             Pat::Lit(syn::ExprLit { attrs, lit }) => (attrs, Pattern::Compare(vec![("==", literal(lit)?)])),
             Pat::Range(syn::ExprRange { attrs, start, limits, end }) => {
