@@ -164,7 +164,7 @@ fn the_condition_that_prevents_a_combiner_is_named() {
     let fold = |init: &str, step: &str| format!(".fold(|| {init}, #[commutative] |sum, n| {step})");
     check(".max()", &fold("0u64", "*sum += n"), "null");
     check(".max()", &fold("1u64", "*sum += n"), "initial value");
-    check(".max()", &fold("0u64", "*sum = *sum * 2 + n"), "only update integer fields");
+    check(".max()", &fold("0u64", "*sum = *sum * 2 + n"), "only update its fields");
     check(".max()", ".reduce(#[commutative] |sum, n| if n > 1 { *sum += n })", "associative");
     check("readings.batch", "readings.arrival_order().batch", "ordered stream");
     check(".persist()", ".persist().unique()", "cannot pass");

@@ -66,11 +66,15 @@ type Part<'a> = (&'a [String], Combine);
 
 /// Splits a path before the segment that enters its first collection.
 fn split(path: &[String]) -> (&[String], &[String]) {
-    path.split_at(path.iter().take_while(|segment| ![ITEMS, VALUES, CONTENT].contains(&segment.as_str())).count())
+    path.split_at(path.iter().take_while(|segment| !segment.starts_with(['[', '{', '?'])).count())
 }
 
 fn statements(parts: &[Part<'_>]) -> String {
-    parts.chunk_by(|one, other| split(one.0).0 == split(other.0).0).map(statement).collect()
+    let is_together = |one: &Part<'_>, other: &Part<'_>| {
+        let (one, other) = (split(one.0), split(other.0));
+        one.0 == other.0 && one.1.first() == other.1.first()
+    };
+    parts.chunk_by(is_together).map(statement).collect()
 }
 
 /// Returns the statement for one part, or for all parts within one collection.
@@ -84,8 +88,17 @@ fn statement(parts: &[Part<'_>]) -> String {
     let assign = |sign| format!("{target} {sign}= {partial};");
     let call = |method| format!("{target} = {merged}.{method}({partial});");
     match (rest.first().map(String::as_str), parts[0].1) {
-        (Some(ITEMS), _) => {
-            format!("for (merged, partial) in {merged}.iter_mut().zip({partial}.iter().cloned()) {{ {} }}", inner())
+        (Some(items), _) if items.starts_with('[') => {
+            // An index may be out of bounds, in a branch that the step never takes.
+            let selected = match items.trim_matches(['[', ']']) {
+                "" => String::new(),
+                "0" => ".take(1)".into(),
+                index => format!(".skip({index}).take(1)"),
+            };
+            format!(
+                "for (merged, partial) in {merged}.iter_mut().zip({partial}.iter().cloned()){selected} {{ {} }}",
+                inner()
+            )
         }
         (Some(VALUES), _) => format!(
             "for (key, partial) in {partial}.clone() {{ if let Some(merged) = {merged}.get_mut(&key) {{ {} }} \
@@ -125,7 +138,7 @@ fn guess_parts(block: &syn::Block, before: &[String], parts: &mut BTreeMap<Field
         let Stmt::Expr(expr, _) = statement else { return None };
         let within = |place: &Expr, segment: &str| [before, &guess_path(place), &[segment.into()]].concat();
         match expr {
-            Expr::ForLoop(each) => guess_parts(&each.body, &within(&each.expr, ITEMS), parts)?,
+            Expr::ForLoop(each) => guess_parts(&each.body, &within(&each.expr, &guess_items(&each.expr)), parts)?,
             Expr::If(outer) => {
                 let Stmt::Expr(Expr::If(inner), _) = outer.then_branch.stmts.first()? else { return None };
                 guess_parts(&inner.then_branch, &within(&outer.cond, CONTENT), parts)?;
@@ -136,13 +149,23 @@ fn guess_parts(block: &syn::Block, before: &[String], parts: &mut BTreeMap<Field
     Some(())
 }
 
+/// Returns the segment for the items that a loop visits.
+fn guess_items(pairs: &Expr) -> String {
+    match pairs {
+        Expr::MethodCall(take) if take.method == "take" => match &*take.receiver {
+            Expr::MethodCall(syn::ExprMethodCall { method, args, .. }) if method == "skip" => {
+                format!("[{}]", quote::quote!(#args))
+            }
+            _ => "[0]".into(),
+        },
+        _ => ITEMS.into(),
+    }
+}
+
 /// Returns the path of the place with which an expression starts.
 fn guess_path(expr: &Expr) -> FieldPath {
     match expr {
         Expr::Field(field) => [guess_path(&field.base), vec![member(&field.member)]].concat(),
-        Expr::Index(syn::ExprIndex { expr, index, .. }) => {
-            [guess_path(expr), vec![format!("[{}]", quote::quote!(#index))]].concat()
-        }
         Expr::Assign(syn::ExprAssign { left, .. }) | Expr::Binary(syn::ExprBinary { left, .. }) => guess_path(left),
         Expr::MethodCall(call) => guess_path(&call.receiver),
         Expr::Let(test) => guess_path(&test.expr),

@@ -43,8 +43,7 @@ pub fn fusions(program: &Program, goal: &Goal, conditions: Conditions) -> Result
         let region = |id: LocationId| program.location(id).wishes.region.as_ref();
         one == other
             || program.rejoin_alike(one, other)
-                && !unfusable.contains(&one)
-                && !unfusable.contains(&other)
+                && [one, other].iter().all(|at| !unfusable.contains(at))
                 && region(one).zip(region(other)).is_none_or(|(one, other)| one == other)
                 && !(authors_word && are_separated(program, one, other))
                 && !opaque.iter().any(|ends| *ends == [one, other] || *ends == [other, one])

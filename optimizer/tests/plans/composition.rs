@@ -58,6 +58,19 @@ fn filters_of_computed_or_converted_fields_stay() {
 }
 
 #[test]
+fn filters_stay_if_a_clone_may_differ_from_its_original() {
+    let text = r#"struct W(u64); process p; external clients;
+        let copies = clients.input::<(u64, W)>("in").send(p).map(#[cost_ns(20_000)] |(c, (n, w))| (c, (w.clone(), n / 3)));
+        #[selectivity(0.01)] let large = copies.filter(|(_, (w, _))| w.0 > 3);
+        clients.output("out", large);"#;
+    let moves = |text: &str| uses(&crate::sequences::plan(text, 1), "filter-before-map");
+    assert!(moves(text));
+    for owner in ["Clone for W", "W"] {
+        assert!(!moves(&format!("impl {owner} {{ fn clone(&self) -> W {{ W(0) }} }} {text}")), "{owner}");
+    }
+}
+
+#[test]
 fn a_map_that_may_panic_does_not_move_before_its_filter() {
     let Outcome { plan, certificate, .. } = crate::sequences::plan(PHOTOS, 1);
     let refusals = check(&plan, &read(PHOTOS).0, &certificate).expect_err("`score` sees more elements");

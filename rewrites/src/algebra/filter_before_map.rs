@@ -67,7 +67,7 @@ fn earlier(encoded: &Encoded, filter: &Op, stages: &[Op], input: Id) -> Option<O
     let mut bare = filter.clone();
     bare.forget_cost();
     let cost = filter.closures()[0].text().strip_suffix(bare.closures()[0].text())?;
-    let early = look_before(&result, bare.closures()[0]).filter(|_| subset.can_bind("x"))?;
+    let early = look_before(&result, bare.closures()[0]).filter(|_| subset.can_bind("x") && subset.clones_exactly())?;
     Some(Op::Filter(Closure::from_canonical(format!("{cost}{early}"), Span::NONE)))
 }
 

@@ -53,7 +53,7 @@ impl Obstacle {
                 ("has no operation that merges partial results", "use `count`, `max`, `min`, `fold` or `reduce`")
             }
             Obstacle::FoldStep => (
-                "has a step that is not known to only update integer fields, each by one associative operation",
+                "has a step that is not known to only update its fields, each by one associative operation",
                 "use `+=`, `|=`, `&=`, `^=`, `max` or `min` with operands and conditions that do not read the accumulator, and \
                  do not define these operations in the program",
             ),

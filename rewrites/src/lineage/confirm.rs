@@ -162,7 +162,7 @@ impl Memo {
             let is_confirmed = |key: &Key| self.can_route(key, element) && self.separates(key, init, step, element);
             let read = self.entries(init, step);
             if read.keys.iter().any(|entry| is_confirmed(&entry.key))
-                || !self.subset().has_table(init.text(), step.text())
+                || !self.subset().scan_has_table(init.text(), step.text())
             {
                 return read;
             }
@@ -215,7 +215,7 @@ impl Memo {
 
     /// Returns the reason why a `scan` that has tables cannot be partitioned. With `by_fields`, only projections can route.
     pub fn why_whole(&self, init: &Closure, step: &Closure, element: &Ty, by_fields: bool) -> Option<Unknown> {
-        if !self.subset().has_table(init.text(), step.text())
+        if !self.subset().scan_has_table(init.text(), step.text())
             && !super::TABLES.iter().any(|table| init.text().contains(table))
         {
             return None;

@@ -45,7 +45,7 @@ impl<'a> FilteredMap<'a> {
         let result = subset.over(element).result(self.map.text(), Passed::ByValue, &Value::Element);
         let ty = stage_type(vocabulary, &Op::Map(self.map.clone()), element);
         let late = Function::of(copies(vocabulary, element, (&result, &ty), DEPTH_MAX), self.late)?;
-        if late.conditions == Function::of(Made::element(), self.early)?.conditions {
+        if subset.clones_exactly() && late.conditions == Function::of(Made::element(), self.early)?.conditions {
             Ok(())
         } else {
             Err(COMPUTE_OTHERWISE)

@@ -85,8 +85,19 @@ impl Subset {
         Reader { subset: self, element: self.items.inferred(element) }
     }
 
+    /// Returns whether the initial state that `init` creates contains a table.
+    #[deprecated(note = "use `scan_has_table`, which also reads the type that the step states")]
+    pub fn has_table(&self, init: &str) -> bool {
+        self.scan_has_table(init, "|_, _, _| ()")
+    }
+
+    /// Returns whether a clone is equal to its original. Symbolic values assume that, but a program can define other methods.
+    pub fn clones_exactly(&self) -> bool {
+        !["clone", "to_owned"].iter().any(|name| self.items.declares_method(name) || self.items.implements(name))
+    }
+
     /// Returns whether the initial state of a `scan` contains a table. Its type may be stated by `init` or by `step`.
-    pub fn has_table(&self, init: &str, step: &str) -> bool {
+    pub fn scan_has_table(&self, init: &str, step: &str) -> bool {
         self.state(init, step).is_ok_and(|state| state.has_table())
     }
 

@@ -53,7 +53,8 @@ impl Merge<'_> {
             }
             (index, Value::Sequence(a), Value::Sequence(b)) => {
                 let at: usize = index.trim_matches(['[', ']']).parse().ok()?;
-                inner(&[at.to_string()], a.get_mut(at)?, b.get(at)?)
+                // An index may be out of bounds, in a branch that the step never takes.
+                a.iter_mut().zip(b).nth(at).map_or(Some(()), |(a, b)| inner(&[at.to_string()], a, b))
             }
             (field, Value::Record(_, a), Value::Record(_, b)) => {
                 let ((_, a), (_, b)) = a.iter_mut().zip(b).nth(field.parse().ok()?)?;
@@ -111,6 +112,7 @@ mod tests {
             ("counts []", Combine::Add),
             ("low ?", Combine::Min),
             ("type [0]", Combine::Max),
+            ("type [7]", Combine::Max),
         ];
         let parts = Parts::from(parts.map(|(path, combine)| (path.split(' ').map(String::from).collect(), combine)));
         let read = |text: &str| merged_parts(&Closure::from_canonical(text, Span::NONE), false);
