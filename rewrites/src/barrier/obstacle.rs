@@ -89,7 +89,9 @@ pub fn obstacles(
         let obstacle = finder.scan(id, || &lineage).err().filter(|_| input.shape == suki_ir::Shape::Collection)?;
         let in_step = || Some((id, lineage.subset().over(&input.element).why_not_shared(init.text(), step.text())?));
         match lineage.shared_keys(init, step, &input.element) {
-            Some(_) if obstacle == Obstacle::Reversed => in_step().or_else(|| described(id, obstacle)),
+            Some(_) if matches!(obstacle, Obstacle::Reversed | Obstacle::MixedOperand) => {
+                in_step().or_else(|| described(id, obstacle))
+            }
             Some(_) => described(id, obstacle),
             None if obstacle == Obstacle::NoUnion => None,
             None => in_step(),
