@@ -260,7 +260,7 @@ impl Charges {
         crossing.into_iter().chain(inside.iter().flat_map(|id| self.inside(prices, site, *id))).collect()
     }
 
-    /// What an operator of a tick or scope costs where its group is.
+    /// Returns the charges for an operator of a tick or scope, at the site of its group.
     fn inside(&self, prices: &Prices, site: &Site, id: OperatorId) -> Vec<Charge> {
         let operator = prices.encoded.program().operator(id);
         let each_ns = op_ns(prices.target, prices.flush, &operator.op);

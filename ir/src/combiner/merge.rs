@@ -45,10 +45,9 @@ impl Combine {
     }
 }
 
-/// Returns the code that selects the fields and indices of `path`, such as `.0.r#type[2]`.
+/// Returns the code that selects the fields of `path`, such as `.0.r#type`.
 pub fn field_access(path: &[String]) -> String {
     let access = |field: &String| match field.as_str() {
-        index if index.starts_with('[') => index.to_string(),
         plain if plain != "gen" && syn::parse_str::<syn::Member>(plain).is_ok() => format!(".{plain}"),
         keyword => format!(".r#{keyword}"),
     };

@@ -34,7 +34,7 @@ fn a_failed_timer_is_retried_after_an_upgrade_to_its_fix() {
 
 /// The first write hangs everywhere, and is skipped. The second one returns at one member, so all must apply it.
 #[test]
-#[ignore = "campaign: waits several times for the time limit of a method"]
+#[ignore = "slow: waits several times for the time limit of a method"]
 fn all_replicas_treat_an_overdue_write_alike() {
     let mut running = Running::new("overdue");
     running.start(&mut version(&running, 1));
