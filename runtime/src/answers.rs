@@ -3,6 +3,7 @@
 //! A durable process keeps these answers with the turn in which they came, and takes them from there when it computes that
 //! turn again. The time for which closures wait counts as work of the process.
 
+pub use crate::environment::is_simulated;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
@@ -31,7 +32,6 @@ thread_local! {
     static ROWS_READ: Cell<usize> = const { Cell::new(0) };
     static IS_SOURCE_RUNNING: Cell<bool> = const { Cell::new(false) };
     static IS_QUIET: Cell<bool> = const { Cell::new(false) };
-    static IS_SIMULATED: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Calls a program for one element, as [`io`] does. The time that it takes also limits how much input the next turn reads.
@@ -192,16 +192,6 @@ pub fn expect() {
 /// Whether [`expect`] was called on this thread.
 pub(crate) fn are_expected() -> bool {
     ARE_EXPECTED.get()
-}
-
-/// Whether the processes on this thread are simulated: they change nothing outside.
-pub fn is_simulated() -> bool {
-    IS_SIMULATED.get()
-}
-
-/// The processes on this thread are simulated.
-pub(crate) fn simulate() {
-    IS_SIMULATED.set(true);
 }
 
 /// From now on answers are kept, until [`logged`] takes them.

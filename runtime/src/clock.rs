@@ -4,7 +4,7 @@
 //! clocks in pings, take the median, and pass it on to their helpers. Each clock is stored as its *offset* from the local monotonic clock,
 //! so the agreed time continues between pings, and no step of the local wall clock moves it.
 
-use crate::host::wall_clock_ms;
+use crate::environment::wall_clock_ms;
 use std::cell::Cell;
 use std::sync::LazyLock;
 use std::time::Instant;

@@ -1,6 +1,7 @@
 //! The counters of a process.
 
 use crate::wire::hello::Refusal;
+use serde::{Deserialize, Serialize};
 
 /// Messages on one channel of this process.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -62,4 +63,19 @@ impl Counters {
             self.refused[at] += 1;
         }
     }
+}
+
+/// The work that a process has done since its state was created.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Progress {
+    /// Whether all of its files and epochs have ended, and all of its output is published.
+    pub is_finished: bool,
+    /// Rows read from files.
+    pub rows: u64,
+    /// Epochs completed.
+    pub epochs: u64,
+    /// Rounds completed.
+    pub rounds: u64,
+    /// Elements that came too late for their window.
+    pub late: u64,
 }

@@ -167,6 +167,9 @@ fn share(text: &str) -> Option<f64> {
     text.parse().ok().filter(|share| *share > 0.0 && *share <= 1.0)
 }
 
+/// The first argument where this program only makes a snapshot for itself.
+pub(crate) const SETTLE: &str = "--settle";
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -3,37 +3,20 @@
 //! The node and its [`Net`] are those of a real process, with the same encoding of messages. The simulator and the
 //! interpreter's server are hosts.
 
+pub use crate::environment::{random, wall_clock_ms};
 use crate::keep::KeepError;
-use crate::net::{Blocks, Net};
+pub use crate::net::Receiver;
+use crate::net::{Blocks, Net, Storage};
 use crate::notice::{self, Kind, Notice};
 use crate::rejoin::{Change, Incarnation, self_incarnation, set_self_incarnation};
 use crate::staged::Progress;
+use crate::turn::step;
 use crate::wire::WireError;
 use crate::wire::frame::Frame;
 use crate::{ClientId, ExitReason, Node, Place, Plan, Recovered, Sender, answers};
-use std::cell::Cell;
 
 #[cfg(feature = "mutants")]
 pub use crate::mutants::{choose_mutant, mutant};
-
-thread_local! {
-    static NUMBER: Cell<u64> = const { Cell::new(0) };
-}
-
-/// The next number of random sources, chosen by the host, or drawn by a real process and kept in its log.
-pub fn random() -> u64 {
-    NUMBER.get()
-}
-
-/// Sets the next number for the processes on this thread.
-pub(crate) fn choose_random(number: u64) {
-    NUMBER.set(number);
-}
-
-/// Reads the wall clock, in milliseconds since 1970.
-pub fn wall_clock_ms() -> u64 {
-    std::time::UNIX_EPOCH.elapsed().map_or(0, |elapsed| elapsed.as_millis() as u64)
-}
 
 /// The arguments of the host program.
 pub fn arguments() -> impl Iterator<Item = String> {
@@ -53,15 +36,6 @@ pub struct Host {
     own: Incarnation,
 }
 
-/// The receiver of a message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Receiver {
-    /// A process of the program; it may be the sender itself.
-    Place(Place),
-    /// A client.
-    Client(ClientId),
-}
-
 impl Host {
     /// Starts a process at `me`, with sessions to all peers and to the `clients` of external locations. The process keeps
     /// the current [`self_incarnation`].
@@ -76,11 +50,11 @@ impl Host {
         disk: &Recovered,
         clients: &[(u16, ClientId)],
     ) -> Result<Host, WireError> {
-        crate::answers::simulate();
+        crate::environment::simulate();
         node.start(disk)?;
         let mut net = Net::hosted(plan, me, incarnation);
-        clients.iter().for_each(|(role, client)| net.meet_client(*role, *client));
-        net.join(node.layout(), true);
+        clients.iter().for_each(|(role, client)| net.clients.meet(*role, *client));
+        net.members.join(&mut net.cx, &mut net.peers, node.layout(), true);
         Ok(Host { node, net, notices: Vec::new(), own: self_incarnation() })
     }
 
@@ -104,7 +78,7 @@ impl Host {
 
     /// Returns the highest version that was passed to [`Net::ready`] since the last call.
     pub fn take_ready(&mut self) -> Option<u64> {
-        self.net.members.as_mut()?.view.completed.take()
+        self.net.members.take_completed()
     }
 
     /// Receives a message; the next turn handles it.
@@ -127,10 +101,10 @@ impl Host {
     #[inline]
     pub fn turn(&mut self, sent: impl FnMut(Receiver, Frame<'_>)) -> bool {
         set_self_incarnation(self.own);
-        self.node.turn(&mut self.net);
+        step(&mut *self.node, &mut self.net);
         self.notices = notice::take();
         self.net.take_sent(sent);
-        self.net.take_again()
+        self.net.cx.take_again()
     }
 
     /// Runs a turn of a durable process that becomes block `current` of its log, which is on disk up to block `written`.
@@ -142,7 +116,7 @@ impl Host {
         written: u64,
         sent: impl FnMut(Receiver, Frame<'_>),
     ) -> (bool, Vec<Vec<u8>>) {
-        self.net.blocks = Some(Blocks { current, written });
+        self.net.cx.storage = Storage::Hosted(Some(Blocks { current, written }));
         answers::log();
         (self.turn(sent), answers::logged())
     }
@@ -158,7 +132,7 @@ impl Host {
 
     /// Returns the progress of a process with scopes, from its first turn on.
     pub fn progress(&self) -> Option<Progress> {
-        self.net.progress
+        self.net.scopes.progress
     }
 
     /// Returns whether a timer has to fire.
@@ -216,7 +190,7 @@ impl Host {
     /// # Errors
     /// Fails if the snapshot belongs to another program, or if the feature `durable` is off.
     pub fn restore(&mut self, node: Box<dyn Node>, snapshot: &[u8]) -> Result<(), KeepError> {
-        (self.node, self.net) = (node, Net::hosted(self.net.plan, self.net.me, self.net.incarnation));
+        (self.node, self.net) = (node, Net::hosted(self.net.cx.plan, self.net.cx.me, self.net.cx.incarnation));
         #[cfg(feature = "durable")]
         return crate::keep::Image::from_bytes(snapshot.to_vec()).restore(&mut *self.node);
         #[cfg(not(feature = "durable"))]
@@ -225,6 +199,6 @@ impl Host {
 
     /// Why the process has ended, if it has.
     pub fn ended(&self) -> Option<&ExitReason> {
-        self.net.ended.as_ref()
+        self.net.cx.ended.as_ref()
     }
 }

@@ -6,7 +6,6 @@
 //! The request type of `std::replicated` belongs to the program and has no field for a key. The client therefore writes a [`Tag`] into
 //! two fields that it fills in anyway: the whole of `acked`, and the upper bits of `attempt`.
 
-use crate::client::workload::Call;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use twox_hash::XxHash3_64;
@@ -58,10 +57,10 @@ impl Tag {
         Tag { key, fingerprint: hash(2, request) & FINGERPRINT_MASK }
     }
 
-    /// Writes the tag into the numbers of an attempt.
-    pub(crate) fn attach(self, call: Call) -> Call {
+    /// Returns the fields `acked` and `attempt` of a call with this tag.
+    pub(crate) fn encode(self, attempt: u64) -> (u64, u64) {
         let hashes = (u64::from(self.key.1) << KEY_SHIFT) | (self.fingerprint << FINGERPRINT_SHIFT);
-        Call { acked: self.key.0, attempt: MARK | hashes | call.attempt.min(ATTEMPTS_MASK), ..call }
+        (self.key.0, MARK | hashes | attempt.min(ATTEMPTS_MASK))
     }
 
     /// Reads the tag from the fields of a request, if it has one.
@@ -159,6 +158,7 @@ impl<K: Clone + Ord, V> IdempotencyTable<K, V> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::client::workload::Call;
 
     #[test]
     fn a_tag_survives_in_the_numbers_of_every_attempt() {

@@ -168,3 +168,12 @@ pub enum Sender {
     /// An external client.
     Client(ClientId),
 }
+
+/// One life of the member in a slot. A member and its helpers have the same one.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Incarnation {
+    /// Rises with each start that loses state or sessions, and with each replacement.
+    pub generation: u64,
+    /// Names the storage of the member: 0 for founders, otherwise random. A member without a disk draws one at each start.
+    pub id: u64,
+}

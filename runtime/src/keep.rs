@@ -8,14 +8,18 @@
 pub(crate) mod epochs;
 mod fields;
 #[cfg(feature = "durable")]
+pub(crate) mod first_form;
+#[cfg(feature = "durable")]
 mod image;
+#[cfg(feature = "durable")]
+pub(crate) mod loading;
 #[cfg(feature = "durable")]
 mod merge;
 #[cfg(feature = "durable")]
+pub(crate) mod sections;
+#[cfg(feature = "durable")]
 mod table;
 
-#[cfg(feature = "durable")]
-use crate::durable::{FirstReader, Loading, Writer};
 pub use fields::{Part, Savable, Unsavable};
 #[cfg(feature = "durable")]
 pub use fields::{Rows, Tables, take};
@@ -25,6 +29,8 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 #[cfg(feature = "durable")]
 pub use table::{Entries, Share, Table};
+#[cfg(feature = "durable")]
+use {first_form::FirstReader, loading::Loading, sections::Writer};
 
 /// The name of the section that [`Parts::clients`] writes.
 pub(crate) const CLIENTS_FORM: &str = "what clients depend on";

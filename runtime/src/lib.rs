@@ -1,7 +1,8 @@
 //! The runtime of generated programs: one process of a program, on one thread.
 //!
 //! **Scope**: `serve` the event loop of a process (a [`Node`] handles arrived messages in turns and sends
-//! through [`Net`]); `session` exactly-once delivery across reconnections; `wire` frames, codecs, handshake;
+//! through [`Net`]); `process` the state that its tasks share; `turn` the sequence of a turn; `environment` the wall clock and random numbers;
+//! `turn_log` the write-ahead log, in a `folder`; `quarantine` messages that crash a process; `session` exactly-once delivery across reconnections; `wire` frames, codecs, handshake;
 //! `transport` TCP and Unix sockets, read into a `read_buffer`; `tls` who may connect; `membership` addresses; `rejoin` members
 //! that come and go; `client` the load driver, and what
 //! applications call a program with; `journal` logs on disk, `durable` processes that survive crashes, both in
@@ -27,9 +28,11 @@ mod cpu_throttle;
 pub mod data_directory;
 pub mod disk;
 mod durable;
+mod environment;
 mod exit;
 pub mod file_lock;
 mod flags;
+mod folder;
 pub mod guard;
 pub mod handed;
 pub mod hashed;
@@ -54,7 +57,9 @@ mod options;
 pub mod parent_watch;
 mod plan;
 pub mod poison;
+mod process;
 pub mod profile;
+mod quarantine;
 mod read_buffer;
 pub mod rejoin;
 pub mod release;
@@ -70,6 +75,9 @@ pub mod staged;
 pub mod status;
 pub mod tls;
 mod transport;
+mod turn;
+mod turn_log;
+mod untyped;
 pub mod value;
 pub mod watchdog;
 pub mod wire;
@@ -82,13 +90,13 @@ pub use exit::{ExitReason, ServeError};
 #[deprecated(note = "renamed to `ExitReason`")]
 pub type Ended = ExitReason;
 pub use flags::{ProcessArgs, flag_values};
-pub use ids::{ClientId, Instance, MemberId, Sender};
+pub use ids::{ClientId, Incarnation, Instance, MemberId, Sender};
 pub use journal::{JournalError, LogKey, Recovered};
 pub use membership::{Membership, MembershipError};
 pub use net::Net;
 pub use node::Node;
 pub use options::{Flush, Options, Stop};
 pub use plan::{Channel, Hop, Log, Place, Plan, Process, Reach, Role, Timer};
-pub use rejoin::{Change, Incarnation, self_incarnation};
+pub use rejoin::{Change, self_incarnation};
 pub use serve::{install_panic_hook, run, run_embedded, serve, serve_compiled};
 pub use transport::{Address, AddressError, Reading, Writing, bind_tcp, clients_max, connect, raise_descriptors};

@@ -205,3 +205,6 @@ pub const GUARD_EAGER_STEPS: u64 = 256;
 pub const GUARD_EAGER_ENTRIES_MAX: u64 = 128;
 /// Steps between two later checks, for each entry.
 pub const GUARD_STEPS_PER_ENTRY_MAX: u64 = 64;
+
+/// Clients of one identity.
+pub const CLIENTS_PER_IDENTITY: u64 = 1 << 24;

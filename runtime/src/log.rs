@@ -47,7 +47,7 @@ impl Logger {
     /// A logger for what closures do in the process on this thread.
     pub fn here() -> Self {
         let process = PROCESS.with_borrow(Clone::clone);
-        Logger { process, lines: 0, lines_max: 0, is_silent: crate::answers::is_simulated(), told: BTreeSet::new() }
+        Logger { process, lines: 0, lines_max: 0, is_silent: crate::environment::is_simulated(), told: BTreeSet::new() }
     }
 
     /// A logger for `process` that writes at most `lines_max` lines about refusals in each maintenance round.

@@ -3,7 +3,6 @@
 mod directory;
 mod fixed;
 
-use crate::rejoin::Wanted;
 use crate::{Address, AddressError, Place, Plan};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -113,14 +112,6 @@ impl Membership {
         matches!(self, Membership::Directory(_)) && matches!(self.address(plan, place), Ok(None))
     }
 
-    /// Returns the path of the file with the wanted slots.
-    pub(crate) fn wanted_path(&self) -> PathBuf {
-        match self {
-            Membership::Fixed(fixed) => fixed.path.with_file_name(Wanted::FILE),
-            Membership::Directory(directory) => directory.path.join(Wanted::FILE),
-        }
-    }
-
     /// Whether the process that has announced the address of `place` has not ended. False where nobody knows.
     pub(crate) fn is_held(&self, plan: &Plan, place: Place) -> bool {
         match self {
@@ -143,6 +134,14 @@ impl Membership {
         match self {
             Membership::Fixed(_) => Ok(()),
             Membership::Directory(directory) => directory.announce(&plan.name(place), address, admin),
+        }
+    }
+
+    /// Returns the path of a file that all processes share: in the membership directory, or beside the list.
+    pub(crate) fn shared_file(&self, name: &str) -> PathBuf {
+        match self {
+            Membership::Fixed(fixed) => fixed.path.with_file_name(name),
+            Membership::Directory(directory) => directory.path.join(name),
         }
     }
 }

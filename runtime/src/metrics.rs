@@ -14,7 +14,7 @@ use std::fmt::{Display, Write as _};
 type Total = (&'static str, &'static str, u64);
 
 fn totals(net: &Net) -> [Total; 14] {
-    let counters = &net.counters;
+    let counters = &net.cx.counters;
     [
         ("cpu_ns", "CPU time of the process", process_cpu_ns()),
         ("turns", "iterations of the event loop", counters.turns),
@@ -45,7 +45,7 @@ fn epoch_totals(Progress { rows, epochs, rounds, late, .. }: Progress) -> [Total
 
 /// Current values.
 fn gauges(net: &Net) -> [(&'static str, &'static str, u64); 4] {
-    let missing = net.missing().count() as u64;
+    let missing = net.peers.missing().count() as u64;
     let connected = net.clients.all().filter(|client| client.queue.connection.is_some()).count() as u64;
     [
         ("clients", "clients with a connection or a session", net.clients.len() as u64),
@@ -61,7 +61,7 @@ fn gauges(net: &Net) -> [(&'static str, &'static str, u64); 4] {
 
 /// The counters of each channel.
 fn traffic(net: &Net) -> impl Iterator<Item = (&'static str, [(&'static str, u64); 4])> {
-    net.plan.channels.iter().zip(&net.counters.channels).map(|(channel, traffic)| {
+    net.cx.plan.channels.iter().zip(&net.cx.counters.channels).map(|(channel, traffic)| {
         let numbers = [
             ("messages_in", traffic.messages_in),
             ("bytes_in", traffic.bytes_in),
@@ -75,7 +75,7 @@ fn traffic(net: &Net) -> impl Iterator<Item = (&'static str, [(&'static str, u64
 /// The peers with a session, and the lengths of their queues.
 fn queues(net: &Net) -> impl Iterator<Item = (&Peer, [(&'static str, usize); 2])> {
     let outbox = |peer: &Peer| (peer.queue.outbox.unwritten().len(), peer.queue.outbox.kept_bytes());
-    net.peers.all.iter().filter(|peer| peer.wanted).map(move |peer| {
+    net.peers.iter().filter(|peer| peer.wanted()).map(move |peer| {
         let (unwritten, kept) = outbox(peer);
         (peer, [("queued_bytes", unwritten), ("kept_bytes", kept)])
     })
@@ -95,15 +95,19 @@ pub fn prometheus(net: &Net, tls: Option<&Tls>) -> String {
     let expiry =
         tls.map(|tls| ("certificate_expiry_timestamp_seconds", "when its certificate expires", tls.expiry_s()));
     let readiness = [
-        ("ready", "whether /ready succeeds", u64::from(net.obstacle().is_none())),
-        ("sync_wait_seconds", "time for which the current write has waited for the disk", net.readiness.sync_wait_s()),
+        ("ready", "whether /ready succeeds", u64::from(net.members.obstacle(&net.cx, &net.peers).is_none())),
+        (
+            "sync_wait_seconds",
+            "time for which the current write has waited for the disk",
+            net.cx.readiness.sync_wait_s(),
+        ),
     ];
     for (name, help, value) in
         gauges(net).into_iter().chain(readiness).chain(leads).chain(applied).chain(diverged).chain(expiry)
     {
         let _ = writeln!(out, "# HELP suki_{name} {help}\n# TYPE suki_{name} gauge\nsuki_{name} {value}");
     }
-    for (name, help, value) in net.progress.into_iter().flat_map(epoch_totals) {
+    for (name, help, value) in net.scopes.progress.into_iter().flat_map(epoch_totals) {
         let _ = writeln!(
             out,
             "# HELP suki_{name}_total {help}\n# TYPE suki_{name}_total counter\nsuki_{name}_total {value}"
@@ -143,7 +147,7 @@ fn labelled<const N: usize, V: Display>(
 
 /// As one JSON object.
 pub fn json(net: &Net) -> String {
-    let mut out = format!("{{\"process\":\"{}\"", escape(&net.plan.name(net.me)));
+    let mut out = format!("{{\"process\":\"{}\"", escape(&net.cx.plan.name(net.cx.me)));
     for (name, _, value) in totals(net).into_iter().chain(gauges(net)) {
         let _ = write!(out, ",\"{name}\":{value}");
     }
@@ -153,7 +157,7 @@ pub fn json(net: &Net) -> String {
     });
     let _ = write!(out, ",\"channels\":[{}]", channels.collect::<Vec<_>>().join(","));
     let peers = queues(net).map(|(peer, numbers)| {
-        let state = match peer.state {
+        let state = match peer.state() {
             State::Disconnected => "away",
             State::Connected => "here",
             State::Failed => "crashed",
@@ -164,7 +168,7 @@ pub fn json(net: &Net) -> String {
     let _ = write!(out, ",\"peers\":[{}]", peers.collect::<Vec<_>>().join(","));
     let refused = refusals(net).map(|(refusal, count)| format!("\"{refusal}\":{count}"));
     let _ = write!(out, ",\"hellos_refused\":{{{}}}", refused.collect::<Vec<_>>().join(","));
-    if let Some(progress) = net.progress.and_then(|progress| serde_json::to_string(&progress).ok()) {
+    if let Some(progress) = net.scopes.progress.and_then(|progress| serde_json::to_string(&progress).ok()) {
         let _ = write!(out, ",\"progress\":{progress}");
     }
     let _ = write!(out, ",\"streams\":{}", by_number(profile::counted()));
@@ -180,9 +184,9 @@ fn by_number(sums: impl Iterator<Item = (usize, u64)>) -> String {
 
 /// Whether all peers are connected, and which ones are missing.
 pub fn health(net: &Net) -> (bool, String) {
-    let missing: Vec<String> = net.missing().map(|peer| format!("\"{}\"", escape(&peer.name))).collect();
-    let ready = missing.is_empty() && !net.stopping;
-    let text = format!("{{\"ready\":{ready},\"stopping\":{},\"missing\":[{}]}}", net.stopping, missing.join(","));
+    let missing: Vec<String> = net.peers.missing().map(|peer| format!("\"{}\"", escape(&peer.name))).collect();
+    let ready = missing.is_empty() && !net.cx.stopping;
+    let text = format!("{{\"ready\":{ready},\"stopping\":{},\"missing\":[{}]}}", net.cx.stopping, missing.join(","));
     (ready, text)
 }
 
@@ -213,5 +217,5 @@ impl Refusal {
 }
 
 fn refusals(net: &Net) -> impl Iterator<Item = (&'static str, u64)> {
-    REFUSAL_LABELS.into_iter().zip(net.counters.refused)
+    REFUSAL_LABELS.into_iter().zip(net.cx.counters.refused)
 }

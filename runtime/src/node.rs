@@ -1,5 +1,8 @@
 //! The interface between generated code and the runtime.
 
+#[cfg(feature = "durable")]
+mod image;
+
 use crate::keep::{KeepError, Parts};
 use crate::rejoin::{Change, Layout};
 use crate::wire::WireError;

@@ -13,16 +13,16 @@ mod layout;
 mod status;
 mod wanted;
 
+pub use crate::ids::Incarnation;
 pub use change::Change;
-pub(crate) use greeting::{Contact, GREETING_BYTES, Greeting};
 pub use identity::Identity;
 pub use layout::{Cluster, Layout, Storage};
 pub use status::{MembersStatus, Obstacle, SlotStatus};
 pub use wanted::Wanted;
 
 use crate::disk::{self, File};
+use serde::Serialize;
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
 use std::cell::Cell;
 use std::io::{self, ErrorKind, Read};
 use std::path::Path;
@@ -32,15 +32,6 @@ pub(crate) const FORMAT: u32 = 1;
 
 thread_local! {
     static OWN: Cell<Incarnation> = const { Cell::new(Incarnation::FOUNDER) };
-}
-
-/// One life of the member in a slot. A member and its helpers have the same one.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct Incarnation {
-    /// Rises with each start that loses state or sessions, and with each replacement.
-    pub generation: u64,
-    /// Names the storage of the member: 0 for founders, otherwise random. A member without a disk draws one at each start.
-    pub id: u64,
 }
 
 impl Incarnation {

@@ -10,9 +10,7 @@ mod dial;
 mod divergence;
 mod earlier_log;
 mod maintenance;
-mod pacing;
 mod panics;
-mod pending;
 mod reader;
 mod rejoin;
 mod requests;
@@ -26,70 +24,20 @@ mod turn;
 
 use crate::block_file::Cut;
 use crate::clock::{AGREEMENT, Agreement};
-use crate::durable::TurnLog;
+use crate::flags::{self, SETTLE};
+use crate::folder::Folder;
 use crate::ids::random_id;
 use crate::journal::{Journal, NewTypes, repartition};
-use crate::limits::{CLIENT_BUFFERS_BYTES_MAX, READ_BYTES_MAX};
 use crate::log::{Level, Logger};
 use crate::net::Net;
+use crate::process::Core;
 use crate::tls::{Tls, instance_name};
 use crate::transport::Listener;
-use crate::{Address, ExitReason, JournalError, Node, Options, Place, Plan, ProcessArgs, ServeError, durable, flags};
-use pacing::Pacing;
+use crate::turn_log::{TurnLog, executable_fingerprint, own_executable};
+use crate::{Address, ExitReason, JournalError, Node, Options, Place, Plan, ProcessArgs, ServeError, durable};
 pub use panics::install_panic_hook;
-use pending::Pending;
-use std::cell::{Cell, RefCell};
 use std::process::{Command, ExitCode};
-use std::rc::Rc;
-use std::sync::Arc;
-use std::sync::atomic::AtomicUsize;
-use tokio::sync::{Notify, Semaphore};
 use tokio::task::{LocalSet, spawn_local};
-
-/// The state shared by all tasks of a process. Borrows never last across an `await`.
-pub(crate) struct Core {
-    pub plan: &'static Plan,
-    pub me: Place,
-    pub options: Options,
-    /// Its certificates.
-    pub tls: Option<Tls>,
-    pub node: RefCell<Box<dyn Node>>,
-    pub net: RefCell<Net>,
-    /// Notified when something has arrived, so that a turn is needed.
-    pub turn: Notify,
-    /// Connections without a completed handshake.
-    pub handshakes: Pending,
-    /// Bytes that are read from one connection before a turn handles them.
-    pub turn_bytes: Cell<usize>,
-    /// The same where closures wait for other programs.
-    pub pacing: Pacing,
-    /// Bytes of the clients' read buffers.
-    pub client_buffers: Arc<AtomicUsize>,
-    /// Permits to receive a request that is longer than a frame. Clients wait for one, so that their buffers fit into memory.
-    pub uploads: Semaphore,
-    /// Permits to serve a connection on which another program looks up ports.
-    pub lookups: Semaphore,
-}
-
-impl Core {
-    fn new(options: Options, tls: Option<Tls>, node: Box<dyn Node>, net: Net) -> Rc<Core> {
-        Rc::new(Core {
-            plan: net.plan,
-            me: net.me,
-            uploads: Semaphore::new(CLIENT_BUFFERS_BYTES_MAX / 2 / options.message_bytes()),
-            options,
-            tls,
-            node: RefCell::new(node),
-            net: RefCell::new(net),
-            turn: Notify::new(),
-            handshakes: Pending::default(),
-            turn_bytes: Cell::new(READ_BYTES_MAX),
-            pacing: Pacing::new(),
-            client_buffers: Arc::default(),
-            lookups: Semaphore::new(crate::limits::LOOKUPS_MAX),
-        })
-    }
-}
 
 /// Creates the node of a process.
 type Make<'a> = Box<dyn FnOnce(Place) -> Box<dyn Node> + 'a>;
@@ -162,9 +110,6 @@ fn serve_boxed(plan: &'static Plan, process: u16, text: Option<&str>, node: Make
     }
 }
 
-/// The first argument where this program only makes a snapshot for itself.
-pub(crate) const SETTLE: &str = "--settle";
-
 /// This program with the same arguments.
 fn settle_command() -> Command {
     let mut command = own_program();
@@ -174,7 +119,7 @@ fn settle_command() -> Command {
 
 /// This program, without arguments.
 fn own_program() -> Command {
-    Command::new(durable::own_executable())
+    Command::new(own_executable())
 }
 
 #[cfg(not(feature = "durable"))]
@@ -255,7 +200,7 @@ async fn start(
     let own = || instance_name(plan.program, &plan.name(me));
     let tls = options.tls.as_deref().map(|folder| Tls::open(folder, own())).transpose()?;
     if let Some(data) = options.data.as_deref().filter(|_| options.durable) {
-        durable::Folder::new(data, &plan.name(me)).wait_until_free();
+        Folder::new(data, &plan.name(me)).wait_until_free();
     }
     // A second process of the same member ends here, before it has touched anything.
     let (listener, address) = match &options.listen {
@@ -272,25 +217,24 @@ async fn start(
     alone::check(plan, me, &options.membership, tls.as_ref(), &address).await?;
     let mut types = NewTypes::default();
     // A durable process that has a state reads no log of another plan.
-    if let Some(data) =
-        options.data.as_deref().filter(|data| durable::Folder::new(data, &plan.name(me)).check_unused().is_ok())
+    if let Some(data) = options.data.as_deref().filter(|data| Folder::new(data, &plan.name(me)).check_unused().is_ok())
     {
         types = NewTypes::find(plan, me, data, node.log_types())?;
         repartition(plan, me, data, &node.log_keys(), &Logger::new(plan.name(me), 0))?;
     }
     let (journal, recovered) = Journal::open(plan, me, options.data.as_deref(), options.durable, &node.log_keys())?;
     let mut net = Net::new(plan, me, random_id(), options.flush, journal);
-    net.agree(node.forms());
-    net.message_limit = Some(options.message_bytes());
-    net.join(layout, has_disks);
+    net.peers.agree(&net.cx, node.forms());
+    net.cx.message_limit = Some(options.message_bytes());
+    net.members.join(&mut net.cx, &mut net.peers, layout, has_disks);
     let rejoins = layout.cluster_at(plan, me).is_some();
     if options.durable {
         let folder = options.data.as_deref().ok_or(JournalError::NoFolder)?;
-        net.resume_as(&mut *node, stored);
+        net.members.resume_as(&mut *node, stored);
         durable::open(&mut *node, &mut net, &recovered, folder, &options)?;
     } else {
         if let Some(data) = options.data.as_deref().filter(|_| !has_disks) {
-            durable::Folder::new(data, &plan.name(me)).check_unused()?;
+            Folder::new(data, &plan.name(me)).check_unused()?;
         }
         // A diskless member starts its node when it has its incarnation.
         if !rejoins {
@@ -298,16 +242,16 @@ async fn start(
         }
     }
     options.data.iter().try_for_each(|data| crate::service_id::apply(&mut net, data, &options.membership))?;
-    if let Some(executable) = node.is_opaque().then(durable::executable_fingerprint).flatten() {
+    if let Some(executable) = node.is_opaque().then(executable_fingerprint).flatten() {
         // Replicas with other code would compute other states from the same log, so the handshake must fail.
-        net.peers.all.iter_mut().for_each(|peer| peer.agreement ^= executable);
+        net.peers.iter_mut().for_each(|peer| peer.require(executable));
     }
     AGREEMENT.set(if node.is_opaque() { Agreement::Pending } else { Agreement::Unneeded });
     rejoin::start(&mut *node, &mut net, &options, has_disks)?;
     types.write()?;
     for Cut { path, bytes, kept } in &net.journal.cuts {
         let kept = kept.as_ref().map_or("zeros".into(), |kept| kept.display().to_string());
-        net.log.line(
+        net.cx.log.line(
             Level::Warn,
             "incomplete_write",
             &[("file", &path.display()), ("bytes", bytes), ("now_in", &kept)],
@@ -315,13 +259,13 @@ async fn start(
     }
     if !options.durable && !rejoins && !plan.is_restartable(me) && options.membership.is_announced(plan, me) {
         let help = "start it with `--durable yes` to preserve its state";
-        net.log.line(Level::Warn, "starts_without_its_state", &[("help", &help)]);
+        net.cx.log.line(Level::Warn, "starts_without_its_state", &[("help", &help)]);
     }
     options.membership.announce(plan, me, &address, admin.as_ref().map(|(_, address)| address))?;
-    net.log.line(Level::Info, "listening", &[("address", &address), ("program", &plan.program)]);
+    net.cx.log.line(Level::Info, "listening", &[("address", &address), ("program", &plan.program)]);
     if tls.is_none() && address.is_public() {
         let help = "start it with `--tls FOLDER`, which lets only processes and clients of this program connect";
-        net.log.line(Level::Warn, "anybody_can_connect", &[("address", &address), ("help", &help)]);
+        net.cx.log.line(Level::Warn, "anybody_can_connect", &[("address", &address), ("help", &help)]);
     }
     let core = Core::new(options, tls, node, net);
     crate::ask::attach(&core);
@@ -334,7 +278,7 @@ async fn start(
     timers::start(&core);
     spawn_local(maintenance::maintain(core.clone()));
     spawn_local(turn::turns(core.clone()));
-    let log = core.net.borrow().turn_log().and_then(TurnLog::shared);
+    let log = core.net.borrow().cx.storage.log().and_then(TurnLog::shared);
     if let Some(log) = log {
         spawn_local(turn::logged_turns(core.clone(), log));
     }
@@ -348,15 +292,15 @@ async fn start(
         Host::Application(on_listening) => on_listening(),
     }
     core.turn.notify_one();
-    let end = core.net.borrow().end.clone();
+    let end = core.net.borrow().cx.end.clone();
     end.notified().await;
     let mut net = core.net.borrow_mut();
     rejoin::finish(&core, &net);
-    let ended = net.ended.take().unwrap_or(ExitReason::Stopped);
+    let ended = net.cx.ended.take().unwrap_or(ExitReason::Stopped);
     if ended == ExitReason::Stopped
         && let Err(why) = durable::settle_last(&mut **core.node.borrow_mut(), &mut net)
     {
-        net.log.line(Level::Warn, "ending", &[("why", &why)]);
+        net.cx.log.line(Level::Warn, "ending", &[("why", &why)]);
         return Ok(ExitReason::Failed(why));
     }
     Ok(ended)

@@ -25,14 +25,14 @@ pub fn generate() -> String {
 pub(crate) fn apply(net: &mut Net, data: &Path, membership: &Membership) -> Result<(), ServeError> {
     let own = data.join(FILE);
     let is_missing = disk::metadata(&own).is_err_and(|error| error.kind() == ErrorKind::NotFound);
-    let path = if is_missing { membership.wanted_path().with_file_name(FILE) } else { own };
+    let path = if is_missing { membership.shared_file(FILE) } else { own };
     let id = match disk::read_to_string(&path) {
         Ok(text) => parse(&text).ok_or_else(|| "it is damaged, or a later version of suki-opt wrote it".into()),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(0),
         Err(error) => Err(error.to_string()),
     };
     let id = id.map_err(|why| ServeError::State { path, why })?;
-    net.peers.all.iter_mut().for_each(|peer| peer.agreement ^= id);
+    net.peers.iter_mut().for_each(|peer| peer.require(id));
     Ok(())
 }
 

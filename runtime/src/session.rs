@@ -11,6 +11,7 @@
 use crate::limits::ACKNOWLEDGE_EVERY_BYTES;
 use crate::wire::frame::{self, HEADER_BYTES};
 use crate::wire::{WireError, message};
+use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 
 /// Bytes are moved to the front of the buffer if at least so many before them are free.
@@ -349,6 +350,20 @@ impl Inbox {
     /// Starts a new stream.
     pub fn reset(&mut self) {
         *self = Inbox::default();
+    }
+}
+
+/// Frames that are not acknowledged, and their position in the stream.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Sent(pub u64, pub Vec<u8>);
+
+impl Sent {
+    pub fn of(outbox: &Outbox) -> Sent {
+        Sent(outbox.acknowledged(), outbox.kept())
+    }
+
+    pub fn outbox(self) -> Outbox {
+        Outbox::with(self.0, self.1)
     }
 }
 

@@ -22,9 +22,9 @@ mod sources;
 mod steps;
 mod window;
 
+pub use crate::counters::Progress;
 pub use carried::{Carried, Contents, DebugContents};
 pub use files::{Disk, Publication};
-pub(crate) use gate::RUN;
 pub use gate::describe_frame;
 pub use sink::{Format, Rows, Target};
 pub use window::{Watermark, Windows};
@@ -116,21 +116,6 @@ pub enum Handle<'a> {
     Window(&'a mut Watermark, Option<u64>),
     /// The encoded rows of a `write_to`.
     Rows(&'a mut Rows),
-}
-
-/// The work that a process has done since its state was created.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Progress {
-    /// Whether all of its files and epochs have ended, and all of its output is published.
-    pub is_finished: bool,
-    /// Rows read from files.
-    pub rows: u64,
-    /// Epochs completed.
-    pub epochs: u64,
-    /// Rounds completed.
-    pub rounds: u64,
-    /// Elements that came too late for their window.
-    pub late: u64,
 }
 
 /// The position of a process in one scope.
@@ -275,7 +260,7 @@ impl Staged {
     ) {
         for (place, sink) in self.schedule.sinks.iter().zip(&mut self.state.sinks) {
             if runs(self.plan, self.me, place.role) && is_selected(place) {
-                let (kind, blocks) = (self.schedule.scopes[place.scope].kind, net.blocks);
+                let (kind, blocks) = (self.schedule.scopes[place.scope].kind, net.cx.storage.blocks());
                 self.operators.visit(place.operator, &mut |handle| {
                     let Handle::Rows(rows) = handle else { return };
                     let mut context = sink::Context { operator: place.operator, rows, kind, blocks };
@@ -302,20 +287,21 @@ impl Staged {
         let epochs = (0..self.steps.len()).filter(|scope| !self.steps[*scope].is_empty());
         // The frames that an epoch still holds belong to later ones, so delaying the sources cannot block the current one.
         let links = epochs.flat_map(|scope| self.gate.links_of(scope));
-        net.set_holding(links.map(|link| self.state.links[link].held_bytes()).sum::<usize>() > HELD_BYTES_HIGH);
+        let is_holding = links.map(|link| self.state.links[link].held_bytes()).sum::<usize>() > HELD_BYTES_HIGH;
+        net.peers.set_holding(is_holding, &net.cx.capacity_available);
         let is_publishing = self.state.sinks.iter().any(Sink::is_publishing);
-        self.state.progress.is_finished = self.has_everything_ended() && !is_publishing && net.ended.is_none();
+        self.state.progress.is_finished = self.has_everything_ended() && !is_publishing && net.cx.ended.is_none();
         if self.state.progress.is_finished && self.schedule.is_finite {
             answers::finish_sinks();
         }
-        net.progress = Some(self.state.progress);
+        net.scopes.progress = Some(self.state.progress);
 
         let clocks = self.schedule.scopes.iter().zip(&self.state.positions);
         let mut disarmed: Vec<u16> = clocks.filter(|(_, at)| !at.clock.is_armed).flat_map(|(it, _)| it.timer).collect();
         disarmed.extend(self.schedule.polls.iter().filter(|_| !must_poll && !is_publishing));
         disarmed.extend(self.schedule.files.iter().filter_map(|file| file.timer));
         if std::mem::replace(&mut self.disarmed, disarmed) != self.disarmed {
-            net.timers_armed.notify_waiters();
+            net.scopes.timers_armed.notify_waiters();
         }
     }
 }
@@ -354,8 +340,8 @@ impl Node for Staged {
     }
 
     fn turn(&mut self, net: &mut Net) {
-        if net.progress.is_none() {
-            net.depend_on(self.schedule.channels());
+        if net.scopes.progress.is_none() {
+            net.peers.depend_on(&net.cx, self.schedule.channels());
         }
         if !std::mem::replace(&mut self.state.has_started, true) {
             self.prepare_outputs(net);

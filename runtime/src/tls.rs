@@ -12,7 +12,8 @@ mod present;
 #[cfg(feature = "tls")]
 mod present;
 
-pub use present::{Reading, Tls, Writing};
+pub use crate::transport::encrypted::{Reading, Writing};
+pub use present::Tls;
 
 use crate::limits::HELLO_MS_MAX;
 use crate::transport::{self, Address};

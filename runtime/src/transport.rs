@@ -1,10 +1,11 @@
 //! TCP, with and without TLS, and Unix sockets with a common interface.
 
+#[cfg_attr(not(feature = "tls"), path = "transport/unencrypted.rs")]
+pub mod encrypted;
 #[cfg(test)]
 pub mod memory;
 
 use crate::limits::{CLIENTS_MAX, CONNECT_MS_MAX, KEEP_ALIVE_S, SPARE_DESCRIPTORS};
-use crate::tls;
 use rustix::net::sockopt;
 use rustix::process::{Resource, getrlimit, setrlimit};
 use std::fmt;
@@ -95,7 +96,7 @@ pub enum Reading {
     /// Of a Unix socket.
     Unix(unix::OwnedReadHalf),
     /// Of an encrypted TCP connection.
-    Tls(tls::Reading),
+    Tls(encrypted::Reading),
     /// Of a simulated connection.
     #[cfg(test)]
     Memory(memory::Pipe),
@@ -109,7 +110,7 @@ pub enum Writing {
     /// Of a Unix socket.
     Unix(unix::OwnedWriteHalf),
     /// Of an encrypted TCP connection.
-    Tls(tls::Writing),
+    Tls(encrypted::Writing),
     /// Of a simulated connection.
     #[cfg(test)]
     Memory(memory::Pipe),

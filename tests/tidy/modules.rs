@@ -1,7 +1,7 @@
-//! The modules of `ir`, and those of the binary, use one another in one direction.
+//! The modules of `ir`, of the runtime and of the binary use one another in one direction.
 
 use super::{root, sources};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The modules of `ir`, and which of the others each may use. All other files there are the program as data, and use none.
 const MODULES_OF_IR: [(&str, &[&str]); 10] = [
@@ -99,4 +99,79 @@ fn modules_use_one_another_in_one_direction() {
     let in_the_binary = upward("src", &MODULES_OF_THE_BINARY, &[]);
     let found = [in_ir, in_the_binary].concat();
     assert!(found.is_empty(), "these lead back to a module that is above:\n{}", found.join("\n"));
+}
+
+/// Returns the top-level modules of the runtime, each with those that its code uses. Exported names count for their modules.
+fn imports_of_the_runtime() -> BTreeMap<String, BTreeSet<String>> {
+    let below = root().join("runtime/src");
+    let lib = std::fs::read_to_string(below.join("lib.rs")).expect("the runtime is a library");
+    let mut exported = BTreeMap::new();
+    for (module, names) in lib.split("\npub use ").skip(1).filter_map(|rest| rest.split(';').next()?.split_once("::")) {
+        exported.extend(taken_from_the_crate(&format!("crate::{names};")).into_iter().map(|name| (name, module)));
+    }
+    let mut imports: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    for (path, text) in sources(&below) {
+        let inside = path.strip_prefix(&below).expect("it is below").with_extension("");
+        if inside.iter().all(|part| part != "tests") {
+            let module = inside.iter().next().expect("it has a name").to_string_lossy();
+            let names = taken_from_the_crate(text.split("#[cfg(test)]\nmod tests {").next().unwrap_or(&text));
+            let used = names.into_iter().map(|name| exported.get(&name).map_or(name, ToString::to_string));
+            imports.entry(module.to_string()).or_default().extend(used.filter(|used| *used != module));
+        }
+    }
+    imports
+}
+
+/// The one exception is inherent: `Net` delivers to a `Node`, which sends through `Net`.
+#[test]
+fn the_runtime_has_no_import_cycle() {
+    let mut imports = imports_of_the_runtime();
+    assert!(imports.get_mut("node").is_some_and(|used| used.remove("net")));
+    let of_node = imports.remove("node").unwrap_or_default();
+    imports.get_mut("net").expect("it exists").extend(of_node);
+    imports.get_mut("net").expect("it exists").remove("node");
+    imports.insert("node".into(), ["net".to_string()].into());
+    // A module is on no cycle if it uses none of the remaining ones, or if none of them uses it.
+    loop {
+        let before = imports.clone();
+        imports.retain(|module, used| {
+            used.retain(|name| before.contains_key(name));
+            !used.is_empty() && before.values().any(|others| others.contains(module))
+        });
+        if imports == before {
+            break;
+        }
+    }
+    assert!(imports.is_empty(), "these modules of the runtime import one another: {imports:#?}");
+}
+
+/// A part of the network gets the parts below it as arguments, so its signatures show what it can change.
+#[test]
+fn the_parts_of_the_network_know_only_those_below() {
+    let parts = [
+        ("context", "Context"),
+        ("peers", "Peers"),
+        ("clients", "Clients"),
+        ("members", "Members"),
+        ("detour", "Detour"),
+        ("", "Net"),
+    ];
+    let below = root().join("runtime/src/net");
+    for (path, text) in sources(&below).into_iter().filter(|(path, _)| !path.ends_with("tests.rs")) {
+        let is_in = |(part, _): &(&str, &str)| path.with_extension("").starts_with(below.join(part));
+        let level = parts.iter().position(is_in).expect("the last part has all other files");
+        let code =
+            text.lines().take_while(|line| *line != "mod tests {").filter(|line| !line.trim_start().starts_with("//"));
+        let words: BTreeSet<&str> = code.flat_map(|line| line.split(|sign: char| !sign.is_alphanumeric())).collect();
+        for (_, above) in &parts[level + 1..] {
+            assert!(!words.contains(above), "{} uses {above}", path.display());
+        }
+    }
+}
+
+#[test]
+fn the_runtime_has_one_turn_sequence() {
+    let mut files = sources(&root().join("runtime/src"));
+    files.retain(|(path, _)| !path.ends_with("src/turn.rs"));
+    super::forbid(&files, &["node.turn("], "only `turn::step` calls `Node::turn`");
 }

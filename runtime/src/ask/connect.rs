@@ -8,7 +8,7 @@ use super::transfer::{self, Connections};
 use crate::ids::random_id;
 use crate::limits::{ASK_OUTDATED_MS_MAX, ASK_REDIAL_MS, ASK_SILENT_MS, HELLO_MS_MAX};
 use crate::log::Level;
-use crate::serve::Core;
+use crate::process::Core;
 use crate::tls::{self, Tls, client_name, instance_name};
 use crate::transport::{Reading, Writing};
 use crate::wire::hello::{From, Hello, Refusal, Terms, WELCOME_BYTES, Welcome, decode_answer};
@@ -215,7 +215,7 @@ impl Task {
 
     pub fn log(&self, level: Level, event: &str, why: &str) {
         let why = format!("`{}`: {why}", self.target[0]);
-        self.core.net.borrow().log.line(level, event, &[("why", &why)]);
+        self.core.net.borrow().cx.log.line(level, event, &[("why", &why)]);
     }
 
     fn in_flight(&self) -> usize {
@@ -228,7 +228,7 @@ impl Task {
         while net.turns_written(true) {
             crate::durable::write_turns(&mut net, false);
         }
-        net.ended.as_ref().map_or(Ok(()), |why| Err(Break::Away(why.to_string())))
+        net.cx.ended.as_ref().map_or(Ok(()), |why| Err(Break::Away(why.to_string())))
     }
 
     /// Compares the types of the callee's ports with those of the operator.

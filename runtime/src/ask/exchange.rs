@@ -5,7 +5,7 @@ use super::ledger::{Event, Ledger, Outcome, Payload};
 use crate::answers;
 use crate::limits::ASK_WINDOW_BYTES;
 use crate::log::{Level, Logger};
-use crate::serve::Core;
+use crate::process::Core;
 use crate::wire::{Codec, Wire, WireError, decode};
 use serde::{Deserialize, Serialize};
 use std::cell::RefCell;

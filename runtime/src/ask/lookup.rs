@@ -7,7 +7,7 @@
 use super::interface::{Contract, Interface};
 use super::ledger::Payload;
 use crate::limits::{ASK_WINDOW_BYTES, FRAME_BYTES_MAX, HELLO_MS_MAX, READ_BYTES_MAX};
-use crate::serve::Core;
+use crate::process::Core;
 use crate::tls::Guest;
 use crate::transport::{Reading, Writing};
 use crate::wire::hello::{From, Hello, Refusal, Welcome, encode_answer};

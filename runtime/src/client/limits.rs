@@ -1,5 +1,6 @@
 //! Limits of the client. Whatever exceeds a limit is counted and reported.
 
+pub use crate::limits::CLIENTS_PER_IDENTITY;
 use std::time::Duration;
 
 /// Outstanding requests of one client.
@@ -45,9 +46,6 @@ pub const RELEASE_BYTES_MAX: usize = 64 << 10;
 
 /// Requests that a client retains to release sessions, and likewise answers. The others expire.
 pub const RELEASES_MAX: usize = 256;
-
-/// Clients of one identity.
-pub const CLIENTS_PER_IDENTITY: u64 = 1 << 24;
 
 /// Requests of one identity; after so many others its numbers come again.
 pub const REQUESTS_PER_IDENTITY: u64 = 1 << 32;

@@ -2,6 +2,7 @@
 
 use super::check::{Delivery, Invariant, View};
 use super::rng::Rng;
+use crate::idempotency::Tag;
 use rustc_hash::FxHasher;
 use std::fmt::Debug;
 use std::hash::{Hash, Hasher};
@@ -107,4 +108,12 @@ pub fn key_of(part: &impl Hash) -> u64 {
     let mut hasher = FxHasher::default();
     part.hash(&mut hasher);
     hasher.finish()
+}
+
+impl Tag {
+    /// Stores this tag in the fields of `call`.
+    pub(crate) fn attach(self, call: Call) -> Call {
+        let (acked, attempt) = self.encode(call.attempt);
+        Call { acked, attempt, ..call }
+    }
 }

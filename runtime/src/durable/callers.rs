@@ -20,7 +20,7 @@ pub struct Callers {
 impl Callers {
     /// Those of the `old` processes that had the name of `net`, or its home.
     pub fn of(old: &mut [Resting], net: &Net) -> Vec<Callers> {
-        let [me, home] = [net.me, net.plan.home(net.me)].map(|place| net.plan.name(place));
+        let [me, home] = [net.cx.me, net.cx.plan.home(net.cx.me)].map(|place| net.cx.plan.name(place));
         let related = old.iter_mut().filter(|one| one.name == me || one.names.home(&one.name) == home);
         let callers = related.map(|old| {
             let own = old.file.value(CLIENTS_FORM).ok().map(|form| EarlierPlan {
@@ -31,7 +31,7 @@ impl Callers {
             });
             let earlier = old.file.value(snapshot::EARLIER).unwrap_or_default();
             let generation = old.file.value(snapshot::GENERATION).unwrap_or_default();
-            if old.head.has_other_partitioning(net.plan) {
+            if old.head.has_other_partitioning(net.cx.plan) {
                 // Its clients would send keys to the wrong partitions, so their sessions end.
                 let (links, generation) = (old.links.clone(), u32::wrapping_add(generation, 1));
                 return Callers { name: old.name.clone(), links, own: None, earlier: Earlier::default(), generation };
@@ -55,14 +55,14 @@ impl Callers {
 /// # Errors
 /// There are too many.
 pub fn take_over(callers: &[Callers], form: Option<u64>, net: &mut Net) -> Result<(), String> {
-    let [me, home] = [net.me, net.plan.home(net.me)].map(|place| net.plan.name(place));
-    let mut earlier = Earlier::default();
+    let [me, home] = [net.cx.me, net.cx.plan.home(net.cx.me)].map(|place| net.cx.plan.name(place));
+    let (mut earlier, mut same_ports) = (Earlier::default(), Vec::new());
     for plan in callers.iter().flat_map(|one| one.earlier.0.iter().chain(&one.own)) {
         let hashes = match earlier.0.iter().position(|known| known.form == plan.form) {
-            _ if Some(plan.form) == form => &mut net.callers,
+            _ if Some(plan.form) == form => &mut same_ports,
             Some(at) => &mut earlier.0[at].hashes,
             None => {
-                earlier.0.extend(net.has_ports_of(plan).then(|| plan.clone()));
+                earlier.0.extend(net.detour.has_ports_of(plan).then(|| plan.clone()));
                 continue;
             }
         };
@@ -70,13 +70,14 @@ pub fn take_over(callers: &[Callers], form: Option<u64>, net: &mut Net) -> Resul
         hashes.sort_unstable();
         hashes.dedup();
     }
+    net.clients.accept_callers(same_ports);
     earlier.0.drain(..earlier.0.len().saturating_sub(EARLIER_PLANS_MAX));
     // The home keeps room for clients of its own plan. Those beyond it are told that their sessions have ended.
     let (mut room, mut has_dropped) = (0..CLIENTS_MAX / 2, false);
-    net.clients.generation = callers.iter().map(|old| old.generation).max().unwrap_or(0);
+    net.clients.restore_generation(callers.iter().map(|old| old.generation).max().unwrap_or(0));
     for old in callers {
-        let direct = net.plan.clients();
-        net.restore_sessions(&old.links, |role| match old.session(role)? {
+        let direct = net.cx.plan.clients();
+        net.clients.restore_sessions(&mut net.cx, old.links.clients(), |role| match old.session(role)? {
             (its, name) if Some(its) == form => direct.filter(|_| name == me),
             (its, name) => {
                 let found = earlier.places().find(|(_, plan, place)| plan.form == its && place.name == name);
@@ -86,7 +87,7 @@ pub fn take_over(callers: &[Callers], form: Option<u64>, net: &mut Net) -> Resul
             }
         })?;
     }
-    net.clients.generation = net.clients.generation.wrapping_add(u32::from(has_dropped));
-    net.earlier = earlier;
+    net.clients.restore_generation(net.clients.generation().wrapping_add(u32::from(has_dropped)));
+    net.detour.restore_earlier(earlier);
     Ok(())
 }

@@ -1,15 +1,15 @@
 //! The states of all processes of a program, in one folder.
 
-use super::folder::Folder;
+use super::Names;
 use super::programs::program;
-use super::replay::MAGIC;
-use super::sections::Saved;
 use super::snapshot::{self, DETOUR, FORMS, HEAD, NAMES, NETWORK};
-use super::{Head, Names};
 use crate::ServeError;
 use crate::block_file::{self, BlockError};
 use crate::disk::{self, File};
+use crate::folder::Folder;
+use crate::keep::sections::Saved;
 use crate::net::{Links, SavedDetour};
+use crate::turn_log::{Head, MAGIC, refused};
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 
@@ -84,7 +84,7 @@ fn block_at(path: &Path, position: usize) -> Result<Option<Vec<u8>>, ServeError>
         })
     });
     match read {
-        Err(error) if found.is_none() => Err(super::replay::refused(path, error)),
+        Err(error) if found.is_none() => Err(refused(path, error)),
         _ => Ok(found),
     }
 }
@@ -133,7 +133,7 @@ impl Resting {
             let detour = file.value(DETOUR).unwrap_or_default();
             Ok(Resting { name: member.name.clone(), head, names, links, detour, file })
         };
-        read().map_err(|error| super::replay::refused(&path, error))
+        read().map_err(|error| refused(&path, error))
     }
 
     /// Its member number.

@@ -6,28 +6,25 @@
 //! A block is synced as soon as a synced element waits for it, and otherwise in the next maintenance round. A sync that nothing waits for
 //! would delay the next one that something does wait for.
 
-use super::replay::{CHANGED_STORAGE, MAGIC};
-use super::{Entry, SAID_BYTES, Settling, TurnLog, unwritten};
+use super::replay::CHANGED_STORAGE;
 use crate::counters::Counters;
 use crate::limits::LAZY_BLOCK_BYTES;
 use crate::net::Net;
-use crate::rejoin::{self_incarnation, set_self_incarnation};
+use crate::rejoin::set_self_incarnation;
+use crate::turn::step;
+use crate::turn_log::{Entry, MAGIC, SAID_BYTES, TurnLog, unwritten};
 use crate::watchdog::overdue;
 use crate::{Flush, Node};
 
 /// Runs a turn, logs its elements, and sends what need not wait for them.
 pub(crate) fn turn(node: &mut dyn Node, net: &mut Net) {
-    net.announce(node);
-    net.deliver_own(node);
-    node.turn(net);
-    net.send_notices();
-    net.counters.turns += 1;
+    step(node, net);
     // If an element cannot be sent, the turn has not happened.
-    let Some(lazy) = net.lazy.as_mut().filter(|_| net.ended.is_none()) else { return };
+    let Some(lazy) = net.cx.storage.lazy_mut().filter(|_| net.cx.ended.is_none()) else { return };
     if let Some(bytes) = &overdue::take_found() {
         lazy.log.note(Entry::Answer { bytes }, true);
     }
-    let is_logged = std::mem::take(&mut lazy.logs_next) || lazy.log.is_due;
+    let is_logged = std::mem::take(&mut lazy.logs_next) || lazy.log.is_due();
     if let Some(shared) = lazy.log.shared().filter(|_| is_logged || !lazy.is_idle()) {
         let mut tail = shared.lock();
         if is_logged {
@@ -46,28 +43,28 @@ pub(crate) fn turn(node: &mut dyn Node, net: &mut Net) {
 
 /// Queues the elements whose turns are on disk, and resumes reading if it had to wait.
 fn release(net: &mut Net, written: u64) {
-    let was_behind = net.lazy.as_ref().is_some_and(|lazy| lazy.is_behind());
+    let was_behind = net.cx.storage.lazy().is_some_and(|lazy| lazy.is_behind());
     net.release_synced(written);
     if was_behind {
-        net.capacity_available.notify_waiters();
+        net.cx.capacity_available.notify_waiters();
     }
 }
 
 /// Handles the progress of the writer: sends the elements that have waited, and keeps the log short.
 pub(crate) fn written(net: &mut Net) {
-    let Some(lazy) = &mut net.lazy else { return };
+    let Some(lazy) = net.cx.storage.lazy_mut() else { return };
     let Some(shared) = lazy.log.shared() else { return };
     let mut tail = shared.lock();
     if let Some(error) = &tail.error {
         return net.fail(unwritten(error));
     }
     if lazy.is_behind() {
-        net.capacity_available.notify_waiters();
+        net.cx.capacity_available.notify_waiters();
     }
-    lazy.log.unlogged_bytes = tail.block.len();
+    lazy.log.follow(&tail);
     let is_rotated = lazy.is_rotating && tail.has_rotated();
     if let Some(settling) = lazy.log.settling.as_mut().filter(|it| !lazy.is_rotating && it.is_due(tail.file_bytes)) {
-        match settling.next_header(net.plan) {
+        match settling.next_header(net.cx.plan) {
             Ok((path, header)) => shared.rotate(&mut tail, path, MAGIC, header),
             Err(error) => return net.fail(unwritten(&error)),
         }
@@ -77,34 +74,34 @@ pub(crate) fn written(net: &mut Net) {
     drop(tail);
     if let Some(settling) = lazy.log.settling.as_mut().filter(|_| is_rotated) {
         lazy.is_rotating = false;
-        settling.start(&net.log);
+        settling.start(&net.cx.log);
     }
-    net.counters.syncs = written;
+    net.cx.counters.syncs = written;
     release(net, written);
     net.flush();
 }
 
 /// Runs a maintenance round: syncs the log, and looks after snapshots.
 pub(crate) fn maintain(node: &mut dyn Node, net: &mut Net) {
-    let Some(lazy) = &mut net.lazy else { return };
+    let Some(lazy) = net.cx.storage.lazy_mut() else { return };
     if let Some(shared) = lazy.log.shared() {
         shared.hand_over(&mut shared.lock());
     }
-    lazy.log.check_settling(&net.log);
+    lazy.log.check_settling(&net.cx.log);
     save_if_pending(node, net);
 }
 
 /// Runs the turn that logged elements wait for, and blocks until the whole log is on disk.
 fn sync(node: &mut dyn Node, net: &mut Net) {
-    if net.lazy.as_ref().is_some_and(|lazy| lazy.log.is_due) {
+    if net.cx.storage.lazy().is_some_and(|lazy| lazy.log.is_due()) {
         turn(node, net);
     }
-    let Some(shared) = net.lazy.as_ref().and_then(|lazy| lazy.log.shared()) else { return };
+    let Some(shared) = net.cx.storage.lazy().and_then(|lazy| lazy.log.shared()) else { return };
     loop {
         shared.hand_over(&mut shared.lock());
         drop(shared.lock_at_rest());
         written(net);
-        if net.ended.is_some() || net.lazy.as_ref().is_none_or(|lazy| !lazy.is_rotating) {
+        if net.cx.ended.is_some() || net.cx.storage.lazy().is_none_or(|lazy| !lazy.is_rotating) {
             return;
         }
     }
@@ -112,18 +109,12 @@ fn sync(node: &mut dyn Node, net: &mut Net) {
 
 /// Writes a snapshot that no second process can write. This pauses the process.
 fn save_if_pending(node: &mut dyn Node, net: &mut Net) {
-    if !net.lazy.as_ref().and_then(|lazy| lazy.log.settling.as_ref()).is_some_and(Settling::is_pending) {
+    if !net.cx.storage.lazy().is_some_and(|lazy| lazy.log.is_snapshot_pending()) {
         return;
     }
     sync(node, net);
-    let lazy = net.lazy.as_mut().filter(|_| net.ended.is_none());
-    let Some((shared, mut settling)) = lazy.and_then(|lazy| Some((lazy.log.shared()?, lazy.log.settling.take()?)))
-    else {
-        return;
-    };
-    settling.save_live(&shared, node, net);
-    if let Some(lazy) = &mut net.lazy {
-        lazy.log.settling = Some(settling);
+    if net.cx.ended.is_none() {
+        super::save_live(node, net);
     }
 }
 
@@ -133,29 +124,27 @@ fn save_if_pending(node: &mut dyn Node, net: &mut Net) {
 /// Fails if the log cannot be written, or if there is no such snapshot although the state can be saved.
 pub(crate) fn finish(node: &mut dyn Node, net: &mut Net) -> Result<(), String> {
     sync(node, net);
-    if let Some(lazy) = net.lazy.as_mut().filter(|_| net.ended.is_none()) {
-        lazy.log.start_last_snapshot(net.plan, &net.log)?;
+    if let Some(lazy) = net.cx.storage.lazy_mut().filter(|_| net.cx.ended.is_none()) {
+        lazy.log.start_last_snapshot(net.cx.plan, &net.cx.log)?;
         save_if_pending(node, net);
     }
-    if let Some(why) = net.ended.take() {
+    if let Some(why) = net.cx.ended.take() {
         return Err(why.to_string());
     }
-    net.lazy.as_mut().map_or(Ok(()), |lazy| lazy.log.await_last_snapshot(&net.log))
+    net.cx.storage.lazy_mut().map_or(Ok(()), |lazy| lazy.log.await_last_snapshot(&net.cx.log))
 }
 
 /// Ends the replay. `is_empty`: it has found no state.
 pub(super) fn go_live(net: &mut Net, log: TurnLog, is_empty: bool, message_bytes: usize) {
-    if let Some(lazy) = &mut net.lazy {
+    if let Some(lazy) = net.cx.storage.lazy_mut() {
         (lazy.log, lazy.logs_next) = (log, is_empty);
     }
-    if let Some(members) = &mut net.members {
-        members.view.has_history = !is_empty;
-    }
-    net.mute(false);
+    net.members.set_history(!is_empty);
+    net.peers.mute(false);
     // No peer may take this process for the one that wrote the log.
-    net.incarnation = crate::ids::random_id();
-    (net.flush, net.message_limit) = (Flush::Turn, Some(message_bytes));
-    net.counters = Counters::new(net.plan.channels.len());
+    net.cx.incarnation = crate::ids::random_id();
+    (net.cx.flush, net.cx.message_limit) = (Flush::Turn, Some(message_bytes));
+    net.cx.counters = Counters::new(net.cx.plan.channels.len());
 }
 
 /// Runs the turns of a block again, and drops their output.
@@ -177,22 +166,10 @@ pub(super) fn replay(node: &mut dyn Node, net: &mut Net, block: &[u8]) -> Result
 }
 
 fn replay_turn(node: &mut dyn Node, net: &mut Net) -> Result<(), String> {
-    crate::answers::without_reports(|| node.turn(net));
-    drop((crate::notice::take(), net.take_own(), net.take_again()));
-    net.lazy.iter_mut().for_each(|lazy| lazy.discard());
-    net.ended.take().map_or(Ok(()), |why| Err(why.to_string()))
-}
-
-impl TurnLog {
-    /// Moves the entries of a lazy turn to the next block.
-    fn append_turn(&mut self, block: &mut Vec<u8>) {
-        if block.is_empty() {
-            block.resize(super::ROOM_BYTES, 0);
-            Entry::Incarnation(self_incarnation()).append(block);
-        } else {
-            Entry::Turn.append(block);
-        }
-        block.append(&mut self.entries);
-        (self.is_due, self.unlogged_bytes) = (false, block.len());
+    crate::answers::without_reports(|| step(node, net));
+    drop((net.take_own(), net.cx.take_again()));
+    if let Some(lazy) = net.cx.storage.lazy_mut() {
+        lazy.discard();
     }
+    net.cx.ended.take().map_or(Ok(()), |why| Err(why.to_string()))
 }

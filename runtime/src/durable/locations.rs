@@ -1,10 +1,10 @@
 //! The members whose state is in a data directory, compared with the clusters of the plan that is to migrate it.
 
+use super::Names;
 use super::fleet::Resting;
-use super::{Folder, Names};
-use crate::Plan;
-use crate::disk;
+use crate::folder::Folder;
 use crate::rejoin::{Cluster, Identity, Layout, Storage};
+use crate::{Plan, disk};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

@@ -9,11 +9,12 @@ mod snapshot;
 pub use replicas::compare_replicas;
 pub use snapshot::{Snapshot, check_sessions};
 
-use super::folder::Folder;
-use super::replay::{MAGIC, refused};
-use super::{Head, programs, sections};
+use super::programs;
 use crate::block_file::{self, BLOCK_HEADER_BYTES, BlockError, BlockFile};
 use crate::disk::{self, Access, File};
+use crate::folder::Folder;
+use crate::keep::sections;
+use crate::turn_log::{Head, MAGIC, refused};
 use crate::{ProcessArgs, ServeError};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -93,7 +94,7 @@ fn trim(path: &Path) -> Result<Option<(Vec<u8>, bool)>, BlockError> {
 ///
 /// It opens no connection, fires no timer and calls no external program.
 pub fn replay_args(args: &ProcessArgs) -> Vec<String> {
-    [vec![crate::serve::SETTLE.into()], args.to_args()].concat()
+    [vec![crate::flags::SETTLE.into()], args.to_args()].concat()
 }
 
 /// Makes `dir` the directory of a process that starts from `snapshot`, without the sessions of its clients. Moves `empty_log` there.
@@ -131,7 +132,7 @@ mod tests {
     #[test]
     fn a_log_of_any_length_is_closed_after_its_last_whole_block() {
         let dir = std::env::temp_dir().join(format!("suki-close-log-{}", std::process::id()));
-        let (folder, head) = (Folder::at(&dir), crate::durable::start::first_block(&Head::default()).expect("a head"));
+        let (folder, head) = (Folder::at(&dir), crate::turn_log::first_block(&Head::default()).expect("a head"));
         let write = |number| {
             let mut file = BlockFile::begin(&folder.turns(number), MAGIC, &mut head.clone()).expect("it is new");
             let without_turns = file.length();

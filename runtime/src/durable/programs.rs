@@ -3,10 +3,11 @@
 //! A log can only be replayed, and only code that sends the same bytes can replay it. A migration therefore runs these copies
 //! to obtain snapshots. Each log file has one writer, and its head names the copy, so a copy never reads entries of later code.
 
-use super::folder::Folder;
-use super::writer::own_executable;
-use super::{Head, fleet};
+use super::fleet;
 use crate::disk::{self, Access, File};
+use crate::folder::Folder;
+use crate::turn_log::Head;
+use crate::turn_log::writer::own_executable;
 use crate::{Place, Plan, Recovered, data_directory};
 use rustix::io::Errno;
 use rustix::process::{Pid, test_kill_process};

@@ -1,17 +1,16 @@
 //! Computes the state of a process again from its files.
 
-use super::folder::Folder;
-use super::quarantine::Screening;
-use super::{Entry, Head, SAID_BYTES, lazy, snapshot, step};
+use super::{lazy, snapshot};
 use crate::block_file::{self, BlockError};
 use crate::disk::File;
-use crate::host::choose_random;
+use crate::environment::choose_random;
+use crate::folder::Folder;
 use crate::net::{Net, Target};
-use crate::{JournalError, Node, Recovered, ServeError, answers};
+use crate::quarantine::Screening;
+use crate::turn::step;
+use crate::turn_log::{Entry, Head, MAGIC, SAID_BYTES, refused};
+use crate::{Node, Recovered, ServeError, answers};
 use std::path::Path;
-
-/// "suki", and the version of the file format.
-pub const MAGIC: [u8; 8] = *b"sukitrn1";
 
 /// The reason for refusing a log that was written under another `#[durable]` attribute.
 pub const CHANGED_STORAGE: &str = "it was written with a different kind of durability. Migrate it with `suki-opt upgrade`, or start the program that wrote it";
@@ -40,7 +39,7 @@ impl Replay<'_> {
     pub fn snapshot(&mut self, path: &Path) -> Result<(), ServeError> {
         let (head, has_same_forms) = snapshot::load(path, self.node, self.net).map_err(|error| refused(path, error))?;
         self.has_same_forms = has_same_forms;
-        self.net.incarnation = head.incarnation;
+        self.net.cx.incarnation = head.incarnation;
         self.head = Some(head);
         Ok(())
     }
@@ -70,20 +69,20 @@ impl Replay<'_> {
     pub fn block(&mut self, block: &[u8], is_first: bool) -> Result<(), BlockError> {
         if !is_first {
             // No checksum of their output would show that other code computes another state from these turns.
-            if self.net.lazy.as_ref().is_some_and(|lazy| lazy.has_other_plan) {
+            if self.net.cx.storage.lazy().is_some_and(|lazy| lazy.has_other_plan) {
                 let why = "another version of the program wrote it. Migrate it with `suki-opt upgrade`, or start and stop that version";
                 return Err(BlockError::Refused(why.into()));
             }
             self.turns += 1;
-            let replay = if self.net.is_lazy() { lazy::replay } else { replay };
+            let replay = if self.net.cx.storage.is_lazy() { lazy::replay } else { replay };
             return replay(self.node, self.net, block)
                 .map_err(|why| BlockError::Refused(format!("turn {}: {why}", self.turns)));
         }
         let head = Head::decode(block).map_err(BlockError::Refused)?;
-        head.fits(self.net.plan, self.net.me, self.has_same_forms).map_err(BlockError::Refused)?;
-        self.is_foreign = !head.is_current(self.net.plan);
-        if let Some(lazy) = &mut self.net.lazy {
-            lazy.has_other_plan = head.plan() != self.net.plan.hash || (self.is_foreign && self.node.is_opaque());
+        head.fits(self.net.cx.plan, self.net.cx.me, self.has_same_forms).map_err(BlockError::Refused)?;
+        self.is_foreign = !head.is_current(self.net.cx.plan);
+        if let Some(lazy) = self.net.cx.storage.lazy_mut() {
+            lazy.has_other_plan = head.plan() != self.net.cx.plan.hash || (self.is_foreign && self.node.is_opaque());
         }
         match &self.head {
             Some(known) if known.incarnation != head.incarnation => {
@@ -99,18 +98,10 @@ impl Replay<'_> {
     /// # Errors
     /// The program's logs have another type.
     pub fn begin(&mut self, head: Head) -> Result<(), BlockError> {
-        self.net.incarnation = head.incarnation;
+        self.net.cx.incarnation = head.incarnation;
         let recovered = self.recovered.first(&head.recovered);
         self.head = Some(head);
         self.node.start(&recovered).map_err(|error| BlockError::Refused(error.to_string()))
-    }
-}
-
-/// Why a file cannot be used.
-pub fn refused(path: &Path, error: BlockError) -> ServeError {
-    match error {
-        BlockError::Refused(why) => ServeError::State { path: path.into(), why },
-        error => JournalError::new(path, error).into(),
     }
 }
 
@@ -118,8 +109,8 @@ pub fn refused(path: &Path, error: BlockError) -> ServeError {
 fn replay(node: &mut dyn Node, net: &mut Net, block: &[u8]) -> Result<(), String> {
     let (said, mut entries) = block.split_first_chunk::<SAID_BYTES>().ok_or("it is incomplete")?;
     answers::begin_repeating();
-    if let Some(log) = &mut net.durable {
-        log.said = 0;
+    if let Some(log) = net.cx.storage.durable_mut() {
+        log.take_checksum();
     }
     while !entries.is_empty() {
         let entry = Entry::take(&mut entries).ok_or("it has an unknown entry")?;
@@ -130,26 +121,25 @@ fn replay(node: &mut dyn Node, net: &mut Net, block: &[u8]) -> Result<(), String
     }
     step_again(node, net)?;
     answers::repeated();
-    if net.durable.as_ref().is_some_and(|log| log.said.to_le_bytes() != *said) {
+    if net.cx.storage.durable_mut().is_some_and(|log| log.take_checksum() != *said) {
         return Err("replaying the log produced different output from the original run. Either the code has changed, or a \
                     closure depends on more than its arguments. `suki-opt upgrade` replays the log with the executable that \
-                    wrote it, if that is in DIR/programs"
-            .into());
+                    wrote it, if that is in DIR/programs".into());
     }
     Ok(())
 }
 
 /// Computes one turn again.
 fn step_again(node: &mut dyn Node, net: &mut Net) -> Result<(), String> {
-    net.take_again();
+    net.cx.take_again();
     step(node, net);
     answers::begin_repeating();
-    net.ended.take().map_or(Ok(()), |why| Err(why.to_string()))
+    net.cx.ended.take().map_or(Ok(()), |why| Err(why.to_string()))
 }
 
 fn happen(node: &mut dyn Node, net: &mut Net, entry: Entry<'_>) -> Result<(), String> {
     let gone = "it refers to an unknown process or client";
-    let peer = |net: &Net, index: u32| Some(index as usize).filter(|at| *at < net.peers.all.len()).ok_or(gone);
+    let peer = |net: &Net, index: u32| Some(index as usize).filter(|at| *at < net.peers.len()).ok_or(gone);
     match entry {
         Entry::Peer { index, frames } => {
             let index = peer(net, index)?;
@@ -157,11 +147,11 @@ fn happen(node: &mut dyn Node, net: &mut Net, entry: Entry<'_>) -> Result<(), St
         }
         Entry::Client { role, client, frames } => {
             let known = net.clients.find(role, client);
-            let at = known.map_or_else(|| net.client_arrived(role, client, None), Ok).map_err(|why| why.to_string())?;
+            let at = known.map_or_else(|| net.clients.add(role, client, None), Ok).map_err(|why| why.to_string())?;
             arrive(node, net, Target::Client(at), frames)?;
             // Without a session nothing is kept for it.
             if known.is_none() {
-                net.remove_client(at);
+                net.clients.remove(at);
             }
         }
         Entry::Timer { timer, number } => {
@@ -170,12 +160,12 @@ fn happen(node: &mut dyn Node, net: &mut Net, entry: Entry<'_>) -> Result<(), St
         }
         Entry::Connected { index, incarnation, position } => {
             let index = peer(net, index)?;
-            net.peers.all[index].queue.outbox.pretend_written();
-            net.peers.all[index].resume(incarnation, position).map_err(|why| why.to_string())?;
+            net.peers[index].queue.outbox.pretend_written();
+            net.peers[index].resume(incarnation, position).map_err(|why| why.to_string())?;
         }
         Entry::Away { index, is_away } => {
             let index = peer(net, index)?;
-            net.peers.all[index].drops_lossy = Some(is_away);
+            net.peers[index].set_drops_lossy(is_away);
         }
         Entry::Session { role, client, incarnation, position } => {
             if let Some(queue) = net.clients.find(role, client).and_then(|at| net.clients.queue(at)) {
@@ -185,16 +175,29 @@ fn happen(node: &mut dyn Node, net: &mut Net, entry: Entry<'_>) -> Result<(), St
         }
         Entry::Ended { role, client } => {
             let at = net.clients.find(role, client).ok_or(gone)?;
-            net.remove_client(at);
+            net.clients.remove(at);
         }
         Entry::Answer { bytes } => answers::repeat(bytes),
-        Entry::Stage { stage } => net.detour.next = Some(stage),
-        Entry::Limit { message_bytes } => net.message_limit = Some(message_bytes as usize),
-        Entry::GivenUp { index } => net.give_up(peer(net, index)?, "its queue is full"),
+        Entry::Stage { stage } => net.detour.replay_stage(stage),
+        Entry::Limit { message_bytes } => net.cx.message_limit = Some(message_bytes as usize),
+        Entry::GivenUp { index } => {
+            let index = peer(net, index)?;
+            net.peers.give_up(&mut net.cx, index, "its queue is full");
+        }
         Entry::Skip => net.screening = Screening::SkipNext,
-        Entry::Met { index, token, greeting } => net.begin_open(peer(net, index)?, token, greeting),
-        Entry::Lost { index } => net.end_open(peer(net, index)?, ""),
-        Entry::Wanted { json } => net.want(serde_json::from_slice(json).map_err(|error| error.to_string())?),
+        Entry::Met { index, token, greeting } => {
+            let index = peer(net, index)?;
+            net.peers.begin_open(&mut net.cx, index, token, greeting);
+        }
+        Entry::Lost { index } => {
+            let index = peer(net, index)?;
+            net.peers.end_open(&mut net.cx, index, "");
+        }
+        Entry::Wanted { json } => net.members.want(
+            &mut net.cx,
+            &mut net.peers,
+            serde_json::from_slice(json).map_err(|error| error.to_string())?,
+        ),
         Entry::Incarnation(_) | Entry::Element { .. } => return Err(CHANGED_STORAGE.into()),
         // It is no event, but stands between them.
         Entry::Turn => {}

@@ -4,8 +4,8 @@
 //! and another version of the code would compute another result. The types here are the parts of those in `std::replicated` that
 //! reveal such calls, whatever the types of the services.
 
-use super::sections::Saved;
 use crate::keep::KeepError;
+use crate::keep::sections::Saved;
 use crate::msgpack;
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};

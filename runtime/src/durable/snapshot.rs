@@ -1,18 +1,19 @@
 //! The state of a process between two turns, as a file. Its sections are the [`Head`], the names of the plan, the network, and
 //! one for each operator that keeps a state.
 
-use super::first_form::{self, FirstReader};
-use super::folder::{Folder, PART};
-use super::head::FirstHead;
-use super::loading::Loading;
-use super::sections::{self, Saved, Writer};
+use super::Names;
 use super::service_log::ServiceLog;
-use super::{Head, Names};
 use crate::Node;
 use crate::block_file::BlockError;
 use crate::disk::{self, File};
+use crate::folder::{Folder, PART};
+use crate::keep::first_form::{self, FirstReader};
+use crate::keep::loading::Loading;
+use crate::keep::sections::{self, Saved, Writer};
 use crate::keep::{CLIENTS_FORM, KeepError, Parts};
 use crate::net::{Net, Port};
+use crate::turn_log::Head;
+use crate::turn_log::head::FirstHead;
 use std::io::{Read, Seek};
 use std::path::Path;
 
@@ -46,16 +47,16 @@ pub fn save(folder: &Folder, number: u64, head: &Head, node: &mut dyn Node, net:
 fn write(path: &Path, head: &Head, node: &mut dyn Node, net: &Net) -> Result<File, BlockError> {
     let mut writer = Writer::new(path)?;
     writer.value(HEAD, head)?;
-    writer.value(NAMES, &Names::of(net.plan))?;
+    writer.value(NAMES, &Names::of(net.cx.plan))?;
     writer.value(NETWORK, &net.links())?;
-    writer.value(CALLERS, &net.callers)?;
+    writer.value(CALLERS, &net.clients.callers())?;
     writer.value(FORMS, &node.forms())?;
-    writer.value(PORTS, &Port::all(net.plan, node.hops()))?;
-    writer.value(EARLIER, &net.earlier)?;
-    writer.value(DETOUR, &net.saved_detour())?;
-    writer.value(LIMIT, &net.message_limit)?;
-    writer.value(GENERATION, &net.clients.generation)?;
-    if let Some(members) = net.saved_members() {
+    writer.value(PORTS, &Port::all(net.cx.plan, node.hops()))?;
+    writer.value(EARLIER, &net.detour.earlier())?;
+    writer.value(DETOUR, &net.detour.saved(&net.cx, &net.peers))?;
+    writer.value(LIMIT, &net.cx.message_limit)?;
+    writer.value(GENERATION, &net.clients.generation())?;
+    if let Some(members) = net.members.saved(&net.cx, &net.peers) {
         writer.value(MEMBERS, &members)?;
     }
     node.keep(&mut Parts::save(&mut writer))?;
@@ -91,8 +92,7 @@ pub fn open_saved(path: &Path) -> Result<Saved, BlockError> {
         Form::Second(saved) => Ok(saved),
         Form::First(_) => Err(BlockError::Refused(
             "only the program that wrote it can read it. Rebuild that program with this version of suki-opt, then start \
-             and stop it to write a new snapshot"
-                .into(),
+             and stop it to write a new snapshot".into(),
         )),
     }
 }
@@ -105,7 +105,7 @@ pub fn load(path: &Path, node: &mut dyn Node, net: &mut Net) -> Result<(Head, bo
     match open(path)? {
         Form::First(mut first) => {
             let head = Head::from(first.part::<FirstHead>(HEAD)?);
-            head.fits(net.plan, net.me, false).map_err(BlockError::Refused)?;
+            head.fits(net.cx.plan, net.cx.me, false).map_err(BlockError::Refused)?;
             net.restore(first.part(NETWORK)?).map_err(BlockError::Refused)?;
             node.keep(&mut Parts::load_first(&mut first))?;
             if first.is_at_end()? {
@@ -117,19 +117,22 @@ pub fn load(path: &Path, node: &mut dyn Node, net: &mut Net) -> Result<(Head, bo
             let head: Head = saved.value(HEAD)?;
             let forms: Vec<u64> = saved.value(FORMS).unwrap_or_default();
             let has_same_forms = !forms.is_empty() && forms == node.forms();
-            head.fits(net.plan, net.me, has_same_forms).map_err(BlockError::Refused)?;
-            net.message_limit = saved.value(LIMIT).unwrap_or_default();
-            net.clients.generation = saved.value(GENERATION).unwrap_or_default();
+            head.fits(net.cx.plan, net.cx.me, has_same_forms).map_err(BlockError::Refused)?;
+            net.cx.message_limit = saved.value(LIMIT).unwrap_or_default();
+            net.clients.restore_generation(saved.value(GENERATION).unwrap_or_default());
             net.restore(saved.value(NETWORK)?).map_err(BlockError::Refused)?;
-            net.restore_detour(saved.value(DETOUR).unwrap_or_default()).map_err(BlockError::Refused)?;
-            net.restore_members(saved.value(MEMBERS).ok());
-            net.earlier = saved.value(EARLIER).unwrap_or_default();
+            net.detour
+                .restore(&net.cx, &mut net.peers, saved.value(DETOUR).unwrap_or_default())
+                .map_err(BlockError::Refused)?;
+            net.members.restore(&net.cx, &mut net.peers, saved.value(MEMBERS).ok());
+            net.detour.restore_earlier(saved.value(EARLIER).unwrap_or_default());
             let (callers, clients_form) = (callers(&mut saved), saved.value(CLIENTS_FORM).ok());
             // Where messages are the same, states may change. Other code for the same plan may also name or lay them out differently.
-            let may_differ = if head.plan() == net.plan.hash { !head.is_current(net.plan) } else { has_same_forms };
+            let may_differ =
+                if head.plan() == net.cx.plan.hash { !head.is_current(net.cx.plan) } else { has_same_forms };
             let mut old_log = ServiceLog::default();
             if may_differ && node.is_opaque() {
-                old_log.read(net.me.member, &mut saved)?;
+                old_log.read(net.cx.me.member, &mut saved)?;
             }
             let mut loading = if may_differ {
                 let mut streams = Vec::new();
@@ -143,10 +146,10 @@ pub fn load(path: &Path, node: &mut dyn Node, net: &mut Net) -> Result<(Head, bo
                 return Err(BlockError::Refused(why));
             }
             if clients_form.is_some() && clients_form == loading.clients_form {
-                net.callers = callers;
+                net.clients.accept_callers(callers);
                 // Clients of another version of the program go on.
-                if head.plan() != net.plan.hash && !net.callers.contains(&head.plan()) {
-                    net.callers.push(head.plan());
+                if head.plan() != net.cx.plan.hash && !net.clients.callers().contains(&head.plan()) {
+                    net.clients.accept_callers([head.plan()]);
                 }
             }
             Ok((head, has_same_forms))

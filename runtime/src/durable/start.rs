@@ -1,15 +1,15 @@
 //! The start of a durable process: computes its state again, and goes on with its log.
 
-use super::folder::Folder;
-use super::replay::{MAGIC, Replay, refused};
-use super::{Head, LogWriter, Settling, TurnLog, lazy, quarantine};
-use crate::block_file::{self, BLOCK_HEADER_BYTES, BlockFile};
+use super::lazy;
+use super::replay::Replay;
+use crate::block_file::{self, BlockFile};
 use crate::disk::{self, File};
+use crate::folder::Folder;
 use crate::keep::Parts;
 use crate::log::Level;
 use crate::net::Net;
-use crate::wire::WireError;
-use crate::{Node, Options, Recovered, ServeError};
+use crate::turn_log::{Head, LogWriter, MAGIC, Settling, TurnLog, first_block, refused};
+use crate::{Node, Options, Recovered, ServeError, quarantine};
 use std::path::Path;
 use std::time::Instant;
 
@@ -33,7 +33,7 @@ pub(crate) fn open(
             "an upgrade was interrupted: run `suki-opt upgrade` or `suki-opt run` with this --data to finish it".into();
         return Err(ServeError::State { path: upgrading, why });
     }
-    let folder = Folder::new(data, &net.plan.name(net.me));
+    let folder = Folder::new(data, &net.cx.plan.name(net.cx.me));
     let lock = folder.lock();
     let lock = block_file::open_locked(&lock).map_err(|error| refused(&lock, error))?;
     let mut extent = folder.extent()?;
@@ -60,25 +60,25 @@ pub(crate) fn open(
         return Err(ServeError::State { path, why });
     }
     if is_first {
-        let known = replay.head.as_ref().map(|head| head.next(replay.net.plan));
-        let head = known.unwrap_or_else(|| Head::new(replay.net.plan, replay.net.me, recovered));
+        let known = replay.head.as_ref().map(|head| head.next(replay.net.cx.plan));
+        let head = known.unwrap_or_else(|| Head::new(replay.net.cx.plan, replay.net.cx.me, recovered));
         file.append(&mut first_block(&head)?).map_err(|error| refused(&path, error.into()))?;
         if replay.head.is_none() {
             replay.begin(head).map_err(|error| refused(&path, error))?;
         }
     }
     let Replay { head, turns, is_foreign, .. } = replay;
-    let head = head.unwrap_or_default().next(net.plan);
+    let head = head.unwrap_or_default().next(net.cx.plan);
     let was_earlier_release = crate::op::FORGETS_ALWAYS.replace(false);
     if turns == 0 {
         net.again();
     }
     if turns > 0 || extent.snapshot.is_some() {
         let took_ms = started.elapsed().as_millis();
-        net.log.line(Level::Info, "state_is_back", &[("turns", &turns), ("took_ms", &took_ms)]);
+        net.cx.log.line(Level::Info, "state_is_back", &[("turns", &turns), ("took_ms", &took_ms)]);
     }
     net.journal.cuts.extend(cut);
-    quarantine::open(&folder, net).map_err(|error| refused(folder.path(), error.into()))?;
+    net.screening = quarantine::open(&folder, &net.cx.log).map_err(|error| refused(folder.path(), error.into()))?;
     if node.is_opaque() {
         crate::watchdog::overdue::open(folder.path()).map_err(|error| refused(folder.path(), error.into()))?;
     }
@@ -93,30 +93,20 @@ pub(crate) fn open(
     let mut settling = match savable {
         Ok(()) => Settling::new(folder, extent, head, options.settle, options.log_bytes),
         Err(why) => {
-            net.log.line(Level::Warn, "log_only_grows", &[("why", &why)]);
+            net.cx.log.line(Level::Warn, "log_only_grows", &[("why", &why)]);
             None
         }
     };
     // The snapshot of a closed file is missing after a change of the writer, or if a crash has interrupted it.
     if let Some(settling) = settling.as_mut().filter(|_| !extent.closed().is_empty()) {
-        settling.start(&net.log);
+        settling.start(&net.cx.log);
     }
-    writer.shared.lock().is_lazy = net.is_lazy();
-    let log = TurnLog { writer: Some(writer), settling, _lock: Some(lock), ..TurnLog::default() };
-    if net.is_lazy() {
+    writer.shared.lock().is_lazy = net.cx.storage.is_lazy();
+    let log = TurnLog::new(writer, settling, lock);
+    if net.cx.storage.is_lazy() {
         lazy::go_live(net, log, turns == 0 && extent.snapshot.is_none(), options.message_bytes());
     } else {
         net.go_on(log, options.message_bytes());
     }
     Ok(())
-}
-
-/// The first block of a file of turns, after room for its header.
-///
-/// # Errors
-/// It has no encoding, which does not happen.
-pub(super) fn first_block(head: &Head) -> Result<Vec<u8>, ServeError> {
-    let mut block = vec![0; BLOCK_HEADER_BYTES];
-    head.encode(&mut block).map_err(|error| WireError::Message(error.to_string()))?;
-    Ok(block)
 }

@@ -2,24 +2,22 @@
 //! stays as it is.
 
 use super::fleet::{self, Resting, StoredProcess};
-use super::folder::Folder;
-use super::loading::{Loading, StateMigration, old_titles};
 use super::locations::{Locations, StoredLocation};
-use super::replay::{MAGIC, refused};
 use super::service_log::ServiceLog;
-use super::start::first_block;
 use super::succession::{self, Succession};
-use super::{Head, callers, programs, snapshot};
+use super::{callers, programs, snapshot};
 use crate::block_file::{self, BlockError, BlockFile};
-use crate::disk;
+use crate::folder::Folder;
 use crate::journal::Journal;
 use crate::keep::epochs::PER_EPOCH;
+use crate::keep::loading::{Loading, StateMigration, old_titles};
 use crate::keep::{Parts, SectionHeader};
 use crate::log::Logger;
 use crate::net::{Net, SavedDetour};
 use crate::rejoin::Layout;
 use crate::stage::{self, Stage};
-use crate::{Flush, JournalError, Node, Options, Place, Plan, Recovered, ServeError};
+use crate::turn_log::{Head, MAGIC, first_block, refused};
+use crate::{Flush, JournalError, Node, Options, Place, Plan, Recovered, ServeError, disk};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -174,8 +172,8 @@ pub fn take_over(
         }
     }
     let mut net = Net::new(plan, me, 0, Flush::Turn, Journal::noted());
-    net.log = Logger::silent();
-    net.join(node.layout(), true);
+    net.cx.log = Logger::silent();
+    net.members.join(&mut net.cx, &mut net.peers, node.layout(), true);
     net.make_durable(node.hops());
     let identity = match node.layout().cluster_at(plan, me) {
         None => None,
@@ -193,7 +191,7 @@ pub fn take_over(
         },
     };
     if let Some(identity) = identity {
-        net.resume_as(&mut *node, identity.incarnation);
+        net.members.resume_as(&mut *node, identity.incarnation);
     }
     let mut head = Head::new(plan, me, &Recovered::default());
     if !from.family.is_empty() {
@@ -214,8 +212,10 @@ pub fn take_over(
         file.sections.retain(|section| !names.contains(&section.title.name));
     }
     let before = old_titles(&files).into_iter().map(|title| {
-        let entries =
-            files.iter().flat_map(|file| &file.sections).filter(|one| super::loading::is_same(&one.title, &title));
+        let entries = files
+            .iter()
+            .flat_map(|file| &file.sections)
+            .filter(|one| crate::keep::loading::is_same(&one.title, &title));
         let entries = entries.map(|section| section.entries).sum();
         (title, entries)
     });
@@ -228,11 +228,7 @@ pub fn take_over(
     node.keep(&mut Parts::load(&mut loading)).map_err(|error| failed(error.into()))?;
     callers::take_over(&callers, loading.clients_form, &mut net).map_err(|why| failed(BlockError::Refused(why)))?;
     // New clients are told that others have used the state.
-    for (identity, have_others) in identities {
-        let is_another = net.clients.identity.zip(identity).is_some_and(|(one, other)| one != other);
-        net.clients.have_others |= have_others || is_another;
-        net.clients.identity = net.clients.identity.or(identity);
-    }
+    identities.into_iter().for_each(|found| net.clients.merge_identities(found));
     let mut write = || -> Result<(), BlockError> {
         // It makes the folder, and keeps others away.
         let _lock = block_file::lock(&folder.lock())?;
@@ -252,11 +248,11 @@ fn go_on_apart(old: &[Resting], head: Head, net: &mut Net) -> Result<Head, Strin
     if let Some(one) = old.iter().find(|one| one.detour.stage != Stage::Apart) {
         return Err(format!("{} still has direct sessions with other fault domains", one.name));
     }
-    if !net.detour.homes.is_home() {
-        return net.restore_detour(SavedDetour::apart()).map(|()| head);
+    if !net.detour.homes().is_home() {
+        return net.detour.restore(&net.cx, &mut net.peers, SavedDetour::apart()).map(|()| head);
     }
     let home = old.iter().find(|one| one.name == head.process()).ok_or("the old plan has a different root process")?;
-    net.restore_detour(home.detour.clone())?;
+    net.detour.restore(&net.cx, &mut net.peers, home.detour.clone())?;
     Ok(head.following(&home.head))
 }
 

@@ -6,19 +6,23 @@ mod timers;
 mod versions;
 
 use super::*;
-use crate::block_file::FILE_HEADER_BYTES;
+use crate::block_file::{BlockFile, FILE_HEADER_BYTES};
+use crate::disk::File;
 use crate::journal::Journal;
-use crate::keep::{KeepError, Parts};
+use crate::keep::{KeepError, Parts, first_form};
+use crate::log::Logger;
 use crate::net::Target;
+use crate::turn_log::{MAGIC, TurnLog};
 use crate::wire::{WireError, decode, frame};
 use crate::{
-    Channel, ClientId, Flush, Instance, Log, Membership, Options, Place, Process as Processes, Reach, Recovered, Role,
-    Sender, ServeError,
+    Channel, ClientId, Flush, Instance, Log, Membership, Options, Place, Plan, Process as Processes, Reach, Recovered,
+    Role, Sender, ServeError,
 };
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::atomic::{AtomicU8, Ordering};
+use twox_hash::XxHash3_64;
 
 const CLIENTS: u16 = 1;
 const LISTENER: u16 = 2;
@@ -168,7 +172,7 @@ impl Running {
     fn state(&self) -> (Adder, Vec<Vec<u8>>) {
         let clients = self.net.clients.all().map(|client| (client.id, client.queue.outbox.kept()));
         let clients: BTreeMap<_, _> = clients.collect();
-        let peers = self.net.peers.all.iter().map(|peer| peer.queue.outbox.kept());
+        let peers = self.net.peers.iter().map(|peer| peer.queue.outbox.kept());
         (self.node.clone(), peers.chain(clients.into_values()).collect())
     }
 }
@@ -178,7 +182,7 @@ impl<N: Node + Default> Running<N> {
         let data: &Path = options.data.as_deref().expect("it is set");
         let (journal, recovered) = Journal::open(plan, ME, Some(data), true, &[])?;
         let mut running = Running { node: N::default(), net: Net::new(plan, ME, 1, Flush::Turn, journal) };
-        running.net.log = Logger::silent();
+        running.net.cx.log = Logger::silent();
         open(&mut running.node, &mut running.net, &recovered, data, options)?;
         Ok(running)
     }
@@ -204,7 +208,7 @@ impl<N: Node + Default> Running<N> {
     /// All turns that are due, until they are on disk.
     fn rest(&mut self) {
         while settle_turns(&mut self.node, &mut self.net) {}
-        assert_eq!(self.net.ended, None);
+        assert_eq!(self.net.cx.ended, None);
     }
 }
 
@@ -271,14 +275,14 @@ fn turns_go_on_while_others_are_written() {
     let folder = Folder::new("ahead");
     let mut running = Running::start(&folder).expect("it is new");
     running.rest();
-    let before = (running.net.counters.syncs, running.net.counters.turns);
+    let before = (running.net.cx.counters.syncs, running.net.cx.counters.turns);
     for number in [5, 10, 15] {
         running.arrive(1, number);
         assert!(!turn(&mut running.node, &mut running.net), "all three turns for a number follow at once");
         write_turns(&mut running.net, true);
     }
     running.rest();
-    let (syncs, turns) = (running.net.counters.syncs - before.0, running.net.counters.turns - before.1);
+    let (syncs, turns) = (running.net.cx.counters.syncs - before.0, running.net.cx.counters.turns - before.1);
     assert!((1..=3).contains(&syncs) && turns == 9, "{syncs} syncs, {turns} turns");
     let outbox = &running.net.clients.queue(0).expect("it has a session").outbox;
     assert_eq!(outbox.unwritten(), outbox.kept(), "all three replies may leave");
@@ -295,14 +299,14 @@ fn nothing_leaves_that_is_not_on_disk() {
     let sent = running.net.clients.queue(0).expect("it has a session").outbox.unwritten().to_vec();
     let path = folder.file("turns.0");
     let read_only = File::open(&path).expect("it is there");
-    let (file, _) = BlockFile::open(read_only, &path, replay::MAGIC, false, &mut |_| Ok(())).expect("it is whole");
-    let shared = running.net.durable.as_ref().and_then(TurnLog::shared).expect("it is durable");
+    let (file, _) = BlockFile::open(read_only, &path, MAGIC, false, &mut |_| Ok(())).expect("it is whole");
+    let shared = running.net.cx.storage.durable().and_then(TurnLog::shared).expect("it is durable");
     shared.lock().file = Some(file);
     running.arrive(1, 10);
     turn(&mut running.node, &mut running.net);
     write_turns(&mut running.net, false);
     assert!(
-        matches!(&running.net.ended, Some(crate::ExitReason::Failed(why)) if why.starts_with("the write-ahead log: "))
+        matches!(&running.net.cx.ended, Some(crate::ExitReason::Failed(why)) if why.starts_with("the write-ahead log: "))
     );
     let outbox = &running.net.clients.queue(0).expect("as above").outbox;
     assert_eq!((outbox.unwritten(), outbox.kept().len()), (&sent[..], 2 * sent.len()));
@@ -317,7 +321,7 @@ fn programs_are_kept_once_and_nothing_else() {
     std::fs::write(programs.join("part-1999999999"), "some").expect("it can be written");
     keep_program(&PLAN, Place { process: 0, member: 0, part: 0 }, &folder.0.join("data"), None).expect("there is room");
     let files = std::fs::read_dir(&programs).expect("it is there").flatten().map(|entry| entry.file_name());
-    let executable = writer::Writer::current().executable.expect("the test can read itself");
+    let executable = crate::turn_log::writer::Writer::current().executable.expect("the test can read itself");
     assert_eq!(files.collect::<Vec<_>>(), [format!("adder-0000000000000005-{executable:016x}").as_str()]);
 }
 
@@ -331,7 +335,7 @@ fn two_files(name: &str) -> (Folder, (Adder, Vec<Vec<u8>>)) {
     drop(running);
     folder.1 = 0;
     let mut running = Running::start(&folder).expect("all is there");
-    assert!(!running.net.turns_written(true) && running.net.ended.is_none(), "it goes on in the next file");
+    assert!(!running.net.turns_written(true) && running.net.cx.ended.is_none(), "it goes on in the next file");
     (folder, state)
 }
 

@@ -2,7 +2,7 @@
 //!
 //! [`visit`] descends into structs and tuples. It reports numbers and the keys of collections, and ignores all other values.
 
-use crate::value::{Value, ValueError, to_value};
+use crate::untyped::{Value, ValueError, to_value};
 use crate::{ser_compounds, ser_methods};
 use serde::ser::{Serialize, Serializer};
 

@@ -1,8 +1,7 @@
 //! Snapshots in memory, for processes without a disk.
 
-use super::{KeepError, Parts};
-use crate::Node;
-use crate::durable::{Loading, Saved, Writer};
+use super::KeepError;
+use super::sections::Saved;
 use std::io::Cursor;
 
 /// The state of a node between two turns, in the form that a snapshot has.
@@ -10,36 +9,6 @@ use std::io::Cursor;
 pub struct Image(Vec<u8>);
 
 impl Image {
-    /// Saves a node.
-    ///
-    /// # Errors
-    /// It has a part that cannot be saved.
-    pub fn of(node: &mut dyn Node) -> Result<Image, KeepError> {
-        let mut writer = Writer::in_memory();
-        node.keep(&mut Parts::save(&mut writer))?;
-        Ok(Image(writer.into_bytes()))
-    }
-
-    /// Gives the state to a new node of the same process.
-    ///
-    /// # Errors
-    /// That is another program.
-    pub fn restore(&self, node: &mut dyn Node) -> Result<(), KeepError> {
-        node.keep(&mut Parts::load(&mut Loading::own(self.saved()?)))
-    }
-
-    /// Gives a new node of another version or plan its share of `all` states of a member, as part `part`.
-    ///
-    /// # Errors
-    /// A state does not fit.
-    pub fn take_over(all: &[Image], part: u32, node: &mut dyn Node) -> Result<(), KeepError> {
-        let mut streams = Vec::new();
-        node.keep(&mut Parts::check(&mut streams))?;
-        let mut loading = Loading::take_over(all.iter().map(Image::saved).collect::<Result<_, _>>()?, part, &streams);
-        node.keep(&mut Parts::load(&mut loading))?;
-        loading.misfit().map_or(Ok(()), |why| Err(KeepError::new(why)))
-    }
-
     pub(crate) fn from_bytes(bytes: Vec<u8>) -> Self {
         Image(bytes)
     }
@@ -48,7 +17,7 @@ impl Image {
         self.0
     }
 
-    fn saved(&self) -> Result<Saved, KeepError> {
+    pub(crate) fn saved(&self) -> Result<Saved, KeepError> {
         Saved::of(Cursor::new(self.0.clone())).map_err(|_| KeepError::new("it is not a snapshot"))
     }
 }

@@ -5,7 +5,7 @@
 
 use crate::guard::{Step, Visitor, numbers, path_text, visit};
 use crate::msgpack;
-use crate::value::{Shown, Value, from_value, to_value};
+use crate::untyped::{Shown, Value, from_value, to_value};
 use rustc_hash::FxHashSet;
 use serde::Serialize;
 use serde::de::DeserializeOwned;

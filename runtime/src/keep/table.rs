@@ -1,7 +1,7 @@
 //! States with many entries, which can be divided over the parts of a location, and put together again.
 
 use super::KeepError;
-use crate::durable::Writer;
+use super::sections::Writer;
 use crate::lattice::{Lattice, grow};
 use crate::route::part_of;
 use serde::Serialize;

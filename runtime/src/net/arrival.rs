@@ -1,11 +1,12 @@
 //! Checks and counts received frames, and passes them to the node.
 
-use super::{Bond, Net, Target};
+use super::{Net, Target};
 use crate::counters::Traffic;
-use crate::durable::quarantine::Screening;
+use crate::quarantine::Screening;
+use crate::turn_log::Entry;
 use crate::wire::envelope::{self, Envelope};
-use crate::wire::frame::{self, Frame};
-use crate::wire::{WireError, frame::CONTROL, message};
+use crate::wire::frame::{self, CONTROL, Frame};
+use crate::wire::{WireError, message};
 use crate::{Channel, ClientId, Instance, Node, Place, Plan, Sender};
 
 /// The sender at the other end of a connection; its frames are checked against it.
@@ -66,7 +67,7 @@ impl Net {
             };
             let frame = Frame { channel: message.channel, payload: &message.payload };
             let is_request = frame.channel < CONTROL;
-            let taken = if is_request { self.data(node, source, frame) } else { self.client_control(position, frame) };
+            let taken = if is_request { self.data(node, source, frame) } else { self.clients.control(position, frame) };
             if taken.is_err() {
                 break taken;
             }
@@ -75,14 +76,13 @@ impl Net {
                 (stream_bytes, requests) = (stream_bytes + message.bytes, requests + 1);
             }
         };
-        self.heard_client(position, requests, stream_bytes);
-        self.note_frames(Target::Client(position), &bytes[..at], stream_bytes);
+        self.clients.arrived(&mut self.cx, position, &bytes[..at], requests, stream_bytes);
         (at, result)
     }
 
     fn peer_arrivals(&mut self, node: &mut dyn Node, index: usize, bytes: &[u8]) -> (usize, Result<(), WireError>) {
-        let source = Source::Peer(self.peers.all[index].place);
-        let mut pieces = std::mem::take(&mut self.peers.all[index].pieces);
+        let source = Source::Peer(self.peers[index].place);
+        let mut pieces = self.peers[index].take_pieces();
         let (mut at, mut control_bytes) = (0, 0);
         let result = loop {
             let frame = match frame::first(&bytes[at..]) {
@@ -98,7 +98,7 @@ impl Net {
             } else if frame.channel == frame::PIECE {
                 pieces.add(frame.payload)
             } else {
-                self.control(index, frame)
+                self.peers.control(&mut self.cx, index, frame)
             };
             if taken.is_err() {
                 break taken;
@@ -106,21 +106,17 @@ impl Net {
             at += frame.bytes();
             control_bytes += if frame::is_control(frame.channel) { frame.bytes() } else { 0 };
         };
-        let stream_bytes = at - control_bytes;
-        self.peers.all[index].pieces = pieces;
-        self.acknowledge(index, stream_bytes);
-        let peer = &self.peers.all[index];
-        let is_special = peer.bond == Bond::Open && (stream_bytes == 0 || peer.open.awaits_frame);
-        if !is_special || self.open_arrivals(index, &bytes[..at]) {
-            self.note_frames(Target::Peer(index), &bytes[..at], stream_bytes);
-        }
+        self.peers.arrived(&mut self.cx, index, &bytes[..at], at - control_bytes, pieces);
         (at, result)
     }
 
     // A call costs as many instructions as the checks.
     #[inline(always)]
     fn data(&mut self, node: &mut dyn Node, source: Source, frame: Frame<'_>) -> Result<(), WireError> {
-        if !matches!(self.screening, Screening::Off) && self.is_skipped(frame) {
+        if !matches!(self.screening, Screening::Off)
+            && self.screening.is_skipped(self.cx.plan, self.cx.me, &self.cx.log, frame)
+        {
+            self.cx.storage.note(Entry::Skip, false);
             return Ok(());
         }
         let inlet = self.inlets.get(frame.channel as usize).filter(|inlet| inlet.here);
@@ -142,58 +138,51 @@ impl Net {
                 self.envelope_arrived(node, Envelope::decode(frame.payload)?)
             }
             Source::Peer(_) => Err(WireError::Channel(frame.channel)),
-            Source::Client(role, client) => self.earlier_request(node, (role, client), frame),
+            Source::Client(role, client) => {
+                let envelope = self.detour.earlier_request((role, client), frame)?;
+                self.envelope_arrived(node, envelope)
+            }
         }
     }
 
     /// Passes an element of a channel that leads here to the node.
     #[inline]
     pub(super) fn deliver(&mut self, node: &mut dyn Node, sender: Sender, frame: Frame<'_>) -> Result<(), WireError> {
-        count_in(&mut self.counters.channels[frame.channel as usize], frame);
+        count_in(&mut self.cx.counters.channels[frame.channel as usize], frame);
         node.receive(frame.channel, sender, frame.payload)?;
-        if let Some(lazy) = &mut self.lazy {
+        if let Some(lazy) = self.cx.storage.lazy_mut() {
             lazy.arrived(sender, frame);
         }
         Ok(())
-    }
-
-    fn control(&mut self, index: usize, frame: Frame<'_>) -> Result<(), WireError> {
-        let payload = if frame.channel == frame::PING { self.take_clock(index, frame.payload) } else { frame.payload };
-        match (frame.channel, payload) {
-            (frame::ACKNOWLEDGE, payload) => self.peers.all[index].queue.outbox.confirmed(payload),
-            (frame::PING, []) => Ok(()),
-            (frame::PING, [flags]) => {
-                self.peers.all[index].misses_others = flags & !super::readiness::STALLED > 0;
-                self.readiness.pinged(index, *flags);
-                Ok(())
-            }
-            (frame::PRESSURE, [distance]) => {
-                self.pressure_reported(index, *distance);
-                Ok(())
-            }
-            _ => Err(WireError::Channel(frame.channel)),
-        }
-    }
-
-    fn acknowledge(&mut self, index: usize, bytes: usize) {
-        let peer = &mut self.peers.all[index];
-        peer.silent_rounds = 0;
-        peer.inbox.take(bytes);
-        // A durable process acknowledges what is on disk.
-        if self.durable.is_none() && peer.queue.outbox.confirm(&mut peer.inbox) {
-            self.mark(Target::Peer(index));
-        }
     }
 
     /// Delivers the messages that the last turn has sent to this process itself.
     pub(crate) fn deliver_own(&mut self, node: &mut dyn Node) {
         let own = self.take_own();
         frame::elements(&own, |frame| {
-            if let Err(error) = self.data(node, Source::Peer(self.me), frame) {
-                self.fail(format!("a message from this process to itself was rejected: {error}"));
+            if let Err(error) = self.data(node, Source::Peer(self.cx.me), frame) {
+                self.cx.fail(format!("a message from this process to itself was rejected: {error}"));
             }
         });
         self.own_done(own);
+    }
+
+    /// Handles the acknowledgements among the messages in `bytes`, ahead of requests that wait. Returns the length of all whole
+    /// messages. The acknowledgements stay in place, since it is harmless to handle one twice.
+    pub(crate) fn acknowledged_ahead(
+        &mut self,
+        node: &mut dyn Node,
+        at: usize,
+        bytes: &[u8],
+    ) -> Result<usize, WireError> {
+        let mut end = 0;
+        while let Some((last, length)) = crate::wire::message::peek(&bytes[end..])? {
+            if last.channel == crate::wire::frame::ACKNOWLEDGE {
+                self.arrived(node, Target::Client(at), &bytes[end..end + length]).1?;
+            }
+            end += length;
+        }
+        Ok(end)
     }
 }
 

@@ -1,16 +1,26 @@
 //! The connected clients.
 
-use super::durable::Session;
-use super::replies::Backlog;
-use super::requests::Batch;
-use super::{Connection, Net, SendQueue, Target};
+mod backlog;
+mod requests;
+#[cfg(feature = "durable")]
+mod saved;
+mod sessions;
+
+pub(crate) use requests::Gate;
+#[cfg(feature = "durable")]
+pub(crate) use saved::ClientLink;
+
+use super::send_queue::Flushed;
+use super::{Admission, Connection, Context, Peers, SendQueue, Target};
 use crate::ClientId;
-use crate::client::limits::CLIENTS_PER_IDENTITY;
-use crate::durable::{Entry, TurnLog};
-use crate::limits::{FRAME_BYTES_MAX, SESSIONS_MAX};
+use crate::limits::{CLIENTS_PER_IDENTITY, FRAME_BYTES_MAX, SESSIONS_MAX};
+use crate::turn_log::Entry;
 use crate::wire::frame::HEADER_BYTES;
 use crate::wire::hello::Refusal;
+use backlog::Backlog;
 use foldhash::HashMap;
+use requests::Batch;
+use sessions::Session;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
@@ -25,11 +35,15 @@ pub(crate) struct Clients {
     gateways: BTreeSet<(ClientId, usize)>,
     /// The number of sessions that have ended against the will of their clients, after these had sent requests. A client that
     /// finds its session empty concludes from it whether that session is still the one that it had.
-    pub generation: u32,
+    generation: u32,
     /// The identity of the first client that has connected.
-    pub identity: Option<u64>,
+    identity: Option<u64>,
     /// Clients of other identities have connected.
-    pub have_others: bool,
+    have_others: bool,
+    /// Clients with sessions that have sent something in this turn.
+    heard: Vec<usize>,
+    /// Other plans whose clients find the same ports here.
+    callers: Vec<u64>,
 }
 
 /// One client.
@@ -39,13 +53,13 @@ pub(crate) struct Client {
     pub id: ClientId,
     pub queue: SendQueue,
     /// Maintenance rounds since the first byte of an incomplete frame.
-    pub partial_rounds: u32,
+    partial_rounds: u32,
     /// The frames of a long request that had arrived by then.
     partial_frames: usize,
-    pub batch: Batch,
-    pub backlog: Backlog,
+    batch: Batch,
+    backlog: Backlog,
     /// With a durable process: it outlives the connection.
-    pub session: Option<Session>,
+    session: Option<Session>,
 }
 
 impl Clients {
@@ -55,13 +69,18 @@ impl Clients {
     }
 
     #[inline]
-    pub fn get(&mut self, at: usize) -> Option<&mut Client> {
+    pub fn get(&self, at: usize) -> Option<&Client> {
+        self.all.get(at)?.as_ref()
+    }
+
+    #[inline]
+    fn get_mut(&mut self, at: usize) -> Option<&mut Client> {
         self.all.get_mut(at)?.as_mut()
     }
 
     #[inline]
     pub fn queue(&mut self, at: usize) -> Option<&mut SendQueue> {
-        self.get(at).map(|client| &mut client.queue)
+        self.get_mut(at).map(|client| &mut client.queue)
     }
 
     pub fn len(&self) -> usize {
@@ -87,7 +106,7 @@ impl Clients {
         gateways
     }
 
-    pub fn positions(&self) -> std::ops::Range<usize> {
+    fn positions(&self) -> std::ops::Range<usize> {
         0..self.all.len()
     }
 
@@ -103,138 +122,162 @@ impl Clients {
             self.by_id.shrink_to_fit();
         }
     }
-}
 
-impl Net {
+    /// Returns the number of the client at a position, or 0.
+    pub fn number(&self, at: usize) -> u64 {
+        self.get(at).map_or(0, |client| client.id.number())
+    }
+
+    /// Returns whether clients of several identities have connected.
+    pub fn have_others(&self) -> bool {
+        self.have_others
+    }
+
+    /// Returns the other plans whose clients find the same ports here.
+    pub fn callers(&self) -> &[u64] {
+        &self.callers
+    }
+
+    /// Schedules the queue of a client to be written after the turn.
+    #[inline]
+    pub fn mark(&mut self, cx: &mut Context, at: usize) {
+        if let Some(queue) = self.queue(at) {
+            cx.mark(queue, Target::Client(at));
+        }
+    }
+
+    /// Writes as much as the connection of a client accepts.
+    pub fn write(&mut self, cx: &mut Context, at: usize) {
+        let Some(queue) = self.queue(at).filter(|_| !cx.is_muted()) else { return };
+        let flushed = queue.flush(&mut cx.counters);
+        // The reader continues to the end of a broken connection: the client may have sent requests before it left.
+        if let Some(connection) = queue.connection.as_ref().filter(|_| flushed == Flushed::Broken) {
+            connection.is_broken.set(true);
+            if !queue.has_session {
+                queue.outbox.pretend_written();
+            }
+        }
+        if !queue.has_session {
+            queue.outbox.forget_written();
+        }
+        if flushed != Flushed::Some {
+            queue.capacity_available.notify_one();
+        }
+    }
+
     /// Adds a connected client; an earlier connection of it is closed.
-    pub(crate) fn client_connected(
+    pub fn connected(
         &mut self,
+        cx: &mut Context,
         role: u16,
         id: ClientId,
         connection: Rc<Connection>,
     ) -> Result<usize, Refusal> {
-        if let Some(at) = self.clients.find(role, id) {
-            self.end_client(at);
+        if let Some(at) = self.find(role, id) {
+            self.end(cx, at);
         }
-        self.client_arrived(role, id, Some(connection))
+        self.add(role, id, Some(connection))
     }
 
     /// Adds a client, with or without a connection.
-    pub(crate) fn client_arrived(
-        &mut self,
-        role: u16,
-        id: ClientId,
-        connection: Option<Rc<Connection>>,
-    ) -> Result<usize, Refusal> {
-        if let Some(at) = self.clients.find(role, id) {
-            self.remove_client(at);
+    pub fn add(&mut self, role: u16, id: ClientId, connection: Option<Rc<Connection>>) -> Result<usize, Refusal> {
+        if let Some(at) = self.find(role, id) {
+            self.remove(at);
         }
-        if self.clients.len() >= SESSIONS_MAX {
+        if self.len() >= SESSIONS_MAX {
             return Err(Refusal::Full);
         }
         let identity = id.number() / CLIENTS_PER_IDENTITY;
-        self.clients.have_others |= *self.clients.identity.get_or_insert(identity) != identity;
+        self.have_others |= *self.identity.get_or_insert(identity) != identity;
         let queue = SendQueue { connection, ..SendQueue::default() };
         let (batch, backlog) = (Batch::default(), Backlog::default());
         let client = Client { role, id, queue, partial_rounds: 0, partial_frames: 0, batch, backlog, session: None };
-        let at = self.clients.free.pop().unwrap_or_else(|| {
-            self.clients.all.push(None);
-            self.clients.all.len() - 1
+        let at = self.free.pop().unwrap_or_else(|| {
+            self.all.push(None);
+            self.all.len() - 1
         });
-        self.clients.all[at] = Some(client);
-        self.clients.by_id.insert((role, id), at);
-        self.clients.gateways.extend(id.is_gateway().then_some((id, at)));
+        self.all[at] = Some(client);
+        self.by_id.insert((role, id), at);
+        self.gateways.extend(id.is_gateway().then_some((id, at)));
         Ok(at)
     }
 
+    /// Adds a client that can be answered.
+    pub fn meet(&mut self, role: u16, client: ClientId) {
+        // Clients beyond the limit are not answered.
+        let _ = self.add(role, client, None);
+    }
+
     /// Removes a client whose connection is lost, unless it has another one.
-    pub(crate) fn client_disconnected(&mut self, at: usize, connection: &Rc<Connection>) {
-        if self.clients.queue(at).is_some_and(|queue| queue.uses(connection)) {
-            self.close_client(at);
+    pub fn disconnected(&mut self, at: usize, connection: &Rc<Connection>) {
+        if self.queue(at).is_some_and(|queue| queue.uses(connection)) {
+            self.close(at);
         }
     }
 
     /// Closes the connection, and removes the client unless it has a session.
-    pub(crate) fn close_client(&mut self, at: usize) {
-        match self.clients.get(at).filter(|client| client.session.is_some()) {
+    pub fn close(&mut self, at: usize) {
+        match self.get_mut(at).filter(|client| client.session.is_some()) {
             Some(client) => {
                 client.queue.close();
                 client.partial_rounds = 0;
                 client.queue.capacity_available.notify_one();
             }
-            None => self.remove_client(at),
+            None => self.remove(at),
         }
     }
 
     /// Removes a client between two turns, and logs the end of its session.
-    pub(super) fn end_client(&mut self, at: usize) {
-        if let Some(client) = self.clients.get(at).filter(|client| client.session.is_some()) {
+    fn end(&mut self, cx: &mut Context, at: usize) {
+        if let Some(client) = self.get_mut(at).filter(|client| client.session.is_some()) {
             let entry = Entry::Ended { role: client.role, client: client.id };
-            self.note(entry, true);
+            cx.storage.note(entry, true);
         }
-        self.remove_client(at);
+        self.remove(at);
     }
 
     /// Closes the connection and removes the client.
-    pub(crate) fn remove_client(&mut self, at: usize) {
-        if let Some(mut client) = self.clients.all.get_mut(at).and_then(Option::take) {
+    pub fn remove(&mut self, at: usize) {
+        if let Some(mut client) = self.all.get_mut(at).and_then(Option::take) {
             client.queue.close();
             if client.session.is_some_and(|session| !session.is_closed && session.inbox.received() > 0) {
-                self.clients.generation = self.clients.generation.wrapping_add(1);
+                self.generation = self.generation.wrapping_add(1);
             }
             client.queue.capacity_available.notify_one();
-            self.clients.by_id.remove(&(client.role, client.id));
-            self.clients.gateways.remove(&(client.id, at));
-            self.clients.free.push(at);
+            self.by_id.remove(&(client.role, client.id));
+            self.gateways.remove(&(client.id, at));
+            self.free.push(at);
         }
-    }
-
-    /// Whether a connection is read, and if not, why.
-    pub(crate) fn admission(&self, target: Target) -> Admission {
-        match target {
-            _ if self.is_shut_out(target) => Admission::Never,
-            // The family has to be heard.
-            Target::Peer(index) if self.peers.family_waits() && !self.peers.all[index].family => Admission::Peers,
-            _ if self.durable.as_ref().is_some_and(TurnLog::is_behind) => Admission::Peers,
-            _ if self.lazy.as_ref().is_some_and(|lazy| lazy.is_behind()) => Admission::Peers,
-            Target::Client(_) if self.stopping => Admission::Never,
-            Target::Client(_) if self.peers.are_slow() || self.peers.family_waits() => Admission::Peers,
-            Target::Peer(_) | Target::Client(_) => Admission::Open,
-        }
-    }
-
-    /// Whether the process is isolated from a peer or client.
-    pub(crate) fn is_shut_out(&self, target: Target) -> bool {
-        self.is_isolated && !matches!(target, Target::Peer(index) if self.detour.homes.is_inner(index))
     }
 
     /// Closes clients whose frames take too long.
-    pub(crate) fn check_clients(&mut self, rounds_max: u32) {
-        for at in self.clients.positions() {
-            let is_read = matches!(self.admission(Target::Client(at)), Admission::Open);
-            let Some(client) = self.clients.get(at) else { continue };
+    pub fn check(&mut self, cx: &mut Context, peers: &Peers, rounds_max: u32) {
+        for at in self.positions() {
+            let is_read = matches!(peers.admission(cx, Target::Client(at)), Admission::Open);
+            let Some(client) = self.get_mut(at) else { continue };
             client.batch.end_round();
             if client.partial_rounds == 0 || !is_read {
                 continue;
             }
             client.partial_rounds += 1;
             if client.partial_rounds > rounds_max {
-                self.counters.slow += 1;
+                cx.counters.slow += 1;
                 let number = client.id.number();
-                self.log.refusal("frame_took_too_long", &[("client", &number)]);
-                self.close_client(at);
+                cx.log.refusal("frame_took_too_long", &[("client", &number)]);
+                self.close(at);
             }
         }
-        self.check_backlogs();
-        if self.durable.is_some() {
-            self.check_sessions();
+        debug_assert_eq!(self.by_id.len() + self.free.len(), self.all.len(), "each position is used or free");
+        self.check_backlogs(cx);
+        if cx.storage.is_durable() {
+            self.check_sessions(cx);
         }
     }
 
     /// Records that `bytes` of an incomplete message have arrived; 0 if the process does not wait for the client.
     #[inline]
-    pub(crate) fn note_partial(&mut self, at: usize, bytes: usize) {
-        let Some(client) = self.clients.get(at) else { return };
+    pub fn note_partial(&mut self, at: usize, bytes: usize) {
+        let Some(client) = self.get_mut(at) else { return };
         let frames = bytes / (FRAME_BYTES_MAX + HEADER_BYTES);
         // The time counts from the first byte of a frame, so sending single bytes does not extend it.
         if bytes == 0 {
@@ -243,15 +286,11 @@ impl Net {
             (client.partial_rounds, client.partial_frames) = (1, frames);
         }
     }
-}
 
-/// Whether a connection is read.
-#[derive(Debug)]
-pub(crate) enum Admission {
-    /// It is.
-    Open,
-    /// A peer reads too slowly, one of the family is silent, or the disk is slow.
-    Peers,
-    /// The process is stopping, or isolated.
-    Never,
+    /// Finds the external location of a client, for frames that belong to no channel of the plan.
+    #[cold]
+    pub fn role_of(&self, cx: &Context, client: ClientId) -> u16 {
+        let mut roles = 0..cx.plan.roles.len() as u16;
+        roles.find(|role| self.find(*role, client).is_some()).unwrap_or(u16::MAX)
+    }
 }

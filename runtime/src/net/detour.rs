@@ -3,20 +3,24 @@
 //! When the route to a peer changes, a barrier is the last message on the old one. What is sent to the peer is held until it says
 //! that the barrier has arrived, so no element overtakes another. All of it happens in turns, and is computed again after a crash.
 
+mod earlier;
 mod homes;
 mod passing;
 #[cfg(feature = "durable")]
 mod saved;
 
+pub(crate) use earlier::Earlier;
+#[cfg(feature = "durable")]
+pub(crate) use earlier::{EarlierPlace, EarlierPlan, FIRST_ROLE, Port};
 pub(crate) use homes::Homes;
 #[cfg(feature = "durable")]
 pub(crate) use saved::SavedDetour;
 
-use super::{Net, State, Target};
-use crate::durable::Entry;
+use super::{Clients, Context, Peers, State};
 use crate::limits::QUEUE_BYTES_DURABLE_MAX;
 use crate::log::Level;
 use crate::stage::Stage;
+use crate::turn_log::Entry;
 use crate::wire::envelope::Envelope;
 use crate::wire::frame::{self, Frame};
 use std::collections::BTreeMap;
@@ -24,10 +28,12 @@ use std::collections::BTreeMap;
 /// Where a process is in a detour.
 #[derive(Debug, Default)]
 pub(crate) struct Detour {
-    pub stage: Stage,
+    stage: Stage,
     /// The stage that the next turn begins with.
-    pub next: Option<Stage>,
-    pub homes: Homes,
+    next: Option<Stage>,
+    homes: Homes,
+    /// Other plans whose clients go through the root process.
+    earlier: Earlier,
     /// By peer whose barrier is open: the frames that wait for it.
     held: BTreeMap<usize, Vec<u8>>,
     /// Envelopes that have arrived since the last turn, by the peer that they go to; this process handles its own.
@@ -39,124 +45,126 @@ impl Detour {
     pub fn barriers(&self) -> usize {
         self.held.len()
     }
-}
 
-impl Net {
+    pub fn stage(&self) -> Stage {
+        self.stage
+    }
+
+    pub fn homes(&self) -> &Homes {
+        &self.homes
+    }
+
+    #[inline]
+    pub fn earlier(&self) -> &Earlier {
+        &self.earlier
+    }
+
+    /// Has the next turn of a replay enter the stage that the log names.
+    pub fn replay_stage(&mut self, stage: Stage) {
+        self.next = Some(stage);
+    }
+
     /// Has the next turn go on to `stage`, if that is the next one. Returns whether it does.
-    pub(crate) fn ask_for_stage(&mut self, stage: Stage) -> bool {
-        let detour = &mut self.detour;
+    pub fn ask_for_stage(&mut self, cx: &mut Context, stage: Stage) -> bool {
+        let detour = self;
         let is_due = detour.homes.exist() && detour.stage.next() == stage && detour.held.is_empty();
         if is_due && detour.next.replace(stage).is_none() {
-            self.note(Entry::Stage { stage }, true);
+            cx.storage.note(Entry::Stage { stage }, true);
         }
         is_due
     }
 
     /// The beginning of a turn: passes on what has arrived, and goes on to the next stage.
-    pub(crate) fn go_on_with_detour(&mut self) {
-        if !self.detour.passing.is_empty() {
-            self.pass_on();
+    #[inline]
+    pub fn begin_turn(&mut self, cx: &mut Context, peers: &mut Peers, clients: &mut Clients) {
+        if !self.passing.is_empty() {
+            self.pass_on(cx, peers, clients);
         }
-        if let Some(stage) = self.detour.next.take() {
-            self.enter(stage);
+        if let Some(stage) = self.next.take() {
+            self.enter(cx, peers, stage);
         }
     }
 
-    fn enter(&mut self, stage: Stage) {
-        let homes = &self.detour.homes;
+    fn enter(&mut self, cx: &mut Context, peers: &mut Peers, stage: Stage) {
+        let homes = &self.homes;
         let (outer, links): (Vec<usize>, _) = (homes.outer().collect(), homes.links());
         match stage {
-            Stage::Diverted | Stage::Returned => outer.into_iter().for_each(|index| self.send_barrier(index)),
-            Stage::Apart => outer.into_iter().for_each(|index| self.end_session(index)),
-            Stage::Direct => links.for_each(|index| self.end_session(index)),
+            Stage::Diverted | Stage::Returned => {
+                outer.into_iter().for_each(|index| self.send_barrier(cx, peers, index))
+            }
+            Stage::Apart => outer.into_iter().for_each(|index| peers.end_session(cx, index)),
+            Stage::Direct => links.for_each(|index| peers.end_session(cx, index)),
             Stage::Linked | Stage::Reconnected => {}
         }
-        self.detour.stage = stage;
-        self.follow_stage();
-        if self.durable.as_ref().is_some_and(|log| log.is_live()) {
-            self.log.line(Level::Info, "stage", &[("name", &stage.name())]);
+        self.stage = stage;
+        self.follow_stage(peers);
+        if cx.storage.durable().is_some_and(|log| log.is_live()) {
+            cx.log.line(Level::Info, "stage", &[("name", &stage.name())]);
         }
     }
 
     /// Decides which peers this process connects with, and whose messages take another route.
-    fn follow_stage(&mut self) {
-        let Detour { stage, homes, held, .. } = &self.detour;
+    fn follow_stage(&mut self, peers: &mut Peers) {
+        let Detour { stage, homes, held, .. } = self;
         for index in homes.outer() {
-            let peer = &mut self.peers.all[index];
-            peer.wanted = peer.is_known() && *stage != Stage::Apart;
-            peer.is_diverted = peer.is_fed && (stage.is_detoured() || held.contains_key(&index));
+            let peer = &mut peers[index];
+            let is_diverted = peer.is_fed && (stage.is_detoured() || held.contains_key(&index));
+            peer.set_route(peer.is_known() && *stage != Stage::Apart, is_diverted);
         }
-        homes.links().for_each(|index| self.peers.all[index].wanted = *stage != Stage::Direct);
+        homes.links().for_each(|index| peers[index].set_route(*stage != Stage::Direct, false));
     }
 
     /// Sends a barrier on the present route to a peer, and holds all that follows.
-    fn send_barrier(&mut self, index: usize) {
-        let peer = &self.peers.all[index];
-        if !peer.is_fed || peer.state == State::Failed {
+    fn send_barrier(&mut self, cx: &mut Context, peers: &mut Peers, index: usize) {
+        let peer = &peers[index];
+        if !peer.is_fed || peer.state() == State::Failed {
             return;
         }
-        let first = if self.detour.stage.is_detoured() { self.detour.homes.towards(index) } else { Some(index) };
+        let first = if self.stage.is_detoured() { self.homes.towards(index) } else { Some(index) };
         let Some(first) = first else { return };
-        self.detour.held.insert(index, Vec::new());
-        self.send_envelope(first, Envelope::Barrier { from: self.peers.own as u32, to: index as u32 });
+        self.held.insert(index, Vec::new());
+        peers.send_envelope(cx, first, Envelope::Barrier { from: peers.own() as u32, to: index as u32 });
     }
 
     /// A barrier has arrived at a peer: what was held takes the new route.
-    fn release(&mut self, index: usize) {
-        let Some(frames) = self.detour.held.remove(&index) else { return };
-        if self.detour.stage.is_detoured() {
-            frame::elements(&frames, |frame| self.send_through_homes(index, frame));
+    fn release(&mut self, cx: &mut Context, peers: &mut Peers, index: usize) {
+        let Some(frames) = self.held.remove(&index) else { return };
+        if self.stage.is_detoured() {
+            frame::elements(&frames, |frame| self.send_through_homes(cx, peers, index, frame));
         } else {
-            self.peers.all[index].is_diverted = false;
-            self.send_frames(index, &frames);
+            let peer = &mut peers[index];
+            peer.set_route(peer.wanted(), false);
+            peers.send_frames(cx, index, &frames);
         }
     }
 
     /// The last `bytes` for a peer are an element that must not take the direct route.
     #[cold]
-    pub(super) fn divert(&mut self, index: usize, bytes: usize) {
-        let frames = self.peers.all[index].queue.outbox.take_last(bytes);
-        let Some(held) = self.detour.held.get_mut(&index) else {
-            return frame::elements(&frames, |frame| self.send_through_homes(index, frame));
+    pub fn divert(&mut self, cx: &mut Context, peers: &mut Peers, index: usize, bytes: usize) {
+        let frames = peers[index].queue.outbox.take_last(bytes);
+        let Some(held) = self.held.get_mut(&index) else {
+            return frame::elements(&frames, |frame| self.send_through_homes(cx, peers, index, frame));
         };
         held.extend_from_slice(&frames);
         if held.len() > QUEUE_BYTES_DURABLE_MAX {
-            self.detour.held.remove(&index);
-            self.give_up(index, "its queue is full");
+            self.held.remove(&index);
+            peers.give_up(cx, index, "its queue is full");
         }
     }
 
-    fn send_through_homes(&mut self, index: usize, Frame { channel, payload }: Frame<'_>) {
-        let homes = &self.detour.homes;
+    fn send_through_homes(
+        &mut self,
+        cx: &mut Context,
+        peers: &mut Peers,
+        index: usize,
+        Frame { channel, payload }: Frame<'_>,
+    ) {
+        let homes = &self.homes;
         let (Some(hop), Some(first)) = (homes.signature(channel), homes.towards(index)) else {
-            let name = self.plan.channels.get(channel as usize).map_or("?", |channel| channel.name);
-            return self.fail(format!("`{name}` cannot be rerouted"));
+            let name = cx.plan.channels.get(channel as usize).map_or("?", |channel| channel.name);
+            return cx.fail(format!("`{name}` cannot be rerouted"));
         };
-        let (from, to) = (self.me.member, self.peers.all[index].place.member);
-        self.send_envelope(first, Envelope::Element { hop, from, to, payload });
-    }
-
-    /// Sends an envelope in the current turn.
-    pub(super) fn send_envelope(&mut self, index: usize, envelope: Envelope<'_>) {
-        if self.peers.all[index].state != State::Failed {
-            let bytes = envelope.append(self.peers.all[index].queue.outbox.end());
-            self.appended(index, bytes);
-        }
-    }
-
-    /// Sends whole frames in the current turn.
-    fn send_frames(&mut self, index: usize, frames: &[u8]) {
-        if self.peers.all[index].state != State::Failed && !frames.is_empty() {
-            self.peers.all[index].queue.outbox.end().extend_from_slice(frames);
-            self.appended(index, frames.len());
-        }
-    }
-
-    fn appended(&mut self, index: usize, bytes: usize) {
-        self.say(Target::Peer(index), bytes);
-        if self.overflows(index) {
-            return self.give_up(index, "its queue is full");
-        }
-        self.mark(Target::Peer(index));
+        let (from, to) = (cx.me.member, peers[index].place.member);
+        peers.send_envelope(cx, first, Envelope::Element { hop, from, to, payload });
     }
 }

@@ -1,24 +1,39 @@
 //! The other processes of the program and their state.
 
-use super::open::OpenSession;
-use super::{Bond, Connection, Net, Pace, Pressure, SendQueue};
-use crate::durable::Entry;
-use crate::limits::{DIAL_ROUNDS_MAX, FAMILY_AWAY_ROUNDS_MAX, SILENT_ROUNDS_MAX};
+mod clocks;
+mod open;
+mod peer;
+mod pressure;
+#[cfg(feature = "durable")]
+mod saved;
+mod streams;
+
+pub(crate) use open::{Bond, OpenSession};
+pub(crate) use peer::{Peer, State};
+#[cfg(feature = "durable")]
+pub(crate) use saved::PeerLink;
+pub(crate) use streams::Admission;
+
+use super::{Connection, Context};
+use crate::clock::PeerClock;
+use crate::limits::{FAMILY_AWAY_ROUNDS_MAX, SILENT_ROUNDS_MAX};
 use crate::log::Level;
-use crate::rejoin::Storage;
-use crate::session::Inbox;
-use crate::wire::frame::Pieces;
+use crate::net::readiness::STALLED;
+use crate::turn_log::Entry;
 use crate::wire::hello::Refusal;
 use crate::{ExitReason, Instance, Place, Plan, Reach};
+use pressure::{Pace, Pressure};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::{Deref, DerefMut};
 use std::rc::Rc;
 use twox_hash::XxHash3_64;
 
 /// All processes of the plan, by their position in [`Plan::places`]; then the links of a home with others.
 #[derive(Debug)]
 pub(crate) struct Peers {
-    pub all: Vec<Peer>,
+    all: Vec<Peer>,
     /// The position of this process.
-    pub own: usize,
+    own: usize,
     /// By role: the position of its first process in `all`, members and parts.
     rows: Vec<Row>,
     /// Processes of the same family without a session.
@@ -28,7 +43,14 @@ pub(crate) struct Peers {
     /// This process waits for one of its family, or for one whose own family is incomplete.
     family_waits: bool,
     /// Whether clients and timers have to wait.
-    pub pressure: Pressure,
+    pressure: Pressure,
+    /// The clocks of peers, by their positions.
+    clocks: BTreeMap<usize, PeerClock>,
+    /// The peers whose open sessions were confirmed or have ended since the last turn.
+    changed: BTreeSet<usize>,
+    /// Whether a peer has shown that the folder of this process is an old copy.
+    is_outdated: bool,
+    has_lossy: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -40,59 +62,20 @@ struct Row {
     parts: u32,
 }
 
-/// One other process.
-#[derive(Debug)]
-pub(crate) struct Peer {
-    pub place: Place,
-    pub name: String,
-    pub queue: SendQueue,
-    pub inbox: Inbox,
-    /// Of an element that is longer than a frame.
-    pub pieces: Pieces,
-    pub state: State,
-    /// The incarnation of the current session.
-    pub met: Option<u64>,
-    pub bond: Bond,
-    /// Unused unless its bond is open.
-    pub open: OpenSession,
-    /// What it must have alike to be spoken with.
-    pub agreement: u64,
-    /// Whether this process has a session with it at the present stage.
-    pub wanted: bool,
-    /// Whether this process connects to it, and does not wait for it to do so.
-    pub is_dialled: bool,
-    /// Whether there is a channel from it to this process.
-    pub feeds: bool,
-    /// Whether there is a channel from this process to it.
-    pub is_fed: bool,
-    /// Whether elements for it are held, or take a detour.
-    pub is_diverted: bool,
-    /// Whether it is in the same family: the processes of a family fail together.
-    pub family: bool,
-    /// It has said that another process of its family is silent.
-    pub misses_others: bool,
-    restartable: bool,
-    /// Whether it takes part in a scope with this process: see [`Net::depend_on`].
-    pub is_indispensable: bool,
-    /// In a durable process: whether lossy messages to it are dropped in the current turn.
-    pub drops_lossy: Option<bool>,
-    /// Maintenance rounds since the last byte.
-    pub silent_rounds: u32,
-    /// Maintenance rounds without a connection.
-    pub away_rounds: u32,
-    /// How it keeps up with what it is sent.
-    pub pace: Pace,
+impl Deref for Peers {
+    type Target = [Peer];
+
+    #[inline]
+    fn deref(&self) -> &[Peer] {
+        &self.all
+    }
 }
 
-/// The state of a peer.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum State {
-    /// There is no connection; messages are kept.
-    Disconnected,
-    /// It is connected.
-    Connected,
-    /// It has been declared failed, and gets no more messages. With an open bond, that lasts until the next session begins.
-    Failed,
+impl DerefMut for Peers {
+    #[inline]
+    fn deref_mut(&mut self) -> &mut [Peer] {
+        &mut self.all
+    }
 }
 
 impl Peers {
@@ -124,6 +107,10 @@ impl Peers {
             family_silent: false,
             family_waits: false,
             pressure: Pressure::default(),
+            clocks: BTreeMap::new(),
+            changed: BTreeSet::new(),
+            is_outdated: false,
+            has_lossy: plan.channels.iter().any(|channel| channel.lossy),
         }
     }
 
@@ -167,112 +154,209 @@ impl Peers {
         }
         peer.state = state;
     }
-}
 
-impl Peer {
-    fn new(plan: &Plan, me: Place, place: Place) -> Peer {
-        let family = place != me && is_family(plan, me, place);
-        let sends = |from, to| place != me && plan.channels.iter().any(|channel| leads(plan, channel, from, to));
-        Peer {
-            place,
-            name: plan.name(place),
-            queue: SendQueue::default(),
-            inbox: Inbox::default(),
-            pieces: Pieces::default(),
-            state: State::Disconnected,
-            met: None,
-            bond: Bond::Fixed,
-            open: OpenSession::default(),
-            agreement: plan.hash,
-            wanted: family || sends(me, place) || sends(place, me),
-            is_dialled: me < place,
-            feeds: sends(place, me),
-            is_fed: sends(me, place),
-            is_diverted: false,
-            family,
-            misses_others: false,
-            restartable: plan.is_restartable(place),
-            is_indispensable: false,
-            drops_lossy: None,
-            silent_rounds: 0,
-            away_rounds: 0,
-            pace: Pace::default(),
-        }
-    }
-
-    /// The session of a home with another one, in a detour.
-    pub(super) fn link(plan: &Plan, me: Place, place: Place, agreement: u64) -> Peer {
-        // Plans may have their processes in another order.
-        let is_dialled = plan.name(me) < plan.name(place);
-        let name = format!("{} (rerouted)", plan.name(place));
-        Peer { name, agreement, wanted: false, is_dialled, feeds: true, ..Peer::new(plan, me, place) }
-    }
-
-    /// Whether this process has a session with it at some stage.
-    pub fn is_known(&self) -> bool {
-        self.family || self.feeds || self.is_fed || self.bond == Bond::Open
-    }
-
-    /// Whether messages to it are dropped: it has failed, or its queue is long and the channel is lossy.
+    /// Returns the position of this process.
     #[inline]
-    pub fn is_closed_for(&self, channel: u16, plan: &Plan) -> bool {
-        match self.state {
-            State::Failed => true,
-            State::Connected if !self.drops_lossy.unwrap_or(self.pace.long) => false,
-            State::Disconnected if self.drops_lossy == Some(false) => false,
-            State::Connected | State::Disconnected => {
-                plan.channels.get(channel as usize).is_some_and(|channel| channel.lossy)
+    pub fn own(&self) -> usize {
+        self.own
+    }
+
+    /// Adds a link with another root process, and returns its position.
+    pub fn add_link(&mut self, cx: &Context, place: Place, agreement: u64) -> usize {
+        self.all.push(Peer::link(cx.plan, cx.me, place, agreement));
+        self.all.len() - 1
+    }
+
+    /// Peers may run another version of the program, if these channels have the same forms.
+    pub fn agree(&mut self, cx: &Context, forms: &[u64]) {
+        for peer in &mut self.all {
+            peer.agreement = agreement(cx.plan, forms, cx.me, peer.place);
+        }
+    }
+
+    /// Sets the new connection of a peer, which has received everything before `position`.
+    pub fn connected(
+        &mut self,
+        cx: &mut Context,
+        index: usize,
+        incarnation: u64,
+        position: u64,
+        connection: Rc<Connection>,
+    ) -> Result<(), Refusal> {
+        let peer = &mut self.all[index];
+        peer.check(incarnation)?;
+        let is_new = peer.met != Some(incarnation);
+        let has_more = !is_new && position > peer.queue.outbox.acknowledged();
+        if let Err(refusal) = peer.resume(incarnation, position) {
+            if has_more && cx.storage.is_durable() && cx.rejoins {
+                self.fence_old_copy(cx, index);
+            } else if has_more && cx.storage.is_durable() {
+                let why = format!(
+                    "{} has received more than this process has sent: --data is an older copy. Restore the latest one",
+                    peer.name
+                );
+                cx.fail(why);
             }
+            return Err(refusal);
         }
-    }
-
-    /// Whether this process should connect to it.
-    pub fn is_missed(&self) -> bool {
-        let is_left = self.open.pause_rounds > 0 || (self.open.is_vacant && self.met.is_none());
-        self.wanted
-            && !is_left
-            && self.state != State::Connected
-            && (self.is_dialled || self.away_rounds > DIAL_ROUNDS_MAX)
-    }
-
-    /// The incarnation that a hello to it names. For one that is given up that is none of its own: it has lost messages.
-    pub fn remembered(&self) -> u64 {
-        match (self.state, self.met) {
-            (State::Failed, Some(met)) => !met,
-            (_, met) => met.unwrap_or(0),
+        cx.counters.reconnects += u64::from(!is_new && !peer.open.awaits_frame);
+        peer.queue.close();
+        peer.queue.connection = Some(connection);
+        (peer.silent_rounds, peer.away_rounds, peer.misses_others) = (0, 0, false);
+        cx.log.line(Level::Info, "peer_connected", &[("peer", &peer.name)]);
+        self.set(index, State::Connected);
+        self.begin_pace(cx, index);
+        if self.all[index].bond == Bond::Open {
+            // The ping confirms a new session.
+            self.ping(cx, index, &[]);
         }
-    }
-
-    /// Whether it may connect again.
-    pub fn may_come(&self) -> bool {
-        self.state != State::Failed || (self.restartable && !self.family) || self.bond == Bond::Open
-    }
-
-    /// Continues the session with `incarnation`, which has received everything before `position`, or begins it.
-    ///
-    /// # Errors
-    /// The other side has received more than was sent, or less than it has acknowledged.
-    pub fn resume(&mut self, incarnation: u64, position: u64) -> Result<(), Refusal> {
-        if self.met.is_some_and(|met| met != incarnation) {
-            self.queue.outbox.reset();
-            self.inbox.reset();
-            self.pieces = Pieces::default();
-        }
-        self.queue.outbox.resume(position).map_err(|_| Refusal::Resume)?;
-        self.met = Some(incarnation);
+        cx.storage.note(Entry::Connected { index: index as u32, incarnation, position }, false);
         Ok(())
     }
 
-    /// Checks the incarnation that the other side has sent.
-    pub fn check(&self, incarnation: u64) -> Result<(), Refusal> {
-        match (self.state, self.met) {
-            _ if !self.is_known() => Err(Refusal::Stranger),
-            _ if !self.wanted => Err(Refusal::Stage),
-            (_, Some(met)) if met != incarnation && (self.family || !self.restartable) => Err(Refusal::Incarnation),
-            (_, Some(met)) if met != incarnation && self.is_indispensable => Err(Refusal::Incarnation),
-            (State::Failed, Some(met)) if met == incarnation || !self.restartable => Err(Refusal::Fenced),
-            (State::Failed, None) => Err(Refusal::Fenced),
-            _ => Ok(()),
+    /// Removes a lost connection, unless it was replaced.
+    pub fn disconnected(&mut self, cx: &Context, index: usize, connection: &Rc<Connection>) {
+        let peer = &mut self.all[index];
+        if peer.state == State::Connected && peer.queue.uses(connection) {
+            peer.queue.connection = None;
+            cx.log.line(Level::Info, "peer_disconnected", &[("peer", &peer.name)]);
+            self.set(index, State::Disconnected);
+            self.end_pace(cx, index);
+        }
+    }
+
+    /// Ends a session in which nothing is on its way. The next one may be with a process of another plan.
+    pub fn end_session(&mut self, cx: &Context, index: usize) {
+        let peer = &mut self.all[index];
+        if peer.state == State::Failed {
+            return;
+        }
+        peer.queue.close();
+        peer.queue.outbox.reset();
+        peer.inbox.reset();
+        (peer.met, peer.away_rounds) = (None, 0);
+        self.set(index, State::Disconnected);
+        self.end_pace(cx, index);
+    }
+
+    /// A peer cannot go on, or not with this process. A durable one may do so later, when somebody has helped it.
+    #[cold]
+    pub fn crash(&mut self, cx: &mut Context, index: usize, why: &str) {
+        if !cx.storage.is_durable() || self.all[index].bond == Bond::Open {
+            return self.give_up(cx, index, why);
+        }
+        let peer = &mut self.all[index];
+        peer.queue.close();
+        cx.log.refusal("peer_refused", &[("peer", &peer.name), ("why", &why)]);
+        if peer.state == State::Connected {
+            self.set(index, State::Disconnected);
+            self.end_pace(cx, index);
+        }
+    }
+
+    /// Declares a peer failed. If it is in the same family, this process fails too.
+    #[cold]
+    pub fn give_up(&mut self, cx: &mut Context, index: usize, why: &str) {
+        let peer = &mut self.all[index];
+        if peer.bond == Bond::Open {
+            return self.end_open(cx, index, why);
+        }
+        if peer.state == State::Failed {
+            return;
+        }
+        peer.queue.close();
+        peer.queue.outbox.reset();
+        cx.counters.crashed += 1;
+        cx.log.line(Level::Warn, "peer_crashed", &[("peer", &peer.name), ("why", &why)]);
+        // No change would tell the observers of a `#[rejoin]` member about a loss between two of its helpers.
+        let (name, family) = (peer.name.clone(), peer.family || (peer.bond == Bond::Inner && !cx.storage.is_durable()));
+        self.set(index, State::Failed);
+        self.end_pace(cx, index);
+        // While the whole program is stopping, the first processes to end are no failure.
+        if family && !cx.stopping {
+            cx.finish(ExitReason::FamilyLost(name));
+        }
+    }
+
+    /// A maintenance round: pings the family, and finds silent, disconnected and stalled peers.
+    pub fn check(&mut self, cx: &mut Context) {
+        self.check_reports(cx);
+        self.agree_on_time(cx);
+        for index in 0..self.all.len() {
+            self.check_durable_backlog(cx, index);
+            let peer = &mut self.all[index];
+            if peer.bond == Bond::Open {
+                self.check_open(cx, index);
+                continue;
+            }
+            if !peer.wanted || peer.state == State::Failed {
+                continue;
+            }
+            if peer.state == State::Disconnected {
+                peer.away_rounds += 1;
+                let is_lost = peer.family && peer.met.is_some() && peer.away_rounds > FAMILY_AWAY_ROUNDS_MAX;
+                if is_lost && !cx.storage.is_durable() {
+                    self.crash(cx, index, "it did not reconnect");
+                    continue;
+                }
+            } else {
+                peer.end_round();
+                if peer.family {
+                    peer.silent_rounds += 1;
+                    let misses_others = u8::from(self.family_silent);
+                    let stalled = u8::from(cx.storage.is_lazy() && cx.readiness.is_stalled()) * STALLED;
+                    self.ping(cx, index, &[misses_others | stalled]);
+                }
+            }
+            self.write(cx, index);
+        }
+        self.check_family(cx);
+        debug_assert_eq!(
+            self.family_missing,
+            self.all.iter().filter(|peer| peer.family && peer.state != State::Connected).count()
+        );
+        self.report_pressure(cx, true);
+    }
+
+    /// Waits for silent processes of the family, and goes on when they are back.
+    fn check_family(&mut self, cx: &Context) {
+        let connected = || self.all.iter().filter(|peer| peer.family && peer.state == State::Connected);
+        let silent = connected().find(|peer| peer.silent_rounds > SILENT_ROUNDS_MAX);
+        let waits = silent.or_else(|| connected().find(|peer| peer.misses_others));
+        if let Some(peer) = waits.filter(|_| !self.family_waits) {
+            cx.log.line(Level::Info, "waiting", &[("peer", &peer.name)]);
+        }
+        let (is_silent, waits) = (silent.is_some(), waits.is_some());
+        let goes_on = self.family_waits && !waits;
+        (self.family_silent, self.family_waits) = (is_silent, waits);
+        if goes_on {
+            cx.log.line(Level::Info, "going_on", &[]);
+            cx.capacity_available.notify_waiters();
+        }
+    }
+
+    /// The peers that should be connected and are not.
+    pub fn missing(&self) -> impl Iterator<Item = &Peer> {
+        self.all.iter().filter(|peer| peer.wanted && peer.state != State::Connected && !peer.open.is_vacant)
+    }
+
+    /// Drops or accepts all elements for other processes. A lazy process drops them while it replays its log.
+    pub fn mute(&mut self, is_muted: bool) {
+        let state = if is_muted { State::Failed } else { State::Disconnected };
+        (0..self.all.len()).for_each(|index| self.set(index, state));
+    }
+
+    /// Marks the peers at the other end of these channels as indispensable.
+    ///
+    /// A scope cannot end without any one of its participants, and a stage sends its whole result in one turn. So sources wait for
+    /// such a peer however long it takes, its queue has no limit, and it cannot come back without its state.
+    pub fn depend_on(&mut self, cx: &Context, channels: impl Iterator<Item = u16>) {
+        let (plan, me) = (cx.plan, cx.me);
+        for channel in channels.map(|number| &plan.channels[usize::from(number)]) {
+            for peer in &mut self.all {
+                let leads = |from, to| leads(plan, channel, from, to);
+                peer.is_indispensable |= leads(me, peer.place) || leads(peer.place, me);
+            }
         }
     }
 }
@@ -310,170 +394,6 @@ pub(super) fn leads(plan: &Plan, channel: &crate::Channel, from: Place, to: Plac
     let at = |place, role| plan.roles_at(place).any(|(index, _)| index == role);
     let is_reached = channel.reach == Reach::Everyone || from.member == to.member;
     is_reached && at(from, channel.from) && at(to, channel.to)
-}
-
-impl Net {
-    /// Peers may run another version of the program, if these channels have the same forms.
-    pub(crate) fn agree(&mut self, forms: &[u64]) {
-        for peer in &mut self.peers.all {
-            peer.agreement = agreement(self.plan, forms, self.me, peer.place);
-        }
-    }
-
-    /// Sets the new connection of a peer, which has received everything before `position`.
-    pub(crate) fn peer_connected(
-        &mut self,
-        index: usize,
-        incarnation: u64,
-        position: u64,
-        connection: Rc<Connection>,
-    ) -> Result<(), Refusal> {
-        let peer = &mut self.peers.all[index];
-        peer.check(incarnation)?;
-        let is_new = peer.met != Some(incarnation);
-        let has_more = !is_new && position > peer.queue.outbox.acknowledged();
-        if let Err(refusal) = peer.resume(incarnation, position) {
-            if has_more && self.members.as_ref().is_some_and(|members| members.storage == Some(Storage::Durable)) {
-                self.fence_old_copy(index);
-            } else if has_more && self.durable.is_some() {
-                let why = format!(
-                    "{} has received more than this process has sent: --data is an older copy. Restore the latest one",
-                    peer.name
-                );
-                self.fail(why);
-            }
-            return Err(refusal);
-        }
-        self.counters.reconnects += u64::from(!is_new && !peer.open.awaits_frame);
-        peer.queue.close();
-        peer.queue.connection = Some(connection);
-        (peer.silent_rounds, peer.away_rounds, peer.misses_others) = (0, 0, false);
-        self.log.line(Level::Info, "peer_connected", &[("peer", &peer.name)]);
-        self.peers.set(index, State::Connected);
-        self.begin_pace(index);
-        if self.peers.all[index].bond == Bond::Open {
-            self.ping_open(index);
-        }
-        self.note(Entry::Connected { index: index as u32, incarnation, position }, false);
-        Ok(())
-    }
-
-    /// Removes a lost connection, unless it was replaced.
-    pub(crate) fn peer_disconnected(&mut self, index: usize, connection: &Rc<Connection>) {
-        let peer = &mut self.peers.all[index];
-        if peer.state == State::Connected && peer.queue.uses(connection) {
-            peer.queue.connection = None;
-            self.log.line(Level::Info, "peer_disconnected", &[("peer", &peer.name)]);
-            self.peers.set(index, State::Disconnected);
-            self.end_pace(index);
-        }
-    }
-
-    /// Ends a session in which nothing is on its way. The next one may be with a process of another plan.
-    pub(super) fn end_session(&mut self, index: usize) {
-        let peer = &mut self.peers.all[index];
-        if peer.state == State::Failed {
-            return;
-        }
-        peer.queue.close();
-        peer.queue.outbox.reset();
-        peer.inbox.reset();
-        (peer.met, peer.away_rounds) = (None, 0);
-        self.peers.set(index, State::Disconnected);
-        self.end_pace(index);
-    }
-
-    /// A peer cannot go on, or not with this process. A durable one may do so later, when somebody has helped it.
-    #[cold]
-    pub(crate) fn crash(&mut self, index: usize, why: &str) {
-        if self.durable.is_none() || self.peers.all[index].bond == Bond::Open {
-            return self.give_up(index, why);
-        }
-        let peer = &mut self.peers.all[index];
-        peer.queue.close();
-        self.log.refusal("peer_refused", &[("peer", &peer.name), ("why", &why)]);
-        if peer.state == State::Connected {
-            self.peers.set(index, State::Disconnected);
-            self.end_pace(index);
-        }
-    }
-
-    /// Declares a peer failed. If it is in the same family, this process fails too.
-    #[cold]
-    pub(crate) fn give_up(&mut self, index: usize, why: &str) {
-        let peer = &mut self.peers.all[index];
-        if peer.bond == Bond::Open {
-            return self.end_open(index, why);
-        }
-        if peer.state == State::Failed {
-            return;
-        }
-        peer.queue.close();
-        peer.queue.outbox.reset();
-        self.counters.crashed += 1;
-        self.log.line(Level::Warn, "peer_crashed", &[("peer", &peer.name), ("why", &why)]);
-        // No change would tell the observers of a `#[rejoin]` member about a loss between two of its helpers.
-        let (name, family) = (peer.name.clone(), peer.family || (peer.bond == Bond::Inner && self.durable.is_none()));
-        self.peers.set(index, State::Failed);
-        self.end_pace(index);
-        // While the whole program is stopping, the first processes to end are no failure.
-        if family && !self.stopping {
-            self.finish(ExitReason::FamilyLost(name));
-        }
-    }
-
-    /// A maintenance round: pings the family, and finds silent, disconnected and stalled peers.
-    pub(crate) fn check_peers(&mut self) {
-        self.check_reports();
-        self.agree_on_time();
-        for index in 0..self.peers.all.len() {
-            self.check_durable_backlog(index);
-            let peer = &mut self.peers.all[index];
-            if peer.bond == Bond::Open {
-                self.check_open(index);
-                continue;
-            }
-            if !peer.wanted || peer.state == State::Failed {
-                continue;
-            }
-            if peer.state == State::Disconnected {
-                peer.away_rounds += 1;
-                let is_lost = peer.family && peer.met.is_some() && peer.away_rounds > FAMILY_AWAY_ROUNDS_MAX;
-                if is_lost && self.durable.is_none() {
-                    self.crash(index, "it did not reconnect");
-                    continue;
-                }
-            } else {
-                peer.end_round();
-                if peer.family {
-                    peer.silent_rounds += 1;
-                    let misses_others = u8::from(self.peers.family_silent);
-                    let stalled = u8::from(self.is_lazy() && self.readiness.is_stalled()) * super::readiness::STALLED;
-                    self.ping(index, &[misses_others | stalled]);
-                }
-            }
-            self.write(super::Target::Peer(index));
-        }
-        self.check_family();
-        self.report_pressure(true);
-    }
-
-    /// Waits for silent processes of the family, and goes on when they are back.
-    fn check_family(&mut self) {
-        let connected = || self.peers.all.iter().filter(|peer| peer.family && peer.state == State::Connected);
-        let silent = connected().find(|peer| peer.silent_rounds > SILENT_ROUNDS_MAX);
-        let waits = silent.or_else(|| connected().find(|peer| peer.misses_others));
-        if let Some(peer) = waits.filter(|_| !self.peers.family_waits) {
-            self.log.line(Level::Info, "waiting", &[("peer", &peer.name)]);
-        }
-        let (is_silent, waits) = (silent.is_some(), waits.is_some());
-        let goes_on = self.peers.family_waits && !waits;
-        (self.peers.family_silent, self.peers.family_waits) = (is_silent, waits);
-        if goes_on {
-            self.log.line(Level::Info, "going_on", &[]);
-            self.capacity_available.notify_waiters();
-        }
-    }
 }
 
 #[cfg(test)]

@@ -4,11 +4,8 @@
 //! while a leader has a majority, and the member has applied and synced everything up to the last loss of messages. There, a report is a
 //! lease. No condition depends on clients or on the readiness of a peer, so processes that start together cannot wait for each other.
 
-use super::{Bond, Net, Peer, State};
-use crate::durable::TurnLog;
 use crate::limits::{MAINTENANCE_MS, READY_ROUNDS_MAX};
 use crate::rejoin::Obstacle;
-use crate::status::Status;
 use std::collections::BTreeSet;
 
 /// The flag in a ping with which a lazy process reports to its fault domain that its disk hangs.
@@ -41,7 +38,7 @@ impl Readiness {
     }
 
     /// Ends a round in which this block is being written, if any.
-    fn end_round(&mut self, writing: Option<u64>) {
+    pub(super) fn end_round(&mut self, writing: Option<u64>) {
         self.lease_rounds = self.lease_rounds.saturating_sub(1);
         let earlier = self.write.filter(|(block, _)| Some(*block) == writing);
         self.write = writing.map(|block| (block, earlier.map_or(0, |(_, rounds)| rounds.saturating_add(1))));
@@ -53,38 +50,13 @@ impl Readiness {
     }
 
     /// `has_reported` is `None` if the process need not report to a `ready` sink.
-    fn obstacle(&self, has_reported: Option<bool>, is_replicated: bool) -> Option<Obstacle> {
+    pub(super) fn obstacle(&self, has_reported: Option<bool>, is_replicated: bool) -> Option<Obstacle> {
         match has_reported {
             _ if self.is_stalled() || !self.stalled.is_empty() => Some(Obstacle::Stalled),
             Some(false) => Some(Obstacle::Behind),
             Some(true) if is_replicated && self.lease_rounds == 0 => Some(Obstacle::Behind),
             Some(true) | None => None,
         }
-    }
-}
-
-impl Net {
-    /// Runs a maintenance round for the timeouts.
-    pub(crate) fn check_readiness(&mut self) {
-        let writing = self.turn_log().and_then(TurnLog::shared).and_then(|log| {
-            let tail = log.lock();
-            tail.file.is_none().then_some(tail.written)
-        });
-        self.readiness.end_round(writing);
-    }
-
-    /// Returns the reason why the others cannot rely on this process, unless it is ready.
-    pub(crate) fn obstacle(&self) -> Option<Obstacle> {
-        // A retiring member gets no reports, and must not block a rollout.
-        let reporter = self.members.as_ref().filter(|members| {
-            members.layout.reports_ready(self.plan, self.me) && !members.is_vacant(self.plan, self.me)
-        });
-        let has_reported = reporter.map(|members| members.view.completed.is_some());
-        // Fixed peers that are away later change nothing.
-        let has_met = |peer: &Peer| peer.met.is_some() || peer.state == State::Failed || peer.bond == Bond::Open;
-        let is_connected = self.peers.family_stands() && self.peers.all.iter().all(|it| !it.wanted || has_met(it));
-        let own = self.readiness.obstacle(has_reported, Status::here() != Status::default());
-        own.or((self.stopping || !is_connected).then_some(Obstacle::Disconnected))
     }
 }
 

@@ -1,12 +1,11 @@
 //! The network of a lazy process: it holds the elements of synced channels until the log is on disk.
 
 use super::{Net, Target};
-use crate::ClientId;
-use crate::durable::{Entry, TurnLog};
 use crate::limits::{QUEUE_BYTES_MAX, READ_BYTES_MAX, UNLOGGED_BYTES_MAX};
 use crate::rejoin::Layout;
+use crate::turn_log::{Entry, TurnLog};
 use crate::wire::frame::Frame;
-use crate::{Plan, Sender};
+use crate::{ClientId, Plan, Sender};
 use std::collections::VecDeque;
 
 /// The log of a lazy process, and the elements that wait for it.
@@ -77,7 +76,7 @@ impl Lazy {
         self.held.push_back(Held { to, bytes, blocks: CURRENT });
     }
 
-    pub(super) fn hold_ready(&mut self, version: u64) {
+    fn hold_ready(&mut self, version: u64) {
         self.held.push_back(Held { to: Receiver::Ready(version), bytes: 0, blocks: CURRENT });
     }
 
@@ -114,16 +113,17 @@ impl Net {
     /// Holds the last `bytes` for `target`, or for this process itself, if they are an element of a synced channel.
     #[inline]
     pub(super) fn holds(&mut self, target: Option<Target>, channel: u16, bytes: usize) -> bool {
-        let Some(lazy) = self.lazy.as_mut().filter(|lazy| lazy.is_synced(channel)) else { return false };
+        let Some(lazy) = self.cx.storage.lazy_mut().filter(|lazy| lazy.is_synced(channel)) else { return false };
         match target {
             None => lazy.hold(Receiver::Own, &mut self.own, bytes),
             Some(Target::Peer(index)) => {
-                let peer = &mut self.peers.all[index];
-                lazy.hold(Receiver::Peer(index, peer.open.ended), peer.queue.outbox.end(), bytes);
+                let peer = &mut self.peers[index];
+                lazy.hold(Receiver::Peer(index, peer.open().ended), peer.queue.outbox.end(), bytes);
             }
             Some(Target::Client(at)) => {
-                if let Some(client) = self.clients.get(at) {
-                    lazy.hold(Receiver::Client(client.role, client.id), client.queue.outbox.end(), bytes);
+                let to = self.clients.get(at).map(|client| Receiver::Client(client.role, client.id));
+                if let Some((to, queue)) = to.zip(self.clients.queue(at)) {
+                    lazy.hold(to, queue.outbox.end(), bytes);
                 }
             }
         }
@@ -132,38 +132,60 @@ impl Net {
 
     /// Queues the held elements that waited for at most `written` blocks of the log.
     pub(crate) fn release_synced(&mut self, written: u64) {
-        let Some(mut lazy) = self.lazy.take_if(|lazy| lazy.held.front().is_some_and(|held| held.blocks <= written))
-        else {
+        let is_written = |held: &Held| held.blocks <= written;
+        let Some(lazy) = self.cx.storage.lazy_mut().filter(|lazy| lazy.held.front().is_some_and(is_written)) else {
             return;
         };
-        let count = lazy.held.partition_point(|held| held.blocks <= written);
+        let (mut all, mut frames) = (std::mem::take(&mut lazy.held), std::mem::take(&mut lazy.frames));
         let mut at = 0;
-        for held in lazy.held.drain(..count) {
-            self.release_one(held.to, &lazy.frames[at..at + held.bytes]);
+        for held in all.drain(..all.partition_point(is_written)) {
+            self.release_one(held.to, &frames[at..at + held.bytes]);
             at += held.bytes;
         }
-        lazy.frames.drain(..at);
-        self.lazy = Some(lazy);
+        frames.drain(..at);
+        if let Some(lazy) = self.cx.storage.lazy_mut() {
+            assert!(lazy.is_idle(), "only a turn holds elements");
+            (lazy.held, lazy.frames) = (all, frames);
+        }
     }
 
     fn release_one(&mut self, to: Receiver, frames: &[u8]) {
         let target = match to {
-            Receiver::Peer(index, ended) => (self.peers.all[index].open.ended == ended).then_some(Target::Peer(index)),
+            Receiver::Peer(index, ended) => (self.peers[index].open().ended == ended).then_some(Target::Peer(index)),
             Receiver::Client(role, id) => self.clients.find(role, id).map(Target::Client),
             Receiver::Own => {
-                self.again = true;
+                self.cx.again = true;
                 return self.own.extend_from_slice(frames);
             }
-            Receiver::Ready(version) => return self.ready(version),
+            Receiver::Ready(version) => {
+                self.cx.readiness.renew_lease();
+                return self.members.complete(version);
+            }
         };
         let Some((target, queue)) = target.and_then(|target| Some((target, self.queue(target)?))) else {
-            return self.counters.dropped += 1;
+            return self.cx.counters.dropped += 1;
         };
         queue.outbox.end().extend_from_slice(frames);
         let is_long = queue.outbox.kept_bytes() > QUEUE_BYTES_MAX;
         match target {
-            Target::Peer(index) if is_long && self.overflows(index) => self.give_up(index, "its queue is full"),
-            _ => self.mark(target),
+            Target::Peer(index) if is_long && self.peers.overflows(&self.cx, index) => {
+                self.peers.give_up(&mut self.cx, index, "its queue is full")
+            }
+            Target::Peer(index) => self.cx.mark(&mut self.peers[index].queue, Target::Peer(index)),
+            Target::Client(at) => self.clients.mark(&mut self.cx, at),
+        }
+    }
+
+    /// Reports that this member has completed a version of [`Wanted`](crate::rejoin::Wanted). A lazy process first syncs its log.
+    pub fn ready(&mut self, version: u64) {
+        if self.cx.storage.durable().is_none_or(TurnLog::is_live) {
+            self.cx.readiness.renew_lease();
+        }
+        if self.members.is_pending(version) {
+            match self.cx.storage.lazy_mut() {
+                Some(lazy) => lazy.hold_ready(version),
+                None => self.members.complete(version),
+            }
         }
     }
 }

@@ -1,8 +1,10 @@
 //! Tests when messages are written.
 
 use super::*;
+use crate::limits::MESSAGE_BYTES;
 use crate::transport::Writing;
 use crate::{Channel, Process, Reach, Role};
+use std::rc::Rc;
 
 const fn role(name: &'static str, process: u16) -> Role {
     Role { name, process: Some(process), members: 1, parts: 1, family: process, restartable: false }
@@ -34,13 +36,13 @@ fn check(flush: Flush, channels: [u16; 3], expect: [u64; 4]) {
         net.peers.meet_all();
         let reader = tokio::spawn(async {}).abort_handle();
         let connection = Connection::new(Writing::Unix(here.into_split().1), reader);
-        net.peers.all[1].queue.connection = Some(Rc::new(connection));
+        net.peers[1].queue.connection = Some(Rc::new(connection));
         let sent = channels.map(|channel| {
             net.send(channel, Instance { role: 1, member: 0, part: 0 }, &7u64);
-            net.counters.writes
+            net.cx.counters.writes
         });
         net.flush();
-        let found = [sent[0], sent[1], sent[2], net.counters.writes];
+        let found = [sent[0], sent[1], sent[2], net.cx.counters.writes];
         assert_eq!(found, expect, "{flush:?} {channels:?}");
     });
 }
@@ -65,9 +67,9 @@ fn a_batched_broadcast_equals_single_messages() {
             net.make_durable(&[]);
         }
         send(&mut net);
-        let (traffic, log) = (&net.counters.channels[ACCEPT as usize], format!("{:?}", net.durable));
-        let counts = (traffic.messages_out, traffic.bytes_out, net.counters.dropped, net.dirty.clone(), log);
-        (counts, net.peers.all[1].queue.outbox.kept(), net.take_own())
+        let (traffic, log) = (&net.cx.counters.channels[ACCEPT as usize], format!("{:?}", net.cx.storage.durable()));
+        let counts = (traffic.messages_out, traffic.bytes_out, net.cx.counters.dropped, net.cx.dirty.clone(), log);
+        (counts, net.peers[1].queue.outbox.kept(), net.take_own())
     };
     for is_durable in [false, true] {
         let batched = effect(is_durable, &|net| net.send_each_to_all(ACCEPT, &to, values.iter()));
@@ -102,8 +104,8 @@ fn long_elements_travel_in_pieces() {
     for length in lengths {
         sender.send(ACCEPT, Instance { role: 1, member: 0, part: 0 }, &vec![7u64; length]);
     }
-    assert!(sender.ended.is_none());
-    let bytes = sender.peers.all[1].queue.outbox.unwritten().to_vec();
+    assert!(sender.cx.ended.is_none());
+    let bytes = sender.peers[1].queue.outbox.unwritten().to_vec();
     let (mut receiver, mut node, mut start) = (Net::hosted(&PLAN, other, 1), Lengths::default(), 0);
     // As much as has come by then, each time.
     for end in (0..bytes.len()).step_by(700_000).chain([bytes.len()]) {
@@ -114,14 +116,14 @@ fn long_elements_travel_in_pieces() {
     assert_eq!(node.0, lengths.map(|length| (ACCEPT, length)));
 
     sender.send(ACCEPT, Instance { role: 1, member: 0, part: 0 }, &"x".repeat(crate::limits::ELEMENT_BYTES_MAX));
-    assert!(sender.ended.is_some(), "there is an end to it");
+    assert!(sender.cx.ended.is_some(), "there is an end to it");
 }
 
 /// A durable leader with the sessions of clients 0 and 1, which stand in for the follower's role.
 fn with_sessions(message_limit: Option<usize>) -> Net {
     let mut net = Net::hosted(&PLAN, Place { process: 0, member: 0, part: 0 }, 1);
     net.make_durable(&[]);
-    net.message_limit = message_limit;
+    net.cx.message_limit = message_limit;
     for client in [0, 1] {
         net.client_resumed((1, crate::ClientId::new(client)), 1, [0, 0], None).expect("there is room");
     }
@@ -149,9 +151,9 @@ fn the_largest_stuck_client_is_dropped_when_memory_is_short() {
     for (at, mib) in [(0, 200), (1, 400)] {
         net.clients.queue(at).expect("it has a session").outbox = queue_of(mib);
     }
-    (0..crate::limits::BACKLOG_ROUNDS_MAX).for_each(|_| net.check_backlogs());
+    (0..crate::limits::BACKLOG_ROUNDS_MAX).for_each(|_| net.clients.check_backlogs(&mut net.cx));
     assert_eq!(net.clients.len(), 2, "both have had too little time");
-    (0..100).for_each(|_| net.check_backlogs());
+    (0..100).for_each(|_| net.clients.check_backlogs(&mut net.cx));
     assert_eq!(net.clients.all().map(|client| client.id.number()).collect::<Vec<_>>(), [0]);
 }
 
@@ -159,10 +161,10 @@ fn the_largest_stuck_client_is_dropped_when_memory_is_short() {
 fn a_durable_peer_with_a_full_queue_has_time_to_come_back() {
     let mut net = with_sessions(Some(MESSAGE_BYTES));
     net.peers.set(1, State::Disconnected);
-    net.peers.all[1].queue.outbox = queue_of(300);
-    assert!(!net.overflows(1));
-    (0..crate::limits::BACKLOG_ROUNDS_MAX).for_each(|_| net.check_peers());
-    assert_eq!(net.peers.all[1].state, State::Disconnected);
-    (0..2).for_each(|_| net.check_peers());
-    assert_eq!(net.peers.all[1].state, State::Failed);
+    net.peers[1].queue.outbox = queue_of(300);
+    assert!(!net.peers.overflows(&net.cx, 1));
+    (0..crate::limits::BACKLOG_ROUNDS_MAX).for_each(|_| net.peers.check(&mut net.cx));
+    assert_eq!(net.peers[1].state(), State::Disconnected);
+    (0..2).for_each(|_| net.peers.check(&mut net.cx));
+    assert_eq!(net.peers[1].state(), State::Failed);
 }

@@ -3,7 +3,7 @@
 
 use super::{Delta, Groups, Join, Keyed, Many, Quorum, Side, Unique, UniqueJoin, Until, unique_join};
 use crate::keep::{Entries, KeepError, Table};
-use crate::value::Shown;
+use crate::untyped::Shown;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};

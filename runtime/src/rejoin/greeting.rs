@@ -1,39 +1,10 @@
-//! The extension of the handshake between two processes of which at least one belongs to a `#[rejoin]` member.
+//! Decides from its greeting whether a process may occupy the slot of a `#[rejoin]` member.
 
-use super::{Incarnation, Storage};
-use crate::wire::fields::Fields;
+use super::Storage;
+use crate::wire::greeting::Greeting;
 use crate::wire::hello::Refusal;
-use serde::{Deserialize, Serialize};
-
-/// The length of an encoded [`Greeting`]. It follows the hello, and the welcome.
-pub const GREETING_BYTES: usize = 33;
-
-/// The identity of one start of a process.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Greeting {
-    /// The incarnation of its member. A lazy or diskless helper has none until it has met its root process.
-    pub incarnation: Option<Incarnation>,
-    /// The number of this start in its [`Identity`](super::Identity); 0 without one.
-    pub starts: u64,
-    /// A random number. Only a durable process without `#[rejoin]` keeps it across restarts.
-    pub nonce: u64,
-}
 
 impl Greeting {
-    pub fn encode(&self) -> [u8; GREETING_BYTES] {
-        let Incarnation { generation, id } = self.incarnation.unwrap_or_default();
-        let mut bytes = [u8::from(self.incarnation.is_some()); GREETING_BYTES];
-        bytes[1..].copy_from_slice([generation, id, self.starts, self.nonce].map(u64::to_le_bytes).as_flattened());
-        bytes
-    }
-
-    pub fn decode(fields: &mut Fields<'_>) -> Option<Greeting> {
-        let [has_incarnation] = fields.take()?;
-        let incarnation = Incarnation { generation: fields.u64()?, id: fields.u64()? };
-        let incarnation = (has_incarnation != 0).then_some(incarnation);
-        Some(Greeting { incarnation, starts: fields.u64()?, nonce: fields.u64()? })
-    }
-
     /// Checks that this process may follow `known` at a slot of a `#[rejoin]` cluster. `is_alive`: `known` still has its session.
     ///
     /// # Errors
@@ -49,31 +20,11 @@ impl Greeting {
     }
 }
 
-/// The state of all sessions between one process and another member.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Contact {
-    /// A session has not been confirmed by its other end yet.
-    Pending,
-    /// All sessions are established, with this incarnation.
-    Up(Incarnation),
-    /// A session has ended.
-    Down,
-}
-
-impl Contact {
-    /// Combines the states of two sets of sessions.
-    pub fn and(self, other: Contact) -> Contact {
-        match (self, other) {
-            (Contact::Down, _) | (_, Contact::Down) => Contact::Down,
-            _ if self == other => self,
-            _ => Contact::Pending,
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rejoin::Incarnation;
+    use crate::wire::fields::Fields;
 
     fn greeting(generation: u64, id: u64, starts: u64, nonce: u64) -> Greeting {
         Greeting { incarnation: Some(Incarnation { generation, id }), starts, nonce }

@@ -2,7 +2,7 @@
 
 use super::{Incarnation, named, read_file, write_file};
 use crate::disk;
-use crate::durable::Folder;
+use crate::folder::Folder;
 use crate::ids::{JSON_INTEGER_MAX, random_id};
 use serde::{Deserialize, Serialize};
 use std::io::{self, ErrorKind};

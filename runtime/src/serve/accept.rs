@@ -4,13 +4,13 @@ use super::{Core, reader, rejoin, turn};
 use crate::ask::lookup;
 use crate::control::CLOSED_FILE;
 use crate::disk;
-use crate::durable::{Folder, TurnLog};
+use crate::folder::Folder;
 use crate::limits::{HANDSHAKES_MAX, HELLO_MS_MAX, READ_BYTES_MIN};
 use crate::net::{Connection, Net, Target};
-use crate::rejoin::Greeting;
 use crate::status::Status;
 use crate::tls::{self, Door, Guest};
 use crate::transport::{Listener, Reading, Writing};
+use crate::wire::greeting::Greeting;
 use crate::wire::hello::{From, HELLO_BYTES, Hello, Refusal, Terms, Welcome, encode_answer};
 use std::rc::Rc;
 use std::time::Duration;
@@ -27,7 +27,7 @@ pub async fn accept(core: Rc<Core>, listener: Listener) {
             Ok(halves) => admit(&core, halves),
             Err(error) => {
                 // Most likely there are no file descriptors left; that ends when connections are closed.
-                core.net.borrow_mut().log.refusal("cannot_accept", &[("error", &error)]);
+                core.net.borrow_mut().cx.log.refusal("cannot_accept", &[("error", &error)]);
                 tokio::time::sleep(Duration::from_millis(50)).await;
             }
         }
@@ -77,8 +77,8 @@ pub(super) fn admit(core: &Rc<Core>, halves: (Reading, Writing)) {
             }
             Err(None) => {
                 let mut net = core.net.borrow_mut();
-                net.counters.slow += 1;
-                net.log.refusal("no_hello", &[]);
+                net.cx.counters.slow += 1;
+                net.cx.log.refusal("no_hello", &[]);
             }
         }
     });
@@ -86,8 +86,8 @@ pub(super) fn admit(core: &Rc<Core>, halves: (Reading, Writing)) {
     let _ = sender.send(task.abort_handle());
     if all.handshakes.add(number, task.abort_handle(), HANDSHAKES_MAX) {
         let mut net = all.net.borrow_mut();
-        net.counters.crowded += 1;
-        net.log.refusal("too_many_without_hello", &[]);
+        net.cx.counters.crowded += 1;
+        net.cx.log.refusal("too_many_without_hello", &[]);
     }
 }
 
@@ -100,13 +100,13 @@ async fn meet(core: &Core, from: &str, halves: (Reading, Writing)) -> Option<(Re
     match met {
         Ok(met) => return Some(met),
         Err(why) if tls::is_refusal(&why) => {
-            net.counters.refuse(Refusal::Handshake);
-            net.log.once("connection_refused", &[("from", &from), ("why", &why)]);
+            net.cx.counters.refuse(Refusal::Handshake);
+            net.cx.log.once("connection_refused", &[("from", &from), ("why", &why)]);
         }
         // Whoever only looks whether somebody listens does the same.
         Err(_) => {
-            net.counters.slow += 1;
-            net.log.refusal("no_hello", &[]);
+            net.cx.counters.slow += 1;
+            net.cx.log.refusal("no_hello", &[]);
         }
     }
     None
@@ -137,29 +137,33 @@ enum Caller {
 /// Finds out who says a hello, and whether it is meant for this process.
 fn caller(net: &Net, hello: &Hello, guest: &Guest) -> Result<Caller, Refusal> {
     // The positions in the hello of another home, or of an earlier client, are those of its own plan.
-    if let (From::Peer { incarnation, met, received, .. }, Some(link)) = (hello.from, net.link_with(hello.plan)) {
-        let place = net.peers.all[link].place;
-        return guest.check(net.plan, &From::Peer { place, incarnation, met, received }).map(|()| Caller::Peer(link));
+    if let (From::Peer { incarnation, met, received, .. }, Some(link)) =
+        (hello.from, net.detour.link_with(&net.peers, hello.plan))
+    {
+        let place = net.peers[link].place;
+        return guest
+            .check(net.cx.plan, &From::Peer { place, incarnation, met, received })
+            .map(|()| Caller::Peer(link));
     }
-    guest.check(net.plan, &hello.from)?;
-    if let (From::Session { .. }, Some(role)) = (hello.from, net.earlier_role(hello.plan, hello.to)) {
+    guest.check(net.cx.plan, &hello.from)?;
+    if let (From::Session { .. }, Some(role)) = (hello.from, net.detour.earlier_role(&net.cx, hello.plan, hello.to)) {
         return Ok(Caller::Client(role));
     }
     let (agrees, caller) = match hello.from {
         From::Peer { place, .. } => {
             let known = net.peers.find(place);
-            let agreement = known.map_or(net.plan.hash, |index| net.peers.all[index].agreement);
+            let agreement = known.map_or(net.cx.plan.hash, |index| net.peers[index].agreement());
             (hello.plan == agreement, known.map(Caller::Peer))
         }
         From::Client { role, .. } | From::Session { role, .. } => {
-            let is_external = net.plan.roles.get(role as usize).is_some_and(|role| role.process.is_none());
+            let is_external = net.cx.plan.roles.get(role as usize).is_some_and(|role| role.process.is_none());
             (
-                hello.plan == net.plan.hash || net.callers.contains(&hello.plan),
+                hello.plan == net.cx.plan.hash || net.clients.callers().contains(&hello.plan),
                 is_external.then_some(Caller::Client(role)),
             )
         }
     };
-    match (agrees, hello.to == net.me) {
+    match (agrees, hello.to == net.cx.me) {
         (false, _) => Err(Refusal::Plan),
         (true, false) => Err(Refusal::Address),
         (true, true) => Ok(caller.unwrap_or(Caller::Stranger)),
@@ -180,70 +184,71 @@ fn greet(
     if let (From::Peer { incarnation, met, .. }, Caller::Peer(index)) = (hello.from, caller) {
         rejoin::meet(core, index, greeting, incarnation, met)?;
     }
-    let mut net = core.net.borrow_mut();
-    if net.stopping || net.ended.is_some() {
+    let mut borrowed = core.net.borrow_mut();
+    let mut net = &mut *borrowed;
+    if net.cx.stopping || net.cx.ended.is_some() {
         return Err(Refusal::Stopping);
     }
     let is_client = matches!(hello.from, From::Client { .. } | From::Session { .. });
-    if is_client && (is_closed(core) || (net.awaits_incarnation() && matches!(caller, Caller::Client(_)))) {
+    if is_client && (is_closed(core) || (net.members.awaits_incarnation() && matches!(caller, Caller::Client(_)))) {
         // Clients retry after this refusal, including those of earlier releases.
         return Err(Refusal::Stopping);
     }
-    if is_client && net.clients.are_full(crate::transport::clients_max(net.peers.all.len())) {
+    if is_client && net.clients.are_full(crate::transport::clients_max(net.peers.len())) {
         return Err(Refusal::Full);
     }
     if is_client {
-        net.evict_sessions();
+        net.clients.evict_sessions(&mut net.cx);
     }
     if let Caller::Client(role) = caller
-        && begin_session(&mut net, role, hello.from)?
+        && begin_session(net, role, hello.from)?
     {
-        drop(net);
+        drop(borrowed);
         turn::settle(core);
-        net = core.net.borrow_mut();
-        if net.ended.is_some() {
+        borrowed = core.net.borrow_mut();
+        net = &mut *borrowed;
+        if net.cx.ended.is_some() {
             return Err(Refusal::Stopping);
         }
     }
     let (target, received) = match (hello.from, caller) {
         (From::Peer { incarnation, met, received, .. }, Caller::Peer(index)) => {
-            net.peers.all[index].check(incarnation)?;
+            net.peers[index].check(incarnation)?;
             // It has met another process at this place. If that was an earlier one, which must not come back, this process
             // will be refused itself when it connects: anybody can say such a hello.
-            let is_new = core.plan.is_restartable(core.me) && net.peers.all[index].met != Some(incarnation);
-            if met != 0 && met != net.token(index) && !is_new {
+            let is_new = core.plan.is_restartable(core.me) && net.peers[index].met() != Some(incarnation);
+            if met != 0 && met != net.peers.token(&net.cx, index) && !is_new {
                 return Err(Refusal::Resume);
             }
             // An earlier incarnation of this process has sent those bytes.
-            let received = if met == net.token(index) { received } else { 0 };
-            net.peer_connected(index, incarnation, received, connection.clone())?;
-            (Target::Peer(index), net.peers.all[index].inbox.received())
+            let received = if met == net.peers.token(&net.cx, index) { received } else { 0 };
+            net.peers.connected(&mut net.cx, index, incarnation, received, connection.clone())?;
+            (Target::Peer(index), net.peers[index].received())
         }
         (From::Client { client, .. }, Caller::Client(role)) => {
-            let at = net.client_connected(role, client, connection.clone())?;
-            (Target::Client(at), u64::from(net.clients.have_others))
+            let at = net.clients.connected(&mut net.cx, role, client, connection.clone())?;
+            (Target::Client(at), u64::from(net.clients.have_others()))
         }
         (From::Session { client, incarnation, received, acknowledged, .. }, Caller::Client(role))
-            if net.durable.is_some() =>
+            if net.cx.storage.is_durable() =>
         {
             let positions = [received, acknowledged];
             let at = net.client_resumed((role, client), incarnation, positions, Some(connection.clone()))?;
-            let session = net.clients.get(at).and_then(|client| client.session.as_ref());
-            (Target::Client(at), session.map_or(0, |session| session.inbox.received()))
+
+            (Target::Client(at), net.clients.received(at))
         }
         _ => return Err(Refusal::Stranger),
     };
     let incarnation = match target {
-        Target::Peer(index) => net.token(index),
+        Target::Peer(index) => net.peers.token(&net.cx, index),
         Target::Client(at) => {
-            let session = net.clients.get(at).and_then(|client| client.session.as_ref());
-            let generation = session.map_or(0, |session| session.generation);
-            Terms { message_bytes: net.message_bytes(), generation }.encode()
+            let generation = net.clients.session_generation(at);
+            Terms { message_bytes: net.cx.message_bytes(), generation }.encode()
         }
     };
     let mut answer = encode_answer(Ok(Welcome { incarnation, received })).to_vec();
     if let Target::Peer(index) = target {
-        answer.extend(rejoin::greeting(&net, index).iter().flat_map(Greeting::encode));
+        answer.extend(rejoin::greeting(net, index).iter().flat_map(Greeting::encode));
     }
     // A new connection accepts these few bytes at once; otherwise it is broken.
     if connection.writing.try_write(&answer).ok() != Some(answer.len()) {
@@ -259,11 +264,11 @@ fn greet(
 /// one. After a crash, this process would drop them if it had no session.
 fn begin_session(net: &mut Net, role: u16, from: From) -> Result<bool, Refusal> {
     let From::Session { client, incarnation, received: 0, acknowledged: 0, .. } = from else { return Ok(false) };
-    if net.durable.is_none() || net.find_session((role, client), incarnation).is_some() {
+    if !net.cx.storage.is_durable() || net.clients.find_session((role, client), incarnation).is_some() {
         return Ok(false);
     }
     net.client_resumed((role, client), incarnation, [0, 0], None)?;
-    net.durable.iter_mut().for_each(TurnLog::ask_for_turn);
+    net.cx.ask_for_turn();
     Ok(true)
 }
 
@@ -278,22 +283,22 @@ fn is_question(core: &Core, hello: &Hello, refusal: Refusal) -> bool {
     let (net, is_session) = (core.net.borrow(), matches!(hello.from, From::Session { .. }));
     match refusal {
         // Clients ask for a session to find out whether a process is durable.
-        Refusal::Stranger => is_session && net.durable.is_none(),
+        Refusal::Stranger => is_session && !net.cx.storage.is_durable(),
         // They ask the home of a helper that is away whether it has taken its place.
         Refusal::Address => is_session && core.plan.home(hello.to) == core.me,
         // A helper sends them on to its home.
-        Refusal::Plan => is_session && net.earlier.0.iter().any(|plan| plan.hashes.contains(&hello.plan)),
+        Refusal::Plan => is_session && net.detour.earlier().0.iter().any(|plan| plan.hashes.contains(&hello.plan)),
         _ => refusal == Refusal::Stage,
     }
 }
 
 fn refuse(core: &Core, writing: &Writing, refusal: Refusal, from: &str) {
     let mut net = core.net.borrow_mut();
-    net.counters.refuse(refusal);
+    net.cx.counters.refuse(refusal);
     if refusal.lasts() {
-        net.log.once("hello_refused", &[("from", &from), ("why", &refusal)]);
+        net.cx.log.once("hello_refused", &[("from", &from), ("why", &refusal)]);
     } else {
-        net.log.refusal("hello_refused", &[("why", &refusal)]);
+        net.cx.log.refusal("hello_refused", &[("why", &refusal)]);
     }
     answer(writing, refusal);
 }

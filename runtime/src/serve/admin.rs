@@ -2,12 +2,12 @@
 //! make them. Nothing can be changed. In a process with certificates, others than those on the same machine have to show one;
 //! both HTTP and HTTPS are spoken, since probes have none.
 
-use super::pending::Pending;
 use super::{Core, change, turn};
 use crate::control::admin_address;
 use crate::limits::{ADMIN_CONNECTIONS_MAX, HELLO_MS_MAX, REQUEST_BYTES_MAX};
 use crate::log::Level;
 use crate::net::Net;
+use crate::process::Pending;
 use crate::tls::{self, Door, Tls};
 use crate::transport::{Listener, Reading, Writing};
 use crate::{Address, Membership, metrics};
@@ -21,11 +21,12 @@ const JSON: &str = "application/json";
 /// Logs the address. A `#[rejoin]` process with a membership file also publishes it for `member list`.
 pub fn announce(core: &Core, address: &Address) {
     let net = core.net.borrow();
-    net.log.line(Level::Info, "admin", &[("address", address)]);
-    if let (Some(data), Some(_), Membership::Fixed(_)) = (&core.options.data, &net.members, &*core.options.membership)
+    net.cx.log.line(Level::Info, "admin", &[("address", address)]);
+    if let (Some(data), true, Membership::Fixed(_)) =
+        (&core.options.data, net.members.exist(), &*core.options.membership)
         && let Err(error) = admin_address::publish(data, &core.plan.name(core.me), address)
     {
-        net.log.line(Level::Warn, "admin_address_not_written", &[("why", &error)]);
+        net.cx.log.line(Level::Warn, "admin_address_not_written", &[("why", &error)]);
     }
 }
 
@@ -42,12 +43,12 @@ pub async fn answer(core: Rc<Core>, listener: Listener) {
         let task = spawn_local(async move {
             let time = Duration::from_millis(HELLO_MS_MAX);
             if tokio::time::timeout(time, one(&core, (reading, writing))).await.is_err() {
-                core.net.borrow_mut().counters.slow += 1;
+                core.net.borrow_mut().cx.counters.slow += 1;
             }
             others.remove(number);
         });
         if open.add(number, task.abort_handle(), ADMIN_CONNECTIONS_MAX) {
-            all.net.borrow_mut().counters.crowded += 1;
+            all.net.borrow_mut().cx.counters.crowded += 1;
         }
     }
 }
@@ -56,7 +57,7 @@ async fn one(core: &Core, halves: (Reading, Writing)) {
     let is_here = halves.0.peer().is_none_or(|from| from.is_loopback());
     let (mut reading, writing, guest) = match tls::accept(core.tls.as_ref(), Door::All, halves).await {
         Ok(met) => met,
-        Err(why) => return core.net.borrow_mut().log.once("admin_refused", &[("why", &why)]),
+        Err(why) => return core.net.borrow_mut().cx.log.once("admin_refused", &[("why", &why)]),
     };
     let mut bytes = Vec::new();
     while !bytes.windows(4).any(|end| end == b"\r\n\r\n") {
@@ -64,7 +65,7 @@ async fn one(core: &Core, halves: (Reading, Writing)) {
         match reading.read(&mut piece).await {
             Ok(count) if count > 0 && bytes.len() + count <= REQUEST_BYTES_MAX => bytes.extend(&piece[..count]),
             Ok(_) | Err(_) => {
-                core.net.borrow_mut().counters.bad_frames += 1;
+                core.net.borrow_mut().cx.counters.bad_frames += 1;
                 return;
             }
         }
@@ -75,7 +76,12 @@ async fn one(core: &Core, halves: (Reading, Writing)) {
         false if is_trusted && bytes.starts_with(b"GET /members ") => {
             // A durable process reports only what is on disk.
             turn::settle(core);
-            ("200 OK", JSON, serde_json::to_string(&core.net.borrow().members_status()).unwrap_or_default())
+            (
+                "200 OK",
+                JSON,
+                serde_json::to_string(&core.with_net(|net| net.members.status(&net.cx, &net.peers)))
+                    .unwrap_or_default(),
+            )
         }
         false => respond(&core.net.borrow(), core.tls.as_ref(), &bytes, is_trusted),
     };
@@ -94,7 +100,7 @@ fn respond(net: &Net, tls: Option<&Tls>, request: &[u8], is_trusted: bool) -> (&
     match words.collect::<Vec<_>>().as_slice() {
         // The loop answers, so it turns.
         [b"GET", b"/live", _] => ("200 OK", "text/plain", "live\n".into()),
-        [b"GET", b"/ready", _] => match net.obstacle() {
+        [b"GET", b"/ready", _] => match net.members.obstacle(&net.cx, &net.peers) {
             None => ("200 OK", "text/plain", "ready\n".into()),
             Some(why) if is_trusted => ("503 Service Unavailable", "text/plain", format!("not ready: {why}\n")),
             Some(_) => ("503 Service Unavailable", "text/plain", "not ready\n".into()),

@@ -4,7 +4,6 @@ use super::{Core, turn};
 use crate::control::{SessionPosition, StageStatus};
 use crate::disk;
 use crate::log::Level;
-use crate::net::Peer;
 use crate::stage::{self, Stage};
 use std::rc::Rc;
 use tokio::signal::unix::{SignalKind, signal};
@@ -14,25 +13,26 @@ use tokio::task::spawn_local;
 pub fn follow_file(core: &Core) {
     let Some(data) = core.options.data.as_deref().filter(|_| core.options.durable) else { return };
     // Rerouting needs sessions that never end.
-    if core.net.borrow().members.is_some() {
+    if core.net.borrow().members.exist() {
         return;
     }
     let named = disk::read_to_string(&data.join(stage::FILE)).ok().and_then(|name| Stage::named(name.trim()));
-    if named.is_some_and(|stage| core.net.borrow_mut().ask_for_stage(stage)) {
+    let net = &mut *core.net.borrow_mut();
+    if named.is_some_and(|stage| net.detour.ask_for_stage(&mut net.cx, stage)) {
         core.turn.notify_one();
     }
 }
 
 /// From SIGUSR1 on the process hears its family only, and no client or timer.
 pub fn isolate_when_asked(core: &Rc<Core>) {
-    let can = core.net.borrow().detour.homes.exist();
+    let can = core.net.borrow().detour.homes().exist();
     let Some(mut asked) = can.then(|| signal(SignalKind::user_defined1()).ok()).flatten() else { return };
     let core = core.clone();
     spawn_local(async move {
         asked.recv().await;
         let mut net = core.net.borrow_mut();
-        net.is_isolated = true;
-        net.log.line(Level::Info, "isolated", &[]);
+        net.cx.is_isolated = true;
+        net.cx.log.line(Level::Info, "isolated", &[]);
     });
 }
 
@@ -42,20 +42,20 @@ pub fn status(core: &Core) -> String {
     let net = core.net.borrow();
     let sessions = |indices: &mut dyn Iterator<Item = usize>| {
         let sessions = indices.map(|index| {
-            let Peer { place, queue, inbox, .. } = &net.peers.all[index];
-            let position = SessionPosition { sent: queue.outbox.end_position(), received: inbox.received() };
-            (net.plan.name(*place), position)
+            let peer = &net.peers[index];
+            let position = SessionPosition { sent: peer.queue.outbox.end_position(), received: peer.received() };
+            (net.cx.plan.name(peer.place), position)
         });
         sessions.collect()
     };
     let status = StageStatus {
-        stage: net.detour.stage.name().into(),
+        stage: net.detour.stage().name().into(),
         barriers: net.detour.barriers(),
-        is_connected: net.missing().next().is_none() && net.ended.is_none(),
-        is_isolated: net.is_isolated,
-        is_idle: !net.wants_again(),
-        domain: sessions(&mut net.detour.homes.inner()),
-        roots: sessions(&mut net.detour.homes.links()),
+        is_connected: net.peers.missing().next().is_none() && net.cx.ended.is_none(),
+        is_isolated: net.cx.is_isolated,
+        is_idle: !net.cx.wants_again(),
+        domain: sessions(&mut net.detour.homes().inner()),
+        roots: sessions(&mut net.detour.homes().links()),
     };
     serde_json::to_string(&status).unwrap_or_default()
 }

@@ -5,9 +5,9 @@ use super::{Core, reader, rejoin, turn};
 use crate::ExitReason;
 use crate::limits::{HELLO_MS_MAX, MAINTENANCE_MS, REDIAL_MS};
 use crate::net::{Bond, Connection, Peer, Target};
-use crate::rejoin::Greeting;
 use crate::tls::{connect, is_refusal};
 use crate::transport::Reading;
+use crate::wire::greeting::Greeting;
 use crate::wire::hello::{From, Hello, Refusal, WELCOME_BYTES, Welcome, decode_answer};
 use std::fmt::Display;
 use std::io;
@@ -19,8 +19,8 @@ use tokio::task::{AbortHandle, spawn_local};
 /// Starts a task for each peer that this process has to connect to.
 pub fn dial_peers(core: &Rc<Core>) {
     let net = core.net.borrow();
-    for index in 0..net.peers.all.len() {
-        if net.peers.all[index].is_known() {
+    for index in 0..net.peers.len() {
+        if net.peers[index].is_known() {
             spawn_local(dial(core.clone(), index));
         }
     }
@@ -29,8 +29,8 @@ pub fn dial_peers(core: &Rc<Core>) {
 /// Connects to a peer again and again, until it has failed for good.
 async fn dial(core: Rc<Core>, index: usize) {
     let mut pause_ms = REDIAL_MS.0;
-    while core.net.borrow().peers.all[index].may_come() {
-        if !core.net.borrow().peers.all[index].is_missed() {
+    while core.net.borrow().peers[index].may_come() {
+        if !core.net.borrow().peers[index].is_missed() {
             tokio::time::sleep(Duration::from_millis(MAINTENANCE_MS)).await;
             continue;
         }
@@ -60,12 +60,12 @@ async fn run_connection(core: Rc<Core>, index: usize, handle: AbortHandle) -> bo
     if !rejoin::may_meet(&core.net.borrow(), index) {
         return false;
     }
-    let place = core.net.borrow().peers.all[index].place;
+    let place = core.net.borrow().peers[index].place;
     let address = match core.options.membership.address(core.plan, place) {
         Ok(Some(address)) => address,
         Ok(None) => return false,
         Err(error) => {
-            core.net.borrow_mut().log.refusal("no_address", &[("why", &error)]);
+            core.net.borrow_mut().cx.log.refusal("no_address", &[("why", &error)]);
             return false;
         }
     };
@@ -76,17 +76,17 @@ async fn run_connection(core: Rc<Core>, index: usize, handle: AbortHandle) -> bo
     turn::settle(&core);
     let (hello, greeting, before) = {
         let net = core.net.borrow();
-        if net.ended.is_some() || !net.peers.all[index].wanted {
+        if net.cx.ended.is_some() || !net.peers[index].wanted() {
             return false;
         }
-        let peer = &net.peers.all[index];
+        let peer = &net.peers[index];
         let from = From::Peer {
             place: core.me,
-            incarnation: net.token(index),
+            incarnation: net.peers.token(&net.cx, index),
             met: peer.remembered(),
-            received: peer.inbox.received(),
+            received: peer.received(),
         };
-        (Hello { plan: peer.agreement, to: place, from }, rejoin::greeting(&net, index), progress(peer))
+        (Hello { plan: peer.agreement(), to: place, from }, rejoin::greeting(&net, index), progress(peer))
     };
     if writing.write_all(&hello.encode_with(greeting)).await.is_err() {
         return false;
@@ -97,7 +97,7 @@ async fn run_connection(core: Rc<Core>, index: usize, handle: AbortHandle) -> bo
     };
     let connection = Rc::new(Connection::new(writing, handle));
     // The other side has connected meanwhile, so the positions in the hello and in its answer are outdated.
-    if progress(&core.net.borrow().peers.all[index]) != before {
+    if progress(&core.net.borrow().peers[index]) != before {
         return false;
     }
     match answer {
@@ -111,14 +111,14 @@ async fn run_connection(core: Rc<Core>, index: usize, handle: AbortHandle) -> bo
         Err(refusal) => {
             refused(&core, index, refusal);
             // The peer is there, and accepts the next hello, which begins a new session.
-            refusal == Refusal::Resume && core.net.borrow().peers.all[index].bond == Bond::Open
+            refusal == Refusal::Resume && core.net.borrow().peers[index].bond() == Bond::Open
         }
     }
 }
 
 /// Returns the positions in the session with a peer, and the number of open sessions with it that have ended.
 fn progress(peer: &Peer) -> [u64; 3] {
-    [peer.inbox.received(), peer.queue.outbox.acknowledged(), peer.open.ended]
+    [peer.received(), peer.queue.outbox.acknowledged(), peer.open().ended]
 }
 
 /// Handles an accepted handshake; returns whether the connection is used.
@@ -130,15 +130,15 @@ fn welcomed(
     connection: &Rc<Connection>,
 ) -> bool {
     // The peer has accepted the token in the hello, so the session is stale if that changes.
-    let token = core.net.borrow().token(index);
+    let token = core.with_net(|net| net.peers.token(&net.cx, index));
     if rejoin::meet(core, index, greeting, welcome.incarnation, token).is_err() {
         return false;
     }
-    let mut net = core.net.borrow_mut();
-    let met = net.peer_connected(index, welcome.incarnation, welcome.received, connection.clone());
+    let net = &mut *core.net.borrow_mut();
+    let met = net.peers.connected(&mut net.cx, index, welcome.incarnation, welcome.received, connection.clone());
     match met {
         Ok(()) => net.flush_one(Target::Peer(index)),
-        Err(refusal) => net.crash(index, &refusal.to_string()),
+        Err(refusal) => net.peers.crash(&mut net.cx, index, &refusal.to_string()),
     }
     met.is_ok()
 }
@@ -158,38 +158,40 @@ async fn answer(reading: &mut Reading, is_greeted: bool) -> io::Result<Result<(W
 /// There is no connection: false. Whoever does not accept a certificate does so until somebody mends it.
 fn not_met(core: &Core, index: usize, error: &io::Error) -> bool {
     if is_refusal(error) {
-        let mut net = core.net.borrow_mut();
-        let name = net.peers.all[index].name.clone();
-        net.log.once("refused", &[("peer", &name), ("why", error)]);
+        let net = &mut *core.net.borrow_mut();
+        let name = net.peers[index].name.clone();
+        net.cx.log.once("refused", &[("peer", &name), ("why", error)]);
     }
     false
 }
 
 fn refused(core: &Core, index: usize, refusal: Refusal) {
-    let mut net = core.net.borrow_mut();
-    let bond = net.peers.all[index].bond;
+    let net = &mut *core.net.borrow_mut();
+    let bond = net.peers[index].bond();
     match bond {
-        Bond::Open if rejoin::refused(core, &mut net, index, refusal) => return,
+        Bond::Open if rejoin::refused(core, net, index, refusal) => return,
         Bond::Inner if refusal == Refusal::Stopping => return,
         _ => {}
     }
-    net.counters.refuse(refusal);
-    let name = net.peers.all[index].name.clone();
+    net.cx.counters.refuse(refusal);
+    let name = net.peers[index].name.clone();
     let fields: [(&str, &dyn Display); 2] = [("peer", &name), ("why", &refusal)];
     if refusal.lasts() {
-        net.log.once("refused", &fields);
+        net.cx.log.once("refused", &fields);
     } else if refusal != Refusal::Stage {
-        net.log.refusal("refused", &fields);
+        net.cx.log.refusal("refused", &fields);
     }
     match refusal {
         // The other side may accept later: try again.
         Refusal::Full | Refusal::Stopping | Refusal::Magic | Refusal::Version | Refusal::Plan | Refusal::Address => {}
         Refusal::Plain | Refusal::Certificate | Refusal::Tls | Refusal::Handshake | Refusal::Stage => {}
         // What was sent is lost, and only a new start from disk makes up for it.
-        Refusal::Fenced if core.plan.is_restartable(core.me) && net.durable.is_none() => {
-            net.finish(ExitReason::Fenced(name))
+        Refusal::Fenced if core.plan.is_restartable(core.me) && !net.cx.storage.is_durable() => {
+            net.cx.finish(ExitReason::Fenced(name))
         }
-        Refusal::Stranger | Refusal::Fenced | Refusal::Resume => net.crash(index, &refusal.to_string()),
-        Refusal::Incarnation => net.finish(ExitReason::Fenced(name)),
+        Refusal::Stranger | Refusal::Fenced | Refusal::Resume => {
+            net.peers.crash(&mut net.cx, index, &refusal.to_string())
+        }
+        Refusal::Incarnation => net.cx.finish(ExitReason::Fenced(name)),
     }
 }

@@ -33,13 +33,13 @@ pub fn enforce(core: &Core, net: &mut Net) {
     }
     if is_overridden() {
         let why = format!("{OVERRIDE} is set, so its answers may differ from those of other nodes");
-        return net.log.once("diverged_but_serving", &[("why", &why)]);
+        return net.cx.log.once("diverged_but_serving", &[("why", &why)]);
     }
     if let Some(data) = core.options.data.as_deref().filter(|_| core.options.durable) {
         let name = core.plan.name(core.me);
         let mark = |identity: Identity| Identity { has_diverged: true, ..identity }.write(data, &name);
         if let Err(error) = Identity::read(data, &name).and_then(|found| found.map_or(Ok(()), mark)) {
-            net.log.line(Level::Warn, "identity_not_written", &[("why", &error)]);
+            net.cx.log.line(Level::Warn, "identity_not_written", &[("why", &error)]);
         }
     }
     net.fail(Identity::DIVERGED.into());

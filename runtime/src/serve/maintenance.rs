@@ -1,10 +1,11 @@
 //! Periodic maintenance, independent of arriving messages.
 
 use super::{Core, change, divergence, rejoin};
-use crate::durable::{TurnLog, lazy};
+use crate::durable::lazy;
 use crate::limits::{FRAME_ROUNDS_MAX, MAINTENANCE_MS};
 use crate::log::Level;
 use crate::tls::Tls;
+use crate::turn_log::TurnLog;
 use std::rc::Rc;
 use std::time::Duration;
 use tokio::time::{MissedTickBehavior, interval};
@@ -19,33 +20,33 @@ pub async fn maintain(core: Rc<Core>) {
         // Reads what has arrived meanwhile before looking for silent peers.
         tokio::task::yield_now().await;
         change::follow_file(&core);
-        let mut net = core.net.borrow_mut();
+        let net = &mut *core.net.borrow_mut();
         match core.tls.as_ref().map(Tls::refresh) {
             None | Some(Ok(false)) => {}
             Some(Ok(true)) => {
-                net.log.forget();
-                net.log.line(Level::Info, "new_certificates", &[]);
+                net.cx.log.forget();
+                net.cx.log.line(Level::Info, "new_certificates", &[]);
             }
-            Some(Err(why)) => net.log.line(Level::Warn, "old_certificates_stay_in_use", &[("why", &why)]),
+            Some(Err(why)) => net.cx.log.line(Level::Warn, "old_certificates_stay_in_use", &[("why", &why)]),
         }
         if let Some(why) = core.tls.as_ref().and_then(Tls::warning) {
-            net.log.once("certificate", &[("why", &why)]);
+            net.cx.log.once("certificate", &[("why", &why)]);
         }
-        rejoin::follow_wanted(&core, &mut net);
-        divergence::enforce(&core, &mut net);
-        net.check_readiness();
-        net.check_peers();
-        net.check_clients(FRAME_ROUNDS_MAX);
-        net.check_settling();
-        lazy::maintain(&mut **core.node.borrow_mut(), &mut net);
+        rejoin::follow_wanted(&core, net);
+        divergence::enforce(&core, net);
+        net.cx.check_readiness();
+        net.peers.check(&mut net.cx);
+        net.clients.check(&mut net.cx, &net.peers, FRAME_ROUNDS_MAX);
+        net.cx.check_settling();
+        lazy::maintain(&mut **core.node.borrow_mut(), net);
         crate::poison::expire_checkpoints();
         net.trim();
-        if net.durable.as_ref().is_some_and(TurnLog::is_due)
-            || net.has_changes()
-            || (net.is_lazy() && net.wants_again())
+        if net.cx.storage.durable().is_some_and(TurnLog::is_due)
+            || net.members.has_changes(&net.peers)
+            || (net.cx.storage.is_lazy() && net.cx.wants_again())
         {
             core.turn.notify_one();
         }
-        net.log.end_round();
+        net.cx.log.end_round();
     }
 }

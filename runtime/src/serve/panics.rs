@@ -1,8 +1,8 @@
 //! The panic hook of a process.
 
-use crate::durable::quarantine;
 use crate::log::{Level, Logger};
 use crate::poison;
+use crate::quarantine;
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::cell::OnceCell;
 use std::fmt::Display;

@@ -1,7 +1,7 @@
 //! Reads a connection until it ends. Each read takes as much as is there, and frames are decoded in place.
 
 use super::{Core, requests};
-use crate::durable::quarantine;
+use crate::durable::screening;
 use crate::net::{Admission, Connection, Target};
 use crate::read_buffer::ReadBuffer;
 use crate::transport::Reading;
@@ -26,7 +26,7 @@ pub async fn read(core: Rc<Core>, target: Target, connection: Rc<Connection>, mu
         if !filled(&core, buffer.fill(&mut reading, bytes_max).await) {
             return;
         }
-        if core.net.borrow().is_shut_out(target) {
+        if core.with_net(|net| net.peers.is_shut_out(&net.cx, target)) {
             // It was isolated meanwhile. These bytes come again with the next connection.
             continue;
         }
@@ -34,7 +34,7 @@ pub async fn read(core: Rc<Core>, target: Target, connection: Rc<Connection>, mu
             return;
         }
         // There may be more, but a turn comes first.
-        let turns = core.net.borrow().counters.turns;
+        let turns = core.net.borrow().cx.counters.turns;
         read_bytes = if turns == turn { read_bytes } else { 0 } + buffer.fresh_bytes() as usize;
         turn = turns;
         if read_bytes >= core.turn_bytes.get() {
@@ -45,18 +45,18 @@ pub async fn read(core: Rc<Core>, target: Target, connection: Rc<Connection>, mu
 
 /// Counts the result of a read. Returns false at the end of the connection.
 pub fn filled(core: &Core, read: io::Result<usize>) -> bool {
-    let mut net = core.net.borrow_mut();
+    let net = &mut *core.net.borrow_mut();
     match read {
         Ok(count) if count > 0 => {
-            net.counters.reads += 1;
-            net.counters.read_bytes += count as u64;
+            net.cx.counters.reads += 1;
+            net.cx.counters.read_bytes += count as u64;
             // Pacing grants more bytes only after a turn.
             core.turn.notify_one();
             return true;
         }
         Err(error) if error.kind() == io::ErrorKind::OutOfMemory => {
-            net.counters.crowded += 1;
-            net.log.refusal("frames_too_large_at_once", &[]);
+            net.cx.counters.crowded += 1;
+            net.cx.log.refusal("frames_too_large_at_once", &[]);
         }
         Ok(_) | Err(_) => {}
     }
@@ -67,26 +67,26 @@ pub fn filled(core: &Core, read: io::Result<usize>) -> bool {
 fn arrived(core: &Core, index: usize, connection: &Rc<Connection>, buffer: &mut ReadBuffer) -> bool {
     let target = Target::Peer(index);
     let mut node = core.node.borrow_mut();
-    let mut net = core.net.borrow_mut();
+    let net = &mut *core.net.borrow_mut();
     if !net.queue(target).is_some_and(|queue| queue.uses(connection)) {
         return false;
     }
-    let (taken, result) = quarantine::from_peer(&mut **node, &mut net, index, buffer.bytes());
+    let (taken, result) = screening::from_peer(&mut **node, net, index, buffer.bytes());
     buffer.consume(taken);
     let Err(error) = result else { return true };
-    net.counters.bad_frames += 1;
-    net.crash(index, &error.to_string());
+    net.cx.counters.bad_frames += 1;
+    net.peers.crash(&mut net.cx, index, &error.to_string());
     false
 }
 
 /// Waits until the connection may be read.
 pub async fn admitted(core: &Core, target: Target) {
     loop {
-        let admission = core.net.borrow().admission(target);
+        let admission = core.with_net(|net| net.peers.admission(&net.cx, target));
         match admission {
             Admission::Open => return,
             Admission::Peers => {
-                let capacity_available = core.net.borrow().capacity_available.clone();
+                let capacity_available = core.net.borrow().cx.capacity_available.clone();
                 capacity_available.notified().await;
             }
             Admission::Never => std::future::pending().await,
@@ -101,7 +101,7 @@ async fn write_when_possible(core: Rc<Core>, target: Target, connection: Rc<Conn
         if connection.writing.writable().await.is_err() {
             return;
         }
-        let mut net = core.net.borrow_mut();
+        let net = &mut *core.net.borrow_mut();
         if !net.queue(target).is_some_and(|queue| queue.uses(&connection)) {
             return;
         }
@@ -118,10 +118,10 @@ struct Leaving {
 
 impl Drop for Leaving {
     fn drop(&mut self) {
-        let mut net = self.core.net.borrow_mut();
+        let net = &mut *self.core.net.borrow_mut();
         match self.target {
-            Target::Peer(index) => net.peer_disconnected(index, &self.connection),
-            Target::Client(at) => net.client_disconnected(at, &self.connection),
+            Target::Peer(index) => net.peers.disconnected(&net.cx, index, &self.connection),
+            Target::Client(at) => net.clients.disconnected(at, &self.connection),
         }
     }
 }

@@ -1,14 +1,15 @@
 //! The start and the handshakes of a process in a program with `#[rejoin]`.
 
 use super::{Core, divergence, turn};
-use crate::durable::{Folder, lazy};
+use crate::durable::lazy;
+use crate::folder::Folder;
 use crate::ids::random_id;
-use crate::limits::SESSION_ROUNDS_MAX;
 use crate::log::Level;
 use crate::net::{Bond, Net};
-use crate::rejoin::{GREETING_BYTES, Greeting, Identity, Incarnation, Layout, Storage, Wanted, set_self_incarnation};
+use crate::rejoin::{Identity, Incarnation, Layout, Storage, Wanted, set_self_incarnation};
 use crate::transport::Reading;
 use crate::wire::fields::Fields;
+use crate::wire::greeting::{GREETING_BYTES, Greeting};
 use crate::wire::hello::Refusal;
 use crate::{ExitReason, Node, Options, Place, Plan, Recovered, ServeError};
 use std::path::Path;
@@ -54,13 +55,15 @@ pub fn prepare(plan: &Plan, me: Place, layout: &Layout, options: &mut Options) -
 /// # Errors
 /// Fails if the identity cannot be written, or if the file `wanted` is not valid.
 pub fn start(node: &mut dyn Node, net: &mut Net, options: &Options, has_disks: bool) -> Result<(), ServeError> {
-    let (plan, me) = (net.plan, net.me);
-    let Some(members) = &mut net.members else { return Ok(()) };
-    let path = options.membership.wanted_path();
+    let (plan, me) = (net.cx.plan, net.cx.me);
+    if !net.members.exist() {
+        return Ok(());
+    }
+    let path = options.membership.shared_file(Wanted::FILE);
     let wanted = Wanted::read(&path).map_err(|error| failed(&path, &error))?;
     let (is_root, name) = (plan.home(me) == me, plan.name(me));
-    members.greeting = match (members.storage, options.data.as_deref()) {
-        (None, _) => Greeting { nonce: net.incarnation, ..members.greeting },
+    let greeting = match (net.members.storage(), options.data.as_deref()) {
+        (None, _) => Greeting { nonce: net.cx.incarnation, ..net.members.greeting() },
         (Some(storage @ (Storage::Durable | Storage::Lazy)), Some(data)) => {
             // The folder is locked by now.
             let mut identity = Identity::read(data, &name).map_err(|error| failed(data, &error))?.unwrap_or_default();
@@ -82,9 +85,9 @@ pub fn start(node: &mut dyn Node, net: &mut Net, options: &Options, has_disks: b
             Greeting { incarnation: is_root.then_some(incarnation), starts: 0, nonce: random_id() }
         }
     };
-    let incarnation = members.greeting.incarnation;
-    net.want(wanted);
-    if let Some(incarnation) = incarnation {
+    net.members.set_greeting(greeting);
+    net.members.want(&mut net.cx, &mut net.peers, wanted);
+    if let Some(incarnation) = greeting.incarnation {
         incarnate(node, net, incarnation);
     }
     Ok(())
@@ -96,10 +99,9 @@ fn failed(path: &Path, error: &std::io::Error) -> ServeError {
 
 /// Prepares the node for the first turn of an incarnation.
 fn incarnate(node: &mut dyn Node, net: &mut Net, incarnation: Incarnation) {
-    let Some(members) = &mut net.members else { return };
-    members.greeting.incarnation = Some(incarnation);
+    net.members.set_greeting(Greeting { incarnation: Some(incarnation), ..net.members.greeting() });
     set_self_incarnation(incarnation);
-    match members.storage {
+    match net.members.storage() {
         None | Some(Storage::Durable) => {}
         Some(Storage::None) => {
             node.renew();
@@ -116,17 +118,17 @@ fn incarnate(node: &mut dyn Node, net: &mut Net, incarnation: Incarnation) {
 
 /// Reads the file `wanted` in a maintenance round.
 pub fn follow_wanted(core: &Core, net: &mut Net) {
-    if net.members.is_some() {
-        match Wanted::read(&core.options.membership.wanted_path()) {
-            Ok(wanted) => net.want(wanted),
-            Err(error) => net.log.once("wanted_ignored", &[("why", &error)]),
+    if net.members.exist() {
+        match Wanted::read(&core.options.membership.shared_file(Wanted::FILE)) {
+            Ok(wanted) => net.members.want(&mut net.cx, &mut net.peers, wanted),
+            Err(error) => net.cx.log.once("wanted_ignored", &[("why", &error)]),
         }
     }
 }
 
 /// Returns the greeting that follows the hello or the welcome for a peer, if their handshake has one.
 pub fn greeting(net: &Net, index: usize) -> Option<Greeting> {
-    net.members.as_ref().filter(|_| net.peers.all[index].bond != Bond::Fixed).map(|members| members.greeting)
+    (net.peers[index].bond() != Bond::Fixed).then(|| net.members.greeting())
 }
 
 /// Reads the greeting that follows a hello or a welcome, if one `is_expected`.
@@ -141,14 +143,14 @@ pub async fn read_greeting(reading: &mut Reading, is_expected: bool) -> std::io:
 
 /// Returns whether this process or the peer at `index` is the root process of this member.
 fn has_root(net: &Net, index: usize) -> bool {
-    [net.me, net.peers.all[index].place].contains(&net.plan.home(net.me))
+    [net.cx.me, net.peers[index].place].contains(&net.cx.plan.home(net.cx.me))
 }
 
 /// Returns whether a handshake with a peer is possible yet. A member begins open sessions only while it has all its processes.
 pub fn may_meet(net: &Net, index: usize) -> bool {
-    match net.peers.all[index].bond {
+    match net.peers[index].bond() {
         Bond::Fixed => true,
-        Bond::Inner => has_root(net, index) || !net.awaits_incarnation(),
+        Bond::Inner => has_root(net, index) || !net.members.awaits_incarnation(),
         Bond::Open => net.peers.family_stands(),
     }
 }
@@ -159,28 +161,29 @@ pub fn may_meet(net: &Net, index: usize) -> bool {
 /// # Errors
 /// [`Refusal::Stopping`] and [`Refusal::Resume`] ask the peer to try again; the latter without its session. Others are final.
 pub fn meet(core: &Core, index: usize, greeting: Option<Greeting>, token: u64, met: u64) -> Result<(), Refusal> {
-    let mut net = core.net.borrow_mut();
-    let greeting = match (net.peers.all[index].bond, greeting) {
+    let mut borrowed = core.net.borrow_mut();
+    let net = &mut *borrowed;
+    let greeting = match (net.peers[index].bond(), greeting) {
         (Bond::Fixed, None) => return Ok(()),
         (Bond::Fixed, Some(_)) | (_, None) => return Err(Refusal::Plan),
-        _ if net.stopping || net.ended.is_some() || !may_meet(&net, index) => return Err(Refusal::Stopping),
-        (Bond::Inner, Some(greeting)) => return meet_inner(core, &mut net, index, greeting, token, met),
+        _ if net.cx.stopping || net.cx.ended.is_some() || !may_meet(net, index) => return Err(Refusal::Stopping),
+        (Bond::Inner, Some(greeting)) => return meet_inner(core, net, index, greeting, token, met),
         (Bond::Open, Some(greeting)) => greeting,
     };
     core.turn.notify_one();
-    if let Err(refusal) = net.check_greeting(index, &greeting) {
-        net.peers.all[index].open.pause_rounds = SESSION_ROUNDS_MAX;
+    if let Err(refusal) = net.members.check_greeting(&net.cx, &net.peers, index, &greeting) {
+        net.peers[index].pause_dialing();
         return Err(refusal);
     }
-    let is_stale = |net: &Net| met != 0 && met != net.token(index);
-    if !is_stale(&net) && net.peers.all[index].met.is_some_and(|known| known != token) {
-        net.end_open(index, "it has begun a new session");
+    let is_stale = |net: &Net| met != 0 && met != net.peers.token(&net.cx, index);
+    if !is_stale(net) && net.peers[index].met().is_some_and(|known| known != token) {
+        net.peers.end_open(&mut net.cx, index, "it has begun a new session");
     }
-    if is_stale(&net) {
+    if is_stale(net) {
         return Err(Refusal::Resume);
     }
-    net.begin_open(index, token, greeting);
-    drop(net);
+    net.peers.begin_open(&mut net.cx, index, token, greeting);
+    drop(borrowed);
     // After a crash, a durable process must not offer the same queue to another session.
     turn::settle(core);
     Ok(())
@@ -188,25 +191,25 @@ pub fn meet(core: &Core, index: usize, greeting: Option<Greeting>, token: u64, m
 
 /// Handles the greeting of a process of the same member.
 fn meet_inner(core: &Core, net: &mut Net, index: usize, other: Greeting, token: u64, met: u64) -> Result<(), Refusal> {
-    let peer = &net.peers.all[index];
-    let own = net.members.as_ref().and_then(|members| members.greeting.incarnation);
-    if net.durable.is_some() || !has_root(net, index) {
-        if own != other.incarnation && net.durable.is_some() {
+    let peer = &net.peers[index];
+    let own = net.members.greeting().incarnation;
+    if net.cx.storage.is_durable() || !has_root(net, index) {
+        if own != other.incarnation && net.cx.storage.is_durable() {
             let name = peer.name.clone();
-            net.log.once("peer_refused", &[("peer", &name), ("why", &"its folder belongs to another member")]);
+            net.cx.log.once("peer_refused", &[("peer", &name), ("why", &"its folder belongs to another member")]);
         }
         return if own == other.incarnation { Ok(()) } else { Err(Refusal::Stopping) };
     }
     // If one process has restarted, the older one exits. Were it the other way round, the two could take turns for ever.
-    if peer.met.is_some_and(|known| known != token) {
-        net.give_up(index, "it has restarted");
+    if peer.met().is_some_and(|known| known != token) {
+        net.peers.give_up(&mut net.cx, index, "it has restarted");
         return Err(Refusal::Stopping);
     }
-    if met != 0 && met != net.incarnation {
+    if met != 0 && met != net.cx.incarnation {
         return Err(Refusal::Resume);
     }
     let (None, Some(incarnation)) = (own, other.incarnation) else { return Ok(()) };
-    if let Some(data) = core.options.data.as_deref().filter(|_| net.is_lazy()) {
+    if let Some(data) = core.options.data.as_deref().filter(|_| net.cx.storage.is_lazy()) {
         let stored = Identity::read(data, &core.plan.name(core.me)).ok().flatten();
         if stored.is_none_or(|stored| stored.incarnation.id != incarnation.id) {
             net.fail("its folder belongs to another member than that of its root process: replace the member".into());
@@ -223,19 +226,19 @@ pub fn refused(core: &Core, net: &mut Net, index: usize, refusal: Refusal) -> bo
     match refusal {
         Refusal::Stopping => {}
         Refusal::Resume => {
-            net.end_open(index, "it has ended the session");
+            net.peers.end_open(&mut net.cx, index, "it has ended the session");
             core.turn.notify_one();
         }
         Refusal::Incarnation => {
-            let name = net.peers.all[index].name.clone();
-            net.log.line(
+            let name = net.peers[index].name.clone();
+            net.cx.log.line(
                 Level::Warn,
                 "fenced",
                 &[("peer", &name), ("why", &"it knows another incarnation of this member")],
             );
-            net.finish(ExitReason::Fenced(name));
+            net.cx.finish(ExitReason::Fenced(name));
         }
-        Refusal::Fenced => net.fence_old_copy(index),
+        Refusal::Fenced => net.peers.fence_old_copy(&mut net.cx, index),
         _ => return false,
     }
     true
@@ -245,12 +248,12 @@ pub fn refused(core: &Core, net: &mut Net, index: usize, refusal: Refusal) -> bo
 ///
 /// Otherwise each restart would bring the number of starts closer to the one that the peer knows.
 pub fn finish(core: &Core, net: &Net) {
-    let is_outdated = net.members.as_ref().is_some_and(|members| members.is_outdated);
+    let is_outdated = net.peers.is_outdated();
     let name = core.plan.name(core.me);
     if let Some(data) = core.options.data.as_deref().filter(|_| is_outdated && core.options.durable)
         && let Ok(Some(identity)) = Identity::read(data, &name)
         && let Err(error) = (Identity { is_outdated, ..identity }).write(data, &name)
     {
-        net.log.line(Level::Warn, "identity_not_written", &[("why", &error)]);
+        net.cx.log.line(Level::Warn, "identity_not_written", &[("why", &error)]);
     }
 }

@@ -2,7 +2,7 @@
 
 use super::Core;
 use super::reader::{admitted, filled};
-use crate::durable::quarantine;
+use crate::durable::screening;
 use crate::limits::{FRAME_BYTES_MAX, READ_AHEAD_BYTES_MAX, READ_BYTES_MAX};
 use crate::net::{Connection, Gate, Target};
 use crate::read_buffer::ReadBuffer;
@@ -35,7 +35,7 @@ pub async fn read(core: &Core, at: usize, connection: &Rc<Connection>, mut readi
             if !message::begins_with_piece(buffer.bytes()) {
                 upload = None;
             } else if upload.is_none() {
-                core.net.borrow_mut().note_partial(at, 0);
+                core.net.borrow_mut().clients.note_partial(at, 0);
                 upload = core.uploads.acquire().await.ok();
             }
             let bytes_max = match upload {
@@ -44,25 +44,26 @@ pub async fn read(core: &Core, at: usize, connection: &Rc<Connection>, mut readi
                 None => core.pacing.admitted(core, core.turn_bytes.get()).await,
             };
             // There may be more, but a turn comes first.
-            if read_bytes >= core.turn_bytes.get() && core.net.borrow().counters.turns == turn {
+            if read_bytes >= core.turn_bytes.get() && core.net.borrow().cx.counters.turns == turn {
                 read_bytes = 0;
                 tokio::task::yield_now().await;
             }
-            core.net.borrow_mut().note_partial(at, buffer.bytes().len());
+            core.net.borrow_mut().clients.note_partial(at, buffer.bytes().len());
             if !is_open || !filled(core, buffer.fill(&mut reading, bytes_max).await) {
                 return;
             }
-            let turns = core.net.borrow().counters.turns;
+            let turns = core.net.borrow().cx.counters.turns;
             read_bytes = if turns == turn { read_bytes } else { 0 } + buffer.fresh_bytes() as usize;
             turn = turns;
             continue;
         };
-        core.net.borrow_mut().note_partial(at, 0);
+        core.net.borrow_mut().clients.note_partial(at, 0);
         let reads_ahead = is_open && buffer.bytes().len() < next_bytes + READ_AHEAD_BYTES_MAX;
-        let gate = if is_control { Gate::Open(0) } else { core.net.borrow_mut().gate(at, reads_ahead) };
+        let gate =
+            if is_control { Gate::Open(0) } else { core.with_net(|net| net.clients.gate(&net.cx, at, reads_ahead)) };
         match gate {
             Gate::Open(count) => {
-                let (taken, result) = quarantine::from_client(
+                let (taken, result) = screening::from_client(
                     &mut **core.node.borrow_mut(),
                     &mut core.net.borrow_mut(),
                     at,
@@ -76,7 +77,7 @@ pub async fn read(core: &Core, at: usize, connection: &Rc<Connection>, mut readi
                     return refuse(core, at, &error);
                 }
                 upload = None;
-                core.net.borrow_mut().end_if_closed(at);
+                core.with_net(|net| net.clients.end_if_closed(&mut net.cx, at));
             }
             Gate::Turn => tokio::task::yield_now().await,
             Gate::Backlog(_) if connection.is_broken.get() => return,
@@ -100,10 +101,10 @@ pub async fn read(core: &Core, at: usize, connection: &Rc<Connection>, mut readi
 /// Closes the connection of a client that has sent invalid bytes.
 fn refuse(core: &Core, at: usize, error: &WireError) {
     let mut net = core.net.borrow_mut();
-    net.counters.bad_frames += 1;
-    let number = net.clients.get(at).map_or(0, |client| client.id.number());
-    net.log.refusal("bad_frame", &[("client", &number), ("why", error)]);
-    net.close_client(at);
+    net.cx.counters.bad_frames += 1;
+    let number = net.clients.number(at);
+    net.cx.log.refusal("bad_frame", &[("client", &number), ("why", error)]);
+    net.clients.close(at);
 }
 
 /// Runs `work`, and cancels it if `event` happens first.

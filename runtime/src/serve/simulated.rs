@@ -33,7 +33,7 @@ impl Server {
         let options = Options { durable: true, message_mib, ..Options::new(me.member, me.part, membership) };
         let (journal, recovered) = Journal::open(plan, me, Some(&folder), true, &[]).expect("the folder is empty");
         let mut net = Net::new(plan, me, 1, options.flush, journal);
-        net.log = Logger::silent();
+        net.cx.log = Logger::silent();
         durable::open(&mut *node, &mut net, &recovered, &folder, &options).expect("the folder is empty");
         Server { core: Core::new(options, None, node, net), folder }
     }
@@ -50,7 +50,8 @@ impl Server {
 
     /// Runs the part of a maintenance round that concerns clients.
     pub fn check_clients(&self) {
-        self.core.net.borrow_mut().check_clients(FRAME_ROUNDS_MAX);
+        let net = &mut *self.core.net.borrow_mut();
+        net.clients.check(&mut net.cx, &net.peers, FRAME_ROUNDS_MAX);
     }
 
     /// Returns the clients that have a session, each with the bytes of its unwritten replies.
@@ -61,7 +62,7 @@ impl Server {
 
     /// Returns why the process has ended, if it has.
     pub fn ended(&self) -> Option<String> {
-        self.core.net.borrow().ended.as_ref().map(ToString::to_string)
+        self.core.net.borrow().cx.ended.as_ref().map(ToString::to_string)
     }
 }
 

@@ -12,9 +12,9 @@ use tokio::time::Instant;
 /// Stops the process when `asked` is ready: refuses inputs, handles what has arrived, and ends.
 pub async fn stop_when(core: Rc<Core>, asked: impl Future<Output = ()>) {
     asked.await;
-    core.net.borrow_mut().stopping = true;
+    core.net.borrow_mut().cx.stopping = true;
     drain(&core).await;
-    core.net.borrow_mut().finish(ExitReason::Stopped);
+    core.net.borrow_mut().cx.finish(ExitReason::Stopped);
 }
 
 /// Waits until somebody asks the process to end: with SIGTERM, or with Ctrl-C at a terminal.
@@ -35,7 +35,7 @@ async fn drain(core: &Core) {
     while Instant::now() < deadline {
         let (now, drained) = {
             let net = core.net.borrow();
-            (net.counters.turns, net.is_drained())
+            (net.cx.counters.turns, net.is_drained())
         };
         if drained && turns == Some(now) {
             return;

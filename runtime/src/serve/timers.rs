@@ -2,10 +2,10 @@
 
 use super::Core;
 use crate::answers;
-use crate::durable::Entry;
-use crate::host::choose_random;
+use crate::environment::choose_random;
 use crate::ids::random_id;
 use crate::limits::TIMER_DELAY_MS;
+use crate::turn_log::Entry;
 use std::rc::Rc;
 use std::time::Duration;
 use tokio::task::spawn_local;
@@ -27,7 +27,7 @@ async fn tick(core: Rc<Core>, timer: u16, period: Duration) {
     let mut delay = TIMER_DELAY;
     loop {
         while !core.node.borrow().is_armed(timer) {
-            let armed = core.net.borrow().timers_armed.clone();
+            let armed = core.net.borrow().scopes.timers_armed.clone();
             armed.notified().await;
             interval.reset();
         }
@@ -37,11 +37,11 @@ async fn tick(core: Rc<Core>, timer: u16, period: Duration) {
         // failure by missing messages.
         let stands = {
             let net = core.net.borrow();
-            net.peers.family_stands() && !net.stopping && !net.is_isolated
+            net.peers.family_stands() && !net.cx.stopping && !net.cx.is_isolated
         };
         if stands {
             let number = random_id();
-            core.net.borrow_mut().note(Entry::Timer { timer, number }, true);
+            core.net.borrow_mut().cx.storage.note(Entry::Timer { timer, number }, true);
             choose_random(number);
             answers::hold_sources(core.net.borrow().peers.are_slow());
             core.node.borrow_mut().fire(timer);
@@ -54,7 +54,7 @@ async fn tick(core: Rc<Core>, timer: u16, period: Duration) {
 /// end. Returns whether it keeps up.
 async fn keep_pace(core: &Core, delay: Duration) -> bool {
     let keeps_up = || !core.net.borrow().peers.are_slow();
-    let capacity_available = core.net.borrow().capacity_available.clone();
+    let capacity_available = core.net.borrow().cx.capacity_available.clone();
     let wait = async {
         while !keeps_up() {
             capacity_available.notified().await;

@@ -2,8 +2,11 @@
 
 use super::Core;
 use crate::cpu_throttle::CpuThrottle;
-use crate::durable;
 use crate::limits::{READ_BYTES_MIN, TURN_BYTES_MAX, TURN_MS_MAX};
+use crate::net::{Net, Storage};
+use crate::turn::step;
+use crate::turn_log::Shared;
+use crate::{Node, durable};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -17,8 +20,8 @@ pub async fn turns(core: Rc<Core>) {
         core.turn.notified().await;
         family_answers(&core).await;
         let mut again = turn(&core);
-        core.pacing.turned(core.net.borrow().counters.read_bytes);
-        if core.net.borrow().durable.is_some() {
+        core.pacing.turned(core.net.borrow().cx.counters.read_bytes);
+        if core.net.borrow().cx.storage.is_durable() {
             // What is there by now is read first.
             tokio::task::yield_now().await;
             let mut net = core.net.borrow_mut();
@@ -37,13 +40,13 @@ pub async fn turns(core: Rc<Core>) {
 }
 
 /// Sends what turns of a durable or lazy process have said, whenever they are on disk.
-pub async fn logged_turns(core: Rc<Core>, log: Arc<durable::Shared>) {
+pub async fn logged_turns(core: Rc<Core>, log: Arc<Shared>) {
     loop {
         log.done.notified().await;
         let mut net = core.net.borrow_mut();
         net.turns_written(false);
         durable::lazy::written(&mut net);
-        if net.durable.is_some() || net.wants_again() {
+        if net.cx.storage.is_durable() || net.cx.wants_again() {
             core.turn.notify_one();
         }
     }
@@ -52,7 +55,7 @@ pub async fn logged_turns(core: Rc<Core>, log: Arc<durable::Shared>) {
 /// Waits while a process of the family is silent.
 async fn family_answers(core: &Core) {
     while core.net.borrow().peers.family_waits() {
-        let capacity_available = core.net.borrow().capacity_available.clone();
+        let capacity_available = core.net.borrow().cx.capacity_available.clone();
         capacity_available.notified().await;
     }
 }
@@ -70,47 +73,50 @@ fn next_turn_bytes(bytes: usize, taken: Duration) -> usize {
 
 /// In a durable process, waits until everything that has arrived is on disk. A hello may say then that it has.
 pub fn settle(core: &Core) {
-    let is_durable = core.net.borrow().durable.is_some();
+    let is_durable = core.net.borrow().cx.storage.is_durable();
     if is_durable && durable::settle_turns(&mut **core.node.borrow_mut(), &mut core.net.borrow_mut()) {
         core.turn.notify_one();
     }
 }
 
-/// Runs the node, writes messages, and syncs logs. Returns whether another turn is needed at once.
+/// Runs a turn, and commits it as the storage requires. Returns whether another turn is needed at once.
 fn turn(core: &Core) -> bool {
-    let mut node = core.node.borrow_mut();
-    let mut net = core.net.borrow_mut();
-    if net.durable.is_some() {
-        return durable::turn(&mut **node, &mut net);
-    }
-    if net.members.is_some() {
-        if net.awaits_incarnation() {
-            return false;
+    let (node, net) = (&mut **core.node.borrow_mut(), &mut *core.net.borrow_mut());
+    match net.cx.storage {
+        Storage::Durable(_) => return durable::turn(node, net),
+        _ if net.members.awaits_incarnation() => return false,
+        Storage::Lazy(_) => {
+            net.cx.take_again();
+            timed(core, || durable::lazy::turn(node, net));
         }
-        net.take_again();
-        if net.lazy.is_some() {
-            let start = Instant::now();
-            durable::lazy::turn(&mut **node, &mut net);
-            core.turn_bytes.set(next_turn_bytes(core.turn_bytes.get(), start.elapsed()));
-            return net.take_again();
+        Storage::None | Storage::Hosted(_) => {
+            if net.members.exist() {
+                net.cx.take_again();
+            }
+            timed(core, || step(node, net));
+            net.flush();
+            sync_journal(node, net);
         }
-        net.announce(&mut **node);
     }
-    net.deliver_own(&mut **node);
+    net.cx.take_again()
+}
+
+/// Runs `turn`, and adapts the input of the next one to its duration.
+fn timed(core: &Core, turn: impl FnOnce()) {
     let start = Instant::now();
-    node.turn(&mut net);
-    net.send_notices();
+    turn();
     core.turn_bytes.set(next_turn_bytes(core.turn_bytes.get(), start.elapsed()));
-    net.counters.turns += 1;
-    net.flush();
+}
+
+/// Syncs the elements that the turn has passed to [`Net::persist`].
+fn sync_journal(node: &mut dyn Node, net: &mut Net) {
     match net.journal.sync() {
         Ok(false) => {}
         Ok(true) => {
-            net.counters.syncs += 1;
+            net.cx.counters.syncs += 1;
             node.persisted();
             net.again();
         }
         Err(error) => net.fail(error.to_string()),
     }
-    net.take_again()
 }

@@ -5,14 +5,13 @@
 
 use super::schedule::Schedule;
 use super::{Carried, runs};
+use crate::net::RUN;
 use crate::wire::WireError;
 use crate::{Channel, Instance, Place, Plan, Reach, Sender};
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 use std::ops::Range;
 
-/// The tag of a run.
-pub(crate) const RUN: u8 = 0;
 /// The memory that a held frame takes beside its bytes.
 const FRAME_OVERHEAD_BYTES: usize = 64;
 

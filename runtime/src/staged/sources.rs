@@ -259,5 +259,5 @@ impl Staged {
 /// Returns whether sources must wait. The answer is logged, because it depends on the speed of other processes.
 fn is_congested(net: &Net) -> bool {
     static IS_DRAINING: LazyLock<bool> = LazyLock::new(|| std::env::var_os(crate::guard::DRAINING).is_some());
-    answers::io(|| vec![u8::from(net.is_congested() || *IS_DRAINING)]) == [1]
+    answers::io(|| vec![u8::from(net.peers.is_congested(&net.cx) || *IS_DRAINING)]) == [1]
 }

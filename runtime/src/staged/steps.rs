@@ -76,7 +76,7 @@ impl Staged {
     }
 
     fn advance(&mut self, epoch: usize, net: &mut Net) {
-        while let Some(step) = self.step(epoch).filter(|_| net.ended.is_none()) {
+        while let Some(step) = self.step(epoch).filter(|_| net.cx.ended.is_none()) {
             let next = self.take(epoch, step, net);
             if !matches!(next, Next::Wait) && self.feeds_earlier_epoch(epoch) {
                 net.again();

@@ -1,23 +1,13 @@
 //! The same without the feature `tls`: there are no certificates, and nothing here is ever called.
 
-use super::{Door, Guest, TlsError};
+use super::{Door, Guest, Reading, TlsError, Writing};
 use std::io;
 use std::path::Path;
-use std::task::{Context, Poll};
-use tokio::io::ReadBuf;
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 
 /// The certificates of a process or client.
 #[derive(Debug)]
 pub enum Tls {}
-
-/// The reading half of a connection.
-#[derive(Debug)]
-pub enum Reading {}
-
-/// The writing half of a connection.
-#[derive(Debug)]
-pub enum Writing {}
 
 impl Tls {
     pub(crate) fn open(_: &Path, _: String) -> Result<Tls, TlsError> {
@@ -52,22 +42,6 @@ impl Tls {
         _: OwnedWriteHalf,
         _: Door,
     ) -> io::Result<(Reading, Writing, Guest)> {
-        match *self {}
-    }
-}
-
-impl Reading {
-    pub(crate) fn poll_read(&mut self, _: &mut Context<'_>, _: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        match *self {}
-    }
-}
-
-impl Writing {
-    pub(crate) fn try_write(&self, _: &[u8]) -> io::Result<usize> {
-        match *self {}
-    }
-
-    pub(crate) async fn writable(&self) -> io::Result<()> {
         match *self {}
     }
 }

@@ -2,15 +2,11 @@
 
 mod folder;
 mod identity;
-mod reason;
 mod scope;
-mod stream;
-
-pub use stream::{Reading, Writing};
 
 use super::{Door, Guest, TlsError};
+use crate::transport::encrypted::{Reading, Writing, meet, refused};
 use folder::{Credentials, Stamp};
-use reason::reason;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{ClientConnection, Connection, ServerConnection};
 use std::io;
@@ -95,7 +91,7 @@ impl Tls {
         // Proxies may choose by the host. Certificates are not compared with it.
         let host = ServerName::try_from(host.to_string()).or_else(|_| ServerName::try_from("suki")).map_err(refused)?;
         let connection = ClientConnection::new(self.credentials().client(name), host).map_err(refused)?;
-        let (reading, writing, _) = stream::meet(Connection::Client(connection), reading, writing).await?;
+        let (reading, writing, _) = meet(Connection::Client(connection), reading, writing).await?;
         Ok((reading, writing))
     }
 
@@ -108,7 +104,7 @@ impl Tls {
     ) -> io::Result<(Reading, Writing, Guest)> {
         let credentials = self.credentials();
         let connection = ServerConnection::new(credentials.server(door)).map_err(refused)?;
-        let (reading, writing, chain) = stream::meet(Connection::Server(connection), reading, writing).await?;
+        let (reading, writing, chain) = meet(Connection::Server(connection), reading, writing).await?;
         let guest = match chain.as_deref().and_then(<[CertificateDer]>::first).map(identity::names) {
             None => Guest::Stranger,
             Some(names) if credentials.scope.admits(&names) => Guest::Named(names),
@@ -116,11 +112,4 @@ impl Tls {
         };
         Ok((reading, writing, guest))
     }
-}
-
-/// An error that [`super::is_refusal`] knows.
-fn refused(error: impl std::error::Error + Send + Sync + 'static) -> io::Error {
-    let error: Box<dyn std::error::Error + Send + Sync> = Box::new(error);
-    let text = error.downcast_ref::<rustls::Error>().map_or_else(|| error.to_string(), reason);
-    io::Error::new(io::ErrorKind::InvalidData, text)
 }

@@ -2,7 +2,8 @@
 //! sends.
 
 use super::{Value, ValueError};
-use crate::host::{Host, Receiver, choose_random};
+use crate::environment::choose_random;
+use crate::host::{Host, Receiver};
 use crate::wire::WireError;
 use crate::{ClientId, Instance, Node, Place, Plan, Recovered, Sender};
 

@@ -5,9 +5,9 @@
 use super::WireError;
 use super::fields::Fields;
 use super::frame::{self, CONTROL};
-use crate::ClientId;
-use crate::notice::{Kind, Notice};
-use crate::rejoin::{Contact, Incarnation};
+use super::greeting::Contact;
+use super::notice::{Kind, Notice};
+use crate::{ClientId, Incarnation};
 
 /// The channel of all envelopes.
 pub const CHANNEL: u16 = CONTROL - 1;

@@ -3,7 +3,7 @@
 //! The connecting side sends a [`Hello`], the other answers with a [`Welcome`]. Both have a fixed length, so that other
 //! protocols are detected after a few bytes. Integers are little-endian.
 
-use crate::rejoin::Greeting;
+use super::greeting::Greeting;
 use crate::{ClientId, Place};
 
 /// "suki" on the wire.

@@ -13,7 +13,7 @@ use std::fmt::Debug;
 /// # Panics
 /// Panics in a simulation if the value changes. `declared` names the types whose declaration is then false.
 pub fn check_round_trip<Read: DeserializeOwned + Debug>(value: &dyn Debug, written: &impl Serialize, declared: &str) {
-    if !crate::answers::is_simulated() {
+    if !crate::environment::is_simulated() {
         return;
     }
     let mut bytes = Vec::new();
@@ -47,7 +47,7 @@ mod tests {
     #[should_panic(expected = "for `Visit`: Visit { page: 1, nth: 2 } is decoded as Ok(Visit { page: 1, nth: 0 })")]
     fn a_simulation_reports_the_first_value_that_changes() {
         check(&Visit { page: 0, nth: 3 });
-        crate::answers::simulate();
+        crate::environment::simulate();
         check(&Visit { page: 1, nth: 0 });
         check(&Visit { page: 1, nth: 2 });
     }

@@ -2,14 +2,14 @@
 
 use crate::ServeError;
 use crate::block_file::BlockError;
-use crate::durable::replay::refused;
-use crate::durable::sections::{Saved, Writer};
+use crate::durable::Names;
 use crate::durable::snapshot::{GENERATION, HEAD, NAMES, NETWORK, open_saved};
-use crate::durable::{Head, Names};
 use crate::ids::random_id;
 use crate::keep::SectionHeader;
+use crate::keep::sections::{Saved, Writer};
 use crate::msgpack::json;
 use crate::net::Links;
+use crate::turn_log::{Head, refused};
 use std::path::{Path, PathBuf};
 
 /// A snapshot whose checksum is correct.

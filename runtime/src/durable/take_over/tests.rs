@@ -5,9 +5,9 @@ mod program;
 
 use super::*;
 use crate::client::rng::Rng;
-use crate::durable::step;
 use crate::net::Target;
 use crate::session::Outbox;
+use crate::turn::step;
 use crate::wire::{decode, frame};
 use crate::{ClientId, Membership};
 use program::{Counter, SPLIT, Version, WHOLE};
@@ -27,21 +27,21 @@ impl Process {
     fn new(version: &'static Version, me: Place) -> Process {
         let node = Counter::new(version, &version.plan.name(me));
         let mut net = Net::new(&version.plan, me, 1, Flush::Turn, Journal::noted());
-        net.log = Logger::silent();
+        net.cx.log = Logger::silent();
         net.make_durable(node.hops());
         Process { version, node, net }
     }
 
     fn turn(&mut self) {
         step(&mut self.node, &mut self.net);
-        assert_eq!((&self.net.ended, self.net.counters.dropped), (&None, 0));
+        assert_eq!((&self.net.cx.ended, self.net.cx.counters.dropped), (&None, 0));
     }
 
     /// Writes a snapshot and an empty log, as at a stop.
     fn save(&mut self, data: &std::path::Path) {
         self.turn();
-        let folder = Folder::new(data, &self.net.plan.name(self.net.me));
-        let head = Head::new(self.net.plan, self.net.me, &Recovered::default());
+        let folder = Folder::new(data, &self.net.cx.plan.name(self.net.cx.me));
+        let head = Head::new(self.net.cx.plan, self.net.cx.me, &Recovered::default());
         drop(block_file::lock(&folder.lock()).expect("it is free"));
         snapshot::save(&folder, FIRST, &head, &mut self.node, &self.net).expect("it can be saved");
         BlockFile::begin(&folder.turns(FIRST), MAGIC, &mut first_block(&head).expect("it fits")).expect("it is new");
@@ -102,13 +102,16 @@ impl World {
     /// Passes on a frame from a process to a peer; whether there was one.
     fn carry(&mut self, from: &str, index: usize) -> bool {
         let net = &self.processes[from].net;
-        let (peer, is_link) = (&net.peers.all[index], net.detour.homes.links().contains(&index));
-        let to = net.plan.name(peer.place);
-        let Some(other) = self.processes.get(&to).map(|other| &other.net).filter(|_| peer.wanted) else { return false };
-        let back = if is_link { other.link_with(peer.agreement) } else { other.peers.find(net.me) };
-        let Some(back) = back.filter(|back| other.peers.all[*back].wanted) else { return false };
-        assert!(is_link || net.plan.hash == other.plan.hash, "{from} and {to} have different plans");
-        let Some(bytes) = next_frame(&peer.queue.outbox, other.peers.all[back].inbox.received()) else { return false };
+        let (peer, is_link) = (&net.peers[index], net.detour.homes().links().contains(&index));
+        let to = net.cx.plan.name(peer.place);
+        let Some(other) = self.processes.get(&to).map(|other| &other.net).filter(|_| peer.wanted()) else {
+            return false;
+        };
+        let back =
+            if is_link { other.detour.link_with(&other.peers, peer.agreement()) } else { other.peers.find(net.cx.me) };
+        let Some(back) = back.filter(|back| other.peers[*back].wanted()) else { return false };
+        assert!(is_link || net.cx.plan.hash == other.cx.plan.hash, "{from} and {to} have different plans");
+        let Some(bytes) = next_frame(&peer.queue.outbox, other.peers[back].received()) else { return false };
         let Process { node, net, .. } = self.processes.get_mut(&to).expect("it runs");
         assert_eq!(net.arrived(node, Target::Peer(back), &bytes), (bytes.len(), Ok(())));
         true
@@ -120,12 +123,12 @@ impl World {
         let is_direct = self.processes[&plan.name(plan.home(place))].version.plan.hash == plan.hash;
         let name = plan.name(if is_direct { place } else { plan.home(place) });
         let Process { node, net, .. } = self.processes.get_mut(&name).expect("it runs");
-        let role = if is_direct { plan.clients() } else { net.earlier_role(plan.hash, place) };
+        let role = if is_direct { plan.clients() } else { net.detour.earlier_role(&net.cx, plan.hash, place) };
         let at = role.and_then(|role| net.clients.find(role, CLIENT)).expect("its session goes on");
         let (client, session) =
             (net.clients.get(at).expect("it was found"), self.sessions.get_mut(&place).expect("it has one"));
         let reply = next_frame(&client.queue.outbox, session.received);
-        let request = next_frame(&session.requests, client.session.as_ref().expect("it has one").inbox.received());
+        let request = next_frame(&session.requests, net.clients.received(at));
         if let Some(bytes) = &reply {
             session.received += bytes.len() as u64;
             let frame = frame::first(bytes).expect("it is a frame").expect("it is whole");
@@ -161,7 +164,7 @@ impl World {
                 }
                 5..13 => self.processes.get_mut(&name).expect("it runs").turn(),
                 _ => {
-                    let index = self.rng.below(self.processes[&name].net.peers.all.len() as u64) as usize;
+                    let index = self.rng.below(self.processes[&name].net.peers.len() as u64) as usize;
                     self.carry(&name, index);
                 }
             }
@@ -176,7 +179,7 @@ impl World {
             for name in names {
                 let net = &self.processes[name].net;
                 let peers: Vec<usize> =
-                    (0..net.peers.all.len()).filter(|at| are_all || net.detour.homes.is_inner(*at)).collect();
+                    (0..net.peers.len()).filter(|at| are_all || net.detour.homes().is_inner(*at)).collect();
                 has_moved |= peers.into_iter().fold(false, |has_moved, index| self.carry(name, index) | has_moved);
             }
             for place in self.sessions.keys().copied().filter(|_| are_all).collect::<Vec<_>>() {
@@ -186,7 +189,7 @@ impl World {
     }
 
     fn go_to(&mut self, stage: Stage) {
-        let is_there = |process: &Process| process.net.detour.stage == stage && process.net.detour.barriers() == 0;
+        let is_there = |process: &Process| process.net.detour.stage() == stage && process.net.detour.barriers() == 0;
         let mut is_saved = !stage.is_detoured() && stage != Stage::Returned;
         while !self.processes.values().all(is_there) {
             let name = self.any_process();
@@ -194,17 +197,17 @@ impl World {
             if process.net.detour.barriers() > 0 && !std::mem::replace(&mut is_saved, true) {
                 // It is stopped and started while it holds messages back.
                 process.save(&self.folder);
-                *process = Process::load(process.version, process.net.me, &self.folder);
+                *process = Process::load(process.version, process.net.cx.me, &self.folder);
                 std::fs::remove_dir_all(&self.folder).expect("it is ours");
             }
-            process.net.ask_for_stage(stage);
+            process.net.detour.ask_for_stage(&mut process.net.cx, stage);
             self.pass(20);
         }
     }
 
     fn change(&mut self, home: &str, new: &'static Version) {
         let is_of = |plan: &Plan, place| plan.name(plan.home(place)) == home;
-        let family = self.processes.iter().filter(|(_, process)| is_of(process.net.plan, process.net.me));
+        let family = self.processes.iter().filter(|(_, process)| is_of(process.net.cx.plan, process.net.cx.me));
         let family: Vec<String> = family.map(|(name, _)| name.clone()).collect();
         self.drain(&family, false);
         let (from, to) = (self.folder.join("from"), self.folder.join("to"));

@@ -1,7 +1,7 @@
 //! Snapshots of a state that leaves no room for a second copy.
 
 use super::*;
-use crate::durable::memory::{copy_still_fits, fits_copy};
+use crate::turn_log::memory::{copy_still_fits, fits_copy};
 
 const MIB: u64 = 1 << 20;
 
@@ -73,7 +73,8 @@ fn a_process_that_saves_itself_recovers_its_state_and_messages() {
             assert_eq!(running.state(), expect.state(), "seed {seed}");
         }
         settle_last(&mut running.node, &mut running.net).expect("the state can be saved");
-        let extent = folder::Folder::new(&struck.0.join("data"), "adder/0/0").extent().expect("the folder is intact");
+        let extent =
+            crate::folder::Folder::new(&struck.0.join("data"), "adder/0/0").extent().expect("the folder is intact");
         assert!(extent.snapshot == Some(extent.last) && !struck.file("turns.0").exists(), "{extent:?}");
     }
     assert!(snapshots > 10, "{snapshots} snapshots");

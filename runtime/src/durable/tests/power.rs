@@ -5,6 +5,7 @@ use crate::disk;
 use crate::disk::simulated::scenario::{Outcome, Scenario, acknowledge, acknowledged, assert_syncs_are_needed, ensure};
 use crate::disk::simulated::{Loss, SimulatedDisk};
 use crate::rejoin::Identity;
+use crate::turn_log::{Head, own_executable};
 use std::time::{Duration, Instant};
 
 /// The number in each request. The sum of an [`Adder`] then counts the requests.
@@ -34,11 +35,11 @@ impl Running {
     fn request(&mut self) -> Outcome {
         let before = self.released_bytes();
         self.arrive(1, STEP);
-        while settle_turns(&mut self.node, &mut self.net) && self.net.ended.is_none() {}
+        while settle_turns(&mut self.node, &mut self.net) && self.net.cx.ended.is_none() {}
         if self.released_bytes() > before {
             acknowledge(self.requests());
         }
-        ensure(self.net.ended.is_none() && acknowledged() == self.requests(), &self.net.ended)
+        ensure(self.net.cx.ended.is_none() && acknowledged() == self.requests(), &self.net.cx.ended)
     }
 }
 
@@ -50,7 +51,7 @@ const SERVE: Scenario = Scenario {
         running.request()?;
         running.request()?;
         ensure(save_if_pending(&mut running.node, &mut running.net), "no snapshot")?;
-        ensure(running.net.ended.is_none(), &running.net.ended)?;
+        ensure(running.net.cx.ended.is_none(), &running.net.cx.ended)?;
         running.request()?;
         ensure(!disk::exists(&data().join("adder-0-0/turns.0")), "the first log file")
     },

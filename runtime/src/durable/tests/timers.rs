@@ -1,6 +1,7 @@
 //! Turns that handle only timer events are synced only when they have an effect outside the process.
 
 use super::*;
+use crate::turn_log::{Entry, POSTPONED_ROUNDS_MAX};
 
 /// A timer whose events are only counted.
 const SILENT: u16 = 0;
@@ -52,14 +53,14 @@ impl Running<Clock> {
         let mut running = Self::with(&PLAN, &options).expect("the folder is intact");
         running.net.again();
         running.rest();
-        running.net.counters.syncs = 0;
+        running.net.cx.counters.syncs = 0;
         running
     }
 
     /// Fires a timer so many times, with a turn for each.
     fn fire(&mut self, timer: u16, count: u64) {
         for number in 0..count {
-            self.net.note(Entry::Timer { timer, number }, true);
+            self.net.cx.storage.note(Entry::Timer { timer, number }, true);
             self.node.fire(timer);
             self.rest();
         }
@@ -85,10 +86,10 @@ fn silent_timer_turns_are_synced_with_the_next_effect() {
     let mut running = Running::clock(&folder);
     for (timer, expected) in EFFECTS.into_iter().zip([11, 22, 33]) {
         running.fire(SILENT, 10);
-        assert_eq!(running.net.counters.syncs, 0);
+        assert_eq!(running.net.cx.counters.syncs, 0);
         running.fire(timer, 1);
         running.fire(SILENT, 5);
-        assert_eq!(running.net.counters.syncs, 1, "timer {timer}");
+        assert_eq!(running.net.cx.counters.syncs, 1, "timer {timer}");
         running = running.crash(&folder);
         assert_eq!(running.node.turns, expected, "timer {timer}");
     }
@@ -103,9 +104,9 @@ fn a_request_is_synced_although_a_timer_shares_its_turn() {
         let request = Entry::Client { role: CLIENTS, client: ClientId::new(1), frames: &[] };
         let mut entries = [request, Entry::Timer { timer: SILENT, number: 0 }];
         entries.rotate_left(usize::from(is_timer_first));
-        entries.into_iter().for_each(|entry| running.net.note(entry, true));
+        entries.into_iter().for_each(|entry| running.net.cx.storage.note(entry, true));
         running.rest();
-        assert_eq!(running.net.counters.syncs, 1);
+        assert_eq!(running.net.cx.counters.syncs, 1);
     }
 }
 
@@ -114,7 +115,7 @@ fn postponed_turns_are_bounded() {
     let folder = roomy("many-timers");
     let mut running = Running::clock(&folder);
     running.fire(SILENT, 3_000);
-    assert_eq!(running.net.counters.syncs, 2);
+    assert_eq!(running.net.cx.counters.syncs, 2);
     let recovered = running.crash(&folder).node.turns;
     assert!((2_700..3_000).contains(&recovered), "{recovered}");
 }
@@ -125,9 +126,9 @@ fn postponed_turns_are_synced_after_some_time() {
     let mut running = Running::clock(&folder);
     running.fire(SILENT, 1);
     for round in 1..=3 * POSTPONED_ROUNDS_MAX {
-        running.net.check_settling();
+        running.net.cx.check_settling();
         running.rest();
-        assert_eq!(running.net.counters.syncs, u64::from(round >= POSTPONED_ROUNDS_MAX));
+        assert_eq!(running.net.cx.counters.syncs, u64::from(round >= POSTPONED_ROUNDS_MAX));
     }
     assert_eq!(running.crash(&folder).node.turns, 1);
 }

@@ -1,9 +1,13 @@
 //! Folders that other code wrote. Each test rewrites the head of a log, as another build would have written it.
 
 use super::*;
-use crate::block_file;
-use crate::durable::writer::Writer;
+use crate::Plan;
+use crate::block_file::{self, BLOCK_HEADER_BYTES, BlockFile};
+use crate::disk::File;
+use crate::turn_log::writer::Writer;
+use crate::turn_log::{Head, MAGIC};
 use crate::wire::{Codec, Wire};
+use twox_hash::XxHash3_64;
 
 /// Encodes a head of [`PLAN`] as the releases without a [`Writer`] did. They hashed this text for its shape.
 pub fn first_head(head: &Head) -> Vec<u8> {
@@ -38,14 +42,14 @@ fn crashed(name: &str, plan: &'static Plan, head: impl Fn(&Head) -> Vec<u8>) -> 
     let state = running.state();
     drop(running);
     let (path, mut blocks) = (folder.file("turns.0"), Vec::new());
-    let read = block_file::read(&File::open(&path).expect("it is there"), replay::MAGIC, false, &mut |block| {
+    let read = block_file::read(&File::open(&path).expect("it is there"), MAGIC, false, &mut |block| {
         let block = if blocks.is_empty() { head(&Head::decode(&block).expect("it is a head")) } else { block };
         blocks.push([&[0; BLOCK_HEADER_BYTES], &block[..]].concat());
         Ok(())
     });
     read.expect("it is whole");
     std::fs::remove_file(&path).expect("it is there");
-    let mut file = BlockFile::begin(&path, replay::MAGIC, &mut blocks[0]).expect("it is new");
+    let mut file = BlockFile::begin(&path, MAGIC, &mut blocks[0]).expect("it is new");
     blocks[1..].iter_mut().for_each(|block| file.append(block).expect("it can be written"));
     (folder, state)
 }

@@ -1,6 +1,7 @@
 //! Saves the states of several parts, and migrates them to one part.
 
-use crate::durable::{Loading, Saved, Writer};
+use crate::keep::loading::Loading;
+use crate::keep::sections::{Saved, Writer};
 use crate::keep::{Parts, Share, Stream, take};
 use crate::op::Keyed;
 use serde::{Deserialize, Serialize};

@@ -1,6 +1,6 @@
 //! The routes of a detour: from a helper to its home, from there to the home of the receiver, and on to one of its helpers.
 
-use crate::net::{Net, Peer};
+use crate::net::{Context, Detour, Peer, Peers};
 use crate::{Channel, Hop, Instance, Place, Plan};
 use rustc_hash::FxHashMap;
 use std::ops::Range;
@@ -77,38 +77,6 @@ impl Homes {
     }
 }
 
-impl Net {
-    /// Lets a durable process take detours, if its program knows its hops.
-    pub(in crate::net) fn find_homes(&mut self, hops: &'static [Hop]) {
-        let (plan, own) = (self.plan, self.peers.own);
-        if hops.len() != plan.channels.len() || hops.is_empty() || own >= self.peers.all.len() {
-            return;
-        }
-        let home = |(index, peer): (usize, &Peer)| {
-            let home = plan.roles_at(plan.home(peer.place)).next();
-            home.and_then(|(role, _)| self.peers.index(Instance::new(role, peer.place.member, 0))).unwrap_or(index)
-        };
-        let of: Vec<usize> = self.peers.all.iter().enumerate().map(home).collect();
-        let channels = (0..).zip(hops).filter_map(|(channel, hop)| Some((hop.signature()?, channel))).collect();
-        let mut links = FxHashMap::default();
-        for other in (0..of.len()).filter(|other| of[own] == own && *other != own && of[*other] == *other) {
-            let place = self.peers.all[other].place;
-            if let Some(agreement) = agreement(plan, self.me, place) {
-                links.insert(other, self.peers.all.len());
-                self.peers.all.push(Peer::link(plan, self.me, place, agreement));
-            }
-        }
-        self.detour.homes = Homes { hops, channels, of, own, links };
-        // Whatever passes a home makes its helpers wait for one another.
-        self.peers.all.iter_mut().for_each(|peer| peer.feeds |= peer.family);
-    }
-
-    /// The link whose hellos have this hash.
-    pub(crate) fn link_with(&self, agreement: u64) -> Option<usize> {
-        self.detour.homes.links().find(|index| self.peers.all[*index].agreement == agreement)
-    }
-}
-
 /// The hash of the names of two homes; none if there is no hop between their families.
 fn agreement(plan: &Plan, a: Place, b: Place) -> Option<u64> {
     let is_at = |place, role: u16| plan.roles_at(place).any(|(index, _)| index == plan.roles[role as usize].family);
@@ -117,4 +85,34 @@ fn agreement(plan: &Plan, a: Place, b: Place) -> Option<u64> {
     names.sort();
     let has_hop = plan.channels.iter().any(|channel| leads(channel, a, b) || leads(channel, b, a));
     has_hop.then(|| XxHash3_64::oneshot(names.join(" ").as_bytes()))
+}
+
+impl Detour {
+    /// Lets a durable process take detours, if its program knows its hops.
+    pub fn find_homes(&mut self, cx: &Context, peers: &mut Peers, hops: &'static [Hop]) {
+        let (plan, own) = (cx.plan, peers.own());
+        if hops.len() != plan.channels.len() || hops.is_empty() || own >= peers.len() {
+            return;
+        }
+        let home = |(index, peer): (usize, &Peer)| {
+            let home = plan.roles_at(plan.home(peer.place)).next();
+            home.and_then(|(role, _)| peers.index(Instance::new(role, peer.place.member, 0))).unwrap_or(index)
+        };
+        let of: Vec<usize> = peers.iter().enumerate().map(home).collect();
+        let channels = (0..).zip(hops).filter_map(|(channel, hop)| Some((hop.signature()?, channel))).collect();
+        let mut links = FxHashMap::default();
+        for other in (0..of.len()).filter(|other| of[own] == own && *other != own && of[*other] == *other) {
+            let place = peers[other].place;
+            if let Some(agreement) = agreement(plan, cx.me, place) {
+                links.insert(other, peers.add_link(cx, place, agreement));
+            }
+        }
+        self.homes = Homes { hops, channels, of, own, links };
+        peers.iter_mut().enumerate().for_each(|(index, peer)| peer.allow_detours(self.homes.is_inner(index)));
+    }
+
+    /// The link whose hellos have this hash.
+    pub fn link_with(&self, peers: &Peers, agreement: u64) -> Option<usize> {
+        self.homes.links().find(|index| peers[*index].agreement() == agreement)
+    }
 }

@@ -1,7 +1,7 @@
 //! What a snapshot has of a detour.
 
-use crate::net::Net;
-use crate::net::links::PeerLink;
+use crate::net::peers::PeerLink;
+use crate::net::{Context, Detour, Earlier, Peers};
 use crate::stage::Stage;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -28,28 +28,33 @@ impl SavedDetour {
     }
 }
 
-impl Net {
+impl Detour {
+    /// Continues to serve the clients of earlier plans.
+    pub fn restore_earlier(&mut self, earlier: Earlier) {
+        self.earlier = earlier;
+    }
+
     /// Returns the detour of a process that has handled all its log entries.
-    pub(crate) fn saved_detour(&self) -> SavedDetour {
-        let links = self.detour.homes.links().map(|index| &self.peers.all[index]).filter(|peer| peer.wanted);
-        let links = links.map(|peer| (self.plan.name(peer.place), PeerLink::of(peer))).collect();
-        SavedDetour { stage: self.detour.stage, held: self.detour.held.clone(), links }
+    pub fn saved(&self, cx: &Context, peers: &Peers) -> SavedDetour {
+        let links = self.homes.links().map(|index| &peers[index]).filter(|peer| peer.wanted());
+        let links = links.map(|peer| (cx.plan.name(peer.place), PeerLink::of(peer))).collect();
+        SavedDetour { stage: self.stage, held: self.held.clone(), links }
     }
 
     /// Continues a detour.
     ///
     /// # Errors
     /// The program has other hops than the one that has begun it.
-    pub(crate) fn restore_detour(&mut self, saved: SavedDetour) -> Result<(), String> {
-        if saved.stage != Stage::Direct && !self.detour.homes.exist() {
+    pub fn restore(&mut self, cx: &Context, peers: &mut Peers, saved: SavedDetour) -> Result<(), String> {
+        if saved.stage != Stage::Direct && !self.homes.exist() {
             return Err("it was saved during a live migration, which this program does not support".into());
         }
         for (name, link) in saved.links {
-            let index = self.detour.homes.links().find(|index| self.plan.name(self.peers.all[*index].place) == name);
-            self.restore_peer(index.ok_or_else(|| format!("the program has no channel from or to {name}"))?, link);
+            let index = self.homes.links().find(|index| cx.plan.name(peers[*index].place) == name);
+            peers.restore(index.ok_or_else(|| format!("the program has no channel from or to {name}"))?, link);
         }
-        (self.detour.stage, self.detour.held) = (saved.stage, saved.held);
-        self.follow_stage();
+        (self.stage, self.held) = (saved.stage, saved.held);
+        self.follow_stage(peers);
         Ok(())
     }
 }

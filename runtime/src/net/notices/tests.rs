@@ -2,9 +2,9 @@
 
 use super::*;
 use crate::host::Receiver;
-use crate::net::Target;
+use crate::net::{Storage, Target};
 use crate::wire::{WireError, frame};
-use crate::{Node, Plan, Process, Reach, Recovered, Role, Sender, poison, release};
+use crate::{Channel, ClientId, Node, Place, Plan, Process, Reach, Recovered, Role, Sender, poison, release};
 
 const fn channel(name: &'static str, from: u16, to: u16) -> Channel {
     Channel { name, from, to, reach: Reach::Everyone, lossy: false, piggyback: false }
@@ -51,16 +51,16 @@ impl Node for Idle {
 fn notices_follow_the_elements_and_precede_the_reply() {
     let [mut root, mut worker, mut outlet] = [0, 1, 2].map(|process| {
         let mut net = Net::hosted(&PLAN, Place { process, member: 0, part: 0 }, 1);
-        net.is_hosted = false;
+        net.cx.storage = Storage::None;
         net
     });
     let pass = |from: &mut Net, to: &mut Net| {
         from.send_notices();
-        let bytes = from.peers.all[to.peers.own].queue.outbox.unwritten().to_vec();
-        assert_eq!(to.arrived(&mut Idle, Target::Peer(from.peers.own), &bytes), (bytes.len(), Ok(())));
+        let bytes = from.peers[to.peers.own()].queue.outbox.unwritten().to_vec();
+        assert_eq!(to.arrived(&mut Idle, Target::Peer(from.peers.own()), &bytes), (bytes.len(), Ok(())));
     };
     let client = ClientId::new(7);
-    outlet.meet_client(3, client);
+    outlet.clients.meet(3, client);
     release::expect(client, 1);
     poison::fail(client, 2);
     pass(&mut worker, &mut root);

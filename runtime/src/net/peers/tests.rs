@@ -25,7 +25,7 @@ static PLAN: Plan = Plan {
 #[test]
 fn who_comes_back_is_another() {
     let mut peers = Peers::new(&PLAN, Place { process: 0, member: 0, part: 0 });
-    let [_, part, other] = &mut peers.all[..] else { panic!("there are three") };
+    let [_, part, other] = &mut peers[..] else { panic!("there are three") };
     (part.met, other.met) = (Some(1), Some(1));
     assert_eq!((part.check(1), other.check(1)), (Ok(()), Ok(())));
     assert_eq!(part.check(2), Err(Refusal::Incarnation), "a family recovers as a whole");

@@ -1,9 +1,9 @@
 //! The folder of certificates: `ca.crt`, `tls.crt` and `tls.key`, as the secrets of cert-manager have them.
 
 use super::identity::{Expected, names};
-use super::reason::{certificate, date, reason};
 use super::scope::Scope;
 use crate::tls::{Door, TlsError};
+use crate::transport::encrypted::reason::{certificate, date, reason};
 use rustls::client::Resumption;
 use rustls::crypto::CryptoProvider;
 use rustls::crypto::ring::{self, kx_group};

@@ -2,9 +2,10 @@
 //!
 //! An entry is a byte for its kind and its fields, little-endian. Bytes follow their `u32` length.
 
-use crate::rejoin::{Greeting, Incarnation};
+use crate::rejoin::Incarnation;
 use crate::stage::Stage;
 use crate::wire::fields::Fields;
+use crate::wire::greeting::Greeting;
 use crate::{ClientId, Instance, Sender};
 
 /// One event.

@@ -3,11 +3,11 @@
 //!
 //! In the table of clients such a session has a role from [`FIRST_ROLE`] on, which stands for a plan and a process of it.
 
-use super::Net;
+use crate::net::{Clients, Context, Detour, Peers};
 use crate::wire::envelope::Envelope;
 use crate::wire::frame::{self, Frame};
 use crate::wire::{WireError, message};
-use crate::{ClientId, Hop, Node, Place, Plan};
+use crate::{ClientId, Hop, Place, Plan};
 use serde::{Deserialize, Serialize};
 
 /// No plan has so many locations.
@@ -81,16 +81,16 @@ impl EarlierPlan {
     }
 }
 
-impl Net {
+impl Detour {
     /// Whether this plan has all ports of another one.
-    pub(crate) fn has_ports_of(&self, plan: &EarlierPlan) -> bool {
-        let is_there = |port: &Port| self.detour.homes.channel(port.signature).is_some();
+    pub fn has_ports_of(&self, plan: &EarlierPlan) -> bool {
+        let is_there = |port: &Port| self.homes.channel(port.signature).is_some();
         plan.ports.as_ref().is_some_and(|ports| ports.iter().all(is_there))
     }
 
     /// The role of the session that a client of the plan `hash` has with the process `to`, if this process goes on with it.
-    pub(crate) fn earlier_role(&self, hash: u64, to: Place) -> Option<u16> {
-        let mut places = self.earlier.places().filter(|_| self.detour.homes.is_home() && to.member == self.me.member);
+    pub fn earlier_role(&self, cx: &Context, hash: u64, to: Place) -> Option<u16> {
+        let mut places = self.earlier.places().filter(|_| self.homes.is_home() && to.member == cx.me.member);
         let (role, plan, _) = places.find(|(_, plan, place)| {
             plan.hashes.contains(&hash) && (place.process, place.part) == (to.process, to.part)
         })?;
@@ -98,84 +98,96 @@ impl Net {
     }
 
     /// A client has begun a session. If it is one of an earlier plan, the family forgets others that have its number.
-    pub(super) fn adopt(&mut self, role: u16, client: ClientId) {
+    pub fn adopt(&mut self, peers: &Peers, clients: &mut Clients, role: u16, client: ClientId) {
         let Some(own) = self.earlier.plan(role) else { return };
         let others = self.earlier.places().filter(|(_, plan, _)| !std::ptr::eq(*plan, own));
-        let others: Vec<usize> = others.filter_map(|(role, ..)| self.clients.find(role, client)).collect();
-        others.into_iter().for_each(|at| self.remove_client(at));
-        let family: Vec<usize> = self.detour.homes.inner().chain([self.peers.own]).collect();
+        let others: Vec<usize> = others.filter_map(|(role, ..)| clients.find(role, client)).collect();
+        others.into_iter().for_each(|at| clients.remove(at));
+        let family: Vec<usize> = self.homes.inner().chain([peers.own()]).collect();
         family.into_iter().for_each(|index| self.pass(index, Envelope::Adopted { client }));
     }
 
     /// Ends the session that a client of this plan has.
-    pub(super) fn forget_direct_client(&mut self, client: ClientId) {
-        if let Some(at) = self.plan.clients().and_then(|role| self.clients.find(role, client)) {
-            self.remove_client(at);
+    pub(super) fn forget_direct_client(&mut self, cx: &Context, clients: &mut Clients, client: ClientId) {
+        if let Some(at) = cx.plan.clients().and_then(|role| clients.find(role, client)) {
+            clients.remove(at);
         }
     }
 
-    /// Takes a frame of a session with this role.
+    /// Translates a frame of a session with this role.
     ///
     /// # Errors
     /// It is no request of an earlier plan.
-    pub(super) fn earlier_request(
-        &mut self,
-        node: &mut dyn Node,
+    pub fn earlier_request<'a>(
+        &self,
         (role, client): (u16, ClientId),
-        Frame { channel, payload }: Frame<'_>,
-    ) -> Result<(), WireError> {
+        Frame { channel, payload }: Frame<'a>,
+    ) -> Result<Envelope<'a>, WireError> {
         let port =
             self.earlier.plan(role).and_then(|plan| plan.port(|it| it.channel == channel && it.sender.is_none()));
         let hop = port.ok_or(WireError::Channel(channel))?.signature;
-        self.envelope_arrived(node, Envelope::Request { hop, client, payload })
+        Ok(Envelope::Request { hop, client, payload })
     }
 
-    /// Sends what `write` encodes to a client that has no session of this plan here. False: it is dropped.
+    /// Sends what `write` encodes to a client that has no session of this plan here. False: it is dropped. `bytes` is a scratch buffer.
     #[cold]
-    pub(super) fn reply_to_earlier(
+    pub fn reply_to_earlier(
         &mut self,
+        cx: &mut Context,
+        peers: &mut Peers,
+        clients: &mut Clients,
         channel: u16,
         client: ClientId,
+        bytes: &mut Vec<u8>,
         write: &dyn Fn(&mut Vec<u8>) -> Result<(), WireError>,
     ) -> bool {
-        let Some(hop) = self.detour.homes.signature(channel).filter(|_| !self.earlier.0.is_empty()) else {
+        let Some(hop) = self.homes.signature(channel).filter(|_| !self.earlier.0.is_empty()) else {
             return false;
         };
-        let mut bytes = std::mem::take(&mut self.scratch);
+
         bytes.clear();
-        let is_sent = match write(&mut bytes) {
-            Ok(()) if bytes.len() > self.message_bytes() => {
-                self.log_too_long(channel, bytes.len());
+        let is_sent = match write(bytes) {
+            Ok(()) if bytes.len() > cx.message_bytes() => {
+                cx.log_too_long(channel, bytes.len());
                 false
             }
-            Ok(()) => self.reply_through_home(hop, client, &bytes),
+            Ok(()) => self.reply_through_home(cx, peers, clients, hop, client, bytes),
             Err(error) => {
-                self.unsendable(channel, &error);
+                cx.unsendable(channel, &error);
                 false
             }
         };
         if is_sent {
-            self.count_out(channel, frame::HEADER_BYTES + bytes.len());
+            cx.count_out(channel, frame::HEADER_BYTES + bytes.len());
         }
-        self.scratch = bytes;
+
         is_sent
     }
 
     /// Sends a reply to the home, or from there to the client. False: no such client has a session there.
-    pub(super) fn reply_through_home(&mut self, hop: u64, client: ClientId, payload: &[u8]) -> bool {
-        if !self.detour.homes.is_home() {
-            self.send_envelope(self.detour.homes.home(), Envelope::Reply { hop, client, payload });
+    pub(super) fn reply_through_home(
+        &mut self,
+        cx: &mut Context,
+        peers: &mut Peers,
+        clients: &mut Clients,
+        hop: u64,
+        client: ClientId,
+        payload: &[u8],
+    ) -> bool {
+        if !self.homes.is_home() {
+            peers.send_envelope(cx, self.homes.home(), Envelope::Reply { hop, client, payload });
             return true;
         }
         // The client takes it from any process that has sent this output.
         let found = self.earlier.places().find_map(|(role, plan, place)| {
             let port = plan.port(|port| port.signature == hop && port.sender == Some(place.process))?;
-            Some((self.clients.find(role, client)?, port.channel))
+            Some((clients.find(role, client)?, port.channel))
         });
         let Some((at, channel)) = found else { return false };
-        let Some(queue) = self.clients.queue(at) else { return false };
+        let Some(queue) = clients.queue(at) else { return false };
         let bytes = message::append_payload(queue.outbox.end(), channel, payload);
-        self.replied(at, bytes);
+        clients.replied(cx, at, bytes);
+        clients.mark(cx, at);
         true
     }
 }

@@ -11,14 +11,12 @@
 //! A stack overflow or a failed allocation runs no panic hook. Therefore the marker names the suspect while its turn runs, and the
 //! next start holds what it finds there. That is never skipped automatically: the process may simply have been killed.
 
-use super::{Entry, Folder, TURNS_AT_ONCE_MAX, lazy, settle_turns, turn};
-use crate::Node;
 use crate::disk::{self, Access, File};
+use crate::folder::Folder;
 use crate::limits::{QUARANTINE_BYTES_MAX, QUARANTINE_SKIPPED_MAX, SCREENING_MS};
-use crate::log::Level;
-use crate::net::{Net, Target};
-use crate::wire::WireError;
-use crate::wire::frame::{self, Frame};
+use crate::log::{Level, Logger};
+use crate::wire::frame::Frame;
+use crate::{Place, Plan};
 use serde::{Deserialize, Serialize};
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -90,19 +88,26 @@ pub struct Screen {
     held: BTreeSet<String>,
     skipped: BTreeSet<String>,
     until: Instant,
-    /// The sender of the frame that is arriving, and the position of the frame in its session.
-    origin: Option<(Target, u64)>,
+    origin: Option<Origin>,
+}
+
+/// The sender of the frame that is arriving, and the position of the frame in its session.
+#[derive(Debug)]
+pub struct Origin {
+    pub name: String,
+    pub is_client: bool,
+    pub position: u64,
 }
 
 /// Starts to watch for panics of the process that has this folder, and screens its input if it has crashed before.
 ///
 /// # Errors
 /// The folder cannot be read.
-pub fn open(folder: &Folder, net: &mut Net) -> io::Result<()> {
+pub fn open(folder: &Folder, log: &Logger) -> io::Result<Screening> {
     let folder = folder.path().to_path_buf();
     FOLDER.set(Some(folder.clone()));
     let marker = match File::new(&folder.join(MARKER), Access::Update) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Screening::Off),
         opened => opened?,
     };
     let (mut held, skipped) = (list(&folder, HELD)?, list(&folder, SKIPPED)?);
@@ -118,129 +123,53 @@ pub fn open(folder: &Folder, net: &mut Net) -> io::Result<()> {
     }
     // The operator may have skipped a message while the process was about to hold it once more.
     held.intersection(&skipped).for_each(|id| drop(disk::remove_file(&path(&folder, id, HELD))));
-    net.log.line(Level::Info, "screening", &[("held", &held.difference(&skipped).count())]);
+    log.line(Level::Info, "screening", &[("held", &held.difference(&skipped).count())]);
     let until = Instant::now() + Duration::from_millis(SCREENING_MS);
-    net.screening = Screening::On(Box::new(Screen { folder, marker, held, skipped, until, origin: None }));
-    Ok(())
+    Ok(Screening::On(Box::new(Screen { folder, marker, held, skipped, until, origin: None })))
 }
 
-/// The number of bytes that were taken, and the error that has stopped that.
-type Taken = (usize, Result<(), WireError>);
-
-/// Handles the complete frames of a peer like [`Net::arrived`], but with a turn for each while the process screens its input.
-pub fn from_peer(node: &mut dyn Node, net: &mut Net, index: usize, bytes: &[u8]) -> Taken {
-    let (from, mut taken) = (Target::Peer(index), 0);
-    while is_screening(net)
-        && let Ok(Some(frame)) = frame::first(&bytes[taken..])
-    {
-        let one = &bytes[taken..taken + frame.bytes()];
-        if let (_, Err(error)) = alone(node, net, from, |node, net| net.arrived(node, from, one)) {
-            return (taken, Err(error));
+impl Screening {
+    /// Whether the process screens its input. Ends that when its time is over.
+    #[inline]
+    pub fn is_on(&mut self) -> bool {
+        let Screening::On(screen) = self else { return false };
+        if Instant::now() < screen.until {
+            return true;
         }
-        taken += one.len();
+        // If the marker stays, the next start screens once more.
+        let _ = disk::remove_file(&screen.folder.join(MARKER));
+        *self = Screening::Off;
+        false
     }
-    let (more, result) = net.arrived(node, from, &bytes[taken..]);
-    (taken + more, result)
-}
 
-/// Takes up to `count` requests like [`Net::client_arrivals`], but only one, with its turn, while the process screens its input.
-pub fn from_client(node: &mut dyn Node, net: &mut Net, at: usize, bytes: &[u8], count: usize) -> Taken {
-    if !is_screening(net) {
-        return net.client_arrivals(node, at, bytes, count);
-    }
-    alone(node, net, Target::Client(at), |node, net| net.client_arrivals(node, at, bytes, count.min(1)))
-}
-
-/// Whether the process screens its input. Ends that when its time is over.
-#[inline]
-fn is_screening(net: &mut Net) -> bool {
-    let Screening::On(screen) = &net.screening else { return false };
-    if Instant::now() < screen.until {
-        return true;
-    }
-    // If the marker stays, the next start screens once more.
-    let _ = disk::remove_file(&screen.folder.join(MARKER));
-    net.screening = Screening::Off;
-    false
-}
-
-/// Lets one element `arrive`, and runs its turn.
-fn alone(
-    node: &mut dyn Node,
-    net: &mut Net,
-    from: Target,
-    arrive: impl FnOnce(&mut dyn Node, &mut Net) -> Taken,
-) -> Taken {
-    // Timers and earlier messages must not cast suspicion on this one.
-    run_turns(node, net);
-    net.set_origin(Some(from));
-    let taken = arrive(node, net);
-    net.set_origin(None);
-    run_turns(node, net);
-    net.acquit();
-    taken
-}
-
-/// Runs the turns that are due, and waits for the disk if they have to.
-fn run_turns(node: &mut dyn Node, net: &mut Net) {
-    if net.lazy.is_some() {
-        for _ in 0..TURNS_AT_ONCE_MAX {
-            net.take_again();
-            lazy::turn(node, net);
-            if !net.wants_again() {
-                break;
-            }
-        }
-        return;
-    }
-    turn(node, net);
-    if net.durable.as_ref().is_some_and(|log| log.is_due) {
-        settle_turns(node, net);
-    }
-}
-
-impl Net {
-    fn set_origin(&mut self, from: Option<Target>) {
-        let origin = from.map(|from| match from {
-            // No session of a lazy process survives a crash. A message comes back only as a retry, at another position.
-            _ if self.lazy.is_some() => (from, 0),
-            Target::Peer(index) => (from, self.peers.all[index].inbox.received()),
-            Target::Client(at) => {
-                let session = self.clients.get(at).and_then(|client| client.session.as_ref());
-                (from, session.map_or(0, |session| session.inbox.received()))
-            }
-        });
-        if let Screening::On(screen) = &mut self.screening {
+    /// Sets the sender of the frame that arrives next.
+    pub fn set_origin(&mut self, origin: Option<Origin>) {
+        if let Screening::On(screen) = self {
             screen.origin = origin;
         }
     }
 
     /// Decides whether a whole element that has arrived is skipped. Otherwise it becomes the suspect.
     #[cold]
-    pub(crate) fn is_skipped(&mut self, element: Frame<'_>) -> bool {
-        let Screening::On(screen) = &mut self.screening else {
-            return matches!(std::mem::take(&mut self.screening), Screening::SkipNext);
+    pub fn is_skipped(&mut self, plan: &Plan, me: Place, log: &Logger, element: Frame<'_>) -> bool {
+        let Screening::On(screen) = self else {
+            return matches!(std::mem::take(self), Screening::SkipNext);
         };
         // Messages of the process to itself have no origin.
-        let Some((target, position)) = screen.origin.take() else { return false };
-        let from = match target {
-            Target::Peer(index) => self.plan.name(self.peers.all[index].place),
-            Target::Client(at) => format!("client {}", self.clients.get(at).map_or(0, |client| client.id.number())),
-        };
+        let Some(Origin { name: from, is_client, position }) = screen.origin.take() else { return false };
         let seed = XxHash3_64::oneshot(format!("{from} {position} {}", element.channel).as_bytes());
         let id = format!("{:016x}", XxHash3_64::oneshot_with_seed(seed, element.payload));
         if screen.skipped.contains(&id) {
-            self.log.line(Level::Warn, "skipped", &[("id", &id), ("from", &from)]);
-            self.note(Entry::Skip, false);
+            log.line(Level::Warn, "skipped", &[("id", &id), ("from", &from)]);
             return true;
         }
         let record = Record {
             format: FORMAT,
             id,
-            process: self.plan.name(self.me),
+            process: plan.name(me),
             from,
-            is_from_client: matches!(target, Target::Client(_)),
-            channel: self.plan.channels.get(element.channel as usize).map_or("rerouted", |it| it.name).into(),
+            is_from_client: is_client,
+            channel: plan.channels.get(element.channel as usize).map_or("rerouted", |it| it.name).into(),
             bytes: element.payload.len(),
             ..Record::default()
         };
@@ -251,8 +180,8 @@ impl Net {
     }
 
     /// Clears the suspect, whose turn has ended, and forgets that it was held.
-    fn acquit(&mut self) {
-        if let (Some((record, _)), Screening::On(screen)) = (SUSPECT.take(), &mut self.screening) {
+    pub fn acquit(&mut self) {
+        if let (Some((record, _)), Screening::On(screen)) = (SUSPECT.take(), self) {
             let _ = screen.marker.write_all_at(b"\n", 0);
             if screen.held.remove(&record.id) {
                 let _ = disk::remove_file(&path(&screen.folder, &record.id, HELD));

@@ -1,6 +1,7 @@
 //! The halves of an encrypted connection. They behave like those of a socket: writing takes what fits, without blocking.
 
-use super::refused;
+pub mod reason;
+
 use crate::limits::{READ_BYTES_MAX, READ_BYTES_MIN};
 use rustls::Connection;
 use rustls::pki_types::CertificateDer;
@@ -195,4 +196,11 @@ impl Drop for Writing {
         session.connection.send_close_notify();
         let _ = session.connection.write_tls(&mut Socket(&self.half));
     }
+}
+
+/// Wraps an error of the handshake as `InvalidData`, which marks a refusal.
+pub fn refused(error: impl std::error::Error + Send + Sync + 'static) -> io::Error {
+    let error: Box<dyn std::error::Error + Send + Sync> = Box::new(error);
+    let text = error.downcast_ref::<rustls::Error>().map_or_else(|| error.to_string(), reason::reason);
+    io::Error::new(io::ErrorKind::InvalidData, text)
 }

@@ -1,10 +1,10 @@
 //! Snapshots in their first form, which only the program that has written them can read: all parts one after the other, in
 //! bincode, without names.
 
-use super::sections::check;
 use crate::block_file::BlockError;
 use crate::disk::File;
 use crate::keep::KeepError;
+use crate::keep::sections::check;
 use serde::de::DeserializeOwned;
 use std::io::{self, BufReader, Read};
 

@@ -4,15 +4,16 @@
 //! ends a session. A session is a pair of tokens, and no token serves in two sessions. So if one end has discarded anything, the next
 //! handshake fails, and the other end discards its session too.
 
-use super::{Admission, Net, Peer, State, Target};
+use super::{Admission, Peer, State};
 use crate::ExitReason;
-use crate::durable::Entry;
 use crate::limits::{SESSION_ROUNDS_MAX, SILENCE_DOUBLINGS_MAX};
 use crate::log::Level;
-use crate::rejoin::{Contact, Greeting};
+use crate::net::{Context, Peers, Target};
+use crate::turn_log::Entry;
 use crate::wire::frame::{self, Pieces};
-use crate::wire::hello::Refusal;
+use crate::wire::greeting::{Contact, Greeting};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 /// The kind of session with a peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,38 +48,54 @@ pub(crate) struct OpenSession {
 
 impl Peer {
     /// Returns the state of its open session.
-    pub(super) fn contact(&self) -> Contact {
+    pub fn contact(&self) -> Contact {
         match self.open.known.and_then(|known| known.incarnation) {
             _ if self.state == State::Failed => Contact::Down,
             Some(incarnation) if !self.open.awaits_frame => Contact::Up(incarnation),
             _ => Contact::Pending,
         }
     }
-}
 
-impl Net {
-    /// Returns the number by which this process names its end of the session with a peer.
-    pub(crate) fn token(&self, index: usize) -> u64 {
-        self.incarnation.wrapping_add(self.peers.all[index].open.ended).max(1)
+    /// Sets whether its slot is not wanted.
+    pub fn set_vacant(&mut self, is_vacant: bool) {
+        self.open.is_vacant = is_vacant;
     }
 
-    /// Checks that the process that sends `greeting` may have the open session at `index`.
-    ///
-    /// # Errors
-    /// Refuses a process that has been replaced, has lost its state, or runs on an old copy of its folder.
-    pub(crate) fn check_greeting(&self, index: usize, greeting: &Greeting) -> Result<(), Refusal> {
-        let peer = &self.peers.all[index];
-        let Some(known) = &peer.open.known else { return Ok(()) };
-        match self.members.as_ref().and_then(|members| members.storage_at(self.plan, peer.place)) {
-            Some(storage) => greeting.may_follow(known, storage, peer.met.is_some()),
-            None if greeting.nonce == known.nonce || self.plan.is_restartable(peer.place) => Ok(()),
-            None => Err(Refusal::Incarnation),
-        }
+    /// Stops connecting to a peer that was refused, so that it connects and learns the reason.
+    pub fn pause_dialing(&mut self) {
+        self.open.pause_rounds = SESSION_ROUNDS_MAX;
+    }
+
+    /// Continues the open session in a snapshot.
+    pub fn restore_open(&mut self, session: OpenSession) {
+        self.open = session;
+    }
+}
+
+impl Peers {
+    /// Returns the peers whose open sessions have changed since the last turn.
+    #[inline]
+    pub fn changed(&self) -> &BTreeSet<usize> {
+        &self.changed
+    }
+
+    pub fn take_changed(&mut self) -> BTreeSet<usize> {
+        std::mem::take(&mut self.changed)
+    }
+
+    /// Returns whether a peer has shown that the folder of this process is an old copy.
+    pub fn is_outdated(&self) -> bool {
+        self.is_outdated
+    }
+
+    /// Returns the number by which this process names its end of the session with a peer.
+    pub fn token(&self, cx: &Context, index: usize) -> u64 {
+        cx.incarnation.wrapping_add(self.all[index].open.ended).max(1)
     }
 
     /// Begins the open session with the peer that has `token`, or continues it. Any session with another token must have ended.
-    pub(crate) fn begin_open(&mut self, index: usize, token: u64, greeting: Greeting) {
-        let peer = &mut self.peers.all[index];
+    pub fn begin_open(&mut self, cx: &mut Context, index: usize, token: u64, greeting: Greeting) {
+        let peer = &mut self.all[index];
         let known = peer.open.known.replace(greeting);
         if peer.met == Some(token) && known.is_some() {
             return;
@@ -88,46 +105,48 @@ impl Net {
         }
         (peer.met, peer.open.awaits_frame, peer.away_rounds) = (Some(token), true, 0);
         if peer.state == State::Failed {
-            self.peers.set(index, State::Disconnected);
+            self.set(index, State::Disconnected);
         }
-        self.note(Entry::Met { index: index as u32, token, greeting }, true);
+        cx.storage.note(Entry::Met { index: index as u32, token, greeting }, true);
     }
 
     /// Ends an open session, and drops all elements for the peer until the next one begins.
     #[cold]
-    pub(crate) fn end_open(&mut self, index: usize, why: &str) {
-        let peer = &mut self.peers.all[index];
+    pub fn end_open(&mut self, cx: &mut Context, index: usize, why: &str) {
+        let peer = &mut self.all[index];
         if peer.state == State::Failed && peer.met.is_none() {
             return;
         }
-        if peer.met.take().is_some() && self.durable.as_ref().is_none_or(|log| log.is_live()) {
-            self.log.line(Level::Info, "session_ended", &[("peer", &peer.name), ("why", &why)]);
+        if peer.met.take().is_some() && cx.storage.durable().is_none_or(|log| log.is_live()) {
+            cx.log.line(Level::Info, "session_ended", &[("peer", &peer.name), ("why", &why)]);
         }
         peer.queue.close();
         peer.queue.outbox.reset();
         peer.inbox.reset();
         peer.pieces = Pieces::default();
         (peer.open.ended, peer.open.awaits_frame) = (peer.open.ended + 1, false);
-        self.peers.set(index, State::Failed);
-        self.end_pace(index);
-        self.note(Entry::Lost { index: index as u32 }, true);
-        self.contact_changed(index);
+        self.set(index, State::Failed);
+        self.end_pace(cx, index);
+        cx.storage.note(Entry::Lost { index: index as u32 }, true);
+        self.changed.insert(index);
+        cx.ask_for_turn();
     }
 
     /// Ends this process, because the peer at `index` knows a later state than the one in its folder.
-    pub(crate) fn fence_old_copy(&mut self, index: usize) {
-        let name = self.peers.all[index].name.clone();
+    pub fn fence_old_copy(&mut self, cx: &mut Context, index: usize) {
+        let name = self.all[index].name.clone();
         let why = "it knows a later state of this process, so the folder is an old copy";
-        self.log.line(Level::Warn, "fenced", &[("peer", &name), ("why", &why)]);
-        self.members.iter_mut().for_each(|members| members.is_outdated = true);
-        self.finish(ExitReason::Fenced(name));
+        cx.log.line(Level::Warn, "fenced", &[("peer", &name), ("why", &why)]);
+        self.is_outdated = true;
+        cx.finish(ExitReason::Fenced(name));
     }
 
     /// Handles control frames, or the first frames, of an open session. Returns whether a durable process has to log them.
     #[cold]
-    pub(super) fn open_arrivals(&mut self, index: usize, frames: &[u8]) -> bool {
-        if !frames.is_empty() && std::mem::take(&mut self.peers.all[index].open.awaits_frame) {
-            self.contact_changed(index);
+    pub(super) fn open_arrivals(&mut self, cx: &mut Context, index: usize, frames: &[u8]) -> bool {
+        if !frames.is_empty() && std::mem::take(&mut self.all[index].open.awaits_frame) {
+            self.changed.insert(index);
+            cx.ask_for_turn();
             return true;
         }
         let mut has_effect = false;
@@ -135,20 +154,15 @@ impl Net {
         has_effect
     }
 
-    /// Queues a ping, which confirms a new session and shows that this process is alive.
-    pub(super) fn ping_open(&mut self, index: usize) {
-        self.ping(index, &[]);
-    }
-
     /// Runs a maintenance round for an open session.
-    pub(super) fn check_open(&mut self, index: usize) {
-        let is_read = matches!(self.admission(Target::Peer(index)), Admission::Open);
-        let peer = &mut self.peers.all[index];
+    pub(super) fn check_open(&mut self, cx: &mut Context, index: usize) {
+        let is_read = matches!(self.admission(cx, Target::Peer(index)), Admission::Open);
+        let peer = &mut self.all[index];
         peer.open.pause_rounds = peer.open.pause_rounds.saturating_sub(1);
         if peer.state != State::Connected {
             peer.away_rounds = peer.away_rounds.saturating_add(1);
             if peer.away_rounds > SESSION_ROUNDS_MAX {
-                self.end_open(index, "it has no connection");
+                self.end_open(cx, index, "it has no connection");
             }
             return;
         }
@@ -157,12 +171,12 @@ impl Net {
         if peer.silent_rounds > SESSION_ROUNDS_MAX << peer.open.silences {
             // It may be busy with one long turn, which would be cut off each time that it is repeated.
             peer.open.silences = (peer.open.silences + 1).min(SILENCE_DOUBLINGS_MAX);
-            return self.end_open(index, "it is silent");
+            return self.end_open(cx, index, "it is silent");
         }
         // A member that lacks one of its processes must be noticed as lost.
-        if self.peers.family_stands() {
-            self.ping_open(index);
+        if self.family_stands() {
+            self.ping(cx, index, &[]);
         }
-        self.write(Target::Peer(index));
+        self.write(cx, index);
     }
 }

@@ -2,7 +2,9 @@
 
 use super::*;
 use crate::journal::Journal;
-use crate::{Channel, Flush, Node, Place, Plan, Process, Reach, Recovered, Role, Sender, wire::WireError};
+use crate::net::{Net, Target};
+use crate::wire::WireError;
+use crate::{Channel, Flush, Node, Place, Plan, Process, Reach, Recovered, Role, Sender};
 
 const COUNT: usize = 4;
 
@@ -67,7 +69,7 @@ fn deliver(nets: &mut [Net]) -> usize {
     loop {
         let before = count;
         for (from, to) in (0..COUNT).flat_map(|from| (0..COUNT).map(move |to| (from, to))) {
-            let outbox = &mut nets[from].peers.all[to].queue.outbox;
+            let outbox = &mut nets[from].peers[to].queue.outbox;
             let bytes = outbox.unwritten().to_vec();
             outbox.wrote(bytes.len());
             outbox.forget_written();
@@ -90,7 +92,7 @@ fn slow(nets: &[Net]) -> Vec<bool> {
 fn all_that_feed_a_slow_process_wait_and_go_on() {
     let mut nets = nets();
     for _ in 0..3 {
-        let free = nets[0].capacity_available.clone();
+        let free = nets[0].cx.capacity_available.clone();
         nets[0].peers.queued(3, QUEUE_BYTES_HIGH + 1, &free);
         nets[0].flush();
         deliver(&mut nets);
@@ -107,23 +109,23 @@ fn all_that_feed_a_slow_process_wait_and_go_on() {
 /// Who has reported a slow process and then fails must not delay others for ever.
 #[test]
 fn a_report_ends_unless_it_is_repeated() {
-    let mut nets = nets();
-    nets[1].pressure_reported(0, 1);
+    let mut net = nets().remove(1);
+    net.peers.reported(0, 1, &net.cx.capacity_available);
     for round in 0..=PRESSURE_ROUNDS_MAX {
-        assert!(nets[1].peers.are_slow(), "{round}");
-        nets[1].check_reports();
+        assert!(net.peers.are_slow(), "{round}");
+        net.peers.check_reports(&net.cx);
     }
-    assert!(!nets[1].peers.are_slow());
-    nets[1].pressure_reported(0, 1);
-    nets[1].end_pace(0);
-    assert!(!nets[1].peers.are_slow());
+    assert!(!net.peers.are_slow());
+    net.peers.reported(0, 1, &net.cx.capacity_available);
+    net.peers.end_pace(&net.cx, 0);
+    assert!(!net.peers.are_slow());
 }
 
 /// A process whose turns take long reads rarely, and is waited for; one that has always read is not.
 #[test]
 fn pauses_are_waited_for_as_long_as_earlier_ones() {
     let mut nets = nets();
-    let peer = &mut nets[0].peers.all[3];
+    let peer = &mut nets[0].peers[3];
     peer.queue.outbox.end().extend([0; 1]);
     let rounds_awaited = |peer: &mut Peer| {
         let mut rounds = 0;

@@ -1,7 +1,6 @@
 use super::*;
 use crate::disk::File;
-use crate::durable::Writer;
-use crate::durable::sections;
+use crate::keep::sections::{self, Writer};
 use crate::keep::{Parts, Share};
 use crate::op::{Groups, Join, Keyed, Quorum, Unique, UniqueJoin, Until};
 use std::collections::BTreeMap;

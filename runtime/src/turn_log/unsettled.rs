@@ -1,10 +1,10 @@
 //! Instead of snapshots where the program was built without them: it says so, and its log grows.
 
 use super::Head;
-use super::folder::{Extent, Folder};
-use crate::block_file::BlockFile;
+use crate::Plan;
+use crate::block_file::{BlockError, BlockFile};
+use crate::folder::{Extent, Folder};
 use crate::log::Logger;
-use crate::{Net, Node, Plan};
 use std::io;
 use std::process::Command;
 
@@ -45,7 +45,7 @@ impl Settling {
         match *self {}
     }
 
-    pub fn save(&mut self, _: &mut dyn Node, _: &Net) {
+    pub fn save(&mut self, _: &Logger, _: impl FnOnce(&Folder, u64, &Head) -> Result<(), BlockError>) {
         match *self {}
     }
 
@@ -55,18 +55,5 @@ impl Settling {
 
     pub fn check(&mut self, _: &Logger) {
         match *self {}
-    }
-}
-
-pub mod snapshot {
-    use super::Head;
-    use crate::Node;
-    use crate::block_file::BlockError;
-    use crate::net::Net;
-    use std::path::Path;
-
-    /// Refuses it.
-    pub fn load(_: &Path, _: &mut dyn Node, _: &mut Net) -> Result<(Head, bool), BlockError> {
-        Err(BlockError::Refused("it is a snapshot: build the program with `--features durable`".into()))
     }
 }

@@ -2,9 +2,10 @@
 //!
 //! Only the nodes of a service take part. They all have the same executable, so no earlier release receives such a ping.
 
-use super::{Bond, Net, Peer, State, Target};
+use super::{Bond, Peer, State};
 use crate::clock::{self, AGREEMENT, Agreement, TOLERANCE_MS};
-use crate::host::wall_clock_ms;
+use crate::environment::wall_clock_ms;
+use crate::net::{Context, Peers};
 use crate::status::Status;
 use crate::wire::frame;
 
@@ -12,64 +13,60 @@ const NO_MAJORITY: &str =
     "no majority of the clocks is within a minute. A node that starts now accepts no calls: correct the clocks";
 const IGNORED: &str = "its clock differs from those of the other nodes by more than a second, so it uses their time";
 
-impl Net {
+impl Peers {
     /// Queues a ping with these `flags`. The root process of a service adds the time for its helpers, and its own clock for other members.
-    pub(super) fn ping(&mut self, index: usize, flags: &[u8]) {
-        let shares_time = AGREEMENT.get() != Agreement::Unneeded && self.is_root();
-        let peer = &mut self.peers.all[index];
+    pub(super) fn ping(&mut self, cx: &Context, index: usize, flags: &[u8]) {
+        let shares_time = AGREEMENT.get() != Agreement::Unneeded && cx.is_root();
+        let peer = &mut self.all[index];
         let time = shares_time.then(|| if peer.family { clock::now_ms() } else { Some(wall_clock_ms()) }).flatten();
         let timed = time.map(|time| [flags, &time.to_le_bytes()].concat());
         peer.queue.outbox.append_control(frame::PING, timed.as_deref().unwrap_or(flags));
     }
 
     /// Records the time in a ping, if it has one. Returns the flags.
-    pub(super) fn take_clock<'a>(&mut self, index: usize, payload: &'a [u8]) -> &'a [u8] {
+    pub(super) fn take_clock<'a>(&mut self, cx: &mut Context, index: usize, payload: &'a [u8]) -> &'a [u8] {
         let timed = payload.split_last_chunk().filter(|_| AGREEMENT.get() != Agreement::Unneeded);
         let Some((flags, time)) = timed else { return payload };
         self.clocks.entry(index).or_default().add(clock::offset(u64::from_le_bytes(*time)), clock::monotonic_ms());
         if AGREEMENT.get() == Agreement::Pending {
-            self.agree_on_time();
+            self.agree_on_time(cx);
         }
         flags
     }
 
     /// Updates the agreed time. Without a majority, the last one continues.
-    pub(super) fn agree_on_time(&mut self) {
+    pub(super) fn agree_on_time(&mut self, cx: &mut Context) {
         if AGREEMENT.get() == Agreement::Unneeded {
             return;
         }
-        let (is_root, own) = (self.is_root(), clock::offset(wall_clock_ms()));
+        let (is_root, own) = (cx.is_root(), clock::offset(wall_clock_ms()));
         let counts = |peer: &Peer| if is_root { peer.bond == Bond::Open && !peer.open.is_vacant } else { peer.family };
-        let heard = self.clocks.iter().filter(|(index, _)| counts(&self.peers.all[**index]));
+        let heard = self.clocks.iter().filter(|(index, _)| counts(&self.all[**index]));
         let mut offsets: Vec<i64> = heard.filter_map(|(_, clock)| clock.offset()).collect();
         // A node that leads without having heard a peer is the only voter.
-        let is_alone = || is_root && (!self.peers.all.iter().any(counts) || Status::here().is_leader == Some(true));
+        let is_alone = || is_root && (!self.all.iter().any(counts) || Status::here().is_leader == Some(true));
         if offsets.is_empty() && !is_alone() {
             return;
         }
         offsets.extend(is_root.then_some(own));
         let Some(agreed) = clock::median(offsets) else {
-            return self.log.once("clocks_disagree", &[("why", &NO_MAJORITY)]);
+            return cx.log.once("clocks_disagree", &[("why", &NO_MAJORITY)]);
         };
         if AGREEMENT.replace(Agreement::Offset(agreed)) == Agreement::Pending {
-            self.ping_family();
+            self.ping_family(cx);
         } else if own.abs_diff(agreed) > TOLERANCE_MS {
-            self.log.once("clock_ignored", &[("why", &IGNORED)]);
+            cx.log.once("clock_ignored", &[("why", &IGNORED)]);
         }
     }
 
     /// Passes the time on without waiting for the next maintenance round.
-    fn ping_family(&mut self) {
-        for index in 0..self.peers.all.len() {
-            if self.peers.all[index].family && self.peers.all[index].state == State::Connected {
-                self.ping(index, &[]);
-                self.write(Target::Peer(index));
+    fn ping_family(&mut self, cx: &mut Context) {
+        for index in 0..self.all.len() {
+            if self.all[index].family && self.all[index].state == State::Connected {
+                self.ping(cx, index, &[]);
+                self.write(cx, index);
             }
         }
-    }
-
-    fn is_root(&self) -> bool {
-        self.plan.home(self.me) == self.me
     }
 }
 
@@ -78,6 +75,7 @@ mod tests {
     use super::*;
     use crate::clock::PeerClock;
     use crate::journal::Journal;
+    use crate::net::Net;
     use crate::{Flush, Place, Plan, Process};
 
     const DAY_MS: i64 = 86_400_000;
@@ -95,12 +93,16 @@ mod tests {
     fn agreed_days(pings: &[(usize, i64)]) -> Option<i64> {
         let me = Place { process: 0, member: 0, part: 0 };
         let mut net = Net::new(&PLAN, me, 1, Flush::Turn, Journal::hosted(&PLAN, me));
-        net.peers.all[1..].iter_mut().for_each(|peer| peer.bond = Bond::Open);
+        net.peers[1..].iter_mut().for_each(|peer| peer.bond = Bond::Open);
         AGREEMENT.set(Agreement::Pending);
-        net.agree_on_time();
+        net.peers.agree_on_time(&mut net.cx);
         for (index, days) in pings {
-            net.take_clock(*index, &wall_clock_ms().saturating_add_signed(days * DAY_MS).to_le_bytes());
-            net.agree_on_time();
+            net.peers.take_clock(
+                &mut net.cx,
+                *index,
+                &wall_clock_ms().saturating_add_signed(days * DAY_MS).to_le_bytes(),
+            );
+            net.peers.agree_on_time(&mut net.cx);
         }
         let agreed = clock::now_ms();
         AGREEMENT.set(Agreement::Unneeded);

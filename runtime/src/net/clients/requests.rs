@@ -4,10 +4,8 @@
 //! turn, and none while the client has a backlog of replies. The batch doubles while replies are short, and shrinks when they
 //! are long. A burst of reads of a large value therefore waits in the connection instead of filling memory with replies.
 
-use super::{Net, Target};
-use crate::Node;
 use crate::limits::{CLIENT_BACKLOG_BYTES, REQUEST_BATCH_MIN};
-use crate::wire::WireError;
+use crate::net::{Clients, Context};
 use std::rc::Rc;
 use tokio::sync::Notify;
 
@@ -66,36 +64,18 @@ pub(crate) enum Gate {
     Backlog(Rc<Notify>),
 }
 
-impl Net {
+impl Clients {
     /// Decides whether requests of a client are taken. Unless its acknowledgements can be read, replies count as delivered once
     /// they are written.
-    pub(crate) fn gate(&mut self, at: usize, reads_acknowledgements: bool) -> Gate {
-        let Some(client) = self.clients.get(at) else { return Gate::Open(0) };
+    pub fn gate(&mut self, cx: &Context, at: usize, reads_acknowledgements: bool) -> Gate {
+        let Some(client) = self.get_mut(at) else { return Gate::Open(0) };
         let outbox = &client.queue.outbox;
         let backlog = if reads_acknowledgements { outbox.kept_bytes() } else { outbox.waiting_bytes() };
-        match client.batch.left(self.counters.turns, outbox.end_position()) {
+        match client.batch.left(cx.counters.turns, outbox.end_position()) {
             _ if backlog > CLIENT_BACKLOG_BYTES => Gate::Backlog(client.queue.capacity_available.clone()),
             0 => Gate::Turn,
             left => Gate::Open(left),
         }
-    }
-
-    /// Handles the acknowledgements among the messages in `bytes`, ahead of requests that wait. Returns the length of all whole
-    /// messages. The acknowledgements stay in place, since it is harmless to handle one twice.
-    pub(crate) fn acknowledged_ahead(
-        &mut self,
-        node: &mut dyn Node,
-        at: usize,
-        bytes: &[u8],
-    ) -> Result<usize, WireError> {
-        let mut end = 0;
-        while let Some((last, length)) = crate::wire::message::peek(&bytes[end..])? {
-            if last.channel == crate::wire::frame::ACKNOWLEDGE {
-                self.arrived(node, Target::Client(at), &bytes[end..end + length]).1?;
-            }
-            end += length;
-        }
-        Ok(end)
     }
 }
 

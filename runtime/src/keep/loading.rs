@@ -1,7 +1,7 @@
 //! Where the parts of a state come from: the snapshot of the same process, or those of another version of the program, or of
 //! another plan.
 
-use super::sections::Saved;
+use crate::keep::sections::Saved;
 use crate::keep::{CLIENTS_FORM, FORM, GUARDED, KeepError, SectionHeader, Stream};
 use crate::msgpack;
 use serde::de::DeserializeOwned;

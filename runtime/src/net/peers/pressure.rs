@@ -5,13 +5,14 @@
 //! slowly, and tells the processes that send to it, which do the same. What it tells is the distance to the slow process.
 //! Distances have an upper bound, so that a report ends that goes around a circle.
 
-use super::{Bond, Net, Peer, Peers, State, Target};
+use super::{Bond, Peer, Peers, State};
 use crate::answers;
-use crate::durable::Entry;
 use crate::limits::{
     BACKLOG_ROUNDS_MAX, PRESSURE_DISTANCE_MAX, PRESSURE_ROUNDS_MAX, QUEUE_BYTES_AWAITED_MAX, QUEUE_BYTES_DURABLE_MAX,
     QUEUE_BYTES_HIGH, QUEUE_BYTES_MAX, SILENT_ROUNDS_MAX, STALLED_ROUNDS_MAX, START_ROUNDS_MAX,
 };
+use crate::net::Context;
+use crate::turn_log::Entry;
 use crate::wire::frame;
 use tokio::sync::Notify;
 
@@ -82,7 +83,7 @@ impl Peers {
     }
 
     /// Records whether this process holds many frames of later epochs.
-    pub(super) fn set_holding(&mut self, is_holding: bool, capacity_available: &Notify) {
+    pub fn set_holding(&mut self, is_holding: bool, capacity_available: &Notify) {
         if std::mem::replace(&mut self.pressure.is_holding, is_holding) != is_holding {
             self.pressure.slow = if is_holding { self.pressure.slow + 1 } else { self.pressure.slow - 1 };
             self.pressure_changed(capacity_available);
@@ -90,7 +91,7 @@ impl Peers {
     }
 
     /// Records what a peer has reported.
-    fn reported(&mut self, index: usize, distance: u8, capacity_available: &Notify) {
+    pub(super) fn reported(&mut self, index: usize, distance: u8, capacity_available: &Notify) {
         let pace = &mut self.all[index].pace;
         pace.reported_rounds = 0;
         if pace.reported != distance {
@@ -122,6 +123,76 @@ impl Peers {
             }
         }
         (first.0, first.1, second)
+    }
+
+    /// Checks whether a peer has to be given up in the current turn. A durable process decides that between turns, since one turn
+    /// can send more to a healthy peer than is kept for one that is gone: see [`Self::check_durable_backlog`].
+    pub fn overflows(&self, cx: &Context, index: usize) -> bool {
+        (!cx.storage.is_durable() || cx.message_limit.is_none()) && self.all[index].is_full()
+    }
+
+    /// Gives up a peer of a durable process whose queue is full, and that has taken nothing for a while.
+    pub(super) fn check_durable_backlog(&mut self, cx: &mut Context, index: usize) {
+        let peer = &self.all[index];
+        let idle_rounds = if peer.state == State::Connected { peer.pace.stalled_rounds } else { peer.away_rounds };
+        if cx.storage.is_durable() && idle_rounds > BACKLOG_ROUNDS_MAX && peer.is_full() {
+            cx.storage.note(Entry::GivenUp { index: index as u32 }, true);
+            self.give_up(cx, index, "its queue is full");
+        }
+    }
+
+    /// A new connection of a peer: it is asked for nothing yet.
+    pub(super) fn begin_pace(&mut self, cx: &Context, index: usize) {
+        self.reported(index, 0, &cx.capacity_available);
+        let pace = &mut self.all[index].pace;
+        (pace.stalled_rounds, pace.told) = (0, 0);
+        self.pressure.changed = true;
+    }
+
+    /// The connection of a peer is lost, or it has failed.
+    pub(super) fn end_pace(&mut self, cx: &Context, index: usize) {
+        self.reported(index, 0, &cx.capacity_available);
+        self.queued(index, 0, &cx.capacity_available);
+    }
+
+    /// Forgets old reports: their senders may have failed since.
+    pub(super) fn check_reports(&mut self, cx: &Context) {
+        for index in 0..self.all.len() {
+            let pace = &mut self.all[index].pace;
+            pace.reported_rounds += u32::from(pace.reported > 0);
+            if pace.reported_rounds > PRESSURE_ROUNDS_MAX {
+                self.reported(index, 0, &cx.capacity_available);
+            }
+        }
+    }
+
+    /// Tells the peers that send to this process how far the nearest slow process is, if that has changed; `again`: also if
+    /// not.
+    pub fn report_pressure(&mut self, cx: &mut Context, again: bool) {
+        let mut again = again && self.are_slow();
+        while std::mem::take(&mut self.pressure.changed) || again {
+            let (nearest, by, other) = self.distances();
+            for index in 0..self.all.len() {
+                let peer = &mut self.all[index];
+                // Whoever has reported it knows it.
+                let distance = if index == by { other } else { nearest };
+                let is_due = peer.pace.told != distance || (again && distance > 0);
+                if peer.feeds && peer.state == State::Connected && is_due {
+                    peer.pace.told = distance;
+                    peer.queue.outbox.append_control(frame::PRESSURE, &[distance]);
+                    self.write(cx, index);
+                }
+            }
+            again = false;
+        }
+    }
+
+    /// Returns whether files must not be read, because a process cannot keep up or this one is stopping.
+    pub fn is_congested(&self, cx: &Context) -> bool {
+        let is_long = |peer: &Peer| {
+            peer.is_indispensable && (peer.state == State::Failed || peer.queue.outbox.kept_bytes() > QUEUE_BYTES_HIGH)
+        };
+        self.are_slow() || cx.stopping || cx.is_isolated || self.all.iter().any(is_long)
     }
 }
 
@@ -176,75 +247,6 @@ impl Peer {
             pace.stalled_rounds = 0;
         }
         self.queue.moved = false;
-    }
-}
-
-impl Net {
-    /// Checks whether a peer has to be given up in the current turn. A durable process decides that between turns, since one turn
-    /// can send more to a healthy peer than is kept for one that is gone: see [`Self::check_durable_backlog`].
-    pub(super) fn overflows(&self, index: usize) -> bool {
-        (self.durable.is_none() || self.message_limit.is_none()) && self.peers.all[index].is_full()
-    }
-
-    /// Gives up a peer of a durable process whose queue is full, and that has taken nothing for a while.
-    pub(super) fn check_durable_backlog(&mut self, index: usize) {
-        let peer = &self.peers.all[index];
-        let idle_rounds = if peer.state == State::Connected { peer.pace.stalled_rounds } else { peer.away_rounds };
-        if self.durable.is_some() && idle_rounds > BACKLOG_ROUNDS_MAX && peer.is_full() {
-            self.note(Entry::GivenUp { index: index as u32 }, true);
-            self.give_up(index, "its queue is full");
-        }
-    }
-
-    /// A new connection of a peer: it is asked for nothing yet.
-    pub(super) fn begin_pace(&mut self, index: usize) {
-        self.peers.reported(index, 0, &self.capacity_available);
-        let pace = &mut self.peers.all[index].pace;
-        (pace.stalled_rounds, pace.told) = (0, 0);
-        self.peers.pressure.changed = true;
-    }
-
-    /// The connection of a peer is lost, or it has failed.
-    pub(super) fn end_pace(&mut self, index: usize) {
-        self.peers.reported(index, 0, &self.capacity_available);
-        self.peers.queued(index, 0, &self.capacity_available);
-    }
-
-    /// A peer reports how far a slow process is.
-    pub(super) fn pressure_reported(&mut self, index: usize, distance: u8) {
-        self.peers.reported(index, distance, &self.capacity_available);
-    }
-
-    /// Forgets old reports: their senders may have failed since.
-    pub(super) fn check_reports(&mut self) {
-        for index in 0..self.peers.all.len() {
-            let pace = &mut self.peers.all[index].pace;
-            pace.reported_rounds += u32::from(pace.reported > 0);
-            if pace.reported_rounds > PRESSURE_ROUNDS_MAX {
-                self.peers.reported(index, 0, &self.capacity_available);
-            }
-        }
-    }
-
-    /// Tells the peers that send to this process how far the nearest slow process is, if that has changed; `again`: also if
-    /// not.
-    pub(super) fn report_pressure(&mut self, again: bool) {
-        let mut again = again && self.peers.are_slow();
-        while std::mem::take(&mut self.peers.pressure.changed) || again {
-            let (nearest, by, other) = self.peers.distances();
-            for index in 0..self.peers.all.len() {
-                let peer = &mut self.peers.all[index];
-                // Whoever has reported it knows it.
-                let distance = if index == by { other } else { nearest };
-                let is_due = peer.pace.told != distance || (again && distance > 0);
-                if peer.feeds && peer.state == State::Connected && is_due {
-                    peer.pace.told = distance;
-                    peer.queue.outbox.append_control(frame::PRESSURE, &[distance]);
-                    self.write(Target::Peer(index));
-                }
-            }
-            again = false;
-        }
     }
 }
 

@@ -43,7 +43,7 @@ impl Pacing {
     /// Bytes that may be read from a connection now, of `most`; waits for the next turn if there are none.
     pub async fn admitted(&self, core: &Core, most: usize) -> usize {
         while let Some(turn_bytes) = self.turn_bytes.get() {
-            let read_bytes = core.net.borrow().counters.read_bytes - self.read_bytes.get();
+            let read_bytes = core.net.borrow().cx.counters.read_bytes - self.read_bytes.get();
             match turn_bytes.saturating_sub(read_bytes as usize) {
                 0 if timeout(TURN_AWAITED_MAX, self.turned.notified()).await.is_err() => return TURN_BYTES_MIN,
                 0 => {}

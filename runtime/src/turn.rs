@@ -1,0 +1,26 @@
+//! The turn of a process. Live, replayed and hosted processes all run this sequence, so that a replay cannot differ from the original.
+//!
+//! The caller then commits the turn as its [`Storage`](crate::net::Storage) requires.
+
+use crate::Node;
+use crate::net::Net;
+
+/// Passes pending stages, changes of members and the process's own messages to the node, runs it, and queues its notices.
+#[inline]
+pub(crate) fn step(node: &mut dyn Node, net: &mut Net) {
+    let writes = net.cx.counters.writes;
+    net.detour.begin_turn(&mut net.cx, &mut net.peers, &mut net.clients);
+    net.members.announce(&mut net.cx, &mut net.peers, node);
+    net.deliver_own(node);
+    node.turn(net);
+    net.send_notices();
+    net.cx.counters.turns += 1;
+    if net.cx.storage.is_durable() {
+        assert_eq!(net.cx.counters.writes, writes, "a durable process sends nothing during a turn");
+        // The log of turns also stores the elements of `persist`.
+        if net.journal.take_noted() {
+            node.persisted();
+            net.again();
+        }
+    }
+}
