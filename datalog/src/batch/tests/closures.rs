@@ -1,6 +1,6 @@
 //! Evaluates the closures of imported programs without compiling them. They use few forms of Rust, and call the real prelude.
 
-use crate::cmd::import::batch::prelude;
+use crate::batch::prelude;
 use std::collections::BTreeMap;
 use suki_ir::{Closure, OperatorId, Program};
 use suki_meaning::{Closures, FunctionId, InterpretError, Value};

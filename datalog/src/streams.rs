@@ -3,7 +3,7 @@
 //! Rows come in any order and are never taken back, so that the optimizer may spread them over as many machines as there
 //! are. A rule that leads back to its own relation sends its rows to itself.
 
-use super::datalog::{Atom, Datalog, Relation, Rule, Term};
+use super::monotone::{Atom, Datalog, Relation, Rule, Term};
 use super::syntax::{Fault, Type, fault};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;

@@ -1,6 +1,6 @@
 //! Type inference within one clause, by unification. An integer literal can have any numeric type, and is a `number` by default.
 
-use crate::cmd::import::syntax::Type;
+use crate::syntax::Type;
 use std::fmt;
 
 /// A type variable.

@@ -1,8 +1,8 @@
 //! Parses rules, formulas and terms.
 
 use super::Parser;
-use crate::cmd::import::lexer::Token;
-use crate::cmd::import::syntax::{Aggregate, Atom, Fault, Formula, Rule, Term, fault};
+use crate::lexer::Token;
+use crate::syntax::{Aggregate, Atom, Fault, Formula, Rule, Term, fault};
 
 /// The depth of formulas and terms. Each operator of a chain such as `a + b + c` adds one.
 const DEPTH_MAX: usize = 48;

@@ -4,7 +4,7 @@ use super::Output;
 use super::clause::{Clause, Expression, Goal, Group, Node, Pattern};
 use super::rust::{Access, Shape, Writer, rust_type, tuple};
 use super::types::Slot;
-use crate::cmd::import::syntax::{Fault, Type, fault};
+use crate::syntax::{Fault, Type, fault};
 
 /// The loop of a recursive stratum.
 pub struct Loop {

@@ -2,8 +2,8 @@
 
 use super::clause::{Clause, Expression, Node};
 use super::types::Slot;
-use crate::cmd::import::streams::TAKEN;
-use crate::cmd::import::syntax::Type;
+use crate::streams::TAKEN;
+use crate::syntax::Type;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The largest tuple for which Rust implements comparison and hashing.

@@ -1,78 +1,51 @@
-//! `suki-opt import`: a program of another language as one of ours.
+//! Compiles Datalog in Soufflé's dialect to the text of an `.ir` program.
+//!
+//! `lexer` and `parser` produce the tree in `syntax`. From it, `batch` makes a finite job over files. `monotone` restricts it to
+//! positive Datalog, from which `streams` makes a service.
+//!
+//! **Scope**: parsing, components, type inference, stratification, join order, and the functions that translated programs call.
+//! **Out of scope**: reading files; checking, planning and running the result.
 
 mod batch;
-mod datalog;
 mod lexer;
+mod monotone;
 mod parser;
 mod streams;
 mod syntax;
 
-use super::read::{self, Text};
-use crate::problem::{Line, Problem};
-use crate::ui::Ui;
-use std::path::PathBuf;
-use syntax::Fault;
+pub use syntax::Fault;
 
-/// Translate Datalog into an .ir program
+/// Translates stratified Datalog into a job that reads files, writes files and ends.
 ///
-/// Accepts Soufflé syntax. With --batch, the program reads files, computes its relations once and ends. Otherwise it is a
-/// service without negation, aggregates and functors: clients send the rows of .input relations, and subscribe to the
-/// relation NAME by sending to the input "watch NAME".
-#[derive(Debug, clap::Args)]
-pub struct Args {
-    /// The Datalog program; `-` reads standard input
-    #[arg(value_name = "FILE.dl")]
-    file: PathBuf,
-
-    /// Read each .input relation from NAME.facts and write each .output relation to NAME.csv; allows negation, aggregates and
-    /// arithmetic
-    #[arg(long)]
-    batch: bool,
+/// # Errors
+/// Returns the first error or unsupported construct.
+pub fn to_job(text: &str) -> Result<String, Fault> {
+    batch::program(parser::parse(&normalized(text))?)
 }
 
-/// Puts the program on standard output.
-pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
-    let mut source = read::text(&args.file)?;
-    source.text = normalized(&source.text);
-    let translate = if args.batch { translated_batch } else { translated };
-    let program = translate(&source.text).map_err(|fault| problem(&source, fault))?;
-    let text = format!("//! From {}.\n\n{program}", source.name);
-    if let Some(error) = suki_ir::parse(&text).1.iter().find(|found| found.code == suki_ir::Code::Limit) {
-        let message = format!("could not import {}: its translation is too large: {}", source.name, error.message);
-        return Err(Problem::failed(message).help("split long rules, and move large lists of facts into files"));
-    }
-    let text = suki_ir::text::format(&text).unwrap_or(text);
-    ui.write(&text)
+/// Translates positive Datalog into a service whose clients add facts and subscribe to relations.
+///
+/// # Errors
+/// Returns the first error, or the first construct that needs [`to_job`].
+pub fn to_service(text: &str) -> Result<String, Fault> {
+    streams::program(monotone::restrict(&parser::parse(&normalized(text))?)?)
 }
 
-/// Removes a byte order mark, and ends all lines with LF. Otherwise a comment would not end at a CR.
-fn normalized(text: &str) -> String {
+/// Removes a byte order mark, and ends all lines with LF. The line of a [`Fault`] refers to this text.
+pub fn normalized(text: &str) -> String {
     text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n")
-}
-
-fn translated(text: &str) -> Result<String, Fault> {
-    streams::program(datalog::restrict(&parser::parse(text)?)?)
-}
-
-fn translated_batch(text: &str) -> Result<String, Fault> {
-    batch::program(parser::parse(text)?)
-}
-
-fn problem(source: &Text, Fault { line, message }: Fault) -> Problem {
-    let at = Line { path: source.name.clone(), text: source.text.clone(), number: line };
-    Problem::failed(format!("could not import {}: {message}", source.name)).at(at)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{normalized, translated};
+    use super::to_service;
 
     const EDGES: &str = ".decl edge(a: number, b: number)\n.input edge\n.decl to(a: number)\n.output to\n";
 
     #[test]
     fn rules_become_streams() {
         let check = |rule: &str, expect: &str| {
-            let text = translated(&format!("{EDGES}{rule}")).unwrap_or_else(|fault| panic!("{rule}: {fault:?}"));
+            let text = to_service(&format!("{EDGES}{rule}")).unwrap_or_else(|fault| panic!("{rule}: {fault:?}"));
             let line = text.lines().find(|line| line.starts_with("let to:")).expect("it is there");
             assert_eq!(line, format!("let to: i64 = {expect}.unique();"), "{rule}");
         };
@@ -112,16 +85,16 @@ mod tests {
     #[test]
     fn byte_order_marks_and_line_ends_change_nothing() {
         let text = format!("// edges\n{EDGES}to(b) :- edge(_, b).\n");
-        let expected = translated(&text).expect("it is a program");
+        let expected = to_service(&text).expect("it is a program");
         for saved in [format!("\u{feff}{text}"), text.replace('\n', "\r\n"), text.replace('\n', "\r")] {
-            assert_eq!(translated(&normalized(&saved)).ok().as_ref(), Some(&expected), "{saved:?}");
+            assert_eq!(to_service(&saved).ok().as_ref(), Some(&expected), "{saved:?}");
         }
     }
 
     #[test]
     fn what_is_wrong_is_said_with_its_line() {
         let check = |rule: &str, line: usize, words: &str| {
-            let fault = translated(&format!("{EDGES}{rule}")).expect_err(rule);
+            let fault = to_service(&format!("{EDGES}{rule}")).expect_err(rule);
             assert!(fault.line == line && fault.message.contains(words), "{rule}: {fault:?}");
         };
         check("to(b) :- edge(a, b), !to(a).", 5, "negation needs `--batch`");

@@ -1,7 +1,7 @@
 //! Stratification: groups mutually recursive relations, and orders the groups so that each comes after those that it reads.
 
 use super::clause::{Clause, Goal};
-use crate::cmd::import::syntax::{Direction, Fault, Program, fault};
+use crate::syntax::{Direction, Fault, Program, fault};
 use std::collections::BTreeSet;
 
 /// A strongly connected component of the dependency graph.

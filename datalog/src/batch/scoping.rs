@@ -1,6 +1,6 @@
 //! Expands disjunctions, and decides which variables an aggregate shares with the conjunction around it.
 
-use crate::cmd::import::syntax::{Aggregate, Atom, Fault, Formula, Program, Term, fault};
+use crate::syntax::{Aggregate, Atom, Fault, Formula, Program, Term, fault};
 use std::collections::BTreeSet;
 
 /// Alternatives that one body may expand to.

@@ -2,7 +2,7 @@
 
 use super::scoping::{Literal, Scoping, conjunctions};
 use super::types::{Class, Slot, Types};
-use crate::cmd::import::syntax::{Aggregate, Atom, Fault, Program, Term, Type, fault};
+use crate::syntax::{Aggregate, Atom, Fault, Program, Term, Type, fault};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A term without aggregates and ranges.

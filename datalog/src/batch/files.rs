@@ -1,7 +1,7 @@
 //! The streams that read `.input` relations from files, and write `.output` relations.
 
 use super::rust::tuple;
-use crate::cmd::import::syntax::{Direction, Fault, Port, Relation, Type, fault};
+use crate::syntax::{Direction, Fault, Port, Relation, Type, fault};
 
 /// The parameters of a directive.
 pub struct File {

@@ -3,7 +3,7 @@
 mod closures;
 
 use super::prelude;
-use crate::cmd::import::translated_batch;
+use crate::to_job;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
@@ -15,7 +15,7 @@ type Files = BTreeMap<String, Vec<String>>;
 
 /// Imports a program, which must then have no warning, and returns the files that it writes.
 fn run(datalog: &str, read: impl Fn(&str) -> String) -> Files {
-    let text = translated_batch(datalog).unwrap_or_else(|fault| panic!("{fault:?}"));
+    let text = to_job(datalog).unwrap_or_else(|fault| panic!("{fault:?}"));
     let reading = suki_ir::read("imported.ir", &text, &mut |_| Err("no imports".into()));
     assert!(reading.diagnostics.is_empty(), "{:#?}\n{text}", reading.diagnostics);
     let program = reading.program;
@@ -37,7 +37,8 @@ fn run(datalog: &str, read: impl Fn(&str) -> String) -> Files {
 /// Each program in `tests/datalog` has its input files and its expected output files in comments: `/* NAME`, lines, `*/`.
 #[test]
 fn programs_write_their_known_results() {
-    let folder = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/datalog")).expect("the folder exists");
+    let folder =
+        fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/datalog")).expect("the folder exists");
     let paths: Vec<_> = folder.map(|entry| entry.expect("it can be listed").path()).collect();
     assert!(paths.len() >= 10);
     for path in paths {
@@ -136,7 +137,7 @@ fn substr_never_returns_a_part_of_a_character() {
 fn an_expression_that_can_fail_is_guarded_and_still_a_join_key() {
     let rules = ".decl zero(a: number) zero(0). out(y) :- e(x, _), e(2 / (x - 1), y), zero(z), x - 1 != z.";
     check("number", rules, &["3"]);
-    let text = translated_batch(".decl e(a: number, b: number) .output e e(1, y) :- e(x, 1), e(6 / x, y).");
+    let text = to_job(".decl e(a: number, b: number) .output e e(1, y) :- e(x, 1), e(6 / x, y).");
     let text = text.expect("it is valid");
     assert!(text.find("nonzero(") < text.find(".join("), "{text}");
 }
@@ -173,7 +174,7 @@ fn standard_output_has_the_format_of_souffle() {
 fn errors_have_a_line_and_a_cause() {
     let check = |rules: &str, words: &str| {
         let text = format!(".decl e(a: number, b: number)\n.decl p(a: number)\n.decl q(a: number)\n.output p\n{rules}");
-        let fault = translated_batch(&text).expect_err(rules);
+        let fault = to_job(&text).expect_err(rules);
         assert!(fault.line == 5 && fault.message.contains(words), "{rules}: {fault:?}");
     };
     check("p(x) :- e(x, _), !p(x).", "not stratifiable: `p` reads itself through negation");
@@ -210,7 +211,7 @@ fn errors_have_a_line_and_a_cause() {
     check(".output q(filename=\"p.csv\")", "two outputs write `p.csv`");
     check(&format!("p({}1).", "1 + ".repeat(99)), "nested more than");
     check(&format!("p(1) :- {}true.", "(q(1) ; q(2)), ".repeat(11)), "more than 1000 alternatives");
-    assert!(translated_batch(".decl p(a: number)").is_err_and(|fault| fault.message.contains("no output")));
+    assert!(to_job(".decl p(a: number)").is_err_and(|fault| fault.message.contains("no output")));
 }
 
 #[test]
@@ -284,7 +285,7 @@ fn random_programs_agree_with_naive_evaluation() {
 
 /// Runs one case of Soufflé's own test suite: a folder with `NAME.dl`, `facts/` and the expected `.csv` files.
 ///
-/// `SUKI_DATALOG=souffle/tests/evaluation/aggregates cargo test --bin suki-opt long_campaign -- --ignored`
+/// `SUKI_DATALOG=$PWD/souffle/tests/evaluation/aggregates cargo test -p suki-datalog long_campaign -- --ignored`
 #[test]
 #[ignore = "campaign: needs a case of Soufflé's test suite in SUKI_DATALOG"]
 fn a_long_campaign_agrees_with_a_case_of_souffle() {
