@@ -5,9 +5,9 @@
 //! relations whose loops have ended.
 
 mod clause;
+mod equivalence;
 mod files;
 mod join;
-#[cfg(test)]
 mod prelude;
 mod rust;
 mod scoping;
@@ -16,11 +16,11 @@ mod strata;
 mod tests;
 mod types;
 
-use super::syntax::{Atom, Direction, Fault, Formula, Program, Rule, Term, fault};
+use super::syntax::{Direction, Fault, Program, fault};
 use clause::{Clause, Goal};
 use files::File;
 use join::{Joiner, Loop};
-use rust::{Names, functions, rust_type, tuple};
+use rust::{Names, rust_type, tuple};
 use std::collections::BTreeMap;
 use strata::Stratum;
 
@@ -34,8 +34,10 @@ const UNION_MAX: usize = 200;
 /// # Errors
 /// Fails if a rule is ill-typed or has an unbound variable, if the program is not stratifiable, or if it has no output.
 pub fn program(mut program: Program) -> Result<String, Fault> {
-    add_equivalences(&mut program)?;
-    let clauses = clause::clauses(&program)?;
+    let mut clauses = clause::clauses(&program)?;
+    // Errors name only the relations that the author wrote.
+    strata::strata(&program, &clauses)?;
+    equivalence::introduce_classes(&mut program, &mut clauses)?;
     let (mut output, mut unused) = (Output::new(&program), Output::new(&program));
     for stratum in strata::strata(&program, &clauses)? {
         // Strata that no output needs are translated only to find their errors.
@@ -44,26 +46,6 @@ pub fn program(mut program: Program) -> Result<String, Fault> {
     }
     Translation { program: &program, clauses: &clauses, output: &mut output }.outputs()?;
     Ok(output.text())
-}
-
-/// Adds the rules that make each `eqrel` relation reflexive, symmetric and transitive.
-fn add_equivalences(program: &mut Program) -> Result<(), Fault> {
-    for relation in program.relations.iter().filter(|relation| relation.is_equivalence) {
-        if !matches!(relation.columns[..], [(_, one), (_, other)] if one == other) {
-            return fault(relation.line, "an `eqrel` relation needs two columns of one type");
-        }
-        let atom = |columns: [&str; 2]| {
-            let terms = columns.map(|name| Term::Variable(name.into())).into();
-            Atom { relation: relation.name.clone(), terms, line: relation.line }
-        };
-        let pair = |columns| Formula::Atom(atom(columns));
-        // Reflexivity follows from these two.
-        program.rules.push(Rule { heads: vec![atom(["y", "x"])], body: pair(["x", "y"]) });
-        program
-            .rules
-            .push(Rule { heads: vec![atom(["x", "z"])], body: Formula::And(vec![pair(["x", "y"]), pair(["y", "z"])]) });
-    }
-    Ok(())
 }
 
 /// The text under construction.
@@ -121,7 +103,7 @@ impl Output {
     fn text(self) -> String {
         let mut text =
             format!("process solver;\nepoch job at solver: whole;\n{}{}", self.loops.concat(), self.statements);
-        let mut left: Vec<(&str, &str)> = functions().collect();
+        let mut left: Vec<(&str, &str)> = prelude::FUNCTIONS.clone();
         let is_used = |text: &str, name: &str| {
             let is_word = |letter: char| letter.is_alphanumeric() || letter == '_';
             text.match_indices(name)
@@ -129,6 +111,11 @@ impl Output {
         };
         while let Some(position) = left.iter().position(|(name, _)| is_used(&text, name)) {
             text += &format!("\n{}\n", left.remove(position).1.replacen("pub fn", "fn", 1));
+        }
+        for collection in ["BTreeSet", "BTreeMap"] {
+            if text.contains(&format!("{collection}<")) {
+                text.insert_str(0, &format!("use std::collections::{collection};\n"));
+            }
         }
         text
     }
@@ -145,12 +132,19 @@ impl Translation<'_> {
         tuple(self.program.relations[relation].columns.iter().map(|(_, ty)| rust_type(*ty).to_string()))
     }
 
+    /// Returns the rows that `links` add to a relation of equivalence classes, or `None` for any other relation.
+    fn classes(&self, relation: usize, links: &str) -> Option<String> {
+        let declared = &self.program.relations[relation];
+        declared.is_equivalence.then(|| equivalence::classes(links, rust_type(declared.columns[0].1)))
+    }
+
     fn stratum(&mut self, stratum: &Stratum) -> Result<(), Fault> {
         self.output.statements.push('\n');
         if !stratum.is_recursive {
             let (relation, ty) = (stratum.relations[0], self.row_type(stratum.relations[0]));
             let (name, rows) = (self.output.relations[relation].clone(), self.base(relation, stratum)?);
-            self.output.define(&name, &ty, &format!("{rows}.unique()"));
+            let rows = self.classes(relation, &rows).unwrap_or(rows + ".unique()");
+            self.output.define(&name, &ty, &rows);
             return Ok(());
         }
         let name = self.output.names.fresh(&format!("{}_loop", self.output.relations[stratum.relations[0]]));
@@ -169,7 +163,8 @@ impl Translation<'_> {
             let derived = self.output.union(&derived, &ty).unwrap_or_default();
             let candidates = format!("{base}.batch({}).union({derived}.next_round()).unique()", inside.name);
             let unseen = format!(".map(|row| (row, ())).anti_join({new}.defer_tick().persist()).map(|(row, ())| row)");
-            self.output.define(new, &ty, &(candidates + &unseen));
+            let rows = self.classes(*relation, &candidates).unwrap_or(candidates + &unseen);
+            self.output.define(new, &ty, &rows);
             if stratum.exported.contains(relation) {
                 self.output.define(&name, &ty, &format!("{new}.all_ticks()"));
             }
@@ -188,7 +183,7 @@ impl Translation<'_> {
             parts.push(self.output.stream(
                 &format!("{name}_file"),
                 &ty,
-                &File::of(port, declared)?.read(declared, &ty),
+                &File::of(port, declared)?.read(self.program, declared, &ty),
             ));
         }
         let mut facts: Vec<String> = Vec::new();

@@ -106,6 +106,8 @@ mod tests {
         check("\nto(b) :- edge(a, b)", 6, "expected `.` after");
         check("to(b) :- edge(a, b), a.", 5, "expected a relation or a comparison");
         check(".decl x(a: float)", 5, "`float` needs `--batch`");
+        check(".type R = [] .decl x(a: R)", 5, "a record needs `--batch`");
+        check(".comp C { .decl x(a: number) } .init c = C", 5, "a component needs `--batch`");
         check(".decl x(a: real)", 5, "unknown type `real`");
         check("to(\"x", 5, "unterminated");
         check("to(b) :- edge(a, b), b < ~.", 5, "`~`");

@@ -75,6 +75,12 @@ pub fn restrict(program: &Program) -> Result<Datalog, Fault> {
         if relation.is_equivalence || columns.contains(&Type::Float) {
             return needs_batch(line, if relation.is_equivalence { "`eqrel`" } else { "`float`" });
         }
+        if columns.iter().any(|ty| matches!(ty, Type::Record(_))) {
+            return needs_batch(line, "a record");
+        }
+        if name.contains('.') {
+            return needs_batch(line, "a component");
+        }
         let has =
             |direction| program.ports.iter().any(|port| port.relation == relation.name && port.direction == direction);
         Ok(Relation { is_input: has(Direction::Input), is_output: has(Direction::Output), name, columns, line })
@@ -127,6 +133,7 @@ fn term(term: &syntax::Term, line: usize) -> Result<Term, Fault> {
         syntax::Term::Symbol(text) => Term::Symbol(format!("{text:?}")),
         syntax::Term::Float(_) => return needs_batch(line, "`float`"),
         syntax::Term::Call(..) | syntax::Term::Cast(..) => return needs_batch(line, "an operator or a functor"),
+        syntax::Term::Record(_) | syntax::Term::Nil => return needs_batch(line, "a record"),
         syntax::Term::Aggregate(_) => return needs_batch(line, "an aggregate"),
     })
 }

@@ -1,39 +1,40 @@
 //! Parses the statements of a Datalog program.
 
+mod block;
+mod component;
 mod rule;
 
 use super::lexer::{Token, tokens};
-use super::syntax::{Direction, Fault, Port, Program, Relation, Type, fault};
+use super::syntax::{Direction, Fault, Port, Program, Relation, fault};
+use block::{Column, Definition};
+use component::Component;
 use std::collections::BTreeMap;
 
+/// The depth of components, formulas and terms. Each operator of a chain such as `a + b + c` adds one.
+const DEPTH_MAX: usize = 48;
+
+/// The words that begin a statement after a dot, and therefore do not continue a qualified name.
+const DIRECTIVES: &str = "decl type symbol_type number_type input output printsize pragma plan comp init override functor \
+                          limitsize lattice include once";
+
 /// Qualifiers that tell Soufflé how to store or evaluate a relation, and do not change its rows.
-const STORAGE: [&str; 8] = ["brie", "btree", "btree_delete", "inline", "no_inline", "magic", "no_magic", "overridable"];
+const STORAGE: [&str; 7] = ["brie", "btree", "btree_delete", "inline", "no_inline", "magic", "no_magic"];
 
 /// The pragmas that change where files are.
 const FOLDERS: [&str; 2] = ["fact-dir", "output-dir"];
 
-/// Parses a program, and resolves the types of its columns.
+/// Parses a program, expands its components, and resolves the types of its columns.
 ///
 /// # Errors
 /// Returns the first syntax error or unsupported construct.
 pub fn parse(text: &str) -> Result<Program, Fault> {
-    let mut parser = Parser { tokens: tokens(text)?, line: 1, ..Parser::default() };
+    let mut parser =
+        Parser { tokens: tokens(text)?, line: 1, components: vec![Component::default()], ..Parser::default() };
     while parser.peek(0).is_some() {
         parser.statement()?;
     }
-    // Types and relations may be declared below their uses.
-    let Parser { mut program, columns, .. } = parser;
-    for (at, columns) in columns.into_iter().enumerate() {
-        let column = |(line, name, ty): Column| Ok((name, program.representation(&ty, line)?));
-        let columns: Vec<(String, Type)> = columns.into_iter().map(column).collect::<Result<_, Fault>>()?;
-        program.relations[at].columns = columns;
-    }
-    program.ports.iter().try_for_each(|port| program.relation(&port.relation, port.line).map(drop))?;
-    Ok(program)
+    component::expand(&parser.components)?.resolve()
 }
-
-/// A column as it is written: its line, its name and its type.
-type Column = (usize, String, String);
 
 #[derive(Default)]
 struct Parser {
@@ -44,12 +45,16 @@ struct Parser {
     line: usize,
     /// The depth of the formula or term that is being parsed.
     depth: usize,
-    program: Program,
-    /// The columns of each relation.
-    columns: Vec<Vec<Column>>,
+    components: Vec<Component>,
+    /// The position of the component that is being parsed.
+    scope: usize,
 }
 
 impl Parser {
+    fn current(&mut self) -> &mut Component {
+        &mut self.components[self.scope]
+    }
+
     fn peek(&self, ahead: usize) -> Option<&Token> {
         self.tokens.get(self.at + ahead).map(|(_, token)| token)
     }
@@ -85,19 +90,32 @@ impl Parser {
         }
     }
 
-    /// Parses items between commas, up to a closing parenthesis.
-    fn list<T>(&mut self, mut item: impl FnMut(&mut Self) -> Result<T, Fault>) -> Result<Vec<T>, Fault> {
+    /// Parses a name such as `roads.edge` in a directive, where the next directive may follow directly.
+    fn qualified_name(&mut self) -> Result<String, Fault> {
+        let mut name = self.name()?;
+        while self.spelling(0) == "."
+            && self.tokens[self.at].0 == self.line
+            && !DIRECTIVES.split(' ').any(|word| word == self.spelling(1))
+        {
+            self.next();
+            name = format!("{name}.{}", self.name()?);
+        }
+        Ok(name)
+    }
+
+    /// Parses items between commas, up to the sign `end`.
+    fn list<T>(&mut self, end: &str, mut item: impl FnMut(&mut Self) -> Result<T, Fault>) -> Result<Vec<T>, Fault> {
         let mut items = Vec::new();
-        if self.takes(")") {
+        if self.takes(end) {
             return Ok(items);
         }
         loop {
             items.push(item(self)?);
-            if self.takes(")") {
+            if self.takes(end) {
                 return Ok(items);
             }
             if !self.takes(",") {
-                return fault(self.line, "expected `,` or `)` after this");
+                return fault(self.line, format!("expected `,` or `{end}` after this"));
             }
         }
     }
@@ -105,7 +123,7 @@ impl Parser {
     fn statement(&mut self) -> Result<(), Fault> {
         if !self.takes(".") {
             let rule = self.rule()?;
-            self.program.rules.push(rule);
+            self.current().block.rules.push(rule);
             return Ok(());
         }
         match self.name()?.as_str() {
@@ -128,7 +146,13 @@ impl Parser {
                 }
                 Ok(())
             }
-            "comp" | "init" | "override" => fault(self.line, "components are not supported: write out each instance"),
+            "comp" => self.component(),
+            "init" => self.instance(),
+            "override" => {
+                let relation = (self.name()?, self.line);
+                self.current().overrides.push(relation);
+                Ok(())
+            }
             word @ ("functor" | "limitsize" | "lattice" | "include" | "once") => {
                 fault(self.line, format!("`.{word}` is not supported"))
             }
@@ -143,16 +167,12 @@ impl Parser {
             names.push(self.name()?);
         }
         self.sign("(")?;
-        let columns = self.list(|parser| {
-            let name = parser.name()?;
-            parser.sign(":")?;
-            let ty = parser.name()?;
-            Ok((parser.line, name, ty))
-        })?;
+        let columns = self.list(")", Self::column)?;
         let (mut is_equivalence, mut directions) = (false, Vec::new());
         // A name before a parenthesis begins the next rule.
         while self.spelling(1) != "(" {
             match self.spelling(0) {
+                "overridable" => self.current().overridable.extend_from_slice(&names),
                 "eqrel" => is_equivalence = true,
                 "input" => directions.push(Direction::Input),
                 "output" => directions.push(Direction::Output),
@@ -164,55 +184,60 @@ impl Parser {
             self.next();
         }
         for name in names {
-            if self.program.relation(&name, line).is_ok() {
-                return fault(line, format!("`{name}` is declared twice"));
-            }
             let port = |direction: &Direction| Port {
                 relation: name.clone(),
                 direction: *direction,
                 parameters: BTreeMap::new(),
                 line,
             };
-            self.program.ports.extend(directions.iter().map(port));
-            self.columns.push(columns.clone());
-            self.program.relations.push(Relation { name, columns: Vec::new(), is_equivalence, line });
+            self.current().block.ports.extend(directions.iter().map(port));
+            let relation = Relation { name, columns: Vec::new(), is_equivalence, line };
+            self.current().block.relations.push((relation, columns.clone()));
         }
         Ok(())
     }
 
-    /// Parses `Node <: symbol`, `Node = symbol` or `Node = City | Village`. A name alone stands for `implied`.
+    /// Parses `Node <: symbol`, `Node = symbol`, `Node = City | Village` or a record. A name alone stands for `implied`.
     fn type_declaration(&mut self, implied: &str) -> Result<(), Fault> {
         let (name, line) = (self.name()?, self.line);
         let mut parent = implied.to_string();
         if self.takes("<:") || self.takes("=") {
             if self.takes("[") {
-                return fault(self.line, "records are not supported: use one column per field");
+                let fields = self.list("]", Self::column)?;
+                self.current().block.types.push((line, name, Definition::Record(fields)));
+                return Ok(());
             }
-            parent = self.name()?;
+            parent = self.qualified_name()?;
             if self.takes("{") {
                 return fault(self.line, "algebraic data types are not supported: use one relation per branch");
             }
             // All types of a union have one representation.
             while self.takes("|") {
-                self.name()?;
+                self.qualified_name()?;
             }
         }
-        match self.program.types.insert(name.clone(), parent) {
-            None => Ok(()),
-            Some(_) => fault(line, format!("the type `{name}` is declared twice")),
-        }
+        self.current().block.types.push((line, name, Definition::Like(parent)));
+        Ok(())
+    }
+
+    fn column(&mut self) -> Result<Column, Fault> {
+        let name = self.name()?;
+        let ty = self.sign(":").and_then(|()| self.qualified_name())?;
+        Ok((self.line, name, ty))
     }
 
     /// Parses `edge, node(IO=file, delimiter=",")`. Parameters apply to all names before them.
     fn ports(&mut self, direction: Direction) -> Result<(), Fault> {
-        let mut first = self.program.ports.len();
+        let mut first = self.current().block.ports.len();
         loop {
-            let (relation, line) = (self.name()?, self.line);
-            self.program.ports.push(Port { relation, direction, parameters: BTreeMap::new(), line });
+            let (relation, line) = (self.qualified_name()?, self.line);
+            self.current().block.ports.push(Port { relation, direction, parameters: BTreeMap::new(), line });
             if self.takes("(") {
-                let parameters = self.list(Self::parameter)?;
-                self.program.ports[first..].iter_mut().for_each(|port| port.parameters.extend(parameters.clone()));
-                first = self.program.ports.len();
+                let parameters = self.list(")", Self::parameter)?;
+                self.current().block.ports[first..]
+                    .iter_mut()
+                    .for_each(|port| port.parameters.extend(parameters.clone()));
+                first = self.current().block.ports.len();
             }
             if !self.takes(",") {
                 return Ok(());

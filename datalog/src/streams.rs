@@ -150,7 +150,7 @@ fn row_type(relation: &Relation) -> String {
         Type::Number => "i64",
         Type::Unsigned => "u64",
         Type::Float => "f64",
-        Type::Symbol => "String",
+        Type::Symbol | Type::Record(_) => "String",
     });
     tuple(columns)
 }

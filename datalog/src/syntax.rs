@@ -27,6 +27,8 @@ pub struct Program {
     pub ports: Vec<Port>,
     /// The declared types, each with a type that has the same representation.
     pub types: BTreeMap<String, String>,
+    /// The name and the fields of each record type.
+    pub records: Vec<(String, Vec<(String, Type)>)>,
 }
 
 impl Program {
@@ -41,7 +43,8 @@ impl Program {
         let mut name = written;
         // Each step leads to another declaration, unless they form a cycle.
         for _ in 0..=self.types.len() {
-            match (self.types.get(name), Type::ALL.into_iter().find(|ty| ty.name() == name)) {
+            let record = self.records.iter().position(|(known, _)| known == name).map(|at| Type::Record(Some(at)));
+            match (self.types.get(name), record.or(Type::SCALARS.into_iter().find(|ty| ty.name() == name))) {
                 (Some(parent), _) => name = parent,
                 (None, Some(ty)) => return Ok(ty),
                 (None, None) => {
@@ -55,7 +58,7 @@ impl Program {
 }
 
 /// A declared relation.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Relation {
     /// Its name.
     pub name: String,
@@ -78,11 +81,13 @@ pub enum Type {
     Float,
     /// A string.
     Symbol,
+    /// A record, with its position in [`Program::records`]. One that never leaves its rule needs no declaration.
+    Record(Option<usize>),
 }
 
 impl Type {
-    /// All types.
-    pub const ALL: [Type; 4] = [Type::Number, Type::Unsigned, Type::Float, Type::Symbol];
+    /// All types but records.
+    pub const SCALARS: [Type; 4] = [Type::Number, Type::Unsigned, Type::Float, Type::Symbol];
 
     /// Returns its name in Datalog.
     pub fn name(self) -> &'static str {
@@ -91,12 +96,13 @@ impl Type {
             Type::Unsigned => "unsigned",
             Type::Float => "float",
             Type::Symbol => "symbol",
+            Type::Record(_) => "record",
         }
     }
 }
 
 /// A directive that connects a relation to the outside.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Port {
     /// The name of the relation.
     pub relation: String,
@@ -120,7 +126,7 @@ pub enum Direction {
 }
 
 /// `heads :- body.`; the body of a fact is an empty conjunction.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Rule {
     /// The atoms that hold.
     pub heads: Vec<Atom>,
@@ -183,6 +189,10 @@ pub enum Term {
     Symbol(String),
     /// An operator or a built-in functor with its arguments. Unary minus is called `neg`.
     Call(&'static str, Vec<Term>),
+    /// `[x, 1]`.
+    Record(Vec<Term>),
+    /// `nil`, which is a value of every record type.
+    Nil,
     /// `as(term, Type)`.
     Cast(Box<Term>, String),
     /// `sum x : { .. }`.
@@ -204,7 +214,7 @@ impl Term {
     /// Returns this term and all of its subterms, except those inside aggregates.
     pub fn subterms(&self) -> Vec<&Term> {
         let inner = match self {
-            Term::Call(_, arguments) => arguments.iter().flat_map(Term::subterms).collect(),
+            Term::Call(_, arguments) | Term::Record(arguments) => arguments.iter().flat_map(Term::subterms).collect(),
             Term::Cast(inner, _) => inner.subterms(),
             _ => Vec::new(),
         };
@@ -217,6 +227,15 @@ impl Term {
             Term::Variable(name) => Some(name),
             Term::Cast(inner, _) => inner.variable(),
             _ => None,
+        }
+    }
+
+    /// Returns the variables that are bound when this term is matched with a value.
+    pub fn matched(&self) -> Vec<&str> {
+        match self {
+            Term::Record(fields) => fields.iter().flat_map(Term::matched).collect(),
+            Term::Cast(inner, _) => inner.matched(),
+            _ => self.variable().into_iter().collect(),
         }
     }
 

@@ -27,6 +27,12 @@ pub enum Node {
     Symbol(String),
     /// An operator or a functor.
     Call(&'static str, Vec<Expression>),
+    /// A record. In a positive goal and beside `=`, each field is a variable, a literal or a record.
+    Record(Vec<Expression>),
+    /// `nil`.
+    Nil,
+    /// The field at a position of the record in a variable, which is not `nil`.
+    Field(Slot, usize),
 }
 
 impl Expression {
@@ -39,13 +45,24 @@ impl Expression {
     pub fn variables(&self) -> Vec<Slot> {
         match &self.node {
             Node::Variable => vec![self.slot],
-            Node::Call(_, arguments) => arguments.iter().flat_map(Expression::variables).collect(),
-            Node::Integer(_) | Node::Float(_) | Node::Symbol(_) => Vec::new(),
+            Node::Field(record, _) => vec![*record],
+            Node::Call(_, arguments) | Node::Record(arguments) => {
+                arguments.iter().flat_map(Expression::variables).collect()
+            }
+            Node::Integer(_) | Node::Float(_) | Node::Symbol(_) | Node::Nil => Vec::new(),
         }
+    }
+
+    /// Returns whether all of its variables are `bound`.
+    pub fn is_bound(&self, bound: &[Slot]) -> bool {
+        self.variables().iter().all(|slot| bound.contains(slot))
     }
 
     /// Returns whether evaluating it can stop the program.
     pub fn may_fail(&self) -> bool {
+        if let Node::Record(fields) = &self.node {
+            return fields.iter().any(Expression::may_fail);
+        }
         let Node::Call(function, arguments) = &self.node else { return false };
         let is_nonzero = |divisor: &Expression| matches!(divisor.node, Node::Integer(value) if value != 0);
         matches!(*function, "/" | "%") && !is_nonzero(&arguments[1])
@@ -59,7 +76,7 @@ impl Expression {
 pub struct Pattern {
     /// The position of the relation in the program.
     pub relation: usize,
-    /// The columns. In a positive goal, each is a variable or a literal.
+    /// The columns. In a positive goal, each is a variable, a literal or a record.
     pub columns: Vec<Option<Expression>>,
 }
 
@@ -70,7 +87,7 @@ pub enum Goal {
     Positive(Pattern),
     /// The relation has no such row.
     Negative(Pattern),
-    /// A comparison, `contains` or `!contains`. An equation binds an unbound variable.
+    /// A comparison, or `contains` or `match` with an optional `!`. An equation binds the unbound variables of one side.
     Test(Expression, &'static str, Expression),
     /// Binds a variable to each value of `range` with these arguments.
     Range(Slot, Vec<Expression>),
@@ -165,6 +182,7 @@ pub fn clauses(program: &Program) -> Result<Vec<Clause>, Fault> {
             let mut level = builder.level(&literals, &head.terms.iter().collect::<Vec<_>>(), BTreeMap::new())?;
             let Pattern { relation, columns } = builder.pattern(head, &mut level)?;
             let Some(columns) = columns.into_iter().collect() else { return fault(head.line, "`_` is unbound") };
+            builder.types.unify_fields(program).or_else(|why| fault(head.line, why))?;
             let (types, names) = (builder.types.solved(), builder.names);
             builder.integers.iter().try_for_each(|(slot, value)| check_range(*value, types[*slot], head.line))?;
             clauses.push(Clause { relation, head: columns, body: level.goals, types, names, line: head.line });
@@ -178,7 +196,7 @@ fn check_range(value: i128, ty: Type, line: usize) -> Result<(), Fault> {
     let is_outside = match ty {
         Type::Number => i64::try_from(value).is_err(),
         Type::Unsigned => u64::try_from(value).is_err(),
-        Type::Float | Type::Symbol => false,
+        Type::Float | Type::Symbol | Type::Record(_) => false,
     };
     if is_outside { fault(line, format!("{value} is outside the range of `{}`", ty.name())) } else { Ok(()) }
 }
@@ -222,13 +240,7 @@ impl<'a> Builder<'a> {
                 Literal::Negative(atom) => Goal::Negative(self.pattern(atom, &mut level)?),
                 Literal::Positive(atom) => {
                     let mut pattern = self.pattern(atom, &mut level)?;
-                    let results: Vec<Slot> = level.goals.iter().filter_map(Goal::result).collect();
-                    let is_computed =
-                        |it: &&mut Expression| matches!(it.node, Node::Call(..)) || results.contains(&it.slot);
-                    for column in pattern.columns.iter_mut().flatten().filter(is_computed) {
-                        let variable = Expression::variable(self.types.like(column.slot));
-                        level.goals.push(Goal::Test(variable.clone(), "=", std::mem::replace(column, variable)));
-                    }
+                    self.name_computed(pattern.columns.iter_mut().flatten().collect(), &mut level);
                     Goal::Positive(pattern)
                 }
                 Literal::Test(left, sign, right) => {
@@ -237,15 +249,34 @@ impl<'a> Builder<'a> {
                         (Term::Any, "=") => Ok(Expression::variable(self.types.fresh(Class::ANY))),
                         _ => self.expression(term, &mut level),
                     };
-                    let (left, right) = (side(left)?, side(right)?);
-                    let class = if sign.ends_with("contains") { Class::of(Type::Symbol) } else { Class::ANY };
+                    let (mut left, mut right) = (side(left)?, side(right)?);
+                    let class = match sign {
+                        "=" | "!=" => Class::ANY,
+                        "<" | "<=" | ">" | ">=" => Class::SCALAR,
+                        _ => Class::of(Type::Symbol),
+                    };
                     self.unify(&[&left, &right], class, &format!("the operands of `{sign}`"))?;
+                    let is_matched = |side: &&mut Expression| sign == "=" && matches!(side.node, Node::Record(_));
+                    self.name_computed([&mut left, &mut right].into_iter().filter(is_matched).collect(), &mut level);
                     Goal::Test(left, sign, right)
                 }
             };
             level.goals.push(goal);
         }
         Ok(level)
+    }
+
+    /// Replaces each computed part of `patterns` by a new variable, and adds the equation between the two.
+    fn name_computed(&mut self, patterns: Vec<&mut Expression>, level: &mut Level<'a>) {
+        for part in patterns {
+            if let Node::Record(fields) = &mut part.node {
+                self.name_computed(fields.iter_mut().collect(), level);
+            } else if matches!(part.node, Node::Call(..)) || level.goals.iter().any(|it| it.result() == Some(part.slot))
+            {
+                let variable = Expression::variable(self.types.like(part.slot));
+                level.goals.push(Goal::Test(variable.clone(), "=", std::mem::replace(part, variable)));
+            }
+        }
     }
 
     fn pattern(&mut self, atom: &'a Atom, level: &mut Level<'a>) -> Result<Pattern, Fault> {
@@ -274,6 +305,7 @@ impl<'a> Builder<'a> {
         let slot = self.types.fresh(class);
         for expression in expressions {
             if let Err((due, found)) = self.types.unify(slot, expression.slot) {
+                let (due, found) = (due.describe(self.program), found.describe(self.program));
                 let value = self.names.get(&expression.slot).map_or("this value".into(), |name| format!("`{name}`"));
                 return fault(self.line, format!("expected {due} for {user}, but {value} is {found}"));
             }
@@ -283,7 +315,7 @@ impl<'a> Builder<'a> {
 
     fn expression(&mut self, term: &'a Term, level: &mut Level<'a>) -> Result<Expression, Fault> {
         let (class, node) = match term {
-            Term::Any => return fault(self.line, "`_` can only stand alone in a column or beside `=`"),
+            Term::Any => return fault(self.line, "`_` can only stand alone in a column, in a field or beside `=`"),
             Term::Variable(name) => return Ok(Expression::variable(level.variables[name.as_str()])),
             Term::Integer(value) => (Class::NUMERIC, Node::Integer(*value)),
             Term::Unsigned(value) => (Class::of(Type::Unsigned), Node::Integer((*value).into())),
@@ -294,6 +326,8 @@ impl<'a> Builder<'a> {
                 self.unify(&[&inner], Class::of(due), "`as`, which converts nothing (use `to_number` or its like)")?;
                 return Ok(inner);
             }
+            Term::Nil => (Class::RECORD, Node::Nil),
+            Term::Record(fields) => return self.record(fields, level),
             Term::Call(function, arguments) => return self.call(function, arguments, level),
             Term::Aggregate(aggregate) => return self.aggregate(aggregate, level).map(Expression::variable),
         };
@@ -304,10 +338,27 @@ impl<'a> Builder<'a> {
         Ok(Expression { slot, node })
     }
 
+    fn record(&mut self, terms: &'a [Term], level: &mut Level<'a>) -> Result<Expression, Fault> {
+        let field = |term: &'a Term| match term {
+            Term::Any => {
+                let slot = self.types.fresh(Class::ANY);
+                self.names.insert(slot, "_".into());
+                Ok(Expression::variable(slot))
+            }
+            _ => self.expression(term, level),
+        };
+        let fields = terms.iter().map(field).collect::<Result<Vec<_>, _>>()?;
+        Ok(Expression {
+            slot: self.types.record(fields.iter().map(|it| it.slot).collect()),
+            node: Node::Record(fields),
+        })
+    }
+
     fn call(&mut self, function: &'static str, terms: &'a [Term], level: &mut Level<'a>) -> Result<Expression, Fault> {
         let arguments = terms.iter().map(|term| self.expression(term, level)).collect::<Result<Vec<_>, _>>()?;
         let (all, user) = (arguments.iter().collect::<Vec<_>>(), &format!("`{function}`"));
         let symbol = Class::of(Type::Symbol);
+        all.iter().try_for_each(|argument| self.unify(&[argument], Class::SCALAR, user).map(drop))?;
         let slot = match function {
             "+" | "min" | "max" => self.unify(&all, Class::ANY, user)?,
             "-" | "*" | "/" | "^" | "neg" | "range" => self.unify(&all, Class::NUMERIC, user)?,
@@ -342,10 +393,17 @@ impl<'a> Builder<'a> {
             "count" => self.types.fresh(Class::INTEGER),
             "sum" => self.unify(&targets, Class::NUMERIC, user)?,
             "mean" => self.unify(&targets, Class::NUMERIC, user).map(|_| self.types.fresh(Class::of(Type::Float)))?,
-            _ => self.unify(&targets, Class::ANY, user)?,
+            _ => self.unify(&targets, Class::SCALAR, user)?,
         };
         // Soufflé evaluates a complex body into a set of its named variables, except for `count`.
         let counts_wildcards = function == "count" || is_simple(&body);
+        let is_wildcard = |slot: Slot| self.names.get(&slot).is_some_and(|name| name == "_");
+        if !counts_wildcards
+            && matches!(function, "sum" | "mean")
+            && body.iter().flat_map(Goal::variables).any(is_wildcard)
+        {
+            return fault(self.line, format!("`_` in a record is not supported in this {user}: name the field"));
+        }
         let group = Group { result, function, target, key: key.values().copied().collect(), body, counts_wildcards };
         level.goals.push(Goal::Group(group));
         if !witnesses.is_empty() {

@@ -1,7 +1,7 @@
 //! The streams that read `.input` relations from files, and write `.output` relations.
 
 use super::rust::tuple;
-use crate::syntax::{Direction, Fault, Port, Relation, Type, fault};
+use crate::syntax::{Direction, Fault, Port, Program, Relation, Type, fault};
 
 /// The parameters of a directive.
 pub struct File {
@@ -47,12 +47,19 @@ impl File {
                 }
             }
         }
+        let has_record = relation.columns.iter().any(|(_, ty)| matches!(ty, Type::Record(_)));
+        if is_input && has_record && file.delimiter.contains(',') {
+            return fault(
+                port.line,
+                "records cannot be read with a comma in the `delimiter`: separate the columns by tabs",
+            );
+        }
         file.path = file.path.filter(|_| !is_printed);
         Ok(file)
     }
 
     /// Returns the stream of a relation's rows, which have the type `row`, in this file.
-    pub fn read(&self, relation: &Relation, row: &str) -> String {
+    pub fn read(&self, program: &Program, relation: &Relation, row: &str) -> String {
         let (path, delimiter) = (self.path.as_deref().unwrap_or_default(), &self.delimiter);
         let mut stream = format!("solver.read_from::<String>(lines({path:?})).batch(job).enumerate()");
         if self.has_header {
@@ -63,7 +70,9 @@ impl File {
             stream += ".filter(|(_, text)| text.as_str() != \"\")";
         }
         let column = |((_, ty), at): (&(String, Type), &usize)| {
-            format!("read_{}(text.as_str(), {delimiter:?}, {at}, {path:?}, line)", ty.name())
+            let schema =
+                if matches!(ty, Type::Record(_)) { format!(", {:?}", schema(program, *ty)) } else { String::new() };
+            format!("read_{}(text.as_str(), {delimiter:?}, {at}, {path:?}, line{schema})", ty.name())
         };
         format!(
             "{stream}.map(|(line, text)| -> {row} {{ {} }})",
@@ -76,6 +85,7 @@ impl File {
         let names = || (1..=relation.columns.len()).map(|at| format!("c{at}"));
         let column = |(name, (_, ty)): (String, &(String, Type))| match ty {
             Type::Symbol => name,
+            Type::Record(_) => format!("record_column({name}.as_str())"),
             Type::Float => format!("float_column({name})"),
             Type::Number | Type::Unsigned => format!("{name}.to_string()"),
         };
@@ -99,6 +109,16 @@ impl File {
             }
         }
     }
+}
+
+/// Returns the grammar of a record type for `parse_record`, such as `[ number , 0 ];0` for a list.
+fn schema(program: &Program, ty: Type) -> String {
+    let symbol = |ty: Type| if let Type::Record(Some(at)) = ty { at.to_string() } else { ty.name().to_string() };
+    let productions = program
+        .records
+        .iter()
+        .map(|(_, fields)| format!("[ {} ]", fields.iter().map(|(_, ty)| symbol(*ty)).collect::<Vec<_>>().join(" , ")));
+    productions.chain([symbol(ty)]).collect::<Vec<_>>().join(";")
 }
 
 /// Returns the stream that prints the name of a relation and the number of its `rows`.

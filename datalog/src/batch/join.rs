@@ -1,5 +1,7 @@
 //! Translates the body of a clause into a chain of operators, in a greedy order.
 
+mod index;
+
 use super::Output;
 use super::clause::{Clause, Expression, Goal, Group, Node, Pattern};
 use super::rust::{Access, Shape, Writer, rust_type, tuple};
@@ -28,6 +30,9 @@ struct Rows {
     shape: Shape,
 }
 
+/// Variables, each with the pattern that its value must match.
+type Matches<'e> = Vec<(Expression, &'e Expression)>;
+
 /// The way in which a conjunction is evaluated.
 #[derive(Clone, Copy)]
 struct Mode<'a> {
@@ -37,6 +42,8 @@ struct Mode<'a> {
     keeps_duplicates: bool,
     /// Whether the value at a `_` is part of an assignment.
     counts_wildcards: bool,
+    /// `min` or `max`, and the variable of which only that value matters.
+    extreme: Option<(&'static str, Slot)>,
 }
 
 /// Translates one clause.
@@ -63,7 +70,12 @@ impl<'a> Joiner<'a> {
     /// In a loop, `delta` is the position of the goal that reads only the new rows of its relation.
     pub fn derive(&mut self, delta: Option<(&Loop, usize)>) -> Result<String, Fault> {
         let (head, mut goals) = (&self.clause.head, self.clause.body.iter().collect::<Vec<_>>());
-        let mode = Mode { inside: delta.map(|(inside, _)| inside), keeps_duplicates: false, counts_wildcards: false };
+        let mode = Mode {
+            inside: delta.map(|(inside, _)| inside),
+            keeps_duplicates: false,
+            counts_wildcards: false,
+            extreme: None,
+        };
         let start = delta.and_then(|(_, position)| match goals.remove(position) {
             Goal::Positive(pattern) => Some(self.scan(pattern, mode)),
             _ => None,
@@ -92,23 +104,15 @@ impl<'a> Joiner<'a> {
         let first = goals.iter().position(|goal| matches!(goal, Goal::Positive(_))).filter(|_| start.is_none());
         let mut rows = match (start, first.map(|position| goals.remove(position))) {
             (Some(rows), _) => rows,
-            (None, Some(Goal::Positive(pattern))) => {
-                let rows = self.scan(pattern, mode);
-                let variables = rows.shape.variables();
-                match mode.keeps_duplicates && !mode.counts_wildcards && has_wildcard(pattern) {
-                    true => {
-                        Rows { stream: self.project(&rows, &[&variables]) + ".unique()", shape: Shape::of(&variables) }
-                    }
-                    false => rows,
-                }
-            }
+            (None, Some(Goal::Positive(pattern))) => self.assignments(pattern, mode),
             (None, _) => Rows { stream: self.output.unit(), shape: Shape::of(&[]) },
         };
         while !goals.is_empty() {
             let bound = rows.shape.variables();
             // Only its own goal may bind the value of a range or an aggregate.
             let pending: Vec<Slot> = goals.iter().filter_map(|goal| goal.result()).collect();
-            let computed: Vec<Slot> = goals.iter().filter_map(|goal| Some(binding(goal, &bound)?.0)).collect();
+            let computed: Vec<Slot> =
+                goals.iter().filter_map(|goal| binding(goal, &bound)).flat_map(|it| it.0.variables()).collect();
             let ready =
                 goals.iter().enumerate().filter(|(_, goal)| !goal.variables().iter().any(|it| pending.contains(it)));
             let ranks = ready.filter_map(|(position, goal)| Some((rank(goal, &bound, &computed)?, position)));
@@ -117,13 +121,20 @@ impl<'a> Joiner<'a> {
                 return fault(self.clause.line, "the values of this rule depend on each other");
             };
             let goal = goals.remove(position);
+            let lookup = match goal {
+                Goal::Positive(pattern) => self.take_lookup(pattern, &mut goals, &bound, mode),
+                _ => None,
+            };
             let later: Vec<Slot> =
                 goals.iter().flat_map(|goal| goal.variables()).chain(wanted.iter().copied()).collect();
             rows = match goal {
-                Goal::Positive(pattern) => self.join(&rows, pattern, &later, mode),
+                Goal::Positive(pattern) => match lookup {
+                    Some(lookup) => self.look_up(&rows, pattern, &lookup, &later, mode),
+                    None => self.join(&rows, pattern, &later, mode),
+                },
                 Goal::Negative(pattern) => self.exclude(&rows, pattern, &later, mode),
                 Goal::Test(left, sign, right) => match binding(goal, &bound) {
-                    Some((variable, value)) => self.bind(&rows, variable, value, &later),
+                    Some((pattern, value)) => self.bind(&rows, pattern, value, &later),
                     None => self.filter(rows, &[(left, sign, right)]),
                 },
                 Goal::Range(variable, arguments) => self.range(&rows, *variable, arguments, &later),
@@ -169,23 +180,56 @@ impl<'a> Joiner<'a> {
 
     /// Returns the rows that match a positive atom. For a relation of the current loop, these are the new rows.
     fn scan(&mut self, pattern: &Pattern, mode: Mode) -> Rows {
-        let (mut parts, mut seen, mut equal) = (Vec::new(), Vec::new(), Vec::new());
-        for column in &pattern.columns {
-            parts.push(match column {
-                None => Shape::Ignored,
-                Some(Expression { slot, node: Node::Variable }) if !seen.contains(slot) => {
-                    seen.push(*slot);
-                    Shape::Variable(*slot)
-                }
-                Some(value) => {
-                    let slot = self.writer.fresh(self.writer.types[value.slot]);
-                    equal.push((Expression::variable(slot), value));
-                    Shape::Variable(slot)
-                }
-            });
+        let (mut seen, mut open) = (Vec::new(), Vec::new());
+        let columns = pattern.columns.iter().map(|column| match column {
+            None => Shape::Ignored,
+            Some(part) => Shape::Variable(self.receiver(part, &mut seen, &mut open)),
+        });
+        let shape = Shape::Tuple(columns.collect());
+        self.destructure(Rows { stream: self.stream_of(pattern, mode), shape }, open)
+    }
+
+    /// Scans an atom, and merges the rows that differ only at a `_` if an aggregate must count them once.
+    fn assignments(&mut self, pattern: &Pattern, mode: Mode) -> Rows {
+        let rows = self.scan(pattern, mode);
+        let variables = rows.shape.variables();
+        match mode.keeps_duplicates && !mode.counts_wildcards && has_wildcard(pattern) {
+            true => Rows { stream: self.project(&rows, &[&variables]) + ".unique()", shape: Shape::of(&variables) },
+            false => rows,
         }
-        let rows = Rows { stream: self.stream_of(pattern, mode), shape: Shape::Tuple(parts) };
-        self.filter(rows, &equal.iter().map(|(column, value)| (column, "=", *value)).collect::<Vec<_>>())
+    }
+
+    /// Returns the variable for a value that must match `pattern`. Unless that is an unbound variable, the match is left `open`.
+    fn receiver<'e>(&mut self, pattern: &'e Expression, bound: &mut Vec<Slot>, open: &mut Matches<'e>) -> Slot {
+        let mut slot = pattern.slot;
+        if !matches!(pattern.node, Node::Variable) || bound.contains(&slot) {
+            slot = self.writer.fresh(self.writer.types[slot]);
+            open.push((Expression::variable(slot), pattern));
+        }
+        bound.push(slot);
+        slot
+    }
+
+    /// Keeps the rows whose variables match their patterns, and binds the fields of records.
+    fn destructure(&mut self, mut rows: Rows, open: Matches) -> Rows {
+        let mut bound = rows.shape.variables();
+        let (equal, records): (Matches, Matches) = open.into_iter().partition(|(_, pattern)| pattern.is_bound(&bound));
+        rows = self.filter(rows, &equal.iter().map(|(variable, value)| (variable, "=", *value)).collect::<Vec<_>>());
+        if records.is_empty() {
+            return rows;
+        }
+        let (mut values, mut open) = (expressions(&bound), Vec::new());
+        for (record, pattern) in records {
+            let Node::Record(fields) = &pattern.node else {
+                unreachable!("computed parts of patterns have been named")
+            };
+            rows = self.filter(rows, &[(&record, "!=", &Expression { slot: record.slot, node: Node::Nil })]);
+            for (position, field) in fields.iter().enumerate() {
+                let slot = self.receiver(field, &mut bound, &mut open);
+                values.push(Expression { slot, node: Node::Field(record.slot, position) });
+            }
+        }
+        self.destructure(Rows { stream: self.map(&rows, &[&values]), shape: Shape::of(&bound) }, open)
     }
 
     fn stream_of(&self, pattern: &Pattern, mode: Mode) -> String {
@@ -205,16 +249,14 @@ impl<'a> Joiner<'a> {
     }
 
     fn join(&mut self, rows: &Rows, pattern: &Pattern, later: &[Slot], mode: Mode) -> Rows {
-        let (bound, mut other) = (rows.shape.variables(), self.scan(pattern, mode));
+        let (bound, other) = (rows.shape.variables(), self.assignments(pattern, mode));
         let own = other.shape.variables();
         let key: Vec<Slot> = own.iter().copied().filter(|slot| bound.contains(slot)).collect();
         let (old, new) = (rest(&bound, &key, later), rest(&own, &key, later));
-        if mode.keeps_duplicates && !mode.counts_wildcards && has_wildcard(pattern) {
-            other = Rows { stream: self.project(&other, &[&own]) + ".unique()", shape: Shape::of(&own) };
-        }
         let distinct = |kept: usize, all: usize| if kept < all && !mode.keeps_duplicates { ".unique()" } else { "" };
         let left = self.project(rows, &[&key, &old]) + distinct(key.len() + old.len(), bound.len());
-        let right = self.project(&other, &[&key, &new]) + distinct(key.len() + new.len(), pattern.columns.len());
+        let right =
+            self.project(&other, &[&key, &new]) + distinct(key.len() + new.len(), pattern.columns.len().max(own.len()));
         let right = Self::in_every_round(right, Some(pattern.relation), mode);
         Rows { stream: format!("{left}.join({right})"), shape: joined(&key, &old, &new) }
     }
@@ -230,11 +272,12 @@ impl<'a> Joiner<'a> {
         Rows { stream, shape: Shape::Tuple(vec![Shape::Ignored, Shape::of(&kept)]) }
     }
 
-    fn bind(&self, rows: &Rows, variable: Slot, value: &Expression, later: &[Slot]) -> Rows {
-        let mut kept = rest(&rows.shape.variables(), &[], later);
+    fn bind(&mut self, rows: &Rows, pattern: &Expression, value: &Expression, later: &[Slot]) -> Rows {
+        let (mut kept, mut open) =
+            (rest(&rows.shape.variables(), &[], &[later, &pattern.variables()].concat()), Vec::new());
         let stream = self.map(rows, &[&[expressions(&kept), vec![value.clone()]].concat()]);
-        kept.push(variable);
-        Rows { stream, shape: Shape::of(&kept) }
+        self.receiver(pattern, &mut kept, &mut open);
+        self.destructure(Rows { stream, shape: Shape::of(&kept) }, open)
     }
 
     fn range(&self, rows: &Rows, variable: Slot, arguments: &[Expression], later: &[Slot]) -> Rows {
@@ -265,7 +308,9 @@ impl<'a> Joiner<'a> {
             }
         };
         let keeps_duplicates = !matches!(group.function, "min" | "max");
-        let inner = Mode { inside, keeps_duplicates, counts_wildcards: group.counts_wildcards };
+        let variable = group.target.as_ref().filter(|it| !keeps_duplicates && matches!(it.node, Node::Variable));
+        let extreme = variable.map(|target| (group.function, target.slot));
+        let inner = Mode { inside, keeps_duplicates, counts_wildcards: group.counts_wildcards, extreme };
         let wanted: Vec<Slot> =
             group.target.iter().flat_map(Expression::variables).chain(key.iter().copied()).collect();
         let body = self.solve(group.body.iter().collect(), start, &wanted, inner)?;
@@ -311,6 +356,7 @@ fn aggregated(pairs: &str, function: &str, target: Type) -> String {
 fn rank(goal: &Goal, bound: &[Slot], computed: &[Slot]) -> Option<u8> {
     let is_ready = goal.variables().iter().all(|slot| bound.contains(slot));
     let rank = match goal {
+        Goal::Test(pattern, "match" | "!match", _) if is_ready && !matches!(pattern.node, Node::Symbol(_)) => 6,
         Goal::Test(..) if is_ready => 0,
         Goal::Test(..) => binding(goal, bound).map(|_| 1)?,
         Goal::Positive(_) if is_ready || goal.variables().iter().any(|slot| bound.contains(slot)) => 3,
@@ -323,15 +369,12 @@ fn rank(goal: &Goal, bound: &[Slot], computed: &[Slot]) -> Option<u8> {
     Some(if goal.expressions().into_iter().any(Expression::may_fail) { 6 } else { rank })
 }
 
-/// Returns the variable that an equation binds, and its value.
-fn binding<'e>(goal: &'e Goal, bound: &[Slot]) -> Option<(Slot, &'e Expression)> {
+/// Returns the variable or the record that an equation binds, and its value.
+fn binding<'e>(goal: &'e Goal, bound: &[Slot]) -> Option<(&'e Expression, &'e Expression)> {
     let Goal::Test(left, "=", right) = goal else { return None };
-    let binds = |(variable, value): &(&Expression, &Expression)| {
-        matches!(variable.node, Node::Variable)
-            && !bound.contains(&variable.slot)
-            && value.variables().iter().all(|slot| bound.contains(slot))
-    };
-    [(left, right), (right, left)].into_iter().find(binds).map(|(it, value)| (it.slot, value))
+    [(left, right), (right, left)].into_iter().find(|(pattern, value)| {
+        matches!(pattern.node, Node::Variable | Node::Record(_)) && !pattern.is_bound(bound) && value.is_bound(bound)
+    })
 }
 
 /// Returns those of the `variables` that are needed `later`, and are not in `key`.

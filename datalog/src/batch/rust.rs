@@ -1,6 +1,7 @@
 //! Writes the types, patterns and expressions of a clause as Rust.
 
 use super::clause::{Clause, Expression, Node};
+use super::prelude::FUNCTIONS;
 use super::types::Slot;
 use crate::streams::TAKEN;
 use crate::syntax::Type;
@@ -10,12 +11,6 @@ use std::collections::{BTreeMap, BTreeSet};
 const TUPLE_MAX: usize = 12;
 /// The length of a generated name, without its number.
 const NAME_CHARS_MAX: usize = 60;
-
-/// Returns the functions of the prelude, each with its name.
-pub fn functions() -> impl Iterator<Item = (&'static str, &'static str)> {
-    let items = include_str!("prelude.rs").split("\n\n");
-    items.filter_map(|item| Some((item.split_once("\npub fn ")?.1.split(['(', '<']).next()?, item.trim_end())))
-}
 
 /// Hands out distinct lower-case identifiers that hide nothing.
 #[derive(Default)]
@@ -32,7 +27,7 @@ impl Names {
             TAKEN.contains(&name)
                 || suki_ir::connectors::ALL_FUNCTIONS.contains(&name)
                 || ["i64", "u64", "f64", "str", "std", "epoch", "rounds", "self_incarnation"].contains(&name)
-                || functions().any(|(function, _)| function == name)
+                || FUNCTIONS.iter().any(|(function, _)| *function == name)
         };
         let candidates = std::iter::once(base.to_string()).chain((2..).map(|number: u32| format!("{base}_{number}")));
         let mut free = candidates.filter(|name| !self.0.contains(name) && !is_reserved(name));
@@ -57,7 +52,7 @@ pub fn rust_type(ty: Type) -> &'static str {
     match ty {
         Type::Number | Type::Float => "i64",
         Type::Unsigned => "u64",
-        Type::Symbol => "String",
+        Type::Symbol | Type::Record(_) => "String",
     }
 }
 
@@ -143,27 +138,31 @@ impl<'a> Writer<'a> {
     /// Returns a comparison or a string constraint.
     pub fn test(&self, left: &Expression, sign: &str, right: &Expression) -> String {
         let operand = |side: &Expression| match self.types[side.slot] {
-            Type::Symbol => self.text(side, Access::Borrowed),
+            Type::Symbol | Type::Record(_) => self.text(side, Access::Borrowed),
             Type::Float => self.real(side, Access::Borrowed),
             Type::Number | Type::Unsigned => self.value(side, Access::Borrowed),
         };
         let (left, right) = (operand(left), operand(right));
-        match sign.strip_suffix("contains") {
-            Some(not) => format!("{not}str::contains({right}, {left})"),
-            None => format!("{left} {} {right}", if sign == "=" { "==" } else { sign }),
+        let not = if sign.starts_with('!') { "!" } else { "" };
+        match sign {
+            "contains" | "!contains" => format!("{not}str::contains({right}, {left})"),
+            "match" | "!match" => format!("{not}is_match({left}, {right}, {})", self.clause.line),
+            "=" => format!("{left} == {right}"),
+            _ => format!("{left} {sign} {right}"),
         }
     }
 
-    /// Returns a symbol as a `&str`.
+    /// Returns a symbol or a record as a `&str`.
     fn text(&self, expression: &Expression, access: Access) -> String {
         match &expression.node {
             Node::Variable => format!("{}.as_str()", self.name(expression.slot)),
+            Node::Nil => "\"!\"".into(),
             Node::Symbol(text) => format!("{text:?}"),
             _ => format!("{}.as_str()", self.value(expression, access)),
         }
     }
 
-    /// Returns a value of any type as an `f64`.
+    /// Returns a scalar as an `f64`.
     pub fn real(&self, expression: &Expression, access: Access) -> String {
         match (self.types[expression.slot], &expression.node) {
             (Type::Float, Node::Float(value)) => format!("{value:?}f64"),
@@ -178,24 +177,41 @@ impl<'a> Writer<'a> {
             (Type::Float, Node::Call("to_float", operand)) => self.real(&operand[0], access),
             (Type::Float, _) => format!("float({})", self.value(expression, access)),
             (Type::Symbol, _) => format!("symbol_to_float({}, {})", self.text(expression, access), self.clause.line),
-            (Type::Number | Type::Unsigned, _) => format!("({} as f64)", self.value(expression, access)),
+            _ => format!("({} as f64)", self.value(expression, access)),
         }
     }
 
     /// Returns a value as it is stored. The text binds at least as tightly as a unary operator.
     pub fn value(&self, expression: &Expression, access: Access) -> String {
         let (slot, ty) = (expression.slot, self.types[expression.slot]);
+        let is_copy = !matches!(ty, Type::Symbol | Type::Record(_));
         match (&expression.node, ty) {
             (Node::Variable, _) => match access {
-                Access::Owned(uses) if ty != Type::Symbol || uses.iter().filter(|it| **it == slot).count() == 1 => {
-                    self.name(slot)
-                }
-                Access::Borrowed if ty != Type::Symbol => format!("*{}", self.name(slot)),
+                Access::Owned(uses) if is_copy || uses.iter().filter(|it| **it == slot).count() == 1 => self.name(slot),
+                Access::Borrowed if is_copy => format!("*{}", self.name(slot)),
                 _ => format!("{}.clone()", self.name(slot)),
             },
             (Node::Call(function @ ("min" | "max"), arguments), _) => {
                 let values = arguments.iter().map(|argument| self.value(argument, access));
                 values.reduce(|one, other| format!("Ord::{function}({one}, {other})")).unwrap_or_default()
+            }
+            (Node::Nil, _) => format!("String::from({})", self.text(expression, access)),
+            (Node::Record(fields), _) => {
+                let packed = |field: &Expression| match self.types[field.slot] {
+                    Type::Record(_) => self.value(field, access),
+                    Type::Symbol => format!("pack_symbol({})", self.text(field, access)),
+                    ty => format!("pack_{}({})", ty.name(), self.value(field, access)),
+                };
+                format!("record_of(vec![{}])", fields.iter().map(packed).collect::<Vec<_>>().join(", "))
+            }
+            (Node::Field(record, position), _) => {
+                let unpack = match ty {
+                    Type::Number | Type::Float => "unpack_number",
+                    Type::Unsigned => "unpack_unsigned",
+                    Type::Symbol => "unpack_symbol",
+                    Type::Record(_) => "String::from",
+                };
+                format!("{unpack}(record_field({}.as_str(), {position}))", self.name(*record))
             }
             (_, Type::Float) => format!("float_key({})", self.real(expression, access)),
             (Node::Integer(value), Type::Unsigned) => format!("{}u64", *value as u64),
@@ -226,7 +242,7 @@ impl<'a> Writer<'a> {
             Type::Symbol if function == "strlen" => return format!("(str::len({}) as {ty})", self.text(first, access)),
             Type::Symbol => format!("symbol_to_integer({}, {line})", self.text(first, access)),
             Type::Float => self.real(first, access),
-            Type::Number | Type::Unsigned => self.value(first, access),
+            _ => self.value(first, access),
         };
         let y = arguments.get(1).map(|second| self.value(second, access)).unwrap_or_default();
         let divisor = || match (&arguments[1].node, ty) {

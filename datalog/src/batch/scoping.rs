@@ -1,5 +1,6 @@
 //! Expands disjunctions, and decides which variables an aggregate shares with the conjunction around it.
 
+use super::prelude::regex_match;
 use crate::syntax::{Aggregate, Atom, Fault, Formula, Program, Term, fault};
 use std::collections::BTreeSet;
 
@@ -13,7 +14,7 @@ pub enum Literal<'a> {
     Positive(&'a Atom),
     /// A negated atom.
     Negative(&'a Atom),
-    /// A comparison, `contains` or `!contains`.
+    /// A comparison, or `contains` or `match` with an optional `!`.
     Test(&'a Term, &'static str, &'a Term),
 }
 
@@ -29,7 +30,7 @@ impl<'a> Literal<'a> {
 /// Returns the disjunctive normal form of a formula at `line`.
 ///
 /// # Errors
-/// Fails if it is too large, or uses `match`.
+/// Fails if it is too large, or has an invalid pattern.
 pub fn conjunctions<'a>(program: &Program, formula: &'a Formula, line: usize) -> Result<Vec<Vec<Literal<'a>>>, Fault> {
     expand(program, formula, true, line)
 }
@@ -44,8 +45,13 @@ fn expand<'a>(
     const OPPOSITES: [(&str, &str); 6] = [("=", "!="), ("!=", "="), ("<", ">="), (">=", "<"), (">", "<="), ("<=", ">")];
     let is_builtin = |atom: &Atom, name: &str| atom.relation == name && program.relation(name, line).is_err();
     let literal = match formula {
-        Formula::Atom(atom) if is_builtin(atom, "match") => {
-            return fault(atom.line, "`match` is not supported: use `contains` or `substr`");
+        Formula::Atom(atom) if is_builtin(atom, "match") && atom.terms.len() == 2 => {
+            if let Term::Symbol(pattern) = &atom.terms[0]
+                && let Err(why) = regex_match(pattern, "")
+            {
+                return fault(atom.line, format!("the pattern {pattern:?} has {why}"));
+            }
+            Literal::Test(&atom.terms[0], if holds { "match" } else { "!match" }, &atom.terms[1])
         }
         Formula::Atom(atom) if is_builtin(atom, "contains") && atom.terms.len() == 2 => {
             Literal::Test(&atom.terms[0], if holds { "contains" } else { "!contains" }, &atom.terms[1])
@@ -159,11 +165,11 @@ fn grounded<'a>(literals: &[Literal<'a>], mut bound: BTreeSet<&'a str>) -> BTree
         let before = bound.len();
         for literal in literals {
             match *literal {
-                Literal::Positive(atom) => bound.extend(atom.terms.iter().filter_map(Term::variable)),
+                Literal::Positive(atom) => bound.extend(atom.terms.iter().flat_map(Term::matched)),
                 Literal::Test(left, "=", right) => {
                     for (variable, value) in [(left, right), (right, left)] {
                         let is_known = value.variables().all(|name| bound.contains(name));
-                        bound.extend(variable.variable().filter(|_| is_known));
+                        bound.extend(variable.matched().into_iter().filter(|_| is_known));
                     }
                 }
                 Literal::Negative(_) | Literal::Test(..) => {}

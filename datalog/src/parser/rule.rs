@@ -1,11 +1,9 @@
 //! Parses rules, formulas and terms.
 
-use super::Parser;
+use super::{DEPTH_MAX, Parser};
 use crate::lexer::Token;
 use crate::syntax::{Aggregate, Atom, Fault, Formula, Rule, Term, fault};
 
-/// The depth of formulas and terms. Each operator of a chain such as `a + b + c` adds one.
-const DEPTH_MAX: usize = 48;
 const COMPARISONS: [&str; 6] = ["=", "!=", "<", "<=", ">", ">="];
 /// The binary operators that associate to the left, from the lowest precedence to the highest. Unary operators and `^` follow.
 const BINARY: [&[&str]; 9] = [
@@ -48,9 +46,12 @@ impl Parser {
     }
 
     fn atom(&mut self) -> Result<Atom, Fault> {
-        let (relation, line) = (self.name()?, self.line);
+        let (mut relation, line) = (self.name()?, self.line);
+        while self.takes(".") {
+            relation = format!("{relation}.{}", self.name()?);
+        }
         self.sign("(")?;
-        Ok(Atom { relation, terms: self.list(Self::term)?, line })
+        Ok(Atom { relation, terms: self.list(")", Self::term)?, line })
     }
 
     /// Goes one level deeper.
@@ -62,7 +63,7 @@ impl Parser {
         }
     }
 
-    fn nested<T>(&mut self, parse: impl FnOnce(&mut Self) -> Result<T, Fault>) -> Result<T, Fault> {
+    pub(super) fn nested<T>(&mut self, parse: impl FnOnce(&mut Self) -> Result<T, Fault>) -> Result<T, Fault> {
         self.descend()?;
         let parsed = parse(self)?;
         self.depth -= 1;
@@ -86,8 +87,8 @@ impl Parser {
         let (mut at, mut depth, mut has_comma) = (ahead, 0, false);
         while self.peek(at).is_some() && (at == ahead || depth > 0) {
             match self.spelling(at) {
-                "(" | "{" => depth += 1,
-                ")" | "}" => depth -= 1,
+                "(" | "{" | "[" => depth += 1,
+                ")" | "}" | "]" => depth -= 1,
                 sign => has_comma |= sign == "," && depth == 1,
             }
             at += 1;
@@ -118,6 +119,9 @@ impl Parser {
         }
         if !self.continues(1) && self.takes("false") {
             return Ok(Formula::Or(Vec::new()));
+        }
+        if matches!((self.peek(0), self.spelling(1), self.peek(2)), (Some(Token::Name(_)), ".", Some(Token::Name(_)))) {
+            return self.atom().map(Formula::Atom);
         }
         let left = self.term()?;
         let Some(sign) = COMPARISONS.into_iter().find(|sign| self.takes(sign)) else {
@@ -168,7 +172,7 @@ impl Parser {
                 let inner = self.term()?;
                 self.sign(")").map(|()| inner)
             }
-            Some(Token::Sign("[")) => fault(self.line, "records are not supported: use one column per field"),
+            Some(Token::Sign("[")) => self.list("]", Self::term).map(Term::Record),
             Some(Token::Sign("$")) => fault(self.line, "counters and algebraic data types are not supported"),
             Some(Token::Sign("@")) => fault(self.line, "user-defined functors are not supported"),
             _ => fault(self.line, "expected a variable, a number, a string or `_`"),
@@ -184,12 +188,13 @@ impl Parser {
             return self.aggregate(function, target);
         }
         match name.as_str() {
+            "nil" => return Ok(Term::Nil),
             "_" => return Ok(Term::Any),
             "count" if self.spelling(0) == ":" => return self.aggregate("count", None),
             _ if !self.takes("(") => return Ok(Term::Variable(name)),
             "as" => {
                 let inner = Box::new(self.term()?);
-                let ty = self.sign(",").and_then(|()| self.name())?;
+                let ty = self.sign(",").and_then(|()| self.qualified_name())?;
                 return self.sign(")").map(|()| Term::Cast(inner, ty));
             }
             "ord" => return fault(self.line, "`ord` is not supported: compare the symbols themselves"),
@@ -198,7 +203,7 @@ impl Parser {
         let Some((functor, least, most)) = FUNCTORS.into_iter().find(|(functor, ..)| *functor == name) else {
             return fault(self.line, format!("the functor `{name}` is not supported"));
         };
-        let arguments = self.list(Self::term)?;
+        let arguments = self.list(")", Self::term)?;
         if !(least..=most).contains(&arguments.len()) {
             return fault(self.line, format!("`{name}` does not take {} arguments", arguments.len()));
         }

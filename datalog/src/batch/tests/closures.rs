@@ -26,6 +26,12 @@ impl Closures for Evaluated {
 
     fn call(&mut self, function: FunctionId, arguments: &mut [Value]) -> Result<Value, InterpretError> {
         let (closure, mut variables) = (&self.0[function.0 as usize], Variables::new());
+        if let Expr::Call(call) = &*closure.body
+            && let Expr::Path(name) = &*call.func
+            && update(&path(&name.path), arguments)
+        {
+            return Ok(Value::Unit);
+        }
         closure.inputs.iter().zip(&*arguments).for_each(|(pattern, value)| bind(pattern, value, &mut variables));
         // Only the step of a `fold` assigns, and it assigns to its first argument.
         arguments[0] = match &*closure.body {
@@ -37,6 +43,27 @@ impl Closures for Evaluated {
         };
         Ok(Value::Unit)
     }
+}
+
+/// Applies the function `name` if it changes a collection. A collection is represented by the list of the rows that were added to it.
+fn update(name: &str, arguments: &mut [Value]) -> bool {
+    let ("index_insert" | "unite_classes", [Value::Sequence(rows), row, out @ ..]) = (name, arguments) else {
+        return false;
+    };
+    rows.push(row.clone());
+    if let [out] = out {
+        let (mut classes, mut changed) = (BTreeMap::new(), Vec::new());
+        for link in rows.iter().map(Value::items) {
+            changed.clear();
+            prelude::unite_classes(&mut classes, (&link[0], &link[1]), &mut changed);
+        }
+        *out = pairs(changed);
+    }
+    true
+}
+
+fn pairs(all: Vec<(&Value, &Value)>) -> Value {
+    Value::Sequence(all.into_iter().map(|(first, second)| Value::pair(first.clone(), second.clone())).collect())
 }
 
 fn bind(pattern: &Pat, value: &Value, variables: &mut Variables) {
@@ -217,6 +244,27 @@ fn function(name: &str, arguments: &[Value]) -> Value {
             let pairs = prelude::with_each(arguments[0].clone(), arguments[1].items().to_vec());
             Value::Sequence(pairs.into_iter().map(|(row, value)| Value::pair(row, value)).collect())
         }
+        "BTreeMap::new" => Value::Sequence(Vec::new()),
+        "index_range" => {
+            let mut index = BTreeMap::new();
+            for row in arguments[0].items().iter().map(Value::items) {
+                prelude::index_insert(&mut index, (&row[0], &row[1], &row[2]));
+            }
+            let limits = arguments[2].items().iter().map(Value::items).map(|limit| (text(&limit[0]), &limit[1]));
+            pairs(prelude::index_range(&index, &arguments[1], limits.collect(), s(3)))
+        }
+        "is_match" => Value::Bool(prelude::is_match(s(0), s(1), u(2))),
+        "record_of" => Value::Text(prelude::record_of(arguments[0].items().iter().map(|it| text(it).into()).collect())),
+        "record_field" => Value::Text(prelude::record_field(s(0), u(1) as usize).into()),
+        "record_column" => Value::Text(prelude::record_column(s(0))),
+        "read_record" => Value::Text(prelude::read_record(s(0), s(1), u(2) as usize, s(3), u(4), s(5))),
+        "pack_number" => Value::Text(prelude::pack_number(i(0))),
+        "pack_unsigned" => Value::Text(prelude::pack_unsigned(u(0))),
+        "pack_float" => Value::Text(prelude::pack_float(i(0))),
+        "pack_symbol" => Value::Text(prelude::pack_symbol(s(0))),
+        "unpack_number" => signed(prelude::unpack_number(s(0))),
+        "unpack_unsigned" => Value::number(prelude::unpack_unsigned(s(0))),
+        "unpack_symbol" => Value::Text(prelude::unpack_symbol(s(0))),
         "add_float" => {
             let total = arguments[0].items();
             let (sum, count) = prelude::add_float((integer(&total[0]) as i64, integer(&total[1]) as u64), f(1));

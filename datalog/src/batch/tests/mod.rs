@@ -1,6 +1,8 @@
 //! Runs imported programs in the reference semantics, and compares their files with known results.
 
 mod closures;
+mod indexes;
+mod language;
 
 use super::prelude;
 use crate::to_job;
@@ -192,7 +194,23 @@ fn errors_have_a_line_and_a_cause() {
     check(".decl u(a: unsigned) p(as(x, number)) :- u(x).", "`as`, which converts nothing");
     check("p(1.5).", "but this value is `float`");
     check("p(autoinc()).", "`autoinc` is not supported");
-    check("p(x) :- x = [1, 2].", "records");
+    check("p(x) :- x = [1, 2].", "but `x` is a record");
+    let records = ".type R = [a: number, b: R] .type S = [a: number, b: S] .decl r(x: R) .decl s(x: S)";
+    for (rule, words) in [
+        ("r([1]).", "`R` has 2 fields, not 1"),
+        ("r([1, [\"a\", nil]]).", "expected `number` for field 1 of `R`, but it is `symbol`"),
+        ("r(x) :- s(x).", "expected `R` for the column `x` of `r`, but `x` is `S`"),
+        ("r([_, nil]).", "`_` is unbound"),
+        ("p(x) :- q(x), !r([x, _]).", "`_` is unbound"),
+        ("p(1) :- x < y, r(x), r(y).", "a number or a symbol"),
+        ("r(min x : r(x)).", "a number or a symbol"),
+        ("p(to_number(x)) :- r(x).", "a number or a symbol"),
+        ("p(y) :- x = [1, 2], x = [y].", "a record has 2 fields, not 1"),
+        ("p(sum x : { r([x, _]), q(x) }).", "name the field"),
+        (".input r(delimiter=\",\")", "separate the columns by tabs"),
+    ] {
+        check(&format!("{records} {rule}"), words);
+    }
     check(".decl c(a: number) choice-domain a", "`choice-domain`");
     check(".limitsize p(n=3)", "`.limitsize` is not supported");
     check(".pragma \"fact-dir\" \"facts\"", "`filename`");
@@ -200,11 +218,19 @@ fn errors_have_a_line_and_a_cause() {
     check("p(x, x) :- q(x).", "has 1 columns, not 2");
     check("p(_) :- q(1).", "`_` is unbound");
     check("p(x) :- r(x).", "`r` has no .decl");
-    check("p(1) :- match(\"a.*\", \"ab\").", "`match` is not supported");
+    check("p(1) :- match(\"a[\", \"ab\").", "has an unmatched `[`");
     check("p(ord(\"a\")).", "`ord` is not supported");
     check("p(@f(1)).", "user-defined functors");
     check("p(x) <= p(y) :- x < y.", "subsumption");
-    check(".comp C { }", "components");
+    check(".init c = C", "unknown component `C`");
+    check(".comp C {", "expected `}`");
+    check(".comp C<T> { } .init c = C", "has 1 parameters, not 0");
+    check(".comp C { .init c = C } .init c = C", "itself");
+    check(".comp C : C { } .init c = C", "itself");
+    check(".comp B { .decl r() } .comp C : B { .override r } .init c = C", "`overridable`");
+    let doubling: Vec<_> = (0..30).map(|n| format!(".comp C{} : C{n}, C{n} {{ }}", n + 1)).collect();
+    check(&format!(".comp C0 {{ }} {} .init c = C30", doubling.join(" ")), "more than 100000 steps");
+    check(".decl s(a: number, b: number) eqrel s(x, y) :- e(x, y), !s(y, x).", "`s` reads itself");
     check(".type T = A {} | B {}", "algebraic data types");
     check("#define N 3", "cpp -P");
     check(".output q(IO=sqlite)", "`IO=\"sqlite\"` is not supported");
