@@ -131,6 +131,12 @@ pub struct Progress {
     pub rounds: u64,
     /// Elements that came too late for their window.
     pub late: u64,
+    /// Whether a `window` has ended with a watermark that most of its elements contradict.
+    #[serde(default)]
+    pub has_wrong_watermark: bool,
+    /// Elements that cycles still deferred when the limit of windows after the end of the input was reached.
+    #[serde(default)]
+    pub abandoned: u64,
 }
 
 /// The position of a process in one scope.

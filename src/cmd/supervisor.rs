@@ -117,6 +117,8 @@ pub fn advice(error: &Error) -> (Exit, Option<String>) {
             "founders are created once, before the first start. For a replacement or an additional member, move any old folders \
              away and add `--join --wanted VERSION`; under `run`, use `member replace` and `member scale`"
         }
+        Error::WrongWatermark(_) => "filter out wrong times before `window`, sort the input, or increase `late_after`",
+        Error::StillDeferred(_) => "use longer windows, or let the filter of the cycle release its elements earlier",
         Error::NotRunning(_) => "name a process of an occupied slot",
         Error::NotDrained { .. } => {
             "the program keeps sending with clients and timers stopped. First upgrade to a version with the same plan and \

@@ -111,11 +111,14 @@ impl Staged {
         Ok(unneeded)
     }
 
-    /// Warns of the elements that cycles with a filter have carried out of the last window.
-    pub(super) fn warn_of_carried(&self, epoch: usize, net: &Net) {
+    /// Warns of the elements that cycles with a filter have carried out of the last window, and counts them if the limit ended it.
+    pub(super) fn warn_of_carried(&mut self, epoch: usize, net: &Net) {
         let scope = &self.schedule.scopes[epoch];
         for (carrier, Carried { count, .. }) in scope.gaps.carriers.iter().zip(&self.state.positions[epoch].totals) {
             if carrier.is_filtered && *count > 0 {
+                if self.state.positions[epoch].clock.gap >= scope.gaps.requested_max {
+                    self.state.progress.abandoned += count;
+                }
                 let (name, scope, plural) = (&carrier.name, &scope.name, if *count == 1 { "" } else { "s" });
                 let why = format!("`{name}` in `{scope}` still defers {count} element{plural} at the end of the input");
                 net.log_unless_replayed(Level::Warn, "carried_elements", &why);

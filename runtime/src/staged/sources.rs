@@ -168,10 +168,11 @@ impl Staged {
             let found = self.with_watermark(operator, |it, _| {
                 let jump = it.jump_ms.take().filter(|_| !std::mem::replace(&mut it.has_warned, true));
                 let outlier = it.outlier_ms.take().filter(|_| !std::mem::replace(&mut it.has_reported_outlier, true));
-                (std::mem::take(&mut it.late), it.late_in_a_row, it.largest_ms, jump, outlier)
+                (std::mem::take(&mut it.late), it.late_in_a_row, it.largest_ms, jump, outlier, it.support)
             });
-            let Some((late, in_a_row, largest_ms, jump, outlier)) = found else { return };
+            let Some((late, in_a_row, largest_ms, jump, outlier, support)) = found else { return };
             self.state.progress.late += late;
+            self.state.progress.has_wrong_watermark |= is_last && support < 0;
             let name = self.entries(epoch).nth(index).map_or("", |entry| &entry.name);
             if let Some((time_ms, next_ms)) = outlier {
                 let why = format!(

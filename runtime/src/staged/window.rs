@@ -25,6 +25,8 @@ pub struct Watermark {
     /// Late elements that have not been counted yet.
     pub(super) late: u64,
     pub(super) late_in_a_row: u64,
+    /// Since the last jump: punctual elements minus very late ones. A negative value shows that the jump was wrong.
+    pub(super) support: i64,
     /// Timer events since the last element.
     pub(super) quiet_events: u32,
     /// The time of an element that was very late and has not been reported yet, and the largest time before it.
@@ -56,6 +58,7 @@ impl Watermark {
         let Some(unconfirmed_ms) = self.unconfirmed_ms.take() else { return false };
         if self.is_far_ahead(time_ms) {
             self.advance(time_ms.min(unconfirmed_ms));
+            self.support = self.support.min(1);
         }
         if self.is_far_ahead(unconfirmed_ms) {
             self.outlier_ms.get_or_insert((unconfirmed_ms, time_ms));
@@ -114,10 +117,11 @@ impl<T> Windows<T> {
             (mark.late, mark.late_in_a_row) = (mark.late + 1, mark.late_in_a_row + 1);
             if mark.passed - window > LATE_WINDOWS_MAX && time_ms < mark.largest_ms {
                 mark.jump_ms.get_or_insert((time_ms, mark.largest_ms));
+                mark.support -= 1;
             }
             return Some(element);
         }
-        mark.late_in_a_row = 0;
+        (mark.late_in_a_row, mark.support) = (0, mark.support + 1);
         mark.observe(time_ms);
         self.waiting.entry(window).or_default().push(element);
         None
@@ -155,6 +159,19 @@ mod tests {
         check(&[NOW, 1, 2], &[], 2);
         check(&[1, NOW, 2, NOW, 15, 3], &[3], 15);
         check(&[1, 2, NOW], &[], 2);
+    }
+
+    #[test]
+    fn a_jump_is_wrong_if_most_elements_after_it_are_very_late() {
+        let is_wrong = |times: &[u64]| {
+            let mut windows = Windows::new(10, 0);
+            times.iter().for_each(|time| _ = windows.offer(NOW + time, ()));
+            windows.watermark.support < 0
+        };
+        assert!(is_wrong(&[1, 2, 3, 4, NOW, NOW, 5, 6, 7]));
+        assert!(is_wrong(&[NOW, NOW, 1, 2, 3, 4, 5, 2 * NOW, 2 * NOW]));
+        assert!(!is_wrong(&[1, 2, NOW, NOW, 3, 4, 5, NOW]));
+        assert!(!is_wrong(&[1, 500, 2, 3, 4, 5]));
     }
 
     #[test]

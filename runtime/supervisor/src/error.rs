@@ -87,6 +87,10 @@ pub enum Error {
     Init { data: PathBuf, why: String },
     #[error("cannot inject a fault: {0} is not running, because its member is vacant or lost")]
     NotRunning(String),
+    #[error("the results of {0} are incomplete: times far in the future made most elements after them late")]
+    WrongWatermark(String),
+    #[error("the results of {0} are incomplete: a cycle still defers elements at the limit of windows after the input")]
+    StillDeferred(String),
     /// A live plan change has stopped while messages are still rerouted.
     #[error("{0}")]
     SwitchUnfinished(Box<Error>),

@@ -38,7 +38,7 @@ pub fn composed(a: A, b: B, minute: Minute, second: Second, job: Job) {
     let _fresh = keys.unique().delta().write_to(suki::csv("fresh"));
     let _recent = keys.key_by(|key| *key).count().entries().recent(5).key_by(|x| x.0).max().values().write_to(suki::csv("recent"));
     let (held, define_held) = later::<Stream<(u64, bool), In<Second, B>>>();
-    let held = define_held.is(times.send(b).union(held.filter(|x| !x.1).map(|x| x.0).defer_tick()).cross_singleton(second.number()).map(|x| (x.0, x.0 + 7_000 <= *x.1)));
+    let held = define_held.is(times.send(b).union(held.filter(|x| !x.1).map(|x| x.0).defer_tick()).cross_singleton(second.number()).map(|x| (x.0, x.0 > 0 && x.0 + 7_000 <= *x.1)));
     let _due = held.filter(|x| x.1).map(|x| x.0).write_to(suki::csv("due"));
     let _late = times.late().union(known.late().map(|x| x.0)).send(b).union(starts.late());
 

@@ -100,6 +100,15 @@ fn generated_code_composes_windows() {
     check_results(Generated("dev"), 4);
 }
 
+/// The cycle before `due` never releases the time 0.
+#[test]
+fn an_element_that_is_deferred_beyond_the_limit_fails_the_job() {
+    let folder = inputs(Rust, "deferred", &[100, 0]);
+    let finished = Rust.finish("composed", &folder);
+    assert!(finished.code == 2 && finished.stderr.contains("incomplete: a cycle still defers"), "{finished:?}");
+    assert_eq!(published(&folder, &["due"]), BTreeMap::from([("due/8000.csv".into(), "100".into())]));
+}
+
 /// Runs each command on a further part of the input, and kills all but the last while a window is open.
 fn check_migrations(back_end: BackEnd, name: &str, commands: impl Fn(&Path, &Path) -> Vec<Command>) {
     let (times, folder, runs) = (times(5, 60), inputs(back_end, name, &[]), runs(name));

@@ -14,11 +14,12 @@ fn one_time_far_in_the_future_makes_no_event_late() {
 }
 
 #[test]
-fn two_times_far_in_the_future_get_a_warning() {
+fn two_times_far_in_the_future_fail_the_job() {
     let events: String = [u64::MAX; 2].into_iter().chain(0..1_000).map(|time| bid(time, 1, 1)).collect();
     let finished = Rust.finish("nexmark", &folder("future", &[("events.jsonl", events.as_bytes())]));
     let warning = format!("1000 elements of `in_panes` in a row are late, after one with the time {}", u64::MAX);
-    assert!(finished.code == 0 && finished.stderr.contains(&warning), "{finished:?}");
+    assert!(finished.code == 2 && finished.stderr.contains(&warning), "{finished:?}");
+    assert!(finished.stderr.contains("incomplete: times far in the future"), "{finished:?}");
 }
 
 #[test]

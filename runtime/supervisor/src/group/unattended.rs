@@ -25,6 +25,10 @@ struct Work {
     late: u64,
     /// Whether all epochs have ended, and their results are written.
     is_finished: bool,
+    /// Whether a jump in time has made most elements after it late.
+    has_wrong_watermark: bool,
+    /// Elements that cycles did not release within the limit of windows.
+    abandoned: u64,
 }
 
 impl fmt::Display for Work {
@@ -42,7 +46,7 @@ impl<'a> ProcessGroup<'a> {
     ///
     /// # Errors
     /// Fails if a process does, unless it is durable and was killed from outside. Also fails if a stop signal arrives before all epochs
-    /// have ended.
+    /// have ended, or if a wrong watermark or the limit of windows has left elements out of the results.
     pub fn run_unattended(
         manifest: &Manifest,
         options: GroupOptions,
@@ -85,7 +89,11 @@ impl<'a> ProcessGroup<'a> {
         };
         group.stop()?;
         context.report(Progress::Note(&format!("{program} {word} after {elapsed:.2?}: {work}")));
-        Ok(())
+        match work {
+            Work { has_wrong_watermark: true, .. } => Err(Error::WrongWatermark(program)),
+            Work { abandoned: 1.., .. } => Err(Error::StillDeferred(program)),
+            _ => Ok(()),
+        }
     }
 
     /// Waits until all processes have finished, and keeps `work` up to date.
@@ -158,5 +166,7 @@ fn total(each: &[staged::Progress]) -> Work {
         rounds: work.rounds.max(process.rounds),
         late: work.late + process.late,
         is_finished: work.is_finished && process.is_finished,
+        has_wrong_watermark: work.has_wrong_watermark || process.has_wrong_watermark,
+        abandoned: work.abandoned + process.abandoned,
     })
 }
