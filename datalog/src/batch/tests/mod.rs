@@ -1,9 +1,11 @@
 //! Runs imported programs in the reference semantics, and compares their files with known results.
 
 mod closures;
+mod indexes;
+mod language;
 
 use super::prelude;
-use crate::cmd::import::translated_batch;
+use crate::to_job;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
@@ -15,7 +17,7 @@ type Files = BTreeMap<String, Vec<String>>;
 
 /// Imports a program, which must then have no warning, and returns the files that it writes.
 fn run(datalog: &str, read: impl Fn(&str) -> String) -> Files {
-    let text = translated_batch(datalog).unwrap_or_else(|fault| panic!("{fault:?}"));
+    let text = to_job(datalog).unwrap_or_else(|fault| panic!("{fault:?}"));
     let reading = suki_ir::read("imported.ir", &text, &mut |_| Err("no imports".into()));
     assert!(reading.diagnostics.is_empty(), "{:#?}\n{text}", reading.diagnostics);
     let program = reading.program;
@@ -37,7 +39,8 @@ fn run(datalog: &str, read: impl Fn(&str) -> String) -> Files {
 /// Each program in `tests/datalog` has its input files and its expected output files in comments: `/* NAME`, lines, `*/`.
 #[test]
 fn programs_write_their_known_results() {
-    let folder = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/datalog")).expect("the folder exists");
+    let folder =
+        fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/datalog")).expect("the folder exists");
     let paths: Vec<_> = folder.map(|entry| entry.expect("it can be listed").path()).collect();
     assert!(paths.len() >= 10);
     for path in paths {
@@ -136,7 +139,7 @@ fn substr_never_returns_a_part_of_a_character() {
 fn an_expression_that_can_fail_is_guarded_and_still_a_join_key() {
     let rules = ".decl zero(a: number) zero(0). out(y) :- e(x, _), e(2 / (x - 1), y), zero(z), x - 1 != z.";
     check("number", rules, &["3"]);
-    let text = translated_batch(".decl e(a: number, b: number) .output e e(1, y) :- e(x, 1), e(6 / x, y).");
+    let text = to_job(".decl e(a: number, b: number) .output e e(1, y) :- e(x, 1), e(6 / x, y).");
     let text = text.expect("it is valid");
     assert!(text.find("nonzero(") < text.find(".join("), "{text}");
 }
@@ -173,7 +176,7 @@ fn standard_output_has_the_format_of_souffle() {
 fn errors_have_a_line_and_a_cause() {
     let check = |rules: &str, words: &str| {
         let text = format!(".decl e(a: number, b: number)\n.decl p(a: number)\n.decl q(a: number)\n.output p\n{rules}");
-        let fault = translated_batch(&text).expect_err(rules);
+        let fault = to_job(&text).expect_err(rules);
         assert!(fault.line == 5 && fault.message.contains(words), "{rules}: {fault:?}");
     };
     check("p(x) :- e(x, _), !p(x).", "not stratifiable: `p` reads itself through negation");
@@ -191,7 +194,23 @@ fn errors_have_a_line_and_a_cause() {
     check(".decl u(a: unsigned) p(as(x, number)) :- u(x).", "`as`, which converts nothing");
     check("p(1.5).", "but this value is `float`");
     check("p(autoinc()).", "`autoinc` is not supported");
-    check("p(x) :- x = [1, 2].", "records");
+    check("p(x) :- x = [1, 2].", "but `x` is a record");
+    let records = ".type R = [a: number, b: R] .type S = [a: number, b: S] .decl r(x: R) .decl s(x: S)";
+    for (rule, words) in [
+        ("r([1]).", "`R` has 2 fields, not 1"),
+        ("r([1, [\"a\", nil]]).", "expected `number` for field 1 of `R`, but it is `symbol`"),
+        ("r(x) :- s(x).", "expected `R` for the column `x` of `r`, but `x` is `S`"),
+        ("r([_, nil]).", "`_` is unbound"),
+        ("p(x) :- q(x), !r([x, _]).", "`_` is unbound"),
+        ("p(1) :- x < y, r(x), r(y).", "a number or a symbol"),
+        ("r(min x : r(x)).", "a number or a symbol"),
+        ("p(to_number(x)) :- r(x).", "a number or a symbol"),
+        ("p(y) :- x = [1, 2], x = [y].", "a record has 2 fields, not 1"),
+        ("p(sum x : { r([x, _]), q(x) }).", "name the field"),
+        (".input r(delimiter=\",\")", "separate the columns by tabs"),
+    ] {
+        check(&format!("{records} {rule}"), words);
+    }
     check(".decl c(a: number) choice-domain a", "`choice-domain`");
     check(".limitsize p(n=3)", "`.limitsize` is not supported");
     check(".pragma \"fact-dir\" \"facts\"", "`filename`");
@@ -199,18 +218,26 @@ fn errors_have_a_line_and_a_cause() {
     check("p(x, x) :- q(x).", "has 1 columns, not 2");
     check("p(_) :- q(1).", "`_` is unbound");
     check("p(x) :- r(x).", "`r` has no .decl");
-    check("p(1) :- match(\"a.*\", \"ab\").", "`match` is not supported");
+    check("p(1) :- match(\"a[\", \"ab\").", "has an unmatched `[`");
     check("p(ord(\"a\")).", "`ord` is not supported");
     check("p(@f(1)).", "user-defined functors");
     check("p(x) <= p(y) :- x < y.", "subsumption");
-    check(".comp C { }", "components");
+    check(".init c = C", "unknown component `C`");
+    check(".comp C {", "expected `}`");
+    check(".comp C<T> { } .init c = C", "has 1 parameters, not 0");
+    check(".comp C { .init c = C } .init c = C", "itself");
+    check(".comp C : C { } .init c = C", "itself");
+    check(".comp B { .decl r() } .comp C : B { .override r } .init c = C", "`overridable`");
+    let doubling: Vec<_> = (0..30).map(|n| format!(".comp C{} : C{n}, C{n} {{ }}", n + 1)).collect();
+    check(&format!(".comp C0 {{ }} {} .init c = C30", doubling.join(" ")), "more than 100000 steps");
+    check(".decl s(a: number, b: number) eqrel s(x, y) :- e(x, y), !s(y, x).", "`s` reads itself");
     check(".type T = A {} | B {}", "algebraic data types");
     check("#define N 3", "cpp -P");
     check(".output q(IO=sqlite)", "`IO=\"sqlite\"` is not supported");
     check(".output q(filename=\"p.csv\")", "two outputs write `p.csv`");
     check(&format!("p({}1).", "1 + ".repeat(99)), "nested more than");
     check(&format!("p(1) :- {}true.", "(q(1) ; q(2)), ".repeat(11)), "more than 1000 alternatives");
-    assert!(translated_batch(".decl p(a: number)").is_err_and(|fault| fault.message.contains("no output")));
+    assert!(to_job(".decl p(a: number)").is_err_and(|fault| fault.message.contains("no output")));
 }
 
 #[test]
@@ -284,7 +311,7 @@ fn random_programs_agree_with_naive_evaluation() {
 
 /// Runs one case of Soufflé's own test suite: a folder with `NAME.dl`, `facts/` and the expected `.csv` files.
 ///
-/// `SUKI_DATALOG=souffle/tests/evaluation/aggregates cargo test --bin suki-opt long_campaign -- --ignored`
+/// `SUKI_DATALOG=$PWD/souffle/tests/evaluation/aggregates cargo test -p suki-datalog long_campaign -- --ignored`
 #[test]
 #[ignore = "campaign: needs a case of Soufflé's test suite in SUKI_DATALOG"]
 fn a_long_campaign_agrees_with_a_case_of_souffle() {

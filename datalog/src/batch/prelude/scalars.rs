@@ -1,6 +1,4 @@
-//! The functions that imported programs call. The translation copies those that a program uses into its text.
-//!
-//! Blank lines separate the functions, so there is none inside one. A function is copied if its name precedes `(` or `)`.
+//! Conversions, arithmetic, strings and ranges.
 
 /// Returns the value of a `float`, which is stored as an integer with the same order.
 pub fn float(key: i64) -> f64 {
