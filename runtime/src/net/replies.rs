@@ -25,8 +25,7 @@ impl Net {
                 &mut self.cx,
                 &mut self.peers,
                 &mut self.clients,
-                channel,
-                client,
+                (channel, client),
                 &mut self.scratch,
                 &encode,
             ));
@@ -58,8 +57,7 @@ impl Net {
                 &mut self.cx,
                 &mut self.peers,
                 &mut self.clients,
-                channel,
-                client,
+                (channel, client),
                 &mut self.scratch,
                 &encode,
             );

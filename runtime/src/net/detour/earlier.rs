@@ -136,8 +136,7 @@ impl Detour {
         cx: &mut Context,
         peers: &mut Peers,
         clients: &mut Clients,
-        channel: u16,
-        client: ClientId,
+        (channel, client): (u16, ClientId),
         bytes: &mut Vec<u8>,
         write: &dyn Fn(&mut Vec<u8>) -> Result<(), WireError>,
     ) -> bool {
