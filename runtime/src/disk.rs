@@ -84,6 +84,13 @@ pub fn sync_ancestors(path: &Path) -> io::Result<()> {
     Ok(())
 }
 
+/// Syncs the name of `path` and those of its ancestors, as is needed after [`create_dir_all`].
+#[track_caller]
+pub fn sync_path(path: &Path) -> io::Result<()> {
+    sync_name(path)?;
+    sync_ancestors(path.parent().unwrap_or(path))
+}
+
 /// Syncs the file system that contains `dir`, or all file systems where the platform cannot select one.
 #[track_caller]
 pub fn sync_file_system(dir: &Path) -> io::Result<()> {

@@ -55,10 +55,16 @@ impl JsonLinesConnector {
     /// # Panics
     /// The file cannot be written.
     pub fn write(&self, element: &(impl Serialize + ?Sized)) -> String {
-        let is_torn =
-            |line: &[u8]| serde_json::from_slice::<serde::de::IgnoredAny>(line).is_err_and(|why| why.is_eof());
         sink::to_file(&self.path, |_| Ok(()), is_torn, |_| line_of(element))
     }
+}
+
+/// Returns whether a last line without a line break is the remains of an interrupted write.
+fn is_torn(line: &[u8]) -> bool {
+    // A power failure can leave zeros in place of the appended bytes.
+    let length = line.iter().rposition(|byte| *byte != 0).map_or(0, |at| at + 1);
+    serde_json::from_slice::<serde::de::IgnoredAny>(&line[..length])
+        .map_or_else(|why| why.is_eof(), |_| length < line.len())
 }
 
 impl Format for JsonLinesConnector {
@@ -136,5 +142,20 @@ impl Clone for JsonLinesConnector {
 impl fmt::Debug for JsonLinesConnector {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "json_lines({:?})", self.path)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_torn;
+
+    #[test]
+    fn trailing_zeros_are_an_interrupted_write() {
+        for line in ["\0\0", "[1,\0", "12\0", "[1,"] {
+            assert!(is_torn(line.as_bytes()), "{line:?}");
+        }
+        for line in ["[1]", "text", "text\0"] {
+            assert!(!is_torn(line.as_bytes()), "{line:?}");
+        }
     }
 }

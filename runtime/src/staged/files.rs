@@ -204,7 +204,8 @@ pub fn create_directory(path: &Path) -> io::Result<()> {
     if path.exists() && !path.is_dir() {
         return Err(io::Error::other("it is not a directory, and each epoch needs its own file in it"));
     }
-    std::fs::create_dir_all(path).and_then(|()| sync_directory(path))
+    std::fs::create_dir_all(path)?;
+    if answers::is_logged() { crate::disk::sync_path(&path.canonicalize()?) } else { Ok(()) }
 }
 
 /// In a durable process, syncs the directory that contains `path`.

@@ -98,7 +98,8 @@ impl Part {
         let mut lines = OpenOptions::new();
         let lines = lines.append(true).create_new(true).open(hidden(folder, last + 1)).map_err(said)?;
         if answers::is_logged() {
-            sink::sync_name(&hidden(folder, last + 1)).and_then(|()| sink::sync_name(folder)).map_err(said)?;
+            sink::sync_name(&hidden(folder, last + 1)).map_err(said)?;
+            disk::sync_path(&folder.canonicalize().map_err(said)?).map_err(said)?;
         }
         Part::of(folder, last + 1, shape, lines)
     }
