@@ -30,7 +30,7 @@ pub(crate) struct Core {
     pub handshakes: Pending,
     /// Bytes that are read from one connection before a turn handles them.
     pub turn_bytes: Cell<usize>,
-    /// The same where closures wait for other programs.
+    /// The limit on the input of a turn whose closures wait for other programs.
     pub pacing: Pacing,
     /// Bytes of the clients' read buffers.
     pub client_buffers: Arc<AtomicUsize>,

@@ -49,7 +49,7 @@ const POSTPONED_BYTES_MAX: usize = 16 << 10;
 /// The maintenance rounds for which they wait at most: five seconds.
 pub(crate) const POSTPONED_ROUNDS_MAX: u32 = 20;
 
-/// The log of a durable process, as its network sees it. Turns go on while others are written, and are then written together.
+/// The log of a durable process, as its network sees it. Turns continue while others are written, and are then written together.
 #[derive(Debug, Default)]
 pub(crate) struct TurnLog {
     /// None while earlier turns are computed again.
@@ -121,7 +121,7 @@ impl TurnLog {
         self.writer.is_some()
     }
 
-    /// What is shared with the thread that writes.
+    /// Returns the state that is shared with the writer thread.
     pub fn shared(&self) -> Option<Arc<Shared>> {
         self.writer.as_ref().map(|writer| writer.shared.clone())
     }
@@ -221,7 +221,7 @@ impl TurnLog {
         }
     }
 
-    /// Goes on in a new file where this one is long, and has a snapshot made of everything before.
+    /// Rotates a long log file, and requests a snapshot of all earlier turns.
     ///
     /// # Errors
     /// Nobody knows what is on disk.

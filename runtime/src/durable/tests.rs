@@ -335,7 +335,7 @@ fn two_files(name: &str) -> (Folder, (Adder, Vec<Vec<u8>>)) {
     drop(running);
     folder.1 = 0;
     let mut running = Running::start(&folder).expect("all is there");
-    assert!(!running.net.turns_written(true) && running.net.cx.ended.is_none(), "it goes on in the next file");
+    assert!(!running.net.turns_written(true) && running.net.cx.ended.is_none(), "it resumes in the next file");
     (folder, state)
 }
 

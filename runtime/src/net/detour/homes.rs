@@ -77,7 +77,7 @@ impl Homes {
     }
 }
 
-/// The hash of the names of two homes; none if there is no hop between their families.
+/// Hashes the names of two root processes. Returns `None` if no channel connects their fault domains.
 fn agreement(plan: &Plan, a: Place, b: Place) -> Option<u64> {
     let is_at = |place, role: u16| plan.roles_at(place).any(|(index, _)| index == plan.roles[role as usize].family);
     let leads = |channel: &Channel, from, to| is_at(from, channel.from) && is_at(to, channel.to);

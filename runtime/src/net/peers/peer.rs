@@ -23,7 +23,7 @@ pub(crate) struct Peer {
     pub(super) bond: Bond,
     /// Unused unless its bond is open.
     pub(super) open: OpenSession,
-    /// What it must have alike to be spoken with.
+    /// The hash that both sides of a connection must agree on.
     pub(super) agreement: u64,
     /// Whether this process has a session with it at the present stage.
     pub(super) wanted: bool,
@@ -35,9 +35,9 @@ pub(crate) struct Peer {
     pub is_fed: bool,
     /// Whether elements for it are held, or take a detour.
     pub(super) is_diverted: bool,
-    /// Whether it is in the same family: the processes of a family fail together.
+    /// Whether it is in the same fault domain, whose processes fail together.
     pub family: bool,
-    /// It has said that another process of its family is silent.
+    /// Whether it has reported that another process of its fault domain is silent.
     pub(super) misses_others: bool,
     /// Whether it has the same root process. Only a process that can reroute knows that.
     pub(super) is_inner: bool,

@@ -174,7 +174,7 @@ impl Peers {
             let (nearest, by, other) = self.distances();
             for index in 0..self.all.len() {
                 let peer = &mut self.all[index];
-                // Whoever has reported it knows it.
+                // A peer does not get its own report back.
                 let distance = if index == by { other } else { nearest };
                 let is_due = peer.pace.told != distance || (again && distance > 0);
                 if peer.feeds && peer.state == State::Connected && is_due {

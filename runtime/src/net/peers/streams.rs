@@ -13,7 +13,7 @@ use crate::wire::frame::{self, Frame, Pieces};
 pub(crate) enum Admission {
     /// It is.
     Open,
-    /// A peer reads too slowly, one of the family is silent, or the disk is slow.
+    /// A peer reads too slowly, a process of this fault domain is silent, or the disk is slow.
     Peers,
     /// The process is stopping, or isolated.
     Never,
@@ -56,7 +56,7 @@ impl Peers {
     pub fn admission(&self, cx: &Context, target: Target) -> Admission {
         match target {
             _ if self.is_shut_out(cx, target) => Admission::Never,
-            // The family has to be heard.
+            // Messages from this fault domain must still be read.
             Target::Peer(index) if self.family_waits() && !self.all[index].family => Admission::Peers,
             _ if cx.storage.is_behind() => Admission::Peers,
             Target::Client(_) if cx.stopping => Admission::Never,
