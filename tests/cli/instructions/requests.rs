@@ -17,7 +17,7 @@ use std::process::{Child, Command, Stdio};
 const MEASURED: [(&str, u64); 4] =
     [("proposers", 77_000), ("acceptors", 27_000), ("replicas", 37_000), ("gateway", 148_000)];
 /// The functions that count, with all that they call. None calls another.
-const PROCESS_FUNCTIONS: [&str; 3] = ["*Node>::turn", "*quarantine::from_peer", "*quarantine::from_client"];
+const PROCESS_FUNCTIONS: [&str; 3] = ["*Node>::turn", "*screening::from_peer", "*screening::from_client"];
 const GATEWAY_FUNCTIONS: [&str; 2] = ["<hyper::server::conn::http1::Connection<*Future>::poll", "*state::State*::take"];
 const REQUESTS: u64 = 3_000;
 const HTTP_REQUESTS: u64 = 200;
