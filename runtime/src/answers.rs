@@ -3,6 +3,7 @@
 //! A durable process keeps these answers with the turn in which they came, and takes them from there when it computes that
 //! turn again. The time for which closures wait counts as work of the process.
 
+use crate::disk;
 pub use crate::environment::is_simulated;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
@@ -24,7 +25,7 @@ thread_local! {
     static TURN: RefCell<Turn> = const { RefCell::new(Turn::Plain) };
     static WAITED_NS: Cell<u64> = const { Cell::new(0) };
     static CALLED_NS: Cell<u64> = const { Cell::new(0) };
-    static UNSYNCED: RefCell<Vec<Arc<SinkFile>>> = const { RefCell::new(Vec::new()) };
+    static UNSYNCED: RefCell<Vec<Arc<dyn Unsynced>>> = const { RefCell::new(Vec::new()) };
     static FINISHERS: RefCell<BTreeMap<&'static str, fn()>> = const { RefCell::new(BTreeMap::new()) };
     static ARE_EXPECTED: Cell<bool> = const { Cell::new(false) };
     static ARE_HELD: Cell<bool> = const { Cell::new(false) };
@@ -104,7 +105,23 @@ pub(crate) fn called_ns() -> u64 {
     CALLED_NS.get()
 }
 
-/// An open file that a sink appends to.
+/// An open file that a sink appends to, on the real disk or on a simulated one.
+#[derive(Debug)]
+pub struct OutputFile {
+    /// The file.
+    pub file: disk::File,
+    /// Its path, for error messages.
+    pub path: String,
+}
+
+impl OutputFile {
+    /// Has a durable process sync the file before it logs the current turn, because replay does not repeat the turn's writes.
+    pub fn sync_with_turn(self: &Arc<Self>) {
+        sync_before_log(self);
+    }
+}
+
+/// An [`OutputFile`] that was opened without the [`disk`] interface.
 #[derive(Debug)]
 pub struct SinkFile {
     /// The file.
@@ -113,22 +130,61 @@ pub struct SinkFile {
     pub path: String,
 }
 
-/// Has a durable process sync `file` before it logs the current turn, because replay does not repeat the turn's writes.
+/// Has a durable process sync `file` before it logs the current turn. See [`OutputFile::sync_with_turn`].
 pub fn sync_with_turn(file: &Arc<SinkFile>) {
+    sync_before_log(file);
+}
+
+/// A file that a turn has written to.
+pub(crate) trait Unsynced: std::fmt::Debug + Send + Sync {
+    fn sync(&self) -> std::io::Result<()>;
+}
+
+impl Unsynced for OutputFile {
+    fn sync(&self) -> std::io::Result<()> {
+        self.file.sync_data().map_err(|error| cannot_sync(&self.path, &error))
+    }
+}
+
+impl Unsynced for SinkFile {
+    fn sync(&self) -> std::io::Result<()> {
+        self.file.sync_data().map_err(|error| cannot_sync(&self.path, &error))
+    }
+}
+
+fn cannot_sync(path: &str, error: &std::io::Error) -> std::io::Error {
+    std::io::Error::new(error.kind(), format!("cannot sync {path}: {error}"))
+}
+
+fn sync_before_log(file: &Arc<impl Unsynced + 'static>) {
     if is_logged() {
-        UNSYNCED.with_borrow_mut(|files| add_once(files, file));
+        UNSYNCED.with_borrow_mut(|files| add_once(files, file.clone()));
     }
 }
 
-/// Moves the files that were passed to [`sync_with_turn`] to `into`.
-pub(crate) fn take_unsynced(into: &mut Vec<Arc<SinkFile>>) {
-    UNSYNCED.with_borrow_mut(|files| files.drain(..).for_each(|file| add_once(into, &file)));
+/// Moves the files that have to be synced with the turn to `into`.
+pub(crate) fn take_unsynced(into: &mut Vec<Arc<dyn Unsynced>>) {
+    UNSYNCED.with_borrow_mut(|files| files.drain(..).for_each(|file| add_once(into, file)));
 }
 
-fn add_once(files: &mut Vec<Arc<SinkFile>>, file: &Arc<SinkFile>) {
-    if !files.iter().any(|known| Arc::ptr_eq(known, file)) {
-        files.push(Arc::clone(file));
+fn add_once(files: &mut Vec<Arc<dyn Unsynced>>, file: Arc<dyn Unsynced>) {
+    if !files.iter().any(|known| Arc::ptr_eq(known, &file)) {
+        files.push(file);
     }
+}
+
+/// Runs `write` as a turn of a durable process without a log, for crash tests of sinks.
+///
+/// # Errors
+/// Fails if `write` panics, or if one of its files cannot be synced.
+#[cfg(any(test, feature = "simulated-disk"))]
+pub fn durable_turn(write: impl FnOnce()) -> std::io::Result<()> {
+    log();
+    let result = std::panic::catch_unwind(std::panic::AssertUnwindSafe(write));
+    logged();
+    let files = UNSYNCED.take();
+    result.map_err(|panic| std::io::Error::other(panic.downcast_ref::<String>().cloned().unwrap_or_default()))?;
+    files.iter().try_for_each(|file| file.sync())
 }
 
 /// Registers the function that completes the output of one `kind` of sink. It runs before a finite program reports its end.

@@ -143,6 +143,12 @@ pub fn is_file(path: &Path) -> bool {
     metadata(path).is_ok_and(|found| found.is_file)
 }
 
+/// Returns `path` without symbolic links. A simulated disk has none.
+pub fn canonicalize(path: &Path) -> io::Result<PathBuf> {
+    if_simulated!(_disk => metadata(path).map(|_| path.into()));
+    fs::canonicalize(path)
+}
+
 /// Returns the paths of the entries of `dir`, in any order.
 pub fn list(dir: &Path) -> io::Result<Vec<PathBuf>> {
     if_simulated!(disk => disk.inspect(|tree| tree.list(dir)));

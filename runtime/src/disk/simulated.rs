@@ -148,7 +148,7 @@ impl SimulatedDisk {
         self.state().stalled_syncs
     }
 
-    pub(super) fn current() -> Option<SimulatedDisk> {
+    pub(crate) fn current() -> Option<SimulatedDisk> {
         // Sinks finish their files in the destructors of other thread-local values.
         CURRENT.try_with(|current| current.borrow().clone()).ok().flatten()
     }

@@ -1,13 +1,13 @@
-//! The file operations of epoch outputs, on the real disk or on a simulated one.
+//! The file operations of epoch outputs, through [`crate::disk`].
 
-use crate::answers::{self, SinkFile};
+use crate::answers::{self, OutputFile};
+#[cfg(any(test, feature = "simulated-disk"))]
+use crate::disk::simulated::SimulatedDisk;
+use crate::disk::{self, Access, File};
 use crate::file_lock::FileLock;
 use serde::{Deserialize, Serialize};
 use std::cell::RefCell;
-use std::collections::BTreeMap;
-use std::fs::{File, OpenOptions};
 use std::io::{self, ErrorKind, Read};
-use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -15,10 +15,12 @@ thread_local! {
     static DISK: RefCell<Option<Disk>> = const { RefCell::new(None) };
 }
 
-/// The files of all simulated processes on this thread. Without one, their output is discarded.
+/// Records the files that the simulated processes on this thread publish. It needs the feature `simulated-disk`.
 #[derive(Debug, Default)]
 pub struct Disk {
-    hidden: BTreeMap<PathBuf, Vec<u8>>,
+    /// The disk of the processes that have not entered one of their own.
+    #[cfg(any(test, feature = "simulated-disk"))]
+    shared: SimulatedDisk,
     published: Vec<Publication>,
 }
 
@@ -32,49 +34,53 @@ pub struct Publication {
 }
 
 impl Disk {
-    /// Gives the simulated processes on this thread an empty disk.
+    /// Begins an empty record.
     pub fn install() {
         DISK.set(Some(Disk::default()));
     }
 
-    /// Removes the files that have been published since the last call, as a consumer would.
+    /// Returns the files that have been published since the last call.
     pub fn take_published() -> Vec<Publication> {
         DISK.with_borrow_mut(|disk| disk.as_mut().map(|disk| std::mem::take(&mut disk.published)).unwrap_or_default())
     }
 }
 
-/// Applies `action` to the simulated disk, if there is one.
-fn simulate(action: impl FnOnce(&mut Disk) -> io::Result<()>) -> io::Result<()> {
-    DISK.with_borrow_mut(|disk| disk.as_mut().map_or(Ok(()), action))
+/// Runs `action` on the disk of this process. A simulated process that has none discards its output.
+fn on_disk(action: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+    if !answers::is_simulated() {
+        return action();
+    }
+    #[cfg(any(test, feature = "simulated-disk"))]
+    if SimulatedDisk::current().is_some() {
+        return action();
+    } else if let Some(shared) = DISK.with_borrow(|disk| Some(disk.as_ref()?.shared.clone())) {
+        // This disk never loses power, and no log writer syncs it.
+        return shared.enter(action).inspect(|()| answers::take_unsynced(&mut Vec::new()));
+    }
+    Ok(())
 }
 
 /// The hidden file that is being written. It is opened on demand.
 #[derive(Clone, Debug, Default)]
-pub struct Hidden(Option<Arc<SinkFile>>);
+pub struct Hidden(Option<Arc<OutputFile>>);
 
 impl Hidden {
     /// Writes `bytes` at `offset`, over whatever a lost turn has left there.
     pub fn write(&mut self, path: &Path, offset: u64, bytes: &[u8]) -> io::Result<()> {
-        if answers::is_simulated() {
-            return simulate(|disk| {
-                let file = disk.hidden.entry(path.into()).or_default();
-                file.truncate(offset as usize);
-                file.extend(bytes);
-                Ok(())
-            });
-        }
-        let sink = match &self.0 {
-            Some(open) => open,
-            None => {
-                let file = OpenOptions::new().write(true).create(true).truncate(false).open(path)?;
-                check_length(&file, offset)?;
-                sync_directory(path)?;
-                self.0.insert(Arc::new(SinkFile { file, path: path.display().to_string() }))
-            }
-        };
-        sink.file.write_all_at(bytes, offset)?;
-        answers::sync_with_turn(sink);
-        Ok(())
+        on_disk(|| {
+            let open = match &self.0 {
+                Some(open) => open,
+                None => {
+                    let file = File::new(path, Access::UpdateOrCreate)?;
+                    check_length(&file, offset)?;
+                    sync_directory(path)?;
+                    self.0.insert(Arc::new(OutputFile { file, path: path.display().to_string() }))
+                }
+            };
+            open.file.write_all_at(bytes, offset)?;
+            open.sync_with_turn();
+            Ok(())
+        })
     }
 }
 
@@ -116,7 +122,7 @@ impl io::Write for Contents {
 
 fn check_length(hidden: &File, bytes: u64) -> io::Result<()> {
     let why = "its hidden file has lost rows. Restore that file, or start again with another --data";
-    if hidden.metadata()?.len() < bytes { Err(io::Error::other(why)) } else { Ok(()) }
+    if hidden.length()? < bytes { Err(io::Error::other(why)) } else { Ok(()) }
 }
 
 /// Renames a hidden file with these `contents` to `path`. If it `is_recovered` from the log, that may have happened already.
@@ -127,38 +133,34 @@ pub fn publish(
     may_replace: bool,
     is_recovered: bool,
 ) -> io::Result<()> {
-    let bytes = contents.bytes;
-    if answers::is_simulated() {
-        return simulate(|disk| match disk.hidden.remove(hidden) {
-            Some(mut file) => {
-                file.truncate(bytes as usize);
-                disk.published.push(Publication { path: path.into(), bytes: file });
-                Ok(())
-            }
-            None if is_recovered => Ok(()),
-            None => Err(ErrorKind::NotFound.into()),
-        });
-    }
-    let file = match OpenOptions::new().read(true).write(true).open(hidden) {
-        Err(error) if is_recovered && error.kind() == ErrorKind::NotFound => return sync_directory(path),
-        opened => opened?,
-    };
-    if !may_replace && path.exists() {
-        return Err(io::Error::other("it is left from an earlier run. Move the old files away"));
-    }
-    check_length(&file, bytes)?;
-    file.set_len(bytes)?;
-    if let Ok(replaced) = path.metadata() {
-        // Some file systems have no permissions.
-        let _ = file.set_permissions(replaced.permissions());
-    }
-    if answers::is_logged() {
-        contents.check(&file)?;
-    }
-    // Otherwise a power failure could replace the old result by an incomplete one.
-    file.sync_all()?;
-    std::fs::rename(hidden, path)?;
-    sync_directory(path)
+    on_disk(|| {
+        let file = match File::new(hidden, Access::Update) {
+            Err(error) if is_recovered && error.kind() == ErrorKind::NotFound => return sync_directory(path),
+            opened => opened?,
+        };
+        if !may_replace && disk::exists(path) {
+            return Err(io::Error::other("it is left from an earlier run. Move the old files away"));
+        }
+        check_length(&file, contents.bytes)?;
+        file.set_len(contents.bytes)?;
+        if let Some(real) = file.real()
+            && let Ok(replaced) = path.metadata()
+        {
+            // Some file systems have no permissions.
+            let _ = real.set_permissions(replaced.permissions());
+        }
+        if answers::is_logged() {
+            contents.check(&file)?;
+        }
+        // Otherwise a power failure could replace the old result by an incomplete one.
+        file.sync_all()?;
+        disk::rename(hidden, path)?;
+        sync_directory(path)?;
+        DISK.with_borrow_mut(|record| {
+            let Some(Disk { published, .. }) = record else { return Ok(()) };
+            disk::read(path).map(|bytes| published.push(Publication { path: path.into(), bytes }))
+        })
+    })
 }
 
 /// A lock on a hidden file or an output directory. Two writers would mix their rows in the same hidden files.
@@ -185,7 +187,11 @@ pub fn resolved(path: PathBuf) -> PathBuf {
 
 /// Fails if `path` is a directory, a device or a pipe, which a rename must not replace.
 pub fn check_replaceable(path: &Path) -> io::Result<()> {
-    if answers::is_simulated() || !path.exists() || path.is_file() {
+    if answers::is_simulated() {
+        // A simulated disk lacks the directories that the user has created.
+        return path.parent().map_or(Ok(()), create_directory);
+    }
+    if !disk::exists(path) || disk::is_file(path) {
         return Ok(());
     }
     Err(io::Error::other("it is not a regular file. Choose another path, or write to standard output"))
@@ -193,29 +199,62 @@ pub fn check_replaceable(path: &Path) -> io::Result<()> {
 
 /// Empties `path`, if it is a regular file.
 pub fn truncate(path: &Path) -> io::Result<()> {
-    if answers::is_simulated() || !path.is_file() { Ok(()) } else { File::create(path)?.sync_all() }
+    on_disk(|| if disk::is_file(path) { File::create(path)?.sync_all() } else { Ok(()) })
 }
 
 /// Creates the directory for the files of several epochs.
 pub fn create_directory(path: &Path) -> io::Result<()> {
-    if answers::is_simulated() {
-        return Ok(());
-    }
-    if path.exists() && !path.is_dir() {
-        return Err(io::Error::other("it is not a directory, and each epoch needs its own file in it"));
-    }
-    std::fs::create_dir_all(path)?;
-    if answers::is_logged() { crate::disk::sync_path(&path.canonicalize()?) } else { Ok(()) }
+    on_disk(|| {
+        if disk::exists(path) && !disk::is_dir(path) {
+            return Err(io::Error::other("it is not a directory, and each epoch needs its own file in it"));
+        }
+        disk::create_dir_all(path)?;
+        if answers::is_logged() { disk::sync_path(&disk::canonicalize(path)?) } else { Ok(()) }
+    })
 }
 
 /// In a durable process, syncs the directory that contains `path`.
+#[track_caller]
 fn sync_directory(path: &Path) -> io::Result<()> {
-    if answers::is_logged() { crate::disk::sync_name(path) } else { Ok(()) }
+    if answers::is_logged() { disk::sync_name(path) } else { Ok(()) }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::disk::simulated::scenario::{
+        Outcome, Scenario, acknowledge, acknowledged, assert_syncs_are_needed, ensure,
+    };
+
+    /// Continues a durable run after its last logged turn. The first turn writes a window, and the second publishes it.
+    fn write_window() -> Outcome {
+        let (hidden, path, late) = (Path::new("new/nested/.0.part"), Path::new("new/nested/0.csv"), Path::new("late"));
+        let (mut contents, mut unsynced, logged_turns) = (Contents::default(), Vec::new(), acknowledged());
+        contents.extend(b"rows");
+        answers::log();
+        if logged_turns == 0 {
+            truncate(late)?;
+            create_directory(Path::new("new/nested"))?;
+            Hidden::default().write(hidden, 0, b"rows, and those of a lost turn")?;
+            answers::take_unsynced(&mut unsynced);
+            unsynced.iter().try_for_each(|file| file.sync())?;
+            acknowledge(1);
+        }
+        if logged_turns < 2 {
+            publish(hidden, contents, path, false, logged_turns == 1)?;
+            acknowledge(2);
+        }
+        let found = (disk::read_to_string(path)?, disk::read_to_string(late)?);
+        ensure(found.0 == "rows" && found.1.is_empty(), found)
+    }
+
+    #[test]
+    fn a_window_in_new_nested_directories_survives_power_cuts() {
+        let prepare = || Ok(disk::write(Path::new("late"), "old")?);
+        let scenario = Scenario { prepare, run: write_window, recover: write_window };
+        scenario.assert_recovers();
+        assert_syncs_are_needed(&[scenario], &[("staged/files.rs", include_str!("files.rs"))]);
+    }
 
     #[test]
     fn rows_of_another_run_are_detected() {

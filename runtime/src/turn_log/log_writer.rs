@@ -2,7 +2,7 @@
 //! meanwhile. Where there is not, the process does it itself: waking a thread takes long on a busy machine.
 
 use super::SPARE_BYTES_MAX;
-use crate::answers::SinkFile;
+use crate::answers::Unsynced;
 use crate::block_file::BlockFile;
 use crate::disk::{self, File};
 use crate::file_lock;
@@ -27,7 +27,7 @@ pub struct Tail {
     /// An empty buffer, which becomes `block` when the thread takes that.
     spare: Vec<u8>,
     /// The files that the turns in `block` have written to.
-    pub sinks: Vec<Arc<SinkFile>>,
+    pub sinks: Vec<Arc<dyn Unsynced>>,
     /// Blocks whose writing has begun.
     pub begun: u64,
     /// Blocks that are on disk.
@@ -180,11 +180,8 @@ impl Shared {
     }
 
     /// Syncs the sinks, and only then logs their turns: replay does not write the elements of a logged turn again.
-    fn append(&self, file: &mut BlockFile, block: &mut [u8], sinks: Vec<Arc<SinkFile>>) -> io::Result<()> {
-        for sink in sinks {
-            let named = |error: io::Error| io::Error::new(error.kind(), format!("cannot sync {}: {error}", sink.path));
-            sink.file.sync_data().map_err(named)?;
-        }
+    fn append(&self, file: &mut BlockFile, block: &mut [u8], sinks: Vec<Arc<dyn Unsynced>>) -> io::Result<()> {
+        sinks.iter().try_for_each(|sink| sink.sync())?;
         self.folder.iter().for_each(yield_to_backup);
         file.append(block)
     }
@@ -255,7 +252,7 @@ mod tests {
         let (length, writer) = (file.length(), LogWriter::new(file, None).expect("there is a thread"));
         let pipe = std::os::fd::OwnedFd::from(io::pipe().expect("there is a pipe").1);
         answers::log();
-        answers::sync_with_turn(&Arc::new(SinkFile { file: pipe.into(), path: "out.csv".into() }));
+        answers::sync_with_turn(&Arc::new(answers::SinkFile { file: pipe.into(), path: "out.csv".into() }));
         let mut tail = writer.shared.lock();
         answers::take_unsynced(&mut tail.sinks);
         tail.block = vec![0; 2 * BLOCK_HEADER_BYTES];
