@@ -3,7 +3,7 @@
 //! **Scope**: `serve` the event loop of a process (a [`Node`] handles arrived messages in turns and sends
 //! through [`Net`]); `process` the state that its tasks share; `turn` the sequence of a turn; `environment` the wall clock and random numbers;
 //! `turn_log` the write-ahead log, in a `folder`; `quarantine` messages that crash a process; `session` exactly-once delivery across reconnections; `wire` frames, codecs, handshake;
-//! `transport` TCP and Unix sockets, read into a `read_buffer`; `tls` who may connect; `membership` addresses; `rejoin` members
+//! `transport` TCP and Unix sockets, read into a `read_buffer`; `tls` who may connect; `handshake` how clients connect; `membership` addresses; `rejoin` members
 //! that come and go; `client` the load driver, and what
 //! applications call a program with; `journal` logs on disk, `durable` processes that survive crashes, both in
 //! `block_file`s; `disk` real and simulated file operations; `data_directory` keeps state private; `file_lock` marks files as in use; `service_id` separates a restored service from its original; `staged` progress tracking for epochs and loops; `stage` how running processes change to another plan; `ask` requests to other programs; `answers` what programs and files say to closures; `keep` what snapshots save, `msgpack` in which form; `op`, `lattice`, `sequence` the state of operators; `guard` run-time checks of split states; `value` untyped values; `counters`,
@@ -35,6 +35,7 @@ mod flags;
 mod folder;
 pub mod guard;
 pub mod handed;
+mod handshake;
 pub mod hashed;
 pub mod host;
 pub mod idempotency;

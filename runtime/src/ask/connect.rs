@@ -5,19 +5,18 @@ use super::interface::{Contract, Endpoint, Interface};
 use super::ledger::{Event, Link, Session};
 use super::lookup::{self, Found};
 use super::transfer::{self, Connections};
+use crate::handshake::{self, Greeted};
 use crate::ids::random_id;
 use crate::limits::{ASK_OUTDATED_MS_MAX, ASK_REDIAL_MS, ASK_SILENT_MS, HELLO_MS_MAX};
 use crate::log::Level;
 use crate::process::Core;
-use crate::tls::{self, Tls, client_name, instance_name};
 use crate::transport::{Reading, Writing};
-use crate::wire::hello::{From, Hello, Refusal, Terms, WELCOME_BYTES, Welcome, decode_answer};
+use crate::wire::hello::{From, Hello, Refusal, Terms, Welcome};
 use crate::{ClientId, Membership};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
-use tokio::io::AsyncReadExt;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 /// The reason why the task has no connections.
@@ -31,15 +30,11 @@ pub(super) enum Break {
     Lost(String),
 }
 
-/// A connection with the process's response to the handshake.
-type Greeted = (Reading, Writing, Result<Welcome, Refusal>);
-
 /// The addresses of a callee, and the certificate for it.
 struct Access<'a> {
     target: &'a [String; 3],
     path: PathBuf,
-    membership: Membership,
-    tls: Option<Tls>,
+    processes: handshake::Access,
 }
 
 impl<'a> Access<'a> {
@@ -55,23 +50,12 @@ impl<'a> Access<'a> {
             ))
         })?;
         let folder = std::env::var_os(format!("SUKI_TLS_{suffix}"));
-        let tls = folder.map(|folder| Tls::open(Path::new(&folder), client_name(callee))).transpose();
-        Ok(Access { target, path, membership, tls: tls.map_err(|error| Break::Mismatch(error.to_string()))? })
+        let processes = handshake::Access::new(callee, membership, folder.as_ref().map(Path::new));
+        Ok(Access { target, path, processes: processes.map_err(|error| Break::Mismatch(error.to_string()))? })
     }
 
     async fn greet(&self, process: &str, hello: Hello) -> Result<Greeted, Break> {
-        let greeted = async {
-            let address = self.membership.address_of(process).map_err(io::Error::other)?;
-            let address = address.ok_or_else(|| io::Error::other("it has not started"))?;
-            let name = || instance_name(&self.target[0], process);
-            let (mut reading, writing) = tls::connect_named(self.tls.as_ref(), name, &address).await?;
-            writing.write_all(&hello.encode()).await?;
-            let mut answer = [0; WELCOME_BYTES];
-            reading.read_exact(&mut answer).await?;
-            Ok::<_, io::Error>((reading, writing, decode_answer(&answer)))
-        };
-        let greeted = timeout(Duration::from_millis(HELLO_MS_MAX), greeted).await;
-        greeted.unwrap_or_else(|late| Err(late.into())).map_err(|error| Break::Away(format!("{process}: {error}")))
+        self.processes.greet(process, hello).await.map_err(|error| away(process, &error))
     }
 
     /// Gets the contract from one process. The connection stays open for routing.
@@ -86,7 +70,7 @@ impl<'a> Access<'a> {
             lookup::read::<Found>(&mut reading).await
         };
         let found = timeout(Duration::from_millis(HELLO_MS_MAX), found).await.unwrap_or_else(|late| Err(late.into()));
-        let found = found.map_err(|error| Break::Away(format!("{process}: {error}")))?;
+        let found = found.map_err(|error| away(process, &error))?;
         if found.program != self.target[0] || found.process != process {
             let (path, other, program) = (self.path.display(), found.process, found.program);
             return Err(Break::Mismatch(format!("{path} leads to {other} of the program `{program}`")));
@@ -101,7 +85,7 @@ impl<'a> Access<'a> {
     /// Gets the contract from any process, since addresses may be left from an earlier plan.
     async fn contract(&self) -> Result<Contract, Break> {
         let mut why = Break::Away(format!("{} has no addresses, so it has not started", self.path.display()));
-        for process in self.membership.names() {
+        for process in self.processes.membership.names() {
             match self.look_up(&process).await {
                 Ok((contract, ..)) => return Ok(contract),
                 Err(error) if !matches!(why, Break::Mismatch(_)) => why = error,
@@ -119,14 +103,8 @@ impl<'a> Access<'a> {
         let from =
             From::Session { role, client, incarnation: *incarnation, received: *received, acknowledged: *acknowledged };
         let hello = Hello { plan: contract.plan, to: endpoint.place(), from };
-        let mut greeted = self.greet(name, hello).await;
-        // After a change of plan, the root process continues the sessions of its former helpers.
-        if !is_new && root != name && matches!(greeted, Err(_) | Ok((_, _, Err(Refusal::Plan | Refusal::Address)))) {
-            let instead = self.greet(root, hello).await;
-            if matches!(instead, Ok((_, _, Ok(_) | Err(Refusal::Resume)))) {
-                greeted = instead;
-            }
-        }
+        let root = if is_new { name } else { root };
+        let mut greeted = self.processes.resume(name, root, hello).await.map_err(|error| away(name, &error));
         let is_durable = !(is_new && matches!(greeted, Ok((_, _, Err(Refusal::Stranger)))));
         if !is_durable {
             greeted = self.greet(name, Hello { from: From::Client { role, client }, ..hello }).await;
@@ -145,6 +123,10 @@ struct Linked {
     writing: Writing,
     welcome: Welcome,
     is_durable: bool,
+}
+
+fn away(process: &str, error: &io::Error) -> Break {
+    Break::Away(format!("{process}: {error}"))
 }
 
 fn refused(process: &str, refusal: Refusal) -> Break {

@@ -7,7 +7,6 @@ mod write;
 use super::check::Spec;
 use super::driver::{Driver, Output, Phase};
 use super::figures::Figures;
-use super::greeting::Access;
 use super::json;
 use super::limits::CLIENTS_PER_IDENTITY;
 use super::load::Load;
@@ -18,20 +17,18 @@ use super::script::ScriptLine;
 use super::think::TICK;
 use crate::client::check::{Tally, Verdict};
 use crate::cpu_throttle::thread_cpu_ns;
-use crate::limits::READ_BYTES_MAX;
-use crate::read_buffer::ReadBuffer;
-use crate::transport::Reading;
+use crate::handshake::{Access, greet};
 use crate::wire::hello::From;
 use crate::{ClientId, Membership};
-use connect::{connect_all, greet};
+use connect::connect_all;
 pub use proxy::{Proxy, Subscriber, drive_through};
 use std::cell::RefCell;
 use std::rc::Rc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::task::spawn_local;
-use tokio::time::{MissedTickBehavior, interval, sleep};
-use write::{write, write_all};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
+use write::write;
 
 /// Interval at which requests are sent if a rate is given.
 const RATE_TICK: Duration = Duration::from_millis(1);
@@ -63,7 +60,7 @@ impl<P: Program, S: Spec<Request = P::Request, Reply = P::Reply>> Shared<P, S> {
     fn new(program: P, spec: S, load: Load) -> Result<Rc<Self>, String> {
         let plan = program.plan();
         let membership = Membership::read_for_client(&load.membership, plan).map_err(|error| error.to_string())?;
-        let access = Access::new(plan, membership, load.tls.as_deref()).map_err(|error| error.to_string())?;
+        let access = Access::new(plan.program, membership, load.tls.as_deref()).map_err(|error| error.to_string())?;
         let driver = Driver::new(program, spec, load).map_err(|error| format!("cannot start a thread: {error}"))?;
         Ok(Rc::new(Shared { driver: RefCell::new(driver), dirty: Notify::new(), access }))
     }
@@ -162,15 +159,15 @@ where
     P: Program,
     S: Spec<Request = P::Request, Reply = P::Reply>,
 {
-    let (places, role, first) = {
+    let (plan, places, role, first) = {
         let driver = shared.driver.borrow();
-        (driver.routes.places.len(), driver.program.role(), driver.id(0))
+        (driver.program.plan(), driver.routes.places.clone(), driver.program.role(), driver.id(0))
     };
     // A client of the same identity that has not connected before.
     let last = ClientId::new(first.number() + CLIENTS_PER_IDENTITY - 1);
-    for place in 0..places {
+    for place in places {
         // One that cannot be reached says nothing.
-        if let Ok((_, _, Ok(welcome))) = greet(shared, From::Client { role, client: last }, place).await {
+        if let Ok((_, _, Ok(welcome))) = greet(plan, &shared.access, place, From::Client { role, client: last }).await {
             shared.driver.borrow_mut().has_others |= welcome.received > 0;
         }
     }
@@ -211,31 +208,6 @@ async fn wait<P: Program, S: Spec>(
             reported = Instant::now();
             let driver = shared.driver.borrow();
             emit(report::Event::Progress { replies: driver.figures.counts.replies });
-        }
-    }
-}
-
-/// Reads until the connection ends.
-async fn read<P, S>(shared: &Rc<Shared<P, S>>, client: u32, place: usize, mut reading: Reading)
-where
-    P: Program,
-    S: Spec<Request = P::Request, Reply = P::Reply>,
-{
-    let mut buffer = ReadBuffer::new(None);
-    while buffer.fill(&mut reading, READ_BYTES_MAX).await.is_ok_and(|count| count > 0) {
-        let mut driver = shared.driver.borrow_mut();
-        let taken = match driver.take(client, place, buffer.bytes()) {
-            Ok(taken) => taken,
-            Err(error) => return driver.figures.wrong(|| format!("cannot decode a frame: {error}")),
-        };
-        buffer.consume(taken);
-        let is_late = driver.is_late();
-        if driver.is_dirty() {
-            shared.dirty.notify_one();
-        }
-        drop(driver);
-        if is_late {
-            write_all(shared);
         }
     }
 }

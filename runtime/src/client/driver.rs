@@ -1,30 +1,28 @@
 //! The clients of a load driver: their requests, and the handling of replies. Sockets are opened elsewhere.
 
+mod links;
 pub(super) mod proxied;
 mod sending;
 
 use super::check::{Operation, Shared, Spec, Tally, Verdict};
 use super::checker::Checker;
 use super::figures::Figures;
-use super::limits::{CLIENTS_PER_IDENTITY, IDENTITY_MAX, REQUESTS_PER_IDENTITY, UNDECIDED_MAX, UNWRITTEN_NS_MAX};
-use super::link::{ClientOutbox, Flushed, Link, Routes};
+use super::limits::{CLIENTS_PER_IDENTITY, IDENTITY_MAX, REQUESTS_PER_IDENTITY, UNDECIDED_MAX};
 use super::load::Load;
 use super::program::Program;
 use super::releases::Releases;
 use super::requests::{Outcome, Requests};
-use super::session;
+use super::routes::Routes;
 use super::think::ThinkTimes;
 use super::timeouts::Timeouts;
 use super::transfers::Transfers;
 use crate::ClientId;
+use crate::ids::random_id;
 use crate::limits::MESSAGE_BYTES_MAX;
-use crate::transport::Writing;
-use crate::wire::hello::{From, Refusal, Welcome};
 use crate::wire::{WireError, frame, message};
+use links::{Batched, ClientOutbox};
 use proxied::{Call, Proxied};
-use std::hash::{BuildHasher, RandomState};
-use std::rc::Rc;
-use std::time::Instant;
+use tokio::time::Instant;
 
 /// The phase of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,7 +48,7 @@ struct Client<P: Program> {
     /// Requests without answers since the last tick or answer: they count as outstanding, else there would be no end of
     /// them.
     one_way: usize,
-    links: Vec<Link>,
+    links: Vec<Batched>,
 }
 
 /// The clients.
@@ -112,7 +110,7 @@ where
     pub fn new(program: P, spec: S, load: Load) -> std::io::Result<Self> {
         let routes = Routes::new(&program);
         let count = u64::from(load.connections);
-        let drawn = || if program.names_clients() { 0 } else { RandomState::new().hash_one(0) & IDENTITY_MAX };
+        let drawn = || if program.names_clients() { 0 } else { random_id() & IDENTITY_MAX };
         let identity = load.identity.unwrap_or_else(drawn);
         // Fewer bits than those of clients, since workloads calculate with these numbers.
         let first = (identity % CLIENTS_PER_IDENTITY) * REQUESTS_PER_IDENTITY;
@@ -121,7 +119,7 @@ where
             requests: Requests::new(load.seed).numbered_from(first),
             releases: Releases::default(),
             one_way: 0,
-            links: routes.places.iter().map(|_| Link::new()).collect(),
+            links: routes.places.iter().map(|_| Batched::new()).collect(),
         };
         let clients = (0..count).map(client).collect();
         let checker = Some(Checker::start(spec, load.check_share)?);
@@ -198,47 +196,6 @@ where
         !self.program.drives() || self.load.requests.is_some_and(|requests| self.figures.counts.requests >= requests)
     }
 
-    /// How a client introduces itself to a process.
-    pub fn hello(&mut self, client: u32, place: usize) -> From {
-        let (role, id) = (self.program.role(), self.id(client));
-        let link = &mut self.clients[client as usize].links[place];
-        if self.is_volatile[place] {
-            link.end_session();
-        }
-        link.hello(role, id)
-    }
-
-    /// A client was connected to a process. Returns false if another handshake is needed.
-    pub fn connected(&mut self, client: u32, place: usize, writing: Writing, welcome: Welcome) -> bool {
-        self.message_bytes = self.message_bytes.min(session::message_bytes(welcome));
-        let link = &mut self.clients[client as usize].links[place];
-        let is_usable = link.connected(writing, welcome);
-        if link.touch() {
-            self.dirty.push((client, place as u32));
-        }
-        self.member_changed(client, place);
-        is_usable
-    }
-
-    /// A process has refused a session. Returns whether another handshake is worth a try at once.
-    pub fn refused(&mut self, client: u32, place: usize, refusal: Refusal) -> bool {
-        match refusal {
-            // It does not know the session any more.
-            Refusal::Resume => self.clients[client as usize].links[place].forgotten(),
-            // Processes that are not durable have no sessions, and older ones do not know what that is.
-            Refusal::Stranger | Refusal::Magic if !self.load.durable => self.is_volatile[place] = true,
-            _ => return false,
-        }
-        true
-    }
-
-    /// A connection was lost.
-    pub fn lost(&mut self, client: u32, place: usize) {
-        self.clients[client as usize].links[place].lost();
-        self.figures.counts.reconnects += 1;
-        self.member_changed(client, place);
-    }
-
     /// Handles all complete frames at the start of `bytes`; returns their length.
     pub fn take(&mut self, client: u32, place: usize, bytes: &[u8]) -> Result<usize, WireError> {
         let now_ns = self.now_ns();
@@ -248,7 +205,7 @@ where
         let mut taken = 0;
         while let Some(message) = message::first(&bytes[taken..])? {
             taken += message.bytes;
-            self.clients[client as usize].links[place].received(&message)?;
+            self.clients[client as usize].links[place].link.received(&message)?;
             self.transfers.count(message.bytes, now_ns);
             if message.channel == frame::TOO_LONG {
                 self.too_long(client, &message.payload, now_ns)?;
@@ -264,7 +221,8 @@ where
                 releases.expected(&self.program, requests, crate::wire::decode(&message.payload)?);
             }
         }
-        if self.clients[client as usize].links[place].acknowledge() {
+        let batched = &mut self.clients[client as usize].links[place];
+        if batched.link.acknowledge() && batched.touch() {
             self.dirty.push((client, place as u32));
         }
         self.refill(client, now_ns);
@@ -304,37 +262,6 @@ where
         self.turn = (self.turn + 1) % self.clients.len();
         if !self.ask(client, due_ns, now_ns) {
             self.figures.counts.skipped += 1;
-        }
-    }
-
-    /// Whether there is something to write.
-    pub fn is_dirty(&self) -> bool {
-        !self.dirty.is_empty()
-    }
-
-    /// Whether it has waited so long for other connections to be read that the processes may have nothing to do.
-    pub fn is_late(&self) -> bool {
-        self.is_dirty() && self.now_ns() - self.dirty_ns > UNWRITTEN_NS_MAX
-    }
-
-    /// Writes all pending requests; returns the connections that were blocked.
-    pub fn flush(&mut self) -> Vec<(u32, u32, Rc<Writing>)> {
-        let mut blocked = Vec::new();
-        for (client, place) in self.dirty.drain(..) {
-            if let Flushed::Blocked(writing) = self.clients[client as usize].links[place as usize].flush() {
-                blocked.push((client, place, writing));
-            }
-        }
-        blocked
-    }
-
-    /// Continues a blocked connection; returns it if it is blocked again.
-    pub fn unblocked(&mut self, client: u32, place: u32) -> Option<Rc<Writing>> {
-        let link = &mut self.clients[client as usize].links[place as usize];
-        link.unblocked();
-        match link.flush() {
-            Flushed::All => None,
-            Flushed::Blocked(writing) => Some(writing),
         }
     }
 

@@ -3,17 +3,17 @@
 //!
 //! **Scope**: the interface of workloads ([`workload`]) and of programs with their network ([`program`]); the
 //! outstanding requests of a client ([`requests`]); checks of replies and histories ([`check`]); the driver ([`drive`],
-//! its options [`load`], its output [`report`]).
+//! its options [`load`], its output [`report`]); the `link` to a process, which both kinds of client `dial`.
 //! **Out of scope**: the workload of a program; the generated client crate has it.
 
 pub mod application;
 pub mod check;
 mod checker;
+mod dial;
 pub mod drive;
 mod driver;
 pub mod erased;
 pub mod figures;
-mod greeting;
 pub mod json;
 pub mod limits;
 mod link;
@@ -25,6 +25,7 @@ pub mod releases;
 pub mod report;
 pub mod requests;
 pub mod rng;
+mod routes;
 pub mod script;
 mod session;
 mod think;

@@ -4,7 +4,6 @@ use crate::ClientId;
 use crate::ids::random_id;
 use crate::limits::FRAME_BYTES_MAX;
 use crate::session::{Inbox, Outbox};
-use crate::transport::Writing;
 use crate::wire::WireError;
 use crate::wire::frame;
 use crate::wire::hello::{From, Terms, Welcome};
@@ -71,16 +70,11 @@ impl Session {
         self.outbox.confirm(&mut self.inbox)
     }
 
-    /// Asks the process to end the session, without waiting. If the request does not fit into the connection, the session expires.
-    pub fn close(mut self, writing: &Writing) {
+    /// Queues a request to end the session. If that does not arrive, the session expires.
+    pub fn close(&mut self) {
         // Processes of earlier releases announce no terms, and would take the request for an invalid frame.
         if self.terms.is_some() {
             self.outbox.append_control(frame::CLOSE, &[]);
-        }
-        while !self.outbox.unwritten().is_empty()
-            && let Ok(count) = writing.try_write(self.outbox.unwritten())
-        {
-            self.outbox.wrote(count);
         }
     }
 }

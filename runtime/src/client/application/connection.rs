@@ -2,20 +2,22 @@
 
 use super::error::Error;
 use super::options::Options;
-use super::state::{Greeting, Object, State, Unsent, Watcher};
+use super::state::{Object, State, Unsent, Watcher};
 use super::survey::{MemberStatus, survey};
-use crate::Membership;
+use crate::client::dial::{LinkHandle, dial, stay_connected};
 use crate::client::erased::{Reply, Request};
-use crate::client::greeting::{Access, greet};
 use crate::client::limits::OUTSTANDING_MAX;
-use crate::limits::READ_BYTES_MAX;
-use crate::read_buffer::ReadBuffer;
-use crate::transport::Reading;
+use crate::client::link::Greeting;
+use crate::handshake::Access;
+use crate::transport::Writing;
+use crate::wire::WireError;
+use crate::wire::hello::{From, Refusal, Welcome};
+use crate::{Membership, Place, Plan};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::{Notify, Semaphore};
 use tokio::task::AbortHandle;
-use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
+use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 
 /// Time between two attempts to connect: first, and at most.
 const REDIAL: (Duration, Duration) = (Duration::from_millis(10), Duration::from_millis(500));
@@ -64,12 +66,12 @@ impl Connection {
     pub(super) async fn open(program: Object, options: Options) -> Result<Self, Error> {
         let state = State::new(program, options.client);
         let membership = Membership::read_for_client(&options.membership, state.plan())?;
-        let access = Arc::new(Access::new(state.plan(), membership, options.tls.as_deref())?);
+        let access = Arc::new(Access::new(state.plan().program, membership, options.tls.as_deref())?);
         let (links, retries) = (state.routes().places.len(), state.retries());
         let shared = Arc::new(Shared { state: Mutex::new(state), access, changed: Notify::new() });
         let mut tasks = Vec::with_capacity(2 * links + 1);
         for link in 0..links {
-            tasks.push(tokio::spawn(stay_connected(Arc::clone(&shared), link)).abort_handle());
+            tasks.push(tokio::spawn(connect(Handle { shared: Arc::clone(&shared), link })).abort_handle());
             tasks.push(tokio::spawn(write(Arc::clone(&shared), link)).abort_handle());
         }
         let period = if retries { RETRY_TICK } else { TRIM_TICK };
@@ -230,54 +232,51 @@ impl Drop for Asked<'_> {
     }
 }
 
-/// Reads from a connection, and connects whenever there is none.
-async fn stay_connected(shared: Arc<Shared>, link: usize) {
-    let mut pause = REDIAL.0;
-    loop {
-        match dial(&shared, link).await {
-            Ok((Greeting::Connected, reading)) => {
-                pause = REDIAL.0;
-                let why = read(&shared, link, reading).await;
-                shared.state().lost(link, why);
-            }
-            Ok((Greeting::Again, _)) => continue,
-            Ok((Greeting::Refused, _)) => {}
-            Err(error) => shared.state().lost(link, error.to_string()),
-        }
-        shared.changed.notify_waiters();
-        sleep(pause).await;
-        pause = (pause * 2).min(shared.state().routes().redial_max(link, REDIAL.1));
+/// The link to one process.
+struct Handle {
+    shared: Arc<Shared>,
+    link: usize,
+}
+
+impl Handle {
+    /// Changes the state, and wakes the calls that wait for a connection or for room in a queue.
+    fn change<T>(&self, change: impl FnOnce(&mut State) -> T) -> T {
+        let result = change(&mut self.shared.state());
+        self.shared.changed.notify_waiters();
+        result
     }
 }
 
-async fn dial(shared: &Shared, link: usize) -> std::io::Result<(Greeting, Reading)> {
-    let (plan, to, from) = {
-        let mut state = shared.state();
-        (state.plan(), state.routes().places[link], state.hello(link))
-    };
-    let (reading, writing, answer) = greet(plan, &shared.access, to, from).await?;
-    let greeting = shared.state().greeted(link, writing, answer);
-    shared.changed.notify_waiters();
-    Ok((greeting, reading))
+impl LinkHandle for Handle {
+    fn target(&self) -> (&'static Plan, &Access, Place) {
+        let state = self.shared.state();
+        (state.plan(), &self.shared.access, state.routes().places[self.link])
+    }
+
+    fn redial(&self) -> (Duration, Duration) {
+        (REDIAL.0, self.shared.state().routes().redial_max(self.link, REDIAL.1))
+    }
+
+    fn hello(&self) -> From {
+        self.shared.state().hello(self.link)
+    }
+
+    fn greeted(&self, writing: Writing, answer: Result<Welcome, Refusal>) -> Greeting {
+        self.change(|state| state.greeted(self.link, writing, answer))
+    }
+
+    fn take(&self, bytes: &[u8]) -> Result<usize, WireError> {
+        self.change(|state| state.take(self.link, bytes))
+    }
+
+    fn lost(&self, why: &std::io::Error) {
+        self.change(|state| state.lost(self.link, why.to_string()));
+    }
 }
 
-/// Reads until the connection ends; why it did.
-async fn read(shared: &Shared, link: usize, mut reading: Reading) -> String {
-    let mut buffer = ReadBuffer::new(None);
-    loop {
-        match buffer.fill(&mut reading, READ_BYTES_MAX).await {
-            Ok(0) => return "it closed the connection".into(),
-            Ok(_) => {}
-            Err(error) => return error.to_string(),
-        }
-        let taken = match shared.state().take(link, buffer.bytes()) {
-            Ok(taken) => taken,
-            Err(error) => return error.to_string(),
-        };
-        buffer.consume(taken);
-        // An acknowledgement makes room.
-        shared.changed.notify_waiters();
-    }
+async fn connect(link: Handle) {
+    let reading = dial(&link).await.ok();
+    stay_connected(link, reading).await;
 }
 
 /// Writes requests, all that there are at a time.

@@ -1,13 +1,13 @@
 //! What applications call a program with: each request is a future of its answer.
 //!
 //! **Scope**: a client with the types of its program ([`Client`]); its requests, links and watchers without any
-//! waiting (`state`), one connection (`link`), and the tasks that wait (`connection`), all compiled once for all programs.
+//! waiting (`state`), one process (`remote`), and the tasks that wait (`connection`), all compiled once for all programs.
 //! **Out of scope**: the methods that a program's inputs and outputs are called by; the generated crate has them.
 
 mod connection;
 mod error;
-mod link;
 mod options;
+mod remote;
 #[cfg(test)]
 mod simulation;
 mod state;

@@ -1,16 +1,16 @@
 //! The state of an application's client: requests, links and watchers. Nothing here waits.
 
 use super::error::Error;
-use super::link::Link;
+use super::remote::Remote;
 use super::window::Window;
 use crate::client::erased::{ErasedProgram, ProgramObject, Reply, Request};
 use crate::client::limits::{DOUBLINGS_MAX, RESEND_MAX};
-use crate::client::link::Routes;
+use crate::client::link::Greeting;
 use crate::client::program::{Collected, Program};
 use crate::client::releases::Releases;
 use crate::client::requests::{Outcome, Requests};
 use crate::client::rng::Rng;
-use crate::client::session;
+use crate::client::routes::Routes;
 use crate::client::timeouts::Timeouts;
 use crate::client::transfers::Transfers;
 use crate::client::workload::{Call, Workload};
@@ -24,8 +24,9 @@ use crate::wire::{WireError, frame};
 use crate::{ClientId, Plan};
 use rustc_hash::FxHashMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::sync::{Notify, oneshot};
+use tokio::time::Instant;
 
 /// Bytes for a process that does not take them. Beyond it requests wait.
 const QUEUE_BYTES_MAX: usize = 8 << 20;
@@ -52,7 +53,8 @@ pub(super) struct State {
     client: ClientId,
     /// Whether `client` was drawn, so that no later client has it.
     is_unique: bool,
-    links: Vec<Link>,
+    /// By link.
+    remotes: Vec<Remote>,
     requests: Requests<Object>,
     releases: Releases<Object>,
     /// The number of the next request.
@@ -64,8 +66,6 @@ pub(super) struct State {
     timeouts: Timeouts,
     transfers: Transfers,
     window: Window,
-    /// By link: the size limit that the process has announced last.
-    message_bytes: Vec<Option<usize>>,
     /// A process that runs something else.
     other_program: Option<usize>,
 }
@@ -78,7 +78,7 @@ impl State {
             client: client.unwrap_or_else(ClientId::draw),
             is_unique: client.is_none_or(ClientId::is_gateway),
             releases: Releases::default(),
-            links: routes.places.iter().map(|_| Link::new()).collect(),
+            remotes: routes.places.iter().map(|_| Remote::new(Instant::now())).collect(),
             requests: Requests::new(0).numbered_from(first),
             next: first,
             waiting: FxHashMap::default(),
@@ -87,7 +87,6 @@ impl State {
             timeouts: Timeouts::default(),
             transfers: Transfers::default(),
             window: Window::new(),
-            message_bytes: vec![None; routes.places.len()],
             other_program: None,
             routes,
             program,
@@ -109,32 +108,28 @@ impl State {
 
     pub fn hello(&mut self, link: usize) -> From {
         if self.retries() {
-            self.links[link].drop_calls_older_than(RESEND_MAX);
+            self.remotes[link].drop_calls_older_than(RESEND_MAX, Instant::now());
         }
-        self.links[link].hello(self.program.role(), self.client)
+        self.remotes[link].link.hello(self.program.role(), self.client)
     }
 
     /// A process has answered. Returns whether there is a connection now.
     pub fn greeted(&mut self, link: usize, writing: Writing, answer: Result<Welcome, Refusal>) -> Greeting {
-        self.message_bytes[link] = answer.ok().map(session::message_bytes).or(self.message_bytes[link]);
-        match answer {
-            Ok(welcome) if self.links[link].connected(writing, welcome) => {
+        let greeting = self.remotes[link].link.greeted(writing, answer);
+        match greeting {
+            Greeting::Connected => {
+                self.remotes[link].unwritten.notify_one();
                 self.member_changed(link);
-                Greeting::Connected
             }
-            Ok(_) => Greeting::Again,
-            Err(refusal) => {
-                if matches!(refusal, Refusal::Plan | Refusal::Version) {
-                    self.other_program = Some(link);
-                }
-                if self.links[link].refused(refusal) { Greeting::Again } else { Greeting::Refused }
-            }
+            Greeting::Refused(Refusal::Plan | Refusal::Version) => self.other_program = Some(link),
+            Greeting::Refused(_) | Greeting::Again => {}
         }
+        greeting
     }
 
     pub fn lost(&mut self, link: usize, why: String) {
-        let was_connected = self.links[link].is_connected();
-        self.links[link].lost(why);
+        let was_connected = self.remotes[link].is_connected();
+        self.remotes[link].lost(why, Instant::now());
         if was_connected {
             self.member_changed(link);
         }
@@ -143,7 +138,7 @@ impl State {
     /// Sends requests elsewhere if the connection `link`, which has begun or ended, is with a `#[rejoin]` member.
     fn member_changed(&mut self, link: usize) {
         if self.routes.can_rejoin[link] {
-            let away = self.routes.away(self.program.targets(), |link| self.links[link].is_connected());
+            let away = self.routes.away(self.program.targets(), |link| self.remotes[link].is_connected());
             let stranded = self.requests.members_changed(&self.program, away, self.now_ns());
             stranded.into_iter().for_each(|slot| self.send_again(slot));
         }
@@ -151,15 +146,15 @@ impl State {
 
     /// Returns whether `link` leads to a `#[rejoin]` slot without a connection. Requests for it are dropped.
     fn is_gone(&self, link: usize) -> bool {
-        !self.links[link].is_connected() && self.routes.can_rejoin[link]
+        !self.remotes[link].is_connected() && self.routes.can_rejoin[link]
     }
 
     pub fn unwritten(&self, link: usize) -> Arc<Notify> {
-        Arc::clone(&self.links[link].unwritten)
+        Arc::clone(&self.remotes[link].unwritten)
     }
 
     pub fn write(&mut self, link: usize) -> Option<Arc<Writing>> {
-        self.links[link].write()
+        self.remotes[link].link.write()
     }
 
     /// Returns whether requests can be sent: each kind of process has a connection, and the others need not be waited for.
@@ -169,20 +164,21 @@ impl State {
         if let Some(link) = self.other_program {
             return Err(Error::OtherProgram { process: self.name(link), program: self.plan().program });
         }
-        let is_awaited = |link: usize| !(has_waited || self.routes.can_rejoin[link] && self.links[link].has_failed);
-        Ok((0..self.links.len())
-            .all(|link| self.links[link].is_connected() || (self.has_kind_of(link) && !is_awaited(link))))
+        let is_awaited =
+            |link: usize| !(has_waited || self.routes.can_rejoin[link] && self.remotes[link].failure.is_some());
+        Ok((0..self.remotes.len())
+            .all(|link| self.remotes[link].is_connected() || (self.has_kind_of(link) && !is_awaited(link))))
     }
 
     fn has_kind_of(&self, link: usize) -> bool {
-        self.routes.has_kind_of(link, |other| self.links[other].is_connected())
+        self.routes.has_kind_of(link, |other| self.remotes[other].is_connected())
     }
 
     /// Returns a process that must exist and has no connection, and why it has none. A `#[rejoin]` slot may be vacant.
     pub fn missing(&self) -> Option<(String, String)> {
-        (0..self.links.len())
+        (0..self.remotes.len())
             .filter(|link| !self.routes.can_rejoin[*link] || !self.has_kind_of(*link))
-            .find_map(|link| Some((self.name(link), self.links[link].away.clone()?)))
+            .find_map(|link| Some((self.name(link), self.remotes[link].away()?)))
     }
 
     /// Describes the processes without a connection. A client cannot tell a removed member from one that is down.
@@ -190,15 +186,16 @@ impl State {
         if let Some((process, why)) = self.missing() {
             return Some(format!("{process} cannot be reached: {why}"));
         }
-        let left = (0..self.links.len()).filter(|link| self.is_gone(*link) && self.message_bytes[*link].is_some());
+        let was_connected = |link: usize| self.remotes[link].link.message_bytes().is_some();
+        let left = (0..self.remotes.len()).filter(|link| self.is_gone(*link) && was_connected(*link));
         let names: Vec<String> = left.map(|link| self.name(link)).collect();
         (!names.is_empty()).then(|| format!("down, or removed by `member scale`: {}", names.join(", ")))
     }
 
     /// Returns the reason why no request can be sent, if some kind of process has no connection.
     pub fn outage(&self) -> Option<Error> {
-        let lacking = (0..self.links.len()).find(|link| !self.has_kind_of(*link))?;
-        let why = self.links[lacking].away.clone().unwrap_or_default();
+        let lacking = (0..self.remotes.len()).find(|link| !self.has_kind_of(*link))?;
+        let why = self.remotes[lacking].away().unwrap_or_default();
         Some(Error::Unreachable { process: self.name(lacking), why })
     }
 
@@ -208,7 +205,7 @@ impl State {
 
     /// Checks whether a process takes what is sent to it.
     pub fn has_room(&self, link: usize) -> bool {
-        self.links[link].waiting_bytes() <= QUEUE_BYTES_MAX || self.is_gone(link)
+        self.remotes[link].link.waiting_bytes() <= QUEUE_BYTES_MAX || self.is_gone(link)
     }
 
     /// Checks whether the congestion window has room for another call.
@@ -223,14 +220,14 @@ impl State {
 
     /// Frees the spare memory of queues that were long.
     pub fn trim(&mut self) {
-        self.links.iter_mut().for_each(Link::trim);
+        self.remotes.iter_mut().for_each(|remote| remote.link.trim());
     }
 
     /// Returns how long a call should wait for room in the queue of `link` before it leaves the request to a retry, which may go
     /// to another process. `None` if requests are not retried.
     pub fn room_patience(&self, link: usize) -> Option<Duration> {
         let after_ms = self.program.retry_after_ms()?;
-        Some(Duration::from_millis(if self.links[link].is_connected() { after_ms << DOUBLINGS_MAX } else { 0 }))
+        Some(Duration::from_millis(if self.remotes[link].is_connected() { after_ms << DOUBLINGS_MAX } else { 0 }))
     }
 
     /// Computes the tag of a request with an idempotency key.
@@ -265,7 +262,7 @@ impl State {
     pub fn send(&mut self, request: &Request) -> Result<(), Unsent> {
         let encoded = self.encode(request);
         let links = encoded.messages.iter().filter_map(|(to, ..)| self.routes.link(*to));
-        links.for_each(|link| self.links[link].has_one_way = true);
+        links.for_each(|link| self.remotes[link].has_one_way = true);
         self.put(encoded, false)
     }
 
@@ -290,7 +287,7 @@ impl State {
     fn put(&mut self, Collected { messages, error }: Collected, skips_full: bool) -> Result<(), Unsent> {
         error.map_or(Ok(()), |error| Err(Unsent::Failed(Error::Refused(error))))?;
         let bytes = messages.iter().map(|(.., payload)| payload.len()).max().unwrap_or(0);
-        let limit = self.message_bytes.iter().flatten().min().copied().unwrap_or(MESSAGE_BYTES);
+        let limit = self.remotes.iter().filter_map(|remote| remote.link.message_bytes()).min().unwrap_or(MESSAGE_BYTES);
         if bytes > limit {
             return Err(Unsent::Failed(Error::RequestTooLong { bytes, limit }));
         }
@@ -302,7 +299,8 @@ impl State {
             if let Some(link) =
                 self.routes.link(*to).filter(|link| !self.is_gone(*link) && (!skips_full || self.has_room(*link)))
             {
-                self.links[link].put(*channel, payload);
+                self.remotes[link].link.put(*channel, payload);
+                self.remotes[link].unwritten.notify_one();
             }
         }
         self.transfers.count(bytes, self.now_ns());
@@ -312,7 +310,7 @@ impl State {
     /// Ends all sessions, so that the processes need not keep them until they expire.
     pub fn close(&mut self) {
         self.send_releases(&self.releases.closing(&self.program, &self.requests, self.is_unique));
-        self.links.iter_mut().for_each(Link::close);
+        self.remotes.iter_mut().for_each(|remote| remote.link.close());
     }
 
     /// Nobody waits for the answer to request `i` any more.
@@ -331,7 +329,7 @@ impl State {
         let mut taken = 0;
         while let Some(message) = message::first(&bytes[taken..])? {
             taken += message.bytes;
-            self.links[link].received(&message)?;
+            self.remotes[link].link.received(&message)?;
             if message.channel == frame::TOO_LONG {
                 let notice = TooLong::decode(&message.payload)?;
                 // A type that checks its values may refuse the excerpt. The request times out then.
@@ -346,11 +344,14 @@ impl State {
                 self.releases.expected(&self.program, &self.requests, crate::wire::decode(&message.payload)?);
             }
         }
+        if self.remotes[link].link.acknowledge() {
+            self.remotes[link].unwritten.notify_one();
+        }
         let releases = self.releases.take_due(&self.program, &self.requests);
         self.send_releases(&releases);
         if !releases.is_empty() {
             // The caller runs before the writing tasks, and may exit as soon as it has its answer. Those write what does not fit.
-            self.links.iter_mut().for_each(|link| drop(link.write()));
+            self.remotes.iter_mut().for_each(|remote| drop(remote.link.write()));
         }
         Ok(taken)
     }
@@ -399,7 +400,7 @@ impl State {
         let patience_ns = |retries| timeouts.retry_ns(after_ms, retries, is_failing_over) + extension_ns;
         let mut late = self.requests.overdue(&self.program, patience_ns, now_ns);
         // Requests that take much longer than usual may be those that the missing process would answer.
-        if is_failing_over || self.routes.lacks_fixed(|link| self.links[link].is_connected()) {
+        if is_failing_over || self.routes.lacks_fixed(|link| self.remotes[link].is_connected()) {
             let early_ns = self.timeouts.early_ns(after_ms) + extension_ns;
             late.extend(self.requests.repeat_early(&self.program, early_ns, now_ns));
         }
@@ -409,17 +410,6 @@ impl State {
     fn now_ns(&self) -> u64 {
         self.started.elapsed().as_nanos() as u64
     }
-}
-
-/// What came of a handshake.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Greeting {
-    /// There is a connection.
-    Connected,
-    /// Another handshake is needed.
-    Again,
-    /// The process wants no connection, for now.
-    Refused,
 }
 
 /// The reason why a request was not sent.

@@ -1,6 +1,6 @@
 //! Asks all processes of a program for their [status](crate::status), each on a connection of its own.
 
-use crate::client::greeting::{Access, greet};
+use crate::handshake::{Access, greet};
 use crate::status::Status;
 use crate::wire::hello::From;
 use crate::{Place, Plan};

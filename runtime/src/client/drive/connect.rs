@@ -1,17 +1,22 @@
 //! Connects the clients of a load driver to the processes, and reconnects them.
 
-use super::{Shared, read};
+use super::Shared;
+use super::write::write_all;
 use crate::client::check::Spec;
-use crate::client::greeting::{self, Greeted};
+use crate::client::dial::{LinkHandle, dial, stay_connected};
+use crate::client::link::Greeting;
 use crate::client::program::Program;
+use crate::handshake::Access;
 use crate::tls::is_refusal;
-use crate::transport::Reading;
-use crate::wire::hello::From;
+use crate::transport::Writing;
+use crate::wire::WireError;
+use crate::wire::hello::{From, Refusal, Welcome};
+use crate::{Place, Plan};
 use std::io;
 use std::rc::Rc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::task::spawn_local;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 /// Time between two attempts to connect: first, and at most.
 const REDIAL: (Duration, Duration) = (Duration::from_millis(20), Duration::from_secs(1));
@@ -31,18 +36,19 @@ where
     let clients = shared.driver.borrow().clients();
     for client in 1..clients {
         for (place, is_here) in is_here.iter().enumerate() {
+            let link = Handle { shared: Rc::clone(shared), client, place };
             let reading = loop {
                 if !is_here {
                     break None;
                 }
-                match dial(shared, client, place).await {
+                match dial(&link).await {
                     Ok(reading) => break Some(reading),
                     Err(_) if shared.driver.borrow().routes.can_rejoin[place] => break None,
                     Err(error) if Instant::now() > deadline => return Err(unreachable(shared, place, &error)),
                     Err(_) => sleep(REDIAL.0).await,
                 }
             };
-            spawn_local(stay_connected(Rc::clone(shared), client, place, reading));
+            spawn_local(stay_connected(link, reading));
         }
     }
     Ok(())
@@ -59,14 +65,15 @@ where
     let places = shared.driver.borrow().routes.places.clone();
     let can_rejoin = shared.driver.borrow().routes.can_rejoin.clone();
     let mut is_here = vec![false; places.len()];
+    let link = |place| Handle { shared: Rc::clone(shared), client: 0, place };
     let mut changed = Instant::now();
     loop {
         let (mut missing, mut refused) = (Vec::new(), None);
         for place in (0..places.len()).filter(|place| !is_here[*place]).collect::<Vec<_>>() {
-            match dial(shared, 0, place).await {
+            match dial(&link(place)).await {
                 Ok(reading) => {
                     (is_here[place], changed) = (true, Instant::now());
-                    spawn_local(stay_connected(Rc::clone(shared), 0, place, Some(reading)));
+                    spawn_local(stay_connected(link(place), Some(reading)));
                 }
                 Err(error) => {
                     let why = unreachable(shared, place, &error);
@@ -89,7 +96,7 @@ where
                 if !can_rejoin[place] {
                     crate::log::plain(&format!("continuing without a process: {why}"));
                 }
-                spawn_local(stay_connected(Rc::clone(shared), 0, place, None));
+                spawn_local(stay_connected(link(place), None));
             }
             return Ok(is_here);
         };
@@ -110,68 +117,52 @@ where
     format!("{name} cannot be reached: {error}")
 }
 
-/// Connects a client to a process.
-async fn dial<P, S>(shared: &Shared<P, S>, client: u32, place: usize) -> io::Result<Reading>
-where
-    P: Program,
-    S: Spec<Request = P::Request, Reply = P::Reply>,
-{
-    let (from, reading, writing, answer) = loop {
-        let from = shared.driver.borrow_mut().hello(client, place);
-        let (reading, writing, answer) = greet(shared, from, place).await?;
-        let is_session = matches!(from, From::Session { .. });
-        let refused = answer.err().filter(|_| is_session);
-        if !refused.is_some_and(|refusal| shared.driver.borrow_mut().refused(client, place, refusal)) {
-            break (from, reading, writing, answer);
-        }
-    };
-    let mut driver = shared.driver.borrow_mut();
-    let welcome = answer.map_err(|refusal| {
-        let name = driver.program.plan().name(driver.routes.places[place]);
-        let kind = if refusal.is_about_certificates() { io::ErrorKind::InvalidData } else { io::ErrorKind::Other };
-        io::Error::new(kind, format!("{name} refused the connection: {refusal}"))
-    })?;
-    if let From::Client { .. } = from {
-        driver.has_others |= welcome.received > 0;
-    }
-    if !driver.connected(client, place, writing, welcome) {
-        return Err(io::Error::other("it expects requests that were never sent"));
-    }
-    shared.dirty.notify_one();
-    Ok(reading)
+/// The link from one client to one process.
+struct Handle<P: Program, S: Spec> {
+    shared: Rc<Shared<P, S>>,
+    client: u32,
+    place: usize,
 }
 
-/// Makes a connection to a process.
-pub(super) async fn greet<P, S>(shared: &Shared<P, S>, from: From, place: usize) -> io::Result<Greeted>
+impl<P, S> LinkHandle for Handle<P, S>
 where
     P: Program,
     S: Spec<Request = P::Request, Reply = P::Reply>,
 {
-    let (plan, to) = {
-        let driver = shared.driver.borrow();
-        (driver.program.plan(), driver.routes.places[place])
-    };
-    greeting::greet(plan, &shared.access, to, from).await
-}
+    fn target(&self) -> (&'static Plan, &Access, Place) {
+        let driver = self.shared.driver.borrow();
+        (driver.program.plan(), &self.shared.access, driver.routes.places[self.place])
+    }
 
-/// Reads from a connection, and connects whenever there is none.
-async fn stay_connected<P, S>(shared: Rc<Shared<P, S>>, client: u32, place: usize, mut reading: Option<Reading>)
-where
-    P: Program,
-    S: Spec<Request = P::Request, Reply = P::Reply>,
-{
-    loop {
-        if let Some(reading) = reading {
-            read(&shared, client, place, reading).await;
-            shared.driver.borrow_mut().lost(client, place);
+    fn redial(&self) -> (Duration, Duration) {
+        (REDIAL.0, self.shared.driver.borrow().routes.redial_max(self.place, REDIAL.1))
+    }
+
+    fn hello(&self) -> From {
+        self.shared.driver.borrow_mut().hello(self.client, self.place)
+    }
+
+    fn greeted(&self, writing: Writing, answer: Result<Welcome, Refusal>) -> Greeting {
+        self.shared.dirty.notify_one();
+        self.shared.driver.borrow_mut().greeted(self.client, self.place, writing, answer)
+    }
+
+    fn take(&self, bytes: &[u8]) -> Result<usize, WireError> {
+        let mut driver = self.shared.driver.borrow_mut();
+        let taken = driver.take(self.client, self.place, bytes);
+        if driver.is_dirty() {
+            self.shared.dirty.notify_one();
         }
-        let mut pause = REDIAL.0;
-        reading = loop {
-            sleep(pause).await;
-            pause = (pause * 2).min(shared.driver.borrow().routes.redial_max(place, REDIAL.1));
-            if let Ok(reading) = dial(&shared, client, place).await {
-                break Some(reading);
-            }
-        };
+        if let Err(error) = &taken {
+            driver.figures.wrong(|| format!("cannot decode a frame: {error}"));
+        } else if driver.is_late() {
+            drop(driver);
+            write_all(&self.shared);
+        }
+        taken
+    }
+
+    fn lost(&self, _: &io::Error) {
+        self.shared.driver.borrow_mut().lost(self.client, self.place);
     }
 }

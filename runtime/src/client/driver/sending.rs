@@ -1,9 +1,9 @@
 //! Sends the requests of a load driver, and fails those that exceed the size limit.
 
+use super::links::ClientOutbox;
 use super::{Client, Driver};
 use crate::client::application::Error;
 use crate::client::check::Spec;
-use crate::client::link::ClientOutbox;
 use crate::client::program::Program;
 use crate::client::requests::Outcome;
 use crate::wire::WireError;
@@ -37,7 +37,7 @@ where
             let patience_ns = |retries| self.timeouts.retry_ns(after_ms, retries, is_failing_over) + extension_ns;
             let mut late = requests.overdue(&self.program, patience_ns, now_ns);
             // Requests that take much longer than usual may be those that the missing process would answer.
-            if is_failing_over || self.routes.lacks_fixed(|link| links[link].is_connected()) {
+            if is_failing_over || self.routes.lacks_fixed(|link| links[link].link.is_connected()) {
                 late.extend(requests.repeat_early(&self.program, early_ns, now_ns));
             }
             self.figures.counts.retried += late.len() as u64;
@@ -52,7 +52,7 @@ where
         }
         let now_ns = self.now_ns();
         let Client { requests, links, .. } = &mut self.clients[client as usize];
-        let away = self.routes.away(self.program.targets(), |link| links[link].is_connected());
+        let away = self.routes.away(self.program.targets(), |link| links[link].link.is_connected());
         let stranded = requests.members_changed(&self.program, away, now_ns);
         self.figures.counts.retried += stranded.len() as u64;
         stranded.into_iter().for_each(|slot| self.send(client, slot));
@@ -101,7 +101,6 @@ where
             closing.iter().for_each(|release| self.program.send(*id, release, &mut out));
         }
         // Releases that do not fit into their connections are lost.
-        self.flush();
-        self.clients.iter_mut().flat_map(|client| &mut client.links).for_each(|link| link.close());
+        self.clients.iter_mut().flat_map(|client| &mut client.links).for_each(|batched| batched.link.close());
     }
 }

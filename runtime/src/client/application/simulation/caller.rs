@@ -1,8 +1,8 @@
-//! A simulated client: the [`Link`] of applications and gateways, with the checks of its replies.
+//! A simulated client: the [`Link`] of applications and the load driver, with the checks of its replies.
 
 use super::service::{MESSAGE_MIB, PLACE, PLAN, REPLIES, REQUESTS, ROLE, Reply, Request, Sizes, text};
 use crate::ClientId;
-use crate::client::application::link::Link;
+use crate::client::link::{Greeting, Link};
 use crate::serve::simulated::Server;
 use crate::transport::Writing;
 use crate::transport::memory::Pipe;
@@ -81,7 +81,7 @@ impl Caller {
 
     /// Gives up the connection, and returns it.
     pub fn disconnect(&mut self) -> Option<Connection> {
-        self.link.lost(String::new());
+        self.link.disconnect();
         self.connection.take()
     }
 
@@ -111,6 +111,7 @@ impl Caller {
                 taken += message.bytes;
                 self.handle(&message)?;
             }
+            self.link.acknowledge();
             if taken > 0 {
                 connection.unhandled = connection.unhandled.split_off(taken);
             }
@@ -119,14 +120,13 @@ impl Caller {
             }
         } else if let Ok(answer) = <[u8; WELCOME_BYTES]>::try_from(connection.unhandled.as_slice()) {
             (connection.unhandled, connection.is_welcomed) = (Vec::new(), true);
-            let is_usable = match decode_answer(&answer) {
-                Ok(welcome) => self.link.connected(Writing::Memory(connection.requests.clone()), welcome),
-                Err(refusal) if self.link.refused(refusal) => false,
-                Err(refusal) => return Err(format!("the process refuses it: {refusal}")),
-            };
-            if !is_usable {
-                connection.close();
-                return Ok(count);
+            match self.link.greeted(Writing::Memory(connection.requests.clone()), decode_answer(&answer)) {
+                Greeting::Connected => {}
+                Greeting::Again => {
+                    connection.close();
+                    return Ok(count);
+                }
+                Greeting::Refused(refusal) => return Err(format!("the process refuses it: {refusal}")),
             }
         }
         self.connection = Some(connection);
