@@ -55,7 +55,17 @@ impl JsonLinesConnector {
     /// # Panics
     /// The file cannot be written.
     pub fn write(&self, element: &(impl Serialize + ?Sized)) -> String {
-        sink::to_file(&self.path, |_| Ok(()), is_torn, |_| line_of(element))
+        sink::to_file(&self.path, self, |_| line_of(element))
+    }
+}
+
+impl sink::Syntax for JsonLinesConnector {
+    fn is_torn(&self, line: &[u8]) -> bool {
+        is_torn(line)
+    }
+
+    fn can_blank_holes(&self) -> bool {
+        true
     }
 }
 

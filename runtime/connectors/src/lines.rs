@@ -51,9 +51,11 @@ impl LinesConnector {
     /// # Panics
     /// Panics if the file cannot be written.
     pub fn write(&self, element: &(impl Serialize + ?Sized)) -> String {
-        sink::to_file(&self.path, |_| Ok(()), |_| false, |_| stdout::line(element))
+        sink::to_file(&self.path, self, |_| stdout::line(element))
     }
 }
+
+impl sink::Syntax for LinesConnector {}
 
 impl Format for LinesConnector {
     fn target(&self) -> Target {

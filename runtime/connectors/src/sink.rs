@@ -1,22 +1,24 @@
 //! Programs and files that take elements. A simulation changes nothing outside, so it leaves them out.
 
+mod repair;
+#[cfg(test)]
+pub mod tests;
+
+pub use repair::Syntax;
+
 use crate::fail;
 use crate::program::again;
 use crate::running::{Running, Terms};
-use rustix::fs::{FlockOperation, flock};
+use rustix::fs::FlockOperation;
 use serde::Serialize;
 use std::cell::RefCell;
 use std::collections::HashMap;
-use std::fs::{File, OpenOptions};
-use std::io::{self, BufRead, BufReader, Write};
-use std::os::unix::fs::FileExt;
+use std::io::{self, Write};
 use std::path::Path;
 use std::sync::Arc;
-use suki_runtime::answers::{self, SinkFile, is_simulated};
-use suki_runtime::disk;
+use suki_runtime::answers::{self, OutputFile, is_simulated};
+use suki_runtime::disk::{self, Access, File};
 use suki_runtime::log::{Level, Logger};
-
-const UTF_16: &str = "it is UTF-16, but rows are written as UTF-8. Convert it, or move it away";
 
 thread_local! {
     static PROGRAMS: RefCell<HashMap<String, Running>> = RefCell::default();
@@ -86,98 +88,54 @@ fn await_programs() {
 
 /// A file that this process has written to.
 struct Open {
-    sink: Arc<SinkFile>,
+    sink: Arc<OutputFile>,
     /// False for pipes and devices, which cannot be synced.
     is_regular: bool,
 }
 
 /// Appends the result of `line` to a file, under a lock, so that several processes can share the file.
 ///
-/// `line` gets whether the file is empty. Before the first write to a file that is not, `check` can read it and refuse it. If that
-/// file ends within a line, `is_torn` decides whether the line is the remains of an interrupted write, which are removed.
-pub fn to_file(
-    path: &str,
-    check: impl FnOnce(&mut dyn BufRead) -> Result<(), String>,
-    is_torn: fn(&[u8]) -> bool,
-    line: impl FnOnce(bool) -> Vec<u8>,
-) -> String {
+/// `line` gets whether the file is empty. Before the first write, the file is checked and [repaired](repair).
+pub fn to_file(path: &str, syntax: &dyn Syntax, line: impl FnOnce(bool) -> Vec<u8>) -> String {
     once(|| {
         FILES.with_borrow_mut(|all| {
             let written = match all.get(path) {
                 Some(open) => locked(&open.sink.file, |file| append_whole(file, &line(false))),
-                None => write_first(path, check, is_torn, line).map(|open| drop(all.insert(path.into(), open))),
+                None => write_first(path, syntax, line).map(|open| drop(all.insert(path.into(), open))),
             };
             written.unwrap_or_else(|error| fail(&format!("{path} cannot be written: {error}")));
             if let Some(open) = all.get(path).filter(|open| open.is_regular) {
-                answers::sync_with_turn(&open.sink);
+                open.sink.sync_with_turn();
             }
         });
     })
 }
 
 fn locked(file: &File, action: impl FnOnce(&File) -> io::Result<()>) -> io::Result<()> {
-    flock(file, FlockOperation::LockExclusive)?;
+    file.flock(FlockOperation::LockExclusive)?;
     let result = action(file);
-    flock(file, FlockOperation::Unlock)?;
+    file.flock(FlockOperation::Unlock)?;
     result
 }
 
 /// Appends all of `bytes` or nothing: a full disk must not leave a partial row.
 fn append_whole(mut file: &File, bytes: &[u8]) -> io::Result<()> {
-    let before = file.metadata()?.len();
+    let before = file.length()?;
     // Pipes and devices cannot be truncated.
     file.write_all(bytes).inspect_err(|_| drop(file.set_len(before)))
 }
 
-/// Returns the bytes after the last line break of a file.
-fn last_line(file: &File, length: u64) -> io::Result<Vec<u8>> {
-    let mut wanted = 1;
-    loop {
-        let mut tail = vec![0; wanted.min(length) as usize];
-        file.read_exact_at(&mut tail, length.saturating_sub(wanted))?;
-        match tail.iter().rposition(|byte| *byte == b'\n') {
-            Some(at) => return Ok(tail.split_off(at + 1)),
-            None if wanted >= length => return Ok(tail),
-            None => wanted *= 8,
-        }
-    }
-}
-
-fn write_first(
-    path: &str,
-    check: impl FnOnce(&mut dyn BufRead) -> Result<(), String>,
-    is_torn: fn(&[u8]) -> bool,
-    line: impl FnOnce(bool) -> Vec<u8>,
-) -> io::Result<Open> {
-    let file = OpenOptions::new().append(true).create(true).open(path)?;
-    let is_regular = file.metadata()?.is_file();
+fn write_first(name: &str, syntax: &dyn Syntax, line: impl FnOnce(bool) -> Vec<u8>) -> io::Result<Open> {
+    let path = Path::new(name);
+    let file = File::new(path, Access::Append)?;
+    let is_regular = disk::is_file(path);
     // The header belongs to the process that finds the file empty.
     locked(&file, |file| {
-        let (length, mut bytes) = (file.metadata()?.len(), Vec::new());
-        if is_regular && length > 0 {
-            let existing = File::open(path)?;
-            let last = last_line(&existing, length)?;
-            let mut existing = BufReader::new(existing);
-            if matches!(existing.fill_buf()?, [0xff, 0xfe, ..] | [0xfe, 0xff, ..]) {
-                return Err(io::Error::other(UTF_16));
-            }
-            check(&mut existing).map_err(io::Error::other)?;
-            match last.len() as u64 {
-                0 => {}
-                torn if is_torn(&last) => file.set_len(length - torn)?,
-                _ => bytes.push(b'\n'),
-            }
-        }
-        bytes.extend(line(length == 0));
-        append_whole(file, &bytes)
+        let ending = if is_regular && file.length()? > 0 { repair::repair(path, syntax)? } else { "" };
+        append_whole(file, &[ending.as_bytes(), &line(file.length()? == 0)].concat())
     })?;
     if is_regular && answers::is_logged() {
-        sync_name(Path::new(path))?;
+        disk::sync_path(&disk::canonicalize(path)?)?;
     }
-    Ok(Open { sink: Arc::new(SinkFile { file, path: path.into() }), is_regular })
-}
-
-/// Syncs the folder that contains `path`, so that a new file or folder survives a power failure.
-pub fn sync_name(path: &Path) -> io::Result<()> {
-    disk::sync_name(&path.canonicalize()?)
+    Ok(Open { sink: Arc::new(OutputFile { file, path: name.into() }), is_regular })
 }

@@ -6,7 +6,7 @@ use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::Path;
 
-/// How a file is opened. All but [`Access::Read`] allow both reading and writing.
+/// How a file is opened. All but [`Access::Read`] and [`Access::Append`] allow both reading and writing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Access {
     /// Reads an existing file or directory.
@@ -15,6 +15,8 @@ pub enum Access {
     Update,
     /// Opens a file, and creates it if it is missing.
     UpdateOrCreate,
+    /// Writes only, always at the end, and creates the file if it is missing.
+    Append,
     /// Empties a file, and creates it if it is missing.
     Truncate,
     /// Creates a file that must not exist.
@@ -53,11 +55,12 @@ impl File {
         match access {
             Access::Read | Access::Update => &mut options,
             Access::UpdateOrCreate => options.create(true).truncate(false),
+            Access::Append => options.create(true).append(true),
             Access::Truncate => options.create(true).truncate(true),
             Access::New => options.create_new(true),
             Access::NewPrivate => options.create_new(true).mode(0o600),
         };
-        options.read(true).write(access != Access::Read).open(path).map(File::from)
+        options.read(access != Access::Append).write(access != Access::Read).open(path).map(File::from)
     }
 
     /// Opens a file or directory for reading.
@@ -112,9 +115,9 @@ impl File {
         dispatch!(self, file => file.sync_all(), file.sync())
     }
 
-    /// Takes or releases an advisory lock. The operation must not be a blocking one.
+    /// Takes or releases an advisory lock. A simulated file fails where a real one would block.
     #[inline]
-    pub(crate) fn flock(&self, operation: FlockOperation) -> rustix::io::Result<()> {
+    pub fn flock(&self, operation: FlockOperation) -> rustix::io::Result<()> {
         dispatch!(self, file => flock(file, operation), file.flock(operation))
     }
 

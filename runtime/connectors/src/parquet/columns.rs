@@ -8,9 +8,9 @@ use ::parquet::file::properties::WriterProperties;
 use ::parquet::file::writer::{SerializedColumnWriter, SerializedFileWriter};
 use ::parquet::schema::types::{Type, TypePtr};
 use serde_json::Value;
-use std::fs::File;
 use std::path::Path;
 use std::sync::Arc;
+use suki_runtime::disk::File;
 
 /// Rows that are not in a file yet.
 pub struct Columns {

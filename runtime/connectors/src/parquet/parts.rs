@@ -7,18 +7,17 @@
 use super::columns::Columns;
 use super::shape::{Shape, shape};
 use crate::{fail, line_of, sink};
-use rustix::fs::{FlockOperation, flock};
+use rustix::fs::FlockOperation;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::cell::RefCell;
 use std::collections::HashMap;
-use std::fs::{self, File, OpenOptions};
-use std::io::{BufRead, BufReader, Write};
+use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use suki_runtime::answers::{self, SinkFile};
-use suki_runtime::disk;
+use suki_runtime::answers::{self, OutputFile};
+use suki_runtime::disk::{self, Access, File};
 use suki_runtime::log::{Level, Logger};
 
 /// A part has so many rows, or so many bytes of JSON.
@@ -61,7 +60,7 @@ struct Part {
     number: u64,
     columns: Columns,
     /// The same rows as JSON lines, which nobody else touches.
-    lines: Arc<SinkFile>,
+    lines: Arc<OutputFile>,
     bytes: usize,
     began: Instant,
 }
@@ -76,16 +75,16 @@ fn said(error: impl ToString) -> String {
 impl Part {
     /// Begins a part, after those that others have left.
     fn begin(folder: &Path, shape: &Shape) -> Result<Part> {
-        if folder.is_file() {
+        if disk::is_file(folder) {
             return Err("it is a file, but rows are written to a folder: choose another name".into());
         }
-        fs::create_dir_all(folder).map_err(said)?;
+        disk::create_dir_all(folder).map_err(said)?;
         // One process at a time looks for what is left.
         let lock = File::create(folder.join(".lock")).map_err(said)?;
-        flock(&lock, FlockOperation::LockExclusive).map_err(said)?;
+        lock.flock(FlockOperation::LockExclusive).map_err(said)?;
         let mut last = 0;
-        for entry in fs::read_dir(folder).map_err(said)?.flatten() {
-            let name = entry.file_name().to_string_lossy().into_owned();
+        for entry in disk::list(folder).map_err(said)? {
+            let name = entry.file_name().unwrap_or_default().to_string_lossy().into_owned();
             let part = name.trim_start_matches('.').strip_prefix("part-").and_then(|name| name.split_once('.'));
             let Some((Ok(number), ending)) = part.map(|(number, ending)| (number.parse::<u64>(), ending)) else {
                 continue;
@@ -95,46 +94,54 @@ impl Part {
                 Part::recover(folder, number, shape)?;
             }
         }
-        let mut lines = OpenOptions::new();
-        let lines = lines.append(true).create_new(true).open(hidden(folder, last + 1)).map_err(said)?;
+        let path = hidden(folder, last + 1);
+        let lines = File::new(&path, Access::New).map_err(said)?;
         if answers::is_logged() {
-            sink::sync_name(&hidden(folder, last + 1)).map_err(said)?;
-            disk::sync_path(&folder.canonicalize().map_err(said)?).map_err(said)?;
+            disk::sync_path(&disk::canonicalize(&path).map_err(said)?).map_err(said)?;
         }
         Part::of(folder, last + 1, shape, lines)
     }
 
     fn of(folder: &Path, number: u64, shape: &Shape, lines: File) -> Result<Part> {
-        flock(&lines, FlockOperation::NonBlockingLockExclusive).map_err(said)?;
+        lines.flock(FlockOperation::NonBlockingLockExclusive).map_err(said)?;
         let columns = Columns::new(shape.clone());
-        let lines = Arc::new(SinkFile { file: lines, path: hidden(folder, number).display().to_string() });
+        let lines = Arc::new(OutputFile { file: lines, path: hidden(folder, number).display().to_string() });
         Ok(Part { folder: folder.into(), number, columns, lines, bytes: 0, began: Instant::now() })
     }
 
     /// Makes a part of the rows that a process has left, unless it still runs.
     fn recover(folder: &Path, number: u64, shape: &Shape) -> Result<()> {
         let left = hidden(folder, number);
-        let lines = File::open(&left).map_err(said)?;
-        let Ok(mut part) = Part::of(folder, number, shape, lines) else { return Ok(()) };
-        if !file(folder, number).exists() {
-            for line in BufReader::new(File::open(&left).map_err(said)?).split(b'\n') {
-                let line = line.map_err(said)?;
-                // The machine may have stopped in the middle of the last one.
-                let Ok(row) = serde_json::from_slice(&line) else { break };
-                part.columns.add(&row).map_err(|why| {
+        let lines = match File::open(&left) {
+            // Its process has finished it meanwhile.
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
+            opened => opened.map_err(said)?,
+        };
+        let Some(mut part) = Part::of(folder, number, shape, lines).ok().filter(|_| disk::exists(&left)) else {
+            return Ok(());
+        };
+        if !disk::exists(&file(folder, number)) {
+            // The part gets the rows only if all fit: dropping it would write them and delete the others.
+            let mut columns = Columns::new(shape.clone());
+            let text = disk::read(&left).map_err(said)?;
+            // A crash may have damaged the lines that were not synced.
+            let whole = text.split_inclusive(|byte| *byte == b'\n').filter(|line| line.ends_with(b"\n"));
+            for row in whole.map_while(|line| serde_json::from_slice(line).ok()) {
+                columns.add(&row).map_err(|why| {
                     format!(
                         "{} contains rows of a different type from an earlier run: {why}. Move it away",
                         left.display()
                     )
                 })?;
             }
+            part.columns = columns;
         }
         part.finish()
     }
 
     fn add(&mut self, line: &[u8]) -> Result<()> {
         (&self.lines.file).write_all(line).map_err(said)?;
-        answers::sync_with_turn(&self.lines);
+        self.lines.sync_with_turn();
         self.bytes += line.len();
         self.columns.add(&serde_json::from_slice(line).map_err(said)?)
     }
@@ -148,13 +155,12 @@ impl Part {
         if std::mem::take(&mut self.columns.rows) > 0 {
             let written = self.folder.join(format!(".part-{:06}.parquet", self.number));
             self.columns.write(&written).map_err(said)?;
-            disk::replace_with(&file(&self.folder, self.number), &written, || disk::File::open(&written))
-                .map_err(said)?;
+            disk::replace_with(&file(&self.folder, self.number), &written, || File::open(&written)).map_err(said)?;
         } else {
             // A crashed process may have left the part with an unsynced name, and the hidden file is the only other copy of its rows.
             disk::sync_directory(&self.folder).map_err(said)?;
         }
-        fs::remove_file(hidden(&self.folder, self.number)).map_err(said)
+        disk::remove_file(&hidden(&self.folder, self.number)).map_err(said)
     }
 }
 
@@ -178,4 +184,59 @@ fn file(folder: &Path, number: u64) -> PathBuf {
 /// Rows that are in no part yet. Other tools leave out files whose names begin with a dot.
 fn hidden(folder: &Path, number: u64) -> PathBuf {
     folder.join(format!(".part-{number:06}.jsonl"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sink::tests::{LAST, ensure_acknowledged, write_turns};
+    use suki_runtime::disk::simulated::SimulatedDisk;
+    use suki_runtime::disk::simulated::scenario::{Outcome, Scenario, assert_syncs_are_needed, ensure};
+
+    const TABLE: &str = "new/nested/table";
+    /// Rows are long numbers, so that one that is cut off is valid JSON.
+    const BASE: u64 = 1_000_000;
+
+    fn run() -> Outcome {
+        let written = write_turns(|number| drop(write(TABLE, &(BASE + number))));
+        PARTS.take();
+        written
+    }
+
+    fn recover() -> Outcome {
+        // The first process ends before it has a row.
+        Part::begin(Path::new(TABLE), &shape::<u64>()?)?;
+        answers::durable_turn(|| drop(write(TABLE, &(BASE + LAST))))?;
+        answers::durable_turn(finish_all)?;
+        // Sources read the real disk.
+        let copy = std::env::temp_dir().join(format!("suki-recovered-{}.parquet", std::process::id()));
+        let mut rows = Vec::new();
+        for part in (1..20).filter_map(|number| disk::read(&file(Path::new(TABLE), number)).ok()) {
+            std::fs::write(&copy, part)?;
+            let read = std::panic::catch_unwind(|| crate::parquet(&copy.to_string_lossy()).read::<u64>());
+            std::fs::remove_file(&copy)?;
+            rows.extend(read.map_err(|_| "a part is damaged")?.into_iter().map(|row| row.wrapping_sub(BASE)));
+        }
+        ensure(rows.iter().all(|row| *row <= LAST), &rows)?;
+        ensure_acknowledged(&rows)
+    }
+
+    #[test]
+    fn acknowledged_rows_survive_power_cuts() {
+        let scenario = Scenario { prepare: || Ok(()), run, recover };
+        scenario.assert_recovers();
+        assert_syncs_are_needed(&[scenario], &[("parquet/parts.rs", include_str!("parts.rs"))]);
+    }
+
+    #[test]
+    fn left_rows_stay_if_a_later_one_has_another_type() -> Outcome {
+        SimulatedDisk::default().enter(|| {
+            let (left, rows) = (hidden(Path::new(TABLE), 1), "1\n\"two\"\n");
+            disk::create_dir_all(Path::new(TABLE))?;
+            disk::write(&left, rows)?;
+            assert!(run().is_err_and(|error| error.to_string().contains("a different type")));
+            assert_eq!(disk::read_to_string(&left)?, rows);
+            Ok(())
+        })
+    }
 }

@@ -4,7 +4,7 @@ use super::{Options, ascii, reader};
 use crate::{fail, listed, plain, sink};
 use csv::{QuoteStyle, WriterBuilder};
 use serde::Serialize;
-use std::io::{BufRead, Read};
+use std::io::{self, Read};
 
 /// The first characters of a cell that spreadsheets evaluate.
 const FORMULA_SIGNS: [char; 8] = ['=', '+', '-', '@', '\u{ff1d}', '\u{ff0b}', '\u{ff0d}', '\u{ff20}'];
@@ -13,14 +13,37 @@ const BUFFER_BYTES: usize = 256;
 
 /// Appends an element to the table at `path`. Returns nothing to log.
 pub fn row(path: &str, options: Options, element: &(impl Serialize + ?Sized)) -> String {
-    let (separator, encode) =
-        (separator(path, options), |has_header: bool| encoded(path, options, element, has_header));
-    let check = |existing: &mut dyn BufRead| {
-        let (both, row) = (encode(true), encode(false));
-        check_header(existing, &both[..both.len() - row.len()], separator)
-    };
-    // A row that was cut off looks like a last row without a line break.
-    sink::to_file(path, check, |_| false, encode)
+    let encode = |has_header: bool| encoded(path, options, element, has_header);
+    sink::to_file(path, &Table { separator: separator(path, options), encode: &encode }, encode)
+}
+
+/// A table to which a row is appended.
+struct Table<'a> {
+    separator: u8,
+    /// Returns the row, with or without the header.
+    encode: &'a dyn Fn(bool) -> Vec<u8>,
+}
+
+/// No row counts as torn, because one that was cut off looks like a last row without a line break.
+impl sink::Syntax for Table<'_> {
+    fn header(&self) -> Vec<u8> {
+        let both = (self.encode)(true);
+        both[..both.len() - (self.encode)(false).len()].to_vec()
+    }
+
+    fn check(&self, file: &mut dyn Read) -> Result<(), String> {
+        check_header(file, &self.header(), self.separator)
+    }
+
+    fn has_open_quote(&self, file: &mut dyn Read) -> io::Result<bool> {
+        // The added line is a row of its own unless it is within quotes.
+        let mut rows = reader(self.separator).from_reader(file.chain(&b"\n\x80"[..]));
+        let (mut row, mut is_open) = (csv::ByteRecord::new(), false);
+        while rows.read_byte_record(&mut row)? {
+            is_open = row.as_slice() != b"\x80";
+        }
+        Ok(is_open)
+    }
 }
 
 /// Returns the separator of a table that is written, and fails if the table has options that apply only to reading.
@@ -55,7 +78,7 @@ fn ends_with_blank_row(rows: &[u8], separator: u8) -> bool {
 }
 
 /// Checks that an existing table begins with the columns in `header`. Elements without field names have an empty one.
-fn check_header(existing: &mut dyn BufRead, header: &[u8], separator: u8) -> Result<(), String> {
+fn check_header(existing: &mut dyn Read, header: &[u8], separator: u8) -> Result<(), String> {
     let first_row = |text: &mut dyn Read| -> Result<Vec<String>, String> {
         let row = reader(separator).from_reader(text).into_byte_records().next().transpose();
         let row = row.map_err(|error| error.to_string())?.unwrap_or_default();

@@ -24,7 +24,7 @@ impl OpenFile {
     pub fn new(disk: SimulatedDisk, path: &Path, access: Access) -> io::Result<OpenFile> {
         let inode = match (disk.inspect(|tree| tree.find(path)), access) {
             (found, Access::Read | Access::Update) => found?,
-            (Ok(inode), Access::UpdateOrCreate | Access::Truncate) => inode,
+            (Ok(inode), Access::UpdateOrCreate | Access::Append | Access::Truncate) => inode,
             _ => disk.create(path, false)?,
         };
         let file = OpenFile { disk, inode, access, cursor: 0.into(), has_lock: false.into() };
@@ -48,6 +48,9 @@ impl OpenFile {
     }
 
     pub fn write(&self, bytes: &[u8]) -> io::Result<usize> {
+        if self.access == Access::Append {
+            self.cursor.store(self.length(), Relaxed);
+        }
         self.write_at(bytes, self.cursor.load(Relaxed)).inspect(|count| self.advance(*count))
     }
 
@@ -76,7 +79,7 @@ impl OpenFile {
         if operation != FlockOperation::Unlock && locked.contains(&self.inode) {
             return Err(Errno::WOULDBLOCK);
         }
-        if operation == FlockOperation::NonBlockingLockExclusive {
+        if matches!(operation, FlockOperation::NonBlockingLockExclusive | FlockOperation::LockExclusive) {
             self.has_lock.store(locked.insert(self.inode), Relaxed);
         }
         Ok(())

@@ -184,6 +184,6 @@ impl Request {
 /// Writes a file atomically. It is not synced, because that would delay the logs of the service.
 fn put(path: &Path, value: &impl Serialize) -> io::Result<()> {
     let temporary = path.with_extension("part");
-    std::fs::write(&temporary, serde_json::to_vec(value)?)?;
-    std::fs::rename(temporary, path)
+    suki_runtime::disk::write(&temporary, serde_json::to_vec(value)?)?;
+    suki_runtime::disk::rename(&temporary, path)
 }
