@@ -93,7 +93,7 @@ const HEADINGS: &[Heading] = &[
         "seconds", "requests", "connections", "outstanding", "rate", "settle", "seed", "check-share",
     ]),
     ("Scripts and faults", &["run"], &["script", "kill", "freeze"]),
-    ("Processes", &["run"], &["plan", "build", "out", "tcp"]),
+    ("Processes", &["run"], &["plan", "as-written", "build", "out", "tcp"]),
     ("Plans", &["bench", "tune"], &["budget", "flush", "target", "profile", "colocate", "data", "tls", "http"]),
     ("Workload", &["bench", "tune"], &["clients", "rate", "seconds", "warm-up", "check-share"]),
     ("Model checking", &["verify"], &["requests", "beats", "crash", "budget", "schedules", "diagram"]),

@@ -23,9 +23,3 @@ pub fn refuse_deployment(program: &Program) -> Result<(), Problem> {
     };
     refuse(program, "deploy", help)
 }
-
-/// Refuses a `flag` that needs clients, if the program runs without any.
-pub fn refuse_flag(ending: Option<Ending>, flag: Option<&str>) -> Result<(), Problem> {
-    let Some((_, flag)) = ending.zip(flag) else { return Ok(()) };
-    Err(Problem::could_not_run(format!("cannot use {flag}: the program has no clients")).help(format!("remove {flag}")))
-}

@@ -6,8 +6,6 @@ mod logged;
 use super::compile::Compile;
 use super::deploy::cluster::ClusterArgs;
 use super::read::{self, Text};
-use super::run::drive;
-use super::run::fault;
 use super::run::report::Report;
 use super::{deliver, run, supervisor, workspace};
 use crate::args::When;
@@ -17,7 +15,8 @@ use counted::Counted;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use suki_ir::{OperatorId, Program};
-use suki_supervisor::{ProcessGroup, RunDirectory, StopSignal};
+use suki_supervisor::run::{LoadArgs, drive};
+use suki_supervisor::{GroupOptions, ProcessGroup, RunDirectory, StopSignal};
 
 /// Measure stream rates and operator costs for `--profile`, under the program's workload or from a service
 #[derive(Debug, clap::Args)]
@@ -29,7 +28,7 @@ pub struct Args {
 
     /// How to drive it.
     #[command(flatten)]
-    load: drive::Args,
+    load: LoadArgs,
 
     /// Instead of running the workload, profile the service with this data directory (`run --data`); it may be running
     #[arg(long, value_name = "DIR", conflicts_with = "deployed")]
@@ -70,8 +69,10 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     Compile { file: &args.file, profile: args.build, emit, asked: &asked, ui }
         .build(&program, &source, "profile", &bin)?;
     let context = &supervisor::context(folder, &asked, ui);
-    let mut group = ProcessGroup::start(&workspace::manifest(&bin)?, run::group_options(args.flush), context)?;
-    let driven = drive::drive(&args.load, &fault::Args::default(), args.flush, &mut group, &context.dir, ui)?;
+    let options = GroupOptions { flush: run::flush_policy(args.flush), ..GroupOptions::default() };
+    let mut group = ProcessGroup::start(&workspace::manifest(&bin)?, options, context)?;
+    let flags = [args.load.flags(), run::driver_flags(args.flush, &context.dir)].concat();
+    let driven = drive(&mut group, &flags, None, ui.live().is_seen())?;
     let counters = group.counters();
     let counted = counters.map(|counters| Counted::new(&program, &counters));
     group.stop()?;

@@ -120,6 +120,12 @@ pub fn advice(error: &Error) -> (Exit, Option<String>) {
         Error::WrongWatermark(_) => "filter out wrong times before `window`, sort the input, or increase `late_after`",
         Error::StillDeferred(_) => "use longer windows, or let the filter of the cycle release its elements earlier",
         Error::NotRunning(_) => "name a process of an occupied slot",
+        Error::UnknownProcess { name, known } => {
+            let known: Vec<&str> = known.iter().map(String::as_str).collect();
+            return (Exit::CouldNotRun, Some(super::suggest::mend(name, "the program has", &known)));
+        }
+        Error::NoClients(flag) => return (Exit::CouldNotRun, Some(format!("remove {flag}"))),
+        Error::InvalidLoad(_) => "use counts and rates above 0, times from 0, and a share from 0 to 1",
         Error::NotDrained { .. } => {
             "the program keeps sending with clients and timers stopped. First upgrade to a version with the same plan and \
              messages that ends this loop, which needs no draining; `suki-opt run` with the old version resumes the service"
@@ -162,6 +168,7 @@ pub fn advice(error: &Error) -> (Exit, Option<String>) {
         Error::Interrupted(_)
         | Error::Io { .. }
         | Error::Connector { .. }
+        | Error::Driver { .. }
         | Error::Timeout { .. }
         | Error::Migrate(_) => {
             return (Exit::CouldNotRun, None);

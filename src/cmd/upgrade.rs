@@ -13,11 +13,9 @@ use crate::problem::Problem;
 use crate::ui::Ui;
 use std::path::{Path, PathBuf};
 use suki_codegen::{Manifest, rust, served};
-use suki_supervisor::migration::{check_has_state, commit, files};
+use suki_supervisor::migration::{check_has_state, commit, upgrade};
 use suki_supervisor::request::{self, SwitchRequest};
-use suki_supervisor::{
-    Error, Migration, MigrationReport, RunDirectory, StopSignal, StreamChanges, store_plan, stored_plan,
-};
+use suki_supervisor::{Error, Migration, MigrationReport, RunDirectory, StopSignal, StreamChanges, stored_plan};
 
 /// Migrate the state in DIR, in place, to another version or plan of the program
 ///
@@ -123,14 +121,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     };
     let (report, stored) = args.new.migrate(file, data, &commit::staging(data), ui)?;
     ui.show(&report)?;
-    if let Some(stored) = stored.filter(|_| report.is_own && !args.dry_run) {
-        store_plan(data, &stored)?;
-    }
-    if report.is_possible() && !args.dry_run && !report.is_own {
-        commit::commit_unstarted(data)
-    } else {
-        commit::discard(data)
-    }?;
+    if args.dry_run { commit::discard(data) } else { upgrade::finish(data, &report, stored.as_deref()) }?;
     report.check()?;
     if !report.is_own {
         ui.say(&match args.dry_run {
@@ -171,17 +162,8 @@ impl NewProgram {
         // With the gateway, this is the same build as that of `run`.
         let Built { manifest, stored, folder, .. } = self.built(file, &choice, service == Some(true), &asked, ui)?;
         let context = &supervisor::context(folder, &asked, ui);
-        let report = Migration { manifest: &manifest, context }.migrate(data, out, &self.missing.changes())?;
-        if is_supervised && report.is_possible() && !report.is_own {
-            store_plan(out, &stored)?;
-        }
-        if (is_supervised || manifest.processes.iter().any(|it| it.rejoin.is_some()))
-            && report.is_possible()
-            && !report.is_own
-        {
-            suki_supervisor::store_manifest(out, &manifest)?;
-        }
-        Ok((report, is_supervised.then_some(stored)))
+        let (migration, stored) = (Migration { manifest: &manifest, context }, is_supervised.then_some(stored));
+        Ok((upgrade::stage(migration, data, out, &self.missing.changes(), stored.as_deref())?, stored))
     }
 
     /// Builds the program in `file`, and makes the service on `data` switch to it. A dry run on a copy of the state comes first.
@@ -198,23 +180,8 @@ impl NewProgram {
         let Built { manifest, stored, gateway_threads, folder } =
             self.built(file, &choice, has_gateway, &asked, ui).map_err(explained)?;
         let (context, changes) = (&supervisor::context(folder, &asked, ui), self.missing.changes());
-        let dry_run = || -> Result<MigrationReport, Problem> {
-            let (_step, scratch) = (context.working("checking the state"), Scratch::new("dry-run")?);
-            let (from, to) = (scratch.path().join("from"), scratch.path().join("to"));
-            files::copy(data, &from, true)?;
-            Ok(Migration { manifest: &manifest, context }.dry_run(&from, &to, &changes)?)
-        };
-        let predicted = dry_run().map_err(explained)?;
-        if !predicted.is_possible() {
-            return Ok(predicted);
-        }
-        let _step = context.working("switching");
         let request = SwitchRequest { bin: context.dir.bin(), manifest, text: stored, gateway_threads, changes };
-        let mut report = request.send(data, &asked)?;
-        if !report.is_own && report.rows.is_empty() {
-            (report.is_own, report.rows, report.clients) = (predicted.is_own, predicted.rows, predicted.clients);
-        }
-        Ok(report)
+        Ok(upgrade::switch_live(&request, data, Scratch::new("dry-run")?, context)?)
     }
 
     /// Builds the program in `file`, or installs it if it is a Rust program.

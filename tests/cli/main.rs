@@ -33,6 +33,7 @@ mod help;
 mod hosts;
 mod instructions;
 mod interrupt;
+mod invocations;
 mod json;
 mod laws;
 mod logs;

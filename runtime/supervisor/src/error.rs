@@ -87,6 +87,14 @@ pub enum Error {
     Init { data: PathBuf, why: String },
     #[error("cannot inject a fault: {0} is not running, because its member is vacant or lost")]
     NotRunning(String),
+    #[error("cannot inject a fault: no process is called `{name}`")]
+    UnknownProcess { name: String, known: Vec<String> },
+    #[error("cannot use {0}: the program has no clients")]
+    NoClients(String),
+    #[error("cannot run the workload: {0}")]
+    InvalidLoad(String),
+    #[error("the load driver failed")]
+    Driver { log: Vec<String> },
     #[error("the results of {0} are incomplete: times far in the future made most elements after them late")]
     WrongWatermark(String),
     #[error("the results of {0} are incomplete: a cycle still defers elements at the limit of windows after the input")]
@@ -107,6 +115,7 @@ impl Error {
     pub fn details(&self) -> Vec<String> {
         match self {
             Error::Exited { log: lines, .. }
+            | Error::Driver { log: lines }
             | Error::Connector { message: lines, .. }
             | Error::NoFinalSnapshot { failures: lines, .. }
             | Error::MembersChanged { changes: lines, .. }

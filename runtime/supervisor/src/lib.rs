@@ -2,7 +2,7 @@
 //!
 //! The input is a [`Manifest`] and a [`RunDirectory`] with executables, whichever back end built them. A [`ProcessGroup`] runs
 //! the processes, and a [`Service`] adds the HTTP gateway and live plan changes. A [`Migration`] converts the state in a data
-//! directory to another version or plan.
+//! directory to another version or plan. [`run`] combines them into the command that `suki-opt` and Rust programs share.
 //!
 //! **Scope**: process lifetimes, the restart policy, the layout of data directories, changes of [`members`], backups, and
 //! quarantined messages.
@@ -22,6 +22,7 @@ pub mod migration;
 pub mod quarantine;
 pub mod request;
 mod restart;
+pub mod run;
 mod service;
 mod signal;
 mod warnings;

@@ -13,6 +13,7 @@ pub mod provisional;
 mod report;
 #[cfg(test)]
 mod tests;
+pub mod upgrade;
 
 use crate::directory::{entry, lock_file, process_directories};
 use crate::members::{Cluster, folders};

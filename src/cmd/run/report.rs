@@ -1,11 +1,11 @@
 //! What a run has shown, for people and for tools.
 
-use super::drive::Driven;
 use crate::args::When;
 use crate::problem::Problem;
 use serde::Serialize;
 use serde_json::Value;
 use std::time::Duration;
+use suki_supervisor::run::{Driven, Findings};
 use suki_supervisor::{KindUsage, Warning};
 
 /// One object; tools rely on its fields.
@@ -97,30 +97,10 @@ impl Report {
 
     /// An error that says what was not as it should be.
     pub fn check(&self) -> Result<(), Problem> {
-        let (mut wrong, mut undecided) = (Vec::new(), Vec::new());
-        for (count, word) in [(self.lost, "lost"), (self.duplicated, "duplicated"), (self.wrong, "wrong")] {
-            if count > 0 {
-                wrong.push(format!("{count} {word}"));
-            }
-        }
-        for (check, word) in [("linearizable", "the history is not linearizable"), ("atomic", "the logs do not agree")]
-        {
-            match self.client[check]["verdict"].as_str() {
-                Some("violated") => wrong.push(word.into()),
-                Some("unknown") => undecided.push(check),
-                Some(_) | None => {}
-            }
-        }
-        let losses = losses(&self.warnings);
-        if !losses.is_empty() {
-            wrong.push("messages between processes or to clients were lost".into());
-        }
+        let Findings { wrong, undecided, notes } = Findings::of(&self.client, &self.warnings);
         if wrong.is_empty() && undecided.is_empty() {
             return Ok(());
         }
-        let examples = self.client["examples"].as_array().into_iter().flatten().filter_map(Value::as_str);
-        let reasons = ["linearizable", "atomic"].into_iter().filter_map(|check| self.client[check]["why"].as_str());
-        let notes = examples.chain(reasons).map(str::to_string).chain(losses).collect();
         if wrong.is_empty() {
             let message = format!("cannot decide whether {} is {}", self.program, undecided.join(" and "));
             let help = "no wrong reply was found; fewer requests in flight make a history easier to check";
@@ -130,14 +110,9 @@ impl Report {
     }
 }
 
-/// The warnings after which messages are missing, in words.
-fn losses(warnings: &[Warning]) -> Vec<String> {
-    warnings.iter().filter(|warning| warning.lost).map(Warning::describe).collect()
-}
-
 /// An error that says what was lost, where nothing else is checked.
 pub fn check_warnings(program: &str, warnings: &[Warning]) -> Result<(), Problem> {
-    match losses(warnings) {
+    match Findings::of(&Value::Null, warnings).notes {
         losses if losses.is_empty() => Ok(()),
         losses => Err(Problem::failed(format!("{program} lost messages")).notes(losses)),
     }

@@ -1,6 +1,6 @@
 //! The help texts of a program's command line.
 
-use super::measure::{CPU, OUTSTANDING, OUTSTANDING_TO_COMPARE};
+use super::measure::{CPU, OUTSTANDING_TO_COMPARE};
 
 /// The list of commands.
 pub(super) const COMMANDS: &str = "\
@@ -44,12 +44,6 @@ Optimizes the program with `suki-opt`, and stores the plan in a `.plan` file bes
 All flags are passed to `suki-opt`; `suki-opt help plan` lists the others.
 `SUKI_OPT` overrides the path of `suki-opt`, and `SUKI_PLAN` the path of the plan.";
 
-const SERVICE_FLAGS: &str = "\
---serve DIR         serve Rust clients until Ctrl-C, and write the process addresses to DIR
---http [HOST:]PORT  serve HTTP and JSON until Ctrl-C (host: 127.0.0.1)
---data DIR          with --serve or --http: store the state in DIR, and restart processes that crash
---plan optimised    ignore the plan that DIR keeps";
-
 const MODE_FLAGS: &str = "\
 With any of these flags, `suki-opt bench` makes a new plan for that mode, and prints the predicted gain beside the measured one.
 The flags of `suki-opt bench --help` then replace those above.
@@ -79,7 +73,7 @@ pub(super) fn of_command(command: &str) -> Option<String> {
         "ir" => "Usage: cargo run -- ir\n\nPrints the program as the optimizer reads it.".into(),
         "admin" => super::admin::USAGE.into(),
         "plan" => PLAN.into(),
-        "run" => run(),
+        "run" => super::run::help(),
         "bench" => bench(),
         "drive" => drive(),
         "simulate" => simulate(),
@@ -90,17 +84,6 @@ pub(super) fn of_command(command: &str) -> Option<String> {
         ),
         _ => return None,
     })
-}
-
-/// Returns the help of `run`.
-pub(super) fn run() -> String {
-    format!(
-        "Usage: cargo run -- run [FLAGS]\n\n\
-         Runs all processes on this machine, either as a service or under the program's workload. A program with epochs\n\
-         and without clients runs until its files end, and takes only --data.\n\n\
-         {AS_WRITTEN}\n\nAs a service:\n{SERVICE_FLAGS}\n\nUnder the workload:\n{}",
-        load_flags(3, OUTSTANDING)
-    )
 }
 
 /// Returns the help of `bench`.

@@ -11,9 +11,8 @@ mod kept;
 mod measure;
 mod plan;
 mod processes;
-mod serve;
+mod run;
 mod source;
-mod unattended;
 
 use crate::native::Executable;
 use crate::{Flow, Problems, Protocol, simulation};
@@ -22,7 +21,6 @@ pub use embedded::Embedded;
 pub(crate) use excerpt::shown;
 pub(crate) use gateway::open as gateway;
 use kept::Kept;
-use serve::Serving;
 use std::process::ExitCode;
 use suki_runtime::log;
 
@@ -108,7 +106,7 @@ fn start(built: Result<Flow, Problems>) -> ExitCode {
             warn(&flow);
             plan::plan(&flow, &arguments)
         }
-        "run" => run_processes(&flow, arguments),
+        "run" => run::run(&flow, arguments),
         "gateway" => return gateway::serve(&flow, arguments),
         "admin" => admin::run(&flow, &arguments),
         "drive" => measure::drive_running(&flow, arguments),
@@ -144,24 +142,6 @@ fn refuse_build_flag(verb: &str, flags: &[String]) -> Result<(), Failure> {
     }
     let help = format!("choose the profile with Cargo instead, as in `cargo run --release -- {verb}`");
     Err(Failure::new("--build does not apply to a Rust program, which Cargo has already built", help))
-}
-
-/// Runs all processes here, for a load driver or for whoever else wants them.
-fn run_processes(flow: &Flow, mut arguments: Vec<String>) -> Result<(), Failure> {
-    let is_as_written = arguments.iter().any(|argument| argument == "--as-written");
-    let (one, is_planned) = chosen(flow, &mut arguments)?;
-    if let Some(ending) = suki_supervisor::Ending::of(&flow.program) {
-        // A plan without flags is for machines that this run does not have.
-        let is_for_a_cluster = is_planned && Kept::is_default(flow)?;
-        if is_for_a_cluster {
-            log::plain("running as written; `cargo run -- plan --max-machines N` makes a plan that `run` uses");
-        }
-        return unattended::run(flow, &if is_for_a_cluster { as_written(flow)? } else { one }, ending, arguments);
-    }
-    match Serving::take(&mut arguments)? {
-        Some(serving) => serve::serve(flow, is_planned.then_some(one), is_as_written, serving),
-        None => measure::run(flow, &one, is_planned, &arguments),
-    }
 }
 
 fn failed(failure: Failure) -> ExitCode {

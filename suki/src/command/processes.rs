@@ -9,6 +9,7 @@ use crate::native::Executable;
 use std::process::ExitCode;
 use suki_physical::manifest::{HTTP_LOAD, RoleEntry};
 use suki_runtime::{host, log};
+use suki_supervisor::run::LOAD_DRIVER;
 use suki_supervisor::{
     CLIENT, Context, Error, IoContext, Manifest, ProcessEntry, Progress, ResourceRequest, RunDirectory, StopSignal,
 };
@@ -32,7 +33,7 @@ pub(super) fn serve(flow: &Flow, role: &str) -> Result<ExitCode, Failure> {
     let Some(process) = plan.processes.iter().position(|process| process.name == role) else {
         let clients = Clients::new(flow, &executable);
         match role {
-            CLIENT => return Ok(suki_runtime::client::main(clients.clone(), clients.specification())),
+            CLIENT | LOAD_DRIVER => return Ok(suki_runtime::client::main(clients.clone(), clients.specification())),
             HTTP_LOAD => return gateway::check_drivable(flow).map(|()| gateway::drive(flow, clients)),
             _ => {}
         }
@@ -66,6 +67,9 @@ pub(super) fn install(
             log::plain(&format!("warning: {member} is lost: {why}; `cargo run -- member list DIR` prints the fix"));
         }
         Progress::Note(text) | Progress::Output(text) => log::plain(text),
+        Progress::Migration(report) if report.is_possible() => {
+            log::plain("migrated the state to this version and plan")
+        }
         _ => {}
     };
     Ok((manifest, Context { dir, stop, on_progress: Box::new(report) }))
@@ -104,13 +108,15 @@ pub(super) fn manifest(executable: &Executable) -> Manifest {
 
 impl From<Error> for Failure {
     fn from(error: Error) -> Self {
-        let help = match error {
+        let help: &str = match &error {
             Error::NoFinalSnapshot { .. } => {
                 "no acknowledged request is lost; run this version once more and stop it before you upgrade"
             }
             Error::SameDirectory(_) | Error::DirectoryInUse { .. } => "choose another directory for --serve",
             Error::DataInUse(_) => "stop that run, or choose another directory for --data",
             Error::Listen { .. } => "choose another port; `--http 0` selects a free one and prints it",
+            Error::NoClients(flag) => &format!("remove {flag}"),
+            Error::UnknownProcess { known, .. } => &format!("the program has: {}", known.join(", ")),
             _ => "",
         };
         Failure::new([vec![error.to_string()], error.details()].concat().join("\n"), help)

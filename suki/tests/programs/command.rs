@@ -68,7 +68,8 @@ fn a_plan_for_another_program_says_what_differs() {
 
 #[test]
 fn what_cannot_be_done_is_said() {
-    check(&["run", "--speed", "9"], &[], 2, &["unknown flag --speed", "--seconds S"]);
+    check(&["run", "--speed", "9"], &[], 2, &["unexpected argument '--speed'", "--help"]);
+    check(&["run", "--think", "99"], &[], 2, &["invalid value `99` for --think", "--seconds <S>", "--serve <DIR>"]);
     check(&["simulate", "--seeds", "many"], &[], 2, &["invalid value `many` for --seeds"]);
     check(&["paln"], &[], 2, &["unknown command `paln`", "cargo run -- plan"]);
     check(&["plan"], &[("SUKI_OPT", "/nowhere/suki-opt")], 2, &["could not start /nowhere/suki-opt", "`SUKI_OPT`"]);
@@ -82,7 +83,10 @@ fn what_cannot_be_done_is_said() {
 fn commands_print_their_own_help() {
     let without_optimizer = [("SUKI_OPT", "/nowhere/suki-opt")];
     let commands: [(&str, &[&str]); 8] = [
-        ("run", &["--as-written", "--serve DIR", "--http", "--data DIR", "--seconds S", "per client (32)"]),
+        (
+            "run",
+            &["--as-written", "--serve <DIR>", "--http", "--data <DIR>", "--seconds <S>", "per client [default: 32]"],
+        ),
         ("bench", &["--seconds S", "per client (500)"]),
         ("drive", &["--membership PATH", "--seconds S"]),
         ("simulate", &["--as-written", "--seeds N", "--faults KINDS"]),
@@ -99,20 +103,12 @@ fn commands_print_their_own_help() {
     }
     assert!(!run(&["simulate", "--help"], &[]).0.contains("--mutant"));
     check(&["run", "--http", "0", "--help"], &[], 0, &["Usage: cargo run -- run"]);
-    check(&["run", "--speed", "9"], &[], 2, &["--serve DIR", "--http"]);
 }
 
-/// The help of `run` is separate from its parsers. The last argument is invalid, so nothing starts.
 #[test]
-fn every_flag_in_the_help_of_run_exists() {
-    let (help, _) = run(&["run", "--help"], &[]);
-    let flags = help.lines().filter(|line| line.starts_with("--")).filter_map(|line| line.split(' ').next());
-    let flags: Vec<&str> = flags.filter(|flag| *flag != "--as-written").collect();
-    assert!(flags.len() >= 15, "{help}");
-    for flag in flags {
-        let (text, code) = run(&["run", flag, "1", "--no-such-flag"], &[]);
-        assert!(code == Some(2) && !text.contains(&format!("unknown flag {flag}")), "{flag}: {text}");
-    }
+fn run_accepts_repeated_flags_and_those_of_the_load_driver() {
+    let flags = "run --requests 9 --requests 5 --warm-up 0 --think 0.01 --flush each --identity 3 --membership at --durable no --json no";
+    check(&flags.split(' ').collect::<Vec<_>>(), &[], 0, &["begin, as written, 3 processes", "0 lost"]);
 }
 
 /// Status line and body.
@@ -160,10 +156,7 @@ fn a_program_is_served_until_it_is_no_longer_wanted() {
 
 #[test]
 fn flags_for_serving_are_checked() {
-    check(&["run", "--serve"], &[], 2, &["--serve needs a value"]);
-    check(&["run", "--http", "x"], &[], 2, &["invalid value `x` for --http", "use a port"]);
-    check(&["run", "--data", "x"], &[], 2, &["--data requires --serve or --http"]);
-    check(&["run", "--http=0", "--seconds=1"], &[], 2, &["--seconds cannot be used with --serve or --http"]);
+    check(&["run", "--http=0", "--seconds=1"], &[], 2, &["cannot be used with '--seconds <S>'"]);
     check(&["run", "--http=0", "--build", "dev"], &[], 2, &["--build does not apply", "`cargo run --release -- run`"]);
     let without_optimizer = [("SUKI_OPT", "/nowhere/suki-opt")];
     check(&["upgrade", "x", "--build=dev"], &without_optimizer, 2, &["warning: --build does not", "could not start"]);

@@ -1,56 +1,20 @@
 //! The load driver of a run: a separate process that reports its progress as JSON lines.
 
-use super::fault;
-use crate::args::When;
-use crate::problem::Problem;
-use crate::ui::Ui;
+use crate::{
+    CLIENT, ChildProcess, Error, Fault, IoContext, KindUsage, POLL_INTERVAL, ProcessGroup, Progress, Result,
+    RunDirectory, Warning, child,
+};
 use serde_json::Value;
 use std::io::{BufRead, BufReader, Read};
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
-use suki_supervisor::{CLIENT, ChildProcess, IoContext, KindUsage, POLL_INTERVAL, ProcessGroup, RunDirectory, Warning};
 
+/// The role that makes a Rust program run its load driver. Unlike [`CLIENT`], no location can have this name.
+pub const LOAD_DRIVER: &str = "load-driver";
 /// How often the progress line polls the queues of the processes.
 const LOOK: Duration = Duration::from_secs(1);
-
-/// The load.
-#[derive(Clone, Debug, clap::Args)]
-#[group(id = "load")]
-pub struct Args {
-    /// Measured duration in seconds, after one second of warm-up
-    #[arg(long, value_name = "S", default_value_t = 5.0)]
-    pub seconds: f64,
-
-    /// Send and measure this total number of requests, instead of running for a fixed time
-    #[arg(long, value_name = "N")]
-    requests: Option<u64>,
-
-    /// Number of clients, each with its own connections
-    #[arg(long, value_name = "C", default_value_t = 10)]
-    connections: u32,
-
-    /// Requests in flight per client
-    #[arg(long, value_name = "N", default_value_t = 20)]
-    outstanding: u32,
-
-    /// Send this total number of requests per second (open loop), instead of one new request per reply
-    #[arg(long, value_name = "R")]
-    rate: Option<f64>,
-
-    /// Seconds to wait for missing replies at the end, counted from the last reply
-    #[arg(long, value_name = "S", default_value_t = 10.0)]
-    settle: f64,
-
-    /// Seed for the workload's random numbers
-    #[arg(long, value_name = "N", default_value_t = 0)]
-    seed: u64,
-
-    /// Fraction of keys whose histories are checked for a `linearizable` clause
-    #[arg(long, value_name = "Q", default_value_t = 1.0)]
-    check_share: f64,
-}
 
 /// The results of a run.
 pub struct Driven {
@@ -62,41 +26,26 @@ pub struct Driven {
     pub warnings: Vec<Warning>,
 }
 
-/// Runs the load driver to completion, and injects the requested fault halfway.
+/// Runs the load driver with its `flags` to completion. A `fault` hits the named process at that time of the measurement.
+///
+/// With `shows_progress`, the processes are also polled for their queues.
 pub fn drive(
-    args: &Args,
-    fault: &fault::Args,
-    flush: When,
     group: &mut ProcessGroup<'_>,
-    dir: &RunDirectory,
-    ui: &Ui,
-) -> Result<Driven, Problem> {
-    let mut command = command(dir);
-    command.args(["--flush", flush.as_str(), "--seconds", &args.seconds.to_string()]);
-    command.args(["--connections", &args.connections.to_string(), "--outstanding", &args.outstanding.to_string()]);
-    command.args([
-        "--settle",
-        &args.settle.to_string(),
-        "--seed",
-        &args.seed.to_string(),
-        "--check-share",
-        &args.check_share.to_string(),
-    ]);
-    command.arg("--data").arg(dir.data());
-    if let Some(requests) = args.requests {
-        command.args(["--requests", &requests.to_string()]);
-    }
-    if let Some(rate) = args.rate {
-        command.args(["--rate", &rate.to_string()]);
-    }
-    let (mut client, lines) = start(command, dir)?;
-    let live = ui.live();
+    flags: &[String],
+    mut fault: Option<(&str, Fault, Duration)>,
+    shows_progress: bool,
+) -> Result<Driven> {
+    let context = group.context;
+    let mut command = command(&context.dir, flags);
+    command.arg("--data").arg(context.dir.data());
+    let (mut client, lines) = start(command, &context.dir)?;
+    let _step = context.working("connecting");
     let mut view = View::new();
     let (mut before, mut after) = (Vec::new(), Vec::new());
     let mut result = Value::Null;
-    let (mut due, mut fault) = (None, fault.requested());
+    let mut began: Option<Instant> = None;
     loop {
-        if let Some((name, fault)) = fault.take_if(|_| due.is_some_and(|due| Instant::now() >= due)) {
+        if let Some((name, fault, _)) = fault.take_if(|(.., due)| began.is_some_and(|began| began.elapsed() >= *due)) {
             group.inject(name, fault)?;
         }
         match lines.recv_timeout(POLL_INTERVAL) {
@@ -105,10 +54,10 @@ pub fn drive(
                 match event["event"].as_str() {
                     Some("begin") => {
                         before = group.usage();
-                        due = Some(Instant::now() + Duration::from_secs_f64(args.seconds / 2.0));
+                        began = Some(Instant::now());
                     }
                     Some("end") => after = group.usage(),
-                    Some("progress") if live.is_seen() => live.say(&view.line(&event, group)),
+                    Some("progress") if shows_progress => context.report(Progress::Working(&view.line(&event, group))),
                     Some("result") => result = event,
                     Some(_) | None => {}
                 }
@@ -118,7 +67,6 @@ pub fn drive(
         }
         group.check()?;
     }
-    drop(live);
     if result.is_null() {
         return Err(failed(&mut client));
     }
@@ -126,8 +74,9 @@ pub fn drive(
 }
 
 /// Sends the inputs of a script, and returns the outputs as JSON lines.
-pub fn play(script: &Path, group: &mut ProcessGroup<'_>, dir: &RunDirectory) -> Result<String, Problem> {
-    let mut command = command(dir);
+pub(super) fn play(group: &mut ProcessGroup<'_>, script: &Path) -> Result<String> {
+    let dir = &group.context.dir;
+    let mut command = command(dir, &fixed_identity(dir));
     command.arg("--script").arg(script).args(["--settle", "2"]);
     let (mut client, lines) = start(command, dir)?;
     let mut outputs = String::new();
@@ -145,19 +94,21 @@ pub fn play(script: &Path, group: &mut ProcessGroup<'_>, dir: &RunDirectory) -> 
     }
 }
 
-fn command(dir: &RunDirectory) -> Command {
-    let mut command = Command::new(dir.executable(CLIENT));
+/// Returns the flags with which a run on new processes can be repeated with the same numbers.
+pub fn fixed_identity(dir: &RunDirectory) -> Vec<String> {
+    if dir.is_durable() { Vec::new() } else { vec!["--identity=0".into()] }
+}
+
+fn command(dir: &RunDirectory, flags: &[String]) -> Command {
+    let mut command = child::command(&dir.executable(CLIENT), Some(LOAD_DRIVER));
+    // The later of two equal flags counts.
+    command.args(flags).args(["--json", "yes"]).stdout(Stdio::piped());
     command.arg("--membership").arg(dir.addresses()).arg("--scratch").arg(dir.path());
-    if !dir.is_durable() {
-        // The processes are new, so a run can be repeated with the same numbers.
-        command.args(["--identity", "0"]);
-    }
-    command.stdout(Stdio::piped());
     command
 }
 
 /// Starts the load driver; its lines come from a thread.
-fn start(command: Command, dir: &RunDirectory) -> Result<(ChildProcess, Receiver<String>), Problem> {
+fn start(command: Command, dir: &RunDirectory) -> Result<(ChildProcess, Receiver<String>)> {
     let mut client =
         ChildProcess::spawn(CLIENT.into(), command, dir.log(CLIENT)).context("start", "the load driver")?;
     let (lines, received) = channel();
@@ -172,8 +123,8 @@ fn read_lines(stream: impl Read) -> impl Iterator<Item = String> {
     BufReader::new(stream).lines().map_while(Result::ok)
 }
 
-fn failed(client: &mut ChildProcess) -> Problem {
-    Problem::could_not_run("the load driver failed").notes(client.log_tail())
+fn failed(client: &mut ChildProcess) -> Error {
+    Error::Driver { log: client.log_tail() }
 }
 
 /// The state of the progress line.
