@@ -58,6 +58,13 @@ impl Host {
         Ok(Host { node, net, notices: Vec::new(), own: self_incarnation() })
     }
 
+    /// Hosts the stateless operators of a real client. Unlike [`start`](Self::start), this does not make the thread a simulation.
+    pub fn for_client(plan: &'static Plan, me: Place, node: Box<dyn Node>) -> Host {
+        let mut net = Net::hosted(plan, me, 0);
+        net.members.join(&mut net.cx, &mut net.peers, node.layout(), true);
+        Host { node, net, notices: Vec::new(), own: self_incarnation() }
+    }
+
     /// Changes the incarnation of the following turns, for the replay of a lazy process.
     pub fn set_incarnation(&mut self, incarnation: Incarnation) {
         self.own = incarnation;

@@ -50,13 +50,12 @@ impl Node for Outside {
 }
 
 impl Clients {
-    fn new(executable: &Executable) -> Option<Self> {
+    fn new(executable: &Executable) -> Self {
         let (plan, queues, me) = (executable.physical(), Queues::default(), Place { process: 0, member: 0, part: 0 });
         let outside = plan.program.location_ids().filter(|at| plan.is_external(*at));
         let build = |at| Builder::new(executable.shared(), at, me, &queues).build();
         let operators = Outside(outside.map(build).collect());
-        let host = Host::start(executable.plan(), me, 0, Box::new(operators.clone()), &Recovered::default(), &[]);
-        Some(Clients { operators, host: host.ok()? })
+        Clients { host: Host::for_client(executable.plan(), me, Box::new(operators.clone())), operators }
     }
 }
 
@@ -75,11 +74,7 @@ impl Executable {
         SENDING.set(client);
         CLIENTS.with_borrow_mut(|all| {
             let address = std::ptr::from_ref(plan).addr();
-            if let std::collections::hash_map::Entry::Vacant(entry) = all.entry(address) {
-                let Some(clients) = Clients::new(self) else { return false };
-                entry.insert(clients);
-            }
-            let Some(Clients { operators, host }) = all.get_mut(&address) else { return false };
+            let Clients { operators, host } = all.entry(address).or_insert_with(|| Clients::new(self));
             let entries = operators.0.iter().flat_map(|instance| &instance.entries);
             let mut inputs = entries.filter(|(id, _)| is_port(self.physical().op(*id)));
             if !inputs.next().is_some_and(|(_, input)| input.offer(element)) {

@@ -28,6 +28,7 @@ fn panics_in_calls_timers_messages_and_effects_stop_nothing() {
         // Only a future that is `Send` can be spawned.
         let tallies = tokio::spawn(TallyClient::connect(running.options())).await.expect("no panic")?;
         assert!(matches!(tallies.key("call").add(13).await, Err(Error::Failed)));
+        assert!(!suki_runtime::answers::is_simulated(), "a real client would run the slow checks of simulations");
         assert_eq!(tallies.key("call").add(1).await?, 1);
         assert!(matches!(tallies.key("call").forward("k".repeat(1_025), vec![1]).await, Err(Error::Failed)));
         tallies.key("timers").add_later(50, vec![1, 13, 100]).await?;
