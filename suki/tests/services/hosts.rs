@@ -1,4 +1,4 @@
-//! A service on three plain hosts. Each host is a directory, which a stand-in for `ssh` enters.
+//! A service on three plain hosts. Each host is a directory or a namespace, which a stand-in for `ssh` enters.
 
 use crate::processes::{Node, version};
 use crate::running::{PATIENCE, Running, block_on, until, within};
@@ -62,6 +62,23 @@ impl Hosts {
         let options = Options { timeout: PATIENCE, ..Options::new(self.0.folder.join("at.toml")) };
         TallyClient::connect(options).await.expect("it serves")
     }
+}
+
+#[test]
+#[ignore = "slow: needs root for namespaces"]
+fn the_page_on_plain_hosts_works_as_printed() {
+    let (running, built) = (Running::new("hosts-page"), Path::new(env!("CARGO_BIN_EXE_suki-tally")));
+    std::os::unix::fs::symlink(built, running.folder.join("seats")).expect("it can be written");
+    let mut command = running.command("timeout");
+    command.args("--signal KILL 400 unshare --net --pid --mount-proc --kill-child bash".split(' '));
+    command.args(
+        ["tests/services/hosts_page.sh", "../book/src/hosts.md"]
+            .map(|it| Path::new(env!("CARGO_MANIFEST_DIR")).join(it)),
+    );
+    command.env("PATH", format!("{}:/usr/sbin:/usr/bin:/sbin:/bin", built.with_file_name("").display()));
+    let output =
+        command.env_remove("SUKI_OPT").env("SUKI_CACHE", running.folder.join("cache")).output().expect("a shell");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));
 }
 
 #[test]
