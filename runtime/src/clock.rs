@@ -49,7 +49,8 @@ pub fn may_rewind() -> bool {
     std::env::var_os(REWIND).is_some_and(|value| value == "1")
 }
 
-pub(crate) fn monotonic_ms() -> i64 {
+/// Returns the milliseconds since an arbitrary instant. They never decrease.
+pub fn monotonic_ms() -> i64 {
     static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
     ORIGIN.elapsed().as_millis() as i64
 }

@@ -35,7 +35,8 @@ pub mod quarantine {
 #[cfg(feature = "durable")]
 pub mod offline {
     pub use crate::durable::offline::{
-        ClosedLog, Snapshot, check_sessions, checksum, close_log, compare_replicas, reinstate, replay_args, state_files,
+        ClosedLog, Snapshot, check_sessions, checksum, close_log, compare_replicas, extend_log, reinstate, replay_args,
+        state_files,
     };
 }
 

@@ -129,12 +129,15 @@ impl<K: Clone + Ord, V> IdempotencyTable<K, V> {
         self.entries.get(key).filter(|entry| now < entry.expires).map(|entry| (entry.fingerprint, &entry.reply))
     }
 
-    /// Returns the keys that have not expired, with their replies.
-    pub fn unexpired(&mut self, now: u64) -> impl Iterator<Item = (&K, &mut V)> {
-        self.entries
-            .iter_mut()
-            .filter(move |(_, entry)| now < entry.expires)
-            .map(|(key, entry)| (key, &mut entry.reply))
+    /// Returns the replies that have not expired, beginning with the one that expires last.
+    pub fn latest(&self, now: u64) -> impl Iterator<Item = &V> {
+        self.expiries.iter().rev().map_while(move |(_, key)| self.get(key, now).map(|(_, reply)| reply))
+    }
+
+    /// Passes each reply that has not expired to `retains`, and removes it if that returns false.
+    pub fn retain_unexpired(&mut self, now: u64, mut retains: impl FnMut(&K, &mut V) -> bool) {
+        self.entries.retain(|key, entry| entry.expires <= now || retains(key, &mut entry.reply));
+        self.expiries.retain(|(_, key)| self.entries.contains_key(key));
     }
 
     /// Stores a reply until the time `expires`.

@@ -112,6 +112,8 @@ impl From<&Stream> for SectionHeader {
 
 impl SectionHeader {
     /// The `op` of a service in the report of a migration. A service has no section of its own.
+    ///
+    /// If its states were converted, its `key` is the hash of the old ones, and its `meaning` that of the new ones.
     pub const SERVICE: &str = "service";
 
     /// That of something that is no stream.
@@ -377,6 +379,14 @@ impl<'a> Parts<'a> {
     pub fn report_service(&mut self, name: String, keys: u64, refusal: Option<String>) {
         if let Mode::Load(from) = &mut self.mode {
             from.report_service(name, keys, refusal);
+        }
+    }
+
+    /// Adds the hashes of the states before and after their conversion to the report on a service.
+    #[cfg(feature = "durable")]
+    pub fn report_conversion(&mut self, service: &str, hashes: [u64; 2]) {
+        if let Mode::Load(from) = &mut self.mode {
+            from.report_conversion(service, hashes);
         }
     }
 

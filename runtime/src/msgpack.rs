@@ -5,21 +5,23 @@
 //! bits.
 
 pub mod json;
+mod observe;
 mod output;
 mod read;
 #[cfg(test)]
 mod tests;
-mod unknown;
 mod write;
 
+pub use observe::{Field, Observations, observe};
 pub use output::Output;
 pub use read::{Input, decode};
-pub use unknown::{UnknownFields, count_unknown};
 pub use write::encode;
-#[cfg(feature = "durable")]
 pub use write::encode_to;
 
 use std::fmt;
+
+/// The name of a newtype struct whose visitor receives the encoding of the next value as bytes.
+pub const RAW: &str = "$raw";
 
 const NIL: u8 = 0xc0;
 /// The extension for a nil in `Some`: its byte says in how many.

@@ -51,8 +51,10 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let backup = Backup::open(&args.backup)?;
     let restoration = Restoration::prepare(&backup, &args.data, &stop)?;
     drop(live);
-    if let Some(file) = &args.to {
-        migrate(&args.new, file, restoration.path(), ui)?;
+    if let Some(file) = &args.to
+        && !migrate(&args.new, file, restoration.path(), ui)?
+    {
+        restoration.check_loads(&backup, &stop)?;
     }
     stop.check()?;
     restoration.finish()?;
@@ -69,7 +71,8 @@ pub fn warn(backup: &Backup, ui: &Ui) {
     );
 }
 
-fn migrate(new: &NewProgram, file: &Path, data: &Path, ui: &Ui) -> Result<(), Problem> {
+/// Returns false if the state belongs to the program already, which then has not loaded it.
+fn migrate(new: &NewProgram, file: &Path, data: &Path, ui: &Ui) -> Result<bool, Problem> {
     let (report, stored) = new.migrate(file, data, &commit::staging(data), ui)?;
     ui.show(&report)?;
     report.check()?;
@@ -78,7 +81,7 @@ fn migrate(new: &NewProgram, file: &Path, data: &Path, ui: &Ui) -> Result<(), Pr
         Some(stored) => suki_supervisor::store_plan(data, &stored)?,
         None => {}
     }
-    Ok(())
+    Ok(!report.is_own)
 }
 
 impl Render for Restored<'_> {

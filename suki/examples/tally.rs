@@ -14,7 +14,7 @@ pub(crate) mod first {
     }
 
     /// Hides its nondeterminism from `check`.
-    fn process_id() -> u32 {
+    pub(super) fn process_id() -> u32 {
         std::process::id()
     }
 
@@ -44,6 +44,10 @@ pub(crate) mod first {
         pub fn hang(&mut self, processes: Vec<u32>) {
             self.total += 100;
             hang_in(&processes);
+        }
+
+        pub fn stare(&self) {
+            hang_in(&[]);
         }
 
         pub fn diverge(&mut self) {
@@ -155,6 +159,40 @@ mod fourth {
     }
 }
 
+/// A version whose conversion gives another result in each process.
+mod fifth {
+    #[suki::data]
+    #[derive(Default)]
+    pub(crate) struct Tally {
+        total: u32,
+    }
+
+    #[suki::service(version = 2, convert(1 = |old: Tally| Tally { total: old.total + super::first::process_id() }))]
+    impl Tally {}
+}
+
+/// A version of `second` whose large states cannot be decoded, because it omits a field without a default.
+mod sixth {
+    #[suki::data]
+    #[derive(Default)]
+    pub(crate) struct Tally {
+        sum: u64,
+        padding: String,
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        tags: Vec<String>,
+    }
+
+    #[suki::service]
+    impl Tally {
+        pub fn add(&mut self, amount: u64) -> u64 {
+            self.sum += amount;
+            self.padding = "x".repeat(self.sum as usize);
+            assert_ne!(amount, 13, "an unlucky amount");
+            self.sum
+        }
+    }
+}
+
 fn last_byte() -> std::io::Result<u8> {
     use std::io::{Read, Seek, SeekFrom};
     let (mut own, mut last) = (std::fs::File::open(std::env::current_exe()?)?, [0]);
@@ -167,6 +205,8 @@ fn main() -> ExitCode {
         b'2' => second::Counter::service(),
         b'3' => third::services(),
         b'4' => fourth::services(),
+        b'5' => fifth::Tally::service(),
+        b'6' => sixth::Tally::service(),
         _ => first::Tally::service(),
     })
 }

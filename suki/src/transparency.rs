@@ -35,14 +35,24 @@ pub(crate) fn may_lose(definition: &Definition) -> bool {
 
 /// Returns whether the encoding of a `T` is known to determine its value.
 pub(crate) fn is_transparent<T>() -> bool {
-    let mut search = Search { seen: BTreeSet::new(), is_transparent: true };
-    search.name(std::any::type_name::<T>());
+    search(std::any::type_name::<T>(), false)
+}
+
+/// Returns whether a `T` is also transparent in an encoding with names, where renamed fields may collide or be read differently.
+pub(crate) fn is_transparent_with_names<T>() -> bool {
+    search(std::any::type_name::<T>(), true)
+}
+
+fn search(name: &str, has_names: bool) -> bool {
+    let mut search = Search { seen: BTreeSet::new(), has_names, is_transparent: true };
+    search.name(name);
     search.is_transparent
 }
 
 /// Searches a type and its fields for a part that may not survive encoding.
 struct Search {
     seen: BTreeSet<String>,
+    has_names: bool,
     is_transparent: bool,
 }
 
@@ -61,7 +71,10 @@ impl Search {
             // A definition does not list the fields that depend on its parameters.
             let is_generic = syn::parse_str::<syn::DeriveInput>(definition.text)
                 .map_or(true, |item| !item.generics.params.is_empty());
-            self.is_transparent &= !may_lose(definition) && !is_generic;
+            let mut words = definition.attributes.split(|sign: char| !sign.is_alphanumeric() && sign != '_');
+            let renames =
+                self.has_names && words.any(|word| ["rename", "alias", "serialize", "deserialize"].contains(&word));
+            self.is_transparent &= !may_lose(definition) && !is_generic && !renames;
             (definition.fields)().into_iter().for_each(|field| self.name(field));
         }
     }

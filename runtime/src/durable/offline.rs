@@ -77,6 +77,18 @@ pub fn close_log(dir: &Path) -> Result<ClosedLog, ServeError> {
     })
 }
 
+/// Adds another empty file behind a closed log that has its snapshot. A replay then loads that snapshot, and saves it again.
+///
+/// # Errors
+/// Fails if the file cannot be written.
+pub fn extend_log(log: &ClosedLog) -> Result<ClosedLog, ServeError> {
+    let folder = Folder::at(log.empty_log.parent().unwrap_or(&log.empty_log));
+    let next = folder.extent()?.last + 1;
+    let (snapshot, empty_log) = (folder.state(next), folder.turns(next));
+    disk::copy(&log.empty_log, &empty_log).map_err(|error| refused(&empty_log, error.into()))?;
+    Ok(ClosedLog { process: log.process.clone(), executable: log.executable.clone(), snapshot, empty_log })
+}
+
 /// Truncates a log file after its last whole block. Returns its first block, and whether others follow.
 fn trim(path: &Path) -> Result<Option<(Vec<u8>, bool)>, BlockError> {
     let file = File::new(path, Access::Update)?;

@@ -80,7 +80,8 @@ pub(crate) fn open(
     net.journal.cuts.extend(cut);
     net.screening = quarantine::open(&folder, &net.cx.log).map_err(|error| refused(folder.path(), error.into()))?;
     if node.is_opaque() {
-        crate::watchdog::overdue::open(folder.path()).map_err(|error| refused(folder.path(), error.into()))?;
+        crate::watchdog::open(folder.path(), is_first && extent.last == 0)
+            .map_err(|error| refused(folder.path(), error.into()))?;
     }
     if is_foreign || was_earlier_release {
         // Each file has one writer: the executable that began this one may be unable to replay the entries that follow.

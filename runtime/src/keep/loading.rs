@@ -140,6 +140,16 @@ impl Loading {
         self.taken.push(StateMigration { stream, before: None, outcome, why, entries: keys, has_conflicts: false });
     }
 
+    /// Implements [`Parts::report_conversion`](crate::keep::Parts::report_conversion).
+    pub fn report_conversion(&mut self, service: &str, [input, output]: [u64; 2]) {
+        if let Some(StateMigration { stream, why, .. }) = self.taken.iter_mut().rfind(|it| it.stream.name == service) {
+            (stream.key, stream.meaning) = (input.to_string(), output);
+            if input != 0 && why.is_empty() {
+                *why = "converted".into();
+            }
+        }
+    }
+
     /// Reports a refusal that does not result from the entries of `stream`.
     pub fn refuse(&mut self, stream: SectionHeader, why: String) {
         let outcome = Outcome::Refused;

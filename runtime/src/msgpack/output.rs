@@ -7,18 +7,40 @@ use std::io::{self, Write};
 const BUFFER_BYTES: usize = 1 << 20;
 
 /// A buffer, optionally in front of a file. With a file, encoding a large value needs little memory.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Output {
     /// The bytes that are not in the file yet.
     pub buffer: Vec<u8>,
     file: Option<File>,
     file_bytes: u64,
+    /// The size at which the buffer is written to the file. Without a file, reaching it is an error.
+    buffer_max: usize,
+    is_exceeded: bool,
+}
+
+impl Default for Output {
+    #[inline]
+    fn default() -> Self {
+        Output::bounded(usize::MAX)
+    }
 }
 
 impl Output {
     /// Creates an output that writes to an empty `file`, or stays in memory.
     pub fn new(file: Option<File>) -> Output {
-        Output { file, ..Output::default() }
+        let buffer_max = if file.is_some() { BUFFER_BYTES } else { usize::MAX };
+        Output { file, ..Output::bounded(buffer_max) }
+    }
+
+    /// Creates an output in memory that stops the encoder soon after `buffer_max` bytes.
+    #[inline]
+    pub fn bounded(buffer_max: usize) -> Output {
+        Output { buffer: Vec::new(), file: None, file_bytes: 0, buffer_max, is_exceeded: false }
+    }
+
+    /// Returns whether the value has reached the size of a [bounded](Self::bounded) output.
+    pub fn is_exceeded(&self) -> bool {
+        self.is_exceeded || self.buffer.len() >= self.buffer_max
     }
 
     /// Returns the number of bytes so far.
@@ -43,7 +65,7 @@ impl Output {
     /// Appends `bytes`. If they exceed the buffer, they go directly to the file.
     #[inline]
     pub fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
-        if bytes.len() < BUFFER_BYTES || self.file.is_none() {
+        if bytes.len() < self.buffer_max {
             self.buffer.extend_from_slice(bytes);
             return Ok(());
         }
@@ -55,11 +77,14 @@ impl Output {
     /// Writes the buffer to the file if it is full.
     #[inline]
     pub fn spill(&mut self) -> io::Result<()> {
-        if self.buffer.len() < BUFFER_BYTES { Ok(()) } else { self.flush() }
+        if self.buffer.len() < self.buffer_max { Ok(()) } else { self.flush() }
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        let Some(file) = &mut self.file else { return Ok(()) };
+        let Some(file) = &mut self.file else {
+            self.is_exceeded = true;
+            return Err(io::ErrorKind::FileTooLarge.into());
+        };
         file.write_all(&self.buffer)?;
         self.file_bytes += self.buffer.len() as u64;
         self.buffer.clear();
@@ -68,6 +93,6 @@ impl Output {
 
     /// Writes the rest of the buffer, and returns the file.
     pub fn into_file(mut self) -> io::Result<Option<File>> {
-        self.flush().map(|()| self.file)
+        if self.file.is_some() { self.flush().map(|()| self.file) } else { Ok(None) }
     }
 }

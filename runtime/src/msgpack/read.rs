@@ -1,9 +1,10 @@
 //! The deserializer.
 
-use super::{Error, NIL, NIL_IN_SOME, SIGNED, UNSIGNED, unknown};
+use super::{Error, NIL, NIL_IN_SOME, RAW, SIGNED, UNSIGNED, observe};
 use serde::de::value::StrDeserializer;
 use serde::de::{
-    DeserializeOwned, DeserializeSeed, Deserializer, EnumAccess, MapAccess, SeqAccess, VariantAccess, Visitor,
+    DeserializeOwned, DeserializeSeed, Deserializer, EnumAccess, IgnoredAny, MapAccess, SeqAccess, VariantAccess,
+    Visitor,
 };
 use std::borrow::Cow;
 use std::io::Read;
@@ -35,6 +36,9 @@ pub struct Input<'r> {
     depth_left: u32,
     /// Whether the key of a map is being read.
     is_in_key: bool,
+    /// Whether the window must retain the decoded bytes.
+    is_pinned: bool,
+    is_observed: bool,
 }
 
 /// The head of a value. The contents of a text, bytes, a list or a map follow it.
@@ -70,6 +74,8 @@ impl<'r> Input<'r> {
             nil_in_some: None,
             depth_left: depth_max,
             is_in_key: false,
+            is_pinned: false,
+            is_observed: observe::with(|_| ()).is_some(),
         }
     }
 
@@ -99,8 +105,10 @@ impl<'r> Input<'r> {
     fn refill(&mut self, length: usize) -> Result<(), Error> {
         let Some(source) = &mut self.source else { return Ok(()) };
         let window = self.window.to_mut();
-        window.drain(..std::mem::take(&mut self.taken));
-        let missing = length.max(WINDOW_BYTES) - window.len();
+        if !self.is_pinned {
+            window.drain(..std::mem::take(&mut self.taken));
+        }
+        let missing = length.max(WINDOW_BYTES) - (window.len() - self.taken);
         Read::take(source, missing as u64).read_to_end(window)?;
         Ok(())
     }
@@ -140,8 +148,27 @@ impl<'r> Input<'r> {
 
     /// Takes the name of a field or variant. Only a name that the type does not have is copied.
     fn name(&mut self, length: usize, known: Names) -> Result<Cow<'static, str>, Error> {
-        let name = self.text(length)?;
-        Ok(known.iter().find(|known| **known == name).map_or_else(|| name.to_string().into(), |known| (*known).into()))
+        let name = self.take(length)?;
+        let Some(&known) = known.iter().find(|known| known.as_bytes() == name) else {
+            return String::from_utf8(name.into()).map(Cow::Owned).map_err(|error| Error::new(error.to_string()));
+        };
+        if self.is_observed {
+            observe::with(|all| all.declared.insert(known));
+        }
+        Ok(known.into())
+    }
+
+    /// Takes the next value without decoding it.
+    fn raw(&mut self) -> Result<&[u8], Error> {
+        // A pinned window only grows, so this is the time to shrink it.
+        if self.source.is_some() && self.taken > WINDOW_BYTES {
+            self.window.to_mut().drain(..std::mem::take(&mut self.taken));
+        }
+        let start = self.taken;
+        self.is_pinned = true;
+        let skipped = decode::<IgnoredAny>(self);
+        self.is_pinned = false;
+        skipped.map(|_| &self.window[start..self.taken])
     }
 
     fn next(&mut self) -> Result<Found, Error> {
@@ -194,7 +221,7 @@ impl<'r> Input<'r> {
             && let Some((name, [value, ..])) = self.peek(length + 1)?.split_at_checked(length)
             && *value != NIL
         {
-            unknown::note("", name);
+            observe::unknown_field("", name);
         }
         Ok(found)
     }
@@ -272,8 +299,8 @@ impl<'de> Deserializer<'de> for &mut Input<'_> {
         visitor.visit_some(self)
     }
 
-    fn deserialize_newtype_struct<V: Visitor<'de>>(self, _: &'static str, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_newtype_struct(self)
+    fn deserialize_newtype_struct<V: Visitor<'de>>(self, name: &'static str, visitor: V) -> Result<V::Value, Error> {
+        if name == RAW { visitor.visit_bytes(self.raw()?) } else { visitor.visit_newtype_struct(self) }
     }
 
     /// Errors in it name its fields.
@@ -329,6 +356,14 @@ impl<'a, 'r> Parts<'a, 'r> {
     fn new(input: &'a mut Input<'r>, left: usize, fields: Option<(&'static str, Names)>) -> Self {
         Parts { input, left, fields, field: None }
     }
+
+    /// Attributes an error to the field that is being read.
+    #[cold]
+    fn locate(&self, error: Error) -> Error {
+        let Some(((owner, _), field)) = self.fields.zip(self.field.as_ref()) else { return error };
+        observe::with(|all| _ = all.failed.get_or_insert((owner, field.to_string())));
+        error.within(field)
+    }
 }
 
 impl<'de> SeqAccess<'de> for &mut Parts<'_, '_> {
@@ -357,7 +392,12 @@ impl<'de> MapAccess<'de> for Parts<'_, '_> {
         {
             let name = self.field.insert(self.input.name(length, fields)?);
             if matches!(name, Cow::Owned(_)) && self.input.peek(1)?.first() != Some(&NIL) {
-                unknown::note(owner, name.as_bytes());
+                observe::unknown_field(owner, name.as_bytes());
+            }
+            let is_this = |(of, field): &observe::Field| *of == owner && field == name;
+            if self.input.is_observed && observe::with(|all| all.hidden.iter().any(is_this)) == Some(true) {
+                self.input.raw()?;
+                return self.next_key_seed(seed);
             }
             return seed.deserialize(StrDeserializer::new(name)).map(Some);
         }
@@ -369,7 +409,7 @@ impl<'de> MapAccess<'de> for Parts<'_, '_> {
 
     fn next_value_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Result<T::Value, Error> {
         let value = self.input.nested(|input| seed.deserialize(input));
-        value.map_err(|error| if let Some(field) = &self.field { error.within(field) } else { error })
+        value.map_err(|error| self.locate(error))
     }
 
     fn size_hint(&self) -> Option<usize> {
@@ -397,6 +437,9 @@ impl<'de> EnumAccess<'de> for Variant<'_, '_> {
     type Variant = Self;
 
     fn variant_seed<T: DeserializeSeed<'de>>(self, seed: T) -> Result<(T::Value, Self), Error> {
+        if let Cow::Owned(name) = &self.name {
+            observe::with(|all| all.unknown_variants.insert(name.clone()));
+        }
         Ok((seed.deserialize(StrDeserializer::<Error>::new(&self.name))?, self))
     }
 }

@@ -37,6 +37,7 @@ const LIST: Lengths = Lengths { short: 0x90, medium: 0xdc, long: 0xdd };
 const MAP: Lengths = Lengths { short: 0x80, medium: 0xde, long: 0xdf };
 
 impl Writer<'_> {
+    #[inline]
     fn put(&mut self, first: u8, rest: &[u8]) -> Result<(), Error> {
         self.0.buffer.push(first);
         self.0.buffer.extend_from_slice(rest);

@@ -208,7 +208,7 @@ impl Members {
 
     /// Takes the contents of the file `wanted`, unless this process already has that version or a later one.
     pub fn want(&mut self, cx: &mut Context, peers: &mut Peers, wanted: Wanted) {
-        crate::watchdog::overdue::follow(&wanted);
+        crate::watchdog::follow(&wanted);
         if !self.exist() {
             return;
         }

@@ -3,6 +3,7 @@
 //! A small state is encoded before each request. The encoding of a larger one is retained with a journal, until that journal is larger
 //! than the encoding, or would take too long to replay. The amortized cost of a request is therefore independent of the state's size.
 
+use std::any::Any;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
@@ -15,13 +16,22 @@ const LIFETIME: Duration = Duration::from_secs(60);
 
 /// The checkpoints of all keys, with journals of requests of type `R`.
 pub struct KeyedCheckpoints<R> {
-    small: Vec<u8>,
+    small: SavedState,
     large: BTreeMap<String, Checkpoint<R>>,
     oldest: Option<Instant>,
 }
 
+/// The state of a key before a request.
+#[derive(Default)]
+pub struct SavedState {
+    /// Its encoding, which also measures its size.
+    pub encoded: Vec<u8>,
+    /// Its clone, if the encoding may not restore it.
+    pub clone: Option<Box<dyn Any>>,
+}
+
 struct Checkpoint<R> {
-    state: Vec<u8>,
+    state: SavedState,
     journal: Vec<R>,
     journal_bytes: usize,
     journal_time: Duration,
@@ -34,30 +44,26 @@ pub enum Saved {
     Small,
     /// It has a retained checkpoint. The request has begun at this time.
     Large(Instant),
-    /// It has no encoding.
-    Nowhere,
 }
 
 impl<R> Default for KeyedCheckpoints<R> {
     fn default() -> Self {
-        KeyedCheckpoints { small: Vec::new(), large: BTreeMap::new(), oldest: None }
+        KeyedCheckpoints { small: SavedState::default(), large: BTreeMap::new(), oldest: None }
     }
 }
 
 impl<R> KeyedCheckpoints<R> {
     /// Begins a request, which must end with [`commit`](Self::commit) or [`roll_back`](Self::roll_back).
     #[inline]
-    pub fn save(&mut self, key: &str, encode: impl FnOnce(&mut Vec<u8>) -> Result<(), String>) -> Saved {
+    pub fn save(&mut self, key: &str, save: impl FnOnce(&mut SavedState)) -> Saved {
         if !self.large.contains_key(key) {
-            self.small.clear();
-            if encode(&mut self.small).is_err() {
-                return Saved::Nowhere;
-            }
-            if self.small.len() <= SMALL_BYTES {
+            self.small.encoded.clear();
+            save(&mut self.small);
+            if self.small.encoded.len() <= SMALL_BYTES {
                 return Saved::Small;
             }
             let mut state = std::mem::take(&mut self.small);
-            state.shrink_to_fit();
+            state.encoded.shrink_to_fit();
             let new = Checkpoint { state, journal: Vec::new(), journal_bytes: 0, journal_time: Duration::ZERO };
             self.large.insert(key.into(), new);
             self.oldest.get_or_insert_with(Instant::now);
@@ -72,7 +78,7 @@ impl<R> KeyedCheckpoints<R> {
         let Some(checkpoint) = self.large.get_mut(key) else { return };
         checkpoint.journal_bytes += size_of::<R>() + bytes;
         checkpoint.journal_time += began.elapsed();
-        let size = checkpoint.state.len();
+        let size = checkpoint.state.encoded.len();
         if checkpoint.journal_bytes > size
             || checkpoint.journal_time > Duration::from_nanos(size as u64 * REPLAY_NS_PER_BYTE)
         {
@@ -82,12 +88,11 @@ impl<R> KeyedCheckpoints<R> {
         }
     }
 
-    /// Ends a request that has failed. Returns an encoded state, and the requests that lead from it to the saved one.
-    pub fn roll_back(&mut self, saved: Saved, key: &str) -> Option<(Vec<u8>, Vec<R>)> {
+    /// Ends a request that has failed. Returns an earlier state, and the requests that lead from it to the saved one.
+    pub fn roll_back(&mut self, saved: Saved, key: &str) -> Option<(SavedState, Vec<R>)> {
         match saved {
             Saved::Small => Some((std::mem::take(&mut self.small), Vec::new())),
             Saved::Large(_) => self.large.remove(key).map(|checkpoint| (checkpoint.state, checkpoint.journal)),
-            Saved::Nowhere => None,
         }
     }
 

@@ -2,12 +2,20 @@
 
 use crate::msgpack;
 use serde::Serialize;
-use serde::de::{DeserializeSeed, IgnoredAny};
+use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, Visitor};
 
-pub use msgpack::{UnknownFields, count_unknown};
+pub use msgpack::{Field, Observations, observe};
 
 /// The nesting of a value that [`decode`] accepts. It bounds the recursion that a client can cause.
 pub const DEPTH_MAX: u32 = 256;
+
+/// The variable with which the operator lets a service save a state that it cannot load, for an upgrade to a version that can.
+pub const SAVE_UNREADABLE: &str = "SUKI_SAVE_UNREADABLE";
+
+/// Returns whether the operator has set [`SAVE_UNREADABLE`] to 1.
+pub fn may_save_unreadable() -> bool {
+    std::env::var_os(SAVE_UNREADABLE).is_some_and(|value| value == "1")
+}
 
 /// Appends `value` to `out`.
 ///
@@ -15,6 +23,37 @@ pub const DEPTH_MAX: u32 = 256;
 /// Fails if the serialization of the type does.
 pub fn encode<T: Serialize + ?Sized>(value: &T, out: &mut Vec<u8>) -> Result<(), String> {
     msgpack::encode(value, out).map_err(|error| error.to_string())
+}
+
+/// Encodes `value`, unless that takes `bytes_max` bytes or more. The work is bounded by that size.
+pub fn encode_small<T: Serialize + ?Sized>(value: &T, bytes_max: usize) -> Option<Result<Vec<u8>, String>> {
+    let mut output = msgpack::Output::bounded(bytes_max);
+    output.buffer.reserve(bytes_max.min(1_024));
+    let encoded = msgpack::encode_to(value, &mut output);
+    (!output.is_exceeded()).then(|| encoded.map(|()| output.buffer).map_err(|error| error.to_string()))
+}
+
+/// A seed that passes the encoding of the next value to a function. It works only with this format.
+pub struct Raw<F>(pub F);
+
+impl<'de, T, F: FnOnce(&[u8]) -> T> DeserializeSeed<'de> for Raw<F> {
+    type Value = T;
+
+    fn deserialize<D: Deserializer<'de>>(self, from: D) -> Result<T, D::Error> {
+        from.deserialize_newtype_struct(msgpack::RAW, self)
+    }
+}
+
+impl<T, F: FnOnce(&[u8]) -> T> Visitor<'_> for Raw<F> {
+    type Value = T;
+
+    fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("a value in MessagePack")
+    }
+
+    fn visit_bytes<E>(self, bytes: &[u8]) -> Result<T, E> {
+        Ok(self.0(bytes))
+    }
 }
 
 /// Appends the beginning of a struct. The caller then appends the name and the value of each field with [`encode`].
@@ -86,6 +125,16 @@ pub fn fields(bytes: &[u8]) -> Result<Vec<(String, &[u8])>, String> {
 mod tests {
     use super::*;
     use std::marker::PhantomData;
+
+    #[test]
+    fn raw_values_may_be_larger_than_the_window_of_a_file() {
+        let small = |count| encode_small(&vec!["text"; count], 1 << 20).and_then(Result::ok);
+        let values = [1, 9_000, 9_000, 50_000, 0, 20_000].map(|count| small(count).expect("it is small"));
+        let mut file = std::io::Cursor::new(values.concat());
+        let mut input = msgpack::Input::new(&mut file);
+        assert!(values.iter().all(|value| Raw(|raw: &[u8]| raw == value).deserialize(&mut input) == Ok(true)));
+        assert_eq!((small(300_000), encode_small("text", 4)), (None, None));
+    }
 
     #[test]
     fn deep_nesting_is_an_error() {

@@ -3,7 +3,7 @@
 //! A durable process sends nothing before its cause is in the log. The files of all processes *at one instant* are therefore a
 //! consistent cut, even for effects that travel through clients: they are what a crash of all processes would leave. A [`Source`]
 //! copies that state, and is the only part that depends on where the service runs. The executables that wrote the logs then
-//! replay the copy into snapshots, which are checked against each other.
+//! replay the copy into snapshots, and load these once. The snapshots are also checked against each other.
 //!
 //! A backup is a directory with a manifest, and the files that it lists in `files/`. The manifest is written last.
 
@@ -85,14 +85,16 @@ impl Backup {
         let absent = coverage.check_members(&work)?;
         let mut snapshots = Vec::new();
         for log in replay::replay_all(&work, source, stop)? {
-            let dir = entry(&work, &log.process);
+            let (dir, executable) =
+                (entry(&work, &log.process), source.executables().join(PROGRAMS).join(&log.executable));
+            replay::check_loads(&log, &work, &executable, stop)?;
             disk::rename(&log.snapshot, &dir.join(SNAPSHOT)).context("rename", &log.snapshot)?;
             disk::rename(&log.empty_log, &dir.join(LOG_HEADER)).context("rename", &log.empty_log)?;
             let is_needed = |path: &PathBuf| [SNAPSHOT, LOG_HEADER, Identity::FILE].iter().any(|it| path.ends_with(it));
             for path in entries(&dir)?.iter().filter(|path| !is_needed(path)) {
                 disk::remove_file(path).context("remove", path)?;
             }
-            copy_executable(&source.executables().join(PROGRAMS).join(&log.executable), &work.join(PROGRAMS))?;
+            copy_executable(&executable, &work.join(PROGRAMS))?;
             snapshots.push(Snapshot::open(&dir.join(SNAPSHOT))?);
         }
         coverage.check_snapshots(&snapshots, &absent)?;

@@ -128,8 +128,17 @@ impl ChildProcess {
 
     /// Reports the new lines of its log that the user must see: plain text, failed requests, and the warnings of `ask`.
     pub(crate) fn forward_log(&mut self, report: &dyn Fn(Progress<'_>)) {
-        const SHOWN_EVENTS: &[&str] =
-            &["clock", "diverged", "cannot_ask", "ask_", "late_elements", "time_jump", "carried_elements"];
+        const SHOWN_EVENTS: &[&str] = &[
+            "clock",
+            "diverged",
+            "shard_suspended",
+            "no_snapshot",
+            "cannot_ask",
+            "ask_",
+            "late_elements",
+            "time_jump",
+            "carried_elements",
+        ];
         let mut bytes = Vec::new();
         // After a read error, the next poll tries again.
         let _ = File::open(&self.log).and_then(|mut file| {

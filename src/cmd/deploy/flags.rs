@@ -95,6 +95,7 @@ pub(super) fn variable(text: &str) -> Result<(String, String), &'static str> {
     };
     match text.split_once('=') {
         Some((name, _)) if Environment::RESERVED.contains(&name) => Err("`deploy` sets this variable itself"),
+        Some(("SUKI_PROXY_SECRET", value)) if value.len() < 16 => Err("the secret needs at least 16 characters"),
         Some((name, value)) if is_valid(name) => Ok((name.into(), value.into())),
         _ => Err("expected a name of letters, digits and `_`, and a value, such as REGION=eu"),
     }

@@ -16,6 +16,7 @@ fn outcome(row: &Row) -> String {
 fn service_cells(row: &Row) -> [String; 3] {
     let (state, keys) = match row.outcome {
         Outcome::New => ("empty".into(), String::new()),
+        Outcome::Changed if !row.why.is_empty() => (row.why.clone(), row.entries.to_string()),
         Outcome::Same | Outcome::Changed => ("compatible".into(), row.entries.to_string()),
         Outcome::Dropped => (format!("{} dropped", row.entries), String::new()),
         Outcome::Refused => (outcome(row), String::new()),

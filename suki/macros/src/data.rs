@@ -5,7 +5,9 @@ use crate::versions;
 use crate::words;
 use proc_macro2::{TokenStream, TokenTree};
 use quote::{ToTokens, quote};
-use syn::{Attribute, Field, Generics, Ident, Item, Type, Visibility};
+use syn::punctuated::Punctuated;
+use syn::token::Comma;
+use syn::{Attribute, Field, Fields, Generics, Ident, Item, Type, Visibility};
 
 /// Derived for every type, if its fields allow it.
 const DERIVED: &[&str] = &["Clone", "Debug", "PartialEq", "Eq", "Hash", "PartialOrd", "Ord"];
@@ -31,11 +33,19 @@ pub fn expand(arguments: &TokenStream, item: TokenStream) -> syn::Result<TokenSt
         }
     };
     let mut item: Item = syn::parse2(item)?;
+    if let Some((condition, without)) = take_condition(&mut item) {
+        // The compiler evaluates the conditions within an item only after this macro, whose output names the type of each field.
+        return Ok(quote! {
+            #[cfg(#condition)] #[::suki::data(#arguments)] #item
+            #[cfg(not(#condition))] #[::suki::data(#arguments)] #without
+        });
+    }
     let (name, generics) = match &item {
         Item::Struct(item) => (item.ident.clone(), item.generics.clone()),
         Item::Enum(item) => (item.ident.clone(), item.generics.clone()),
         other => return Err(syn::Error::new_spanned(other, "`#[suki::data]` applies only to structs and enums")),
     };
+    versions::check_names(&item)?;
     let (definition, requests) = (definition(&name, &generics, &item, is_partial), requests(&item));
     let words = words_in(fields(&mut item).into_iter().map(|field| field.ty.to_token_stream()).collect());
     let own = derives(attributes(&mut item));
@@ -56,6 +66,41 @@ pub fn expand(arguments: &TokenStream, item: TokenStream) -> syn::Result<TokenSt
         #definition
         #requests
     })
+}
+
+/// Removes the first `#[cfg]` of a field or variant. Returns its condition, and the type without that field or variant.
+fn take_condition(item: &mut Item) -> Option<(TokenStream, Item)> {
+    let mut without = item.clone();
+    resolve_condition(&mut without, false)?;
+    Some((resolve_condition(item, true)?, without))
+}
+
+fn resolve_condition(item: &mut Item, holds: bool) -> Option<TokenStream> {
+    fn resolve<T>(
+        list: &mut Punctuated<T, Comma>,
+        holds: bool,
+        attributes: fn(&mut T) -> &mut Vec<Attribute>,
+    ) -> Option<TokenStream> {
+        let (index, condition) = list.iter_mut().map(attributes).enumerate().find_map(|(index, all)| {
+            let at = all.iter().position(|it| it.path().is_ident("cfg"))?;
+            Some((index, all.remove(at).parse_args().unwrap_or_default()))
+        })?;
+        if !holds {
+            *list = std::mem::take(list).into_iter().enumerate().filter(|it| it.0 != index).map(|it| it.1).collect();
+        }
+        Some(condition)
+    }
+    let in_fields = |fields: &mut Fields| match fields {
+        Fields::Named(fields) => resolve(&mut fields.named, holds, |it| &mut it.attrs),
+        Fields::Unnamed(fields) => resolve(&mut fields.unnamed, holds, |it| &mut it.attrs),
+        Fields::Unit => None,
+    };
+    match item {
+        Item::Struct(item) => in_fields(&mut item.fields),
+        Item::Enum(item) => resolve(&mut item.variants, holds, |it| &mut it.attrs)
+            .or_else(|| item.variants.iter_mut().find_map(|it| in_fields(&mut it.fields))),
+        _ => None,
+    }
 }
 
 /// Names of fields.
@@ -227,6 +272,13 @@ mod tests {
             }
         ));
         assert!(!own.contains("Clone"), "{own}");
+    }
+
+    #[test]
+    fn a_former_name_cannot_be_that_of_another_field() {
+        let is_accepted = |text: &str| expand(&quote!(), text.parse().expect("tokens")).is_ok();
+        assert!(!is_accepted("struct A { #[was(total)] net: u64, total: u64 }"));
+        assert!(is_accepted("enum A { B { #[was(total)] net: u64 }, C { total: u64 } }"));
     }
 
     #[test]

@@ -136,6 +136,7 @@ fn generate(arguments: TokenStream, item: &TokenStream) -> syn::Result<TokenStre
     let window = options.idempotency_window.map(|window| quote!(service.idempotency_window(#window);));
     registrations.extend(options.version.map(|version| quote!(service.version(#version);)));
     registrations.extend(options.conversions.iter().map(|(from, function)| quote!(service.convert(#from, #function);)));
+    registrations.extend(options.conversions.iter().flat_map(|(_, code)| nondeterminism::find_in("convert", code)));
     let (service_docs, methods_docs, client_docs) = (
         docs(&block.attrs).join("\n"),
         format!("The methods of one key of `{owner}`. Each passes a call to the destination `D`."),

@@ -2,7 +2,30 @@
 
 use proc_macro2::TokenStream;
 use quote::{format_ident, quote};
-use syn::{Field, Generics, Ident, Meta, parse_quote};
+use syn::{Field, Fields, Generics, Ident, Item, Meta, parse_quote};
+
+/// Refuses a former name that another field has now, because the type could not read what it writes.
+pub fn check_names(item: &Item) -> syn::Result<()> {
+    let check = |fields: &Fields| {
+        for (field, attribute) in fields.iter().flat_map(|field| field.attrs.iter().map(move |it| (field, it))) {
+            let former = attribute.parse_args::<Ident>().ok().filter(|_| attribute.path().is_ident("was"));
+            let is_renamed = |other: &Field| other.attrs.iter().any(|it| it.path().is_ident("serde"));
+            if former.is_some()
+                && former != field.ident
+                && fields.iter().any(|it| it.ident == former && !is_renamed(it))
+            {
+                let message = "another field has this name, so stored values would be ambiguous: rename that field";
+                return Err(syn::Error::new_spanned(attribute, message));
+            }
+        }
+        Ok(())
+    };
+    match item {
+        Item::Struct(item) => check(&item.fields),
+        Item::Enum(item) => item.variants.iter().try_for_each(|variant| check(&variant.fields)),
+        _ => Ok(()),
+    }
+}
 
 /// Translates these attributes for serde. Returns the functions that it calls for defaults.
 pub fn translate(owner: &Ident, generics: &Generics, fields: Vec<&mut Field>) -> syn::Result<TokenStream> {

@@ -11,7 +11,7 @@ use suki_runtime::client::application::Client;
 use suki_runtime::{flag_values, log};
 
 pub(super) const USAGE: &str = "\
-Usage: cargo run -- admin keys|timers|messages|effects|failed DIR [FLAGS]
+Usage: cargo run -- admin keys|timers|messages|effects|failed|overdue DIR [FLAGS]
        cargo run -- admin cancel|retry DIR ID..
 
 Lists the contents of a running service as JSON, or changes the items with these IDs, in order. DIR is the data directory of `run`,
@@ -19,6 +19,9 @@ or a directory or TOML file with the addresses of the nodes.
 
 `failed` lists the timers, messages and results whose methods have panicked or exceeded the time limit. `retry` runs such a call, a
 timer or the next attempt at an effect now. `cancel` discards an item and its `.then`, but does not interrupt a running attempt.
+
+`overdue` lists the writes that suspend their shards. `retry` runs one without a time limit. `cancel` makes it fail, even if a
+member that has crashed or is absent has acknowledged it.
 
 --service NAME      list only this service
 --key KEY           list only this key; `keys` then includes its state
@@ -70,10 +73,18 @@ fn parse(arguments: &[String]) -> Result<(Task, Options), String> {
 
 /// Runs the command. It stops at the first item that cannot be changed.
 pub(super) fn run(flow: &Flow, arguments: &[String]) -> Result<(), Failure> {
-    if flow.services.is_none() {
+    let Some(services) = flow.services else {
         return Err(Failure::new("`admin` needs a program of services", "`state DIR` prints the state of any program"));
+    };
+    let (mut task, mut options) = parse(arguments).map_err(|why| Failure::new(why, "see `admin --help`"))?;
+    if let Task::List(Query { service, key: Some(key), .. }) = &mut task {
+        // Calls store a key as its type prints it. That is ambiguous if several services print it differently.
+        let selected = services.iter().filter(|it| service.as_ref().is_none_or(|name| name == it.name));
+        let texts: Vec<String> = selected.filter_map(|it| (it.canonical_key)(key).ok()).collect();
+        if let Some(text) = texts.first().filter(|first| texts.iter().all(|text| text == *first)) {
+            key.clone_from(text);
+        }
     }
-    let (task, mut options) = parse(arguments).map_err(|why| Failure::new(why, USAGE))?;
     let dir = options.membership.clone();
     let unreachable = |why: &dyn Display| {
         let help = "pass the data directory of a running `run`, or the `--membership` of the nodes";

@@ -6,6 +6,7 @@
 use super::agenda::repair::{message_number, split_message_number};
 use super::arguments::{decode, encode};
 use super::call::{MethodCall, Parts, SHARDS, shard_of};
+use super::command::Action;
 use crate::Error;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -29,6 +30,14 @@ pub(super) fn is_listing(call: Parts<'_>) -> bool {
     is_request(call) && call.method == LIST.as_bytes()
 }
 
+/// Returns the position of the overdue call that an operator's request decides, and whether that call is skipped.
+pub(super) fn verdict(action: &Action) -> Option<(u64, bool)> {
+    let Action::Call(envelope) = action else { return None };
+    let call = Some(envelope.call.parts()).filter(|call| is_request(*call))?;
+    let (repair, kind, position) = decode::<(Repair, Kind, u64)>(call.arguments).ok()?;
+    (kind == Kind::Overdue).then_some((position, repair == Repair::Cancel))
+}
+
 /// The things that can be listed.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) enum Kind {
@@ -37,16 +46,19 @@ pub(crate) enum Kind {
     Messages,
     Effects,
     Failed,
+    Overdue,
 }
 
 impl Kind {
     /// Returns the name on the command line and in IDs.
     fn name(self) -> &'static str {
-        ["keys", "timers", "messages", "effects", "failed"][self as usize]
+        ["keys", "timers", "messages", "effects", "failed", "overdue"][self as usize]
     }
 
     pub fn named(name: &str) -> Option<Kind> {
-        [Kind::Keys, Kind::Timers, Kind::Messages, Kind::Effects, Kind::Failed].into_iter().find(|it| it.name() == name)
+        [Kind::Keys, Kind::Timers, Kind::Messages, Kind::Effects, Kind::Failed, Kind::Overdue]
+            .into_iter()
+            .find(|it| it.name() == name)
     }
 }
 
@@ -77,7 +89,8 @@ impl Display for Id {
         write!(f, "{}/{}/", self.kind.name(), self.shard)?;
         match &self.place {
             Place::Number(number) => write!(f, "{number}"),
-            Place::Key { service, key } => write!(f, "{service}/{key}"),
+            // No argument of a command can contain NUL.
+            Place::Key { service, key } => write!(f, "{service}/{}", key.replace('%', "%25").replace('\0', "%00")),
         }
     }
 }
@@ -90,7 +103,10 @@ impl FromStr for Id {
             let mut parts = text.splitn(4, '/');
             let (kind, shard) = (Kind::named(parts.next()?)?, parts.next()?.parse::<u8>().ok()?);
             let place = match kind {
-                Kind::Keys => Place::Key { service: parts.next()?.into(), key: parts.next()?.into() },
+                Kind::Keys => Place::Key {
+                    service: parts.next()?.into(),
+                    key: parts.next()?.replace("%00", "\0").replace("%25", "%"),
+                },
                 _ => Place::Number(parts.next()?.parse().ok()?),
             };
             (usize::from(shard) < SHARDS && parts.next().is_none()).then_some(Id { kind, shard, place })
@@ -154,14 +170,16 @@ impl<F: Fn(MethodCall) -> Result<Vec<u8>, Error>> Admin<F> {
     /// Cancels or retries an item. [`Error::Rejected`] means that nothing has changed.
     pub fn repair(&self, repair: Repair, id: &Id) -> Result<(), Error> {
         let Place::Number(number) = id.place else { return self.ask(id.shard, REPAIR, &(repair, id.kind, 0)) };
+        if matches!(id.kind, Kind::Messages | Kind::Overdue) {
+            // A shard would also accept the number of a message that has not been sent yet, or of any call.
+            let after = number.checked_sub(1).map(|before| Id { place: Place::Number(before), ..id.clone() });
+            let found: Items = self.ask(id.shard, LIST, &Query { after, limit: 1, ..Query::new(id.kind) })?;
+            if found.first().is_none_or(|(found, _)| found.place != id.place) {
+                return Err(Error::Rejected("it is not pending".into()));
+            }
+        }
         if id.kind != Kind::Messages {
             return self.ask(id.shard, REPAIR, &(repair, id.kind, number));
-        }
-        // The receiver would also cancel a message that has not been sent yet.
-        let after = number.checked_sub(1).map(|before| Id { place: Place::Number(before), ..id.clone() });
-        let found: Items = self.ask(id.shard, LIST, &Query { after, limit: 1, ..Query::new(id.kind) })?;
-        if found.first().is_none_or(|(found, _)| found.place != id.place) {
-            return Err(Error::Rejected("it is not pending".into()));
         }
         let (in_channel, to) = split_message_number(number);
         self.ask(to, REPAIR, &(repair, id.kind, message_number(in_channel, id.shard)))

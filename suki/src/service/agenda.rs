@@ -5,7 +5,7 @@
 
 pub(super) mod repair;
 
-use super::call::MethodCall;
+use super::call::{MethodCall, Parts};
 use super::command::{Chore, Poll};
 use super::timers::Timers;
 use super::waiting::{Position, Waiting};
@@ -95,6 +95,8 @@ pub(crate) struct Run {
     pub(super) id: String,
     pub(super) attempt: u32,
     pub(super) message: Message,
+    /// The error of the last attempt that has failed.
+    pub(super) error: Option<String>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -164,7 +166,8 @@ impl Agenda {
                 (queue.len() == 1).then_some(0)
             }
             Delivery::Effect { id } => {
-                self.waiting.insert((now_ms, self.next), Run { effect: self.next, id, attempt: 0, message });
+                self.waiting
+                    .insert((now_ms, self.next), Run { effect: self.next, id, attempt: 0, message, error: None });
                 Some(0)
             }
             Delivery::CancelTimers => {
@@ -194,7 +197,7 @@ impl Agenda {
     /// Retains a call for the operator.
     pub fn add_failed(&mut self, message: Message, why: &str, at_ms: u64) {
         self.next += 1;
-        self.failed.insert(self.next, Failed { message, at_ms, why: why.chars().take(ERROR_CHARS_MAX).collect() });
+        self.failed.insert(self.next, Failed { message, at_ms, why: shortened(why) });
     }
 
     /// Returns whether a reader of the first format would lose nothing.
@@ -234,6 +237,11 @@ impl Agenda {
     pub fn wake_ms(&self, now_ms: u64) -> Option<u64> {
         let firsts = [self.timers.first(), self.waiting.first_after(now_ms)];
         firsts.into_iter().flatten().map(|(due_ms, _)| *due_ms).filter(|due_ms| *due_ms > now_ms).min()
+    }
+
+    /// Returns the timers that are due later than `now_ms`, with their times.
+    pub fn timers_after(&self, now_ms: u64) -> impl Iterator<Item = (u64, Parts<'_>)> {
+        self.timers.all().range((now_ms, u64::MAX)..).map(|((due_ms, _), timer)| (*due_ms, timer.call.parts()))
     }
 
     /// Removes the first timer if it is due.
@@ -291,6 +299,14 @@ impl Agenda {
         runs
     }
 
+    /// Ends an attempt that has failed, and retains its error for the operator.
+    pub fn fail_effect(&mut self, effect: u64, attempt: u32, why: String, now_ms: u64) {
+        if let Some(lease) = self.running.get_mut(&effect) {
+            lease.run.error = Some(why);
+        }
+        self.finish_effect(effect, attempt, None, now_ms);
+    }
+
     /// Ends an attempt. The first success of any attempt counts, and is passed on by a timer that is due at once.
     pub fn finish_effect(&mut self, effect: u64, attempt: u32, result: Option<&[u8]>, now_ms: u64) {
         let counts = self.running.get(&effect).is_some_and(|lease| result.is_some() || lease.run.attempt == attempt);
@@ -335,6 +351,11 @@ impl Agenda {
         }
         Ok(agenda)
     }
+}
+
+/// Returns the part of an error that is stored.
+pub(super) fn shortened(why: &str) -> String {
+    why.chars().take(ERROR_CHARS_MAX).collect()
 }
 
 fn batch(queue: &VecDeque<Message>) -> Vec<Message> {

@@ -182,6 +182,11 @@ pub(super) fn sparse_fingerprint(method: &str, arguments: &[u8]) -> Result<u64, 
     Ok(hash(named::decode(Digest::Sparse, arguments)?, method.as_bytes()))
 }
 
+/// Hashes a value without the order of its lists. A malformed one has the hash zero.
+pub(super) fn unordered_hash(bytes: &[u8]) -> u64 {
+    named::decode(Digest::Unordered, bytes).unwrap_or(0)
+}
+
 /// A seed that hashes any value.
 #[derive(Clone, Copy, PartialEq)]
 enum Digest {
@@ -190,11 +195,13 @@ enum Digest {
     Arguments,
     /// Skips `None` in all structs and maps, which the encoding does not distinguish.
     Sparse,
+    /// Also ignores the order in lists.
+    Unordered,
 }
 
 impl Digest {
     fn nested(self) -> Self {
-        if self == Digest::Sparse { self } else { Digest::Exact }
+        if self == Digest::Arguments { Digest::Exact } else { self }
     }
 }
 
@@ -246,9 +253,10 @@ impl<'de> Visitor<'de> for Digest {
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<u64, A::Error> {
-        let mut digest = 10;
+        let mut digest = 10_u64;
         while let Some(item) = items.next_element_seed(self.nested())? {
-            digest = hash(digest, &item.to_le_bytes());
+            let item = &item.to_le_bytes();
+            digest = if self == Digest::Unordered { digest.wrapping_add(hash(0, item)) } else { hash(digest, item) };
         }
         Ok(digest)
     }

@@ -101,6 +101,10 @@ impl MethodCall {
         self
     }
 
+    pub(super) fn bytes(&self) -> &[u8] {
+        &self.0.0
+    }
+
     /// Returns the length in bytes.
     pub(super) fn size(&self) -> usize {
         self.0.0.len()

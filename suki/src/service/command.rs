@@ -123,7 +123,7 @@ pub(crate) enum Chore {
     StartEffects {
         scheduler: u64,
     },
-    /// Ends an attempt at an effect. It has failed if there is no `result`.
+    /// Ends an attempt at an effect. Earlier releases report a failure without a `result`.
     FinishEffect {
         effect: u64,
         attempt: u32,
@@ -137,6 +137,12 @@ pub(crate) enum Chore {
     Verdict {
         position: u64,
         is_skipped: bool,
+    },
+    /// Ends an attempt that has failed.
+    FailEffect {
+        effect: u64,
+        attempt: u32,
+        why: String,
     },
 }
 

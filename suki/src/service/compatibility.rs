@@ -4,26 +4,75 @@ use super::Services;
 use super::agenda::Message;
 use super::arguments::encode;
 use super::call::{MethodCall, Parts};
+use super::changes::{self, Change};
 use super::describe::{Method, Returned, Type};
 use super::migration::Loss;
-use suki_runtime::wire::named::{self, UnknownFields};
+use std::collections::BTreeMap;
+use suki_runtime::wire::named::{self, Field};
 
-/// Records the fields of a stored value that its new type has discarded. Those of a type without a name are attributed to `owner`.
-///
-/// Some types use fields that they do not declare. So a field among `unknown` is lost only if it does not appear in `decode_again`, which
-/// decodes the new encoding of the value. Returns whether any is lost.
-pub(super) fn check_fields<T>(owner: &str, unknown: UnknownFields, decode_again: impl FnOnce() -> T) -> bool {
-    if unknown.is_empty() {
-        return false;
-    }
-    let (_, retained) = named::count_unknown(decode_again);
-    for (place @ (of, field), count) in &unknown {
-        let lost = count.saturating_sub(retained.get(place).copied().unwrap_or(0));
-        if lost > 0 {
-            Loss::Field.record(format!("{}.{field}", if of.is_empty() { owner } else { of }), lost);
+/// Decodes a value with its new type, and encodes it again.
+type Recode<'a> = &'a mut dyn FnMut(&[u8]) -> Returned;
+
+/// The effect of a new type on a stored value.
+#[derive(Default)]
+pub(super) struct Fit {
+    /// The reasons why it cannot be decoded.
+    pub errors: Vec<String>,
+    pub changes: Vec<Change>,
+    pub discarded: BTreeMap<Field, u64>,
+}
+
+impl Fit {
+    pub fn of(stored: &[u8], recode: Recode<'_>) -> Fit {
+        let recoded = match recode(stored) {
+            Ok(recoded) if recoded == stored => return Fit::default(),
+            Ok(recoded) => recoded,
+            Err(why) => return Fit::of_unreadable(stored, recode, why),
+        };
+        let (_, mut seen) = named::observe(&[], || recode(stored));
+        if !seen.unknown_fields.is_empty() {
+            // Some types use fields that they do not declare. Those appear in the new encoding too.
+            let retained = named::observe(&[], || recode(&recoded)).1.unknown_fields;
+            seen.unknown_fields.retain(|field, count| {
+                *count = count.saturating_sub(retained.get(field).copied().unwrap_or(0));
+                *count > 0
+            });
+        }
+        match changes::find(stored, &recoded, &seen) {
+            Ok(changes) => Fit { errors: Vec::new(), changes, discarded: seen.unknown_fields },
+            Err(why) => Fit { errors: vec![why], ..Fit::default() },
         }
     }
-    unknown != retained
+
+    /// Serde stops at the first error. To find the problems behind it, this hides one failing field after the other.
+    fn of_unreadable(stored: &[u8], recode: Recode<'_>, first: String) -> Fit {
+        let (mut fit, mut hidden) = (Fit { errors: vec![first], ..Fit::default() }, Vec::new());
+        loop {
+            let (result, seen) = named::observe(&hidden, || recode(stored));
+            for (field, count) in seen.unknown_fields.into_iter().filter(|((owner, _), _)| !owner.is_empty()) {
+                fit.discarded.entry(field).and_modify(|known| *known = count.max(*known)).or_insert(count);
+            }
+            // Hiding a field makes it missing, possibly under another name.
+            fit.errors.extend(result.err().filter(|why| !hidden.is_empty() && !why.contains("missing field `")));
+            let Some(failed) = seen.failed.filter(|failed| !hidden.contains(failed)) else { return fit };
+            hidden.push(failed);
+        }
+    }
+
+    /// Records the losses, and returns whether there are any.
+    ///
+    /// The fields of a type without a name are attributed to the `service`, and changed values to their `place`.
+    pub fn record(&self, service: &str, place: &str, key: &str) -> bool {
+        for ((of, field), count) in &self.discarded {
+            Loss::Field { key: key.into() }
+                .record(format!("{}.{field}", if of.is_empty() { service } else { of }), *count);
+        }
+        for Change { field, count, why } in &self.changes {
+            let name = field.map_or_else(|| format!("{place}/values"), |field| format!("{place}.{field}/values"));
+            Loss::Values { key: key.into(), why: why.clone() }.record(name, *count as u64);
+        }
+        !self.discarded.is_empty() || !self.changes.is_empty()
+    }
 }
 
 /// Checks a timer, message or effect, and removes the parts that are lost. Returns false if the user has dropped the whole call.
@@ -32,7 +81,13 @@ pub(super) fn retains(services: Services, message: &mut Message, is_effect: bool
     match check_call(services, &mut message.call, is_effect, None) {
         Ok(result) => {
             message.then.take_if(|then| {
-                check_call(services, then, false, Some(result)).is_err_and(|why| is_dropped(then.parts(), why))
+                check_call(services, then, false, Some(result)).is_err_and(|why| {
+                    let source = message.call.parts();
+                    is_dropped(
+                        then.parts(),
+                        format!("{why}; it awaits the result of `{source}`, which still runs if it is dropped"),
+                    )
+                })
             });
             true
         }
@@ -55,6 +110,7 @@ fn check_call(
         let (service, method) = services.find(call)?;
         (service, method.name, check_arguments(call, method, awaited)?, method.result)
     };
+    service.check_key(call.key)?;
     *stored = MethodCall::new(service.name, call.key, name, &arguments)?;
     Ok(result)
 }
@@ -88,10 +144,12 @@ fn check_arguments(call: Parts<'_>, method: &Method, awaited: Option<Type>) -> R
     Ok([head, fields].concat())
 }
 
-/// Returns a value without its lost fields. If it has none it stays as it is, so that the earlier version can still read it.
+/// Returns a value without its lost parts. If it has none it stays as it is, so that the earlier version can still read it.
 fn check_value(call: Parts<'_>, ty: Type, stored: &[u8]) -> Returned {
-    let (recoded, unknown) = named::count_unknown(|| (ty.recode)(stored));
-    let recoded = recoded?;
-    let has_lost = check_fields(&String::from_utf8_lossy(call.service), unknown, || (ty.recode)(&recoded));
-    Ok(if has_lost { recoded } else { stored.into() })
+    let fit = Fit::of(stored, &mut |bytes| (ty.recode)(bytes));
+    if !fit.errors.is_empty() {
+        return Err(fit.errors.join("; "));
+    }
+    let has_lost = fit.record(&String::from_utf8_lossy(call.service), &call.to_string(), call.key);
+    if has_lost { (ty.recode)(stored) } else { Ok(stored.into()) }
 }

@@ -4,17 +4,15 @@
 //! The first version has no suffix.
 
 use super::arguments::Value;
-use super::table::{self, Table};
-use super::{Service, compatibility};
-use serde::de::Error;
-use std::collections::BTreeMap;
-use std::marker::PhantomData;
+use super::compatibility::Fit;
+use super::digest::Digest;
+use super::round_trip::{self, decode, encode};
+use super::table::Table;
+use super::{Service, migration};
 use suki_runtime::poison;
-use suki_runtime::wire::named;
 
-/// A function that reads a table of another version.
-pub(super) type Conversion =
-    Box<dyn Fn(&mut dyn erased_serde::Deserializer<'_>) -> erased_serde::Result<Box<dyn Table>> + Send + Sync>;
+/// A function that adds a key to a table, given the state that another executable has stored. It returns all reasons against that.
+pub(super) type Conversion = Box<dyn Fn(&str, &[u8], &mut dyn Table) -> Result<(), Vec<String>> + Send + Sync>;
 
 /// Returns the name under which a table is stored.
 pub(super) fn stored_name(service: &str, version: u32) -> String {
@@ -26,23 +24,48 @@ pub(super) fn split_name(stored: &str) -> (&str, u32) {
     stored.split_once('@').and_then(|(service, version)| Some((service, version.parse().ok()?))).unwrap_or((stored, 1))
 }
 
+/// Returns the conversion from the current version of the state.
+pub(super) fn identity<S: Service>() -> Conversion {
+    Box::new(|key, stored, table| insert::<S>(table, key, read(S::descriptor().name, key, stored)?))
+}
+
 /// Wraps the author's function. The fields that `Old` discards are losses, and a panic refuses the migration.
+///
+/// Each replica converts its own state, so the function must be deterministic. It runs twice, and the supervisor compares the replicas.
 pub(super) fn new<Old: Value, S: Service>(convert: fn(Old) -> S) -> Conversion {
-    Box::new(move |from| {
-        let (old, unknown) = named::count_unknown(|| erased_serde::deserialize::<BTreeMap<String, Old>>(from));
-        let old = old?;
-        compatibility::check_fields(S::descriptor().name, unknown, || {
-            named::decode_nested(PhantomData::<BTreeMap<String, Old>>, &table::encode(&old)?, u32::MAX)
-        });
-        let mut new = BTreeMap::new();
-        for (key, state) in old {
-            let state = poison::catch_message(|| convert(state)).map_err(|why| {
-                erased_serde::Error::custom(format!("its conversion panics at the key {key:?}: {why}"))
-            })?;
-            if !table::is_default(&state) {
-                new.insert(key, state);
-            }
+    Box::new(move |key, stored, table| {
+        let name = S::descriptor().name;
+        let run =
+            |old| poison::catch_message(|| convert(old)).map_err(|why| vec![format!("its conversion panics: {why}")]);
+        let old: Old = read(name, key, stored)?;
+        let (input, new) = (Digest::of(&(key, &old)), run(old)?);
+        if !round_trip::is_same(&new, &run(decode(stored).map_err(|why| vec![why])?)?) {
+            let help = "look for a clock, random numbers, or iteration over a `HashMap` or `HashSet`";
+            return Err(vec![format!("its conversion is not deterministic: two runs gave different states; {help}")]);
         }
-        Ok(Box::new(new))
+        migration::converted(name, input, Digest::of(&(key, &new)));
+        insert(table, key, new)
     })
+}
+
+/// Decodes a state, and records what its type loses.
+fn read<T: Value>(service: &str, key: &str, stored: &[u8]) -> Result<T, Vec<String>> {
+    let mut first = None;
+    let fit = Fit::of(stored, &mut |bytes| {
+        let state: T = decode(bytes)?;
+        encode(&state).inspect(|_| _ = first.get_or_insert(state))
+    });
+    fit.record(service, service, key);
+    first.filter(|_| fit.errors.is_empty()).ok_or(fit.errors)
+}
+
+fn insert<S: Service>(table: &mut dyn Table, key: &str, mut state: S) -> Result<(), Vec<String>> {
+    if !S::descriptor().is_transparent {
+        round_trip::check(&state).map_err(|why| vec![why])?;
+    }
+    let inserted = table.update(key, &mut |slot| {
+        std::mem::swap(slot.downcast_mut().expect("it is the table of this service"), &mut state);
+        Ok(Vec::new())
+    });
+    inserted.map(drop).map_err(|why| vec![why])
 }

@@ -5,7 +5,7 @@ use super::context::Scope;
 use super::conversion::{self, Conversion};
 use super::effect::{EffectHandler, Running};
 use super::table::{self, ReadTable, Table};
-use super::{Attempt, Context, Service};
+use super::{Attempt, Context, Service, round_trip};
 use crate::problem::{Place, Problem};
 use std::any::{Any, TypeId, type_name};
 use std::collections::BTreeMap;
@@ -14,6 +14,7 @@ use std::time::Duration;
 use suki_gateway::BadJson;
 use suki_runtime::client::application::Error;
 use suki_runtime::client::json;
+use suki_runtime::poison::keyed::SavedState;
 use suki_runtime::wire::named;
 
 /// The default time for which the reply to a call with an idempotency key is stored.
@@ -56,10 +57,25 @@ pub struct Descriptor {
     pub(super) new_table: fn() -> Box<dyn Table>,
     pub(super) read_table: ReadTable,
     pub(super) encode_state: fn(&dyn Any, &mut Vec<u8>) -> Result<(), String>,
+    /// Whether every state is known to survive its encoding.
+    pub(super) is_transparent: bool,
+    /// Saves a state for rollback. The second argument is `is_transparent`.
+    pub(super) save_state: fn(&dyn Any, bool, &mut SavedState),
     /// The version of the state.
     pub(super) version: u32,
-    /// By the version that they read.
+    /// By the version that they read, including the current one.
     pub(super) conversions: BTreeMap<u32, Conversion>,
+}
+
+impl Descriptor {
+    /// Checks that a stored key is one that callers of this version can name.
+    pub(super) fn check_key(&self, key: &str) -> Result<(), String> {
+        match (self.canonical_key)(key) {
+            Ok(text) if text == key => Ok(()),
+            Ok(text) => Err(format!("its key is no `{}`: that prints it as {text:?}", self.key.name)),
+            Err(why) => Err(format!("its key is no `{}`: {why}", self.key.name)),
+        }
+    }
 }
 
 /// A method that can be called by name.
@@ -164,6 +180,12 @@ impl<S: Service> Builder<S> {
             new_table: table::new::<S>,
             read_table: table::read::<S>,
             encode_state: |state, out| named::encode(state.downcast_ref::<S>().expect(OWN_STATE), out),
+            is_transparent: crate::transparency::is_transparent_with_names::<S>(),
+            save_state: |state, is_transparent, to| {
+                let state = state.downcast_ref::<S>().expect(OWN_STATE);
+                let is_restorable = named::encode(state, &mut to.encoded).is_ok() && is_transparent;
+                to.clone = (!is_restorable).then(|| Box::new(state.clone()) as Box<dyn Any>);
+            },
             version: 1,
             conversions: BTreeMap::new(),
         };
@@ -207,10 +229,15 @@ impl<S: Service> Builder<S> {
         _: F,
         body: fn(&mut S, &mut Context<'_, S>, P) -> R,
     ) {
-        let names = signature.parameters;
+        let (names, is_transparent) = (signature.parameters, self.0.is_transparent);
         let body: Write = Box::new(move |state, scope| {
             let arguments = named::decode(Fields::<P>::new(names), scope.call.arguments)?;
-            Ok(encode_result(&body(state.downcast_mut().expect(OWN_STATE), &mut Context::new(scope), arguments)))
+            let state = state.downcast_mut().expect(OWN_STATE);
+            let result = encode_result(&body(state, &mut Context::new(scope), arguments));
+            if !is_transparent {
+                round_trip::check_write(state);
+            }
+            Ok(result)
         });
         self.add::<F, P, R>(signature, Body::Write(body));
     }
@@ -252,7 +279,8 @@ impl<S: Service> Builder<S> {
     }
 
     /// Returns the descriptor.
-    pub fn finish(self) -> Descriptor {
+    pub fn finish(mut self) -> Descriptor {
+        self.0.conversions.insert(self.0.version, conversion::identity::<S>());
         self.0
     }
 }

@@ -3,10 +3,14 @@
 //! Equal hash tables serialize in different orders, so the elements of a collection are summed. Their order counts only in the
 //! types that are known to have one.
 
+use super::arguments::unordered_hash;
 use serde::ser::{self, Serialize, Serializer};
 use std::any::type_name;
 use std::fmt::Error;
 use suki_runtime::idempotency::hash;
+
+/// The size above which an encoded value is left out, because it would delay the comparison of states.
+pub(super) const ENCODED_BYTES_MAX: usize = 4_096;
 
 /// The hash of the values so far, and the work that it took in units of one small value.
 #[derive(Clone, Copy, Default)]
@@ -21,10 +25,36 @@ impl Digest {
         let _ = value.serialize(self);
     }
 
+    /// Appends the value at the start of `bytes`. Any of its lists may be a hash table, so their order does not count.
+    pub fn add_encoded(&mut self, bytes: &[u8]) {
+        if bytes.len() > ENCODED_BYTES_MAX {
+            return;
+        }
+        self.add(&unordered_hash(bytes));
+        self.work += 8 + bytes.len() as u64 / 2;
+    }
+
+    /// Hashes one value.
+    pub fn of(value: &impl Serialize) -> u64 {
+        let mut digest = Digest::default();
+        digest.add(value);
+        digest.hash
+    }
+
+    #[inline]
     fn mix(&mut self, bytes: &[u8]) {
-        self.hash = hash(self.hash, bytes);
+        // A seed makes long inputs much slower.
+        self.hash = scramble(self.hash ^ hash(0, bytes));
         self.work += 1 + bytes.len() as u64 / 64;
     }
+}
+
+/// A bijection that spreads each bit over the whole word.
+#[inline]
+fn scramble(word: u64) -> u64 {
+    const ODD: u64 = 0x9e37_79b9_7f4a_7c15;
+    let round = |word: u64| (word ^ word >> 32).wrapping_mul(ODD);
+    round(round(word.wrapping_add(ODD))).rotate_left(29)
 }
 
 /// A collection without an order. Each element is hashed from zero.
@@ -35,7 +65,13 @@ pub(super) struct Unordered<'a> {
 
 macro_rules! numbers {
     ($($method:ident($type:ty))*) => {
-        $(fn $method(self, value: $type) -> Result<(), Error> { self.serialize_bytes(&value.to_le_bytes()) })*
+        $(#[inline] fn $method(self, value: $type) -> Result<(), Error> {
+            let (bytes, mut word) = (value.to_le_bytes(), [0; 8]);
+            let Some(low) = word.get_mut(..bytes.len()) else { return self.serialize_bytes(&bytes) };
+            low.copy_from_slice(&bytes);
+            *self = Digest { hash: scramble(self.hash ^ u64::from_le_bytes(word)), work: self.work + 1 };
+            Ok(())
+        })*
     };
 }
 
@@ -55,6 +91,10 @@ impl<'a> Serializer for &'a mut Digest {
     numbers! {
         serialize_i8(i8) serialize_i16(i16) serialize_i32(i32) serialize_i64(i64) serialize_i128(i128) serialize_f32(f32)
         serialize_u8(u8) serialize_u16(u16) serialize_u32(u32) serialize_u64(u64) serialize_u128(u128) serialize_f64(f64)
+    }
+
+    fn is_human_readable(&self) -> bool {
+        false
     }
 
     fn serialize_bytes(self, bytes: &[u8]) -> Result<(), Error> {
@@ -109,7 +149,7 @@ impl<'a> Serializer for &'a mut Digest {
     }
 
     fn serialize_seq(self, _: Option<usize>) -> Result<Unordered<'a>, Error> {
-        Ok(Unordered { sum: hash(std::mem::take(&mut self.hash), b"begin"), digest: self })
+        Ok(Unordered { sum: scramble(!std::mem::take(&mut self.hash)), digest: self })
     }
 
     fn serialize_map(self, length: Option<usize>) -> Result<Unordered<'a>, Error> {
@@ -145,7 +185,7 @@ impl<'a> Serializer for &'a mut Digest {
             .any(|it| type_name::<I>().starts_with(it));
         let mut all = self.serialize_seq(None)?;
         for (index, element) in elements.into_iter().enumerate() {
-            all.digest.hash = if is_ordered { hash(0, &index.to_le_bytes()) } else { 0 };
+            all.digest.hash = if is_ordered { scramble(index as u64) } else { 0 };
             ser::SerializeSeq::serialize_element(&mut all, &element)?;
         }
         ser::SerializeSeq::end(all)
@@ -212,9 +252,7 @@ mod tests {
     use std::collections::{HashMap, HashSet, VecDeque};
 
     fn of(value: &impl Serialize) -> u64 {
-        let mut digest = Digest::default();
-        digest.add(value);
-        digest.hash
+        Digest::of(value)
     }
 
     #[test]

@@ -16,14 +16,20 @@ use suki_runtime::log::{Level, Logger};
 use suki_runtime::status;
 
 /// The shortest time between two boundaries. Each sample must reach the other nodes meanwhile.
-const PERIOD_MS_MIN: u64 = 8_192;
-/// The [work](Digest::work) that a shard may cause for each millisecond.
+const PERIOD_MS_MIN: u64 = 2_048;
+/// Up to this period, a shard may cause only one unit of work in `MS_PER_WORK`.
+const PERIOD_MS_SHORT: u64 = 8_192;
+const MS_PER_WORK: u64 = 4;
+/// The [work](Digest::work) that a shard may cause for each millisecond of a longer period.
 const WORK_PER_MS: u64 = 16;
 
-/// The hash of a shard after `position` calls.
+/// The number of calls in a shard, and its time.
+type Position = (u64, u64);
+
+/// The hash of a shard at a position.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Sample {
-    position: u64,
+    position: Position,
     hash: u64,
 }
 
@@ -38,7 +44,7 @@ pub(super) struct Sampler {
 impl Sampler {
     /// Takes a sample if `now_ms` has passed the boundary, and the shard has changed.
     #[inline]
-    pub fn advance(&self, now_ms: u64, position: u64, digest: impl FnOnce() -> Digest) {
+    pub fn advance(&self, now_ms: u64, position: Position, digest: impl FnOnce() -> Digest) {
         if self.boundary_ms.get().is_some_and(|boundary_ms| boundary_ms <= now_ms) {
             self.boundary_ms.set(None);
             if self.last.get().is_none_or(|last| last.position != position) {
@@ -52,8 +58,9 @@ impl Sampler {
     /// Sets the next boundary, and returns the last sample.
     pub fn request(&self, shard: u8, now_ms: u64) -> Option<Sample> {
         // Periods are powers of two, so replicas whose sizes differ still share boundaries. Shards take turns, to keep pauses short.
-        let period_ms = (self.work.get() / WORK_PER_MS).max(PERIOD_MS_MIN).next_power_of_two();
-        let phase_ms = u64::from(shard) * PERIOD_MS_MIN / SHARDS as u64;
+        let short_ms = (self.work.get() * MS_PER_WORK).clamp(PERIOD_MS_MIN, PERIOD_MS_SHORT);
+        let period_ms = (self.work.get() / WORK_PER_MS).max(short_ms).next_power_of_two();
+        let phase_ms = u64::from(shard) * PERIOD_MS_SHORT / SHARDS as u64;
         let next_ms = (now_ms + phase_ms + 1).next_multiple_of(period_ms) - phase_ms;
         self.boundary_ms.set(Some(self.boundary_ms.get().map_or(next_ms, |known_ms| known_ms.min(next_ms))));
         self.last.get()
@@ -82,18 +89,24 @@ struct Peer {
 
 impl Comparison {
     /// The time, about a minute, after which a silent peer no longer counts. It may have been removed.
-    const SILENCE: u64 = 750;
+    const SILENCE: u64 = 1_500;
     /// The time after a start in which the first samples of all running peers arrive.
     const WARM_UP: u64 = SHARDS as u64;
     /// The time, about 20 s, for which a tie may last. It is less than `SILENCE`, so the nodes that stop first still count.
-    const PATIENCE: u64 = 256;
+    const PATIENCE: u64 = 512;
 
     /// Takes a sample of a `peer`, or of this node if there is none, and reports the result to the runtime.
+    #[inline(never)] // `benches/service_checks.sh` finds it by name.
     pub fn report(&mut self, shard: u8, peer: Option<u32>, sample: Sample) {
         if self.add(shard, peer, sample) {
             status::outvoted();
         }
         status::diverged(self.diverged_shards());
+    }
+
+    /// Returns the members whose samples have arrived lately.
+    pub fn peers(&self) -> impl Iterator<Item = u32> {
+        self.peers.keys().copied()
     }
 
     /// Stores a sample. Returns whether the sample shows that this node is outvoted.
@@ -133,7 +146,7 @@ impl Comparison {
             } else if peer.differing.insert(shard) {
                 let why = format!(
                     "shard {shard} has different states after {} calls, so a method is not deterministic. `state` prints each replica",
-                    own.position
+                    own.position.0
                 );
                 Logger::here().line(Level::Warn, "diverged", &[("peer", &format!("nodes/{member}")), ("why", &why)]);
             }
@@ -155,7 +168,7 @@ mod tests {
     fn sampled(work: u64, poll_ms: u64) -> Vec<u64> {
         let (sampler, mut positions) = (Sampler::default(), Vec::new());
         for now_ms in 1..140_000 {
-            sampler.advance(now_ms, now_ms, || {
+            sampler.advance(now_ms, (now_ms, 0), || {
                 positions.push(now_ms);
                 Digest { hash: 0, work }
             });
@@ -168,9 +181,9 @@ mod tests {
 
     #[test]
     fn busy_replicas_sample_the_same_positions_and_large_states_less_often() {
-        assert_eq!(sampled(1, 2_500), sampled(1, 3_100));
-        assert_eq!(sampled(1, 2_500).len(), 17);
-        assert_eq!(sampled(1_000_000, 2_500), [8_192, 65_536, 131_072]);
+        assert_eq!(sampled(1, 1_300), sampled(1, 1_700));
+        assert_eq!([1, 2_000].map(|work| sampled(work, 1_300).len()), [68, 18]);
+        assert_eq!(sampled(1_000_000, 1_300), [2_048, 65_536, 131_072]);
         assert!(sampled(1, u64::MAX).is_empty(), "a replay has no scheduler");
     }
 
@@ -179,7 +192,7 @@ mod tests {
         let mut comparison = Comparison::default();
         let samples = [(None, 1, 1), (Some(1), 2, 2), (Some(1), 1, 2), (Some(1), 2, 3), (None, 2, 3), (Some(1), 2, 3)];
         let counts = samples.map(|(peer, position, hash)| {
-            comparison.add(0, peer, Sample { position, hash });
+            comparison.add(0, peer, Sample { position: (position, 0), hash });
             comparison.diverged_shards()
         });
         assert_eq!(counts, [0, 0, 1, 1, 0, 0]);
@@ -190,7 +203,7 @@ mod tests {
         let stops = |me: &usize| {
             let mut comparison = Comparison::default();
             (0..times).flat_map(|_| hashes.iter().enumerate()).any(|(from, &hash)| {
-                comparison.add(0, (from != *me).then_some(from as u32), Sample { position: 1, hash })
+                comparison.add(0, (from != *me).then_some(from as u32), Sample { position: (1, 0), hash })
             })
         };
         (0..hashes.len()).filter(stops).collect()

@@ -1,16 +1,11 @@
-//! Runs the handlers of effects on a thread beside the event loop of a node.
+//! The handlers of effects, and their attempts.
 
 use super::Services;
-use super::agenda::{ATTEMPT_TIMEOUT, Run};
+use super::agenda::{Run, shortened};
 use super::arguments::Encoded;
 use super::command::Chore;
 use std::fmt::Display;
 use std::pin::Pin;
-use std::sync::mpsc;
-use suki_runtime::{log, poison};
-use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
-use tokio::task::{LocalSet, spawn_local};
-use tracing::Instrument;
 
 /// One attempt at an effect.
 #[derive(Clone, Debug)]
@@ -64,13 +59,17 @@ where
 }
 
 impl Run {
-    fn attempt(&self) -> Attempt {
+    pub(super) fn attempt(&self) -> Attempt {
         Attempt { id: self.id.clone(), number: self.attempt, traceparent: self.message.traceparent.clone() }
     }
 
     /// Returns the chore that ends this attempt, with its shard.
-    fn finished(&self, result: Option<Vec<u8>>) -> (u8, Chore) {
-        let chore = Chore::FinishEffect { effect: self.effect, attempt: self.attempt, result: result.map(Encoded) };
+    pub(super) fn finished(&self, result: Result<Vec<u8>, String>) -> (u8, Chore) {
+        let Run { effect, attempt, .. } = *self;
+        let chore = match result {
+            Ok(result) => Chore::FinishEffect { effect, attempt, result: Some(Encoded(result)) },
+            Err(why) => Chore::FailEffect { effect, attempt, why: shortened(&why) },
+        };
         (self.message.call.shard(), chore)
     }
 
@@ -78,74 +77,6 @@ impl Run {
     pub(super) fn mock(&self, services: Services) -> (u8, Chore) {
         let call = self.message.call.parts();
         let mock = services.find_effect(call).ok().and_then(|(_, effect)| services.mock_of(effect.function));
-        self.finished(mock.and_then(|mock| mock(self.attempt(), call.arguments).ok()))
-    }
-
-    /// Runs the handler, and logs its failure.
-    async fn perform(self, services: Services) -> (u8, Chore) {
-        let (run, name) = (self.clone(), self.message.call.parts());
-        let (id, attempt, traceparent) = (self.id.as_str(), self.attempt, self.message.traceparent.as_deref());
-        let handled = async move {
-            let call = run.message.call.parts();
-            let (service, effect) = services.find_effect(call)?;
-            let mut running = (effect.start)(run.attempt(), call.arguments)?;
-            let running = std::future::poll_fn(|context| {
-                let _label = poison::MethodLabel::new(service.name, effect.name).at(call.key);
-                running.as_mut().poll(context)
-            });
-            let late = |_| format!("no result within {ATTEMPT_TIMEOUT:?}");
-            tokio::time::timeout(ATTEMPT_TIMEOUT, running).await.map_err(late)?
-        };
-        // A task of its own contains a panic.
-        let task = spawn_local(handled.instrument(tracing::info_span!("effect", %name, id, attempt, traceparent)));
-        let result = task.await.unwrap_or_else(|error| Err(error.to_string()));
-        if let Err(why) = &result {
-            log::plain(&format!(
-                "warning: attempt {attempt} at the effect `{name}` ({id}) of the key {:?} failed: {why}",
-                name.key
-            ));
-        }
-        self.finished(result.ok())
-    }
-}
-
-/// A thread that runs effects. Dropping the executor cancels them.
-pub(super) struct Executor {
-    runs: UnboundedSender<Run>,
-    finished: mpsc::Receiver<(u8, Chore)>,
-}
-
-impl Executor {
-    /// Starts the thread.
-    pub fn start(services: Services) -> Result<Self, String> {
-        let ((runs, mut queue), (report, finished)) = (unbounded_channel::<Run>(), mpsc::channel());
-        // Tokio catches the panics of tasks. Without the guards, the panic hook would end the process before that.
-        let runtime =
-            tokio::runtime::Builder::new_current_thread().enable_all().on_thread_start(poison::guard_thread).build();
-        let runtime = runtime.map_err(|error| error.to_string())?;
-        let serve = async move {
-            while let Some(run) = queue.recv().await {
-                let report = report.clone();
-                spawn_local(async move { report.send(run.perform(services).await).is_ok() });
-            }
-        };
-        let body = move || {
-            poison::guard_thread();
-            LocalSet::new().block_on(&runtime, serve);
-            // Blocking tasks cannot be cancelled, and must not be waited for.
-            runtime.shutdown_background();
-        };
-        std::thread::Builder::new().name("effects".into()).spawn(body).map_err(|error| error.to_string())?;
-        Ok(Executor { runs, finished })
-    }
-
-    /// Starts an attempt. If it is lost, its lease expires.
-    pub fn run(&self, run: Run) {
-        let _ = self.runs.send(run);
-    }
-
-    /// Takes the attempts that have ended.
-    pub fn finished(&self) -> Vec<(u8, Chore)> {
-        self.finished.try_iter().collect()
+        self.finished(mock.map_or_else(|| Err("it has no mock".into()), |mock| mock(self.attempt(), call.arguments)))
     }
 }

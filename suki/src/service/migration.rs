@@ -9,6 +9,9 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use suki_runtime::keep::Parts;
 
+/// The kinds of problems that are listed for a service, at most. The last one counts all further ones.
+const REFUSALS_MAX: usize = 20;
+
 thread_local! {
     static FINDINGS: RefCell<Findings> = RefCell::default();
 }
@@ -25,7 +28,17 @@ struct Findings {
 #[derive(Default)]
 struct Finding {
     keys: u64,
-    refusal: Option<String>,
+    /// By the beginning of their text, which names the field or the kind of problem.
+    refusals: BTreeMap<String, Refusal>,
+    /// The sums of the hashes of the states before and after their conversion.
+    converted: [u64; 2],
+}
+
+/// The first key with a problem, and the number of all.
+struct Refusal {
+    key: String,
+    why: String,
+    count: u64,
 }
 
 /// Stored data that the new version cannot use.
@@ -33,7 +46,9 @@ pub(super) enum Loss {
     /// The keys of a service.
     Service,
     /// The values of a field.
-    Field,
+    Field { key: String },
+    /// Values that their new type changes.
+    Values { key: String, why: String },
     /// The values of a parameter in pending calls.
     Parameter,
     /// Timers, messages, effects or continuations.
@@ -60,8 +75,13 @@ impl Loss {
                 "the service `{name}` has state (keys: {count}), but this version lacks it; if you have renamed its struct, write \
                  `#[suki::service(name = \"{name}\")]`"
             ),
-            Loss::Field => format!(
-                "the field `{name}` has stored values ({count} in all), but this version lacks it; mark a renamed field with `#[was(..)]`"
+            Loss::Field { key } => format!(
+                "the field `{name}` has stored values ({count} in all), as at the key {key:?}, but this version lacks it; mark a renamed \
+                 field with `#[was(..)]`"
+            ),
+            Loss::Values { key, why } => format!(
+                "the new type of `{}` changes stored values ({count} in all): at the key {key:?}, {why}; keep the old type",
+                name.trim_end_matches("/values")
             ),
             Loss::Parameter => format!(
                 "the parameter `{name}` has values in pending calls ({count} in all), but this version lacks it; keep it until they have run"
@@ -88,12 +108,34 @@ pub(super) fn count(service: &str, keys: usize) {
     FINDINGS.with_borrow_mut(|all| all.services.entry(service.into()).or_default().keys += keys as u64);
 }
 
-/// Returns the error for incompatible state of a service, and records it if a migration is running.
-pub(super) fn refuse<E: Error>(service: &str, why: String) -> E {
-    if Services::phase() == Phase::Migration {
-        FINDINGS.with_borrow_mut(|all| all.services.entry(service.into()).or_default().refusal = Some(why.clone()));
+/// Records the hashes of a state before and after its conversion.
+pub(super) fn converted(service: &str, input: u64, output: u64) {
+    FINDINGS.with_borrow_mut(|all| {
+        let sums = &mut all.services.entry(service.into()).or_default().converted;
+        *sums = [sums[0].wrapping_add(input), sums[1].wrapping_add(output)];
+    });
+}
+
+/// Records that the state of a key is incompatible, which refuses the migration. Fails if none is running.
+pub(super) fn refuse<E: Error>(service: &str, key: &str, why: String) -> Result<(), E> {
+    if Services::phase() != Phase::Migration {
+        return Err(E::custom(why));
     }
-    E::custom(why)
+    FINDINGS.with_borrow_mut(|all| {
+        let refusals = &mut all.services.entry(service.into()).or_default().refusals;
+        let kind =
+            why.split(": ").next().filter(|kind| refusals.len() + 1 < REFUSALS_MAX || refusals.contains_key(*kind));
+        refusals.entry(kind.unwrap_or("~").into()).or_insert(Refusal { key: key.into(), why, count: 0 }).count += 1;
+    });
+    Ok(())
+}
+
+impl Finding {
+    fn refusal(&self, service: &str) -> Option<String> {
+        let describe = |Refusal { key, why, count }: &Refusal| format!("at the key {key:?} ({count} in all): {why}");
+        let all: Vec<String> = self.refusals.values().map(describe).collect();
+        (!all.is_empty()).then(|| format!("the state of the service `{service}` {}; keep the old type, or change it with a `version` and a deterministic `convert`", all.join("; and ")))
+    }
 }
 
 impl Services {
@@ -107,8 +149,9 @@ impl Services {
     pub(crate) fn report_migration(self, parts: &mut Parts<'_>) {
         self.iter().for_each(|service| count(service.name, 0));
         let Findings { services, losses, .. } = FINDINGS.take();
-        for (name, Finding { keys, refusal }) in services {
-            parts.report_service(name, keys, refusal);
+        for (name, finding) in services {
+            parts.report_service(name.clone(), finding.keys, finding.refusal(&name));
+            parts.report_conversion(&name, finding.converted);
         }
         for (name, (loss, count)) in losses {
             let why = loss.describe(&name, count);

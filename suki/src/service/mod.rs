@@ -13,12 +13,13 @@
 //! | `call`, `command` | the elements of the flow's streams |
 //! | `shard`, `table`, `agenda` | the replicated state machine: the states by key, and the pending timers, messages and effects |
 //! | `replies`, `timers`, `waiting` | the results for idempotency keys, and the order in which timers and effects start |
-//! | `rollback`, `suspension` | the containment of writes that panic, or exceed the time limit |
+//! | `rollback`, `suspension` | the containment of calls that panic, or exceed the time limit |
+//! | `round_trip` | the check that a state survives its own encoding |
 //! | `admin` | the operator's requests to list, cancel and retry work |
-//! | `migration`, `compatibility`, `conversion` | the effect of a migration on each service, and its checks and conversions of stored data |
+//! | `migration`, `compatibility`, `changes`, `conversion` | the effect of a migration on each service, and its checks and conversions of stored data |
 //! | `divergence`, `digest` | the comparison of replicas in a running service |
 //! | `context` | the API within a method |
-//! | `scheduler`, `effect` | the part of each node that turns due work into commands, and runs effects |
+//! | `scheduler`, `effect`, `executor` | the part of each node that turns due work into commands, and runs effects |
 //! | `client`, `connection` | the typed client, and the untyped one below it |
 //! | `test`, `audit` | unit tests under virtual time, and the comparison of replicas in simulations |
 
@@ -27,6 +28,7 @@ mod agenda;
 mod arguments;
 mod audit;
 mod call;
+mod changes;
 mod client;
 pub(crate) mod command;
 mod compatibility;
@@ -38,9 +40,11 @@ pub mod describe;
 mod digest;
 mod divergence;
 mod effect;
+mod executor;
 mod migration;
 mod replies;
 mod rollback;
+mod round_trip;
 mod scheduler;
 mod services;
 mod shard;

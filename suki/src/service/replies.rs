@@ -7,10 +7,12 @@
 use super::arguments::{Encoded, decode, encode, fingerprint, sparse_fingerprint};
 use super::call::Parts;
 use super::command::{self, Outcome};
+use super::compatibility::Fit;
 use super::describe::Method;
+use super::digest::ENCODED_BYTES_MAX;
 use super::migration::Loss;
 use super::{Phase, Services};
-use serde::de::{Error, IgnoredAny};
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Deserializer, Serialize};
 use suki_runtime::idempotency::IdempotencyTable;
 use suki_runtime::wire::named;
@@ -21,6 +23,8 @@ const FORMAT: u8 = 2;
 const ARGUMENT_BYTES_MAX: usize = 1_024;
 /// The expired records that one command frees, at most.
 const EXPIRED_MAX: usize = 8;
+/// The records in one digest, at most. They never change, so earlier digests have sampled the older ones.
+const COMPARED_MAX: usize = 256;
 
 /// The records of a shard, by [`KeyedCall::name`].
 #[derive(Default, Serialize, Deserialize)]
@@ -76,11 +80,17 @@ impl<'a> Record<'a> {
     /// Checks that a retry of `call` would get the result.
     fn check(&self, services: Services, call: Parts<'_>) -> Result<(), String> {
         let (_, method) = services.find_public(call)?;
+        if method.is_read {
+            return Err(format!("`{call}` has become a read, which ignores idempotency keys"));
+        }
         if let Some(arguments) = self.arguments {
             (method.recode_arguments)(method.names, arguments)
                 .map_err(|why| format!("the arguments of `{call}`: {why}"))?;
         }
-        (method.result.recode)(self.result).map(drop).map_err(|why| format!("the result of `{call}`: {why}"))
+        let Fit { errors, changes, discarded } = Fit::of(self.result, &mut |bytes| (method.result.recode)(bytes));
+        let discarded = discarded.into_keys().map(|(_, field)| format!("this version lacks the field `{field}`"));
+        let first = errors.into_iter().chain(discarded).chain(changes.into_iter().map(|change| change.why)).next();
+        first.map_or(Ok(()), |why| Err(format!("the result of `{call}`: {why}")))
     }
 }
 
@@ -105,33 +115,49 @@ impl Replies {
         );
     }
 
+    /// Returns the results that replicas compare.
+    pub fn latest(&self, now_ms: u64) -> impl Iterator<Item = &[u8]> {
+        self.0
+            .latest(now_ms)
+            .take(COMPARED_MAX)
+            .filter_map(|Encoded(record)| Some(named::split(&record[..record.len().min(ENCODED_BYTES_MAX)]).ok()?.0))
+    }
+
     /// Frees a few expired records.
     pub fn expire(&mut self, now_ms: u64) {
         self.0.expire(now_ms, EXPIRED_MAX);
     }
 
     /// Deserializes the records, and reports to a migration those whose retries the new version could not answer.
-    ///
-    /// A dropped record stays in the first format, which no migration checks, so that its retry is not applied again.
     pub fn deserialize_checked<'de, D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         let mut replies = Self::deserialize(from)?;
         if Services::phase() == Phase::Migration {
             // The time of an idle shard stands still.
-            for (name, bytes) in replies.0.unexpired(command::now_ms().unwrap_or(0)) {
-                let record = Record::parse(bytes);
-                let Some(method) = &record.method else { continue };
-                let (service, key, IgnoredAny, IgnoredAny): (String, String, _, _) =
-                    serde_json::from_str(name).map_err(D::Error::custom)?;
-                let call = Parts { service: service.as_bytes(), method: method.as_bytes(), ..Parts::default() };
-                if let Err(why) = record.check(Services::current(), call)
-                    && (Loss::Result { key, why }).record(format!("{call}/results"), 1)
-                {
-                    *bytes = Encoded(record.result.into());
-                }
-            }
+            replies.0.retain_unexpired(command::now_ms().unwrap_or(0), |name, record| migrate(name, record));
         }
         Ok(replies)
     }
+}
+
+/// Checks a record against the new version. Returns false if no call can name its key any more, and the user has dropped it.
+///
+/// Any other dropped record stays in the first format, which has no signature to check, so that its retry is not applied again.
+fn migrate(name: &str, bytes: &mut Encoded) -> bool {
+    let (record, services) = (Record::parse(bytes), Services::current());
+    let Ok((service, key, ..)) = serde_json::from_str::<(String, String, IgnoredAny, IgnoredAny)>(name) else {
+        return true;
+    };
+    if let Some(Err(why)) = services.get(service.as_bytes()).map(|service| service.check_key(&key)) {
+        return !Loss::Result { key, why }.record(format!("{service}/results"), 1);
+    }
+    let Some(method) = &record.method else { return true };
+    let call = Parts { service: service.as_bytes(), method: method.as_bytes(), ..Parts::default() };
+    if let Err(why) = record.check(services, call)
+        && (Loss::Result { key, why }).record(format!("{call}/results"), 1)
+    {
+        *bytes = Encoded(record.result.into());
+    }
+    true
 }
 
 #[cfg(test)]

@@ -1,13 +1,16 @@
 //! Runs a method, and restores the state of its key if it panics. No other key is encoded or decoded.
 
-use super::call::{Metadata, MethodCall};
+use super::call::{Envelope, Metadata, MethodCall};
 use super::context::Scope;
 use super::describe::{Body, Descriptor, Method, Returned};
-use super::table::Table;
+use super::table::{Table, Tables};
 use std::any::Any;
 use suki_runtime::poison;
-use suki_runtime::poison::keyed::KeyedCheckpoints;
+use suki_runtime::poison::keyed::{KeyedCheckpoints, SavedState};
 use suki_runtime::watchdog::{self, overdue::Write};
+
+/// The encoded size from which a state is not copied for the trial of a read.
+const TRIAL_BYTES_MAX: usize = 4 << 20;
 
 /// A call with its method.
 #[derive(Clone, Copy)]
@@ -46,11 +49,32 @@ pub(super) fn run(
     }
 }
 
+/// Returns the name of a read, and a function that runs it on a copy of its key's state, for a [trial](watchdog::trial).
+pub(super) fn detach(
+    tables: &Tables,
+    envelope: &Envelope,
+    scope: &Scope<'_>,
+) -> Option<(String, impl FnOnce() + Send + use<>)> {
+    let Scope { services, now_ms, position, .. } = *scope;
+    let ((service, method), Envelope { call, metadata }) = (services.find_public(scope.call).ok()?, envelope.clone());
+    let empty = (service.new_table)();
+    let encoded = tables.get(service).unwrap_or(&*empty).encode_key(scope.call.key, TRIAL_BYTES_MAX)?;
+    let read = move || {
+        let scope = Scope::new(services, call.parts(), metadata.as_deref(), now_ms, position);
+        let _label = poison::MethodLabel::new(service.name, method.name).at(scope.call.key);
+        let mut table = (service.new_table)();
+        if table.restore(scope.call.key, SavedState { encoded, clone: None }).is_ok() {
+            drop(run(&mut *table, method, &scope, |_| {}));
+        }
+    };
+    Some((format!("`{}` at the key {:?}", scope.call, scope.call.key), read))
+}
+
 impl Rollback {
     /// Runs a method, under the time limit if it is `watched`. An error is the message of its panic.
     ///
     /// # Panics
-    /// Panics if the state cannot be restored, because it does not survive serialization.
+    /// Panics if the state cannot be restored, because its type is wrongly declared transparent.
     pub fn attempt(
         &mut self,
         table: &mut dyn Table,
@@ -65,7 +89,7 @@ impl Rollback {
         let (checkpoints, key, mut saved) = (&mut self.0[at].1, scope.call.key, None);
         let mut body = || {
             run(table, method, scope, |state| {
-                saved = Some(checkpoints.save(key, |out| (service.encode_state)(state, out)))
+                saved = Some(checkpoints.save(key, |to| (service.save_state)(state, service.is_transparent, to)))
             })
         };
         let result = poison::catch_message(|| match watched {
@@ -80,8 +104,8 @@ impl Rollback {
             });
             return result;
         }
-        let checkpoint = checkpoints.roll_back(saved, key).ok_or_else(|| "its state has no encoding".into());
-        let journal = checkpoint.and_then(|(state, journal)| table.restore(key, &state).map(|()| journal));
+        let checkpoint = checkpoints.roll_back(saved, key).ok_or_else(|| "it has no checkpoint".into());
+        let journal = checkpoint.and_then(|(state, journal)| table.restore(key, state).map(|()| journal));
         for entry in journal.unwrap_or_else(|why| panic!("cannot roll back `{}` at the key {key:?}: {why}", scope.call))
         {
             let Entry { method, call, metadata, now_ms, position } = entry;

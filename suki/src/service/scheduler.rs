@@ -11,7 +11,7 @@ use super::agenda::{Due, Lane, Run};
 use super::call::SHARDS;
 use super::command::{self, Action, Chore, Nodes, Poll, ServiceCommand, ShardNews, ShardReport};
 use super::divergence::Comparison;
-use super::effect::Executor;
+use super::executor::Executor;
 use super::suspension::{Progress, Votes};
 use super::{Services, audit};
 use crate::{AnyCluster, ClientId, Incarnation, MemberId, Rng, self_incarnation};
@@ -25,7 +25,7 @@ use suki_runtime::watchdog::overdue;
 /// The ticks after which a chore without progress is sent again.
 const RETRY_TICKS: u64 = 25;
 /// The ticks after which the sample of the next shard is sent.
-const SAMPLE_TICKS: u64 = 4;
+const SAMPLE_TICKS: u64 = 2;
 
 /// A command, with the client ID of its scheduler.
 pub(super) type Submission = (ClientId, ServiceCommand);
@@ -120,10 +120,14 @@ impl Dispatcher {
 
     /// Asks the local replica in the name of each node's scheduler, so that each gets the report.
     fn share(&self, shard: u8, action: Action, out: &mut Vec<Submission>) {
-        let request = ServiceCommand { seq: 0, acked: 0, attempt: 0, now_ms: self.now_ms, shard, action };
-        out.extend(
-            (0..Nodes::slots() as u32).map(|slot| (command::scheduler_id(MemberId::new(slot), 0), request.clone())),
-        );
+        let (_, mut slots) = overdue::voters(Nodes::founders() as u32);
+        // A retiring member may still lead, and so have to reach a verdict.
+        slots.extend(self.comparison.peers().chain([self.member()]));
+        for slot in slots.into_iter().filter(|slot| *slot < Nodes::slots() as u32) {
+            let request =
+                ServiceCommand { seq: 0, acked: 0, attempt: 0, now_ms: self.now_ms, shard, action: action.clone() };
+            out.push((command::scheduler_id(MemberId::new(slot), 0), request));
+        }
     }
 
     fn member(&self) -> u32 {

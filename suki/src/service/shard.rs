@@ -12,6 +12,7 @@ use super::call::{Envelope, Metadata, Parts};
 use super::command::{Action, Applied, Chore, Outcome, Response, ServiceCommand, ShardNews, ShardReport};
 use super::context::Scope;
 use super::describe::{Body, Descriptor, Returned};
+use super::digest::Digest;
 use super::divergence::Sampler;
 use super::replies::{KeyedCall, Replies};
 use super::rollback::{self, Rollback, Target};
@@ -23,11 +24,11 @@ use std::any::Any;
 use std::cell::RefCell;
 use suki_runtime::clock::SPREAD_MS_MAX;
 use suki_runtime::poison::{self, MethodLabel};
-use suki_runtime::watchdog::{self, overdue};
+use suki_runtime::watchdog::{self, overdue, trial};
 use suki_simulator::probe;
 
 /// The time within which a replica normally applies a command, by its own clock.
-const IDLE_MS: u64 = 2_000;
+const IDLE_MS: u64 = 500;
 
 /// The version of the stored state.
 #[derive(Default, Serialize, Deserialize)]
@@ -97,12 +98,14 @@ impl Shard {
     /// Applies a command of the log. It must be the machine of a [`poison::Guarded`], to which it reports a failed call.
     pub fn apply_isolated(&mut self, services: Services, command: ServiceCommand) -> Applied {
         let applied = if self.suspension.blocks(command.shard, self.position) {
+            let outcome = admin::verdict(&command.action).map(|_| repaired());
             self.suspension.hold(command);
-            // Held commands get no response, and the sweep of the scheduler replaces their reports.
+            // Other held commands get no response, and the sweep of the scheduler replaces their reports.
             while let Some(command) = self.suspension.release(self.position) {
                 self.execute(services, command, true);
             }
-            Some(Applied::default())
+            let response = outcome.map(|outcome| Response { position: self.position, is_write: true, outcome });
+            Some(Applied { response, report: None })
         } else {
             self.execute(services, command, true)
         };
@@ -114,7 +117,7 @@ impl Shard {
 
     /// Returns `None` if the command is a client's call, and is aborted.
     fn execute(&mut self, services: Services, command: ServiceCommand, is_isolated: bool) -> Option<Applied> {
-        self.sampler.advance(command.now_ms, self.position, || self.services.digest());
+        self.sampler.advance(command.now_ms, (self.position, self.now_ms), || self.digest());
         self.agenda.mark_immediate(self.now_ms);
         self.now_ms = self.now_ms.max(command.now_ms);
         self.replies.expire(self.now_ms);
@@ -152,18 +155,19 @@ impl Shard {
     fn answer(&self, services: Services, command: &ServiceCommand, is_watched: bool) -> Applied {
         let (now_ms, is_suspended) = (self.now_ms.max(command.now_ms), self.suspension.awaited().is_some());
         let progress = |member| {
-            let progress = self.suspension.progress(command.shard, self.position);
+            let progress = self.suspension.progress(self.position, command.now_ms);
             Applied {
                 response: None,
                 report: report(command.shard, None, Some(ShardNews::Progressed { member, progress })),
             }
         };
         match &command.action {
-            Action::Call(Envelope { call, metadata }) => {
+            Action::Call(envelope @ Envelope { call, metadata }) => {
                 let scope = Scope::new(services, call.parts(), metadata.as_deref(), now_ms, self.position);
+                let copy = || rollback::detach(&self.services, envelope, &scope);
                 let result = if admin::is_listing(scope.call) {
                     self.list(services, command.shard, scope.call.arguments)
-                } else if is_suspended {
+                } else if is_suspended || is_watched && !trial::admits(call.bytes(), command.attempt > 0, copy) {
                     return Applied::default();
                 } else {
                     self.run_read(&scope, is_watched)
@@ -174,7 +178,7 @@ impl Shard {
             &Action::Sample { member } if is_suspended => progress(member),
             &Action::Progress { member } if !is_suspended => progress(member),
             Action::Poll(poll) => {
-                self.report_metrics(command.shard);
+                self.report_metrics(command.shard, command.now_ms);
                 self.rollback.borrow_mut().expire();
                 if is_suspended {
                     return Applied::default();
@@ -185,8 +189,10 @@ impl Shard {
                 Applied { response: None, report: report(command.shard, wake_ms, due.map(ShardNews::Due).or(ahead)) }
             }
             &Action::Sample { member } => {
+                trial::expire(member);
                 // An idle shard has no command that passes the boundary.
-                self.sampler.advance(command.now_ms.saturating_sub(IDLE_MS), self.position, || self.services.digest());
+                self.sampler
+                    .advance(command.now_ms.saturating_sub(IDLE_MS), (self.position, self.now_ms), || self.digest());
                 let news = self
                     .sampler
                     .request(command.shard, command.now_ms)
@@ -195,6 +201,20 @@ impl Shard {
             }
             Action::Chore { .. } | Action::Progress { .. } | Action::Untimed => Applied::default(),
         }
+    }
+
+    /// Hashes the states, the future timers and the latest stored results. No chore changes these without the position or the time.
+    ///
+    /// Messages and effects need no comparison, because only those of the leader are carried out.
+    #[inline(never)] // `benches/service_checks.sh` finds it by name.
+    fn digest(&self) -> Digest {
+        let mut digest = self.services.digest();
+        for (due_ms, call) in self.agenda.timers_after(self.now_ms) {
+            digest.add(&(due_ms, call.key, str::from_utf8(call.method).ok()));
+            digest.add_encoded(call.arguments);
+        }
+        self.replies.latest(self.now_ms).for_each(|result| digest.add_encoded(result));
+        digest
     }
 
     fn run_read(&self, scope: &Scope<'_>, is_watched: bool) -> Returned {
@@ -249,7 +269,7 @@ impl Shard {
         let (repair, kind, number) = arguments::decode(request)?;
         self.agenda.repair(repair, kind, number, self.now_ms)?;
         step.wake(Some(0));
-        Ok(Outcome::Returned(Encoded(arguments::encode(&())?)))
+        Ok(repaired())
     }
 
     /// Runs a method, and adds its timers, messages and effects to the agenda. After an error nothing has changed.
@@ -262,7 +282,7 @@ impl Shard {
     ) -> Result<Vec<u8>, Failure> {
         let verdict = self.suspension.take_verdict(self.position);
         if verdict == Some(true) {
-            return Err(Failure::Aborted("it has exceeded the time limit at all members".into()));
+            return Err(Failure::Aborted("it has exceeded the time limit".into()));
         }
         let scope = Scope::new(step.services, call, metadata, self.now_ms, self.position);
         let (table, _span) = (self.services.get_or_insert(target.service), scope.span());
@@ -308,6 +328,7 @@ impl Shard {
             Chore::StartEffects { scheduler } => {
                 return Some(ShardNews::Started { scheduler, runs: self.agenda.start_effects(scheduler, self.now_ms) });
             }
+            Chore::FailEffect { effect, attempt, why } => self.agenda.fail_effect(effect, attempt, why, self.now_ms),
             Chore::FinishEffect { effect, attempt, result } => {
                 self.agenda.finish_effect(effect, attempt, result.as_ref().map(|it| &it.0[..]), self.now_ms);
             }
@@ -346,6 +367,11 @@ impl Shard {
             self.agenda.add(Delivery::Message, reply, self.now_ms);
         }
     }
+}
+
+/// Returns the outcome of an operator's request that has succeeded.
+fn repaired() -> Outcome {
+    Outcome::Returned(Encoded(arguments::encode(&()).unwrap_or_default()))
 }
 
 fn invalid_arguments(call: Parts<'_>, why: &str) -> String {

@@ -5,19 +5,20 @@
 //! states are therefore embedded as bytes in the format of snapshots.
 
 use super::arguments::Encoded;
-use super::conversion::{split_name, stored_name};
+use super::conversion::{Conversion, split_name, stored_name};
 use super::describe::{Descriptor, Returned};
 use super::digest::Digest;
 use super::migration::{self, Loss};
-use super::{Phase, Service, Services, compatibility};
+use super::round_trip::{self, encode, is_default, is_same};
+use super::{Phase, Service, Services};
 use serde::de::{DeserializeSeed, Error, IgnoredAny, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::any::Any;
 use std::collections::BTreeMap;
 use std::fmt;
-use std::marker::PhantomData;
 use std::ops::Bound;
-use suki_runtime::wire::named;
+use suki_runtime::poison::keyed::SavedState;
+use suki_runtime::wire::named::{self, SAVE_UNREADABLE};
 
 /// The states of one service by key. A key whose state is the default has no entry.
 pub(super) trait Table: erased_serde::Serialize {
@@ -26,13 +27,17 @@ pub(super) trait Table: erased_serde::Serialize {
     fn keys_from(&self, first: &str) -> Box<dyn Iterator<Item = &String> + '_>;
     /// Encodes the table with names. This avoids the dynamic call that [`erased_serde`] makes for each field.
     fn encode(&self) -> Result<Vec<u8>, String>;
+    /// Encodes the state of a key, unless that takes `bytes_max` bytes.
+    fn encode_key(&self, key: &str, bytes_max: usize) -> Option<Vec<u8>>;
     fn add_to(&self, digest: &mut Digest);
     fn read(&self, key: &str, read: &mut dyn FnMut(&dyn Any) -> Returned) -> Returned;
     fn update(&mut self, key: &str, update: &mut dyn FnMut(&mut dyn Any) -> Returned) -> Returned;
     /// Clones the state of a key.
     fn save(&self, key: &str) -> Box<dyn Any>;
-    /// Replaces the state of a key by an encoded one.
-    fn restore(&mut self, key: &str, encoded: &[u8]) -> Result<(), String>;
+    /// Replaces the state of a key by a saved one.
+    fn restore(&mut self, key: &str, saved: SavedState) -> Result<(), String>;
+    /// Checks that all states survive their encoding.
+    fn check(&self) -> Result<(), String>;
     /// Compares the state of a key with a result of [`save`](Self::save).
     fn has(&self, key: &str, saved: &dyn Any) -> bool;
 }
@@ -48,21 +53,6 @@ pub(super) fn read<S: Service>(from: &mut dyn erased_serde::Deserializer<'_>) ->
     Ok(Box::new(erased_serde::deserialize::<BTreeMap<String, S>>(from)?))
 }
 
-pub(super) fn is_default<S: Service>(state: &S) -> bool {
-    let default = S::default();
-    // `==` alone would take -0.0 for 0.0.
-    *state == default && has_same_encoding(state, &default)
-}
-
-fn has_same_encoding<S: Service>(one: &S, other: &S) -> bool {
-    encode(one) == encode(other)
-}
-
-pub(super) fn encode(state: &impl Serialize) -> Result<Vec<u8>, String> {
-    let mut bytes = Vec::new();
-    named::encode(state, &mut bytes).map(|()| bytes)
-}
-
 impl<S: Service> Table for BTreeMap<String, S> {
     fn keys(&self) -> Box<dyn ExactSizeIterator<Item = &String> + '_> {
         Box::new(BTreeMap::keys(self))
@@ -74,6 +64,10 @@ impl<S: Service> Table for BTreeMap<String, S> {
 
     fn encode(&self) -> Result<Vec<u8>, String> {
         encode(self)
+    }
+
+    fn encode_key(&self, key: &str, bytes_max: usize) -> Option<Vec<u8>> {
+        named::encode_small(self.get(key).unwrap_or(&S::default()), bytes_max)?.ok()
     }
 
     fn add_to(&self, digest: &mut Digest) {
@@ -107,19 +101,35 @@ impl<S: Service> Table for BTreeMap<String, S> {
         Box::new(self.get(key).cloned())
     }
 
-    fn restore(&mut self, key: &str, encoded: &[u8]) -> Result<(), String> {
+    fn restore(&mut self, key: &str, SavedState { encoded, clone }: SavedState) -> Result<(), String> {
         self.remove(key);
-        let state = named::decode_nested(PhantomData::<S>, encoded, u32::MAX)?;
+        let state = match clone.and_then(|clone| clone.downcast::<S>().ok()) {
+            // The failed call has changed a clone that shares an `Rc<RefCell<_>>`.
+            Some(clone) if encode(&clone).is_ok_and(|now| now != encoded) => {
+                round_trip::decode(&encoded).unwrap_or(*clone)
+            }
+            Some(clone) => *clone,
+            None => round_trip::decode(&encoded)?,
+        };
         if !is_default(&state) {
             self.insert(key.into(), state);
         }
         Ok(())
     }
 
+    fn check(&self) -> Result<(), String> {
+        let mut failed = self.iter().filter_map(|(key, state)| Some((key, round_trip::check(state).err()?)));
+        let Some((key, why)) = failed.next() else { return Ok(()) };
+        let (name, count) = (S::descriptor().name, 1 + failed.count());
+        Err(format!(
+            "cannot save the key {key:?} of `{name}` ({count} in its shard): {why}. Overwrite the key, or fix the type and run \
+             `upgrade` with {SAVE_UNREADABLE}=1"
+        ))
+    }
+
     fn has(&self, key: &str, saved: &dyn Any) -> bool {
         match (self.get(key), saved.downcast_ref::<Option<S>>()) {
-            // A NaN is not equal to itself.
-            (Some(own), Some(Some(other))) => own == other || has_same_encoding(own, other),
+            (Some(own), Some(Some(other))) => is_same(own, other),
             (own, other) => own.is_none() && matches!(other, Some(None)),
         }
     }
@@ -166,6 +176,10 @@ impl Tables {
 
 impl Serialize for Tables {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        if !named::may_save_unreadable() {
+            let mut unproven = self.0.iter().filter(|(service, _)| !service.is_transparent);
+            unproven.try_for_each(|(_, table)| table.check()).map_err(serde::ser::Error::custom)?;
+        }
         let used = self.used();
         match Services::phase() {
             Phase::Turn => {
@@ -217,7 +231,6 @@ impl<'de> Visitor<'de> for ByName {
         while let Some(name) = tables.next_key::<String>()? {
             let (name, version) = split_name(&name);
             match (stored_service::<M::Error>(name), Services::phase()) {
-                (Ok(service), Phase::Migration) => found.push((service, migrate(service, version, &mut tables)?)),
                 (Ok(service), _) => found.push((service, tables.next_value_seed(TableOf(service, version))?)),
                 (Err(_), Phase::Migration) => {
                     Loss::Service
@@ -237,28 +250,6 @@ fn stored_service<E: Error>(name: &str) -> Result<&'static Descriptor, E> {
         .ok_or_else(|| E::custom(format!("this version lacks the service `{name}`")))
 }
 
-/// Reads the next table, which another version has written, and reports it to the migration.
-fn migrate<'de, M: MapAccess<'de>>(
-    service: &'static Descriptor,
-    version: u32,
-    tables: &mut M,
-) -> Result<Box<dyn Table>, M::Error> {
-    let Descriptor { name, canonical_key, key: key_type, .. } = service;
-    let (table, unknown) = named::count_unknown(|| tables.next_value_seed(TableOf(service, version)));
-    let table = table?;
-    if let Some(key) = table.keys().find(|key| canonical_key(key).as_ref() != Ok(*key)) {
-        return Err(migration::refuse(
-            name,
-            format!("the key {key:?} of the service `{name}` is no `{}`", key_type.name),
-        ));
-    }
-    compatibility::check_fields(name, unknown, || {
-        named::decode_nested(TableOf(service, service.version), &table.encode()?, u32::MAX)
-    });
-    migration::count(name, table.keys().len());
-    Ok(table)
-}
-
 /// A seed that reads the table of a service, which was stored in this version.
 struct TableOf(&'static Descriptor, u32);
 
@@ -266,15 +257,38 @@ impl<'de> DeserializeSeed<'de> for TableOf {
     type Value = Box<dyn Table>;
 
     fn deserialize<D: Deserializer<'de>>(self, from: D) -> Result<Self::Value, D::Error> {
-        let TableOf(Descriptor { name, read_table, version, conversions, .. }, stored) = self;
-        let from = &mut <dyn erased_serde::Deserializer>::erase(from);
-        let table = match conversions.get(&stored) {
-            _ if stored == *version => read_table(from),
-            Some(convert) => convert(from),
-            None => Err(Error::custom(format!(
+        let TableOf(service, stored) = self;
+        if stored != service.version || Services::phase() == Phase::Migration {
+            return from.deserialize_map(self);
+        }
+        (service.read_table)(&mut <dyn erased_serde::Deserializer>::erase(from))
+            .map_err(|error| Error::custom(format!("the state of the service `{}`: {error}", service.name)))
+    }
+}
+
+/// Reads the table of another executable key by key, so that a migration learns of all keys that do not fit.
+impl<'de> Visitor<'de> for TableOf {
+    type Value = Box<dyn Table>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("the states of a service by key")
+    }
+
+    fn visit_map<M: MapAccess<'de>>(self, mut states: M) -> Result<Self::Value, M::Error> {
+        let TableOf(service @ Descriptor { name, version, .. }, stored) = self;
+        let missing: Conversion = Box::new(move |_, _, _| {
+            Err(vec![format!(
                 "it has version {stored}, not {version}; add `convert({stored} = function)` to `#[suki::service]`"
-            ))),
-        };
-        table.map_err(|error| migration::refuse(name, format!("the state of the service `{name}`: {error}")))
+            )])
+        });
+        let (convert, mut table) = (service.conversions.get(&stored).unwrap_or(&missing), (service.new_table)());
+        while let Some(key) = states.next_key::<String>()? {
+            let read = states.next_value_seed(named::Raw(|state: &[u8]| convert(&key, state, &mut *table)))?;
+            for why in read.err().into_iter().flatten().chain(service.check_key(&key).err()) {
+                migration::refuse::<M::Error>(name, &key, why)?;
+            }
+        }
+        migration::count(name, table.keys().len());
+        Ok(table)
     }
 }

@@ -128,7 +128,7 @@ fn message(key: &str, bytes: usize) -> agenda::Message {
 fn a_scheduler_runs_only_its_own_attempts() {
     let id = command::scheduler_id(MemberId::new(0), 1);
     let finishes = |scheduler| {
-        let run = agenda::Run { effect: 1, id: "id".into(), attempt: 1, message: message("a", 1) };
+        let run = agenda::Run { effect: 1, id: "id".into(), attempt: 1, message: message("a", 1), error: None };
         let (news, mut out) = (Some(ShardNews::Started { scheduler, runs: vec![run] }), Vec::new());
         Dispatcher::new(Sum::service(), id, true).handle(ShardReport { shard: 0, wake_ms: None, news }, &mut out);
         out.len()

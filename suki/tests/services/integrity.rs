@@ -90,6 +90,42 @@ fn a_migration_leaves_no_old_call_for_an_absent_member() {
 }
 
 #[test]
+#[ignore = "slow: runs an upgrade"]
+fn a_conversion_that_differs_between_replicas_is_refused() {
+    let mut running = Running::new("conversion");
+    running.start(&mut version(&running, 1));
+    block_on(async { TallyClient::connect(running.options()).await?.key("a").add(1).await }).expect("an answer");
+    running.stop();
+    assert_refused(&running, 5, "upgrade data", "its replicas got different states");
+}
+
+#[test]
+#[ignore = "slow: runs two backups and an upgrade"]
+fn a_state_that_cannot_be_decoded_survives_in_the_log_until_an_upgrade() {
+    let mut running = Running::new("undecodable");
+    let add = |running: &Running, amount| {
+        block_on(async { TallyClient::connect(running.options()).await?.key("a").add(amount).await }).ok()
+    };
+    running.start(&mut version(&running, 6));
+    assert_eq!([1, 2_000, 13].map(|amount| add(&running, amount)), [None, Some(2_000), None]);
+    running.stop();
+    running.start(&mut version(&running, 6));
+    assert_eq!(add(&running, 1), Some(2_001));
+    running.stop();
+    assert_refused(&running, 6, "backup data backup", "cannot save the key \"a\" of `Tally`");
+    for (number, line, expected) in [
+        (6, "backup data backup", "cannot load its own snapshot"),
+        (2, "upgrade data --drop Counter.padding", "success"),
+    ] {
+        let output = version(&running, number).env("SUKI_SAVE_UNREADABLE", "1").args(line.split(' ')).output();
+        let text = String::from_utf8_lossy(&output.expect("it is built").stderr).into_owned();
+        assert!(text.contains(expected), "{text}");
+    }
+    running.start(&mut version(&running, 2));
+    assert_eq!(add(&running, 1), Some(2_002));
+}
+
+#[test]
 #[ignore = "slow: waits for a comparison, and replaces a member"]
 fn a_replica_that_differs_from_the_majority_stops_until_it_is_replaced() {
     let mut running = Running::new("outvoted");

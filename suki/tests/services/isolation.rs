@@ -59,3 +59,42 @@ fn all_replicas_treat_an_overdue_write_alike() {
     let (is_done, text) = call(&running, 1, "backup data backup");
     assert!(is_done, "{text}");
 }
+
+/// The member that crashes during the write might have acknowledged it.
+#[test]
+#[ignore = "slow: waits for the time limit of a method"]
+fn an_overdue_write_waits_for_the_operator_after_a_crash() {
+    let mut running = Running::new("doubt");
+    running.start(&mut version(&running, 1));
+    block_on(async {
+        let tallies = TallyClient::connect(running.options()).await.expect("it serves");
+        let hasty = tallies.within(Duration::from_secs(5));
+        tallies.key("a").add(1).await.expect("an answer");
+        assert!(hasty.key("a").hang(Vec::new()).await.is_err() && running.kill(0));
+        let is_suspended = async || call(&running, 1, "state data").1.matches(r#""held":[{"#).count() == 3;
+        until("it is in doubt", async || running.log().contains("cannot rule out")).await;
+        until("all are suspended", is_suspended).await;
+        assert!(hasty.key("a").total().await.is_err());
+        let id = items(&running, 1, "overdue data")[0]["id"].take();
+        let (is_done, text) =
+            call(&running, 1, &format!("admin cancel data {} --timeout 90", id.as_str().expect("an ID")));
+        assert!(is_done, "{text}");
+        assert_eq!(tallies.key("a").total().await.ok(), Some(1));
+    });
+}
+
+#[test]
+#[ignore = "slow: retries a read for several seconds"]
+fn the_retries_of_an_endless_read_leave_a_majority_running() {
+    let mut running = Running::new("endless-read");
+    running.start(&mut version(&running, 1));
+    block_on(async {
+        let tallies = TallyClient::connect(running.options()).await.expect("it serves");
+        tallies.key("a").add(1).await.expect("an answer");
+        let processes = || [0, 1, 2].map(|member| running.process(member));
+        let before = processes();
+        assert!(tallies.within(Duration::from_secs(5)).key("a").stare().await.is_err());
+        assert_eq!(tallies.key("a").add(1).await.ok(), Some(2));
+        assert!(processes().iter().filter(|process| before.contains(process)).count() >= 2);
+    });
+}

@@ -129,3 +129,19 @@ fn all_programs_of_services_have_the_same_text_and_no_warnings() {
     assert_eq!(flow.program.to_string().trim_end(), String::from_utf8_lossy(&other.stdout).trim_end());
     assert_eq!(flow.warnings, []);
 }
+
+#[test]
+fn conditional_fields_and_variants_need_their_types_only_if_enabled() {
+    #[suki::data]
+    enum Optional {
+        #[cfg(not(test))]
+        Absent(Missing),
+        Present {
+            #[cfg(test)]
+            kept: u8,
+            #[cfg(not(test))]
+            gone: Missing,
+        },
+    }
+    assert_eq!(serde_json::json!(Optional::Present { kept: 1 }).to_string(), r#"{"Present":{"kept":1}}"#);
+}

@@ -9,6 +9,9 @@ use std::path::Path;
 use suki_runtime::ProcessArgs;
 use suki_runtime::control::offline::{self, ClosedLog};
 
+/// The file with the standard error of a replay.
+const ERRORS: &str = "replay.stderr";
+
 /// Writes a snapshot for each process in `copy`, with the executables of its `source`. Returns them sorted by process.
 ///
 /// The processes replay one after the other, because each needs as much memory as its original.
@@ -43,6 +46,22 @@ fn replay_each(copy: &Path, data: &Path, stop: &StopSignal) -> Result<Vec<Closed
     Ok(logs)
 }
 
+/// Checks that the `executable` can load the snapshot of a closed `log`. There is none to check with right after an upgrade.
+pub(super) fn check_loads(log: &ClosedLog, copy: &Path, executable: &Path, stop: &StopSignal) -> Result<()> {
+    if !executable.exists() {
+        return Ok(());
+    }
+    let trial = offline::extend_log(log)?;
+    replay(&trial, copy, executable, stop).map_err(|error| match error {
+        Error::Backup(Failure::Replay { process, log }) => {
+            Failure::Unreadable(format!("{process} cannot load its own snapshot: {}", log.join("; "))).into()
+        }
+        other => other,
+    })?;
+    let files = [trial.snapshot.with_file_name(ERRORS), trial.snapshot, trial.empty_log];
+    files.iter().try_for_each(|path| suki_runtime::disk::remove_file(path).context("remove", path))
+}
+
 /// Runs the `executable` that has written a closed `log` in the data directory `copy`, until it has written the snapshot.
 pub(crate) fn replay(log: &ClosedLog, copy: &Path, executable: &Path, stop: &StopSignal) -> Result<()> {
     let process = log.process.clone();
@@ -55,7 +74,7 @@ pub(crate) fn replay(log: &ClosedLog, copy: &Path, executable: &Path, stop: &Sto
     let args = ProcessArgs { member, part, membership, data, durable: true, ..ProcessArgs::default() };
     let mut command = child::command(executable, Some(name[0]));
     command.args(offline::replay_args(&args));
-    let errors = log.snapshot.with_file_name("replay.stderr");
+    let errors = log.snapshot.with_file_name(ERRORS);
     let mut child = ChildProcess::spawn(process.clone(), command, errors).context("start", executable)?;
     let status = loop {
         stop.check()?;

@@ -1,9 +1,9 @@
 //! Turns a backup into the data directory of a new service.
 
 use super::target::Target;
-use super::{Backup, FILES, Failure, LOG_HEADER, SNAPSHOT, check_finished};
+use super::{Backup, FILES, Failure, LOG_HEADER, SNAPSHOT, check_finished, replay};
 use crate::directory::{entries, entry, write_atomically};
-use crate::migration::commit::{BEFORE, MARKER};
+use crate::migration::commit::{BEFORE, MARKER, PROGRAMS};
 use crate::{IoContext, Result, StopSignal};
 use std::path::{Path, PathBuf};
 use suki_runtime::control::{offline, service_id};
@@ -46,6 +46,14 @@ impl Restoration {
     /// Returns the data directory that has the state for now. The caller may upgrade it.
     pub fn path(&self) -> &Path {
         &self.work
+    }
+
+    /// Checks that the executables in the backup can load their state, which earlier releases have not verified.
+    pub fn check_loads(&self, backup: &Backup, stop: &StopSignal) -> Result<()> {
+        backup.manifest.processes.iter().try_for_each(|process| {
+            let log = offline::close_log(&entry(&self.work, process))?;
+            replay::check_loads(&log, &self.work, &self.work.join(PROGRAMS).join(&log.executable), stop)
+        })
     }
 
     /// Moves the state into place, and lets processes start on it.

@@ -64,7 +64,7 @@ pub struct Row {
     pub place: String,
     /// The most severe outcome among its states in all processes.
     pub outcome: Outcome,
-    /// The reason for a refusal.
+    /// The reason for a refusal, or `converted` for such a service.
     pub why: String,
     /// The number of entries in the old state, or of the keys of a service.
     pub entries: u64,
@@ -100,7 +100,9 @@ impl MigrationReport {
 
     pub(super) fn of(program: &str, results: &[ProcessMigration], changes: &StreamChanges) -> Self {
         let clients = results.iter().map(|result| result.clients).sum();
-        Self { rows: without_protocol(rows(results, changes)), clients, ..Self::new(program, false) }
+        let mut rows = rows(results, changes);
+        refuse_divergence(&mut rows, results);
+        Self { rows: without_protocol(rows), clients, ..Self::new(program, false) }
     }
 
     /// Returns whether no stream is refused.
@@ -120,6 +122,22 @@ impl MigrationReport {
     }
 }
 
+/// Refuses each service for which two processes have converted equal states into different ones.
+fn refuse_divergence(rows: &mut [Row], results: &[ProcessMigration]) {
+    for row in rows.iter_mut().filter(|row| row.is_service() && row.outcome != Outcome::Refused) {
+        let (mut outputs, all) = (BTreeMap::new(), results.iter().flat_map(|result| &result.taken));
+        let mut own = all.map(|state| &state.stream).filter(|stream| row.is_of(stream));
+        if own.any(|stream| *outputs.entry(&stream.key).or_insert(stream.meaning) != stream.meaning) {
+            row.outcome = Outcome::Refused;
+            row.why = format!(
+                "the conversion of the service `{}` is not deterministic: its replicas got different states; it may depend only \
+                 on its argument",
+                row.name
+            );
+        }
+    }
+}
+
 /// Removes the streams of the protocol from the rows of a program of services, unless they lose state for a reason of their own.
 fn without_protocol(mut rows: Vec<Row>) -> Vec<Row> {
     if !rows.iter().any(Row::is_service) {
@@ -128,7 +146,6 @@ fn without_protocol(mut rows: Vec<Row>) -> Vec<Row> {
     let refused = rows.iter().filter(|row| row.is_service() && row.outcome == Outcome::Refused);
     let refusals: Vec<String> = refused.map(|row| row.why.clone()).collect();
     rows.retain(|row| match row.is_service() {
-        // Loading stops at the first refusal, so nothing is known about the other services.
         true => refusals.is_empty() || row.outcome == Outcome::Refused,
         false => row.outcome >= Outcome::Dropped && !refusals.iter().any(|why| row.why.contains(why)),
     });

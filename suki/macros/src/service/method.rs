@@ -183,7 +183,11 @@ fn owned(ty: &Type, owner: &Type) -> syn::Result<TokenStream> {
     let mut search = Search(false);
     search.visit_type(ty);
     if search.0 {
-        return fail(ty, "this must be an owned type, such as `String` or `Vec<T>`, because it travels in a message");
+        return fail(
+            ty,
+            "this must be an owned type, such as `String` or `Vec<T>`, because it travels in a message; a context is written \
+             `Context<Self>`, without an alias",
+        );
     }
     Ok(without_self(ty.to_token_stream(), owner))
 }

@@ -59,11 +59,14 @@ const SOURCES: [(&str, &[&str]); 3] = [
 
 /// Returns a statement that records each source in a function. An `async fn` does not run at the replicas, and may use any.
 pub fn find(function: &ImplItemFn) -> Vec<TokenStream> {
+    let body = function.sig.asyncness.is_none().then_some(&function.block);
+    find_in(&function.sig.ident.to_string(), &body)
+}
+
+/// Returns a statement that records each source in `code`, which errors call `name`.
+pub fn find_in(name: &str, code: &impl ToTokens) -> Vec<TokenStream> {
     let mut found = Vec::new();
-    if function.sig.asyncness.is_none() {
-        search(function.block.to_token_stream(), &mut found);
-    }
-    let name = function.sig.ident.to_string();
+    search(code.to_token_stream(), &mut found);
     let record = |(span, path, help): (Span, String, &str)| {
         let here = quote_spanned!(span=> ::suki::text::here());
         quote!(service.nondeterminism(#here, #name, #path, #help);)

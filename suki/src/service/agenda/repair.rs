@@ -19,7 +19,7 @@ pub(in crate::service) struct Work<'a> {
 pub(in crate::service) enum Details<'a> {
     Timer { due_ms: u64 },
     Message {},
-    Effect { effect_id: &'a str, attempts: u32, running: bool, due_ms: Option<u64> },
+    Effect { effect_id: &'a str, attempts: u32, running: bool, due_ms: Option<u64>, error: Option<&'a str> },
     Failed { failed_ms: u64, error: &'a str },
 }
 
@@ -34,7 +34,13 @@ pub(in crate::service) fn split_message_number(number: u64) -> (u64, u8) {
 }
 
 fn effect(run: &Run, due_ms: Option<u64>) -> Work<'_> {
-    let details = Details::Effect { effect_id: &run.id, attempts: run.attempt, running: due_ms.is_none(), due_ms };
+    let details = Details::Effect {
+        effect_id: &run.id,
+        attempts: run.attempt,
+        running: due_ms.is_none(),
+        due_ms,
+        error: run.error.as_deref(),
+    };
     Work { number: run.effect, message: &run.message, details }
 }
 
@@ -42,7 +48,7 @@ impl Agenda {
     /// Returns the work of one kind, in no particular order.
     pub fn work(&self, kind: Kind) -> Box<dyn Iterator<Item = Work<'_>> + '_> {
         match kind {
-            Kind::Keys => Box::new(std::iter::empty()),
+            Kind::Keys | Kind::Overdue => Box::new(std::iter::empty()),
             Kind::Timers => Box::new(self.timers.all().iter().map(|(&(due_ms, number), message)| Work {
                 number,
                 message,
@@ -80,6 +86,8 @@ impl Agenda {
         let is_retry = repair == Repair::Retry;
         match kind {
             Kind::Keys => return Err("only its methods can change a key"),
+            // A suspended replica has followed this verdict already.
+            Kind::Overdue => {}
             Kind::Timers => {
                 let position = *self.timers.all().keys().find(|at| at.1 == number).ok_or(GONE)?;
                 if !is_retry {

@@ -3,7 +3,7 @@
 use super::FINDINGS;
 use crate::service::agenda::{Agenda, Delivery, Message};
 use crate::service::arguments::{Arguments, Encoded, Names, decode, encode};
-use crate::service::call::{Envelope, Metadata, MethodCall};
+use crate::service::call::{Address, Envelope, Metadata, MethodCall};
 use crate::service::command::{Action, Chore, Outcome, Poll, ServiceCommand, ShardNews};
 use crate::service::replies::{KeyedCall, Replies};
 use crate::service::suspension::Suspension;
@@ -11,7 +11,7 @@ use crate::service::table::Tables;
 use crate::service::{Attempt, Service, Shard};
 use serde::Serialize;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 #[suki::data]
 struct Ticket {
@@ -206,8 +206,12 @@ struct Price {
     amount: u64,
 }
 
-#[suki::service(version = 3, convert(1 = Self::from_text, 2 = |euros: Price| Price { amount: euros.amount * 100 }))]
+#[suki::service(version = 3, convert(1 = Self::from_text, 2 = |euros: Price| Price { amount: euros.amount * 100 }, 5 = Self::from_set))]
 impl Price {
+    fn from_set(digits: HashSet<u64>) -> Self {
+        Price { amount: digits.iter().fold(0, |amount, digit| amount * 16 + digit) }
+    }
+
     fn from_text(cents: String) -> Self {
         Price { amount: cents.parse().expect("a number") }
     }
@@ -228,10 +232,124 @@ fn a_state_is_converted_once_or_refused() {
     }
     assert!(migrate(json!({ "Price@2": { "a": { "amount": 2, "tax": 1 } } })).is_ok());
     assert!(FINDINGS.take().losses.keys().eq(["Price.tax"]));
-    for (name, cause) in [("Price", "panics at the key \"a\": a number"), ("Price@4", "`convert(4 = function)`")] {
-        let result = migrate(json!({ name: { "a": "much" } }));
-        assert!(result.as_ref().is_err_and(|why| why.contains(cause)), "{result:?}");
+    for (name, state, cause) in [
+        ("Price", json!("much"), "at the key \"a\" (1 in all): its conversion panics: a number"),
+        ("Price@4", json!(1), "`convert(4 = function)`"),
+        ("Price@5", (0..16).collect(), "is not deterministic"),
+    ] {
+        assert_eq!(migrate(json!({ name: { "a": state } })), Ok(json!({})));
+        let refusal = FINDINGS.take().services["Price"].refusal("Price");
+        assert!(refusal.as_ref().is_some_and(|why| why.contains(cause)), "{refusal:?}");
     }
+}
+
+#[suki::data]
+enum Tier {
+    #[serde(alias = "Plain")]
+    Basic,
+    #[serde(other)]
+    Unknown,
+}
+
+#[suki::data(partial)]
+#[serde(untagged)]
+enum Size {
+    Rough(f32),
+    Exact(u64),
+}
+
+#[suki::data(partial)]
+#[derive(Default)]
+#[serde(default)]
+struct Depot {
+    #[was(mass)]
+    weight: f32,
+    ids: BTreeSet<u32>,
+    tickets: HashSet<Ticket>,
+    tiers: Vec<Tier>,
+    stock: BTreeMap<Tier, u32>,
+    size: Option<Size>,
+    #[serde(skip)]
+    cache: u32,
+    #[serde(skip_serializing)]
+    secret: u32,
+}
+
+#[suki::service(key = u32)]
+impl Depot {
+    pub fn weigh(&mut self, weight: f32) -> f32 {
+        weight
+    }
+
+    pub fn issue(&mut self) -> Option<Ticket> {
+        None
+    }
+
+    pub fn peek(&self) {}
+}
+
+impl Stored {
+    /// Migrates to `Depot`. Returns the names and counts of the losses, followed by the refusal.
+    fn findings(self) -> String {
+        Depot::service().begin_migration(&[]);
+        decode::<Shard>(&encode(&Stored { format: "V1", ..self }).expect("bytes")).expect("it can be read");
+        let all = FINDINGS.take();
+        let losses = all.losses.iter().map(|(name, (_, count))| format!("{name} {count}"));
+        losses.chain(all.services.get("Depot").and_then(|it| it.refusal("Depot"))).collect::<Vec<_>>().join(", ")
+    }
+}
+
+fn depots(states: Value) -> String {
+    Stored { services: [("Depot", states)].into(), ..Stored::default() }.findings()
+}
+
+#[test]
+fn values_that_a_new_type_changes_are_counted() {
+    let tickets: Value = (0..20).map(|n| json!({ "name": n.to_string(), "note": null })).collect();
+    for (state, expected) in [
+        (json!({ "mass": 0.5, "ids": [2, 1], "tiers": ["Plain"], "stock": { "Plain": 1 }, "size": 3 }), ""),
+        (json!({ "tickets": tickets }), ""),
+        (json!({ "tickets": [["x", null, 1]] }), ""),
+        (json!({ "weight": 0.1 }), "Depot.weight/values 1"),
+        (json!({ "mass": 0.1 }), "Depot.mass/values 1"),
+        (json!({ "ids": [1, 2, 1, 1] }), "Depot.ids/values 2"),
+        (json!({ "tiers": ["Gold", "Basic"] }), "Depot.tiers/values 1"),
+        (json!({ "stock": { "Gold": 1 } }), "Depot.stock/values 1"),
+        (json!({ "size": 16_777_217 }), "Depot.size/values 1"),
+        (json!({ "cache": 1 }), "Depot.cache 1"),
+    ] {
+        assert_eq!(depots(json!({ "1": state })), expected, "{state}");
+    }
+    assert!(depots(json!({ "1": { "secret": 1 } })).contains("does not survive its own encoding"));
+}
+
+#[test]
+fn a_type_error_hides_no_other_problem() {
+    let state = json!({ "ids": "none", "owner": "x", "tickets": [{ "name": 1, "row": 1 }] });
+    let found = depots(json!({ "1": state, "2": state, "3": { "weight": 0.1 }, "x": {} }));
+    for expected in [
+        "Depot.owner 2, Depot.weight/values 1, Ticket.row 2",
+        "\"1\" (2 in all): field `ids`",
+        "\"1\" (2 in all): field `tickets.name`",
+        "\"x\" (1 in all): its key is no `u32`",
+    ] {
+        assert!(found.contains(expected) && !found.contains("missing"), "{found}");
+    }
+}
+
+#[test]
+fn pending_calls_and_stored_results_must_keep_their_keys_and_values() {
+    let findings = |key, weight: f64| {
+        let call =
+            MethodCall::new("Depot", key, "weigh", &(weight,).encode(&["weight"]).expect("bytes")).expect("a call");
+        let mut stored = Stored::default().with(Delivery::Timer { due_ms: 1 }, call.clone(), None);
+        let keyed = KeyedCall::new(call.parts(), &Depot::descriptor().methods[0], None, "k").expect("it is valid");
+        stored.replies.insert(keyed, &encode(&weight).expect("bytes"), u64::MAX);
+        stored.with(Delivery::Message, call, None).findings()
+    };
+    assert_eq!(findings("7", 0.5), "");
+    assert_eq!(["007", "x"].map(|key| findings(key, 0.5)), ["Depot/results 1, Depot::weigh 2"; 2]);
+    assert_eq!(findings("7", 0.1), "Depot::weigh/results 1, Depot::weigh/values 2");
 }
 
 #[test]
@@ -243,4 +361,15 @@ fn failed_and_held_calls_are_checked() {
     suspension.hold(command(Action::Untimed));
     assert!(Suspension::deserialize_checked(json!(suspension)).is_ok());
     assert!(FINDINGS.take().losses.keys().eq(["previous-version"]));
+}
+
+#[test]
+fn a_stored_result_needs_its_fields_and_a_method_that_writes() {
+    for (name, result) in [("issue", json!({ "name": "x", "tax": 19 })), ("peek", Value::Null)] {
+        let (mut stored, call) = (Stored::default(), Address::of::<Depot>(1).call(name, &[], &()));
+        let (_, method) = Depot::service().find(call.parts()).expect("it exists");
+        let keyed = KeyedCall::new(call.parts(), method, None, "k").expect("it is valid");
+        stored.replies.insert(keyed, &encode(&result).expect("bytes"), u64::MAX);
+        assert_eq!(stored.findings(), format!("Depot::{name}/results 1"));
+    }
 }

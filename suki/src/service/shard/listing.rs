@@ -6,9 +6,11 @@ use crate::service::admin::{Id, Items, Kind, LIMIT_MAX, PAGE_BYTES, Place, Query
 use crate::service::agenda::repair::Work;
 use crate::service::arguments::{decode, encode};
 use crate::service::call::MethodCall;
+use crate::service::command::Action;
 use crate::service::describe::Returned;
 use serde_json::json;
 use std::collections::BTreeMap;
+use suki_runtime::clock::SPREAD_MS_MAX;
 use suki_runtime::service_metrics;
 use suki_runtime::wire::named;
 
@@ -34,6 +36,10 @@ impl Shard {
         };
         match query.kind {
             Kind::Keys => self.list_keys(services, &query, after, &mut add)?,
+            Kind::Overdue => {
+                let found = self.overdue().filter(|(place, _)| Some(place) > after);
+                found.into_iter().for_each(|(place, fields)| _ = add(place, fields));
+            }
             _ => self.list_work(&query, after, &mut add),
         }
         encode(&items)
@@ -74,6 +80,18 @@ impl Shard {
         Ok(())
     }
 
+    /// Returns the place and the fields of the call that suspends the shard. Only the call of a client is known before it runs.
+    fn overdue(&self) -> Option<(Place, String)> {
+        let held = self.suspension.held();
+        let (position, command) = self.suspension.awaited().zip(held.front())?;
+        let call = if let Action::Call(envelope) = &command.action {
+            call_fields(&envelope.call) + ","
+        } else {
+            String::new()
+        };
+        Some((Place::Number(position), format!("{call}\"accepted_ms\":{},\"held\":{}", command.now_ms, held.len())))
+    }
+
     fn list_work(&self, query: &Query, after: Option<&Place>, add: &mut dyn FnMut(Place, String) -> bool) {
         let mut first = BTreeMap::new();
         for work in self.agenda.work(query.kind).filter(|work| Some(&Place::Number(work.number)) > after) {
@@ -94,7 +112,7 @@ impl Shard {
         }
     }
 
-    pub(super) fn report_metrics(&self, shard: u8) {
+    pub(super) fn report_metrics(&self, shard: u8, now_ms: u64) {
         let [timers, messages, effects, failed] = self.agenda.counts();
         let gauges = [
             ("keys", "keys with a state", self.services.keys()),
@@ -102,6 +120,11 @@ impl Shard {
             ("messages", "messages that are not acknowledged", messages),
             ("effects", "effects without a result", effects),
             ("failed_calls", "failed background calls that wait for an operator", failed),
+            (
+                "shards_ahead",
+                "shards whose timers wait, because their time is ahead of the clocks",
+                usize::from(self.now_ms > now_ms + SPREAD_MS_MAX),
+            ),
             (
                 "suspended_shards",
                 "shards that wait for a verdict on an overdue write",

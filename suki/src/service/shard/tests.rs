@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use std::cell::Cell;
 use std::time::Duration;
 use suki_runtime::poison::Guarded;
+use suki_runtime::watchdog::Fate;
 
 thread_local! {
     /// The number at which `push` panics.
@@ -160,6 +161,7 @@ fn neighbor() -> String {
 fn a_panic_encodes_no_other_key_and_leaves_no_key_behind() {
     let replica = Replica::new();
     replica.calls("a", "fill", &[1_000]);
+    ENCODED_ITEMS.set(0);
     for _ in 0..3 {
         assert!(matches!(replica.call(&neighbor(), "push", 13), Err(Error::Failed)));
     }
@@ -211,6 +213,7 @@ fn timers_and_effects_can_be_cancelled_or_run_early() {
         replica.calls("a", method, &[1, 2, 3]);
         replica.advance(0);
         let items = replica.list(kind);
+        assert_eq!(items[0]["error"] == "busy", kind == Kind::Effects);
         assert!(replica.repair(Repair::Cancel, &items[0]) && replica.repair(Repair::Retry, &items[2]));
         replica.advance(0);
         assert_eq!(replica.all("a"), [3]);
@@ -242,13 +245,14 @@ fn only_a_message_that_is_sent_and_not_applied_can_be_cancelled() {
 #[test]
 fn pages_list_each_item_once() {
     let replica = Replica::new();
-    (0..90).for_each(|n| replica.calls(&"/\"".repeat(n), "fill", &[1]));
+    (0..90).for_each(|n| replica.calls(&"/\"\0%00".repeat(n), "fill", &[1]));
     for kind in [Kind::Keys, Kind::Timers] {
         let (mut query, mut items) = (Query { limit: 7, ..Query::new(kind) }, Vec::new());
         for _ in 0..13 {
             let page = replica.page(&query);
             items.extend(page["items"].as_array().expect("a list").clone());
-            query.after = page["next"].as_str().map(|id| id.parse().expect("it is valid"));
+            query.after =
+                page["next"].as_str().filter(|id| !id.contains('\0')).map(|id| id.parse().expect("it is valid"));
         }
         assert!(query.after.is_none() && items.len() == 90 && items == replica.list(kind));
         let one = replica.page(&Query { key: Some(String::new()), ..query });
@@ -299,15 +303,47 @@ fn a_suspended_shard_follows_the_first_verdict_on_each_call() {
 }
 
 #[test]
-fn a_call_is_skipped_only_if_it_is_overdue_at_all_members() {
-    let is_skipped = |third: Option<(u64, Option<u64>)>| {
-        let (mut votes, overdue) = (Votes::default(), (4, Some(5)));
-        let mut add = |member, (passed, awaited)| votes.add(0, member, Progress { passed, awaited }, &[0, 1, 4].into());
-        third.and_then(|third| add(4, third));
-        add(1, overdue);
-        add(0, overdue).map(|verdict| verdict == Chore::Verdict { position: 5, is_skipped: true })
+fn an_operator_decides_on_an_overdue_write() {
+    overdue::add(overdue::Write { shard: shard_of("a"), start: 0, position: 1 });
+    for (repair, expected) in [(Repair::Cancel, &[2][..]), (Repair::Retry, &[1, 2])] {
+        let replica = Replica::new();
+        assert!(replica.call("a", "push", 1).is_err() && replica.call("a", "push", 2).is_err());
+        let item = &replica.list(Kind::Overdue)[0];
+        assert!(item["arguments"]["n"] == 1 && item["held"] == 2, "{item}");
+        assert!(replica.repair(repair, item) && !replica.repair(repair, item));
+        assert_eq!(replica.all("a"), expected);
+    }
+}
+
+#[test]
+fn a_call_is_skipped_only_if_all_members_know_that_it_has_never_returned() {
+    let verdict = |third: Option<(u64, Option<u64>)>, fate| {
+        let (mut votes, overdue, voters) = (Votes::default(), (4, Some(5)), (2, [0, 1, 4].into()));
+        let mut add =
+            |member, (passed, awaited), fate| votes.add(0, member, Progress { passed, awaited, fate }, &voters);
+        third.and_then(|third| add(4, third, fate));
+        add(1, overdue, Fate::Unfinished(2));
+        add(0, overdue, Fate::Unfinished(2)).map(|verdict| verdict == Chore::Verdict { position: 5, is_skipped: true })
     };
+    let is_skipped = |third| verdict(third, Fate::Unfinished(2));
     assert_eq!([None, Some((4, None)), Some((3, Some(4)))].map(is_skipped), [None; 3]);
     assert_eq!([Some((5, None)), Some((5, Some(5))), Some((5, Some(6)))].map(is_skipped), [Some(false); 3]);
     assert_eq!(is_skipped(Some((4, Some(5)))), Some(true));
+    assert_eq!([Fate::Unknown, Fate::Unfinished(1)].map(|fate| verdict(Some((4, Some(5))), fate)), [None; 2]);
+}
+
+#[test]
+fn a_digest_covers_timers_and_stored_results() {
+    let digest = |method, n: u64| {
+        let (replica, call) = (Replica::new(), Address::of::<List>("a").call(method, &["n"], &(n,)));
+        let metadata = Metadata { idempotency_key: Some("k".into()), ..Metadata::default() };
+        replica.execute(0, Action::Call(Envelope::new(call, metadata)));
+        let shard = replica.shards.take().remove(0).into_inner();
+        Shard { services: Tables::default(), ..shard }.digest().hash
+    };
+    for method in ["later", "push"] {
+        assert!(digest(method, 1) == digest(method, 1) && digest(method, 1) != digest(method, 2));
+    }
+    let unordered = |list: [u8; 2]| arguments::unordered_hash(&encode(&list).expect("bytes"));
+    assert_eq!(unordered([1, 2]), unordered([2, 1]));
 }
