@@ -70,7 +70,7 @@ impl Served {
         let mut application =
             application.current_dir(&self.folder).stdout(Stdio::piped()).spawn().expect("it is built");
         for (number, victim) in victims.iter().enumerate() {
-            // One that was killed has to start again.
+            // The pause only spreads the kills: `kill` waits until the victim has restarted.
             std::thread::sleep(Duration::from_millis(if number == 0 { 50 } else { 200 }));
             assert!(application.try_wait().expect("it is ours").is_none(), "it ends before {victim} is killed");
             self.kill(victim);
@@ -131,11 +131,15 @@ pub fn kill(is_it: impl Fn(&str) -> bool) {
     signal("-KILL", is_it);
 }
 
-/// The same with another signal.
+/// Waits for a process with such a command line, which may be restarting, and sends it a signal.
 pub fn signal(signal: &str, is_it: impl Fn(&str) -> bool) {
-    let victim = std::fs::read_dir("/proc").expect("it is there").flatten().find(|entry| {
-        let line = std::fs::read(entry.path().join("cmdline")).unwrap_or_default();
-        is_it(&String::from_utf8_lossy(&line).replace('\0', " "))
+    let mut victim = None;
+    wait_until("the process", || {
+        victim = std::fs::read_dir("/proc").expect("it is there").flatten().find(|entry| {
+            let line = std::fs::read(entry.path().join("cmdline")).unwrap_or_default();
+            is_it(&String::from_utf8_lossy(&line).replace('\0', " "))
+        });
+        victim.is_some()
     });
     let victim = victim.expect("it runs").file_name();
     assert!(Command::new("kill").arg(signal).arg(victim).status().expect("there is a kill").success());

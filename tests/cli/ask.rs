@@ -235,7 +235,8 @@ fn check_undecided(test: &str, flags: &[&str]) {
     assert_eq!(inventory.signal("STOP", "stock"), 1);
     scope(|threads| {
         let lost = threads.spawn(|| cart.checkout("tea", 1));
-        sleep(Duration::from_secs(1));
+        // Empty checkouts follow the request through the gateway and the log, and need no inventory.
+        (0..50).for_each(|_| drop(cart.checkout("nothing", 0)));
         inventory.crash();
         let _ = fs::remove_dir_all(folder.join("state"));
         let _inventory = start();

@@ -5,16 +5,21 @@
 
 use crate::ask::Service;
 use crate::emit::fresh;
+use crate::run::wait_until;
 use crate::support::{in_rust, root};
 use serde_json::{Value, json};
 use std::path::Path;
-use std::time::Duration;
+use std::sync::mpsc::{SyncSender, sync_channel};
 
 /// The stock of each item in the example.
 const STOCK: u64 = 100;
 
-fn shop(cart: &Service, item: u64) {
+/// Buys more than the stock of an item, and requests six kills meanwhile.
+fn shop(cart: &Service, item: u64, kills: &SyncSender<()>) {
     for buyer in 0..STOCK + 2 {
+        if buyer % 17 == 3 + 8 * item {
+            kills.send(()).expect("the test is running");
+        }
         let is_refused =
             |op: Value| cart.call("requests", &json!({ "user": 1_000 * item + buyer, "op": op }))["refused"] == true;
         if buyer % 10 == 0 {
@@ -30,15 +35,13 @@ fn shop(cart: &Service, item: u64) {
 fn check_cart(program: &Path, test: &str) {
     let cart = &Service::start(program, "cart", &fresh(test), &["--plan", "source", "--data", "state"]);
     std::thread::scope(|threads| {
-        let shoppers = [0, 1].map(|item| threads.spawn(move || shop(cart, item)));
-        let mut kills = 0;
-        for victim in ["stock", "carts", "orders", "front"].into_iter().cycle().take(12) {
-            std::thread::sleep(Duration::from_millis(150));
-            if shoppers.iter().any(|shopper| !shopper.is_finished()) {
-                kills += cart.signal("KILL", victim);
-            }
+        let (kills, requested) = sync_channel(0);
+        for (item, kills) in [(0, kills.clone()), (1, kills)] {
+            threads.spawn(move || shop(cart, item, &kills));
         }
-        assert!(kills >= 4, "only {kills} kills came before the end");
+        for ((), victim) in requested.into_iter().zip(["stock", "carts", "orders", "front"].into_iter().cycle()) {
+            wait_until(victim, || cart.signal("KILL", victim) > 0);
+        }
     });
 }
 

@@ -1,4 +1,4 @@
-//! The page of `--emit html` in a real browser, where node and Chromium are installed; `.ci/run` installs them.
+//! The page of `--emit html` in a real browser. The tests need Node.js and Chromium, which `.ci/run` installs.
 
 use crate::support::{root, scratch, suki_opt};
 use std::path::Path;
@@ -17,10 +17,8 @@ fn installed(names: &[&str]) -> Option<String> {
 
 /// Uses the page of a program as a person would.
 fn browse(page: &Path) {
-    let (Some(node), Some(chromium)) = (installed(&["node", "nodejs"]), installed(&CHROMIUMS)) else {
-        println!("skipped: node or chromium is not installed");
-        return;
-    };
+    let node = installed(&["node", "nodejs"]).expect("this test needs Node.js");
+    let chromium = installed(&CHROMIUMS).expect("this test needs Chromium");
     let mut command = Command::new(node);
     let command = command.current_dir(root()).arg("tests/browser/plan.mjs").arg(chromium).arg(page);
     let output = command.output().expect("node is installed");

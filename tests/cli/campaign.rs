@@ -9,7 +9,7 @@
 //! ```
 //!
 //! `SUKI_FAULTS` says how many faults strike each program, `SUKI_SEED` repeats a campaign whose seed was printed. Full and
-//! slow disks need root and `strace`; where these are missing, so are the faults.
+//! slow disks need root and `strace`.
 
 pub mod faults;
 pub mod processes;

@@ -1,7 +1,7 @@
 //! Programs that use other crates.
 
 use crate::emit::fresh;
-use crate::run::cache;
+use crate::run::{cache, start_until_locked};
 use crate::support::{command, run};
 use std::path::{Path, PathBuf};
 
@@ -76,8 +76,8 @@ fn types_are_asked_for_one_program_at_a_time() {
     let _ = std::fs::remove_file(&text);
     let emit = format!("rust={}", folder.join("code").display());
     let file = folder.join("rate.ir").display().to_string();
-    let mut generating = command(&[&file, "--emit", &emit]).env("SUKI_CACHE", cache()).spawn().expect("it starts");
-    std::thread::sleep(std::time::Duration::from_secs(10));
+    let mut generating =
+        start_until_locked(command(&[&file, "--emit", &emit]).env("SUKI_CACHE", cache()), &probe, "probe.log");
     assert!(!text.exists(), "another program has the place");
     drop(lock);
     assert!(generating.wait().expect("it is ours").success());

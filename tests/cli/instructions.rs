@@ -1,5 +1,5 @@
 //! Bounds the instructions of planning and of requests, which other load on a machine does not change. The tests need Valgrind,
-//! which `.ci/run` installs; without it they check nothing.
+//! which `.ci/run` installs.
 
 mod requests;
 
@@ -9,21 +9,21 @@ use std::process::Command;
 /// Examples with the instructions that planning them may take: half as many again as it took last.
 const PLANNED: [(&str, u64); 2] = [("kvs", 90_000_000), ("voting", 365_000_000)];
 
-/// The instructions of a run; none without valgrind.
-fn instructions(args: &[&str]) -> Option<u64> {
+/// Counts the instructions of a run.
+fn instructions(args: &[&str]) -> u64 {
     let mut command = Command::new("valgrind");
     command.args(["--tool=callgrind", "--callgrind-out-file=/dev/null", env!("CARGO_BIN_EXE_suki-opt")]);
-    let run = command.args(args).current_dir(root()).output().ok()?;
+    let run = command.args(args).current_dir(root()).output().expect("this test needs Valgrind");
     let said = String::from_utf8_lossy(&run.stderr);
     let count = said.split("Collected : ").nth(1).and_then(|rest| rest.lines().next()?.trim().parse().ok());
-    Some(count.unwrap_or_else(|| panic!("{said}")))
+    count.unwrap_or_else(|| panic!("{said}"))
 }
 
 #[test]
 #[ignore = "slow: plans under Valgrind"]
 fn planning_stays_as_fast_as_it_is() {
     for (name, instructions_max) in PLANNED {
-        let Some(found) = instructions(&[&format!("examples/{name}.ir"), "--emit", "ir"]) else { return };
+        let found = instructions(&[&format!("examples/{name}.ir"), "--emit", "ir"]);
         assert!(found < instructions_max, "{name}: {found} instructions");
         assert!(found > instructions_max / 4, "{name}: {found} instructions: lower the bound");
     }

@@ -1,11 +1,12 @@
 //! Signals before there is anything to stop.
 
+use crate::run::start_until_locked;
 use crate::support::command;
 use rustix::fs::{FlockOperation, flock};
 use std::fs::{File, create_dir_all};
 use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 /// It waits for another run's build, as it might for a long plan.
@@ -16,16 +17,7 @@ fn a_signal_ends_what_looks_at_none() {
     let lock = File::create(cache.join("target/suki.lock")).expect("files can be written");
     flock(&lock, FlockOperation::LockExclusive).expect("nobody else has it");
     let mut run = command(&["run", "examples/echo.ir", "--plan", "source"]);
-    let mut child = run.env("SUKI_CACHE", &cache).stderr(Stdio::null()).spawn().expect("the binary is built");
-    // A process that waits for a lock is in the kernel's list.
-    let waits = |pid: u32| {
-        let locks = std::fs::read_to_string("/proc/locks").unwrap_or_default();
-        locks.lines().any(|line| line.contains("->") && line.split_whitespace().any(|word| word == pid.to_string()))
-    };
-    let started = Instant::now();
-    while !waits(child.id()) && started.elapsed() < Duration::from_secs(3) {
-        std::thread::sleep(Duration::from_millis(20));
-    }
+    let mut child = start_until_locked(run.env("SUKI_CACHE", &cache), &cache.join("target"), "interrupt.log");
     let killed = Command::new("kill").args(["-TERM", &child.id().to_string()]).status().expect("there is a kill");
     assert!(killed.success());
     let deadline = Instant::now() + Duration::from_secs(20);

@@ -175,9 +175,10 @@ fn what_would_help_is_a_fix() {
         json!({ "textDocument": { "uri": URI }, "range": { "start": at, "end": at }, "context": { "diagnostics": [] } })
     };
     // It is looked for behind the plan, which nobody waits for.
-    let found = (0..200).find_map(|_| {
-        std::thread::sleep(std::time::Duration::from_millis(50));
-        editor.ask("textDocument/codeAction", lines(1)).as_array().and_then(|all| all.first().cloned())
+    let mut found = None;
+    crate::run::wait_until("the advice", || {
+        found = editor.ask("textDocument/codeAction", lines(1)).as_array().and_then(|all| all.first().cloned());
+        found.is_some()
     });
     let found = found.expect("clients could choose the instance");
     assert!(found["title"].as_str().is_some_and(|title| title.contains("no #[fixed_address]")), "{found}");

@@ -1,7 +1,7 @@
 //! `suki-opt run`: how it starts, checks, and ends. Programs are built once for all tests, in a cache of their own;
 //! `examples.rs` runs all of them.
 
-use crate::support::{Run, command, root, run, scratch, suki_opt};
+use crate::support::{Run, WAITING, command, root, run, scratch, suki_opt};
 use serde_json::Value;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
@@ -65,6 +65,19 @@ pub fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
         assert!(Instant::now() < deadline, "{what}: it takes too long");
         std::thread::sleep(Duration::from_millis(20));
     }
+}
+
+/// Starts a command, and returns when it waits for the lock on `folder`. Its standard error goes to the scratch file `log`.
+pub fn start_until_locked(command: &mut Command, folder: &Path, log: &str) -> Child {
+    let log = scratch(log, "");
+    let mut child =
+        command.stderr(std::fs::File::create(&log).expect("it exists")).spawn().expect("the binary is built");
+    wait_until("the wait for the lock", || {
+        let text = std::fs::read_to_string(&log).expect("it exists");
+        assert!(child.try_wait().expect("it is a child").is_none(), "it has not waited: {text}");
+        text.contains(&format!("{WAITING}{},", folder.display()))
+    });
+    child
 }
 
 /// Runs a program; nothing is left behind, however it ends.

@@ -1,5 +1,9 @@
 //! Running the binary, and goldens.
 
+// Other tests include this file by its path.
+#[path = "support/executables.rs"]
+mod executables;
+
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
@@ -102,14 +106,7 @@ pub fn check_golden(golden: &str, actual: &str) {
 
 /// A program of the crate `suki`, compiled.
 pub fn in_rust(name: &str) -> PathBuf {
-    let path = Path::new(env!("CARGO_BIN_EXE_suki-opt")).with_file_name(name);
-    // Tests of the whole workspace have built it.
-    if !path.exists() {
-        let mut cargo = Command::new(env!("CARGO"));
-        let built = cargo.args(["build", "--offline", "-p", "suki", "--bin", name]).current_dir(root()).status();
-        assert!(built.expect("there is cargo").success());
-    }
-    path
+    executables::current(name, env!("CARGO_BIN_EXE_suki-opt"), root())
 }
 
 /// A version of the shop in `suki/examples/versions.rs`, as a file of the test `test`.

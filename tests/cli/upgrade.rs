@@ -288,7 +288,13 @@ fn a_service_grows_and_shrinks_under_load() {
     let closure = changed(&plan, &[("Op::Get => *register,", "Op::Get => register.clone(),")]);
     let next = scratch("store4b.ir", closure);
     let (address, is_over) = (Mutex::new(String::new()), AtomicBool::new(false));
-    let refused = AtomicU64::new(0);
+    let (refused, answered) = (AtomicU64::new(0), [0; WRITERS as usize].map(AtomicU64::new));
+    // Waits until each writer has written all its keys again.
+    let progress = || {
+        for (count, before) in answered.each_ref().map(|count| (count, count.load(Ordering::Relaxed))) {
+            crate::run::wait_until("writes", || count.load(Ordering::Relaxed) > before + KEYS);
+        }
+    };
     let write = |writer: u64| {
         // By key: the last value that was acknowledged, and the last that was sent.
         let mut written = vec![(0, 0); KEYS as usize];
@@ -297,7 +303,10 @@ fn a_service_grows_and_shrinks_under_load() {
             written[key as usize].1 = value;
             let address = address.lock().expect("nobody panics").clone();
             match called(&address, writer * KEYS + key, &serde_json::json!({"Put": value})) {
-                Some(_) => written[key as usize].0 = value,
+                Some(_) => {
+                    written[key as usize].0 = value;
+                    answered[writer as usize].fetch_add(1, Ordering::Relaxed);
+                }
                 None => {
                     refused.fetch_add(1, Ordering::Relaxed);
                     std::thread::sleep(Duration::from_millis(10));
@@ -317,7 +326,7 @@ fn a_service_grows_and_shrinks_under_load() {
         goes_on(&service);
         let writers: Vec<_> = (0..WRITERS).map(|writer| scope.spawn(move || write(writer))).collect();
         for (file, signal) in [(&several, "-KILL"), (&one, "-INT"), (&several, "-INT")] {
-            std::thread::sleep(Duration::from_secs(1));
+            progress();
             service.end(signal);
             service = Service::start("service", file, &data);
             goes_on(&service);
@@ -326,14 +335,14 @@ fn a_service_grows_and_shrinks_under_load() {
             let new = ["--to", path(file), "--plan", "source", "--build", "dev", "--live"];
             asked(&[&["migrate", path(&data)], &new[..]].concat())
         };
-        std::thread::sleep(Duration::from_secs(1));
+        progress();
         refused.store(0, Ordering::Relaxed);
         let other = live(&scratch("other.ir", SHOP));
         assert_eq!((other.code, outcomes(&other)["answered"].0.as_str()), (1, "refused"), "{other:?}");
         for (file, outcome) in [(&one, "same"), (&next, "changed"), (&several, "changed")] {
             let changed = live(file);
             assert_eq!((changed.code, outcomes(&changed)["answered"].0.as_str()), (0, outcome), "{changed:?}");
-            std::thread::sleep(Duration::from_secs(1));
+            progress();
         }
         assert_eq!(refused.load(Ordering::Relaxed), 0, "callers wait");
         let profile = scratch("service.profile.toml", "");

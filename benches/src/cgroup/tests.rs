@@ -34,11 +34,11 @@ fn quotas_have_the_form_of_their_version() {
     assert_eq!(written(Version::V2, "cpu.max"), "1000 20000");
 }
 
-/// If the machine has no groups, or this user cannot create any, there is nothing to test.
 #[test]
-fn nothing_is_left_behind() {
+#[ignore = "slow: needs the right to create a CPU control group"]
+fn dropped_groups_leave_nothing_behind() {
     let name = format!("suki-test-{}", std::process::id());
-    let Some(groups) = Groups::make(&name) else { return };
+    let groups = Groups::make(&name).expect("this test needs the right to create a CPU control group");
     let mut process = Command::new("sleep").arg("600").stdin(Stdio::null()).spawn().expect("it is a command");
     let group = groups.group("one", Some(Quota::for_locations(1))).expect("the kernel takes it");
     group.adopt(process.id()).expect("it runs");

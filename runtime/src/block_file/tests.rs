@@ -184,8 +184,9 @@ fn an_incomplete_header_is_written_again() {
     }
 }
 
-/// Syncing a file does not sync its name. Needs valgrind, which shows the calls of this very test; without it nothing is checked.
+/// Syncing a file does not sync its name. Valgrind shows the system calls of this very test.
 #[test]
+#[ignore = "slow: needs Valgrind"]
 fn names_of_new_files_are_synced() {
     const FOLDER: &str = "SUKI_SYNCED_FOLDER";
     if let Some(folder) = std::env::var_os(FOLDER) {
@@ -195,8 +196,8 @@ fn names_of_new_files_are_synced() {
     let folder = Folder::new("names");
     let mut valgrind = std::process::Command::new("valgrind");
     valgrind.args(["--tool=none", "--trace-syscalls=yes"]).arg(std::env::current_exe().expect("it runs"));
-    valgrind.args(["--exact", "block_file::tests::names_of_new_files_are_synced"]).env(FOLDER, &folder.0);
-    let Ok(ended) = valgrind.output() else { return };
+    valgrind.args(["--ignored", "--exact", "block_file::tests::names_of_new_files_are_synced"]).env(FOLDER, &folder.0);
+    let ended = valgrind.output().expect("this test needs Valgrind");
     let said = String::from_utf8_lossy(&ended.stderr);
     let calls: Vec<&str> =
         said.lines().filter(|line| ["sys_openat", "sys_fsync"].iter().any(|call| line.contains(call))).collect();

@@ -16,6 +16,8 @@ mod store;
 mod tally;
 
 mod context;
+#[path = "../../../tests/cli/support/executables.rs"]
+mod executables;
 mod hosts;
 mod integrity;
 mod isolation;

@@ -76,14 +76,9 @@ fn reads_and_a_timer_that_is_not_due_write_nothing() {
     .expect("every call is answered");
 }
 
-/// Returns the path of `suki-opt`, which the tests of the workspace have built.
+/// Returns the path of `suki-opt`.
 fn optimizer() -> PathBuf {
-    let path = Path::new(TALLY).with_file_name("suki-opt");
-    if !path.exists() {
-        let built = Command::new(env!("CARGO")).args(["build", "--offline", "-p", "suki-opt"]).status();
-        assert!(built.expect("there is cargo").success());
-    }
-    path
+    crate::executables::current("suki-opt", TALLY, &Path::new(env!("CARGO_MANIFEST_DIR")).join(".."))
 }
 
 /// Returns a command of a version of `examples/tally.rs`.

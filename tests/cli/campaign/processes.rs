@@ -91,14 +91,17 @@ pub struct Processes<'a> {
 pub struct Client(Child);
 
 impl<'a> Processes<'a> {
-    /// Starts all, with a new state. Where the system allows it, on a small disk of their own if that is asked for.
-    pub fn start(programs: &'a Programs, name: &str, wants_disk: bool) -> Processes<'a> {
+    /// Starts all processes with a new state. With `has_disk`, that is on a small disk of their own.
+    pub fn start(programs: &'a Programs, name: &str, has_disk: bool) -> Processes<'a> {
         let folder = runs(name);
         let count = programs.places.len();
         std::fs::create_dir_all(folder.join("state")).expect("it can be written");
         let mut mount = Command::new("mount");
         mount.args(["-t", "tmpfs", "-o", "size=64m", "tmpfs"]).arg(folder.join("state")).stderr(Stdio::null());
-        let has_disk = wants_disk && mount.status().is_ok_and(|status| status.success());
+        assert!(
+            !has_disk || mount.status().is_ok_and(|status| status.success()),
+            "a full disk needs root, to mount one"
+        );
         let proxies = Proxies::new(&folder, count + 1);
         for one in 0..=count {
             // Each finds the others through proxies of its own.
@@ -201,8 +204,7 @@ impl<'a> Processes<'a> {
         let mut tracer = Command::new("strace");
         tracer.args(["-f", "-qq", "-o", "/dev/null", "-e", "trace=fdatasync"]);
         tracer.args(["-e", "inject=fdatasync:delay_exit=500000", "-p", &self.all[one].child.id().to_string()]);
-        // Where there is none, the disk is not slow.
-        self.tracers.extend(tracer.stdin(Stdio::null()).stderr(Stdio::null()).spawn());
+        self.tracers.push(tracer.stdin(Stdio::null()).stderr(Stdio::null()).spawn().expect("a slow disk needs strace"));
     }
 
     /// Ends all faults.

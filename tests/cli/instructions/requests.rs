@@ -98,9 +98,7 @@ fn count_gateway(bin: &Path, folder: &Path) -> u64 {
 #[test]
 #[ignore = "slow: runs Paxos and its gateway under Valgrind"]
 fn the_instructions_per_request_do_not_regress() {
-    if Command::new("valgrind").arg("--version").output().is_err() {
-        return;
-    }
+    Command::new("valgrind").arg("--version").output().expect("this test needs Valgrind");
     let folder = runs("instructions");
     let service =
         Service::of(runner(&["examples/paxos.ir", "--plan", "source", "--http", "0"], &folder), folder.clone());

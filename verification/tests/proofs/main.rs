@@ -1,6 +1,6 @@
 //! The rule table is what is proved: statements, conditions and theorems.
 //!
-//! The comments above theorems are compared with the table without Coq; where it is installed, everything is built, and
+//! The comments above theorems are compared with the table without Coq; in a slow test, everything is built, and
 //! the theorems are asked for the conditions that they have.
 
 mod link;
@@ -39,14 +39,6 @@ fn conditions() -> Vec<String> {
 
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("proofs")
-}
-
-fn installed() -> bool {
-    let found = Command::new("coqc").arg("--version").output().is_ok_and(|output| output.status.success());
-    if !found {
-        eprintln!("skipped: the proofs need `coqc`; on Debian: apt-get install coq z3");
-    }
-    found
 }
 
 /// Builds the proofs in `folder` with some goals, in the directory `out`, which keeps what is built.
@@ -113,9 +105,7 @@ fn rules_are_proved_as_stated() {
 #[test]
 #[ignore = "slow: builds the Coq proofs"]
 fn proofs_build() {
-    if !installed() {
-        return;
-    }
+    Command::new("coqc").arg("--version").output().expect("this test needs Coq; on Debian: apt-get install coq z3");
     let sources = source::read(&folder());
     let goals = link::goals(&table(), &conditions(), &sources).expect("the proofs are linked");
     let succeeds = |output: &Output| {
