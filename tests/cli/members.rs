@@ -2,6 +2,9 @@
 //!
 //! The service is `examples/store.ir` or its twin in Rust, under a load that checks linearizability. The long campaign kills all
 //! processes 200 times: `cargo test --workspace --test cli members::long_campaign -- --ignored`.
+//!
+//! The tests with `bounded_latency` in their names need the CPU to themselves: an election among unoptimized processes takes seconds
+//! if they have to wait for it.
 
 mod load;
 mod refusals;
@@ -78,13 +81,13 @@ fn check_replacing_and_resizing(mut service: Service) {
 
 #[test]
 #[ignore = "slow: builds a program, and changes its members under load"]
-fn every_member_of_a_generated_program_is_replaced_under_load() {
+fn every_member_of_a_generated_program_is_replaced_with_bounded_latency() {
     check_replacing_and_resizing(started("replace-ir", Program::Ir(STORE.into())));
 }
 
 #[test]
 #[ignore = "slow: changes members under load"]
-fn every_member_of_a_rust_program_with_helpers_is_replaced_under_load() {
+fn every_member_of_a_rust_program_with_helpers_is_replaced_with_bounded_latency() {
     check_replacing_and_resizing(started_with_helpers("replace-rust"));
 }
 
@@ -196,7 +199,7 @@ fn long_campaign_of_kills() {
 
 #[test]
 #[ignore = "slow: builds a program"]
-fn the_load_driver_ignores_vacant_slots_and_follows_a_new_leader() {
+fn the_load_driver_ignores_vacant_slots_and_follows_a_new_leader_with_bounded_latency() {
     let data = fresh("members-driver");
     let flags = ["--plan", "source", "--seconds", "2", "--rate", "500", "--kill", "nodes/0/0", "--data"];
     let report = ran("members-driver", &[&[STORE], &flags[..], &[data.to_str().expect("it is UTF-8")]].concat());
