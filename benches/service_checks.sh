@@ -20,7 +20,7 @@ stop() {
 trap 'stop; rm -rf "$work"' EXIT
 
 drive() {
-    "$BIN/suki-strings" drive --membership "$work/at" --outstanding 64 --check-share 0 --settle 60 --json yes "$@" >"$work/report" ||
+    "$BIN/suki-strings" drive --membership "$work/at" --outstanding 64 --check-share 0 --settle 60 "$@" >"$work/report" ||
         { tail "$work/log" "$work/report" >&2 && exit 2; }
 }
 
@@ -51,16 +51,17 @@ measure() {
     callgrind_control --dump "${nodes[@]}" &>>"$work/log"
     stop
     # The line after `calls=` has the instructions of a call, including its callees.
-    awk -v label="$1" -v requests="$(grep -o '"replies":[0-9]*' "$work/report" | tail -n 1 | cut -d : -f 2)" '
+    awk -v label="$1" -v seconds="${DURATION:-35}" '
+        $1 == "throughput" { requests = $2 * seconds }
         /^totals:/ { total += $2 }
         /^cfn=/ { callee = $0 }
         /^calls=/ { getline
             if (callee ~ /Shard>?::digest$/) hashing += $2
             if (callee ~ /Comparison>?::report$/) comparing += $2
             if (callee ~ /watchdog::(begin|end)_call$/) limits += $2 }
-        END { printf "%s: %d requests, %d instructions each; digests %.2f %%, time limits %.2f %%\n",
+        END { printf "%s: about %d requests, %.0f instructions each; digests %.2f %%, time limits %.2f %%\n",
                 label, requests, total / requests, 100 * (hashing + comparing) / total, 100 * limits / total
-            exit !hashing || !comparing || !limits || hashing + comparing + limits > 0.05 * total }' "$work"/profile?.1
+            exit !hashing || !comparing || !limits || hashing + comparing + limits > 0.05 * total }' "$work/report" "$work"/profile?.1
 }
 
 result=0
