@@ -8,6 +8,7 @@ use crate::{
 };
 use std::collections::BTreeMap;
 use suki_ir::durability::Durability;
+use suki_ir::scope::split;
 use suki_ir::{AffinityKind, Fact, Kind, LocationId, LocationKind, Op, OperatorId, Program, Stream, dataflow};
 
 /// A program with its rates, on a target.
@@ -129,8 +130,17 @@ impl Costs<'_> {
             if let Op::Read { at, .. } = operator.op {
                 let work = Each { hottest_ns: op_ns, average_ns: op_ns };
                 charges.push(charge(What::Work, (at, self.rates.of(id)), work, false));
+                if split::is_marked(&operator.op) {
+                    let ns = scopes::dealing_ns(self.target, self.flush, self.rates.bytes[id.index()]);
+                    let (each, rate) = (Each { hottest_ns: ns, average_ns: ns }, self.rates.of(id));
+                    charges.push(charge(What::Send, (self.program.family(at), rate), each, false));
+                    charges.push(charge(What::Receive, (at, rate), each, false));
+                }
             }
-            for input in &operator.inputs {
+            // The rows of a split file are formatted before they are gathered.
+            let is_split = matches!(operator.op, Op::Write(_)) && split::is_marked(&operator.op);
+            let inputs = if is_split { &self.program.operator(operator.inputs[0]).inputs } else { &operator.inputs };
+            for input in inputs {
                 let here = (self.streams[input.index()].at, self.rates.of(*input));
                 let work = Each { hottest_ns: op_ns, average_ns: op_ns };
                 let is_replicated = replicated[input.index()];

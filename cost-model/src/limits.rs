@@ -42,3 +42,7 @@ pub const EPOCH_KEY_SHARE: f64 = 0.01;
 pub const LINE_NS: f64 = 60.0;
 /// Assumed CPU time for parsing or formatting a row of any other format in an epoch.
 pub const ROW_NS: f64 = 300.0;
+/// Assumed CPU time of a root process for each row of a file that it deals to partitions, apart from sending its bytes.
+pub const DEALT_ROW_NS: f64 = 10.0;
+/// Assumed number of rounds of a loop without `at_most`.
+pub const LOOP_ROUNDS: f64 = 10.0;

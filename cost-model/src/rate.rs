@@ -38,6 +38,10 @@ impl Rate {
         Rate { total: self.total + other.total, hottest: self.hottest + other.hottest }
     }
 
+    pub(crate) fn min(self, other: Rate) -> Rate {
+        Rate { total: self.total.min(other.total), hottest: self.hottest.min(other.hottest) }
+    }
+
     pub(crate) fn times(self, factor: f64) -> Rate {
         Rate { total: self.total * factor, hottest: self.hottest * factor }
     }
@@ -66,7 +70,7 @@ impl Rates {
 /// `streams` is what [`suki_ir::infer`] says of it. The unit of workload is one element at each driven input. Timers are
 /// per second and cost nothing per unit. A hop to a cluster loads one member with everything unless it is
 /// `#[balanced]`: one leads. Around cycles rates are the least that satisfy all rules; where a cycle would carry
-/// more and more, it is assumed to carry nothing in steady state.
+/// more and more, it is assumed to carry nothing in steady state. A rate in a loop is the sum over all rounds.
 pub fn rates(program: &Program, streams: &[Stream], profile: &Profile) -> Rates {
     rates_by(program, streams, &Vocabulary::of(program), profile)
 }
@@ -74,7 +78,8 @@ pub fn rates(program: &Program, streams: &[Stream], profile: &Profile) -> Rates 
 /// [`rates`] for one of several programs of the same items, which `vocabulary` has.
 pub fn rates_by(program: &Program, streams: &[Stream], vocabulary: &Vocabulary, profile: &Profile) -> Rates {
     let stated = Annotations::of(program, profile);
-    let rules = Rules { program, streams, stated: &stated };
+    let histories = if program.has_scopes() { suki_ir::scope::histories(program) } else { Vec::new() };
+    let rules = Rules { program, streams, stated: &stated, histories };
     let ids: Vec<OperatorId> = program.operator_ids().collect();
     let dependencies: Vec<Vec<usize>> =
         ids.iter().map(|id| rules.dependencies(*id).into_iter().map(OperatorId::index).collect()).collect();
@@ -94,10 +99,14 @@ pub fn rates_by(program: &Program, streams: &[Stream], vocabulary: &Vocabulary, 
 /// Iterates over one component from nothing, which can only grow; false when it grows without end.
 fn settle(rules: &Rules, component: &[usize], dependencies: &[Vec<usize>], found: &mut [Rate]) -> bool {
     let cyclic = component.len() > 1 || dependencies[component[0]].contains(&component[0]);
+    // A loop first settles with its highest feedback. Rising to that would take one iteration for each round.
+    let mut is_at_most = cyclic && rules.streams[component[0]].scope.is_some();
     for _ in 0..CYCLE_ROUNDS_MAX {
         let mut settled = true;
         for &i in component {
-            let rate = rules.rate(OperatorId::new(i), &|id| found[id.index()]);
+            let (id, of) = (OperatorId::new(i), |id: OperatorId| found[id.index()]);
+            let most = if is_at_most { rules.feedback_max(id, &of) } else { None };
+            let rate = most.unwrap_or_else(|| rules.rate(id, &of));
             let change = (rate.total - found[i].total).abs() + (rate.hottest - found[i].hottest).abs();
             settled &= change <= CYCLE_CHANGE_MIN * rate.total;
             if rate.total > CYCLE_RATE_MAX && cyclic {
@@ -105,7 +114,7 @@ fn settle(rules: &Rules, component: &[usize], dependencies: &[Vec<usize>], found
             }
             found[i] = rate;
         }
-        if settled || !cyclic {
+        if settled && !std::mem::take(&mut is_at_most) || !cyclic {
             return true;
         }
     }

@@ -33,6 +33,9 @@ impl Roles {
                 operators[at.index()] += 1;
                 used[at.index()] = true;
             }
+            if let Op::Read { at, .. } = program.operator(id).op {
+                used[program.family(at).index()] = true;
+            }
             if let Some(to) = program.operator(id).op.target() {
                 used[to.index()] = true;
             }

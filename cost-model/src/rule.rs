@@ -2,8 +2,9 @@
 
 use crate::Rate;
 use crate::annotations::Annotations;
-use crate::limits::{EPOCH_KEY_SHARE, UNDRIVEN_INPUT_RATE};
-use crate::scopes::groups_many;
+use crate::limits::{EPOCH_KEY_SHARE, LOOP_ROUNDS, UNDRIVEN_INPUT_RATE};
+use crate::scopes::{groups_many, round_limit};
+use suki_ir::scope::entries;
 use suki_ir::{Clause, Kind, LocationId, LocationKind, Op, OperatorId, Program, Shape, Stream, Ty};
 
 /// What the rules look at.
@@ -11,6 +12,8 @@ pub(crate) struct Rules<'a> {
     pub program: &'a Program,
     pub streams: &'a [Stream],
     pub stated: &'a Annotations,
+    /// The result of [`suki_ir::scope::histories`], or nothing for a program without scopes.
+    pub histories: Vec<bool>,
 }
 
 impl Rules<'_> {
@@ -18,7 +21,30 @@ impl Rules<'_> {
     pub fn dependencies(&self, id: OperatorId) -> Vec<OperatorId> {
         let mut dependencies = self.program.operator(id).inputs.clone();
         dependencies.extend(self.ticking_batches(id));
+        dependencies.extend(self.loop_entries(id));
         dependencies
+    }
+
+    /// Returns the entries of the loop that a `next_round` repeats. Other operators have none.
+    fn loop_entries(&self, id: OperatorId) -> impl Iterator<Item = OperatorId> {
+        let scope = self.streams[id.index()].scope.filter(|_| self.program.operator(id).op == Op::NextRound);
+        scope.into_iter().flat_map(|scope| entries(self.program, scope))
+    }
+
+    /// Returns the highest rate of a `next_round`: each further round has as many elements as have entered the loop.
+    pub fn feedback_max(&self, id: OperatorId, of: &dyn Fn(OperatorId) -> Rate) -> Option<Rate> {
+        let limit = round_limit(self.program, &self.streams[id.index()])?;
+        let entered = self.loop_entries(id).map(of).reduce(Rate::plus)?;
+        Some(entered.times((limit.unwrap_or(LOOP_ROUNDS) - 1.0).max(0.0)))
+    }
+
+    /// Returns the rate at which an operator in a loop uses the history at `side`, if its other input is none.
+    ///
+    /// A loop with `at_most` is assumed to use all of it in each round, and one that runs to a fixed point each element once.
+    fn reused(&self, id: OperatorId, side: usize, of: &dyn Fn(OperatorId) -> Rate) -> Option<Rate> {
+        let limit = round_limit(self.program, &self.streams[id.index()])?;
+        let input = *self.program.operator(id).inputs.get(side)?;
+        (self.histories[input.index()] && !self.histories[id.index()]).then(|| of(input).times(limit.unwrap_or(1.0)))
     }
 
     /// The rate of `id`'s result, given those of other operators.
@@ -45,6 +71,10 @@ impl Rules<'_> {
             op if groups_many(self.program, op, &self.streams[id.index()]) && !idle() => {
                 Some("assumed to have 100 elements for each key of an epoch; set with #[rate]")
             }
+            Op::NextRound if !idle() => match round_limit(self.program, &self.streams[id.index()])? {
+                Some(_) => Some("its loop is assumed to run all rounds of `at_most`; set with #[rate]"),
+                None => Some("its loop is assumed to run up to 10 rounds; set with #[rate]"),
+            },
             Op::FilterIfSome if !idle() => {
                 Some("assumed to pass all elements in steady state; set with #[selectivity]")
             }
@@ -106,14 +136,18 @@ impl Rules<'_> {
             Op::Send { .. } | Op::Demux { .. } => Rate { total: first.total, hottest: first.total },
             Op::Broadcast { to, .. } => Rate { total: first.total * members(*to), hottest: first.total },
             op if groups_many(self.program, op, &self.streams[id.index()]) => first.times(EPOCH_KEY_SHARE),
-            Op::Union => first.plus(self.input(id, 1, of)),
+            Op::Union => {
+                let side = |side| self.reused(id, side, of).unwrap_or_else(|| self.input(id, side, of));
+                side(0).plus(side(1))
+            }
+            Op::NextRound => self.feedback_max(id, of).map_or(first, |most| first.min(most)),
             Op::Join { .. } => {
                 let right = self.input(id, 1, of);
                 match [0, 1].map(|side| self.is_table(id, side) || self.is_constant(id, side)) {
                     // Each element meets the value of its key.
                     [false, true] => first,
                     [true, false] => right,
-                    _ => Rate { total: first.total.min(right.total), hottest: first.hottest.min(right.hottest) },
+                    _ => (0..2).find_map(|side| self.reused(id, side, of)).unwrap_or(first.min(right)),
                 }
             }
             Op::Quorum { .. } => first.times(1.0 / f64::from(self.sending_members(id).unwrap_or(1).max(1))),
@@ -161,7 +195,7 @@ impl Rules<'_> {
         matches!(shape, Shape::Singleton | Shape::Optional | Shape::RunningSingleton | Shape::RunningOptional)
     }
 
-    /// Returns whether an input of a join is a snapshot of one running value for each key.
+    /// Returns whether an input of a join has one value for each key: a snapshot, or an aggregate in an epoch.
     fn is_table(&self, join: OperatorId, side: usize) -> bool {
         let mut at = self.program.operator(join).inputs.get(side).copied();
         for _ in 0..self.program.operators.len() {
@@ -169,7 +203,13 @@ impl Rules<'_> {
             let operator = self.program.operator(id);
             at = match operator.op {
                 Op::Snapshot(_) => return self.streams[id.index()].shape == Shape::Keyed,
+                _ if groups_many(self.program, &operator.op, &self.streams[id.index()]) => return true,
                 Op::Entries | Op::Map(_) => operator.inputs.first().copied(),
+                Op::Batch(_) | Op::Persist | Op::Send { .. } | Op::Exchange { .. } | Op::Gather { .. }
+                    if self.streams[id.index()].scope.is_some() =>
+                {
+                    operator.inputs.first().copied()
+                }
                 _ => return false,
             };
         }

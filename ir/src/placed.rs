@@ -108,7 +108,7 @@ impl Renumbered {
     }
 
     fn operator(&self, operator: &Operator) -> Operator {
-        let op = match operator.op.clone() {
+        let op = match crate::scope::split::with_mark(&operator.op, false) {
             Op::Input { port, element, at } => Op::Input { port, element, at: self.location(at) },
             Op::Interval { period_ms, at } => Op::Interval { period_ms, at: self.location(at) },
             Op::SourceIter { items, at } => Op::SourceIter { items, at: self.location(at) },

@@ -16,6 +16,7 @@
 mod ends;
 mod gaps;
 mod pinned;
+pub mod split;
 
 pub use ends::{end_obstacle, ends, is_finite, is_poll_timer, polled_source};
 pub use gaps::{Gaps, Query, REQUESTED_WINDOWS_MAX, trailing_windows};
@@ -152,4 +153,25 @@ pub fn upstream(program: &Program, id: OperatorId, pass: impl Fn(OperatorId) -> 
         open.extend(program.operator(id).inputs.iter().filter(|input| pass(**input) && seen.insert(**input)));
     }
     seen
+}
+
+/// Returns by operator whether it yields a *history*: the result of a `persist`, or a stream that is computed from histories alone.
+///
+/// The back ends update a history with its new elements, but a channel would send all of it in each epoch or round.
+pub fn histories(program: &Program) -> Vec<bool> {
+    let is_incremental =
+        |op: &Op| matches!(op.kind(), Kind::Stateless | Kind::Keyed | Kind::Aggregate) || *op == Op::CrossProduct;
+    let mut found = vec![false; program.operators.len()];
+    let readers = readers(program);
+    let mut open: Vec<OperatorId> =
+        program.operator_ids().filter(|id| program.operator(*id).op == Op::Persist).collect();
+    while let Some(id) = open.pop() {
+        if !std::mem::replace(&mut found[id.index()], true) {
+            open.extend(readers[id.index()].iter().filter(|reader| {
+                let operator = program.operator(**reader);
+                is_incremental(&operator.op) && operator.inputs.iter().all(|input| found[input.index()])
+            }));
+        }
+    }
+    found
 }

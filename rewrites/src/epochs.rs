@@ -1,20 +1,23 @@
 //! Plans for the inside of epochs.
 //!
 //! A stream in an epoch is one complete collection for each time, so a plan only has to compute the same collections. No tick
-//! group, delivery promise or watermark restricts it, and the e-graph is not needed. A [`Choice`] decides three things about an
+//! group, delivery promise or watermark restricts it, and the e-graph is not needed. A [`Choice`] decides these things about an
 //! operator:
 //!
 //! - It is *split* if it runs at every partition of its location's helper.
 //! - It is *early* if it runs at the sender of the `send` that it follows in the source.
 //! - An aggregate is *combined* if a copy, which is split or early, computes partial results for it.
+//! - A `write_to` is *formatted* if partitions encode its rows. See [`suki_ir::scope::split`].
 //!
-//! [`Space`] knows which of these are allowed, and writes the channels between the places. Operators outside epochs, the entries
-//! and exits of epochs, and loops always stay where they are written.
+//! [`Space`] knows which of these are allowed, and writes the channels between the places. Operators outside epochs stay where
+//! they are written, unless they lead from a split file to its epochs.
 
 mod conditions;
+mod demands;
 mod draft;
 mod graph;
 pub(crate) mod keys;
+mod orders;
 
 pub use conditions::Space;
 pub(crate) use conditions::is_estimate;
@@ -32,15 +35,29 @@ pub(crate) const RULE: Rule = Rule {
     name: NAME,
     strength: Strength::Equal,
     statement: "in each epoch, op(x, ..) is the union of op over the partitions of x, ..",
-    condition: "op is stateless, union or defer_tick; or it is join, anti_join, unique or a keyed aggregate, and its inputs are \
-                partitioned by its key; outside the theorem: op is directly in an epoch, at a process; nothing observes an \
-                order that the partitions lose",
+    condition: "op is stateless, union, sort or cross_singleton with number(), carries elements to later times, or enters or \
+                leaves a loop; or it is join, anti_join, unique, delta or keyed, and its inputs are partitioned by its key; \
+                outside the theorem: op is in an epoch, at a process; nothing observes an order that the partitions lose",
     reason: "Each partition has its complete share of an epoch, and elements with different keys do not interact.",
     counter_example: "An anti_join whose keys are at another partition keeps an element that the program removes.",
     theorem: "split_epoch",
     conditions: &[],
     armed_by: &[],
     apply: Apply::Process,
+};
+
+/// The name of the rule for files that partitions parse or format.
+pub const FILE_NAME: &str = "split-file";
+
+pub(crate) const FILE_RULE: Rule = Rule {
+    name: FILE_NAME,
+    statement: "a file is the concatenation of its blocks, whichever partitions parse or format them",
+    condition: "a block ends with a row; one watermark gets the times of all blocks in order; ordered rows are collected \
+                in the order in which they were dealt; outside the theorem: an input only feeds the epochs of a finite program",
+    reason: "Rows are parsed and formatted independently.",
+    counter_example: "A partition with its own watermark accepts a late element.",
+    theorem: "split_file",
+    ..RULE
 };
 
 /// An operator of the source, or the copy of an aggregate that computes partial results.
@@ -58,6 +75,7 @@ pub struct Choice {
     split: BTreeSet<Step>,
     early: BTreeSet<Step>,
     combined: BTreeSet<OperatorId>,
+    formatted: BTreeSet<OperatorId>,
 }
 
 /// A change that brings a [`Choice`] closer to the program as written.
@@ -69,6 +87,7 @@ enum Decision {
     Split,
     Early,
     Combined,
+    Formatted,
 }
 
 impl Space<'_> {
@@ -77,7 +96,10 @@ impl Space<'_> {
     pub fn widest(&self, helpers: BTreeSet<LocationId>, sends_late: bool) -> Choice {
         let split = self.steps().filter(|step| self.can_split(*step)).collect();
         let early = self.steps().filter(|step| sends_late && self.crossed_by(*step).is_some()).collect();
-        self.repaired(Choice { helpers, split, early, combined: self.merges.keys().copied().collect() })
+        let can_format =
+            |id: &OperatorId| self.allowed[id.index()].can_format && helpers.contains(&self.streams[id.index()].at);
+        let formatted = self.source.operator_ids().filter(can_format).collect();
+        self.repaired(Choice { helpers, split, early, combined: self.merges.keys().copied().collect(), formatted })
     }
 
     /// Returns the locations at which some choice has a helper.
@@ -93,7 +115,7 @@ impl Space<'_> {
 
     /// Lists the changes that may apply to a choice, from the outputs to the inputs.
     pub fn retreats(&self) -> Vec<Retreat> {
-        let decisions = [Decision::Combined, Decision::Early, Decision::Split];
+        let decisions = [Decision::Formatted, Decision::Combined, Decision::Early, Decision::Split];
         self.steps().rev().flat_map(|step| decisions.map(|decision| Retreat(step, decision))).collect()
     }
 
@@ -104,17 +126,19 @@ impl Space<'_> {
             Decision::Split => self.place(choice, step).is_split,
             Decision::Early => choice.early.contains(&step),
             Decision::Combined => step.is_partial,
+            Decision::Formatted => choice.formatted.contains(&step.id),
         };
         let mut changed = (is_present && applies).then(|| choice.clone())?;
         match decision {
             Decision::Split => changed.split.remove(&step),
             Decision::Early => changed.early.remove(&step),
             Decision::Combined => changed.combined.remove(&step.id),
+            Decision::Formatted => changed.formatted.remove(&step.id),
         };
         Some(self.repaired(changed))
     }
 
-    /// Withdraws decisions until each edge between two places can be a channel.
+    /// Withdraws decisions until each edge between two places can be a channel, and all other edges have the right key.
     fn repaired(&self, mut choice: Choice) -> Choice {
         loop {
             let (graph, before) = (Graph::of(self, &choice), choice.clone());
@@ -133,6 +157,16 @@ impl Space<'_> {
                 } else if !from.can_send {
                     choice.split.remove(&from.step);
                 }
+            }
+            for feed in &self.feeds {
+                if feed.iter().any(|id| !graph[id.index()].place.is_split) {
+                    choice.split.retain(|step| !feed.contains(&step.id));
+                }
+            }
+            if choice == before
+                && let Err(position) = demands::of(self, &graph)
+            {
+                choice.split.remove(&graph[position].step);
             }
             let is_useful = |id: &OperatorId| {
                 let partial = Step { id: *id, is_partial: true };

@@ -223,6 +223,7 @@ pub fn rules() -> &'static [Rule] {
         placement::widen::RULE,
         combiner::RULE,
         epochs::RULE,
+        epochs::FILE_RULE,
         placement::fuse::RULE,
     ];
     RULES

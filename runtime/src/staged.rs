@@ -8,6 +8,7 @@
 //! [`Staged`] implements this protocol around the operators of either back end, which implement [`Operators`]. It is deterministic:
 //! whatever depends on timing goes through [`answers`], so that replay repeats it.
 
+pub mod blocks;
 mod carried;
 mod clock;
 mod ends;
@@ -19,6 +20,8 @@ mod migration;
 mod schedule;
 mod sink;
 mod sources;
+mod split_input;
+mod split_output;
 mod steps;
 mod window;
 
@@ -39,7 +42,10 @@ use gate::{Gate, Link};
 use schedule::Schedule;
 use serde::{Deserialize, Serialize};
 use sink::Sink;
+use split_input::SplitInputs;
+use split_output::Collector;
 use std::collections::BTreeSet;
+use std::rc::Rc;
 use steps::Step;
 
 /// The section of a snapshot with the [`State`].
@@ -78,6 +84,11 @@ pub enum Action {
         operator: u32,
         /// For a `window`, the index of the window to emit.
         window: u64,
+    },
+    /// Emits the late elements that [`Windows::judge`] returns.
+    Judge {
+        /// The `window` of a split file.
+        operator: u32,
     },
     /// Runs the blocking operators of a stage, whose inputs are complete.
     Close {
@@ -163,6 +174,9 @@ struct State {
     is_poll_due: bool,
     /// The channels outside scopes on which this process has sent its end.
     closed: BTreeSet<u16>,
+    split_inputs: SplitInputs,
+    /// By split output.
+    collectors: Vec<Collector>,
     /// Whether another version or plan has begun the run.
     is_migrated: bool,
     /// The state in terms that other versions and plans understand. Version 1 has none.
@@ -176,6 +190,8 @@ pub struct Staged {
     plan: &'static Plan,
     me: Place,
     schedule: Schedule,
+    /// Those of the schedule, which can be borrowed while operators run.
+    split_inputs: Rc<[schedule::SplitInput]>,
     gate: Gate,
     /// By scope: the steps of an epoch and its loops at this process. Loops have none of their own.
     steps: Vec<Vec<Step>>,
@@ -198,9 +214,12 @@ impl Staged {
             links: vec![Link::default(); gate.links()],
             ended: schedule.files.iter().map(|file| !runs(plan, me, file.role)).collect(),
             sinks: vec![Sink::default(); schedule.sinks.len()],
+            split_inputs: SplitInputs::new(&schedule.split_inputs, |file| runs(plan, me, schedule.files[file].role)),
+            collectors: vec![Collector::default(); schedule.split_outputs.len()],
             ..State::default()
         };
-        Staged { operators, plan, me, schedule, gate, steps, state, disarmed: Vec::new() }
+        let split_inputs = schedule.split_inputs.as_slice().into();
+        Staged { operators, plan, me, schedule, split_inputs, gate, steps, state, disarmed: Vec::new() }
     }
 
     /// Performs an action, and handles its results.
@@ -232,7 +251,11 @@ impl Staged {
         for link in links {
             while let Some(run) = self.state.links[link].next_run() {
                 let (channel, from) = self.gate.sender(link);
-                if let Err(error) = self.operators.receive(channel, Sender::Peer(from), &run[1..]) {
+                let received = match run[0] {
+                    gate::BYTES => self.collect_rows(channel, from.part, &run[1..]).ok_or(WireError::Channel(channel)),
+                    _ => self.operators.receive(channel, Sender::Peer(from), &run[1..]),
+                };
+                if let Err(error) = received {
                     net.fail(format!("cannot decode `{}`: {error}", self.plan.channels[usize::from(channel)].name));
                 }
                 self.operators.turn(net);
@@ -346,13 +369,15 @@ impl Node for Staged {
         if !std::mem::replace(&mut self.state.has_started, true) {
             self.prepare_outputs(net);
         }
+        self.flush_split_outputs(net);
         self.operators.turn(net);
-        self.deliver_links(self.gate.outer_links(), net);
+        self.deliver_outer(net);
         (0..self.steps.len()).for_each(|scope| self.deliver(scope, net));
         self.check_idle(net);
         self.advance_all(net);
         let must_poll = self.read_files(net);
         self.send_ends(net);
+        self.flush_split_outputs(net);
         net.send_runs();
         self.each_sink(net, |_| true, Sink::maintain);
         self.end_turn(must_poll, net);

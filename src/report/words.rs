@@ -32,6 +32,7 @@ pub fn of(name: &str) -> Option<&'static str> {
         "split-by-key" => "ticks partitioned by the key of their state",
         "split-stateless-tick" => "ticks that aggregate a batch run at every partition",
         "combine-before-send" => "aggregates that merge partial results instead of elements",
+        "split-file" => "files whose rows the partitions parse or format",
         "split-epoch" => "operators of an epoch that run at every partition",
         "stateless-across-all-ticks" => "stateless work moved after a tick",
         "decouple" => "streams moved to a helper",

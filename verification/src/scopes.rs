@@ -2,7 +2,7 @@
 //!
 //! The certificate has no terms. It names an *origin* for each operator of the plan, and claims that in each epoch the partitions
 //! of that operator together have the elements of its origin. The claims are checked one operator at a time. That is an induction
-//! over the dataflow and over the epochs, because a valid program has no cycle within one epoch.
+//! over the dataflow and over the epochs and rounds, because a valid program has no cycle within one of these.
 //!
 //! An operator of the plan is one of these:
 //!
@@ -10,8 +10,8 @@
 //! - a channel, which is the identity on a complete collection;
 //! - a part of a chain that computes an aggregate from partial results.
 //!
-//! `partitions` decides which of them may run at a helper. All others, including the entries of epochs and everything in loops or
-//! outside scopes, are unchanged. So the plan cuts the same epochs, and has the same effects.
+//! `partitions` decides which of them may run at a helper. Outside scopes, only the operators of a split file may, whose form the static
+//! checks enforce. So the plan cuts the same epochs, and has the same effects.
 
 mod partitions;
 mod pinned;
@@ -24,7 +24,10 @@ use crate::promises::types::is_same_type;
 use crate::refusal::{Refusal, Side, Site};
 use crate::{combiner, well_formed};
 use suki_ir::check::{Closedness, Memo, Transparency, Vocabulary, closedness};
-use suki_ir::{Fact, Kind, LocationId, LocationKind, Op, Operator, OperatorId, Order, Program, Shape, Stream, Wishes};
+use suki_ir::scope::split;
+use suki_ir::{
+    Fact, Kind, LocationId, LocationKind, Op, Operator, OperatorId, Order, Program, Shape, Stream, TickKind, Wishes,
+};
 use suki_rewrites::{Certificate, Placement};
 use suki_subset::{Passed, Subset};
 
@@ -188,7 +191,8 @@ impl Claims<'_> {
         if is_channel {
             self.channel(id)?;
         } else if !is_partial && !self.is_merge(id) {
-            require(*self.op(id) == written.op, "the operator differs from its origin")?;
+            let unplaced = split::relocated(split::with_mark(self.op(id), false), self.family(id));
+            require(unplaced == written.op, "the operator differs from its origin")?;
             self.reads_as_written(id)?;
             if self.is_early(id) {
                 self.may_be_early(id)?;
@@ -210,16 +214,25 @@ impl Claims<'_> {
             Kind::Hop => rule == "enter" || rule.starts_with("implement-"),
             _ if is_partial || self.is_merge(id) => rule == COMBINE,
             _ if self.is_early(id) => rule == "push-down",
+            _ if split::is_marked(self.op(id)) || self.is_split(id) && self.follows_file(id) => rule == "split-file",
             _ if self.is_split(id) => rule == "split-epoch",
             _ => rule.starts_with("implement-"),
         };
         require(is_named, "another rule applies to it")
     }
 
-    /// Requires a stream directly in an epoch, at a process, whose type is fixed and survives encoding.
+    /// Returns whether an operator is a `window` or a `late` that handles the rows of a split file in the order of that file.
+    fn follows_file(&self, id: OperatorId) -> bool {
+        matches!(self.op(id), Op::Window { .. } | Op::Late) && split::source(self.plan, id).is_some()
+    }
+
+    /// Requires a stream in an epoch or of late elements, at a process, whose type is fixed and survives encoding.
     fn may_be_sent(&self, origin: OperatorId, sent: &Stream) -> Checked {
-        let (stream, kind) = (&self.written[origin.index()], |scope| self.source.tick_kind(scope));
-        require(stream.scope.is_some_and(|scope| kind(scope).is_epoch()), "the stream is not directly in an epoch")?;
+        let stream = &self.written[origin.index()];
+        require(
+            stream.scope.is_some() || self.source.operator(origin).op == Op::Late,
+            "the stream is not in an epoch",
+        )?;
         let location = self.source.location(stream.at);
         require(
             location.kind == LocationKind::Process && !location.wishes.lazy,
@@ -247,6 +260,7 @@ impl Claims<'_> {
     fn channel(&self, id: OperatorId) -> Checked {
         let (input, origin, stream) = (self.inputs(id)[0], self.origin(id), &self.streams[id.index()]);
         self.may_be_sent(origin, stream)?;
+        require(stream.scope.is_some() || self.follows_file(input), "the stream is not in an epoch")?;
         match self.op(id) {
             Op::Exchange { .. } | Op::Gather { .. } => {
                 require(self.family(id) == self.family(input), "an exchange must stay within its fault domain")?;
@@ -280,11 +294,35 @@ impl Claims<'_> {
             };
             require(is_provided, "it reads another stream than its origin")?;
             let order = self.written[written.index()].order;
-            if order != Order::None && (self.is_split(*input) || self.streams[input.index()].order != order) {
+            let dealt = split::ordering_exchange(self.plan, self.streams, id).map(|exchange| self.inputs(exchange)[0]);
+            let ordered = dealt.unwrap_or(*input);
+            let is_lost = self.is_split(ordered) || self.streams[ordered.index()].order != order;
+            if order != Order::None && is_lost && !self.follows_file(id) && !self.has_ordered_keys(id) {
                 self.tolerates_disorder(id)?;
             }
         }
         Ok(())
+    }
+
+    /// Returns whether an operator is keyed, and each partition gets its share of the input in the order of the source.
+    fn has_ordered_keys(&self, id: OperatorId) -> bool {
+        let is_stateful = self.op(id).kind() == Kind::Aggregate || matches!(self.op(id), Op::Scan { .. });
+        let mut at = self.inputs(id)[0];
+        if !is_stateful || self.streams[id.index()].shape != Shape::Keyed || !self.is_split(id) {
+            return false;
+        }
+        while matches!(self.op(at), Op::KeyBy(_) | Op::Map(_) | Op::Filter(_) | Op::FilterMap(_)) {
+            at = self.inputs(at)[0];
+        }
+        let is_ordered = |sent: OperatorId| !self.is_split(sent) && self.streams[sent.index()].order == Order::Total;
+        *self.op(at) == Op::Sort || self.is_channel(at) && is_ordered(self.inputs(at)[0])
+    }
+
+    /// Returns whether an operator is a `batch` or an `all_ticks` that cuts no epoch and leaves none.
+    fn keeps_epoch(&self, id: OperatorId) -> bool {
+        let kind = self.streams[id.index()].scope.map(|scope| self.plan.tick_kind(scope));
+        *self.op(id) == Op::AllTicks && kind.is_some()
+            || matches!(kind, Some(TickKind::Whole | TickKind::Rounds { .. }))
     }
 
     /// Requires an operator that ignores the order of its input, or only passes it on to readers that are checked themselves.
@@ -292,10 +330,11 @@ impl Claims<'_> {
         match self.op(id) {
             op if op.kind() == Kind::Stateless => Ok(()),
             Op::Send { .. } | Op::DeferTick { .. } | Op::AntiJoin | Op::CrossSingleton => Ok(()),
-            Op::Join { .. } | Op::Count => Ok(()),
+            Op::Batch(_) | Op::AllTicks if self.keeps_epoch(id) => Ok(()),
+            Op::Persist | Op::NextRound | Op::Join { .. } | Op::Count => Ok(()),
             Op::Fold { step, .. } | Op::Reduce(step) if step.has_attribute("commutative") => Ok(()),
             // Elements that tie are equal.
-            Op::Sort | Op::Unique | Op::Max | Op::Min => {
+            Op::Sort | Op::Unique | Op::Delta | Op::Max | Op::Min => {
                 self.keys.canonical_type(&self.streams[self.inputs(id)[0].index()].element)
             }
             _ => Err("it observes an order that the partitions lose".into()),

@@ -35,6 +35,8 @@ pub struct Stages {
     identities: identity::Identities,
     /// By scope of `windows`.
     gaps: BTreeMap<TickId, Gaps>,
+    /// By operator with `#[split]`: its counterpart at the root process or at the partitions.
+    splits: BTreeMap<OperatorId, OperatorId>,
 }
 
 /// The end of a program that has epochs and no clients.
@@ -104,6 +106,11 @@ impl PhysicalPlan {
     /// Returns whether an operator is a queue in front of an epoch, which the runtime drains.
     pub fn enters_epoch(&self, id: OperatorId) -> bool {
         suki_ir::scope::entered(self.op(id)).is_some_and(|tick| self.program.tick_kind(tick).is_epoch())
+    }
+
+    /// Returns whether an operator is a `window` at partitions, whose watermark is at the clock.
+    pub fn is_split_window(&self, id: OperatorId) -> bool {
+        matches!(self.op(id), Op::Window { .. }) && suki_ir::scope::split::source(self.written(), id).is_some()
     }
 
     /// Returns whether an operator is a `defer_tick` or `next_round` of a scope.

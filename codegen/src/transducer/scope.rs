@@ -97,6 +97,9 @@ impl Transducer<'_> {
     pub(super) fn window(&self, id: OperatorId, time: &suki_ir::Closure, element: &Element, ty: &Type) -> TokenStream {
         let (field, name) = (self.windows(id), self.ident(id));
         let (time, whole) = (self.call(id, "", time, &[self.lend(element, ty)]), self.take(element, ty));
+        if self.plan.is_split_window(id) {
+            return quote!(self.#field.hold(#time, #whole););
+        }
         let late = self.give(id, &self.late_and_timely(id).0, &Element::owned(&name));
         let offer = quote!(self.#field.offer(#time, #whole));
         if late.is_empty() { quote!(#offer;) } else { quote!(if let Some(#name) = #offer { #late }) }
@@ -164,7 +167,11 @@ impl Transducer<'_> {
             (self.count(id, &quote!(1)), self.give(id, &self.late_and_timely(id).1, &Element::owned(&name)));
         Some(if let Op::Window { .. } = self.plan.op(id) {
             let field = self.windows(id);
-            quote!(suki_runtime::staged::Action::Admit { operator: #operator, window } => for #name in self.#field.take(window) { #count #next },)
+            let judge = self.plan.is_split_window(id).then(|| {
+                let late = self.give(id, &self.late_and_timely(id).0, &Element::owned(&name));
+                quote!(suki_runtime::staged::Action::Judge { operator: #operator } => for #name in self.#field.judge() { #late },)
+            });
+            quote!(#judge suki_runtime::staged::Action::Admit { operator: #operator, window } => for #name in self.#field.take(window) { #count #next },)
         } else {
             let field = self.buffer(self.plan.names.get(id), ty);
             quote!(suki_runtime::staged::Action::Admit { operator: #operator, .. } => {

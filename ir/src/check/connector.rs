@@ -4,6 +4,7 @@ use super::vocabulary::{Fields, Vocabulary, parsed};
 use crate::connectors::{
     BYTES, LINES, STDOUT, appended_sink, function, hidden, is_there, is_use, leading_function, options, polled_file,
 };
+use crate::scope::{readers, split};
 use crate::{Code, Diagnostic, Op, Operator, Program, Span, Ty, closest};
 use quote::ToTokens;
 use syn::visit::{self, Visit};
@@ -53,6 +54,18 @@ pub(super) fn lines(program: &Program, types: &[Ty]) -> Vec<Diagnostic> {
         })
     };
     program.operators.iter().zip(types).filter_map(wrong).collect()
+}
+
+/// Reports each `#[split]` on a file that partitions cannot parse or format.
+pub(super) fn misplaced_splits(program: &Program) -> Vec<Diagnostic> {
+    let marked = program.operator_ids().filter(|id| split::is_marked(&program.operator(*id).op));
+    let help = "remove `#[split]`: a plan adds it to a `read_from` at a helper that only feeds the epochs of a finite program, \
+                and to a final `.gather(..).write_to(..)` in an epoch";
+    let report = |id| {
+        Diagnostic::new(Code::WrongLocation, program.operator(id).span, "this file cannot be split among partitions")
+            .help(help)
+    };
+    marked.filter(|id| !split::is_valid(program, &readers(program), *id)).map(report).collect()
 }
 
 /// Whether the state of an operator is a program that reads and writes bytes: one of its closures makes it.

@@ -76,6 +76,7 @@ pub fn infer_by(program: &Program, vocabulary: &Vocabulary, memo: &mut Memo) -> 
     diagnostics.extend(super::ask::names(program, vocabulary));
     diagnostics.extend(super::ask::conflicts(program));
     diagnostics.extend(connector::check(program, vocabulary));
+    diagnostics.extend(connector::misplaced_splits(program));
     diagnostics.extend(connector::lines(program, &types));
     diagnostics.extend(workload::check(&graph, vocabulary, &types));
     diagnostics.extend(observation::check(&graph, &places, &orders, &retries));

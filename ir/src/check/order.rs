@@ -7,6 +7,7 @@ use super::graph::Graph;
 use super::hint::matters;
 use super::place::{Clock, Place};
 use crate::op::ResultOrder;
+use crate::scope::split;
 use crate::{Closure, Code, Diagnostic, LocationKind, Op, OperatorId, Order, Shape, connectors};
 use std::collections::VecDeque;
 
@@ -56,8 +57,14 @@ fn derived(graph: &Graph, places: &[Place], orders: &[Order], id: OperatorId) ->
         ResultOrder::Hop => spread(graph, places, before, id, true),
         ResultOrder::Exchange => spread(graph, places, before, id, false),
         ResultOrder::Replicate if before == Order::PerKey => before,
+        ResultOrder::Gather if graph.input(id, 0).is_some_and(|input| is_late_in_file(graph, input)) => before,
         ResultOrder::Gather | ResultOrder::Replicate => kept(before, one_source(graph, places, id, false)),
     }
+}
+
+/// Returns whether `id` yields the late rows of a split file, which are gathered in the order of that file.
+fn is_late_in_file(graph: &Graph, id: OperatorId) -> bool {
+    graph.op(id).op == Op::Late && split::source(graph.program, id).is_some()
 }
 
 /// What a hop or move to parts leaves of an order. Of what one instance sends, each part gets its share in order.

@@ -5,6 +5,7 @@ mod whole;
 use super::graph::Graph;
 use super::place::{Clock, Place};
 use crate::op::Ticks;
+use crate::scope::split;
 use crate::{Code, Diagnostic, Fact, Kind, LocationKind, Op, OperatorId, TickId, TickKind};
 pub(super) use whole::check;
 
@@ -117,6 +118,7 @@ impl Rules<'_> {
             return Some(self.error(Code::TwoScopes, message).note(graph.span(input), note).help(help));
         }
         let (at, clock) = (self.places[input.index()].at?, graph.tick_at(tick)?);
+        let at = if split::source(graph.program, self.id).is_some() { graph.family(at)?.0 } else { at };
         (at != clock && matches!(kind, TickKind::Windows { .. } | TickKind::Batches { .. })).then(|| {
             let (at, clock) = (graph.location_name(at), graph.location_name(clock));
             self.error(Code::AwayFromClock, format!("`{name}` is cut at `{clock}`, but {stream} is at `{at}`"))

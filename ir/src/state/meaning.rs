@@ -53,6 +53,7 @@ pub fn own_meaning(program: &Program, streams: &[Stream], items: &Items, id: Ope
         Op::RecoverPart { element, log, at, .. } => {
             &Op::Recover { element: element.clone(), log: log.clone(), at: *at }
         }
+        op @ (Op::Read { .. } | Op::Write(_)) => &crate::scope::split::with_mark(op, false),
         op => op,
     };
     let family = &program.location(program.family(streams[id.index()].at)).name;

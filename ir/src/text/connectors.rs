@@ -138,7 +138,7 @@ pub(super) fn closure(attributes: &[syn::Attribute], expression: &syn::Expr, spa
     Quoted::from_canonical(tokens(quote!(#(#attributes)* || #expression)), span)
 }
 
-/// Whether an attribute says that a program is a function.
-pub(super) fn says_pure(attribute: &syn::Attribute) -> bool {
-    attribute.path().is_ident(PURE) && matches!(attribute.meta, syn::Meta::Path(_))
+/// Returns whether an attribute is one that only connectors have.
+pub(super) fn is_own_attribute(attribute: &syn::Attribute) -> bool {
+    matches!(&attribute.meta, syn::Meta::Path(path) if path.is_ident(PURE) || path.is_ident(scope::split::ATTRIBUTE))
 }

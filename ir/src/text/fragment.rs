@@ -254,7 +254,8 @@ pub(super) fn connector(cursor: &mut Cursor, admitted: &[&str]) -> Result<Quoted
     }
     let attributes = connectors::take_attributes(&mut tree);
     let place = |span| offset.and_then(|offset| placed(span, offset)).unwrap_or(quoted.span());
-    let hints: Vec<syn::Attribute> = attributes.iter().filter(|hint| !connectors::says_pure(hint)).cloned().collect();
+    let hints: Vec<syn::Attribute> =
+        attributes.iter().filter(|hint| !connectors::is_own_attribute(hint)).cloned().collect();
     super::attributes::closure_attributes(&hints, place).map_err(|error| match error.code {
         Code::UnknownAttribute => {
             error.help("the known attributes are `pure` and, for closures, `cost_ns`, `commutative` and `idempotent`")

@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use suki_cost_model::limits::{RESTATED_MAX, RESTATED_STEPS};
 use suki_cost_model::{Bound, Estimate, Profile, Rates, Target, estimate_by, estimate_within, rates_by, shares};
 use suki_ir::check::Vocabulary;
-use suki_ir::{LocationId, LocationKind, OperatorId, Program, Shape, Stream};
+use suki_ir::{Kind, LocationId, LocationKind, OperatorId, Program, Shape, Stream};
 use suki_rewrites::epochs::{Choice, Draft, Space};
 
 /// The relative difference up to which two rates or loads count as equal.
@@ -175,7 +175,15 @@ impl Search<'_> {
                 matches!(stream.shape, Shape::Collection | Shape::Keyed)
                     && (rates.of(*id).total - expected).abs() > (expected * TOLERANCE).max(1.0 / RESTATED_STEPS)
             };
-            let is_cause = |id: &OperatorId| is_off(id) && !draft.program.operator(*id).inputs.iter().any(is_off);
+            // On a cycle, all streams are off together.
+            let is_combined = |id: &OperatorId| {
+                let operator = draft.program.operator(*id);
+                let is_partial = |id: &OperatorId| draft.partials[id.index()].is_some();
+                operator.op.kind() == Kind::Aggregate && operator.inputs.iter().chain([id]).any(is_partial)
+            };
+            let is_cause = |id: &OperatorId| {
+                is_off(id) && (is_combined(id) || !draft.program.operator(*id).inputs.iter().any(is_off))
+            };
             let causes: Vec<OperatorId> = draft.program.operator_ids().filter(is_cause).collect();
             if causes.is_empty() {
                 return;
@@ -206,7 +214,7 @@ impl Search<'_> {
         }
     }
 
-    /// Compares a plan with the throughput that the work which no plan can move allows, such as reading files.
+    /// Compares a plan with the throughput that the budget allows, and the work that no plan can move.
     fn extraction(&self, plan: &Estimate) -> ExtractionReport {
         let AsWritten { program, streams, estimate } = self.written;
         let shares = shares(program, streams, &self.rates, self.target, self.goal.flush, estimate.throughput_per_s);
@@ -215,9 +223,10 @@ impl Search<'_> {
             let at = streams[program.operator(id).inputs.first().unwrap_or(&id).index()].at;
             loads_ns[at.index()] += shares[id.index()].work_ns / f64::from(program.members(at).max(1));
         }
+        let even_ns = shares.iter().map(|share| share.work_ns).sum::<f64>() / f64::from(self.machines_max.max(1));
         let per_s = plan.throughput_per_s;
         let bound_per_s =
-            (self.target.machine.process_share() * 1e9 / loads_ns.into_iter().fold(0.0, f64::max)).max(per_s);
+            (self.target.machine.process_share() * 1e9 / loads_ns.into_iter().fold(even_ns, f64::max)).max(per_s);
         let (bound, gap) = match self.goal.objective {
             Objective::Throughput if bound_per_s == per_s => (bound_per_s, 0.0),
             Objective::Throughput => (bound_per_s, 1.0 - per_s / bound_per_s),

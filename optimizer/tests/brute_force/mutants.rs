@@ -441,8 +441,11 @@ fn every_rule_has_a_mutant_and_every_mutant_is_killed() {
     // The mutants of barriers are in `verification/tests/refused/barriers.rs`.
     let of_table: Vec<&str> =
         rules().iter().map(|rule| rule.name).filter(|name| *name != suki_rewrites::barrier::NAME).collect();
-    let mut with_mutant: Vec<&str> =
-        MUTANTS.iter().map(|mutant| mutant.rule).chain(["combine-before-send", "split-epoch", "fuse"]).collect();
+    let mut with_mutant: Vec<&str> = MUTANTS
+        .iter()
+        .map(|mutant| mutant.rule)
+        .chain(["combine-before-send", "split-epoch", "split-file", "fuse"])
+        .collect();
     with_mutant.dedup();
     assert_eq!(with_mutant, of_table, "each rule has a mutant, in the order of the table");
     let mut faults = Vec::new();

@@ -6,7 +6,8 @@ use crate::combiner::{self, Merge};
 use std::collections::BTreeMap;
 use suki_ir::check::{Closedness, Memo, Transparency, Vocabulary, closedness};
 use suki_ir::dataflow::{Dataflow, inputs_first};
-use suki_ir::{Fact, Kind, LocationKind, Op, OperatorId, Order, Program, Shape, Stream, TickKind, Ty, connectors};
+use suki_ir::scope::{histories, split};
+use suki_ir::{Fact, Kind, LocationKind, Op, OperatorId, Program, Shape, Stream, TickKind, Ty, connectors};
 use suki_subset::{Passed, Subset};
 
 /// The plans of one program with epochs.
@@ -18,6 +19,8 @@ pub struct Space<'a> {
     pub(super) order: Vec<OperatorId>,
     /// The aggregates that can be combined.
     pub(super) merges: BTreeMap<OperatorId, Merge>,
+    /// The [feeds](split::feed) of the files that can be split. Each is split entirely or not at all.
+    pub(super) feeds: Vec<Vec<OperatorId>>,
     /// By operator.
     pub(super) allowed: Vec<Allowed>,
 }
@@ -31,17 +34,11 @@ pub(super) struct Allowed {
     pub spreading_key: Option<Key>,
     /// Whether it is a `send` that a plan replaces by its own channels.
     pub is_crossable: bool,
+    /// Whether it is a `write_to` whose rows partitions may encode.
+    pub can_format: bool,
     can_split: bool,
     /// The `send` before which it may run.
     crossed: Option<OperatorId>,
-}
-
-/// The use that an operator makes of the order of its input.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum OrderUse {
-    Ignores,
-    Passes,
-    Observes,
 }
 
 impl<'a> Space<'a> {
@@ -52,7 +49,15 @@ impl<'a> Space<'a> {
                 || suki_ir::scope::entered(op).is_some_and(|tick| source.tick_kind(tick).is_epoch())
         };
         let (order, allowed) = (inputs_first(source, |op| !is_cut(op)), vec![Allowed::default(); streams.len()]);
-        let mut space = Space { source, streams, subset: Subset::of(source), order, merges: BTreeMap::new(), allowed };
+        let mut space = Space {
+            source,
+            streams,
+            subset: Subset::of(source),
+            order,
+            merges: BTreeMap::new(),
+            feeds: Vec::new(),
+            allowed,
+        };
         let readers = source.consumers();
         if space.subset.can_bind(keys::PARAMETER) && !space.shares_borrowed_stream(&readers) {
             space.analyze(&readers, vocabulary, keeps_closures);
@@ -62,8 +67,8 @@ impl<'a> Space<'a> {
 
     /// Returns whether every plan runs the operator at its root process, on the same elements.
     pub fn is_pinned(&self, id: OperatorId) -> bool {
-        let Allowed { is_crossable, can_split, crossed, .. } = &self.allowed[id.index()];
-        !is_crossable && !can_split && crossed.is_none() && !self.merges.contains_key(&id)
+        let Allowed { is_crossable, can_format, can_split, crossed, .. } = &self.allowed[id.index()];
+        !is_crossable && !can_format && !can_split && crossed.is_none() && !self.merges.contains_key(&id)
     }
 
     /// Lists all steps, each after those that it reads within one epoch.
@@ -86,11 +91,11 @@ impl<'a> Space<'a> {
         }
     }
 
-    fn op(&self, id: OperatorId) -> &'a Op {
+    pub(super) fn op(&self, id: OperatorId) -> &'a Op {
         &self.source.operator(id).op
     }
 
-    fn inputs(&self, id: OperatorId) -> &'a [OperatorId] {
+    pub(super) fn inputs(&self, id: OperatorId) -> &'a [OperatorId] {
         &self.source.operator(id).inputs
     }
 
@@ -108,19 +113,34 @@ impl<'a> Space<'a> {
         let is_closed = |id: OperatorId| closedness[id.index()] != Closedness::Open;
         let survives =
             |id: OperatorId| is_closed(id) && transparency.check_channel(&streams[id.index()].element).is_ok();
-        let (is_free, keeps_order) = (self.free_operators(readers), self.observed_orders());
+        let (is_free, keeps_order) = (self.free_operators(), self.observed_orders());
+        let (is_history, borrows) = (histories(source), self.borrowed_streams());
         let free: Vec<OperatorId> = self.order.iter().copied().filter(|id| is_free[id.index()]).collect();
         for id in free.iter().copied() {
             let stream = &streams[id.index()];
             // The result of a keyed aggregate is a table, which its readers use in place.
             let is_flowing = stream.shape == Shape::Collection || matches!(self.op(id), Op::KeyBy(_));
-            self.allowed[id.index()].can_send = is_flowing && survives(id);
+            self.allowed[id.index()].can_send =
+                is_flowing && survives(id) && !is_history[id.index()] && !borrows[id.index()];
+            self.allowed[id.index()].can_split = matches!(self.op(id), Op::Number { .. });
             self.allowed[id.index()].spreading_key = keys::spreading(&self.subset, stream);
+        }
+        for feed in source.operator_ids().filter_map(|id| split::feed(source, readers, id)) {
+            let is_bound = |id: &OperatorId| {
+                connectors::calls_program(self.op(*id))
+                    || streams[id.index()].scope.is_some() && keeps_order[id.index()]
+            };
+            if !feed.iter().any(is_bound) {
+                for id in feed.iter().copied() {
+                    self.allowed[id.index()].can_split = true;
+                    self.allowed[id.index()].can_send |= source.operator(id).op == Op::Late && survives(id);
+                }
+                self.feeds.push(feed);
+            }
         }
         for id in free {
             let Some(input) = self.inputs(id).first().copied().filter(|input| is_free[input.index()]) else { continue };
-            let is_ordered = streams[input.index()].order != Order::None;
-            let tolerates_disorder = !is_ordered || self.order_use(id) != OrderUse::Observes;
+            let tolerates_disorder = self.tolerates_disorder(id);
             if matches!(self.op(id), Op::Send { .. }) {
                 let reads_hop = |reader: &OperatorId| self.op(*reader).kind() == Kind::Hop;
                 self.allowed[id.index()].is_crossable = self.allowed[input.index()].can_send
@@ -130,10 +150,20 @@ impl<'a> Space<'a> {
                     && source.operator(id).facts.iter().all(is_estimate)
                     && !readers[id.index()].iter().any(reads_hop);
             }
-            self.allowed[id.index()].can_split = tolerates_disorder && !keeps_order[id.index()] && self.distributes(id);
+            let distributes = !keeps_order[id.index()] && self.distributes(id);
+            let path = (distributes && !tolerates_disorder).then(|| self.ordered_path(id, readers)).flatten();
+            self.allowed[id.index()].can_split = distributes && tolerates_disorder || path.is_some();
+            for member in path.into_iter().flatten() {
+                self.allowed[member.index()] = Allowed { can_split: true, ..Allowed::default() };
+            }
+            self.allowed[id.index()].can_format = matches!(self.op(id), Op::Write(_))
+                && readers[id.index()].is_empty()
+                && streams[input.index()].shape == Shape::Collection
+                && matches!(self.allowed[input.index()], Allowed { can_send: true, spreading_key: Some(_), .. });
             self.allowed[id.index()].crossed =
                 self.hop_before(id).filter(|_| is_closed(id) && self.is_total(id, keeps_closures));
-            if self.op(id).kind() == Kind::Aggregate && tolerates_disorder && is_closed(input) && survives(id) {
+            let is_aggregate = self.op(id).kind() == Kind::Aggregate && !is_history[id.index()];
+            if is_aggregate && tolerates_disorder && is_closed(input) && survives(id) {
                 let merge = combiner::merge_in_epoch((source, streams), &self.subset, id, keeps_closures);
                 self.merges.extend(merge.map(|merge| (id, merge)));
             }
@@ -142,23 +172,17 @@ impl<'a> Space<'a> {
 
     /// Returns by operator whether a plan may consider it at all.
     ///
-    /// These are the live operators of processes, directly in `whole` or `windows`. An epoch of `batches` is so short that the markers
-    /// between partitions would cost more than its elements. Behind a `persist`, a channel would send the whole history in each epoch.
-    fn free_operators(&self, readers: &[Vec<OperatorId>]) -> Vec<bool> {
+    /// These are the live operators of processes in `whole` or `windows`. An epoch of `batches` is so short that the markers
+    /// between partitions would cost more than its elements.
+    fn free_operators(&self) -> Vec<bool> {
         let mut is_free = vec![false; self.streams.len()];
         for id in Dataflow::of(self.source, self.streams).order {
             let Stream { scope, at, .. } = &self.streams[id.index()];
-            let (kind, location) = (scope.map(|scope| self.source.tick_kind(scope)), self.source.location(*at));
+            let (kind, location) =
+                (scope.map(|scope| self.source.tick_kind(self.source.epoch_of(scope))), self.source.location(*at));
             is_free[id.index()] = matches!(kind, Some(TickKind::Whole | TickKind::Windows { .. }))
                 && location.kind == LocationKind::Process
                 && !location.wishes.lazy;
-        }
-        let persists = |id: &OperatorId| *self.op(*id) == Op::Persist;
-        let mut open: Vec<OperatorId> = self.source.operator_ids().filter(persists).collect();
-        while let Some(id) = open.pop() {
-            if std::mem::take(&mut is_free[id.index()]) {
-                open.extend(&readers[id.index()]);
-            }
         }
         is_free
     }
@@ -168,17 +192,27 @@ impl<'a> Space<'a> {
         let (op, inputs, shape) = (self.op(id), self.inputs(id), self.streams[id.index()].shape);
         let has_key = |position: usize, key: Key| {
             let input = inputs[position].index();
-            self.allowed[input].can_send && keys::is_hashable(&self.subset, &self.streams[input].element, &key)
+            keys::is_hashable(&self.subset, &self.streams[input].element, &key)
         };
         match op {
             Op::Join { .. } => has_key(0, keys::first()) && has_key(1, keys::first()),
             Op::AntiJoin => has_key(0, keys::first()) && has_key(1, Key::whole()),
-            Op::Unique => has_key(0, Key::whole()),
-            Op::DeferTick { init: None } => shape == Shape::Collection,
+            Op::Unique | Op::Delta => has_key(0, Key::whole()),
+            Op::DeferTick { init: None } | Op::NextRound | Op::Persist | Op::Batch(_) | Op::AllTicks => {
+                self.streams[inputs[0].index()].shape == Shape::Collection
+            }
+            Op::CrossSingleton => shape == Shape::Collection && matches!(self.op(inputs[1]), Op::Number { .. }),
             _ if connectors::calls_program(op) => false,
-            _ if op.kind() == Kind::Aggregate => shape == Shape::Keyed && has_key(0, keys::first()),
+            _ if op.kind() == Kind::Aggregate || matches!(op, Op::Scan { .. }) => {
+                shape == Shape::Keyed && has_key(0, keys::first())
+            }
             _ => op.kind() == Kind::Stateless && self.is_flowing(id) && self.is_flowing(inputs[0]),
         }
+    }
+
+    /// Returns whether both the first input and the result of an operator are in an epoch or one of its loops.
+    pub(super) fn stays_in_epoch(&self, id: OperatorId) -> bool {
+        [self.inputs(id)[0], id].iter().all(|id| self.streams[id.index()].scope.is_some())
     }
 
     fn is_flowing(&self, id: OperatorId) -> bool {
@@ -199,45 +233,23 @@ impl<'a> Space<'a> {
         }
     }
 
-    fn order_use(&self, id: OperatorId) -> OrderUse {
-        let input = self.inputs(id).first().map(|input| &self.streams[input.index()].element);
-        match self.op(id) {
-            Op::Union | Op::Values | Op::Keys | Op::Entries | Op::Unordered => OrderUse::Ignores,
-            Op::Join { .. } | Op::Count => OrderUse::Ignores,
-            Op::Fold { step, .. } | Op::Reduce(step) if step.has_attribute("commutative") => OrderUse::Ignores,
-            // With comparisons of its own, a type may have distinct elements that tie.
-            Op::Sort | Op::Unique | Op::Max | Op::Min
-                if input.is_some_and(|element| keys::is_hashable(&self.subset, element, &Key::whole())) =>
-            {
-                OrderUse::Ignores
-            }
-            Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::FlatMap(_) | Op::KeyBy(_) => OrderUse::Passes,
-            Op::Send { .. } | Op::DeferTick { .. } | Op::AntiJoin | Op::CrossSingleton => OrderUse::Passes,
-            _ => OrderUse::Observes,
-        }
-    }
-
-    /// Returns by operator whether its result has an order that affects the results of the program.
-    fn observed_orders(&self) -> Vec<bool> {
-        let uses: Vec<OrderUse> = self.source.operator_ids().map(|id| self.order_use(id)).collect();
-        let observers = self.source.operator_ids().filter(|id| uses[id.index()] == OrderUse::Observes);
-        let mut open: Vec<OperatorId> = observers.flat_map(|id| self.inputs(id)).copied().collect();
-        let mut is_observed = vec![false; uses.len()];
-        while let Some(id) = open.pop() {
-            let is_ordered = self.streams[id.index()].order != Order::None;
-            if is_ordered
-                && !std::mem::replace(&mut is_observed[id.index()], true)
-                && uses[id.index()] == OrderUse::Passes
-            {
-                open.extend(self.inputs(id).first());
-            }
-        }
-        is_observed
-    }
-
     /// Returns whether a stream that may borrow from `cross_singleton` could end up in two stages, which generated code cannot
     /// express. New channels change the stages, so such a program gets no other plan.
     fn shares_borrowed_stream(&self, readers: &[Vec<OperatorId>]) -> bool {
+        let borrows = self.borrowed_streams();
+        // The physical plan runs such a reader in the stage of its input.
+        let copies = |reader: &OperatorId| {
+            matches!(self.op(*reader), Op::Map(_) | Op::FilterMap(_) | Op::FlatMap(_)) && !borrows[reader.index()]
+        };
+        self.source.operator_ids().filter(|id| borrows[id.index()]).any(|id| {
+            let (op, readers) = (self.op(id), &readers[id.index()]);
+            let follows_reader = *op == Op::CrossSingleton || op.kind() == Kind::Stateless;
+            readers.len() > usize::from(follows_reader) && !(*op == Op::CrossSingleton && readers.iter().all(copies))
+        })
+    }
+
+    /// Returns by operator whether its elements may borrow from `cross_singleton`.
+    fn borrowed_streams(&self) -> Vec<bool> {
         fn may_borrow(ty: &Ty) -> bool {
             match ty {
                 Ty::Unknown | Ty::Ref(_) => true,
@@ -246,13 +258,12 @@ impl<'a> Space<'a> {
             }
         }
         let mut borrows = vec![false; self.streams.len()];
-        self.order.iter().copied().filter(|id| self.streams[id.index()].scope.is_some()).any(|id| {
+        for id in self.order.iter().copied().filter(|id| self.streams[id.index()].scope.is_some()) {
             let (op, is_lent) = (self.op(id), self.inputs(id).iter().any(|input| borrows[input.index()]));
             let is_owned = !may_borrow(&self.streams[id.index()].element) || op.kind() == Kind::Hop;
             borrows[id.index()] = *op == Op::CrossSingleton || is_lent && !is_owned;
-            let follows_reader = *op == Op::CrossSingleton || op.kind() == Kind::Stateless;
-            borrows[id.index()] && readers[id.index()].len() > usize::from(follows_reader)
-        })
+        }
+        borrows
     }
 }
 

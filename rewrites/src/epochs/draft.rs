@@ -1,9 +1,10 @@
 //! Writes a choice as a program: picks the keys of its partitions, and adds the channels between its places.
 
 use super::graph::{Edge, Graph, Node, Place};
-use super::{Choice, NAME, Space, keys};
+use super::{Choice, FILE_NAME, NAME, Space, demands};
 use crate::{Certificate, Distribution, FORMAT_VERSION, Key, Origin, Placement, combiner};
 use std::collections::BTreeMap;
+use suki_ir::scope::split;
 use suki_ir::{Fact, Kind, Location, LocationId, LocationKind, Op, Operator, OperatorId, Program, Span, Stream};
 
 /// A plan whose operators are not yet in the order of its text.
@@ -74,11 +75,13 @@ impl Space<'_> {
         }
         program.operators.clear();
         let (streams, origins, partials, claims) = Default::default();
+        let demanded = demands::of(self, &graph).expect("a choice has no conflicting keys");
         let mut writer = Writer {
             space: self,
             graph: &graph,
             helpers,
-            wanted: vec![None; graph.positions()],
+            wanted: demanded.clone(),
+            demanded,
             ids: vec![OperatorId(0); graph.positions()],
             channels: BTreeMap::new(),
             draft: Draft { program, streams, origins, partials, claims },
@@ -97,6 +100,8 @@ struct Writer<'a> {
     helpers: BTreeMap<LocationId, LocationId>,
     /// By node at a helper: the key by which a reader there wants its result to be partitioned.
     wanted: Vec<Option<Key>>,
+    /// By node: that key, if no channel can establish it afterwards.
+    demanded: Vec<Option<Key>>,
     /// By node: its operator in the plan.
     ids: Vec<OperatorId>,
     /// The channel for each node, destination and key.
@@ -107,24 +112,28 @@ struct Writer<'a> {
 impl Writer<'_> {
     /// Returns the key by which a node at a helper must have an input partitioned, if it must.
     fn required_key(&self, position: usize, input: usize) -> Option<Key> {
-        let node = &self.graph[position];
-        match &node.operator.op {
-            _ if !node.place.is_split || node.is_partial => None,
-            Op::AntiJoin if input == 1 => Some(Key::whole()),
-            Op::Join { .. } | Op::AntiJoin => Some(keys::first()),
-            Op::Unique => Some(self.wanted[position].clone().unwrap_or_else(Key::whole)),
-            // Its distribution is decided before that of its input.
-            Op::DeferTick { .. } => self.wanted[position].clone().filter(|_| self.graph[node.inputs[0].from].can_send),
-            op => (op.kind() == Kind::Aggregate).then(keys::first),
-        }
+        let own = self.enforced_key(position);
+        demands::input_key(self.space, self.graph, (position, input), own.as_ref())
+            .filter(|_| self.graph[position].place.is_split)
+    }
+
+    /// Returns the key that a node at a helper gives its result, with an exchange of its inputs if necessary.
+    fn enforced_key(&self, position: usize) -> Option<Key> {
+        let (node, wanted) = (&self.graph[position], self.wanted[position].clone());
+        self.demanded[position].clone().or_else(|| match &node.operator.op {
+            Op::Unique | Op::Delta => wanted.or_else(|| Some(Key::whole())),
+            // Carried streams are decided before their inputs. An exchange before a loop needs no markers in each round.
+            Op::DeferTick { .. } | Op::NextRound | Op::Batch(_) => {
+                wanted.filter(|_| self.graph[node.inputs[0].from].can_send)
+            }
+            _ => None,
+        })
     }
 
     /// Returns the key of an input that saves a later exchange, or that the node requires.
     fn preferred_key(&self, position: usize, input: usize) -> Option<Key> {
-        let node = &self.graph[position];
-        let element = &self.graph[node.inputs[input].from].stream.element;
-        let pull_back = |key: &Key| keys::pulled_back(&self.space.subset, &node.operator.op, element, key);
-        self.required_key(position, input).or_else(|| self.wanted[position].as_ref().and_then(pull_back))
+        let own = self.enforced_key(position).or_else(|| self.wanted[position].clone());
+        demands::input_key(self.space, self.graph, (position, input), own.as_ref())
     }
 
     /// Passes the keys that nodes prefer to their inputs at the same helper. Returns whether a node has got its first one.
@@ -154,13 +163,16 @@ impl Writer<'_> {
             self.preferred_key(position, input)
                 .is_some_and(|key| is_routed || self.is_partitioned(edge.from, node.place, &key))
         };
-        let key = match node.operator.op.kind() {
+        let passes_key = match &node.operator.op {
             _ if !node.place.is_split => return Distribution::One,
-            Kind::Stateless => {
-                self.wanted[position].clone().filter(|_| node.inputs.iter().enumerate().all(has_preferred_key))
-            }
-            _ => self.required_key(position, 0),
+            Op::Number { .. } => return Distribution::Replicated,
+            op => op.kind() == Kind::Stateless || *op == Op::AllTicks,
         };
+        let key = demands::group_key(self.graph, position, 0).or_else(|| self.enforced_key(position)).or_else(|| {
+            self.wanted[position]
+                .clone()
+                .filter(|_| passes_key && node.inputs.iter().enumerate().all(has_preferred_key))
+        });
         key.map_or(Distribution::Any, Distribution::Hash)
     }
 
@@ -190,17 +202,26 @@ impl Writer<'_> {
     fn add_node(&mut self, position: usize) {
         let node = &self.graph[position];
         let merges = node.inputs.iter().any(|edge| self.graph[edge.from].is_partial);
+        let mut operator = node.operator.clone();
+        let is_of_file = node.is_formatted
+            || node.place.is_split && matches!(operator.op, Op::Read { .. } | Op::Window { .. } | Op::Late);
+        operator.op = split::relocated(split::with_mark(&operator.op, is_of_file), self.location(node.place));
         let rule = match (node.is_partial || merges, node.is_early) {
+            _ if is_of_file => Some(FILE_NAME),
             (true, _) => Some(combiner::RULE.name),
             (false, true) => Some(crate::algebra::push_down::RULE.name),
             (false, false) => node.place.is_split.then_some(NAME),
         };
         let claim = (rule, self.distribution(position));
-        self.ids[position] = self.push(node.operator.clone(), node, node.result, claim);
+        self.ids[position] = self.push(operator, node, node.result, claim);
     }
 
     fn connect(&mut self, position: usize) {
         let (node, id) = (&self.graph[position], self.ids[position]);
+        if node.is_formatted {
+            let rows = self.formatted_rows(node.inputs[0], node.place);
+            return self.draft.program.operators[id.index()].inputs.push(rows);
+        }
         for (input, edge) in node.inputs.iter().enumerate() {
             let from = &self.graph[edge.from];
             let is_in_place = match self.required_key(position, input) {
@@ -214,6 +235,37 @@ impl Writer<'_> {
         }
     }
 
+    /// Adds the channels that take the input of a `write_to` at `root` to its partitions and back, and returns the last one.
+    fn formatted_rows(&mut self, edge: Edge, root: Place) -> OperatorId {
+        let (from, helper) = (&self.graph[edge.from], Place { is_split: true, ..root });
+        let key = from.spreading_key.clone();
+        let spread = if from.result == helper {
+            self.ids[edge.from]
+        } else if from.result == root || from.result.is_split {
+            self.channel(edge, helper, key)
+        } else {
+            // Only the process that deals the rows can restore their order.
+            let arrived = self.channel(edge, root, None);
+            self.add_channel(arrived, from, helper, key)
+        };
+        self.add_channel(spread, from, root, None)
+    }
+
+    /// Adds a channel to `to` for an operator of the plan, which has the elements of the node `like`.
+    fn add_channel(&mut self, input: OperatorId, like: &Node, to: Place, key: Option<Key>) -> OperatorId {
+        let crosses = self.draft.program.family(self.draft.streams[input.index()].at) != to.family;
+        let (at, closure) = (self.location(to), key.as_ref().map(|key| combiner::closure(&key.to_closure_text())));
+        let (op, rule) = match closure {
+            key if crosses => (Op::Send { to: at, key }, crate::placement::enter::RULE.name),
+            Some(key) => (Op::Exchange { to: at, key }, crate::placement::partition::RULE.name),
+            None => (Op::Gather { to: at }, crate::placement::gather::RULE.name),
+        };
+        let claim = (Some(rule), key.map_or(Distribution::One, Distribution::Hash));
+        let id = self.push(Operator::new(op, vec![input]), like, to, claim);
+        self.draft.origins[id.index()] = self.draft.origins[input.index()];
+        id
+    }
+
     /// Returns the channel that takes an input to `to`. It has a key exactly if that is a helper.
     fn channel(&mut self, edge: Edge, to: Place, key: Option<Key>) -> OperatorId {
         let from = &self.graph[edge.from];
@@ -224,18 +276,12 @@ impl Writer<'_> {
         if let Some(known) = self.channels.get(&identity) {
             return *known;
         }
-        let (at, closure) = (self.location(to), key.as_ref().map(|key| combiner::closure(&key.to_closure_text())));
-        let (op, rule) = match closure {
-            key if crosses => (Op::Send { to: at, key }, crate::placement::enter::RULE.name),
-            Some(key) => (Op::Exchange { to: at, key }, crate::placement::partition::RULE.name),
-            None => (Op::Gather { to: at }, crate::placement::gather::RULE.name),
-        };
-        let mut operator = Operator::new(op, vec![self.ids[edge.from]]);
+        let id = self.add_channel(self.ids[edge.from], from, to, key);
         let is_first = |hop: &OperatorId| self.channels.keys().all(|(known, ..)| *known != hop.index());
         if let Some(written) = hop.filter(is_first).map(|hop| self.space.source.operator(hop)) {
-            operator = Operator { op: operator.op, inputs: operator.inputs, ..written.clone() };
+            let operator = &mut self.draft.program.operators[id.index()];
+            *operator = Operator { op: operator.op.clone(), inputs: operator.inputs.clone(), ..written.clone() };
         }
-        let id = self.push(operator, from, to, (Some(rule), key.map_or(Distribution::One, Distribution::Hash)));
         self.draft.origins[id.index()] = hop.unwrap_or(from.step.id);
         self.channels.insert(identity, id);
         id

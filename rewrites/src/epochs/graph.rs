@@ -40,6 +40,8 @@ pub(super) struct Node {
     pub is_early: bool,
     /// Whether its result consists of partial results.
     pub is_partial: bool,
+    /// Whether it is a `write_to` whose rows the partitions encode.
+    pub is_formatted: bool,
     pub can_send: bool,
     pub spreading_key: Option<Key>,
 }
@@ -84,6 +86,7 @@ impl Space<'_> {
             stream,
             is_early,
             is_partial: step.is_partial,
+            is_formatted: choice.formatted.contains(&step.id),
             can_send: allowed.can_send,
             spreading_key: allowed.spreading_key.clone(),
         }
@@ -115,7 +118,10 @@ impl Graph {
 
     /// Returns the locations that have a helper.
     pub fn helpers(&self) -> BTreeSet<LocationId> {
-        self.nodes().filter(|(_, node)| node.place.is_split).map(|(_, node)| node.place.family).collect()
+        self.nodes()
+            .filter(|(_, node)| node.place.is_split || node.is_formatted)
+            .map(|(_, node)| node.place.family)
+            .collect()
     }
 
     fn push(&mut self, node: Node) -> usize {

@@ -35,6 +35,7 @@ pub(super) fn pulled_back(subset: &Subset, op: &Op, element: &Ty, key: &Key) -> 
     let result = |closure: &str, passed| subset.over(element).result(closure, passed, &Value::Element);
     let made = match op {
         Op::Filter(_) | Op::Entries | Op::Unordered | Op::Union | Op::DeferTick { .. } => Value::Element,
+        Op::Batch(_) | Op::AllTicks | Op::NextRound | Op::Persist | Op::Sort | Op::Unique | Op::Delta => Value::Element,
         Op::Map(closure) => result(closure.text(), Passed::ByValue),
         Op::FilterMap(closure) => result(closure.text(), Passed::ByValue).if_some(),
         Op::KeyBy(closure) => Value::tuple(vec![result(closure.text(), Passed::ByReference), Value::Element]),

@@ -1,5 +1,6 @@
 //! Files with a JSON value on each line.
 
+use crate::blocks::{self, Cutter, Extent};
 use crate::position::{Checksum, Position, advance};
 use crate::text::{Bytes, Text};
 use crate::{ROW_BYTES_MAX, excerpt, fail, line_of, sink, type_name};
@@ -20,6 +21,8 @@ pub struct JsonLinesConnector {
     checksum: Option<u64>,
     #[serde(skip)]
     open: Option<Lines>,
+    #[serde(skip)]
+    cutter: Option<Box<Cutter<()>>>,
 }
 
 /// The file at `path`, seen from the folder in which the process was started.
@@ -43,7 +46,13 @@ impl JsonLinesConnector {
     /// # Panics
     /// The file cannot be read, or a line is no `T`.
     pub fn read<T: Serialize + DeserializeOwned>(&mut self) -> Vec<T> {
-        let JsonLinesConnector { path, taken, checksum, open } = self;
+        let JsonLinesConnector { path, taken, checksum, open, cutter } = self;
+        let parse = |text, extent: Extent, ()| Lines::new(path, Text::decoded(text), extent).elements::<T>(usize::MAX);
+        if let Some(elements) =
+            blocks::read(path, (&mut *taken, &mut *checksum, cutter), || Cutter::of_lines(path), parse)
+        {
+            return elements;
+        }
         advance(taken, checksum, |position, count| {
             let lines = open.get_or_insert_with(|| Lines::open(path, position));
             (lines.elements(count), Some(lines.checksum.0))
@@ -88,10 +97,14 @@ impl Format for JsonLinesConnector {
 }
 
 impl Lines {
+    fn new(path: &str, text: Text<Bytes>, extent: Extent) -> Lines {
+        let (file, number) = (Some(BufReader::new(text)), extent.lines_before);
+        Lines { path: path.into(), file, number, line: Vec::new(), checksum: Checksum::default() }
+    }
+
     /// Opens a file behind its first elements.
     fn open(path: &str, position: Position) -> Lines {
-        let file = Some(BufReader::new(Text::open(path, false)));
-        let mut lines = Lines { path: path.into(), file, number: 0, line: Vec::new(), checksum: Checksum::default() };
+        let mut lines = Lines::new(path, Text::open(path, false), Extent::default());
         position.seek(path, || lines.next().then_some(lines.checksum));
         lines
     }
@@ -145,7 +158,7 @@ impl Lines {
 /// A copy opens the file anew.
 impl Clone for JsonLinesConnector {
     fn clone(&self) -> Self {
-        JsonLinesConnector { path: self.path.clone(), open: None, ..*self }
+        JsonLinesConnector { path: self.path.clone(), open: None, cutter: None, ..*self }
     }
 }
 

@@ -1,13 +1,14 @@
 //! Programs and files as parts of a dataflow: what closures of generated programs, and of programs in Rust, call.
 //!
 //! **Scope**: [`program`] programs that read and write lines of JSON, or `raw` bytes (`form`); [`lines()`], [`json_lines`], `csv` and `parquet` files as
-//! sources and sinks; standard output; `text` what files are encoded in; `position` where a source resumes.
+//! sources and sinks; standard output; `text` what files are encoded in; `position` where a source resumes; `blocks` files that partitions parse.
 //! **Out of scope**: the language, which has operators that become these calls (`ir/src/connectors.rs`), and the log in
 //! which durable processes keep the answers (`suki_runtime::answers`).
 //!
 //! Closures have no way to return an error: whatever makes an answer impossible ends the process, with a message that names
 //! the element, the line and the fix.
 
+mod blocks;
 mod command;
 mod feed;
 mod form;

@@ -1,5 +1,6 @@
 //! Text files with one `String` on each line.
 
+use crate::blocks::{self, Cutter, Extent};
 use crate::position::{Checksum, Position, advance};
 use crate::text::{Bytes, Text};
 use crate::{ROW_BYTES_MAX, excerpt, fail, sink, stdout};
@@ -22,6 +23,8 @@ pub struct LinesConnector {
     checksum: Option<u64>,
     #[serde(skip)]
     open: Option<Reader>,
+    #[serde(skip)]
+    cutter: Option<Box<Cutter<()>>>,
 }
 
 /// Returns the text file at `path`, which is relative to the working directory.
@@ -35,10 +38,15 @@ impl LinesConnector {
     /// # Panics
     /// Panics if the file cannot be read, if a line is not valid text, or if `T` is not `String`.
     pub fn read<T: 'static>(&mut self) -> Vec<T> {
-        let LinesConnector { path, taken, checksum, open } = self;
-        let lines = advance(taken, checksum, |position, count| {
-            let reader = open.get_or_insert_with(|| Reader::open(path, position));
-            (reader.piece(count), Some(reader.checksum.0))
+        let LinesConnector { path, taken, checksum, open, cutter } = self;
+        let parse =
+            |text, extent: Extent, ()| Reader::new(path, Text::decoded(text), extent).piece(usize::MAX, usize::MAX);
+        let split = blocks::read(path, (&mut *taken, &mut *checksum, cutter), || Cutter::of_lines(path), parse);
+        let lines = split.unwrap_or_else(|| {
+            advance(taken, checksum, |position, count| {
+                let reader = open.get_or_insert_with(|| Reader::open(path, position));
+                (reader.piece(count, PIECE_BYTES), Some(reader.checksum.0))
+            })
         });
         let lines: Box<dyn Any> = Box::new(lines);
         *lines
@@ -73,14 +81,20 @@ struct Reader {
     /// None at its end.
     file: Option<BufReader<Text<Bytes>>>,
     number: u64,
+    /// Whether the file continues behind this text.
+    is_continued: bool,
     line: Vec<u8>,
     checksum: Checksum,
 }
 
 impl Reader {
+    fn new(path: &str, text: Text<Bytes>, Extent { lines_before: number, is_continued }: Extent) -> Self {
+        let file = Some(BufReader::with_capacity(PIECE_BYTES, text));
+        Reader { path: path.into(), file, number, is_continued, line: Vec::new(), checksum: Checksum::default() }
+    }
+
     fn open(path: &str, position: Position) -> Self {
-        let file = Some(BufReader::with_capacity(PIECE_BYTES, Text::open(path, false)));
-        let mut reader = Reader { path: path.into(), file, number: 0, line: Vec::new(), checksum: Checksum::default() };
+        let mut reader = Reader::new(path, Text::open(path, false), Extent::default());
         position.seek(path, || reader.next().then_some(reader.checksum));
         reader
     }
@@ -100,7 +114,11 @@ impl Reader {
                     self.line.pop_if(|last| *last == b'\r');
                 }
                 // In a file with several LFs, a CR is part of the text.
-                if self.number == 1 && self.line.contains(&b'\r') && file.fill_buf().is_ok_and(<[u8]>::is_empty) {
+                if self.number == 1
+                    && !self.is_continued
+                    && self.line.contains(&b'\r')
+                    && file.fill_buf().is_ok_and(<[u8]>::is_empty)
+                {
                     self.refuse("lines end with CR alone. Save the file with LF or CRLF line ends");
                 }
                 self.checksum.add_words(&self.line);
@@ -110,9 +128,9 @@ impl Reader {
         self.file.is_some()
     }
 
-    fn piece(&mut self, count: usize) -> Vec<String> {
+    fn piece(&mut self, count: usize, bytes_max: usize) -> Vec<String> {
         let (mut lines, mut bytes) = (Vec::new(), 0);
-        while lines.len() < count && bytes < PIECE_BYTES && self.next() {
+        while lines.len() < count && bytes < bytes_max && self.next() {
             let line = std::str::from_utf8(&self.line).unwrap_or_else(|_| {
                 self.refuse(&format!(
                     "`{}` is not valid UTF-8. Convert the file, for example with `iconv`",
@@ -133,7 +151,7 @@ impl Reader {
 /// A copy opens the file again.
 impl Clone for LinesConnector {
     fn clone(&self) -> Self {
-        LinesConnector { path: self.path.clone(), open: None, ..*self }
+        LinesConnector { path: self.path.clone(), open: None, cutter: None, ..*self }
     }
 }
 

@@ -9,6 +9,7 @@ mod number;
 mod spaces;
 mod write;
 
+use crate::blocks::{self, Context, Cutter, Extent};
 use crate::fail;
 use crate::position::{Checksum, Position, advance};
 use crate::text::{Bytes, Text};
@@ -40,6 +41,8 @@ pub struct CsvConnector {
     checksum: Option<u64>,
     #[serde(skip)]
     open: Option<Box<Rows>>,
+    #[serde(skip)]
+    cutter: Option<Box<Cutter<Preamble>>>,
 }
 
 /// What its reader knows of a file.
@@ -105,7 +108,19 @@ impl CsvConnector {
     /// # Panics
     /// The file cannot be read, or a row is no `T`, or could be several.
     pub fn read<T: Serialize + DeserializeOwned>(&mut self) -> Vec<T> {
-        let CsvConnector { path, options, taken, checksum, open } = self;
+        let CsvConnector { path, options, taken, checksum, open, cutter } = self;
+        let open_cutter = || {
+            let (sample, text, preamble) = Preamble::open::<T>(path, *options, false);
+            Cutter::new(sample, text, Some(preamble.layout.separator), preamble)
+        };
+        let parse = |text, extent: Extent, preamble: Preamble| {
+            let mut rows = Rows::new(path, Vec::new(), Text::decoded(text), extent, preamble);
+            rows.skip_header(true);
+            rows.elements::<T>(usize::MAX)
+        };
+        if let Some(elements) = blocks::read(path, (&mut *taken, &mut *checksum, cutter), open_cutter, parse) {
+            return elements;
+        }
         advance(taken, checksum, |position, count| {
             let rows = open.get_or_insert_with(|| Box::new(Rows::open::<T>(path, *options, position)));
             (rows.elements(count), Some(rows.checksum.0))
@@ -138,7 +153,40 @@ impl Format for CsvConnector {
 /// What was read to find out the layout, and the rest.
 type Content = Unspaced<Chain<Cursor<Vec<u8>>, Text<Bytes>>>;
 
-/// A file that is being read.
+/// The state that the first rows of a table give its reader.
+#[derive(Clone, Serialize, Deserialize)]
+struct Preamble {
+    /// Its `before` counts only the rows that have yet to be skipped.
+    layout: Layout,
+    widths: Option<RangeInclusive<usize>>,
+    reads_quoted_blanks: bool,
+}
+
+impl Preamble {
+    /// Opens a table. Returns the sample that shows its layout, the rest of its text, and the state at its start.
+    fn open<T: DeserializeOwned>(path: &str, options: Options, is_resumed: bool) -> (Vec<u8>, Text<Bytes>, Self) {
+        let mut text = Text::open(path, options.is_windows_1252);
+        let (sample, is_whole) =
+            sample(&mut text).unwrap_or_else(|error| fail(&format!("{path} cannot be read: {error}")));
+        let layout = Layout::of::<T>(&sample, is_whole, options, is_resumed);
+        let layout = layout.unwrap_or_else(|why| fail(&format!("{path}: {why}")));
+        (sample, text, Preamble { layout, widths: None, reads_quoted_blanks: options.reads_quoted_blanks })
+    }
+}
+
+impl<T: DeserializeOwned> Context<T> for Preamble {
+    /// Parses blocks up to the header or the first element, after which the state no longer changes.
+    fn skip(&mut self, path: &str, text: &[u8], extent: Extent) {
+        if self.widths.is_none() {
+            let mut rows = Rows::new(path, Vec::new(), Text::decoded(text.to_vec()), extent, self.clone());
+            rows.skip_header(false);
+            rows.next_element::<T>();
+            (self.layout, self.widths) = (rows.layout, rows.widths);
+        }
+    }
+}
+
+/// A file or a block that is being read.
 struct Rows {
     path: String,
     layout: Layout,
@@ -154,34 +202,43 @@ struct Rows {
 }
 
 impl Rows {
+    /// Creates a reader of the bytes in `first`, followed by `text`.
+    fn new(path: &str, mut first: Vec<u8>, text: Text<Bytes>, extent: Extent, preamble: Preamble) -> Rows {
+        let Preamble { layout, widths, reads_quoted_blanks } = preamble;
+        if extent.lines_before > 0 {
+            // The `csv` crate would drop a byte order mark at the start of a block.
+            first.insert(0, b'\n');
+        }
+        let content = Unspaced::new(Cursor::new(first).chain(text), layout.separator, layout.spaces);
+        let rows = Some(reader(layout.separator).from_reader(content.starting_at(extent.lines_before.max(1))));
+        let (row, start, checksum) = Default::default();
+        Rows { path: path.into(), layout, rows, row, start, widths, checksum, reads_quoted_blanks }
+    }
+
     /// Opens a file at a position. Rows before it are not checked: they have been accepted already.
     fn open<T: DeserializeOwned>(path: &str, options: Options, position: Position) -> Rows {
-        let mut text = Text::open(path, options.is_windows_1252);
-        let (sample, is_whole) =
-            sample(&mut text).unwrap_or_else(|error| fail(&format!("{path} cannot be read: {error}")));
-        let layout = Layout::of::<T>(&sample, is_whole, options, position.taken > 0);
-        let layout = layout.unwrap_or_else(|why| fail(&format!("{path}: {why}")));
-        let content = Unspaced::new(Cursor::new(sample).chain(text), layout.separator, layout.spaces);
-        let rows = Some(reader(layout.separator).from_reader(content));
-        let (row, start, checksum) = Default::default();
-        let Options { reads_quoted_blanks, .. } = options;
-        let mut rows =
-            Rows { path: path.into(), layout, rows, row, start, widths: None, checksum, reads_quoted_blanks };
-        for _ in 0..rows.layout.before {
-            rows.next(|_| false);
-        }
-        if rows.layout.has_header {
-            rows.check_header(position);
-        }
+        let (sample, text, preamble) = Preamble::open::<T>(path, options, position.taken > 0);
+        let mut rows = Rows::new(path, sample, text, Extent::default(), preamble);
+        rows.skip_header(position.taken > 0);
         position.seek(path, || rows.next_element::<T>().then_some(rows.checksum));
         rows
     }
 
-    fn check_header(&mut self, position: Position) {
+    /// Skips the rows before the first element, as far as this text has them. The header is checked unless it `is_accepted`.
+    fn skip_header(&mut self, is_accepted: bool) {
+        while self.layout.before > 0 && self.next(|_| false) {
+            self.layout.before -= 1;
+            if self.layout.before == 0 && self.layout.has_header {
+                self.check_header(is_accepted);
+            }
+        }
+    }
+
+    fn check_header(&mut self, is_accepted: bool) {
         // Rows may leave out the cells at the end that have no name.
         let named = (0..self.row.len()).rfind(|at| !self.row[*at].trim().is_empty()).map_or(0, |at| at + 1);
         self.widths = Some(named..=self.row.len());
-        if position.taken > 0 {
+        if is_accepted {
             return;
         }
         if let Some(fault) = self.start.fault {
@@ -298,7 +355,7 @@ fn reader(separator: u8) -> ReaderBuilder {
 /// A copy opens the file anew.
 impl Clone for CsvConnector {
     fn clone(&self) -> Self {
-        CsvConnector { path: self.path.clone(), open: None, ..*self }
+        CsvConnector { path: self.path.clone(), open: None, cutter: None, ..*self }
     }
 }
 

@@ -33,6 +33,11 @@ pub struct Text<R> {
 }
 
 impl Text<Bytes> {
+    /// Wraps a text that is decoded already.
+    pub fn decoded(text: Vec<u8>) -> Self {
+        Text { from: Box::new(io::empty()), decoder: None, ready: Cursor::new(text), is_at_end: true }
+    }
+
     /// Opens a file; one in Windows-1252 says nothing of it, so its reader must.
     pub fn open(path: &str, is_windows_1252: bool) -> Self {
         let file = File::open(path).unwrap_or_else(|error| {
@@ -108,6 +113,9 @@ fn without_mark(bytes: &[u8]) -> &'static Encoding {
 
 impl<R: Read> Read for Text<R> {
     fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
+        if self.decoder.is_none() && self.ready.fill_buf()?.is_empty() {
+            return self.from.read(out);
+        }
         while self.ready.fill_buf()?.is_empty() && !self.is_at_end {
             let mut bytes = vec![0; PIECE_BYTES];
             let count = self.from.read(&mut bytes)?;

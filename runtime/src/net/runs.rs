@@ -21,6 +21,8 @@ pub(crate) struct Scopes {
     pub progress: Option<Progress>,
     /// Notified when the node may have armed a timer.
     pub timers_armed: Rc<Notify>,
+    /// Channels whose routing is recorded, each with the partitions of the elements that it has sent in this turn.
+    pub receivers: Vec<(Option<u16>, Vec<u32>)>,
     /// By channel and peer: the elements of the current turn that have not been framed.
     all: Vec<Vec<Run>>,
     /// The channels and receivers that may have elements, in the order of their first ones.
@@ -58,6 +60,7 @@ impl Net {
     #[inline]
     fn append_to_run(&mut self, channel: u16, to: Instance, write: impl FnOnce(&mut Vec<u8>) -> Result<(), WireError>) {
         let Some(peer) = self.peers.index(to) else { return self.cx.counters.dropped += 1 };
+        self.scopes.receivers.iter_mut().filter(|it| it.0 == Some(channel)).for_each(|it| it.1.push(to.part));
         let is_open = |runs: &Vec<Run>| runs.get(peer).is_some_and(|run| run.count > 0);
         if !self.scopes.all.get(usize::from(channel)).is_some_and(is_open) {
             self.scopes.open(&self.cx, &self.peers, channel, to);

@@ -19,7 +19,7 @@ pub struct Clock {
     /// The number of the next batch, or the index after the last window that was closed.
     next: u64,
     /// The window that has begun to admit elements.
-    open: Option<u64>,
+    pub open: Option<u64>,
     /// The number of windows that still run even if they are empty.
     trailing: u64,
     /// The earliest window that cannot be closed yet, although it exists.

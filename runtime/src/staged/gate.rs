@@ -1,12 +1,12 @@
 //! The gate, which delivers each sender's frames up to its marker, and holds the rest until the scope begins again.
 //!
 //! It never stops reading, because all channels share one connection. A frame is a tag byte, followed by a marker or by a *run*: a
-//! `Vec` of elements in the wire encoding.
+//! `Vec` of elements in the wire encoding. The channels of split files have plain bytes instead of runs.
 
 use super::schedule::Schedule;
 use super::{Carried, runs};
 use crate::net::RUN;
-use crate::wire::WireError;
+use crate::wire::{Codec, Wire, WireError};
 use crate::{Channel, Instance, Place, Plan, Reach, Sender};
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
@@ -14,6 +14,9 @@ use std::ops::Range;
 
 /// The memory that a held frame takes beside its bytes.
 const FRAME_OVERHEAD_BYTES: usize = 64;
+
+/// The tag of a frame with plain bytes.
+pub const BYTES: u8 = 8;
 
 /// The last frame of a sender in an epoch or round.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,6 +34,20 @@ pub enum Marker {
     Empty(u64, u64, Vec<u32>),
     /// To the clock: the contents of each carrier at the sender, after the window with this number.
     Carried(u64, Vec<Carried>),
+    /// From the clock to one partition, before the announcement of a window.
+    Verdict(Verdict),
+}
+
+/// The decision of the clock on the elements that one block of a split file has for one `window`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Verdict {
+    pub operator: u32,
+    /// The number of elements.
+    pub count: usize,
+    /// The ascending indices of the late ones.
+    pub late: Vec<usize>,
+    /// The window that closes next, if its elements may enter it already.
+    pub open: Option<u64>,
 }
 
 impl Marker {
@@ -44,6 +61,10 @@ impl Marker {
             Marker::Empty(number, gap, muted) => {
                 out.extend([5].into_iter().chain(number.to_le_bytes()).chain(gap.to_le_bytes()));
                 out.extend(muted.iter().flat_map(|output| output.to_le_bytes()));
+            }
+            Marker::Verdict(verdict) => {
+                out.push(7);
+                Wire::encode(verdict, out).expect("it consists of numbers");
             }
             Marker::Carried(number, all) => {
                 out.extend([6].into_iter().chain(number.to_le_bytes()));
@@ -67,6 +88,7 @@ impl Marker {
                 let carried = |it: &[u8]| Some(Carried { count: word(it.get(..8)?)?, digest: word(&it[8..])? });
                 Some(Marker::Carried(word(rest.get(..8)?)?, rest[8..].chunks(16).map(carried).collect::<Option<_>>()?))
             }
+            [7, rest @ ..] => Wire::decode(rest).ok().map(Marker::Verdict),
             _ => None,
         }
     }
@@ -76,6 +98,7 @@ impl Marker {
 pub fn describe_frame(frame: &[u8], run: impl FnOnce(&[u8]) -> String) -> String {
     match (frame, Marker::decode(frame)) {
         ([RUN, elements @ ..], _) => run(elements),
+        ([BYTES, bytes @ ..], _) => format!("{} bytes", bytes.len()),
         (_, Some(marker)) => format!("marker {marker:?}"),
         (_, None) => "an invalid frame".into(),
     }
@@ -96,7 +119,7 @@ impl Link {
     /// # Errors
     /// Fails if it is neither a run nor a marker.
     pub fn hold(&mut self, frame: &[u8]) -> Result<(), WireError> {
-        if frame.first() != Some(&RUN) && Marker::decode(frame).is_none() {
+        if !matches!(frame, [RUN | BYTES, ..]) && Marker::decode(frame).is_none() {
             return Err(WireError::Message("it is neither a run of elements nor a marker".into()));
         }
         self.held_bytes += frame.len() + FRAME_OVERHEAD_BYTES;
@@ -113,6 +136,16 @@ impl Link {
         self.held_bytes -= frame.len() + FRAME_OVERHEAD_BYTES;
         self.marker = Marker::decode(&frame);
         self.marker.is_none().then_some(frame)
+    }
+
+    /// Removes the bytes before the next [`Marker::Complete`], once that has arrived. Any other marker stays.
+    pub fn next_message(&mut self) -> Option<Vec<u8>> {
+        self.held.iter().find(|frame| frame[0] != BYTES)?;
+        let mut message = Vec::new();
+        while let Some(frame) = self.next_run() {
+            message.extend_from_slice(&frame[1..]);
+        }
+        self.marker.take_if(|marker| *marker == Marker::Complete).map(|_| message)
     }
 
     /// Returns the memory of the frames that have not been delivered.
@@ -147,6 +180,7 @@ impl Gate {
         for requests in schedule.scopes.iter().map(|scope| &scope.gaps.requests) {
             gate.add(plan, me, requests.iter().copied(), requests);
         }
+        gate.add(plan, me, schedule.block_channels(), &[]);
         gate
     }
 
@@ -202,7 +236,12 @@ impl Gate {
 
     /// Returns the links of some channels.
     pub fn links_on<'a>(&'a self, channels: &'a [u16]) -> impl Iterator<Item = usize> + 'a {
-        channels.iter().flat_map(|channel| self.by_channel[usize::from(*channel)].clone().unwrap_or_default())
+        channels.iter().flat_map(|channel| self.links_of_channel(*channel))
+    }
+
+    /// Returns the links of one channel, ordered by member and part.
+    pub fn links_of_channel(&self, channel: u16) -> Range<usize> {
+        self.by_channel[usize::from(channel)].clone().unwrap_or_default()
     }
 
     /// Returns the instances that get this process's markers on a channel.
@@ -241,7 +280,7 @@ mod tests {
 
     #[test]
     fn invalid_frames_are_rejected() {
-        for frame in [&[][..], &[1, 0], &[2, 1, 2], &[4], &[5], &[5; 18], &[6], &[6; 17]] {
+        for frame in [&[][..], &[1, 0], &[2, 1, 2], &[4], &[5], &[5; 18], &[6], &[6; 17], &[7]] {
             assert!(Link::default().hold(frame).is_err(), "{frame:?}");
         }
     }

@@ -28,6 +28,9 @@ pub struct Summary {
     unpublished: Vec<(String, Target, Sink)>,
     /// See [`Schedule::histories`](super::schedule::Schedule::histories).
     histories: Vec<(u64, bool)>,
+    /// Whether its plan has a split input, whose position counts blocks and whose watermarks are apart from their elements.
+    #[serde(default)]
+    has_split_input: bool,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -107,6 +110,7 @@ impl Staged {
             sources: files.map(|(file, has_ended)| self.source(file, *has_ended)).collect(),
             unpublished: outputs.filter(|(.., sink)| sink.is_publishing()).collect(),
             histories: self.schedule.histories.clone(),
+            has_split_input: !self.split_inputs.is_empty(),
         }
     }
 
@@ -143,6 +147,11 @@ impl Staged {
             parts.refuse(&SECTION, why.into());
             return Ok(());
         };
+        if !self.split_inputs.is_empty() || old.iter().any(|it| it.has_split_input) {
+            let why = format!("a run cannot change to or from a plan whose partitions parse a file. {NEW_DIRECTORY}");
+            parts.refuse(&SECTION, why);
+            return Ok(());
+        }
         if let Some(Epoch { name, .. }) = old.iter().flat_map(|it| &it.epochs).find(|epoch| epoch.is_open) {
             let why = format!(
                 "an epoch of `{name}` is partly computed. Run the previous program and plan until it has closed"

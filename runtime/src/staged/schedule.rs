@@ -26,6 +26,48 @@ pub struct Schedule {
     #[cfg(feature = "durable")]
     #[serde(default)]
     pub histories: Vec<(u64, bool)>,
+    #[serde(default)]
+    pub split_inputs: Vec<SplitInput>,
+    #[serde(default)]
+    pub split_outputs: Vec<SplitOutput>,
+}
+
+/// A file that partitions parse.
+#[derive(Clone, Debug, Deserialize)]
+pub struct SplitInput {
+    /// The sources at the root process and at the partitions, as indices into [`Schedule::files`].
+    pub cutter: usize,
+    pub parser: usize,
+    /// The channels to the partitions and back.
+    pub blocks: u16,
+    pub reports: u16,
+    /// Whether it has an entry of `whole`, which always needs more rows.
+    pub feeds_whole: bool,
+    pub windows: Vec<SplitWindow>,
+}
+
+/// A `window` at the partitions that parse a file. Its [`Entry`] has the role of the clock.
+#[derive(Clone, Debug, Deserialize)]
+pub struct SplitWindow {
+    pub operator: u32,
+    /// An index into [`Schedule::scopes`].
+    pub scope: usize,
+    pub size_ms: u64,
+    pub late_after_ms: u64,
+    /// The channels that gather its late elements.
+    pub late: Vec<u16>,
+}
+
+/// A file whose rows partitions format.
+#[derive(Debug, Deserialize)]
+pub struct SplitOutput {
+    /// The `write_to` operators at the root process and at the partitions.
+    pub writer: u32,
+    pub formatter: u32,
+    /// The channel of the formatted rows.
+    pub rows: u16,
+    /// The channel on which the root process deals the elements, if it does.
+    pub dealt: Option<u16>,
 }
 
 /// A channel outside scopes that carries the end of its stream.
@@ -206,5 +248,16 @@ impl Schedule {
             .flat_map(Scope::channels)
             .chain(self.outer.iter().map(|it| it.channel))
             .chain(self.scopes.iter().flat_map(|it| it.gaps.requests.iter().copied()))
+            .chain(self.block_channels())
+    }
+
+    /// Returns the channels between the root processes and the partitions of split inputs.
+    pub fn block_channels(&self) -> impl Iterator<Item = u16> + '_ {
+        self.split_inputs.iter().flat_map(|input| [input.blocks, input.reports])
+    }
+
+    /// Returns whether a source is either side of a split input.
+    pub fn is_split(&self, file: usize) -> bool {
+        self.split_inputs.iter().any(|input| input.cutter == file || input.parser == file)
     }
 }

@@ -7,7 +7,7 @@
 use super::files::{self, Claim, Contents, Hidden};
 use super::schedule::Kind;
 use crate::answers;
-use crate::limits::SINK_BUFFER_BYTES;
+use crate::limits::{BLOCK_BYTES, SINK_BUFFER_BYTES};
 use crate::net::Blocks;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
@@ -51,6 +51,21 @@ pub struct Rows {
     /// See [`Format::header`].
     #[serde(default)]
     header: Vec<u8>,
+    /// At a partition that formats the rows of a split file: those of the current turn.
+    #[serde(skip)]
+    chunks: Option<Vec<Chunk>>,
+}
+
+/// Consecutive rows that one partition has formatted.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Chunk {
+    pub text: Vec<u8>,
+    /// The offset of the first row that has not been appended.
+    pub start: usize,
+    /// The lengths of the rows from there on.
+    pub lengths: VecDeque<u32>,
+    /// The first row as it would begin a file.
+    pub with_header: Vec<u8>,
 }
 
 impl Rows {
@@ -61,14 +76,39 @@ impl Rows {
 
     /// Creates the state for a connector whose elements have these named fields.
     pub fn with_fields(format: &impl Format, fields: &[&str]) -> Self {
-        Rows { target: format.target(), bytes: Vec::new(), has_any: false, header: format.header(fields) }
+        Rows { target: format.target(), bytes: Vec::new(), has_any: false, header: format.header(fields), chunks: None }
     }
 
     /// Adds the row of an element.
     #[inline]
     pub fn push<T: Serialize + ?Sized>(&mut self, format: &impl Format, element: &T) {
-        format.encode(element, !self.has_any, &mut self.bytes);
-        self.has_any = true;
+        let Some(chunks) = &mut self.chunks else {
+            format.encode(element, !self.has_any, &mut self.bytes);
+            self.has_any = true;
+            return;
+        };
+        let mut chunk = chunks.pop_if(|last| last.text.len() < BLOCK_BYTES).unwrap_or_default();
+        if chunk.lengths.is_empty() {
+            format.encode(element, true, &mut chunk.with_header);
+        }
+        let start = chunk.text.len();
+        format.encode(element, false, &mut chunk.text);
+        chunk.lengths.push_back((chunk.text.len() - start) as u32);
+        chunks.push(chunk);
+    }
+
+    /// Removes the rows for the root process. From the first call on, all rows are kept for it.
+    pub(super) fn take_chunks(&mut self) -> Vec<Chunk> {
+        self.chunks.replace(Vec::new()).unwrap_or_default()
+    }
+
+    /// Moves the next row of `chunk` here, and returns whether there was one.
+    pub(super) fn append_from(&mut self, chunk: &mut Chunk) -> bool {
+        let Some(length) = chunk.lengths.pop_front() else { return false };
+        let row = &chunk.text[chunk.start..][..length as usize];
+        self.bytes.extend_from_slice(if self.has_any { row } else { &chunk.with_header });
+        (chunk.start, self.has_any) = (chunk.start + row.len(), true);
+        true
     }
 }
 

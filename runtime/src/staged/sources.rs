@@ -27,11 +27,15 @@ impl Staged {
         mut action: impl FnMut(&mut Watermark, Option<u64>) -> T,
     ) -> Option<T> {
         let mut result = None;
-        self.operators.visit(operator, &mut |handle| {
+        let mut visit = |handle: Handle<'_>| {
             if let Handle::Window(watermark, first) = handle {
                 result = Some(action(watermark, first));
             }
-        });
+        };
+        match self.state.split_inputs.windows.get_mut(&operator) {
+            Some(windows) => visit(windows.handle()),
+            None => self.operators.visit(operator, &mut visit),
+        }
         result
     }
 
@@ -69,7 +73,9 @@ impl Staged {
             // An idle entry may come back with elements for windows that have gone.
             let passed = window.saturating_add(is_closed.into());
             self.with_watermark(operator, |watermark, _| watermark.passed = watermark.passed.max(passed));
-            if !is_withheld {
+            if let Some(windows) = self.state.split_inputs.windows.get_mut(&operator) {
+                windows.take(window);
+            } else if !is_withheld {
                 self.perform(Action::Admit { operator, window }, net);
             }
         }
@@ -198,7 +204,7 @@ impl Staged {
     }
 
     /// Returns whether the next rows of a file are needed: its epochs admit elements, and it is not ahead of all its readers.
-    fn is_wanted(&mut self, file: usize) -> bool {
+    pub(super) fn is_wanted(&mut self, file: usize) -> bool {
         let fed = |epoch| {
             self.entries(epoch).filter(|it| it.upstream.files.contains(&file)).map(move |it| (epoch, it.operator))
         };
@@ -209,6 +215,7 @@ impl Staged {
             return false;
         }
         fed.is_empty()
+            || self.split_inputs.iter().any(|input| input.cutter == file && input.feeds_whole)
             || self.schedule.outer.iter().any(|outer| outer.upstream.files.contains(&file))
             || fed.into_iter().any(|(epoch, operator)| {
                 let passed = self.with_watermark(operator, |watermark, _| watermark.passed);
@@ -239,13 +246,16 @@ impl Staged {
     pub(super) fn read_files(&mut self, net: &mut Net) -> bool {
         let is_due = std::mem::take(&mut self.state.is_poll_due);
         let wanted: Vec<usize> = (0..self.state.ended.len())
-            .filter(|file| (is_due || !self.state.silent.contains(file)) && self.is_wanted(*file))
+            .filter(|file| {
+                !self.schedule.is_split(*file) && (is_due || !self.state.silent.contains(file)) && self.is_wanted(*file)
+            })
             .collect();
         let is_held = !wanted.is_empty() && is_congested(net);
         if !is_held && wanted.into_iter().filter(|file| self.read(*file, net)).count() > 0 {
             self.advance_all(net);
             net.again();
         }
+        let is_held = self.read_split_files(net) || is_held;
         for epoch in 0..self.steps.len() {
             match self.schedule.scopes[epoch].kind {
                 Kind::Batches => self.start_batch(epoch),
@@ -258,7 +268,7 @@ impl Staged {
 }
 
 /// Returns whether sources must wait. The answer is logged, because it depends on the speed of other processes.
-fn is_congested(net: &Net) -> bool {
+pub(super) fn is_congested(net: &Net) -> bool {
     static IS_DRAINING: LazyLock<bool> = LazyLock::new(|| std::env::var_os(crate::guard::DRAINING).is_some());
     answers::io(|| vec![u8::from(net.peers.is_congested(&net.cx) || *IS_DRAINING)]) == [1]
 }

@@ -2,11 +2,11 @@
 //!
 //! The steps of all processes are projections of one total order. The process that is furthest behind can therefore always proceed.
 
-use super::gate::{Gate, Marker};
+use super::gate::{BYTES, Gate, Marker};
 use super::schedule::{Kind, Schedule};
 use super::{Action, Staged, runs};
-use crate::limits::EMPTY_WINDOWS_PER_TURN;
-use crate::{Net, Place, Plan};
+use crate::limits::{BLOCK_BYTES, EMPTY_WINDOWS_PER_TURN};
+use crate::{Instance, Net, Place, Plan};
 
 /// One step. Scopes are indices into the schedule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -111,7 +111,11 @@ impl Staged {
         match step {
             Step::Cut => self.cut(epoch, net),
             Step::Follow => match self.announcement(epoch) {
-                Some(Marker::Epoch(number)) => self.begin(epoch, number, 0, Vec::new()),
+                Some(Marker::Verdict(verdict)) => self.apply_verdict(epoch, &verdict, net),
+                Some(Marker::Epoch(number)) => {
+                    self.admit_split(epoch, number, net);
+                    self.begin(epoch, number, 0, Vec::new())
+                }
                 Some(Marker::Empty(number, gap, muted)) => self.begin(epoch, number, gap, muted),
                 Some(_) => Next::End,
                 None => Next::Wait,
@@ -176,6 +180,7 @@ impl Staged {
                 sink.seal(number, context)
             },
         );
+        self.flush_split_outputs(net);
         if let Some(next) = self.schedule.scopes[scope].stages.get(stage + 1) {
             send(&self.gate, &next.channels, Marker::Complete, net);
         }
@@ -225,9 +230,31 @@ impl Staged {
 pub fn send(gate: &Gate, channels: &[u16], marker: Marker, net: &mut Net) {
     net.send_runs();
     for channel in channels.iter().copied().filter(|channel| !gate.receivers(*channel).is_empty()) {
-        net.send_encoded(channel, gate.receivers(channel), &|out| {
-            marker.encode(out);
-            Ok(())
-        });
+        send_to(channel, gate.receivers(channel), &marker, net);
     }
+}
+
+/// Sends a marker to some receivers of a channel that has no unframed elements.
+pub fn send_to(channel: u16, to: &[Instance], marker: &Marker, net: &mut Net) {
+    net.send_encoded(channel, to, &|out| {
+        marker.encode(out);
+        Ok(())
+    });
+}
+
+/// Sends bytes of any length, which the receiver gets from [`Link::next_message`](super::gate::Link::next_message).
+pub fn send_message(channel: u16, to: Instance, message: &[u8], net: &mut Net) {
+    for piece in message.chunks(2 * BLOCK_BYTES) {
+        send_bytes(channel, &[to], piece, net);
+    }
+    send_to(channel, &[to], &Marker::Complete, net);
+}
+
+/// Sends one frame of plain bytes.
+pub fn send_bytes(channel: u16, to: &[Instance], bytes: &[u8], net: &mut Net) {
+    net.send_encoded(channel, to, &|out| {
+        out.push(BYTES);
+        out.extend_from_slice(bytes);
+        Ok(())
+    });
 }

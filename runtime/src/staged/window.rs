@@ -1,9 +1,10 @@
 //! The state of a `window` operator. Windows are identified by their index: their start divided by their size.
 
 use super::Handle;
+use super::gate::Verdict;
 use crate::limits::{IDLE_JUMP_MS_MAX, JUMP_WINDOWS_MAX, LATE_WINDOWS_MAX};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 /// The progress of event time at one entry.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -37,6 +38,12 @@ pub struct Watermark {
     /// Whether a jump was reported since the process started.
     #[serde(skip)]
     pub(super) has_warned: bool,
+    /// The times that [`Windows::hold`] has got in this turn.
+    #[serde(skip)]
+    pub(super) unreported_ms: Vec<u64>,
+    /// The input of [`Windows::judge`].
+    #[serde(skip)]
+    pub(super) verdict: Verdict,
 }
 
 impl Watermark {
@@ -92,13 +99,16 @@ impl Watermark {
 pub struct Windows<T> {
     watermark: Watermark,
     waiting: BTreeMap<u64, Vec<T>>,
+    /// At a partition of a split file: the elements without a verdict, each after its window.
+    #[serde(default = "VecDeque::new")]
+    held: VecDeque<(u64, T)>,
 }
 
 impl<T> Windows<T> {
     /// Creates the state for windows of `size_ms`, whose watermark is `late_after_ms` behind the largest time.
     pub fn new(size_ms: u64, late_after_ms: u64) -> Self {
         let watermark = Watermark { size_ms, late_after_ms, ..Watermark::default() };
-        Windows { watermark, waiting: BTreeMap::new() }
+        Windows { watermark, waiting: BTreeMap::new(), held: VecDeque::new() }
     }
 
     /// Stores an element, or returns it if it is late.
@@ -125,6 +135,24 @@ impl<T> Windows<T> {
         mark.observe(time_ms);
         self.waiting.entry(window).or_default().push(element);
         None
+    }
+
+    /// Stores an element of a split file until the clock has decided whether it is late.
+    #[inline]
+    pub fn hold(&mut self, time_ms: u64, element: T) {
+        self.watermark.unreported_ms.push(time_ms);
+        self.held.push_back((time_ms / self.watermark.size_ms, element));
+    }
+
+    /// Applies the clock's verdict on the oldest held elements, and returns the late ones.
+    pub fn judge(&mut self) -> Vec<T> {
+        let (Verdict { count, late, .. }, mut refused) = (std::mem::take(&mut self.watermark.verdict), Vec::new());
+        for (index, (window, element)) in self.held.drain(..count.min(self.held.len())).enumerate() {
+            let is_late = late.get(refused.len()) == Some(&index);
+            let queue = if is_late { &mut refused } else { self.waiting.entry(window).or_default() };
+            queue.push(element);
+        }
+        refused
     }
 
     /// Removes the waiting elements of a window.

@@ -180,6 +180,7 @@ impl Source<'_> {
 /// Whether two operators do the same with elements of the same types, wherever they are.
 fn is_same(plan: &PhysicalPlan, id: OperatorId, source: &PhysicalPlan, other: OperatorId) -> bool {
     let (op, known) = (plan.op(id), source.op(other));
+    let op = if let Op::Read { .. } | Op::Write(_) = op { &suki_ir::scope::split::with_mark(op, false) } else { op };
     let is_keyed = |plan: &PhysicalPlan, id: OperatorId| {
         let first = plan.inputs(id).first();
         first.is_some_and(|input| plan.shape(*input) == Shape::Keyed)

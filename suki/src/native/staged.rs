@@ -44,9 +44,10 @@ impl Instance {
     /// Performs any action but [`Action::Clear`], as far as it concerns this instance.
     pub fn perform(&self, plan: &PhysicalPlan, action: Action, net: &mut Net) -> usize {
         let is_named = |id: OperatorId| match action {
-            Action::Read { operator } | Action::Admit { operator, .. } | Action::Mute { operator, .. } => {
-                id.0 == operator
-            }
+            Action::Read { operator }
+            | Action::Judge { operator }
+            | Action::Admit { operator, .. }
+            | Action::Mute { operator, .. } => id.0 == operator,
             Action::Close { tick, .. } => plan.clock(id) == Some(TickId(tick)),
             Action::Advance { scope } | Action::Clear { scope } => plan.scope(id) == Some(TickId(scope)),
         };
@@ -76,6 +77,7 @@ pub(super) fn lowered(plan: &PhysicalPlan, mut makes: Vec<Option<Make>>) -> Vec<
         makes[id.index()] = element.and_then(|element| match plan.op(id) {
             // The aggregate is read in place.
             Op::Snapshot(_) => Some(Make::new([element], element, |_| {})),
+            Op::Read { .. } | Op::Write(_) => makes[stages.origin(id).index()].clone(),
             op => (element.plain)(op),
         });
     }

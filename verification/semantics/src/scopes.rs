@@ -15,7 +15,7 @@ use crate::{Bounds, EvalContext, InterpretError, Value, ValueId};
 pub use cuts::{Evaluation, evaluate};
 use rustc_hash::FxHashMap;
 use std::collections::BTreeMap;
-use suki_ir::scope::{entered, entries};
+use suki_ir::scope::{entered, entries, split};
 use suki_ir::{Kind, Op, OperatorId, Program, TickId, TickKind};
 
 /// The elements of one stream at each instance of its location, ordered by member and then by partition.
@@ -93,6 +93,8 @@ impl<'p> Epochs<'p> {
         let result = |id: OperatorId| {
             let is_observed = matches!(self.layout.op(id), Op::Write(_) | Op::AllTicks);
             let input = *self.layout.program.operator(id).inputs.first().filter(|_| is_observed)?;
+            let dealt = split::ordering_exchange(self.layout.program, &self.layout.streams, id);
+            let input = dealt.map_or(input, |exchange| self.layout.input(exchange, 0));
             let elements = streams.get(&input).filter(|_| self.layout.streams[input.index()].scope == Some(scope))?;
             Some((id, elements.iter().flatten().map(|x| context.store.value(*x)).collect()))
         };
@@ -114,6 +116,12 @@ impl<'p> Epochs<'p> {
                 Task::Operator(id) => {
                     let (op, instances) = (self.layout.op(id), self.instances(id).len());
                     let mut made = match op {
+                        // Any partition may have parsed a row.
+                        _ if split::source(self.layout.program, id).is_some() => {
+                            let rows = streams.remove(&id).unwrap_or_default().concat();
+                            let share = |part| rows.iter().copied().skip(part).step_by(instances).collect();
+                            (0..instances).map(share).collect()
+                        }
                         _ if entered(op).is_some() => streams.remove(&id).unwrap_or_default(),
                         Op::Number { .. } => vec![vec![context.store.number(number)]; instances],
                         _ if matches!(op.kind(), Kind::Hop | Kind::Move) => self.channel(id, &streams, context)?,

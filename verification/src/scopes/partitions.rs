@@ -2,6 +2,7 @@
 
 use super::{Checked, Claims, require};
 use crate::operators::any_aggregate;
+use suki_ir::scope::split;
 use suki_ir::{Closure, Op, OperatorId, Shape, connectors};
 use suki_rewrites::{Distribution, Key};
 use suki_subset::Value;
@@ -15,6 +16,11 @@ impl Claims<'_> {
             let reads_helper = self.inputs(id).iter().any(|input| self.is_split(*input));
             require(!reads_helper || self.is_channel(id), "it must read its input at the root process")?;
             return require(*claimed == Distribution::One, "a root process has the whole stream");
+        }
+        if let Op::Number { .. } = self.op(id) {
+            let pairs = |reader: &OperatorId| *self.op(*reader) == Op::CrossSingleton && self.inputs(*reader)[0] != id;
+            require(self.readers[id.index()].iter().all(pairs), "each partition would emit the number")?;
+            return require(*claimed == Distribution::Replicated, "every partition has the number");
         }
         let key = match claimed {
             Distribution::Hash(key) => Some(key),
@@ -30,7 +36,11 @@ impl Claims<'_> {
             any_aggregate!() if self.streams[id.index()].shape == Shape::Keyed => self.groups(id, &[&first], key),
             Op::Join { until: None } => self.groups(id, &[&first, &first], key),
             Op::AntiJoin => self.groups(id, &[&first, &Key::whole()], key),
-            Op::Unique => {
+            Op::Sort => {
+                self.keys.canonical_type(&self.streams[id.index()].element)?;
+                self.keeps_key(id, key, &|| Value::Element)
+            }
+            Op::Unique | Op::Delta => {
                 self.keys.canonical_type(&self.streams[id.index()].element)?;
                 self.key_of(self.inputs(id)[0])?;
                 self.keeps_key(id, key, &|| Value::Element)
@@ -38,6 +48,15 @@ impl Claims<'_> {
             op if connectors::calls_program(op) => Err("an external program must be called by one process".into()),
             Op::Filter(_) | Op::Entries | Op::Unordered | Op::Union | Op::DeferTick { init: None } => {
                 self.keeps_key(id, key, &|| Value::Element)
+            }
+            Op::Scan { .. } if self.streams[id.index()].shape == Shape::Keyed => self.groups(id, &[&first], key),
+            Op::Persist | Op::NextRound => self.keeps_key(id, key, &|| Value::Element),
+            Op::Batch(_) | Op::AllTicks if self.keeps_epoch(id) => self.keeps_key(id, key, &|| Value::Element),
+            Op::Read { .. } | Op::Window { .. } | Op::Late if split::source(self.plan, id).is_some() => {
+                require(key.is_none(), "the rows of a file have no known key")
+            }
+            Op::CrossSingleton if matches!(self.op(self.inputs(id)[1]), Op::Number { .. }) => {
+                require(key.is_none(), "the results of a `cross_singleton` have no known key")
             }
             Op::Map(f) => self.keeps_key(id, key, &|| self.keys.consumed(f.text())),
             Op::FilterMap(f) => self.keeps_key(id, key, &|| self.keys.consumed(f.text()).if_some()),

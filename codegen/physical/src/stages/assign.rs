@@ -79,6 +79,10 @@ impl Assignment {
         while assignment.raise(program, streams) {}
         let is_bound = assignment.bound_to_readers(program);
         assignment.sink(program, streams, live, &is_bound);
+        // The snapshots of other programs depend on the stages that they have without this.
+        if program.is_placed() {
+            assignment.keep_with_borrowed_inputs(program);
+        }
         for id in assignment.order.clone() {
             assignment.placements[id.index()] = assignment.placement(program, streams, id, is_bound[id.index()]);
         }
@@ -156,6 +160,18 @@ impl Assignment {
                 readers[id.index()].iter().map(needed).min().filter(|_| is_free || is_bound[id.index()])
             {
                 self.stages[id.index()] = stage;
+            }
+        }
+    }
+
+    /// Moves the maps of a `cross_singleton` back to its stage, because its elements cannot pass to another tick.
+    fn keep_with_borrowed_inputs(&mut self, program: &Program) {
+        for id in &self.order {
+            let operator = program.operator(*id);
+            if matches!(operator.op, Op::Map(_) | Op::FilterMap(_) | Op::FlatMap(_))
+                && program.operator(operator.inputs[0]).op == Op::CrossSingleton
+            {
+                self.stages[id.index()] = self.stages[operator.inputs[0].index()];
             }
         }
     }

@@ -8,7 +8,7 @@ use super::identity::Identities;
 use super::{Lowered, Stages};
 use std::collections::BTreeMap;
 use suki_ir::dataflow::Dataflow;
-use suki_ir::scope::Gaps;
+use suki_ir::scope::{Gaps, split};
 use suki_ir::{Op, Operator, OperatorId, Program, Shape, Stream, Tick, TickId, TickKind};
 
 /// Lowers a checked program with scopes.
@@ -20,8 +20,16 @@ pub(super) fn lower(written: &Program, streams: &[Stream], dataflow: &Dataflow) 
     let windows = written.scopes().filter(|scope| matches!(written.tick_kind(*scope), TickKind::Windows { .. }));
     let gaps = windows.map(|scope| (scope, Gaps::of(written, streams, scope))).collect();
     let (ends, identities) = (Ends::of(written, streams), Identities::of(written, streams));
-    let stages =
-        Stages { written: written.clone(), assignment, origins, ticks: BTreeMap::new(), ends, identities, gaps };
+    let stages = Stages {
+        written: written.clone(),
+        assignment,
+        origins,
+        ticks: BTreeMap::new(),
+        ends,
+        identities,
+        gaps,
+        splits: BTreeMap::new(),
+    };
     let mut lowering = Lowering {
         before: &program,
         shapes: streams,
@@ -33,8 +41,13 @@ pub(super) fn lower(written: &Program, streams: &[Stream], dataflow: &Dataflow) 
     for id in dataflow.order.iter().copied() {
         lowering.operator(id);
     }
+    for id in dataflow.order.iter().copied().filter(|id| split::is_marked(&written.operator(*id).op)) {
+        lowering.split_file(id);
+    }
     let Lowering { mut program, streams, stages, .. } = lowering;
     let mut lowered = Dataflow::of(&program, &streams);
+    // No operator reads the blocks that a root process cuts.
+    lowered.order.extend(stages.splits.values().filter(|id| program.operator(**id).inputs.is_empty()));
     lowered.frees.clone_from(&dataflow.frees);
     lowered.frees.resize(streams.len(), false);
     // Only now, because `next_round` is live even if nothing reads it.
@@ -101,6 +114,21 @@ impl Lowering<'_> {
             (Placement::Tick, shape) => shape,
         };
         (self.streams[id.index()].shape, self.streams[id.index()].clock) = (shape, tick);
+    }
+
+    /// Adds the counterpart of an operator with `#[split]`: the `read_from` that cuts blocks at the root process, or the `write_to`
+    /// that formats rows at the partitions. Neither emits elements, so the `gather` behind the latter carries only its rows.
+    fn split_file(&mut self, id: OperatorId) {
+        let (written, added) = (self.before.operator(id), OperatorId::new(self.streams.len()));
+        let gather = written.inputs.first().map(|gather| &mut self.program.operators[gather.index()]);
+        let input = gather.map(|gather| std::mem::replace(&mut gather.inputs[0], added));
+        let at = input.map_or(self.before.family(self.streams[id.index()].at), |input| self.streams[input.index()].at);
+        let operator = Operator::new(split::relocated(written.op.clone(), at), input.into_iter().collect());
+        let name = written.name.as_ref().map(|name| format!("{name}_split"));
+        self.program.operators.push(Operator { name, span: written.span, ..operator });
+        self.streams.push(Stream { at, ..self.streams[id.index()].clone() });
+        self.stages.origins.push(id);
+        self.stages.splits.insert(id, added);
     }
 
     /// Returns the tick for the scope, stage and location of a written stream.

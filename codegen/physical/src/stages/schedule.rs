@@ -1,5 +1,7 @@
 //! The stages of a plan in the form that `suki_runtime::staged` reads, and the channels and timers that its protocol adds.
 
+mod splits;
+
 use super::Stages;
 use super::ends::causes;
 use crate::topology::number;
@@ -57,7 +59,7 @@ impl Schedule {
         // Snapshots refer to sources by position, and earlier releases had no polled ones.
         let files =
             plan.order().filter(|id| matches!(plan.op(*id), Op::Read { .. })).chain(plan.order().filter(is_polled));
-        let sinks = plan.order().filter(|id| matches!(plan.op(*id), Op::Write(_)));
+        let sinks = plan.order().filter(|id| matches!(plan.op(*id), Op::Write(_)) && stages.origin(*id) == *id);
         let mut participants: BTreeMap<TickId, BTreeSet<LocationId>> = BTreeMap::new();
         for id in &stages.assignment.order {
             let scopes = plan.scope(*id).into_iter().flat_map(|own| plan.program.enclosing(own));
@@ -85,10 +87,12 @@ impl Schedule {
         let sinks: Vec<Value> = sinks.map(sink).collect();
         let is_finite = scope::is_finite(&stages.written, streams);
         let late_files: Vec<_> = plan.order().filter(|_| is_finite).filter_map(|id| builder.late_file(id)).collect();
+        let (split_inputs, split_outputs) = (builder.split_inputs(), builder.split_outputs(streams));
         let text = json!({
             "scopes": scopes, "files": files, "sinks": sinks, "polls": polls, "is_finite": is_finite, "outer": outer,
             "late_files": late_files, "histories": builder.histories(),
             "is_end_blocked": scope::end_obstacle(&stages.written).is_some(),
+            "split_inputs": split_inputs, "split_outputs": split_outputs,
         });
         Schedule { text: text.to_string(), ..builder.schedule }
     }
@@ -142,8 +146,9 @@ impl Builder<'_> {
         };
         let timer = period_ms.map(|period_ms| self.timer(format!("{}_clock", tick.name), tick.at, period_ms));
         let entry = |id: &OperatorId| {
+            let (at, upstream) = self.entry_at_clock(*id).unwrap_or_else(|| (plan.at(*id), self.upstream(*id)));
             json!({
-                "operator": id.0, "name": plan.label(*id), "role": role(plan.at(*id)), "upstream": self.upstream(*id),
+                "operator": id.0, "name": plan.label(*id), "role": role(at), "upstream": upstream,
                 "is_finite": self.stages.ends.is_finite[plan.input(*id, 0).index()], "is_live": self.is_live(*id),
             })
         };
@@ -201,8 +206,9 @@ impl Builder<'_> {
         }
         let used = connectors::uses_of(plan.op(id)).pop().filter(|used| !used.is_read)?;
         let is_late = |id: OperatorId| *plan.op(id) == Op::Late;
-        let found = causes(plan.written(), vec![id], |id| !is_late(id) && scope::is_elementwise(plan.op(id)));
-        let has_only_late = found.into_iter().all(|id| is_late(id) || scope::is_elementwise(plan.op(id)));
+        let passes = |id: OperatorId| scope::is_elementwise(plan.op(id)) || matches!(plan.op(id), Op::Gather { .. });
+        let found = causes(plan.written(), vec![id], passes);
+        let has_only_late = found.into_iter().all(|id| is_late(id) || passes(id));
         let users =
             connectors::uses(plan.written()).into_iter().filter(|other| other.argument == used.argument).count();
         (has_only_late && users == 1).then_some((role(at), used.argument?))

@@ -34,7 +34,7 @@ struct Row<'r> {
 }
 
 impl<'r> Row<'r> {
-    fn cell(self, at: usize, name: Option<&'static str>) -> Cell<'r> {
+    fn cell(self, at: usize, name: Option<&'r str>) -> Cell<'r> {
         let decimal = self.layout.decimals.get(at).copied().unwrap_or(self.layout.decimal);
         Cell { text: self.row.get(at).unwrap_or(""), at, name, decimal }
     }
@@ -91,7 +91,7 @@ impl<'de> Deserializer<'de> for Row<'_> {
 
 impl Row<'_> {
     fn names(self) -> String {
-        listed(self.layout.columns.iter().map(|(name, _)| *name))
+        listed(self.layout.columns.iter().map(|(name, _)| name.as_str()))
     }
 }
 
@@ -110,7 +110,7 @@ impl<'de> MapAccess<'de> for Columns<'_> {
     }
 
     fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, Error> {
-        let (name, at) = self.row.layout.columns[self.next];
+        let (ref name, at) = self.row.layout.columns[self.next];
         self.next += 1;
         seed.deserialize(self.row.cell(at, Some(name)))
     }
@@ -139,7 +139,7 @@ impl<'de> SeqAccess<'de> for Cells<'_> {
 struct Cell<'r> {
     text: &'r str,
     at: usize,
-    name: Option<&'static str>,
+    name: Option<&'r str>,
     decimal: Decimal,
 }
 

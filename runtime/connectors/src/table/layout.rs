@@ -19,13 +19,13 @@ const ROWS_MAX: usize = 200;
 const MISSING: [&str; 9] = ["n_a", "na", "nan", "inf", "infinity", "null", "none", "nil", "unknown"];
 
 /// The columns of fields, by name.
-type Columns = Vec<(&'static str, usize)>;
+type Columns = Vec<(String, usize)>;
 
 /// A sample, the rows up to the one that names columns, and these.
 type Named<'s> = (&'s Sample, usize, Columns);
 
 /// The layout of a table.
-#[derive(Debug)]
+#[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
 pub struct Layout {
     /// What columns are separated by.
     pub separator: u8,
@@ -197,7 +197,7 @@ fn columns(row: &StringRecord, fields: &'static [&'static str]) -> Result<Column
         let alike = if exact.is_empty() { at(&|cell| plain(cell) == plain(field)) } else { exact };
         match alike.as_slice() {
             [] => {}
-            [one] => found.push((*field, *one)),
+            [one] => found.push(((*field).to_string(), *one)),
             [first, second, ..] => {
                 return Err(format!("columns {} and {} are both named `{field}`: rename one", first + 1, second + 1));
             }

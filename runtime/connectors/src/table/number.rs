@@ -103,7 +103,7 @@ fn meaning(digits: &str) -> Meaning {
 }
 
 /// The sign before decimals in a column.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Decimal {
     /// The program states it, or the numbers of the column agree on it.
     Known(char),

@@ -29,7 +29,7 @@ pub struct RowStart {
 }
 
 /// Where all separators of a table have spaces.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Spaces {
     pub before: bool,
     pub behind: bool,
@@ -58,6 +58,12 @@ pub struct Unspaced<R> {
 impl<R: Read> Unspaced<R> {
     pub fn new(from: R, separator: u8, spaces: Spaces) -> Self {
         Unspaced { from, scanner: Scanner::new(separator, spaces), ready: Vec::new(), start: 0, is_at_end: false }
+    }
+
+    /// Sets the number of the first line.
+    pub fn starting_at(mut self, line: u64) -> Self {
+        self.scanner.line = line;
+        self
     }
 
     /// Returns the start of the row that was just read, up to the offset `end`.

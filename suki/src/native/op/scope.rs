@@ -49,10 +49,14 @@ pub fn window<T: Element>(time: impl Fn(&T) -> u64 + Send + Sync + 'static) -> M
         let kind = site.op().tick().map(|tick| plan.program.tick_kind(tick));
         let Some(TickKind::Windows { size_ms, late_after_ms, .. }) = kind else { return };
         let windows = site.lasting(Windows::<T>::new(size_ms, late_after_ms));
-        let late: Outlet<T> = site.readers_where(|op| *op == Op::Late);
+        let [late, judged_late]: [Outlet<T>; 2] = [(); 2].map(|()| site.readers_where(|op| *op == Op::Late));
+        let is_split = plan.is_split_window(site.id);
         let timely: Outlet<T> = site.readers_where(|op| *op != Op::Late);
         let (time, offered, taken) = (own.clone(), windows.clone(), windows.clone());
         let offer = move |element: T, net: &mut Net| {
+            if is_split {
+                return offered.borrow_mut().hold(time(&element), element);
+            }
             let refused = offered.borrow_mut().offer(time(&element), element);
             refused.into_iter().for_each(|element| late.push(element, net));
         };
@@ -61,6 +65,9 @@ pub fn window<T: Element>(time: impl Fn(&T) -> u64 + Send + Sync + 'static) -> M
             if let Action::Admit { window, .. } = action {
                 let elements = taken.borrow_mut().take(window);
                 elements.into_iter().for_each(|element| timely.push(element, net));
+            } else if let Action::Judge { .. } = action {
+                let elements = taken.borrow_mut().judge();
+                elements.into_iter().for_each(|element| judged_late.push(element, net));
             }
             0
         });

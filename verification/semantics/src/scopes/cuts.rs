@@ -4,7 +4,7 @@ use super::{Epoch, Epochs, Streams};
 use crate::{Choices, EvalContext, InterpretError, Value, ValueId};
 use std::collections::BTreeMap;
 use suki_ir::dataflow::inputs_first;
-use suki_ir::scope::{Gaps, REQUESTED_WINDOWS_MAX, entries, is_elementwise, is_finite};
+use suki_ir::scope::{Gaps, REQUESTED_WINDOWS_MAX, entries, is_elementwise, is_finite, split};
 use suki_ir::{Op, OperatorId, Order, Program, TickId, TickKind};
 
 /// The distance beyond the largest time, in windows, by which a single element can advance the watermark.
@@ -78,7 +78,11 @@ impl Epochs<'_> {
             let made = match &operator.op {
                 Op::Read { source, .. } => {
                     let rows = files.get(&id).ok_or_else(|| InterpretError::new(format!("no rows for `{source}`")))?;
-                    vec![rows.iter().map(|row| context.store.keep(row)).collect(); self.instances(id).len()]
+                    // The rows of a split file stay together until they have entered an epoch.
+                    let copies = if split::is_marked(&operator.op) { 1 } else { self.instances(id).len() };
+                    let mut made = vec![rows.iter().map(|row| context.store.keep(row)).collect(); copies];
+                    made.resize(self.instances(id).len(), Vec::new());
+                    made
                 }
                 Op::SourceIter { .. } => {
                     let items = |instance: &usize| {
@@ -111,7 +115,7 @@ impl Epochs<'_> {
             let horizon = |largest: u64| {
                 largest.saturating_add(late_after_ms).saturating_add(size_ms.saturating_mul(JUMP_WINDOWS_MAX))
             };
-            // The entry is at the clock, which has one instance.
+            // The first instance has all elements.
             for x in elements.concat() {
                 let time = self.evaluator(entry, self.instances(entry)[0], context).result(0, &[x])?;
                 let time = context.store.as_number(time);

@@ -1,0 +1,91 @@
+//! A file that is cut into blocks yields the elements and the errors that one reader finds.
+
+#![cfg(feature = "csv")]
+
+use serde::{Deserialize, Serialize};
+use std::fmt::Debug;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use suki_connectors::{CsvConnector, JsonLinesConnector, LinesConnector, csv, json_lines, lines};
+use suki_runtime::staged::blocks::{self, BlockSize};
+
+const SIZES: [BlockSize; 3] = [|_| 1, |_| 7, |_| 5_000];
+
+fn saved(name: &str, bytes: &[u8]) -> String {
+    let path = format!("{}/blocks-{name}", env!("CARGO_TARGET_TMPDIR"));
+    std::fs::write(&path, bytes).expect("the folder can be written");
+    path
+}
+
+/// Returns all pieces joined, or the message of the refusal.
+fn outcome<T>(next: impl FnMut() -> Option<Vec<T>>) -> Result<Vec<T>, String> {
+    let all = catch_unwind(AssertUnwindSafe(|| std::iter::from_fn(next).flatten().collect()));
+    all.map_err(|panic| *panic.downcast().expect("it has a message"))
+}
+
+/// Compares both ways of reading, and returns whether the file is valid. With `restarts`, each block comes from a resumed connector.
+#[track_caller]
+fn check<C: Clone, T: Debug + PartialEq>(connector: &C, read: fn(&mut C) -> Vec<T>, restarts: bool) -> bool {
+    let mut whole = connector.clone();
+    let expected = outcome(|| Some(read(&mut whole)).filter(|piece| !piece.is_empty()));
+    for size in SIZES {
+        let mut cutter = connector.clone();
+        let found = outcome(|| {
+            if restarts {
+                cutter = cutter.clone();
+            }
+            let block = Some(blocks::cut(size, || drop(read(&mut cutter)))).filter(|block| !block.is_empty())?;
+            Some(blocks::parse(block, || read(&mut connector.clone())))
+        });
+        assert_eq!(found, expected);
+    }
+    expected.is_ok()
+}
+
+#[test]
+fn quoted_line_breaks_stay_in_their_rows() {
+    let pieces = ["a", ",", " ", "\"", "\n", "\r", "\r\n", "\"b\n\"\"\n\",", "\u{feff}"];
+    let (mut seed, mut valid) = (1_u64, 0);
+    let mut piece = || {
+        seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+        pieces[(seed >> 33) as usize % pieces.len()]
+    };
+    for _ in 0..500 {
+        let text: String = std::iter::once("x\n").chain((0..8).map(|_| piece())).collect();
+        let table = csv(&saved("quotes", text.as_bytes())).separator(',');
+        valid += usize::from(check(&table, CsvConnector::read::<Vec<String>>, false));
+    }
+    assert!((100..450).contains(&valid), "{valid}");
+}
+
+#[test]
+fn later_blocks_have_the_layout_of_the_first() {
+    #[derive(Debug, PartialEq, Serialize, Deserialize)]
+    struct Sale {
+        name: String,
+        price: f64,
+    }
+    let text = format!("sep=;\nSales;\n\nPrice;Name\n1,5;\"{}\"\n1.234;b", "long\n".repeat(900));
+    let wide: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let is_valid = |bytes: &[u8]| check(&csv(&saved("layout", bytes)), CsvConnector::read::<Sale>, true);
+    assert!(is_valid(text.as_bytes()) && is_valid(&wide) && is_valid(b""));
+    assert!(!is_valid(format!("{text}\n1;c;d\n").as_bytes()));
+    assert!(!check(&csv(&saved("layout", b"\n\n1,2\n3,4,5\n")), CsvConnector::read::<(u8, u8)>, true));
+}
+
+#[test]
+fn lines_keep_their_numbers() {
+    for text in [&b"1\r\n\n22\n3"[..], b"", b"1\r2\r", b"1\r2\n3\n", b"1\n\n2\n\xff\n"] {
+        let path = saved("lines", text);
+        check(&json_lines(&path), JsonLinesConnector::read::<u64>, true);
+        check(&lines(&path), LinesConnector::read::<String>, true);
+    }
+}
+
+#[test]
+fn a_file_that_changes_before_a_restart_is_refused() {
+    let mut cutter = lines(&saved("changed", b"a\nb\n"));
+    blocks::cut(SIZES[0], || drop(cutter.read::<String>()));
+    saved("changed", b"c\n");
+    let resumed = || Some(blocks::cut(SIZES[0], || drop(cutter.clone().read::<String>()))).filter(|it| !it.is_empty());
+    assert!(outcome(resumed).is_err_and(|why| why.contains("has changed")));
+}
