@@ -18,7 +18,7 @@ mod gaps;
 mod pinned;
 pub mod split;
 
-pub use ends::{end_obstacle, ends, is_finite, is_poll_timer, polled_source};
+pub use ends::{end_obstacle, ends, is_finite, is_poll_timer, polled_source, unclosed_windows};
 pub use gaps::{Gaps, Query, REQUESTED_WINDOWS_MAX, trailing_windows};
 pub use pinned::{feeders, is_pinned, keeps_ends, sensitive_entries, unfusable};
 

@@ -129,6 +129,9 @@ fn generated(args: &Args, choice: &Choice<'_>, asked: &StopSignal, ui: &Ui) -> R
     let Chosen { program, text, which, workspace, stored } = asked.interruptible(|| choice.of_file(&args.file, ui))?;
     connectors::check(&program, &text)?;
     let ending = args.run.check_ending(Ending::of(&program))?;
+    if let Some(why) = ending.and_then(|_| suki_ir::scope::unclosed_windows(&program)) {
+        return Err(Problem::could_not_run(why).help("`suki-opt explain S0115` shows the fix"));
+    }
     if args.run.runs_workload() && ending.is_none() {
         read::warn_undriven(&program, &read::stem(&args.file), ui);
     }

@@ -3,6 +3,7 @@
 //! Most checks take a [`BackEnd`]. They run by default for the Rust examples, which are built already, and in a campaign for the `.ir` ones.
 
 mod composed;
+mod jobs;
 mod late;
 mod memory;
 
@@ -64,7 +65,7 @@ impl BackEnd {
                 planner.args(plan_flags()).env("SUKI_OPT", env!("CARGO_BIN_EXE_suki-opt"));
                 let planned = run(planner.env("SUKI_PLAN", &plan));
                 let has_helpers = fs::read_to_string(&plan).is_ok_and(|text| text.contains("\nhelper "));
-                assert!(planned.code == 0 && (has_helpers || name == "bfs"), "{planned:?}");
+                assert!(planned.code == 0 && has_helpers, "{planned:?}");
                 let mut command = Rust.command(verb, name, folder);
                 command.env("SUKI_PLAN", plan);
                 command
@@ -395,7 +396,7 @@ fn the_examples_survive_simulated_crashes() {
 
 #[test]
 fn plans_publish_the_same_results_and_survive_simulated_crashes() {
-    [check_word_count, check_nexmark].iter().for_each(|check| check(PlannedRust));
+    [check_word_count, check_search, check_bad_input, check_nexmark].iter().for_each(|check| check(PlannedRust));
     check_simulations(PlannedRust, "10");
 }
 

@@ -37,6 +37,7 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
             "ir/src/check/key.rs::from",
             "ir/src/check/log.rs::check",
             "ir/src/check/observation.rs::check",
+            "ir/src/check/order.rs::is_late_in_file",
             "ir/src/check/order.rs::keyed_hop",
             "ir/src/op.rs::recovers",
             "ir/src/check/recover.rs::of",

@@ -195,6 +195,9 @@ impl<'a> Routes<'a> {
             | Op::FilterIfNone
             | Op::PersistTo { .. } => before(key),
             Op::DeferTick { .. } | Op::Snapshot(_) if self.plan.streams[id.index()].scope.is_some() => before(key),
+            Op::CrossSingleton if self.plan.streams[id.index()].scope.is_some() => {
+                before(&key.over(&Value::Tuple(vec![Value::argument(), Value::Unknown]))?)
+            }
             Op::Barrier(suki_ir::barrier::Step::Hold) => before(key),
             // Without keys, a result need not begin with the key of its argument.
             Op::Scan { .. } | Op::Fold { .. } | Op::Reduce(_) | builtin_aggregate!()

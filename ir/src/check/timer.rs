@@ -19,10 +19,10 @@ pub(super) fn check(graph: &Graph, places: &[Place]) -> Vec<Diagnostic> {
     diagnostics
 }
 
-/// Sources are at a location of the program, never at a part that a plan adds. Only logs have parts.
+/// Sources are at a location of the program, never at a part that a plan adds. Only logs and split files have parts.
 fn away_from_home(graph: &Graph, id: OperatorId) -> Option<Diagnostic> {
     let op = &graph.op(id).op;
-    if op.kind() != Kind::Source || matches!(op, Op::RecoverPart { .. }) {
+    if op.kind() != Kind::Source || matches!(op, Op::RecoverPart { .. }) || crate::scope::split::is_marked(op) {
         return None;
     }
     let at = op.stands_at().filter(|at| graph.is_helper(*at))?;

@@ -1,9 +1,9 @@
 //! Finiteness: the streams that the end of input reaches.
 
-use super::{entered, is_finite_source, of_operators, readers};
-use crate::connectors::READ_MS;
+use super::{entered, is_finite_source, of_operators, readers, upstream};
+use crate::connectors::{READ_MS, polled_file};
 use crate::op::Ticks;
-use crate::{Fact, Kind, Op, OperatorId, Program, Stream, TickId};
+use crate::{Fact, Kind, Op, OperatorId, Program, Stream, TickId, TickKind};
 
 /// Returns the text of the connector, if `op` is a `read_from` that is written out as a `scan` behind a timer.
 pub fn polled_source(op: &Op) -> Option<&str> {
@@ -48,6 +48,27 @@ pub fn end_obstacle(program: &Program) -> Option<OperatorId> {
         node = cause;
     }
     program.operator_ids().find(|id| nodes[id.index()] == node)
+}
+
+/// Explains why a scope of `windows` would never write its last results: only files feed an entry, but their end does not reach it.
+pub fn unclosed_windows(program: &Program) -> Option<String> {
+    let (ends, readers, op) = (ends(program), readers(program), |id: &OperatorId| &program.operator(*id).op);
+    let is_file = |id: &OperatorId| matches!(op(id), Op::Read { .. }) || polled_file(op(id)).is_some();
+    let is_live = |id: &OperatorId| match op(id).kind() {
+        Kind::Source => !is_finite_source(op(id)) && !is_poll_timer(program, *id, &readers[id.index()]),
+        _ => polled_source(op(id)).is_some() && !is_file(id),
+    };
+    program.operator_ids().find_map(|id| {
+        let scope = program.tick(entered(op(&id))?);
+        let is_stuck = matches!(scope.kind, TickKind::Windows { idle_after_ms: None, .. })
+            && !ends[program.operator(id).inputs[0].index()];
+        let causes = is_stuck.then(|| upstream(program, id, |_| true))?;
+        let obstacle = end_obstacle(program).filter(|_| causes.iter().any(is_file) && !causes.iter().any(is_live))?;
+        let (name, obstacle) = (&scope.name, op(&obstacle).name());
+        Some(format!(
+            "the last windows of `{name}` would never close, because the end of its files stops at a `{obstacle}`"
+        ))
+    })
 }
 
 /// The paths of the end of input. A tick or epoch is one node, and so is each operator outside these.

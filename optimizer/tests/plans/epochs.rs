@@ -48,6 +48,28 @@ fn nexmark_is_limited_by_its_source_unless_its_queries_are_expensive() {
     assert!(gain(&outcome) >= 4.0, "{}x\n{}", gain(&outcome), outcome.plan);
 }
 
+const GRAPH: &str = include_str!("../../../benches/jobs/graph.ir");
+
+#[test]
+fn jobs_with_loops_joins_and_sessions_gain_from_20_machines() {
+    for text in [GRAPH, include_str!("../../../benches/jobs/log.ir"), include_str!("../../../benches/jobs/orders.ir")] {
+        let outcome = checked(&Ask { flush: Flush::Turn, ..Ask::machines(20) }, text);
+        assert!(gain(&outcome) >= 5.0, "{}x\n{}", gain(&outcome), outcome.plan);
+    }
+}
+
+#[test]
+fn rates_in_a_loop_grow_with_its_rounds() {
+    let rate = |text: &str, name: &str| {
+        let (program, streams) = read(text);
+        let id = program.operator_ids().find(|id| program.operator(*id).name.as_deref() == Some(name));
+        suki_cost_model::rates(&program, &streams, &Default::default()).of(id.expect("it exists")).total
+    };
+    let looped = program("let x: (u64, u64) = rows.batch(level).union(x.next_round()); let out = x.all_ticks();");
+    assert_eq!([rate(&looped, "x"), rate(&looped.replace("in pane", "in pane: at_most(5000)"), "x")], [10.0, 5000.0]);
+    assert_eq!([rate(GRAPH, "shares"), rate(&GRAPH.replace("(21)", "(2000)"), "shares")], [21.0, 2000.0]);
+}
+
 fn program(statements: &str) -> String {
     format!(
         "struct Hidden {{ id: u64, #[serde(skip)] n: u64 }}
@@ -76,25 +98,38 @@ fn places(statements: &str, op: &str) -> Vec<String> {
     found.map(|id| plan.location(streams[id.index()].at).name.clone()).collect()
 }
 
+const SORTED_GROUPS: &str =
+    "let out = rows.sort().key_by(|x| x.0).fold(|| 0u64, |all, x| *all = *all / 2 + x.1).entries();";
+
 #[test]
 fn traps_are_not_rewritten() {
     let check =
         |statements: &str, op: &str, expected: &[&str]| assert_eq!(places(statements, op), expected, "{statements}");
     // A filter goes to the sender, but not before the `window`, whose watermark it would change.
     check("let out = rows.filter(|x| x.1 > 0);", "filter", &["a_helper"]);
-    check("let out = rows.filter(|x| x.1 > 0);", "window", &["a"]);
+    check("let out = rows.filter(|x| x.1 > 0);", "window", &["a_helper"]);
     check("let out = rows.filter(|x| 7 / x.1 > 0);", "filter", &["b_helper"]);
     check("let out = timed.filter(|x| x.1 > 0);", "filter", &["a"]);
+    check("let out = timed.filter(|x| x.1 > 0);", "read_from", &["a"]);
+    check("let out = rows.union(timed.late().window(pane, |x| x.1).send(b));", "read_from", &["a"]);
     check("let out = rows.sort();", "sort", &["b"]);
     check("let out = rows.sort();", "write_to", &["b"]);
     check("let out = rows.unique().persist().unique();", "unique", &["b_helper", "b"]);
-    check("let out = rows.cross_singleton(pane.number()).map(|(x, n)| x.0 + *n);", "map", &["b"]);
+    check("let out = rows.cross_singleton(pane.number()).map(|(x, n)| x.0 + *n);", "map", &["b_helper"]);
+    check("let out = rows.cross_singleton(rows.count()).map(|(x, n)| x.0 + *n);", "map", &["b"]);
+    // A history is never sent, so it cannot be partitioned by two keys.
+    check("let out = rows.join(rows.persist());", "persist", &["b_helper"]);
+    check("let all = rows.persist(); let out = rows.join(all).join(all.map(|x| (x.1, x.0)));", "persist", &["b"]);
+    check(SORTED_GROUPS, "sort", &["b_helper"]);
+    check(&SORTED_GROUPS.replace("|x| x.0)", "|x| x.0 % 4)"), "sort", &["b"]);
+    check(&SORTED_GROUPS.replace("rows.sort()", "timed"), "fold", &["a_helper"]);
+    check(&SORTED_GROUPS.replace("rows.sort()", "timed"), "read_from", &["a"]);
     check("let out = rows.map(|x| Hidden { id: x.0, n: x.1 }).sort();", "map", &["b"]);
     check("let out = rows.reduce(#[commutative] |a, b| a.1 += b.1);", "reduce", &["a_helper", "b"]);
     check("let out = rows.reduce(#[commutative] |a, b| { a.0 += 1; a.1 += b.1; });", "reduce", &["b"]);
     check("let out = rows.fold(|| 0u64, #[commutative] |n, x| *n += 7 / x.1);", "fold", &["b_helper", "b"]);
     let looped = "let x: (u64, u64) = rows.batch(level).union(x.next_round()).unique(); let out = x.all_ticks();";
-    check(looped, "unique", &["b"]);
+    check(looped, "unique", &["b_helper"]);
 }
 
 /// Makes the same replacement in a source and in its widest plan, and expects a refusal.
@@ -102,7 +137,7 @@ fn traps_are_not_rewritten() {
 fn assert_refused(statements: &str, sends_late: bool, [old, new]: [&str; 2], reason: &str) {
     let (plan, certificate) = widest(statements, sends_late);
     assert!(plan.to_string().contains(old), "{plan}");
-    let [source, plan] = [program(statements), plan.to_string()].map(|text| read(&text.replace(old, new)).0);
+    let [source, plan] = [program(statements), plan.to_string()].map(|text| suki_ir::parse(&text.replace(old, new)).0);
     let refusals = check(&source, &plan, &certificate).expect_err(reason);
     assert!(refusals.iter().any(|it| it.to_string().contains(reason)), "{refusals:#?}\n{plan}");
 }
@@ -112,8 +147,12 @@ fn forged_plans_are_rejected() {
     let filter = "let out = rows.filter(|x| x.1 > 0);";
     assert_refused(filter, true, ["x.1 > 0", "7 / x.1 > 0"], "cannot move");
     assert_refused(filter, true, [".unordered()", ".filter(|x| x.1 < 9)"], "observes an order");
-    assert_refused("let out = rows.unique();", false, ["unique()", "persist()"], "needs all of an epoch");
-    assert_refused("let out = rows.unique();", false, ["unique()", "sort()"], "needs all of an epoch");
+    assert_refused("let out = rows.unique();", false, ["unique()", "sort()"], "observes an order");
+    assert_refused(SORTED_GROUPS, false, ["key_by(|x| x.0)", "key_by(|x| x.1)"], "pulled back");
+    assert_refused(filter, false, ["csv(\"in\")", "parquet(\"in\")"], "cannot be split");
+    assert_refused(filter, false, ["filter(|x| x.1 > 0)", "inspect(|x| x.1.to_string())"], "needs all of an epoch");
+    let ordered = "let out = timed.key_by(|x| x.0).fold(|| 0u64, #[commutative] |all, x| *all += x.1).entries();";
+    assert_refused(ordered, false, ["#[commutative] |all", "|all"], "observes an order");
     let hidden = "let out = rows.map(|x| Shown { id: x.0, n: x.1 }); struct Shown { id: u64, n: u64 }";
     assert_refused(hidden, false, ["Shown { id: x.0", "Hidden { id: x.0"], "cannot be sent");
     let sum = "let out = rows.reduce(#[commutative] |a, b| a.1 += b.1);";

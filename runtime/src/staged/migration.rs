@@ -147,16 +147,16 @@ impl Staged {
             parts.refuse(&SECTION, why.into());
             return Ok(());
         };
-        if !self.split_inputs.is_empty() || old.iter().any(|it| it.has_split_input) {
-            let why = format!("a run cannot change to or from a plan whose partitions parse a file. {NEW_DIRECTORY}");
-            parts.refuse(&SECTION, why);
-            return Ok(());
-        }
         if let Some(Epoch { name, .. }) = old.iter().flat_map(|it| &it.epochs).find(|epoch| epoch.is_open) {
             let why = format!(
                 "an epoch of `{name}` is partly computed. Run the previous program and plan until it has closed"
             );
             parts.refuse(&OPEN, why);
+        }
+        if !self.split_inputs.is_empty() || old.iter().any(|it| it.has_split_input) {
+            let why = format!("a run cannot change to or from a plan whose partitions parse a file. {NEW_DIRECTORY}");
+            parts.refuse(&SECTION, why);
+            return Ok(());
         }
         if let Err(why) = self
             .check_histories(&old)

@@ -68,6 +68,9 @@ fn parse(arguments: Vec<String>) -> Result<(RunArgs, ArgMatches), Failure> {
 pub(super) fn run(flow: &Flow, arguments: Vec<String>) -> Result<(), Failure> {
     let (args, matches) = parse(arguments)?;
     let ending = args.check_ending(Ending::of(&flow.program))?;
+    if let Some(why) = ending.and_then(|_| suki_ir::scope::unclosed_windows(&flow.program)) {
+        return Err(Failure::new(why, "`suki-opt explain S0115` shows the fix"));
+    }
     let is_given = |id: &String| matches.value_source(id) == Some(ValueSource::CommandLine);
     if let Some(id) = workload_ids().into_iter().find(is_given).filter(|_| ending.is_some()) {
         return Err(Error::NoClients(format!("--{}", id.replace('_', "-"))).into());

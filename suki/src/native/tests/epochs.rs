@@ -158,14 +158,16 @@ fn all_plans_publish_what_the_program_means() {
 }
 
 fn crashes(seeds: &str) {
-    for executable in executables() {
-        let report = simulate(&executable.simulated(), ["--seeds", seeds].map(String::from).into_iter())
-            .expect("the flag is valid");
-        if let Some(failed) = report.violations.first() {
-            panic!("seed {}: {}: {}\n{}", failed.seed, failed.oracle, failed.why, failed.trace.join("\n"));
-        }
-        assert!(report.faults.values().all(|count| *count > 10), "{report:?}");
+    executables().iter().for_each(|executable| assert_survives_crashes(executable, seeds));
+}
+
+pub fn assert_survives_crashes(executable: &Executable, seeds: &str) {
+    let report =
+        simulate(&executable.simulated(), ["--seeds", seeds].map(String::from).into_iter()).expect("the flag is valid");
+    if let Some(failed) = report.violations.first() {
+        panic!("seed {}: {}: {}\n{}", failed.seed, failed.oracle, failed.why, failed.trace.join("\n"));
     }
+    assert!(report.faults.values().all(|count| *count > 10), "{report:?}");
 }
 
 #[test]

@@ -8,4 +8,5 @@ mod programs;
 mod reference;
 mod run;
 mod saved;
+mod split;
 mod stored;

@@ -12,7 +12,7 @@ use suki_rewrites::epochs::Space;
 
 /// Statements in an epoch. `X` and `Y` are earlier streams, `N` is the new one, and `R` a loop. `HOP` stands for a round trip or
 /// for nothing.
-const STEPS: [&str; 11] = [
+const STEPS: [&str; 15] = [
     "N = X HOP.map(|x| (x.1, x.0));",
     "N = X.union(Y HOP).unique();",
     "N = X HOP.join(Y).map(|x| (x.1.0, x.1.1)).unique();",
@@ -24,6 +24,11 @@ const STEPS: [&str; 11] = [
     "N = X HOP.count().flat_map(|partial| [partial]).map(|x| (x, x));",
     "N = X HOP.cross_singleton(pane.number()).map(|x| (x.0.0, *x.1));",
     "N_all: (u64, u64) = X.batch(R).union(N_all.filter(|x| x.1 < 2) HOP.map(|x| (x.0, x.1 + 2)).next_round()); let N = N_all.all_ticks();",
+    "N = X HOP.sort().key_by(|x| x.0).scan(|| 0, |sum, x, out| { *sum = (*sum * 3 + x.1) % 7; out.push((x.0, *sum)); }).values();",
+    "N = X.anti_join(Y HOP.map(|x| (x.1, x.0)).map(|x| x.0).defer_tick().persist());",
+    "N = X HOP.map(|x| (x.1, x.0)).delta();",
+    "N_all: (u64, u64) = X.batch(R).union(N_new.next_round()).unique().anti_join(N_all.map(|x| x.0).defer_tick().persist());
+     let N_new = N_all HOP.join(Y.batch(R).persist()).map(|x| (x.1.0, x.1.1)); let N = N_all.all_ticks();",
 ];
 
 /// Returns a program of these steps, each with the number of its row and of its second input.
@@ -95,6 +100,6 @@ fn plans_with_epochs_have_the_results_of_their_programs() {
         }
     }
     assert!(with_rows > 20, "{with_rows}");
-    let expected = ["split-epoch", "combine-before-send", "push-down", "partition", "gather"];
+    let expected = ["split-epoch", "split-file", "combine-before-send", "push-down", "partition", "gather"];
     assert!(expected.iter().all(|rule| rules.contains(*rule)), "{rules:?}");
 }
