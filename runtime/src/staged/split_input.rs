@@ -92,7 +92,7 @@ impl Staged {
             if is_exhausted || dealt - judged >= blocks_ahead_max() * parts {
                 return true;
             }
-            if is_congested(net) {
+            if is_congested(net) || is_connecting(net) {
                 return false;
             }
             let block = blocks::cut(block_size, || _ = self.operators.perform(Action::Read { operator }, net));
@@ -209,6 +209,11 @@ impl Staged {
         }
         true
     }
+}
+
+/// Returns whether a peer is not connected. Long turns would make its handshake time out, which can end the fault domain.
+fn is_connecting(net: &Net) -> bool {
+    answers::io(|| vec![u8::from(!answers::is_simulated() && net.peers.missing().next().is_some())]) == [1]
 }
 
 /// A simulation has few blocks, and must reach the limit.
