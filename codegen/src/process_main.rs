@@ -80,7 +80,7 @@ impl Glue<'_> {
         let asks = names_in(node.clone());
         let keep = matches!(used, Use::Process(_) | Use::Simulation).then(|| self.keep(&roles));
         let detour = (matches!(used, Use::Process(_)) && self.plan.stages.is_none()).then(|| self.detour());
-        let ports = matches!(used, Use::Process(_)).then(|| self.ports());
+        let ports = matches!(used, Use::Process(_) | Use::Simulation).then(|| self.ports());
         let types = state::log_types(self.plan);
         let has_types = matches!(used, Use::Process(_)) && types.iter().any(|text| !text.is_empty());
         let types = has_types.then(|| quote!(fn log_types(&self) -> &'static [&'static str] { &[#(#types),*] }));

@@ -50,7 +50,11 @@ pub(crate) fn of_all(plans: &[(&str, &Path)]) -> Files {
     let manifest = format!("{head}\n[dependencies]\n{dependencies}{features}{PROFILE}{SIMULATOR_PROFILE}");
     let names = plans.iter().skip(1).map(|(name, _)| {
         let plan = format_ident!("{name}");
-        quote!(Some(#name) => #plan::main(),)
+        quote!(Some(#name) => #plan::main_with(&callees),)
+    });
+    let programs = plans.iter().map(|(name, _)| {
+        let plan = format_ident!("{name}");
+        quote!((#name, #plan::program()))
     });
     let first: Vec<_> = plans.iter().take(1).map(|(name, _)| format_ident!("{name}")).collect();
     let main = quote! {
@@ -59,7 +63,11 @@ pub(crate) fn of_all(plans: &[(&str, &Path)]) -> Files {
         fn main() -> std::process::ExitCode {
             let mut words = #(#first::arguments())*.flat_map(|it| it.splitn(2, '=').map(String::from).collect::<Vec<_>>());
             let plan = words.find(|word| word == "--plan").and_then(|_| words.next());
-            match plan.as_deref() { #(#names)* _ => #(#first::main())* }
+            // A plan asks the plans of the same kind, whose names differ only in a number.
+            let kind = plan.as_deref().unwrap_or_default().split('_').next().unwrap_or_default();
+            let callees = [#(#programs),*].into_iter().filter(|(name, _)| name.starts_with(kind));
+            let callees: Vec<_> = callees.map(|(_, program)| program).collect();
+            match plan.as_deref() { #(#names)* _ => #(#first::main_with(&callees))* }
         }
     };
     Files::from([("Cargo.toml".into(), manifest), ("src/main.rs".into(), print::file(main, &[]))])
@@ -87,8 +95,8 @@ fn main(plan: &Plan) -> TokenStream {
     claimed.resize(ordered.len(), false);
     let imports = plan.imports();
     let simulate = match plan.is_finite() {
-        true => quote!(suki_simulator::epochs::main(&program)),
-        false => quote!(suki_simulator::main(&program, ::client::Clients, ::client::spec)),
+        true => quote!(let _ = callees; suki_simulator::epochs::main(&program())),
+        false => quote!(suki_simulator::main_with(&program(), callees, ::client::Clients, ::client::spec)),
     };
     quote! {
         #![doc = #docs]
@@ -110,16 +118,25 @@ fn main(plan: &Plan) -> TokenStream {
             match channel { #(#claims)* _ => Vec::new() }
         }
 
-        #[doc = " Reads the flags, simulates, and prints a report."]
-        pub fn main() -> ExitCode {
-            let program = SimulatedProgram {
+        #[doc = " Returns all processes."]
+        pub fn program() -> SimulatedProgram {
+            SimulatedProgram {
                 plan: &PLAN,
                 ordered: &[#(#ordered),*],
                 claimed: &[#(#claimed),*],
                 node: Box::new(node),
                 show: Box::new(show),
                 claims: Box::new(claims),
-            };
+            }
+        }
+
+        #[doc = " Reads the flags, simulates, and prints a report."]
+        pub fn main() -> ExitCode {
+            main_with(&[])
+        }
+
+        #[doc = " Implements `main` for a program that may ask any of the `callees`."]
+        pub fn main_with(callees: &[SimulatedProgram]) -> ExitCode {
             #simulate
         }
     }

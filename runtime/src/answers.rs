@@ -21,7 +21,7 @@ enum Turn {
     Repeated(VecDeque<Vec<u8>>),
 }
 
-thread_local! {
+process_local! {
     static TURN: RefCell<Turn> = const { RefCell::new(Turn::Plain) };
     static WAITED_NS: Cell<u64> = const { Cell::new(0) };
     static CALLED_NS: Cell<u64> = const { Cell::new(0) };

@@ -11,7 +11,7 @@
 //! computes the partition of a request, so either program can change its plan alone.
 
 mod connect;
-mod exchange;
+pub(crate) mod exchange;
 pub(crate) mod interface;
 mod ledger;
 pub(crate) mod lookup;

@@ -18,7 +18,7 @@ const WINDOW_MS: i64 = 2_000;
 /// The variable with which the operator allows stored time to be set back. A node cannot tell whether it is the clocks that are wrong.
 pub const REWIND: &str = "SUKI_REWIND_TIME";
 
-thread_local! {
+process_local! {
     pub(crate) static AGREEMENT: Cell<Agreement> = const { Cell::new(Agreement::Unneeded) };
 }
 
@@ -46,12 +46,13 @@ pub fn now_ms() -> Option<u64> {
 
 /// Returns whether the operator has set [`REWIND`] to 1.
 pub fn may_rewind() -> bool {
-    std::env::var_os(REWIND).is_some_and(|value| value == "1")
+    crate::environment::variable(REWIND).is_some_and(|value| value == "1")
 }
 
 /// Returns the milliseconds since an arbitrary instant. They never decrease.
 pub fn monotonic_ms() -> i64 {
     static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
+    on_simulated_machine!(machine => return machine.world.now_ms().cast_signed());
     ORIGIN.elapsed().as_millis() as i64
 }
 

@@ -18,6 +18,7 @@ use std::sync::LazyLock;
 /// Returns whether a migration runs this process, as [`DRAINING`] states.
 pub fn is_draining() -> bool {
     static IS_DRAINING: LazyLock<bool> = LazyLock::new(|| std::env::var_os(DRAINING).is_some());
+    on_simulated_machine!(machine => return machine.is_draining.get());
     *IS_DRAINING
 }
 

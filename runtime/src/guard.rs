@@ -25,7 +25,7 @@ use std::fmt::{Arguments, Debug};
 /// A message that violates a guard may be in flight, and draining must get past it. The migration then examines the state.
 pub const DRAINING: &str = "SUKI_DRAINING";
 
-thread_local! {
+process_local! {
     static IS_SUSPENDED: Cell<bool> = const { Cell::new(false) };
     static HAS_FIRED: Cell<bool> = const { Cell::new(false) };
 }

@@ -138,6 +138,7 @@ const ASKER_BITS: u64 = (1 << 51) - 1;
 
 /// Draws a random number other than 0.
 pub(crate) fn random_id() -> u64 {
+    on_simulated_machine!(machine => return 1 + machine.world.below(u64::MAX));
     RandomState::new().hash_one(std::process::id()).max(1)
 }
 

@@ -1,7 +1,7 @@
 //! The runtime of generated programs: one process of a program, on one thread.
 //!
 //! **Scope**: `serve` the event loop of a process (a [`Node`] handles arrived messages in turns and sends
-//! through [`Net`]); `process` the state that its tasks share; `turn` the sequence of a turn; `environment` the wall clock and random numbers;
+//! through [`Net`]); `process` the state that its tasks share; `turn` the sequence of a turn; `environment` the wall clock and random numbers; `simulation` whole processes under virtual time;
 //! `turn_log` the write-ahead log, in a `folder`; `quarantine` messages that crash a process; `session` exactly-once delivery across reconnections; `wire` frames, codecs, handshake;
 //! `transport` TCP and Unix sockets, read into a `read_buffer`; `tls` who may connect; `handshake` how clients connect; `membership` addresses; `rejoin` members
 //! that come and go; `client` the load driver, and what
@@ -17,6 +17,9 @@
 
 #![cfg_attr(not(feature = "durable"), allow(dead_code, unused_variables, reason = "only snapshots use them"))]
 
+#[macro_use]
+mod environment;
+
 pub mod answers;
 pub mod ask;
 mod block_file;
@@ -28,7 +31,6 @@ mod cpu_throttle;
 pub mod data_directory;
 pub mod disk;
 mod durable;
-mod environment;
 mod exit;
 pub mod file_lock;
 mod flags;
@@ -71,6 +73,8 @@ mod serve;
 mod service_id;
 pub mod service_metrics;
 mod session;
+#[cfg(feature = "simulation")]
+pub mod simulation;
 mod stage;
 pub mod staged;
 pub mod status;

@@ -66,6 +66,7 @@ impl Logger {
         if self.is_silent {
             return;
         }
+        on_simulated_machine!(machine => return machine.log(event, fields));
         let text = render(now_ms(), level, &self.process, event, fields);
         if let Some(sink) = SINK.get() {
             return sink(level, text.trim_end());

@@ -54,7 +54,7 @@ impl Membership {
     /// # Errors
     /// The path does not exist, or the file is no list of addresses.
     pub fn read(path: &Path) -> Result<Membership, MembershipError> {
-        if path.is_dir() {
+        if crate::disk::is_dir(path) {
             return Ok(Membership::Directory(directory::Directory::new(path)));
         }
         fixed::Fixed::read(path).map(Membership::Fixed)

@@ -5,7 +5,7 @@
 pub(crate) use crate::wire::notice::{Kind, Notice};
 use std::cell::RefCell;
 
-thread_local! {
+process_local! {
     static PENDING: RefCell<Vec<Notice>> = const { RefCell::new(Vec::new()) };
 }
 

@@ -30,7 +30,7 @@ use std::path::Path;
 /// The version of the formats of [`Identity`], [`Wanted`] and [`MembersStatus`].
 pub(crate) const FORMAT: u32 = 1;
 
-thread_local! {
+process_local! {
     static OWN: Cell<Incarnation> = const { Cell::new(Incarnation::FOUNDER) };
 }
 

@@ -5,7 +5,7 @@
 mod accept;
 mod admin;
 mod alone;
-mod change;
+pub(crate) mod change;
 mod dial;
 mod divergence;
 mod earlier_log;
@@ -37,6 +37,7 @@ use crate::turn_log::{TurnLog, executable_fingerprint, own_executable};
 use crate::{Address, ExitReason, JournalError, Node, Options, Place, Plan, ProcessArgs, ServeError, durable};
 pub use panics::install_panic_hook;
 use std::process::{Command, ExitCode};
+use std::rc::{Rc, Weak};
 use tokio::task::{LocalSet, spawn_local};
 
 /// Creates the node of a process.
@@ -162,15 +163,15 @@ pub fn run_embedded(
     on_listening: impl FnOnce(),
 ) -> Result<ExitReason, ServeError> {
     panics::install_for_thread(plan.name(Place { process, member: options.member, part: options.part }));
-    run_hosted(plan, process, options, node, Host::Application(Box::new(on_listening)))
+    run_hosted(plan, process, options, node, Host::Application(Box::new(|_| on_listening())))
 }
 
 /// The owner of the operating system's process.
-enum Host<'a> {
+pub(crate) enum Host<'a> {
     /// The node itself, which therefore handles signals.
     Process,
     /// An application, which is notified when the node listens.
-    Application(Box<dyn FnOnce() + 'a>),
+    Application(Box<dyn FnOnce(Weak<Core>) + 'a>),
 }
 
 fn run_hosted(
@@ -184,7 +185,8 @@ fn run_hosted(
     LocalSet::new().block_on(&runtime, start(plan, process, options, node, host))
 }
 
-async fn start(
+/// Recovers a process and serves until it ends. Must run in a [`LocalSet`] of its own.
+pub(crate) async fn start(
     plan: &'static Plan,
     process: u16,
     mut options: Options,
@@ -289,7 +291,7 @@ async fn start(
             change::isolate_when_asked(&core);
             spawn_local(stop::stop_when(core.clone(), stop::terminated()));
         }
-        Host::Application(on_listening) => on_listening(),
+        Host::Application(on_listening) => on_listening(Rc::downgrade(&core)),
     }
     core.turn.notify_one();
     let end = core.net.borrow().cx.end.clone();

@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 /// The name of a gauge, its description and its value.
 pub type Gauge = (&'static str, &'static str, usize);
 
-thread_local! {
+process_local! {
     static SHARDS: RefCell<BTreeMap<u8, Vec<Gauge>>> = const { RefCell::new(BTreeMap::new()) };
 }
 

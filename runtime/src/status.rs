@@ -11,7 +11,7 @@ use std::cell::{Cell, RefCell};
 /// The most sequences of one log whose progress is stored.
 const ORDERS_MAX: u64 = 1_024;
 
-thread_local! {
+process_local! {
     static LEADS: RefCell<Vec<(TypeId, bool)>> = const { RefCell::new(Vec::new()) };
     static APPLIED: RefCell<Vec<(TypeId, Vec<u64>)>> = const { RefCell::new(Vec::new()) };
     pub(crate) static DIVERGED: Cell<Option<u64>> = const { Cell::new(None) };

@@ -2,8 +2,10 @@
 
 #[cfg_attr(not(feature = "tls"), path = "transport/unencrypted.rs")]
 pub mod encrypted;
-#[cfg(test)]
+#[cfg(any(test, feature = "simulation"))]
 pub mod memory;
+#[cfg(feature = "simulation")]
+pub mod network;
 
 use crate::limits::{CLIENTS_MAX, CONNECT_MS_MAX, KEEP_ALIVE_S, SPARE_DESCRIPTORS};
 use rustix::net::sockopt;
@@ -86,6 +88,8 @@ impl Address {
 pub enum Listener {
     Tcp(TcpListener),
     Unix(UnixListener),
+    #[cfg(feature = "simulation")]
+    Memory(network::Listener),
 }
 
 /// The reading half of a connection.
@@ -98,7 +102,7 @@ pub enum Reading {
     /// Of an encrypted TCP connection.
     Tls(encrypted::Reading),
     /// Of a simulated connection.
-    #[cfg(test)]
+    #[cfg(any(test, feature = "simulation"))]
     Memory(memory::Pipe),
 }
 
@@ -112,13 +116,14 @@ pub enum Writing {
     /// Of an encrypted TCP connection.
     Tls(encrypted::Writing),
     /// Of a simulated connection.
-    #[cfg(test)]
+    #[cfg(any(test, feature = "simulation"))]
     Memory(memory::Pipe),
 }
 
 impl Listener {
     /// Binds an address. A socket file without a listener is replaced.
     pub async fn bind(address: &Address) -> io::Result<Listener> {
+        on_simulated_machine!(machine => return network::Listener::bind(machine, address).map(Listener::Memory));
         match address {
             Address::Tcp(address) => bind_tcp(address).await.map(Listener::Tcp),
             Address::Unix(path) => match UnixListener::bind(path) {
@@ -136,6 +141,8 @@ impl Listener {
         match self {
             Listener::Tcp(listener) => Ok(Address::Tcp(listener.local_addr()?.to_string())),
             Listener::Unix(_) => Ok(asked.clone()),
+            #[cfg(feature = "simulation")]
+            Listener::Memory(_) => Ok(asked.clone()),
         }
     }
 
@@ -144,6 +151,8 @@ impl Listener {
         match self {
             Listener::Tcp(listener) => split_tcp(listener.accept().await?.0),
             Listener::Unix(listener) => Ok(split_unix(listener.accept().await?.0)),
+            #[cfg(feature = "simulation")]
+            Listener::Memory(listener) => Ok(listener.accept().await),
         }
     }
 }
@@ -177,6 +186,10 @@ async fn has_no_listener(path: &Path) -> bool {
 /// # Errors
 /// What the system says.
 pub async fn connect(address: &Address) -> io::Result<(Reading, Writing)> {
+    #[cfg(feature = "simulation")]
+    if let Some(attempt) = network::connect(address) {
+        return attempt.await.map_err(io::Error::other)?;
+    }
     match address {
         Address::Tcp(address) => split_tcp(connect_tcp(address).await?),
         Address::Unix(path) => Ok(split_unix(UnixStream::connect(path).await?)),
@@ -225,7 +238,7 @@ impl Reading {
         match self {
             Reading::Tcp(half) => half.peer_addr().ok().map(|address| address.ip().to_canonical()),
             Reading::Unix(_) | Reading::Tls(_) => None,
-            #[cfg(test)]
+            #[cfg(any(test, feature = "simulation"))]
             Reading::Memory(_) => None,
         }
     }
@@ -239,7 +252,7 @@ impl AsyncRead for Reading {
             Reading::Tcp(half) => Pin::new(half).poll_read(context, buffer),
             Reading::Unix(half) => Pin::new(half).poll_read(context, buffer),
             Reading::Tls(half) => half.poll_read(context, buffer),
-            #[cfg(test)]
+            #[cfg(any(test, feature = "simulation"))]
             Reading::Memory(pipe) => pipe.poll_read(context, buffer),
         }
     }
@@ -256,7 +269,7 @@ impl Writing {
             Writing::Tcp(half) => half.try_write(bytes),
             Writing::Unix(half) => half.try_write(bytes),
             Writing::Tls(half) => half.try_write(bytes),
-            #[cfg(test)]
+            #[cfg(any(test, feature = "simulation"))]
             Writing::Memory(pipe) => pipe.try_write(bytes),
         }
     }
@@ -270,7 +283,7 @@ impl Writing {
             Writing::Tcp(half) => half.writable().await,
             Writing::Unix(half) => half.writable().await,
             Writing::Tls(half) => half.writable().await,
-            #[cfg(test)]
+            #[cfg(any(test, feature = "simulation"))]
             Writing::Memory(pipe) => pipe.writable().await,
         }
     }

@@ -32,7 +32,7 @@ const SIMULATION: &str = "simulation";
 #[derive(Debug, clap::Args)]
 #[group(id = "simulate")]
 pub struct Args {
-    /// The programs or plans (.ir), which are compiled together; `-` reads standard input
+    /// The programs or plans (.ir), which are compiled together and may ask one another; `-` reads standard input
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
 
@@ -61,10 +61,14 @@ pub struct Args {
     trace: bool,
 
     /// Faults to inject: none, or any of crash, restart, pause, partition, drift, delay, loss, reset, link, burst, churn,
-    /// extreme, wipe, zombie, resize, blackout [default: all]
+    /// extreme, wipe, zombie, resize, blackout, power, full, stall, clock [default: all]
     #[arg(long, value_name = "KINDS")]
     faults: Option<String>,
 
+    /// Run only the operators (`elements`), or whole durable `processes`; with `both`, a tenth of the seeds of a program that stores
+    /// state run at both levels
+    #[arg(long, value_name = "LEVEL", default_value = "both", value_parser = ["elements", "processes", "both"])]
+    level: String,
     /// Declare that N members of a location may crash or be cut off without any request being lost; may be repeated
     #[arg(long, value_name = "NAME=N")]
     survives: Vec<String>,
@@ -186,6 +190,7 @@ pub fn of_both(file: &Path, search: &Search, seeds: u64, build: Profile, ui: &Ui
         seed,
         trace,
         faults,
+        level: "both".into(),
         survives,
         bounded,
         set,
@@ -228,8 +233,14 @@ fn each(args: &Args, ui: &Ui, mut then: impl FnMut(&Report) -> Result<(), Proble
     let sources = args.files.iter().map(|file| read::source(file)).collect::<Result<_, _>>()?;
     for (number, (file, source)) in args.files.iter().zip(constants::set_all(sources, &args.set)?).enumerate() {
         let program = read::usable(&source, "simulate", ui)?;
-        let help = "a simulation has only one program; test both together with `suki-opt run`";
-        super::connectors::refuse_ask(&program, "simulate", help)?;
+        let is_given = |callee: &String| args.files.iter().any(|file| read::stem(file) == *callee);
+        if suki_ir::ask::first_callee(&program).is_some_and(|callee| !is_given(&callee)) {
+            super::connectors::refuse_ask(
+                &program,
+                "simulate",
+                "pass the files of both programs to `suki-opt simulate`",
+            )?;
+        }
         let checks = Checks::of(&program);
         let is_finite = Ending::of(&program) == Some(Ending::ByItself);
         if is_finite {
@@ -296,8 +307,11 @@ fn compile(args: &Args, plans: &[Plan<'_>], folder: &RunDirectory, asked: &StopS
         files.entry("Cargo.toml".into()).or_default().push_str(&profiles);
         Ok(files)
     })?;
-    // Only finite programs and the check of retained state need snapshots, whose code takes long to compile.
-    building.is_durable = !args.bounded.is_empty() || plans.iter().any(|plan| Ending::of(&plan.program).is_some());
+    // The code for snapshots takes long to compile. Without it, the log of a whole process only grows.
+    building.is_durable = args.search.durable
+        || args.level == "processes"
+        || !args.bounded.is_empty()
+        || plans.iter().any(|plan| Ending::of(&plan.program).is_some());
     let texts: Vec<&Text> = plans.iter().map(|plan| &plan.text).collect();
     Ok(folder.install(&building.build(&texts, args.build, "", asked, ui)?, &[SIMULATION.to_string()])?)
 }
@@ -329,7 +343,7 @@ fn simulate(
     command.args(["--plan", plan, "--first-seed", &first_seed.to_string(), "--seeds", &seeds.to_string()]);
     command.args(["--jobs", &args.jobs.unwrap_or(cores).to_string()]);
     command.args(["--trace", if args.trace { "yes" } else { "no" }]);
-    command.args(["--mutant", &args.mutant.to_string()]);
+    command.args(["--level", &args.level, "--mutant", &args.mutant.to_string()]);
     if args.search.durable {
         command.args(["--durable", "yes"]);
     }

@@ -57,6 +57,8 @@ pub use scope::ScopeDeclaration;
 #[doc(hidden)]
 pub use serde;
 #[doc(hidden)]
+pub use simulation::campaign;
+#[doc(hidden)]
 pub use suki_runtime::wire::form;
 
 /// The types and traits that most programs need.

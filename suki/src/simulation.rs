@@ -4,10 +4,10 @@ mod play;
 
 use crate::clients::Clients;
 use crate::native::Executable;
-use crate::{Data, Flow, Location, Problems, Protocol, command};
+use crate::{Data, Flow, Location, Problems, Protocol, Services, command};
 use play::Play;
 use std::fmt::Write;
-use suki_simulator::Report;
+use suki_simulator::{Companions, Report};
 
 /// The default number of seeds.
 const SEEDS: u64 = 100;
@@ -47,12 +47,22 @@ pub struct Simulation {
     seeds: u64,
     is_planned: bool,
     flags: Vec<String>,
+    callees: Vec<Result<Flow, Problems>>,
+    successor: Option<Result<Flow, Problems>>,
     inputs: Vec<(&'static str, crate::clients::Value)>,
 }
 
 /// Prepares a deterministic simulation of `program`. See [`Simulation`] for an example.
 pub fn simulate<Places>(program: impl Protocol<Places>) -> Simulation {
-    Simulation { built: crate::build(program), seeds: SEEDS, is_planned: false, flags: Vec::new(), inputs: Vec::new() }
+    Simulation {
+        built: crate::build(program),
+        seeds: SEEDS,
+        is_planned: false,
+        flags: Vec::new(),
+        callees: Vec::new(),
+        successor: None,
+        inputs: Vec::new(),
+    }
 }
 
 impl Simulation {
@@ -63,10 +73,32 @@ impl Simulation {
     }
 
     /// Selects the faults to inject: `none`, or a comma-separated list of `crash`, `restart`, `pause`, `partition`, `drift`,
-    /// `delay`, `loss`, `reset`, `link`, `burst`, `churn`, `extreme`, `wipe`, `zombie`, `resize` and `blackout`. All are enabled
-    /// by default.
+    /// `delay`, `loss`, `reset`, `link`, `burst`, `churn`, `extreme`, `wipe`, `zombie`, `resize`, `blackout`, `power`, `full`,
+    /// `stall`, `clock` and `upgrade`. All are enabled by default.
     pub fn faults(mut self, kinds: &str) -> Self {
         self.flags.extend(["--faults".into(), kinds.into()]);
+        self
+    }
+
+    /// Selects what runs: only the operators (`elements`), or whole durable `processes` with their connections, logs and snapshots.
+    ///
+    /// With `both`, the default, a tenth of the seeds of a program that stores state also run as whole processes.
+    pub fn level(mut self, level: &str) -> Self {
+        self.flags.extend(["--level".into(), level.into()]);
+        self
+    }
+
+    /// Adds a program that this one asks. It runs as written, and has the same faults. All seeds then run whole processes.
+    pub fn callee<Places>(mut self, program: impl Protocol<Places>) -> Self {
+        self.callees.push(crate::build(program));
+        self
+    }
+
+    /// Upgrades a program of services to the version `next` in most seeds, while the workload and the faults continue.
+    ///
+    /// A seed fails if the migration is refused, or if both versions apply the same call. All seeds then run whole processes.
+    pub fn upgrade(mut self, next: Services) -> Self {
+        self.successor = Some(crate::build(self.built.as_ref().map_or(next, |flow| next.named(&flow.name))));
         self
     }
 
@@ -99,6 +131,7 @@ impl Simulation {
     pub fn files(self) -> std::collections::BTreeMap<String, String> {
         let flow = self.built.as_ref().unwrap_or_else(|problems| refuse(problems));
         let executable = executable(flow, self.is_planned);
+        refuse_ask(flow);
         assert!(executable.physical().is_finite(), "{} does not end by itself; use `replies` or `check`", flow.name);
         suki_simulator::epochs::files(&executable.simulated()).unwrap_or_else(|why| panic!("{why}"))
     }
@@ -113,7 +146,14 @@ impl Simulation {
         let flow = self.built.as_ref().unwrap_or_else(|problems| refuse(problems));
         let executable = executable(flow, self.is_planned);
         let seeds = ["--seeds".to_string(), self.seeds.to_string()];
-        match campaign(flow, &executable, seeds.into_iter().chain(self.flags)) {
+        assert!(self.successor.is_none() || flow.services.is_some(), "`upgrade` needs a program of services");
+        let simulated = |built: &Result<Flow, Problems>, is_planned| {
+            self::executable(built.as_ref().unwrap_or_else(|problems| refuse(problems)), is_planned).simulated()
+        };
+        let callees = Vec::from_iter(self.callees.iter().map(|callee| simulated(callee, false)));
+        let successor = self.successor.as_ref().map(|next| simulated(next, self.is_planned));
+        let companions = Companions { callees: &callees, successor: successor.as_ref() };
+        match campaign(flow, &executable, companions, seeds.into_iter().chain(self.flags)) {
             Ok(report) => {
                 if let Some(violation) = violation(flow, &report) {
                     panic!("{violation}");
@@ -137,6 +177,7 @@ impl Simulation {
     pub fn replies<T: Data + Send>(self, port: &str) -> Vec<T> {
         let flow = self.built.as_ref().unwrap_or_else(|problems| refuse(problems));
         let executable = executable(flow, self.is_planned);
+        refuse_ask(flow);
         let told = Play::new(flow, &executable).all(&self.inputs).unwrap_or_else(|error| panic!("{error}"));
         let at = flow.workload.port(port, false);
         assert!(flow.workload.ports.get(at).is_some(), "unknown output `{port}`");
@@ -155,25 +196,27 @@ fn refuse(problems: &Problems) -> ! {
 
 #[track_caller]
 fn executable(flow: &Flow, is_planned: bool) -> Executable {
-    refuse_ask(flow).and_then(|()| command::executable(flow, is_planned)).unwrap_or_else(|why| panic!("{why}"))
+    command::executable(flow, is_planned).unwrap_or_else(|why| panic!("{why}"))
 }
 
-/// Refuses a program that asks another, which a simulation does not contain.
-fn refuse_ask(flow: &Flow) -> Result<(), String> {
-    let Some(callee) = suki_ir::ask::first_callee(&flow.program) else { return Ok(()) };
-    Err(format!(
-        "cannot simulate {}: it asks `{callee}`, and a simulation has only one program; test both with `run`",
-        flow.name
-    ))
+/// Panics if the program asks another, which only whole processes can do.
+#[track_caller]
+fn refuse_ask(flow: &Flow) {
+    if let Some(callee) = suki_ir::ask::first_callee(&flow.program) {
+        panic!("cannot run {} alone, because it asks `{callee}`: use `.callee(..).check()`", flow.name);
+    }
 }
 
-/// Simulates seed after seed.
-pub(crate) fn campaign(
+/// Simulates seed after seed of any plan. `flags` are those of the command `simulate`.
+///
+/// # Errors
+/// Fails if a flag is wrong, or if the workload or a callee is missing.
+pub fn campaign(
     flow: &Flow,
     executable: &Executable,
+    companions: Companions<'_>,
     flags: impl Iterator<Item = String>,
 ) -> Result<Report, String> {
-    refuse_ask(flow)?;
     if executable.physical().is_finite() {
         return suki_simulator::epochs::simulate(&executable.simulated(), flags);
     }
@@ -183,7 +226,7 @@ pub(crate) fn campaign(
     let tolerance = flow.services.iter().flat_map(|_| ["--survives", "nodes=1"].map(String::from));
     let (clients, flags) = (Clients::new(flow, executable), tolerance.chain(flags));
     let specification = clients.specification();
-    suki_simulator::simulate_program(&executable.simulated(), clients, || specification.clone(), flags)
+    suki_simulator::simulate_with(&executable.simulated(), companions, clients, || specification.clone(), flags)
 }
 
 /// The seed that failed, with what happened, and where the streams are that it speaks of.

@@ -42,14 +42,14 @@ impl<'a> Access<'a> {
         let callee = &target[0];
         let suffix = callee.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_").to_ascii_uppercase();
         let variable = format!("SUKI_MEMBERSHIP_{suffix}");
-        let path = std::env::var_os(&variable).map_or_else(|| PathBuf::from(callee), PathBuf::from);
+        let path = crate::environment::variable(&variable).map_or_else(|| PathBuf::from(callee), PathBuf::from);
         let membership = Membership::read(&path).map_err(|error| {
             Break::Away(format!(
                 "{error}; start it with `--serve {}`, or set {variable} to its addresses",
                 path.display()
             ))
         })?;
-        let folder = std::env::var_os(format!("SUKI_TLS_{suffix}"));
+        let folder = crate::environment::variable(&format!("SUKI_TLS_{suffix}"));
         let processes = handshake::Access::new(callee, membership, folder.as_ref().map(Path::new));
         Ok(Access { target, path, processes: processes.map_err(|error| Break::Mismatch(error.to_string()))? })
     }

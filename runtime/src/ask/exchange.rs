@@ -19,7 +19,7 @@ const QUIET_PERIOD: u64 = 10;
 /// The bytes that a request takes from the window beyond its payload, so that empty ones are limited too.
 const OVERHEAD_BYTES: usize = 64;
 
-thread_local! {
+process_local! {
     static HOST: RefCell<Weak<Core>> = const { RefCell::new(Weak::new()) };
 }
 

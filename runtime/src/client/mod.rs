@@ -28,6 +28,8 @@ pub mod rng;
 mod routes;
 pub mod script;
 mod session;
+#[cfg(feature = "simulation")]
+pub(crate) mod simulated;
 mod think;
 mod timeouts;
 mod transfers;

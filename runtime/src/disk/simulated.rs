@@ -50,6 +50,8 @@ pub enum Fault {
     Io,
     /// One operation fails with `ENOSPC`, and so does every later write or creation until the restart.
     Full,
+    /// The machine stops before this operation. All later ones fail, and a restart sees none of them.
+    Crash,
 }
 
 /// A sync in the source code. An atomic replacement has two at one location.
@@ -87,6 +89,8 @@ struct State {
     operations: usize,
     /// The fault, and the number of its first operation.
     fault: Option<(usize, Fault)>,
+    /// The image at a [`Fault::Crash`].
+    crashed: Option<Image>,
     is_stalled: bool,
     stalled_syncs: usize,
 }
@@ -100,6 +104,10 @@ impl State {
         let number = self.operations;
         self.operations += 1;
         match self.fault {
+            Some((at, Fault::Crash)) if number >= at => {
+                self.crashed.get_or_insert_with(|| self.image.clone());
+                Err(Errno::IO.into())
+            }
             Some((at, Fault::Io)) if number == at => Err(Errno::IO.into()),
             Some((at, Fault::Full)) if number == at || (number > at && needs_space) => Err(Errno::NOSPC.into()),
             _ => Ok(()),
@@ -128,13 +136,25 @@ impl SimulatedDisk {
     ///
     /// It is a copy, so the destructors and threads of the crashed process cannot affect it.
     pub fn restart(&self, loss: Loss) -> SimulatedDisk {
-        self.state().image.restart(loss)
+        let state = self.state();
+        state.crashed.as_ref().unwrap_or(&state.image).restart(loss)
+    }
+
+    /// Returns whether an operation has reached the injected fault.
+    pub fn has_failed(&self) -> bool {
+        let state = self.state();
+        state.fault.is_some_and(|(at, _)| state.operations > at)
     }
 
     /// Injects `fault` after this number of further `operations`.
     pub fn fail_after(&self, operations: usize, fault: Fault) {
         let mut state = self.state();
         state.fault = Some((state.operations + operations, fault));
+    }
+
+    /// Removes the injected fault.
+    pub fn repair(&self) {
+        self.state().fault = None;
     }
 
     /// Begins or ends a stall, during which every sync blocks its thread.
@@ -185,6 +205,7 @@ impl SimulatedDisk {
     /// Syncs a file or a directory, or else the whole disk.
     #[track_caller]
     pub(super) fn sync(&self, inode: Option<Inode>) -> io::Result<()> {
+        on_simulated_machine!(machine => machine.block_on_disk());
         let mut state = self.state();
         state.stalled_syncs += 1;
         state = self.0.1.wait_while(state, |state| state.is_stalled).unwrap_or_else(PoisonError::into_inner);

@@ -63,6 +63,7 @@ pub fn settle(plan: &'static Plan, process: u16, options: &Options, mut node: Bo
 
 /// Leaves processors and memory to those who need them more.
 fn make_way() {
+    on_simulated_machine!(_machine => return);
     // Where the system has no such thing, it goes on without.
     let _ = nice(NICENESS);
     let _ = std::fs::write("/proc/self/oom_score_adj", "1000");

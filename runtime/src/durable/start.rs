@@ -11,7 +11,7 @@ use crate::net::Net;
 use crate::turn_log::{Head, LogWriter, MAGIC, Settling, TurnLog, first_block, refused};
 use crate::{Node, Options, Recovered, ServeError, quarantine};
 use std::path::Path;
-use std::time::Instant;
+use tokio::time::Instant;
 
 /// The file that is there while the states of other programs change places with those of this one.
 const UPGRADING: &str = "upgrading";

@@ -57,6 +57,11 @@ pub struct Inspection {
 }
 
 impl Inspection {
+    /// Returns whether another version of a service can take over without applying a call that was chosen under this one.
+    pub fn is_caught_up(&self, has_all_members: bool) -> bool {
+        self.unapplied.is_empty() && (has_all_members || self.retained == 0)
+    }
+
     /// Compares the snapshots with the `forms` of the program's channels.
     pub(crate) fn compared_with(self, forms: &[u64]) -> Self {
         let differs = |one: &StoredProcess| one.forms().is_some_and(|old| old.is_empty() || old != forms);

@@ -30,7 +30,7 @@ impl Fixed {
     pub fn read(path: &Path) -> Result<Fixed, MembershipError> {
         let io = |error| MembershipError::Io { path: path.into(), error };
         let mut text = String::new();
-        let file = std::fs::File::open(path).map_err(io)?;
+        let file = crate::disk::File::open(path).map_err(io)?;
         file.take(MEMBERSHIP_BYTES_MAX).read_to_string(&mut text).map_err(io)?;
         let file: File = toml::from_str(&text)
             .map_err(|error| MembershipError::Text { path: path.into(), text: error.to_string() })?;

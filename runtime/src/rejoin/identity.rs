@@ -7,7 +7,6 @@ use crate::ids::{JSON_INTEGER_MAX, random_id};
 use serde::{Deserialize, Serialize};
 use std::io::{self, ErrorKind};
 use std::path::Path;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 /// The member whose state is in a folder. All processes of a member are created with the same value.
 ///
@@ -34,6 +33,19 @@ impl Identity {
         still runs, replace this member. Otherwise start all nodes with SUKI_SERVE_DIVERGED=1, overwrite the keys that `backup` names, \
         and restart them without it";
 
+    /// The distance between the generations of two members in a slot. It leaves room for the restarts of the first.
+    pub const GENERATIONS_PER_MEMBER: u64 = 1_000_000;
+
+    /// Exceeds the generations that are times in microseconds, and leaves room for all versions among the exact numbers of JSON.
+    pub const ABOVE_CLOCKS: u64 = 1 << 52;
+
+    /// Draws the identity of a member that joins with this `version` of the wanted slots. No clock affects its order.
+    pub fn joining(version: u32) -> Identity {
+        let mut identity = Identity::draw(0);
+        identity.incarnation.generation = Self::ABOVE_CLOCKS + u64::from(version) * Self::GENERATIONS_PER_MEMBER;
+        identity
+    }
+
     /// Returns the identity of a member that is created with its service.
     pub fn founder() -> Identity {
         Identity::default()
@@ -43,7 +55,8 @@ impl Identity {
     ///
     /// Its generation is the time in microseconds, and above `after`: pass the highest generation that the slot is known to have had, or 0.
     pub fn draw(after: u64) -> Identity {
-        let now_us = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_micros() as u64);
+        // Whatever the clock shows, a successor can be created with `joining`.
+        let now_us = crate::environment::wall_clock().as_micros().min(u128::from(Self::ABOVE_CLOCKS / 8 * 7)) as u64;
         let incarnation = Incarnation {
             generation: now_us.max(after.saturating_add(1)),
             id: (random_id() & JSON_INTEGER_MAX).max(1),

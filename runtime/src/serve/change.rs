@@ -30,10 +30,15 @@ pub fn isolate_when_asked(core: &Rc<Core>) {
     let core = core.clone();
     spawn_local(async move {
         asked.recv().await;
-        let mut net = core.net.borrow_mut();
-        net.cx.is_isolated = true;
-        net.cx.log.line(Level::Info, "isolated", &[]);
+        isolate(&core);
     });
+}
+
+/// Makes the process ignore clients, timers and other fault domains.
+pub fn isolate(core: &Core) {
+    let mut net = core.net.borrow_mut();
+    net.cx.is_isolated = true;
+    net.cx.log.line(Level::Info, "isolated", &[]);
 }
 
 /// How far the process is, as one JSON object. All that it says is on disk.

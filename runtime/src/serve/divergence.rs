@@ -13,7 +13,7 @@ use crate::status::IS_OUTVOTED;
 const OVERRIDE: &str = "SUKI_SERVE_DIVERGED";
 
 fn is_overridden() -> bool {
-    std::env::var_os(OVERRIDE).is_some_and(|value| value == "1")
+    crate::environment::variable(OVERRIDE).is_some_and(|value| value == "1")
 }
 
 /// Returns whether a process may start with this identity. A migration needs its log, and lets no client reach it.

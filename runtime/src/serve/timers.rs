@@ -40,6 +40,7 @@ async fn tick(core: Rc<Core>, timer: u16, period: Duration) {
             net.peers.family_stands() && !net.cx.stopping && !net.cx.is_isolated
         };
         if stands {
+            on_simulated_machine!(machine => machine.fire(core.plan.timers[usize::from(timer)].name));
             let number = random_id();
             core.net.borrow_mut().cx.storage.note(Entry::Timer { timer, number }, true);
             choose_random(number);

@@ -9,7 +9,7 @@ use crate::turn_log::Shared;
 use crate::{Node, durable};
 use std::rc::Rc;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 const TURN_TIME_MAX: Duration = Duration::from_millis(TURN_MS_MAX);
 
@@ -103,7 +103,8 @@ fn turn(core: &Core) -> bool {
 
 /// Runs `turn`, and adapts the input of the next one to its duration.
 fn timed(core: &Core, turn: impl FnOnce()) {
-    let start = Instant::now();
+    on_simulated_machine!(_machine => return turn());
+    let start = std::time::Instant::now();
     turn();
     core.turn_bytes.set(next_turn_bytes(core.turn_bytes.get(), start.elapsed()));
 }

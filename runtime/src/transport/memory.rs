@@ -1,4 +1,4 @@
-//! Connections in memory, for deterministic tests. The test decides when bytes arrive.
+//! Connections in memory, for simulations. A *carrier*, which holds a clone of each pipe, decides when bytes arrive.
 
 use std::future::poll_fn;
 use std::io;
@@ -18,11 +18,16 @@ struct State {
     capacity: usize,
     is_closed: bool,
     waiting: Vec<Waker>,
+    carrier: Option<Waker>,
 }
 
 impl State {
     fn wake(&mut self) {
         self.waiting.drain(..).for_each(Waker::wake);
+    }
+
+    fn wake_carrier(&mut self) {
+        self.carrier.take().into_iter().for_each(Waker::wake);
     }
 
     fn wait<T>(&mut self, context: &Context<'_>) -> Poll<T> {
@@ -74,6 +79,20 @@ impl Pipe {
         Arc::strong_count(&self.0) == 1
     }
 
+    /// Waits for bytes that have not arrived, and returns their number. Returns 0 once the reader or the writer is gone.
+    pub async fn in_flight(&self) -> usize {
+        poll_fn(|context| {
+            let mut state = self.state();
+            let count = state.bytes.len() - state.arrived;
+            if count > 0 || Arc::strong_count(&self.0) < 3 {
+                return Poll::Ready(count);
+            }
+            state.carrier = Some(context.waker().clone());
+            Poll::Pending
+        })
+        .await
+    }
+
     pub(super) fn poll_read(&self, context: &Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let mut state = self.state();
         if state.arrived == 0 && !state.is_closed {
@@ -92,6 +111,7 @@ impl Pipe {
             (false, 0) => Err(io::ErrorKind::WouldBlock.into()),
             (false, _) => {
                 state.bytes.extend_from_slice(&bytes[..count]);
+                state.wake_carrier();
                 Ok(count)
             }
         }
@@ -107,5 +127,11 @@ impl Pipe {
             }
         })
         .await
+    }
+}
+
+impl Drop for Pipe {
+    fn drop(&mut self) {
+        self.state().wake_carrier();
     }
 }

@@ -1,6 +1,9 @@
 //! Writes and syncs the log of turns, block after block. Where there is more to do, a thread does it, and the process goes on
 //! meanwhile. Where there is not, the process does it itself: waking a thread takes long on a busy machine.
 
+#[cfg(feature = "simulation")]
+mod simulated;
+
 use super::SPARE_BYTES_MAX;
 use crate::answers::Unsynced;
 use crate::block_file::BlockFile;
@@ -72,6 +75,21 @@ impl Tail {
         !self.is_rotating
     }
 
+    /// Takes the file and the next work of the thread, if there is any.
+    fn begin_job(&mut self) -> Option<(BlockFile, Job)> {
+        if !self.has_next() || self.is_over {
+            return None;
+        }
+        let file = self.file.take()?;
+        if let Some((path, magic, first)) = self.next_file.take() {
+            return Some((file, Job::Rotate { path, magic, first }));
+        }
+        self.is_handed_over &= !self.is_lazy;
+        self.begun += 1;
+        let block = std::mem::replace(&mut self.block, std::mem::take(&mut self.spare));
+        Some((file, Job::Append { block, sinks: std::mem::take(&mut self.sinks) }))
+    }
+
     /// Notes how a write has ended.
     fn end_write(&mut self, file: BlockFile, written: io::Result<()>) {
         self.file_bytes = file.length();
@@ -81,6 +99,13 @@ impl Tail {
             Err(error) => self.error = Some(error),
         }
     }
+}
+
+/// One step of the thread, during which the tail is not locked.
+#[derive(Debug)]
+enum Job {
+    Rotate { path: PathBuf, magic: [u8; 8], first: Vec<u8> },
+    Append { block: Vec<u8>, sinks: Vec<Arc<SinkFile>> },
 }
 
 /// What the process and the thread share.
@@ -93,6 +118,8 @@ pub struct Shared {
     pub done: Notify,
     /// The folder of the log. A backup locks it to pause the writes.
     folder: Option<File>,
+    #[cfg(feature = "simulation")]
+    task: simulated::Task,
 }
 
 impl Shared {
@@ -117,6 +144,7 @@ impl Shared {
     /// Lets the thread go on, if it can.
     pub fn wake(&self, tail: &Tail) {
         if tail.file.is_some() && tail.has_next() {
+            on_simulated_machine!(_machine => return self.task.wake());
             self.changed.notify_all();
         }
     }
@@ -137,6 +165,7 @@ impl Shared {
 
     /// Locks the tail once the thread writes nothing and is not about to.
     pub fn lock_at_rest(&self) -> MutexGuard<'_, Tail> {
+        on_simulated_machine!(_machine => simulated::finish_jobs(self));
         self.wait_while(self.lock(), |tail| tail.error.is_none() && (tail.file.is_none() || tail.has_next()))
     }
 
@@ -147,36 +176,37 @@ impl Shared {
     fn write_all(&self) {
         let mut tail = self.lock();
         loop {
-            tail = self.wait_while(tail, |tail| !tail.has_next() && !tail.is_over);
-            let Some(mut file) = tail.file.take().filter(|_| !tail.is_over) else { return };
-            if let Some((path, magic, mut first)) = tail.next_file.take() {
-                drop(tail);
+            let Some(job) = self.wait_while(tail, |tail| !tail.has_next() && !tail.is_over).begin_job() else { return };
+            tail = self.perform(job);
+            self.changed.notify_all();
+        }
+    }
+
+    /// Performs a job, and returns the tail with its result.
+    fn perform(&self, (mut file, job): (BlockFile, Job)) -> MutexGuard<'_, Tail> {
+        let mut tail;
+        match job {
+            Job::Rotate { path, magic, mut first } => {
                 let begun = BlockFile::begin(&path, magic, &mut first);
+                drop(file);
                 tail = self.lock();
                 match begun {
                     Ok(next) => (tail.file, tail.file_bytes, tail.is_rotating) = (Some(next), 0, false),
                     Err(error) => tail.error = Some(error),
                 }
-                self.changed.notify_all();
-                self.done.notify_one();
-                continue;
             }
-            tail.is_handed_over &= !tail.is_lazy;
-            let spare = std::mem::take(&mut tail.spare);
-            let mut block = std::mem::replace(&mut tail.block, spare);
-            let sinks = std::mem::take(&mut tail.sinks);
-            tail.begun += 1;
-            drop(tail);
-            let written = self.append(&mut file, &mut block, sinks);
-            block.clear();
-            block.shrink_to(SPARE_BYTES_MAX);
-            tail = self.lock();
-            tail.spare = block;
-            tail.end_write(file, written);
-            tail.is_handed_over &= !tail.block.is_empty();
-            self.changed.notify_all();
-            self.done.notify_one();
+            Job::Append { mut block, sinks } => {
+                let written = self.append(&mut file, &mut block, sinks);
+                block.clear();
+                block.shrink_to(SPARE_BYTES_MAX);
+                tail = self.lock();
+                tail.spare = block;
+                tail.end_write(file, written);
+                tail.is_handed_over &= !tail.block.is_empty();
+            }
         }
+        self.done.notify_one();
+        tail
     }
 
     /// Syncs the sinks, and only then logs their turns: replay does not write the elements of a logged turn again.
@@ -220,6 +250,10 @@ impl LogWriter {
             tail.file = Some(file);
         }
         let writes = shared.clone();
+        on_simulated_machine!(machine => {
+            tokio::task::spawn_local(simulated::write_all(writes, machine));
+            return Ok(LogWriter { shared, thread: None });
+        });
         let thread = disk::spawn("log", move || writes.write_all())?;
         Ok(LogWriter { shared, thread: Some(thread) })
     }

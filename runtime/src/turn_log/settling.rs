@@ -1,17 +1,21 @@
 //! Snapshots. A second process of the same program replays the complete turns and writes the state after them, while the first one
 //! keeps serving. If that copy of the state does not fit into memory, the first process pauses and writes its own state instead.
 
-use super::{Head, MAGIC, first_block, memory, refused};
+mod worker;
+
+use super::{Head, MAGIC, first_block, refused};
 use crate::block_file::{self, BlockError, BlockFile, FILE_HEADER_BYTES};
 use crate::file_lock::FileLock;
 use crate::folder::{Extent, Folder};
 use crate::log::{Level, Logger};
 use crate::{Plan, ServeError, disk};
 use std::io;
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::path::PathBuf;
+use std::process::Command;
 use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+use tokio::time::Instant;
+use worker::{Progress, Worker};
 
 /// How long it waits for another one before it looks again.
 const ATTEMPT: Duration = Duration::from_millis(10);
@@ -26,7 +30,7 @@ pub(crate) struct Settling {
     /// Makes the command that starts the second process.
     command: Option<fn() -> Command>,
     /// The process, and when it was started.
-    running: Option<(Child, Instant)>,
+    running: Option<(Box<dyn Worker>, Instant)>,
     /// Whether this process has to write the next snapshot itself.
     is_pending: bool,
     /// Length of the log that is kept beside snapshots.
@@ -86,14 +90,9 @@ impl Settling {
 
     /// Starts the second process, or leaves the snapshot to [`Settling::save`]. After a failure, the log grows until the next attempt.
     pub fn start(&mut self, log: &Logger) {
-        let Some(command) = self.command.filter(|_| memory::fits_copy(Path::new("/"))) else {
-            self.is_pending = true;
-            return;
-        };
-        // It goes on if this process is killed: otherwise one that is killed often would never have a snapshot.
-        let started = command().stdin(Stdio::null()).stdout(Stdio::null()).spawn();
-        match started {
-            Ok(child) => self.running = Some((child, Instant::now())),
+        match worker::start(self.command) {
+            Ok(None) => self.is_pending = true,
+            Ok(Some(worker)) => self.running = Some((worker, Instant::now())),
             Err(error) => log.line(Level::Warn, "no_snapshot", &[("why", &error)]),
         }
     }
@@ -126,10 +125,7 @@ impl Settling {
 
     /// Waits until the second process is done.
     pub fn wait(&mut self, log: &Logger) {
-        if let Some((child, _)) = &mut self.running {
-            // What came of it is looked at below.
-            let _ = child.wait();
-        }
+        self.running.iter_mut().for_each(|(worker, _)| worker.finish());
         self.check(log);
         if let Some(tidying) = self.tidying.take() {
             let _ = tidying.join();
@@ -138,18 +134,14 @@ impl Settling {
 
     /// Checks whether the second process is done. Kills it if memory is running out, and leaves the snapshot to [`Settling::save`].
     pub fn check(&mut self, log: &Logger) {
-        let Some((child, started)) = &mut self.running else { return };
-        let ended = match child.try_wait() {
-            Ok(None) if memory::copy_still_fits(Path::new("/")) => return,
-            Ok(None) => {
-                // Both calls fail only if it has just exited.
-                let _ = child.kill().and_then(|()| child.wait());
-                (self.running, self.is_pending) = (None, true);
-                return;
+        let Some((worker, started)) = &mut self.running else { return };
+        let ended = match worker.check() {
+            Progress::Running => return,
+            Progress::Killed => return (self.running, self.is_pending) = (None, true),
+            Progress::Ended(Ok(())) if !disk::exists(&self.folder.state(self.number)) => {
+                Err("the snapshot process wrote no file".into())
             }
-            Ok(Some(status)) if status.success() && disk::exists(&self.folder.state(self.number)) => Ok(()),
-            Ok(Some(status)) => Err(format!("the snapshot process exited with {status}")),
-            Err(error) => Err(error.to_string()),
+            Progress::Ended(result) => result,
         };
         let started = *started;
         self.running = None;

@@ -61,6 +61,7 @@ impl Writer {
 /// Returns the fingerprint of the running executable, if that can be read.
 pub fn executable_fingerprint() -> Option<u64> {
     static EXECUTABLE: LazyLock<Option<u64>> = LazyLock::new(|| fingerprint(&own_executable()).ok());
+    on_simulated_machine!(machine => return Some(machine.executable.get()));
     *EXECUTABLE
 }
 

@@ -16,7 +16,7 @@ const FILE: &str = "overdue";
 /// The writes in the file, at most.
 const WRITES_MAX: usize = 256;
 
-thread_local! {
+process_local! {
     static KNOWN: RefCell<Vec<Write>> = const { RefCell::new(Vec::new()) };
     /// The writes that [`find`] has returned in this turn.
     static FOUND: RefCell<Vec<Write>> = const { RefCell::new(Vec::new()) };

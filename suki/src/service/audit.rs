@@ -23,6 +23,7 @@ struct Audit {
 
 struct Execution {
     call: String,
+    version: u64,
     state: Box<dyn Any>,
     result: Vec<u8>,
     outputs: Vec<(Delivery, Message)>,
@@ -30,12 +31,13 @@ struct Execution {
 
 #[inline]
 pub(super) fn is_simulated() -> bool {
-    probe::now_ms().is_some()
+    probe::is_active()
 }
 
-/// Checks that a request has only one position.
-pub(super) fn applied_once(seq: u64, call: &MethodCall, position: u64) {
+/// Checks that a request has only one position, and that the time of its shard follows no wrong clock.
+pub(super) fn applied_once(seq: u64, call: &MethodCall, position: u64, now_ms: u64) {
     if is_simulated() {
+        probe::check_time(now_ms);
         probe::check(|audit: &mut Audit| match *audit.positions.entry(seq).or_insert(position) {
             first if first == position => Ok(()),
             first => Err(format!("{call:?} was applied at the positions {first} and {position} of its shard")),
@@ -58,12 +60,15 @@ pub(super) fn replicas_agree(
     probe::check(|audit: &mut Audit| {
         let first = audit.executions.entry((shard_of(call.key), position)).or_insert_with(|| Execution {
             call: name.clone(),
+            version: probe::version(),
             state: table.save(call.key),
             result: result.to_vec(),
             outputs: outputs.to_vec(),
         });
         let difference = if first.call != name {
             return Err(format!("replicas disagree on position {position} of a shard: {} or {name}", first.call));
+        } else if first.version != probe::version() {
+            return Err(format!("{name} was applied by two versions of the code"));
         } else if !table.has(call.key, &*first.state) {
             "states"
         } else if first.result != result {

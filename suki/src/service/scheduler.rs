@@ -108,8 +108,8 @@ impl Dispatcher {
         }
         self.wake(out);
         self.poll((self.ticks % SHARDS as u64) as u8, out);
-        // A simulation compares the replicas after each call.
-        if self.ticks.is_multiple_of(SAMPLE_TICKS) && !audit::is_simulated() {
+        // Only whole processes act on the samples, so a simulation of elements takes none.
+        if self.ticks.is_multiple_of(SAMPLE_TICKS) && suki_simulator::probe::now_ms().is_none() {
             self.share(
                 (self.ticks / SAMPLE_TICKS % SHARDS as u64) as u8,
                 Action::Sample { member: self.member() },

@@ -125,7 +125,7 @@ impl Shard {
         Some(match command.action {
             Action::Call(envelope) => {
                 self.position += 1;
-                audit::applied_once(command.seq, &envelope.call, self.position);
+                audit::applied_once(command.seq, &envelope.call, self.position, self.now_ms);
                 let outcome = match self.write(&mut step, &envelope) {
                     Ok(outcome) => outcome,
                     Err(Failure::Rejected(why)) => Outcome::Rejected(why),

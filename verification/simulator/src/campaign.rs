@@ -3,16 +3,17 @@
 use crate::choices::Choices;
 use crate::clients::allows_churn;
 use crate::faults::{FaultCounts, FaultKind};
-use crate::flags::{Flags, USAGE};
-use crate::limits::{SEEDS_PER_TURN, TRACE_LINES_MAX};
+use crate::flags::{Flags, Level, USAGE};
+use crate::limits::{PROCESS_STEP_COST, SEEDS_PER_PROCESS_SEED, SEEDS_PER_TURN, TRACE_LINES_MAX};
 use crate::oracle::{Oracle, Violation};
+use crate::processes::{self, Companions, Deployment, Requests};
 use crate::program::SimulatedProgram;
 use crate::report::{FailedSeed, Report};
 use crate::shrink::{FailingRun, shrink};
 use crate::simulation::{RunRecord, Setting, simulate};
-use crate::topology::Topology;
+
 use crate::trace::Trace;
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::ExitCode;
 use std::sync::{Mutex, Once};
@@ -24,8 +25,6 @@ use suki_runtime::host;
 thread_local! {
     /// The message of the last panic on this thread.
     static PANIC_MESSAGE: RefCell<String> = const { RefCell::new(String::new()) };
-    /// Whether this thread runs a simulated program.
-    static IS_SIMULATING: Cell<bool> = const { Cell::new(false) };
 }
 
 /// The `main` of a simulation: reads the flags, simulates, and prints the report. Exit codes: 0 no violation, 1 a
@@ -37,16 +36,34 @@ where
     P::Request: 'static,
     P::Reply: 'static,
 {
-    start(simulated, &erased::shared_program::<P, S>(program), &|| erased::spec(spec()))
+    main_with(simulated, &[], program, spec)
 }
 
-/// The same for any program, so that it is compiled with this crate.
+/// Implements a [`main`] whose program may ask any of the `callees`.
+pub fn main_with<P, S>(
+    simulated: &SimulatedProgram,
+    callees: &[SimulatedProgram],
+    program: P,
+    spec: impl Fn() -> S + Sync,
+) -> ExitCode
+where
+    P: Program + Sync,
+    S: Spec<Request = P::Request, Reply = P::Reply>,
+    P::Request: 'static,
+    P::Reply: 'static,
+{
+    finish(simulate_with(simulated, Companions { callees, successor: None }, program, spec, host::arguments()))
+}
+
+/// Runs a campaign. It is not generic, so that it is compiled with this crate.
 fn start(
     simulated: &SimulatedProgram,
+    companions: Companions<'_>,
     program: &ErasedProgram<dyn ProgramObject + Sync>,
     spec: &(dyn Fn() -> ErasedSpec + Sync),
-) -> ExitCode {
-    finish(read_flags(host::arguments(), simulated, program).map(|flags| campaign(simulated, program, &spec, flags)))
+    arguments: Vec<String>,
+) -> Result<Report, String> {
+    campaign(simulated, companions, program, &spec, read_flags(arguments.into_iter(), simulated, program)?)
 }
 
 /// Prints a report or an error in the flags, and returns the exit code.
@@ -78,9 +95,33 @@ where
     P::Request: 'static,
     P::Reply: 'static,
 {
-    let flags = read_flags(arguments, simulated, &program)?;
-    let program = erased::shared_program::<P, S>(program);
-    Ok(campaign(simulated, &program, &|| erased::spec(spec()), flags))
+    simulate_with(simulated, Companions::default(), program, spec, arguments)
+}
+
+/// Simulates a program like [`simulate_program`], together with other programs.
+///
+/// # Errors
+/// Fails if a flag is wrong, or if a program that is asked is missing.
+pub fn simulate_with<P, S>(
+    simulated: &SimulatedProgram,
+    companions: Companions<'_>,
+    program: P,
+    spec: impl Fn() -> S + Sync,
+    arguments: impl Iterator<Item = String>,
+) -> Result<Report, String>
+where
+    P: Program + Sync,
+    S: Spec<Request = P::Request, Reply = P::Reply>,
+    P::Request: 'static,
+    P::Reply: 'static,
+{
+    start(
+        simulated,
+        companions,
+        &erased::shared_program::<P, S>(program),
+        &|| erased::spec(spec()),
+        arguments.collect(),
+    )
 }
 
 /// Parses the flags, and refuses a check that could never run.
@@ -101,27 +142,55 @@ fn read_flags(
 /// Simulates seed after seed, up to the first that fails; that one is shrunk.
 pub(crate) fn campaign<P, S>(
     simulated: &SimulatedProgram,
+    companions: Companions<'_>,
     program: &P,
     spec: &(impl Fn() -> S + Sync),
     flags: Flags,
-) -> Report
+) -> Result<Report, String>
 where
     P: Program + Sync,
     S: Spec<Request = P::Request, Reply = P::Reply>,
 {
     host::choose_mutant(flags.mutant);
-    let topology = Topology::new(simulated.plan, simulated.layout());
+    let deployment = Deployment::new(simulated, companions, &flags)?;
+    let topology = &deployment.main.topology;
     let Flags { kinds, survives, bounded, durable, .. } = flags.clone();
-    let setting = Setting { simulated, topology: &topology, program, kinds, survives, bounded, durable };
-    let can_occur = |kind: FaultKind| topology.has_rejoin() || !kind.needs_rejoin();
-    run_campaign(&flags, can_occur, &|record| simulate(&setting, spec(), record))
+    let setting = Setting { simulated, topology, program, kinds, survives, bounded, durable };
+    let can_occur = |kind: FaultKind| !kind.needs_processes() && (topology.has_rejoin() || !kind.needs_rejoin());
+    let whole = |record: &mut RunRecord| {
+        processes::simulate(&deployment, processes::SPANS_MS, record, &mut |start| {
+            Box::new(Requests::new(program, spec(), start))
+        })
+    };
+    Ok(run_levels(&flags, &deployment, can_occur, [&|record| simulate(&setting, spec(), record), &whole]))
+}
+
+/// Runs the campaign of each level that applies, until one fails. `can_occur` selects the faults at the level of elements.
+pub(crate) fn run_levels(
+    flags: &Flags,
+    deployment: &Deployment<'_>,
+    can_occur: impl Fn(FaultKind) -> bool,
+    [elements, processes]: [Run<'_>; 2],
+) -> Report {
+    let whole = |flags: &Flags| run_campaign(flags, PROCESS_STEP_COST, |kind| deployment.can_occur(kind), processes);
+    if deployment.level == Level::Processes {
+        return whole(flags);
+    }
+    let mut report = run_campaign(flags, 1, can_occur, elements);
+    if deployment.level == Level::Both && report.violations.is_empty() {
+        let more = whole(&Flags { seeds: flags.seeds.div_ceil(SEEDS_PER_PROCESS_SEED), trace: false, ..flags.clone() });
+        more.faults.into_iter().for_each(|(kind, count)| *report.faults.entry(kind).or_default() += count);
+        (report.steps, report.violations) = (report.steps + more.steps, more.violations);
+        report.violations.iter_mut().for_each(|failed| failed.why.push_str(" (with `--level processes`)"));
+    }
+    report
 }
 
 /// Simulates one seed.
 type Run<'a> = &'a (dyn Fn(&mut RunRecord) -> Result<(), Violation> + Sync);
 
 /// Implements a campaign, given the faults that `can_occur` and the simulation of one seed.
-pub(crate) fn run_campaign(flags: &Flags, can_occur: impl Fn(FaultKind) -> bool, run: Run<'_>) -> Report {
+fn run_campaign(flags: &Flags, step_cost: u64, can_occur: impl Fn(FaultKind) -> bool, run: Run<'_>) -> Report {
     keep_messages();
     let shared = Mutex::new(Progress { next: 0, end: flags.seeds, failed: None, report: Report::default() });
     let fault_counts = Mutex::new(FaultCounts::default());
@@ -134,12 +203,14 @@ pub(crate) fn run_campaign(flags: &Flags, can_occur: impl Fn(FaultKind) -> bool,
     let fault_counts = fault_counts.into_inner().unwrap_or_else(|poisoned| poisoned.into_inner());
     let kinds = FaultKind::ALL.into_iter().filter(|kind| can_occur(*kind));
     report.faults = kinds.map(|kind| (kind.as_str(), fault_counts.of(kind))).collect();
-    if let Some(failed) = failed {
-        report.violations.push(minimized(run, failed, flags.shrinks));
-    }
-    if flags.trace {
-        report.trace = attempt(run, Choices::of_seed(flags.first_seed), Trace::kept()).lines();
-    }
+    let explain = || {
+        report.violations.extend(failed.map(|failed| minimized(run, failed, flags.shrinks, step_cost)));
+        if flags.trace {
+            report.trace = attempt(run, Choices::of_seed(flags.first_seed), Trace::full()).lines();
+        }
+    };
+    // The caller's thread may have an async runtime, within which no other can run.
+    std::thread::scope(|scope| drop(scope.spawn(explain)));
     report
 }
 
@@ -153,8 +224,11 @@ fn keep_messages() {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
         let others = std::panic::take_hook();
-        std::panic::set_hook(Box::new(move |info| match IS_SIMULATING.get() {
-            true => PANIC_MESSAGE.set(info.to_string()),
+        std::panic::set_hook(Box::new(move |info| match crate::probe::is_active() {
+            true => {
+                PANIC_MESSAGE.set(info.to_string());
+                suki_runtime::simulation::note_panic(&last_panic());
+            }
             false => others(info),
         }));
     });
@@ -232,22 +306,22 @@ impl Attempt {
 
 fn attempt(run: Run<'_>, choices: Choices, trace: Trace) -> Attempt {
     let mut record = RunRecord { choices, trace, steps: 0, fault_counts: FaultCounts::default() };
-    IS_SIMULATING.set(true);
+
     let ended = crate::probe::scope(|| catch_unwind(AssertUnwindSafe(|| run(&mut record))));
-    IS_SIMULATING.set(false);
+
     let ended = ended.unwrap_or_else(|_| Err(Violation::new(Oracle::Panic, PANIC_MESSAGE.take())));
     Attempt { ended, record }
 }
 
 /// The smallest simulation found that fails with the same oracle. Without `shrinks`, that is the failed one itself.
-fn minimized(run: Run<'_>, failed: FirstFailure, shrinks: bool) -> FailedSeed {
+fn minimized(run: Run<'_>, failed: FirstFailure, shrinks: bool, step_cost: u64) -> FailedSeed {
     let FirstFailure { seed, violation, failing } = failed;
     let steps = failing.steps;
     let retry = |candidate| {
         let done = attempt(run, Choices::replay(candidate), Trace::default());
         let steps = done.record.steps;
         let alike = done.ended.is_err_and(|found| found.oracle == violation.oracle);
-        (steps, alike.then(|| FailingRun { choices: done.record.choices.into_taken(), steps }))
+        (steps * step_cost, alike.then(|| FailingRun { choices: done.record.choices.into_taken(), steps }))
     };
     let smallest = if shrinks { shrink(failing, retry) } else { failing };
     let done = attempt(run, Choices::replay(smallest.choices), Trace::kept());

@@ -39,11 +39,21 @@ pub enum FaultKind {
     Resize,
     /// All processes with a disk and all `#[rejoin]` members crash at once; unsynced log tails are cut.
     Blackout,
+    /// One machine loses power, and with it the data and names that are not synced.
+    Power,
+    /// A disk is full for a while, or one operation on it fails.
+    Full,
+    /// A disk completes no sync for a while.
+    Stall,
+    /// The wall clock of one fault domain jumps, and is corrected later.
+    Clock,
+    /// Another version or plan takes over.
+    Upgrade,
 }
 
 impl FaultKind {
     /// All kinds, in the order in which they are printed.
-    pub const ALL: [FaultKind; 16] = [
+    pub const ALL: [FaultKind; 21] = [
         FaultKind::Crash,
         FaultKind::Restart,
         FaultKind::Pause,
@@ -60,7 +70,17 @@ impl FaultKind {
         FaultKind::Zombie,
         FaultKind::Resize,
         FaultKind::Blackout,
+        FaultKind::Power,
+        FaultKind::Full,
+        FaultKind::Stall,
+        FaultKind::Clock,
+        FaultKind::Upgrade,
     ];
+
+    /// Returns whether it occurs only at the level of processes.
+    pub fn needs_processes(self) -> bool {
+        matches!(self, FaultKind::Power | FaultKind::Full | FaultKind::Stall | FaultKind::Clock | FaultKind::Upgrade)
+    }
 
     /// Returns whether it occurs only in programs with a `#[rejoin]` cluster.
     pub fn needs_rejoin(self) -> bool {
@@ -86,6 +106,11 @@ impl FaultKind {
             FaultKind::Zombie => "zombie",
             FaultKind::Resize => "resize",
             FaultKind::Blackout => "blackout",
+            FaultKind::Power => "power",
+            FaultKind::Full => "full",
+            FaultKind::Stall => "stall",
+            FaultKind::Clock => "clock",
+            FaultKind::Upgrade => "upgrade",
         }
     }
 }

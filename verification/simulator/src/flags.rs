@@ -10,7 +10,8 @@ pub const USAGE: &str = "\
 --first-seed S      the first seed (0)
 --jobs N            number of seeds to simulate in parallel (1)
 --faults KINDS      none, or any of crash, restart, pause, partition, drift, delay, loss, reset, link, burst, churn,
-                    extreme, wipe, zombie, resize, blackout (all)
+                    extreme, wipe, zombie, resize, blackout, power, full, stall, clock, upgrade (all)
+--level LEVEL       elements, processes, or both: then a tenth of the seeds of a durable program run at both levels (both)
 --survives NAME=N   N members of a location may crash or be cut off without any request being lost; may be repeated
 --bounded NAME      the state of a location must not grow with the number of departed clients; may be repeated
 --durable yes|no    processes recover their whole state after a crash (no)
@@ -19,6 +20,17 @@ pub const USAGE: &str = "\
 --plan NAME         the plan to simulate, if the executable contains several
 --mutant K          enable this seeded bug, in programs that have some (0: none)";
 
+/// The part of the runtime that a simulation includes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Level {
+    /// Only operators and codecs. Elements pass directly between nodes.
+    Elements,
+    /// Whole processes, with their connections, logs and snapshots.
+    Processes,
+    /// Elements, and then processes if the program stores state.
+    Both,
+}
+
 /// The parsed flags.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Flags {
@@ -26,6 +38,8 @@ pub struct Flags {
     pub seeds: u64,
     /// The first seed.
     pub first_seed: u64,
+    /// The part of the runtime that runs.
+    pub level: Level,
     /// Number of threads.
     pub jobs: u32,
     /// The kinds of faults that are enabled.
@@ -53,6 +67,7 @@ impl Flags {
         let mut flags = Flags {
             seeds: 1_000,
             first_seed: 0,
+            level: Level::Both,
             jobs: 1,
             kinds: FaultKinds::default(),
             survives: BTreeMap::new(),
@@ -75,6 +90,16 @@ impl Flags {
                 }
                 "--bounded" => flags.bounded.push(location(&value, plan)?),
                 "--mutant" => flags.mutant = value.parse().map_err(wrong)?,
+                "--level" => {
+                    flags.level = match value.as_str() {
+                        "elements" => Level::Elements,
+                        "processes" => Level::Processes,
+                        "both" => Level::Both,
+                        _ => {
+                            return Err(format!("invalid value `{value}` for --level: use elements, processes or both"));
+                        }
+                    }
+                }
                 "--plan" => {}
                 "--durable" => flags.durable = value == "yes",
                 "--trace" => flags.trace = value == "yes",
@@ -84,6 +109,9 @@ impl Flags {
         }
         if !flags.bounded.is_empty() && !flags.kinds.has(FaultKind::Churn) {
             return Err("--bounded is checked under client churn: add `churn` to --faults".into());
+        }
+        if !flags.bounded.is_empty() && flags.level == Level::Processes {
+            return Err("--bounded is checked at the level of elements: remove `--level processes`".into());
         }
         Ok(flags)
     }

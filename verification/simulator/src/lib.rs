@@ -2,10 +2,11 @@
 //! choices, and all choices come from a seed.
 //!
 //! **Scope**: `choices` the stream of choices, drawn or replayed; `scenario` the parameters that a seed draws
-//! first; `simulation` processes, messages, clients and changes of members, event by event; `facts` checks of what the program claims of
+//! first; `simulation` processes, messages, clients and changes of members, event by event;
+//! `processes` whole processes of the runtime under faults of disks, connections and clocks; `facts` checks of what the program claims of
 //! its streams; `faults` kinds of faults; `links` partial partitions; `oracle` kinds of violations; `convergence` values
 //! that must become equal; [`epochs`] programs that end by themselves; `probe` the clock and checks of closures; `shrink` smaller failing runs; `campaign` many seeds; `limits`.
-//! **Out of scope**: sockets, threads of processes, clocks, files; programs and plans (generated code passes a
+//! **Out of scope**: the simulated disk, network and scheduler (`suki_runtime::simulation`); programs and plans (generated code passes a
 //! [`SimulatedProgram`] with the same nodes as in real processes); the check of replies (`suki-runtime`'s client).
 //!
 //! Time is in microseconds since the start. The same seed gives the same trace, byte by byte.
@@ -24,6 +25,7 @@ mod links;
 mod network;
 mod oracle;
 pub mod probe;
+mod processes;
 mod program;
 mod random;
 mod report;
@@ -35,8 +37,9 @@ mod tests;
 mod topology;
 mod trace;
 
-pub use campaign::{main, simulate_program};
+pub use campaign::{main, main_with, simulate_program, simulate_with};
 pub use flags::USAGE;
+pub use processes::Companions;
 pub use random::random;
 pub use report::{FailedSeed, Report};
 /// The former name of [`FailedSeed`].

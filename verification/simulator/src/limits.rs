@@ -56,3 +56,13 @@ pub const LAZY_SYNC_US: u64 = 250_000;
 pub const WANTED_DELAY_US_MAX: u32 = 250_000;
 /// Interval at which the simulated operator checks whether a change of members is complete.
 pub const OPERATOR_POLL_US: u64 = 20_000;
+/// One in this many seeds also runs at the level of processes, where a seed takes much longer.
+pub const SEEDS_PER_PROCESS_SEED: u64 = 10;
+/// The cost of a step of a whole process, in steps at the level of elements. It limits the time for shrinking.
+pub const PROCESS_STEP_COST: u64 = 100;
+/// Time without faults in which whole processes must make progress. It exceeds the sum of their timeouts.
+pub const PATIENCE_MS: u64 = 20_000;
+/// The longest time between two checks of whole processes.
+pub const POLL_MS: u64 = 50;
+/// The distance by which the agreed time may be ahead: a root process and its helper each tolerate a second.
+pub const TIME_LEAD_MS_MAX: u64 = 2_000;

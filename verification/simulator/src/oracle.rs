@@ -20,6 +20,10 @@ pub enum Oracle {
     Retained,
     /// A replacement or a resize of a `#[rejoin]` cluster does not complete on a calm network.
     Settled,
+    /// A process is ready although it cannot sync, has no majority, or has not caught up.
+    Ready,
+    /// The agreed time has followed a wrong clock.
+    Time,
     /// No order of the operations explains the replies.
     Linearizable,
     /// An invariant of the workload does not hold.
@@ -48,6 +52,8 @@ impl Oracle {
             Oracle::Stalled => "stalled",
             Oracle::Retained => "retained",
             Oracle::Settled => "settled",
+            Oracle::Ready => "ready",
+            Oracle::Time => "time",
             Oracle::Linearizable => "linearizable",
             Oracle::Invariant => "invariant",
             Oracle::Atomic => "atomic",

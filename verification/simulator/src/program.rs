@@ -6,7 +6,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::fmt::{Debug, Write};
 use std::panic::AssertUnwindSafe;
-use suki_runtime::rejoin::Layout;
+
 use suki_runtime::wire::{Codec, Wire, decode};
 use suki_runtime::{Node, Place, Plan};
 
@@ -50,10 +50,9 @@ pub fn encoded<T: Serialize>(value: &T) -> Vec<u8> {
 }
 
 impl SimulatedProgram {
-    /// Asks a node for the `#[rejoin]` clusters of the plan. If creating it panics, the first seed reports that.
-    pub(crate) fn layout(&self) -> Layout {
-        let ask = || self.plan.places().next().map(|place| (self.node)(place).layout());
-        std::panic::catch_unwind(AssertUnwindSafe(ask)).ok().flatten().unwrap_or(Layout::NONE)
+    /// Creates a node that can describe the program. If that panics, the first seed reports it.
+    pub(crate) fn any_node(&self) -> Option<Box<dyn Node>> {
+        std::panic::catch_unwind(AssertUnwindSafe(|| self.plan.places().next().map(&self.node))).ok().flatten()
     }
 
     /// An element for one line of a trace.

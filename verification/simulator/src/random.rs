@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 use suki_runtime::client::rng::Rng;
+use suki_runtime::simulation::Machine;
 
 thread_local! {
     static NUMBERS: RefCell<Rng> = RefCell::new(Rng::new(0, 0, 0));
@@ -9,17 +10,8 @@ thread_local! {
 
 /// The next number of the simulation that runs on this thread.
 pub fn random() -> u64 {
-    NUMBERS.with_borrow_mut(Rng::next_u64)
-}
-
-/// The numbers from here on.
-pub(crate) fn numbers() -> Rng {
-    NUMBERS.with_borrow(Rng::clone)
-}
-
-/// Goes on with these.
-pub(crate) fn go_on(numbers: Rng) {
-    NUMBERS.set(numbers);
+    // A whole process draws the number itself, because it has to log it.
+    if Machine::current().is_some() { suki_runtime::host::random() } else { NUMBERS.with_borrow_mut(Rng::next_u64) }
 }
 
 /// Restarts the numbers for a new simulation.

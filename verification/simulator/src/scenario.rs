@@ -292,6 +292,7 @@ fn faults(
         FaultKind::Link => topology.domains.len() > 1,
         FaultKind::Drift | FaultKind::Delay | FaultKind::Loss => false,
         FaultKind::Burst | FaultKind::Churn | FaultKind::Extreme => false,
+        FaultKind::Power | FaultKind::Full | FaultKind::Stall | FaultKind::Clock | FaultKind::Upgrade => false,
         FaultKind::Wipe | FaultKind::Zombie | FaultKind::Resize | FaultKind::Blackout => topology.has_rejoin(),
     };
     let event_kinds: Vec<FaultKind> =

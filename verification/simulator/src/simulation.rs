@@ -1,7 +1,7 @@
 //! Runs one simulation, event by event, until all requests are answered and the system is quiet, or a check fails.
 
 mod convergence;
-mod durable;
+
 mod fault_injection;
 mod lazy;
 mod logs;
@@ -26,7 +26,7 @@ use crate::program::SimulatedProgram;
 use crate::scenario::{BASE_JITTER_US, LATENCY_MIN_US, Repertoire, Scenario};
 use crate::topology::{Topology, client_id};
 use crate::trace::Trace;
-use durable::{Entry, Strike, Turn};
+
 use fault_injection::Partition;
 use lazy::LazyLog;
 use members::{Life, Members};
@@ -114,10 +114,6 @@ struct Process {
     disk: Vec<Vec<Vec<u8>>>,
     /// By log: the records that are being written.
     pending: Vec<(u16, Vec<Vec<u8>>)>,
-    /// If it is durable: all turns so far, and what has happened since the last one.
-    turns: Vec<Turn>,
-    entries: Vec<Entry>,
-    strike: Option<Strike>,
     storage: Storage,
     lazy: LazyLog,
 }
@@ -153,8 +149,6 @@ struct Simulation<'a, P: Program, S: Spec> {
     may_lose: bool,
     outbox: Collected,
     outgoing: Vec<Message>,
-    /// How much later messages leave.
-    held_us: u64,
 }
 
 /// Runs one simulation to its end.
@@ -167,6 +161,7 @@ where
     S: Spec<Request = P::Request, Reply = P::Reply>,
 {
     let topology = setting.topology;
+    crate::probe::set_clock(0, 1_000);
     crate::random::begin(record.choices.below(u32::MAX));
     let scenario = Scenario::draw(&mut record.choices, topology, &setting.repertoire());
     let endpoints = topology.places.len() + scenario.all_clients as usize;
@@ -197,7 +192,6 @@ where
         may_lose: false,
         outbox: Collected::default(),
         outgoing: Vec::new(),
-        held_us: 0,
     };
     simulation.begin()?;
     simulation.run()?;
@@ -428,17 +422,8 @@ where
         host.receive(message.channel, sender, &message.payload)
             .map_err(|error| Violation::new(Oracle::Failed, format!("{}: {error}", topology.name(message.to))))?;
         let to = message.to;
-        let is_logged = match process.storage {
-            Storage::None => false,
-            Storage::Durable => true,
-            Storage::Lazy => topology.layout.logged.contains(&message.channel),
-        };
-        if is_logged {
-            process.entries.push(Entry::Received {
-                channel: message.channel,
-                sender,
-                payload: message.payload.clone(),
-            });
+        if process.storage == Storage::Lazy && topology.layout.logged.contains(&message.channel) {
+            process.lazy.received.push((message.channel, sender, message.payload.clone()));
         }
         self.network.recycle(message);
         self.schedule_turn(to);
@@ -463,7 +448,7 @@ where
         }
         let lag_us = self.scenario.channel_lag_us.get(channel).filter(|_| !self.faults_have_ended());
         let lag_us = lag_us.map_or(0, |lag_us| u64::from(self.record.choices.below(*lag_us)));
-        let at_us = self.now_us + self.held_us + self.delay_us(message.to) + lag_us;
+        let at_us = self.now_us + self.delay_us(message.to) + lag_us;
         if self.setting.simulated.ordered[channel] {
             let (stream, at_us) = self.network.insert_ordered(message, at_us);
             self.event_queue.push(at_us, Event::OrderedArrival(stream));

@@ -97,6 +97,7 @@ impl Node for Store {
     }
 
     fn keep(&mut self, parts: &mut Parts<'_>) -> Result<(), KeepError> {
+        parts.part("value", &mut self.value)?;
         parts.part("known", &mut self.known)
     }
 
@@ -223,7 +224,7 @@ fn simulated(bug: Bug) -> SimulatedProgram {
 
 fn run(bug: Bug, flags: &str) -> Report {
     let flags = Flags::read(flags.split_whitespace().map(str::to_string), &PLAN).expect("they are right");
-    campaign(&simulated(bug), &Clients, &register, flags)
+    campaign(&simulated(bug), Default::default(), &Clients, &register, flags).expect("it asks no program")
 }
 
 #[test]
@@ -297,7 +298,7 @@ fn durable_processes_do_again_what_they_have_done() {
     assert_eq!((report.violations.as_slice(), report.faults["restart"] > 100), (&[][..], true), "{report:?}");
     // Only a crash shows what is not in the log.
     assert_eq!(run(Bug::Moody, "--seeds 400").violations, []);
-    let report = run(Bug::Moody, "--seeds 400 --durable yes");
+    let report = run(Bug::Moody, "--seeds 400 --durable yes --shrink no");
     let [violated] = report.violations.as_slice() else { panic!("{report:?}") };
     assert!(violated.oracle == "failed" && violated.why.contains("produced different output"), "{violated:?}");
 }

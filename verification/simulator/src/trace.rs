@@ -1,15 +1,28 @@
 //! The trace of a simulation, one line for each event.
 
+use suki_runtime::simulation::Tracing;
+
 /// The lines of a trace; empty if none was asked for.
 #[derive(Debug, Default)]
 pub struct Trace {
     lines: Option<Vec<String>>,
+    is_full: bool,
 }
 
 impl Trace {
     /// A trace that keeps its lines.
     pub fn kept() -> Self {
-        Trace { lines: Some(Vec::new()) }
+        Trace { lines: Some(Vec::new()), is_full: false }
+    }
+
+    /// A trace that also keeps the deliveries, timers and syncs of whole processes.
+    pub fn full() -> Self {
+        Trace { is_full: true, ..Trace::kept() }
+    }
+
+    /// Returns the events of whole processes that it needs.
+    pub fn tracing(&self) -> Tracing {
+        self.lines.as_ref().map_or(Tracing::Off, |_| if self.is_full { Tracing::Full } else { Tracing::Outline })
     }
 
     /// Adds a line: time, endpoint, event, details. `line` is called only if the trace is kept.

@@ -1,6 +1,5 @@
 //! The members of a service as a data directory stores them: the record, and a folder for each process.
 
-use super::record::GENERATIONS_PER_MEMBER;
 use super::{Cluster, MemberRecord};
 use crate::directory::{entries, entry, write_atomically};
 use crate::{Error, IoContext, Manifest, Result};
@@ -18,8 +17,6 @@ pub const RECORD: &str = "members";
 pub const RETIRED: &str = "retired";
 /// The version of the record's format.
 const FORMAT: u32 = 1;
-/// Exceeds the generations that are times in microseconds, and leaves room for all versions among the exact numbers of JSON.
-const ABOVE_CLOCKS: u64 = 1 << 52;
 
 #[derive(Serialize, Deserialize)]
 struct Stored {
@@ -176,12 +173,7 @@ pub fn init(data: &Path, manifest: &Manifest, named: &[(String, u32)], joins: bo
 /// # Errors
 /// Fails without a change if a member does not exist or has state.
 pub fn join(data: &Path, manifest: &Manifest, named: &[(String, u32)], version: u32) -> Result<Vec<String>> {
-    let draw = || {
-        let mut identity = Identity::draw(0);
-        identity.incarnation.generation = ABOVE_CLOCKS + u64::from(version) * GENERATIONS_PER_MEMBER;
-        identity
-    };
-    init_as(data, manifest, named, Some(&draw))
+    init_as(data, manifest, named, Some(&|| Identity::joining(version)))
 }
 
 /// Creates members with the identities that `draw` makes, or else founders.
@@ -230,7 +222,7 @@ fn init_as(
         let earlier = Identity::read(data, &cluster.root(*slot)).context("read the identity in", data)?;
         // A repeated call keeps the ID, unless it names another version.
         let repeat = |new: Identity| {
-            let version = |it: &Identity| it.incarnation.generation.checked_sub(ABOVE_CLOCKS);
+            let version = |it: &Identity| it.incarnation.generation.checked_sub(Identity::ABOVE_CLOCKS);
             earlier.filter(|it| *it != Identity::founder() && version(it) == version(&new)).unwrap_or(new)
         };
         create(data, cluster, *slot, draw.map_or_else(Identity::founder, |draw| repeat(draw())))?;

@@ -5,9 +5,6 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use suki_runtime::rejoin::{Identity, Wanted};
 
-/// The generations that a member has to itself. A lazy member uses one at each start.
-pub(super) const GENERATIONS_PER_MEMBER: u64 = 1_000_000;
-
 /// The members of all `#[rejoin]` clusters of a service.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MemberRecord {
@@ -85,7 +82,7 @@ impl MemberRecord {
     /// Returns a member that has yet to be created. Its generation exceeds all earlier ones even if the clock was set back, because
     /// peers refuse a member with a lower generation than its predecessor's.
     pub(super) fn successor(&self, cluster: &Cluster, mut identity: Identity, phase: Phase) -> Slot {
-        let lowest = self.generation.saturating_add(GENERATIONS_PER_MEMBER);
+        let lowest = self.generation.saturating_add(Identity::GENERATIONS_PER_MEMBER);
         identity.incarnation.generation = identity.incarnation.generation.max(lowest);
         Slot::new(cluster, identity, phase)
     }

@@ -26,7 +26,7 @@ impl Migration<'_> {
     /// Runs the executables that wrote the drained state in `data` until no replica has a call left to apply.
     pub(super) fn catch_up(&self, mut found: Inspection, data: &Path, changes: &StreamChanges) -> Result<Inspection> {
         let is_complete = self.has_all_members(&found, data)?;
-        let is_done = |found: &Inspection| found.unapplied.is_empty() && (is_complete || found.retained == 0);
+        let is_done = |found: &Inspection| found.is_caught_up(is_complete);
         if is_done(&found) || changes.drop.iter().any(|name| name == PREVIOUS_VERSION) {
             return Ok(found);
         }

@@ -178,6 +178,18 @@ fn each_window_is_published_once_with_its_own_rows() {
         (format!("totals/{start}.json"), format!("[{},{}]", reported.len(), reported.iter().sum::<u64>()))
     };
     assert_eq!(files(&simulated()), Ok((0..ROWS).step_by(WINDOW_MS as usize).map(file).collect()));
-    let report = simulate(&simulated(), ["--seeds", "200"].map(String::from).into_iter()).expect("the flag is valid");
-    assert!(report.violations.is_empty() && report.faults.values().all(|count| *count > 100), "{report:#?}");
+    check("elements", 200, 100);
+    check("processes", 200, 20);
+}
+
+fn check(level: &str, seeds: u64, faults_min: u64) {
+    let flags = format!("--level {level} --seeds {seeds} --jobs 2 --shrink no");
+    let report = simulate(&simulated(), flags.split(' ').map(String::from)).expect("the flags are valid");
+    assert!(report.violations.is_empty() && report.faults.values().all(|count| *count > faults_min), "{report:#?}");
+}
+
+#[test]
+#[ignore = "campaign: simulates 10,000 seeds of whole processes"]
+fn long_campaign_of_epochs() {
+    check("processes", 10_000, 1_000);
 }

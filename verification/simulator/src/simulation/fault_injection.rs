@@ -54,8 +54,8 @@ where
         let fault = Fault { domain: self.occupant(fault.domain), ..fault };
         let rejoins = self.setting.topology.domains[fault.domain as usize].cluster.is_some();
         match fault.kind {
-            FaultKind::Crash | FaultKind::Restart if rejoins => self.crash_member(fault)?,
-            FaultKind::Crash | FaultKind::Restart if self.setting.durable => self.crash_durable(fault)?,
+            FaultKind::Crash | FaultKind::Restart if rejoins => self.crash_member(fault),
+            FaultKind::Crash | FaultKind::Restart if self.setting.durable => self.crash_durable(fault),
             FaultKind::Crash => self.crash(fault),
             FaultKind::Restart => self.crash_and_restart(fault),
             FaultKind::Pause => self.pause(fault),
@@ -65,9 +65,12 @@ where
             FaultKind::Burst => self.burst(fault)?,
             FaultKind::Churn => self.churn(fault)?,
             FaultKind::Wipe | FaultKind::Zombie | FaultKind::Resize => self.request_step(fault),
-            FaultKind::Blackout => self.blackout(fault)?,
+            FaultKind::Blackout => self.blackout(fault),
             // These are no events: they apply to messages, clocks and values during the whole simulation.
             FaultKind::Drift | FaultKind::Delay | FaultKind::Loss | FaultKind::Extreme => {}
+            FaultKind::Power | FaultKind::Full | FaultKind::Stall | FaultKind::Clock | FaultKind::Upgrade => {
+                unreachable!("only whole processes have these faults")
+            }
         }
         // Real sessions end after seconds, or when a queue is full. These end sooner, because the faults are short.
         let blocks = matches!(fault.kind, FaultKind::Pause | FaultKind::Partition | FaultKind::Link);
@@ -84,6 +87,16 @@ where
 
     pub(super) fn duration(fault: Fault) -> String {
         format!("for {}.{:03} ms", fault.duration_us / 1_000, fault.duration_us % 1_000)
+    }
+
+    /// Crashes a durable process. To the program that is a pause, which the level of processes verifies.
+    pub(super) fn crash_durable(&mut self, fault: Fault) {
+        let places = &self.setting.topology.domains[fault.domain as usize].places;
+        let place = places[fault.selector as usize / 2 % places.len()];
+        let until_us = &mut self.processes[place as usize].paused_until_us;
+        *until_us = (self.now_us + fault.duration_us).max(*until_us);
+        self.record.fault_counts.count(FaultKind::Restart);
+        self.trace(self.setting.topology.name(place), "crashes", format!("and is down {}", Self::duration(fault)));
     }
 
     fn pause(&mut self, fault: Fault) {
@@ -249,7 +262,7 @@ where
                 let kept = self.record.choices.below(records.len() as u32 + 1) as usize;
                 process.disk[log as usize].extend(records.into_iter().take(kept));
             }
-            process.entries.clear();
+
             let lost = process.lazy.crash(|count| self.record.choices.below(count as u32 + 1) as usize);
             let details = || if lost > 0 { format!("and loses {lost} unsynced turns") } else { String::new() };
             self.record.trace.push(self.now_us, || (topology.name(*place), "crashes", details()));

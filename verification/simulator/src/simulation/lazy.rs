@@ -1,20 +1,25 @@
 //! Lazy processes: they log the elements of logged channels, and a crash cuts off a part of what is not synced.
 
 use super::Simulation;
-use super::durable::{Entry, repeat};
+
 use crate::event_queue::Event;
 use crate::limits::LAZY_SYNC_US;
 use crate::network::Message;
 use crate::oracle::{Oracle, Violation};
 use std::collections::VecDeque;
-use suki_runtime::Incarnation;
 use suki_runtime::client::check::Spec;
 use suki_runtime::client::program::Program;
 use suki_runtime::host::Host;
+use suki_runtime::{Incarnation, Sender};
+
+/// The channel, the sender and the payload of a logged element.
+type Entry = (u16, Sender, Vec<u8>);
 
 /// The log of a lazy process.
 #[derive(Default)]
 pub(super) struct LazyLog {
+    /// The logged elements of the next turn.
+    pub received: Vec<Entry>,
     /// The turns that had logged elements, and the first one.
     turns: Vec<(Incarnation, Vec<Entry>)>,
     /// The number of turns that are on disk.
@@ -37,7 +42,8 @@ pub(super) enum Output {
 
 impl LazyLog {
     /// Logs a turn, if it has elements or is the first.
-    pub fn log_turn(&mut self, incarnation: Incarnation, entries: Vec<Entry>) {
+    pub fn log_turn(&mut self, incarnation: Incarnation) {
+        let entries = std::mem::take(&mut self.received);
         if !entries.is_empty() || self.turns.is_empty() {
             self.turns.push((incarnation, entries));
         }
@@ -69,7 +75,10 @@ where
         let log = &mut self.processes[place as usize].lazy;
         for (incarnation, entries) in &log.turns {
             host.set_incarnation(*incarnation);
-            repeat(host, entries).map_err(|why| Violation::new(Oracle::Failed, format!("{name}: {why}")))?;
+            for (channel, sender, payload) in entries {
+                host.receive(*channel, *sender, payload)
+                    .map_err(|why| Violation::new(Oracle::Failed, format!("{name}: {why}")))?;
+            }
             host.turn(|_, _| {});
         }
         log.has_replayed = !log.turns.is_empty();

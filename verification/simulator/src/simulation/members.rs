@@ -197,7 +197,7 @@ where
     }
 
     /// Crashes a `#[rejoin]` member: for good if the program tolerates that and no change is under way, otherwise until a restart.
-    pub(super) fn crash_member(&mut self, fault: Fault) -> Result<(), Violation> {
+    pub(super) fn crash_member(&mut self, fault: Fault) {
         let domain = &self.setting.topology.domains[fault.domain as usize];
         let is_final = fault.kind == FaultKind::Crash
             && fault.selector.is_multiple_of(2)
@@ -210,7 +210,7 @@ where
                 self.members.is_degraded = true;
                 self.record.fault_counts.count(FaultKind::Crash);
             }
-            Some(Storage::Durable) => self.crash_durable(fault)?,
+            Some(Storage::Durable) => self.crash_durable(fault),
             // Its state matters to the service, so losing it is a destructive step.
             Some(Storage::None) if domain.reports_ready => self.request_step(Fault { kind: FaultKind::Wipe, ..fault }),
             _ => {
@@ -218,7 +218,6 @@ where
                 self.record.fault_counts.count(FaultKind::Restart);
             }
         }
-        Ok(())
     }
 
     fn power_off(&mut self, domain: u32, duration_us: u64) {
@@ -229,7 +228,7 @@ where
     }
 
     /// Crashes everything at once that can restart. Lazy processes lose a part of their unsynced logs.
-    pub(super) fn blackout(&mut self, fault: Fault) -> Result<(), Violation> {
+    pub(super) fn blackout(&mut self, fault: Fault) {
         self.record.fault_counts.count(FaultKind::Blackout);
         self.trace("power".into(), "fails", Self::duration(fault));
         for (number, domain) in (0..).zip(&self.setting.topology.domains) {
@@ -237,11 +236,7 @@ where
                 _ if !self.is_up(number) => {}
                 Storage::Durable => {
                     for index in 0..domain.places.len() as u32 {
-                        self.crash_durable(Fault {
-                            domain: number,
-                            selector: 2 * index + fault.selector % 2,
-                            ..fault
-                        })?;
+                        self.crash_durable(Fault { domain: number, selector: 2 * index, ..fault });
                     }
                 }
                 Storage::None if domain.cluster.is_none() => {}
@@ -252,7 +247,6 @@ where
                 }
             }
         }
-        Ok(())
     }
 
     /// Queues a destructive step, or in one of eight cases takes it without waiting.

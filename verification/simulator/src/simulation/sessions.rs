@@ -4,7 +4,7 @@
 //! and `Lost` or `Joined` follows at both ends, after a delay of its own.
 
 use super::Simulation;
-use super::durable::Entry;
+
 use super::members::Life;
 use crate::event_queue::Event;
 use crate::limits::SESSION_TIMEOUT_US;
@@ -166,7 +166,7 @@ where
         let observes = topology.layout.observes(topology.plan, topology.places[place as usize], cluster);
         let Some(host) = self.processes[place as usize].host.as_mut().filter(|_| observes) else { return };
         host.observe(cluster, change);
-        self.note(place, || Entry::Observed { cluster, change: change.clone() });
+
         let name = topology.plan.roles[cluster as usize].name;
         self.record.trace.push(self.now_us, || (topology.name(place), "observes", format!("{name}: {change:?}")));
         self.schedule_turn(place);

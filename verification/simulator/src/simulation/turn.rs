@@ -1,7 +1,7 @@
 //! Turns of processes: a process handles the messages that have arrived, sends the results, and writes its log records.
 
 use super::Simulation;
-use super::durable::{Entry, Said};
+
 use super::lazy::Output;
 use crate::event_queue::Event;
 use crate::network::Message;
@@ -42,25 +42,21 @@ where
             self.event_queue.push(process.paused_until_us, Event::Turn { place, epoch });
             return Ok(());
         }
-        if self.is_undone(place)? {
-            return Ok(());
-        }
+
         self.record.trace.push(self.now_us, || (topology.name(place), "steps", String::new()));
         probe::set_clock(self.now_us, self.scenario.clock_permille[place as usize]);
         let incarnation = self.incarnation(place);
         let (network, outgoing) = (&mut self.network, &mut self.outgoing);
         let process = &mut self.processes[place as usize];
         let Some(host) = process.host.as_mut() else { return Ok(()) };
-        let (mut said, is_durable) = (Said::default(), process.storage == Storage::Durable);
+
         let is_lazy = process.storage == Storage::Lazy;
         let again = host.turn(|receiver, frame| {
             let to = match receiver {
                 Receiver::Place(place) => topology.number(place),
                 Receiver::Client(client) => topology.client(client),
             };
-            if is_durable {
-                said.add(receiver, &frame);
-            }
+
             let payload = network.copy(frame.payload);
             outgoing.push(Message { channel: frame.channel, from: place, to, epoch: 0, payload });
         });
@@ -78,10 +74,8 @@ where
         process.is_due = false;
         process.is_syncing = !process.pending.is_empty();
         let is_syncing = process.is_syncing;
-        if is_durable {
-            process.log_turn(&said);
-        } else if is_lazy {
-            process.lazy.log_turn(incarnation, std::mem::take(&mut process.entries));
+        if is_lazy {
+            process.lazy.log_turn(incarnation);
         }
         match ready {
             Some(version) if is_lazy => process.lazy.hold(Output::Ready(version)),
@@ -89,9 +83,7 @@ where
             None => {}
         }
         let mut outgoing = std::mem::take(&mut self.outgoing);
-        let interrupted = self.is_interrupted(place, outgoing.len())?;
-        for (number, mut message) in outgoing.drain(..).enumerate() {
-            self.held_us = interrupted.filter(|(left, _)| number >= *left).map_or(0, |(_, later_us)| later_us);
+        for mut message in outgoing.drain(..) {
             let Some(to) = self.route(place, message.to) else { continue };
             (message.to, message.epoch) = (to, self.processes.get(to as usize).map_or(0, |process| process.epoch));
             if is_lazy && topology.layout.synced.contains(&message.channel) {
@@ -101,7 +93,7 @@ where
             }
         }
         self.outgoing = outgoing;
-        self.held_us = 0;
+
         if is_lazy {
             self.end_lazy_turn(place, epoch)?;
         }
@@ -156,7 +148,7 @@ where
         }
         host.persisted();
         process.is_syncing = false;
-        self.note(place, || Entry::Persisted);
+
         self.schedule_turn(place);
     }
 
@@ -184,11 +176,7 @@ where
         self.record.trace.push(self.now_us, || {
             (topology.name(place), "fires", topology.plan.timers[timer as usize].name.to_string())
         });
-        let numbers = (process.storage == Storage::Durable).then(crate::random::numbers);
         host.fire(timer);
-        if let Some(numbers) = numbers {
-            self.note(place, || Entry::Fired { timer, numbers });
-        }
         self.schedule_turn(place);
     }
 }

@@ -9,6 +9,7 @@ use suki_runtime::client::check::View;
 use suki_runtime::client::program::{Outbox, Program};
 use suki_runtime::client::rng::Rng;
 use suki_runtime::client::workload::{Call, Meaning, Workload};
+use suki_runtime::keep::{KeepError, Parts};
 use suki_runtime::rejoin::{Cluster, Layout, Storage};
 use suki_runtime::wire::{WireError, decode};
 use suki_runtime::{
@@ -103,6 +104,14 @@ impl Node for Member {
 
     fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
         Ok(())
+    }
+
+    fn keep(&mut self, parts: &mut Parts<'_>) -> Result<(), KeepError> {
+        parts.part("value", &mut self.register.value)?;
+        parts.part("done", &mut self.register.done)?;
+        parts.part("open", &mut self.open)?;
+        parts.part("joined", &mut self.joined)?;
+        parts.part("cursor", &mut self.cursor)
     }
 
     fn layout(&self) -> Layout {
@@ -213,7 +222,7 @@ fn run(plan: &'static Plan, bug: Bug, flags: &str) -> Report {
         claims: Box::new(|_, _| Vec::new()),
     };
     let flags = Flags::read(flags.split_whitespace().map(str::to_string), plan).expect("the flags are valid");
-    campaign(&simulated, &Clients(plan), &register, flags)
+    campaign(&simulated, Default::default(), &Clients(plan), &register, flags).expect("it asks no program")
 }
 
 /// Asserts that one of `oracles` finds a bug, and that the trace contains `traced`.
@@ -225,7 +234,7 @@ fn assert_found(report: &Report, oracles: &[&str], traced: &str) {
 #[test]
 fn a_pool_loses_no_job_under_all_faults() {
     for flags in ["", "--durable yes --survives workers=1"] {
-        let report = run(&POOL, Bug::None, &format!("--seeds 1500 --jobs 2 {flags}"));
+        let report = run(&POOL, Bug::None, &format!("--level elements --seeds 1500 --jobs 2 {flags}"));
         assert!(report.violations.is_empty(), "{:#?}", report.violations);
         for fault in ["wipe", "zombie", "resize", "blackout", "restart"] {
             assert!(report.faults[fault] > 50, "{fault}: {:?}", report.faults);
@@ -268,4 +277,51 @@ fn a_lazy_store_loses_only_what_is_not_synced() {
     let found = ["linearizable", "wrong"];
     assert_found(&run(&LAZY, Bug::Unsynced, "--faults blackout"), &found, "unsynced turns");
     assert_found(&run(&LAZY, Bug::None, "--faults wipe"), &found, "is wiped");
+}
+
+/// The faults of whole processes that leave the only copy of some data intact.
+const WITHOUT_WIPE: &str = "restart,power,blackout,full,stall,pause,partition,link,reset,delay,clock";
+
+#[track_caller]
+fn check_processes(plan: &'static Plan, seeds: u64, faults: &str) {
+    let report =
+        run(plan, Bug::None, &format!("--level processes --shrink no --jobs 2 --seeds {seeds} --faults {faults}"));
+    assert!(report.violations.is_empty() && faults.split(',').all(|kind| report.faults[kind] > 0), "{report:#?}");
+}
+
+#[test]
+fn whole_processes_of_a_pool_lose_no_job() {
+    check_processes(&POOL, 150, &format!("{WITHOUT_WIPE},wipe"));
+}
+
+#[test]
+fn a_whole_lazy_process_loses_no_acknowledged_write() {
+    check_processes(&LAZY, 300, WITHOUT_WIPE);
+}
+
+#[test]
+fn a_power_cut_shows_that_a_reply_has_not_waited_for_the_disk() {
+    assert_found(&run(&LAZY, Bug::Unsynced, "--level processes --faults power"), &["linearizable", "wrong"], "is down");
+}
+
+#[test]
+fn a_seed_of_whole_processes_gives_the_same_trace_again() {
+    let trace = |seed: u64| {
+        run(&POOL, Bug::None, &format!("--level processes --seeds 1 --first-seed {seed} --trace yes")).trace
+    };
+    let traces = Vec::from_iter((0..10).map(trace));
+    assert_eq!(traces, Vec::from_iter((0..10).map(trace)));
+    assert_ne!(traces[0], traces[1]);
+    for event in
+        ["bytes from", "syncs", "is down", "state_is_back", " snapshot,", "paused_for_snapshot", "session_ended"]
+    {
+        assert!(traces.iter().flatten().any(|line| line.contains(event)), "{event}");
+    }
+}
+
+#[test]
+#[ignore = "campaign: simulates 10,000 seeds of whole processes"]
+fn long_campaign_of_members() {
+    check_processes(&POOL, 10_000, &format!("{WITHOUT_WIPE},wipe"));
+    check_processes(&LAZY, 10_000, WITHOUT_WIPE);
 }

@@ -1,0 +1,87 @@
+//! Flows that exist only for these campaigns.
+
+use crate::inventory::{Reserve, Reserved, inventory};
+use suki::prelude::*;
+use suki::protocols::{Redirect, Reply, replicated_by_key};
+
+#[suki::external]
+pub struct Clients;
+#[suki::process(durable)]
+pub struct Desk;
+
+/// Passes requests on to the inventory. Their serial numbers show a request that is lost, repeated or undecided.
+#[suki::flow]
+pub fn tickets(desk: Desk, clients: Clients) {
+    let answers = clients.input::<(u64, u64)>("wishes").send(desk).ask::<Reserve, Reserved>(
+        "inventory",
+        "reserve",
+        "reserved",
+        |id, (_, wish)| Reserve { id, item: wish.1.to_string() },
+        |reserved| reserved.id,
+    );
+    clients.output(
+        "tickets",
+        answers.map(|((client, wish), answer)| (client, (wish.0, answer.ok().and_then(|it| it.serial)))),
+    );
+    clients.drive::<(u64, u64)>("wishes", |i, rng| (i, rng.below(4)));
+    clients.observe("tickets", View::Bag);
+    let answers =
+        clients.answer("wishes", "tickets", |wish: &(u64, u64), ticket: &(u64, Option<u64>)| wish.0 == ticket.0);
+    answers
+        .linearizable(|| 0_u64, |sold, _| Some(std::mem::replace(sold, *sold + 1)), |ticket| ticket.1)
+        .per_key(|wish| wish.1);
+}
+
+#[test]
+fn a_program_is_simulated_with_its_callee() {
+    suki::simulate(tickets).callee(inventory).seeds(3).check();
+}
+
+#[test]
+#[should_panic(expected = "cannot simulate tickets without `inventory`")]
+fn a_missing_callee_is_named() {
+    suki::simulate(tickets).check();
+}
+
+#[suki::data]
+pub struct Swap {
+    pub seq: u64,
+    pub acked: u64,
+    pub attempt: u64,
+    pub key: u64,
+}
+
+#[suki::cluster(2, rejoin)]
+pub struct Proposers;
+#[suki::cluster(3, rejoin, durable)]
+pub struct Acceptors;
+#[suki::cluster(3, rejoin, durable = lazy)]
+pub struct Replicas;
+
+/// Replicated registers with a cluster for each role, each with another kind of storage.
+#[suki::flow]
+pub fn roles(proposers: Proposers, acceptors: Acceptors, replicas: Replicas, clients: Clients) {
+    let swaps = clients.input::<(MemberId<Proposers>, Swap)>("swaps").demux(proposers);
+    let (replies, redirects) = replicated_by_key(
+        swaps,
+        proposers,
+        acceptors,
+        replicas,
+        |swap: &Swap| swap.key,
+        |last: &mut Option<u64>, swap| last.replace(swap.seq),
+    );
+    clients.output("replies", replies);
+    clients.output("redirects", redirects);
+    clients.drive_again("swaps", |seq, acked, attempt, target: MemberId<Proposers>, rng| {
+        (target, Swap { seq, acked, attempt, key: rng.below(10) })
+    });
+    clients.redirect("redirects", |redirect: &Redirect<Proposers>| (redirect.seq, redirect.leader));
+    clients.retry_after(Duration::from_millis(500));
+    let answers =
+        clients.answer("swaps", "replies", |(_, swap): &(MemberId<Proposers>, Swap), reply: &Reply<Option<u64>>| {
+            swap.seq == reply.seq
+        });
+    answers
+        .linearizable(|| None, |last, (_, swap)| last.replace(swap.seq), |reply| reply.value)
+        .per_key(|(_, swap)| swap.key);
+}
