@@ -5,12 +5,12 @@
 //! logged entries and in turns, so that a replay emits the same changes.
 
 use super::peers::{OpenSession, is_linked};
+use super::readiness::is_replicated;
 use super::{Bond, Context, Peer, Peers, State};
 use crate::rejoin::{
     Change, Cluster, FORMAT, Incarnation, Layout, MembersStatus, Obstacle, SlotStatus, Storage, Wanted,
     set_self_incarnation,
 };
-use crate::status::Status;
 use crate::turn_log::Entry;
 use crate::wire::WireError;
 use crate::wire::envelope::{self, Envelope};
@@ -376,7 +376,7 @@ impl Members {
         // Fixed peers that are away later change nothing.
         let has_met = |peer: &Peer| peer.met().is_some() || peer.state() == State::Failed || peer.bond() == Bond::Open;
         let is_connected = peers.family_stands() && peers.iter().all(|it| !it.wanted() || has_met(it));
-        let own = cx.readiness.obstacle(has_reported, Status::here() != Status::default());
+        let own = cx.readiness.obstacle(has_reported, reports && is_replicated(cx.plan, cx.me));
         own.or((cx.stopping || !is_connected).then_some(Obstacle::Disconnected))
     }
 

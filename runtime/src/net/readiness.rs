@@ -6,10 +6,21 @@
 
 use crate::limits::{MAINTENANCE_MS, READY_ROUNDS_MAX};
 use crate::rejoin::Obstacle;
+use crate::status::Status;
+use crate::{Place, Plan};
 use std::collections::BTreeSet;
 
 /// The flag in a ping with which a lazy process reports to its fault domain that its disk hangs.
 pub(super) const STALLED: u8 = 2;
+
+/// The names of the `ready` sinks of `std::replicated`, which are part of the names of their channels.
+const LEASES: [&str; 2] = ["acceptors_ready", "replicas_ready"];
+
+/// Returns whether the reports of this process are leases. An acceptor has no [`Status`], and nor has a replica without commands.
+pub(super) fn is_replicated(plan: &Plan, me: Place) -> bool {
+    let mut leases = plan.channels.iter().filter(|channel| LEASES.iter().any(|name| channel.name.contains(name)));
+    Status::here() != Status::default() || leases.any(|channel| plan.roles_at(me).any(|(role, _)| role == channel.to))
+}
 
 /// The timeouts of readiness, in maintenance rounds.
 #[derive(Debug, Default)]
