@@ -1,11 +1,11 @@
 //! The connections of a simulated client. They have the links, handshakes and sessions of real clients.
 
 use super::dial::{LinkHandle, dial, stay_connected};
-use super::greeting::Access;
 use super::link::{Greeting, Link};
 use super::program::Program;
 use super::routes::Routes;
 use crate::environment::simulated::World;
+use crate::handshake::Access;
 use crate::transport::Writing;
 use crate::wire::hello::{From, Refusal, Welcome};
 use crate::wire::{WireError, decode, frame, message};

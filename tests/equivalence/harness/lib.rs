@@ -119,11 +119,18 @@ fn run(name: &str, subject: &'static Subject, properties: Properties, seed: u64,
     };
     let durable = if is_durable { "yes" } else { "no" };
     let flags = format!("--seeds 1 --first-seed {seed} --shrink no --durable {durable} --faults {faults}");
-    let log = Arc::<Mutex<Log>>::default();
-    let clients = Clients { subject, properties, seed, log: log.clone() };
-    let flags = flags.split(' ').map(String::from);
-    expect_no_violation(name, suki_simulator::simulate_program(&subject.program, clients, NoSpec::new, flags));
-    let log = std::mem::take(&mut *log.lock().unwrap());
+    let simulate = |level: &str| {
+        let log = Arc::<Mutex<Log>>::default();
+        let clients = Clients { subject, properties, seed, log: log.clone() };
+        let flags = flags.split(' ').chain(["--level", level]).map(String::from);
+        expect_no_violation(name, suki_simulator::simulate_program(&subject.program, clients, NoSpec::new, flags));
+        std::mem::take(&mut *log.lock().unwrap())
+    };
+    // Whole processes check that a replay reproduces the output. They take much longer, and do not run until the program is quiescent.
+    if is_durable && seed.is_multiple_of(8) {
+        simulate("processes");
+    }
+    let log = simulate("elements");
     let delivers = is_durable && !properties.has("lossy");
     if let Err(why) =
         laws::check(&log.history, &|law| properties.has(law) && (delivers || !NEED_DELIVERY.contains(&law)))

@@ -147,7 +147,7 @@ pub trait Load {
     fn extend(&mut self) {}
 
     /// Runs the checks that need the whole history.
-    fn finish(self: Box<Self>) -> Result<(), Violation>;
+    fn finish(self: Box<Self>, hosts: &[Host<'_>]) -> Result<(), Violation>;
 }
 
 /// The arguments from which a [`Load`] is created.
@@ -209,7 +209,7 @@ pub fn simulate<'a>(
         for (at_ms, who, event, details) in world.lines.take() {
             run.record.trace.push(at_ms * 1_000, || (who, event, details));
         }
-        result.and_then(|()| run.load.finish())
+        result.and_then(|()| run.load.finish(&run.hosts))
     })
 }
 

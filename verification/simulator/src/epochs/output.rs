@@ -4,6 +4,7 @@ use super::Files;
 use crate::oracle::{Oracle, Violation};
 use crate::processes::{Host, Load};
 use std::rc::Rc;
+use suki_runtime::disk::{self, simulated::Loss};
 use suki_runtime::simulation::Machine;
 use suki_runtime::staged::Disk;
 
@@ -28,21 +29,26 @@ impl<'a> Output<'a> {
     /// Checks the files that have appeared since the last call, and describes each to `trace`.
     pub fn collect(&mut self, mut trace: impl FnMut(String)) -> Result<(), Violation> {
         for file in Disk::take_published() {
-            let (path, rows) = (file.path.display().to_string(), String::from_utf8_lossy(&file.bytes).into_owned());
-            trace(format!("{path}, {} lines", rows.lines().count()));
-            if self.published.contains_key(&path) {
-                return Err(Violation::new(Oracle::Duplicated, format!("{path} is published twice")));
-            }
-            if let Some(expected) = self.expected.map(|files| files.get(&path))
-                && expected.is_none_or(|expected| sorted(expected) != sorted(&rows))
-            {
-                return Err(Violation::new(
-                    Oracle::Wrong,
-                    format!("{path} has {rows:?}, but without faults it has {expected:?}"),
-                ));
-            }
-            self.published.insert(path, rows);
+            trace(format!("{}, {} bytes", file.path.display(), file.bytes.len()));
+            self.add(file.path.display().to_string(), &file.bytes)?;
         }
+        Ok(())
+    }
+
+    fn add(&mut self, path: String, bytes: &[u8]) -> Result<(), Violation> {
+        let rows = String::from_utf8_lossy(bytes).into_owned();
+        if self.published.contains_key(&path) {
+            return Err(Violation::new(Oracle::Duplicated, format!("{path} is published twice")));
+        }
+        if let Some(expected) = self.expected.map(|files| files.get(&path))
+            && expected.is_none_or(|expected| sorted(expected) != sorted(&rows))
+        {
+            return Err(Violation::new(
+                Oracle::Wrong,
+                format!("{path} has {rows:?}, but without faults it has {expected:?}"),
+            ));
+        }
+        self.published.insert(path, rows);
         Ok(())
     }
 
@@ -82,7 +88,18 @@ impl Load for Consumer<'_> {
         waiting.map(|host| format!("{} cannot finish", host.machine.name))
     }
 
-    fn finish(self: Box<Self>) -> Result<(), Violation> {
-        self.output.complete().map(drop)
+    /// Reads the files after a last power cut. A process may also have crashed between a rename and its record.
+    fn finish(mut self: Box<Self>, hosts: &[Host<'_>]) -> Result<(), Violation> {
+        let recorded = std::mem::take(&mut self.output.published);
+        let expected = self.output.expected.unwrap_or(&recorded);
+        let mut stored = Output::new(Some(expected));
+        for surviving in hosts.iter().map(|host| host.disk.restart(Loss::Everything)) {
+            for path in expected.keys() {
+                if let Ok(bytes) = surviving.enter(|| disk::read(path.as_ref())) {
+                    stored.add(path.clone(), &bytes)?;
+                }
+            }
+        }
+        stored.complete().map(drop)
     }
 }

@@ -45,7 +45,7 @@ pub struct Host<'a> {
     pub(super) version: &'a Version<'a>,
     pub(super) domain: &'a FaultDomain,
     pub(super) setup: Setup,
-    pub(super) disk: SimulatedDisk,
+    pub disk: SimulatedDisk,
     pub(super) process: Option<Process>,
     pub(super) goal: Goal,
     pub(super) observed: Observed,

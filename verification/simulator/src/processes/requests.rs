@@ -148,7 +148,7 @@ impl<P: Program, S: Spec<Request = P::Request, Reply = P::Reply>> Load for Reque
             .for_each(|client| self.clients.add_requests(client, FINAL_REQUESTS));
     }
 
-    fn finish(self: Box<Self>) -> Result<(), Violation> {
+    fn finish(self: Box<Self>, _: &[Host<'_>]) -> Result<(), Violation> {
         self.clients.finish(false)
     }
 }
