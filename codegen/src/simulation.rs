@@ -5,7 +5,7 @@ use crate::manifest::ChannelEntry;
 use crate::names::crate_name;
 use crate::plan::Plan;
 use crate::program_items::items;
-use crate::workspace::{Files, durable, package};
+use crate::workspace::{CLOSURES, Files, durable, package};
 use crate::{embedded_processes, print, process_main};
 use proc_macro2::{Literal, TokenStream};
 use quote::{format_ident, quote};
@@ -29,7 +29,7 @@ pub(crate) fn files(plan: &Plan) -> Files {
     let mut files = embedded_processes::files(plan, NAME, process_main::Use::Simulation);
     let locations = plan.topology.processes.iter().flat_map(|process| &process.locations);
     let features = durable(&locations.map(|at| crate_name(plan.location_name(*at))).collect::<Vec<_>>());
-    let manifest = package(NAME, &format!("{dependencies}{others}{SIMULATOR}"));
+    let manifest = package(NAME, &format!("{dependencies}{CLOSURES}{others}{SIMULATOR}"));
     files.insert(format!("{NAME}/Cargo.toml"), format!("{manifest}{features}"));
     files.insert(format!("{NAME}/src/lib.rs"), print::file(main(plan), &[]));
     files

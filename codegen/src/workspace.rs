@@ -14,7 +14,7 @@ pub type Files = BTreeMap<String, String>;
 
 pub(crate) const SERDE: &str = "serde = { version = \"1\", features = [\"derive\"] }\n";
 pub(crate) const MESSAGES: &str = "messages = { path = \"../messages\" }\n";
-const CLOSURES: &str = "closures = { path = \"../closures\" }\n";
+pub(crate) const CLOSURES: &str = "closures = { path = \"../closures\" }\n";
 pub(crate) const CLIENT: &str = "client = { path = \"../client\" }\n";
 /// The feature of crates that connect: certificates.
 const TLS: &str = "# TCP connections with certificates, for `--tls`.\ntls = [\"suki-runtime/tls\"]\n";

@@ -86,6 +86,7 @@ fn write_workspace(
         for name in &crates {
             text = text.replace(&format!(" ::{name}::"), &format!(" {module}::{name}::"));
         }
+        text = text.replace("&::closures::", "&closures::");
         // Only the simulation of epochs takes snapshots.
         if case.has("epoch") {
             text = text.replace("#[cfg(feature = \"durable\")]", "");

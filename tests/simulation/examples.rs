@@ -152,3 +152,11 @@ fn a_long_campaign_for_the_store() {
         check(&simulation, seeds_or(100_000));
     }
 }
+
+#[test]
+#[ignore = "slow: builds two programs"]
+fn a_program_that_asks_runs_with_its_callee() {
+    let files = ["cart", "inventory"].map(|name| root().join(format!("examples/ask/{name}.ir")));
+    let shown = shown(&built_as("optimised", &["--max-machines", "3"], &files, "ask")[0], &["--seeds", "10"]);
+    assert!(violation(&shown).is_none() && shown["faults"]["power"].as_u64() > Some(0), "{shown}");
+}

@@ -51,7 +51,7 @@ fn options(files: &[PathBuf]) -> &'static [&'static str] {
 
 /// Keeps audited programs at the level of elements, because their ghost state follows the order in which that starts nodes.
 fn level(program: &str) -> &'static [&'static str] {
-if program.contains("audited-") || program.contains("bugs-") { &["--level", "elements"] } else { &[] }
+    if program.contains("audited-") || program.contains("bugs-") { &["--level", "elements"] } else { &[] }
 }
 
 /// Who may crash.
@@ -84,7 +84,7 @@ fn simulate(files: &[PathBuf], more: &[&str]) -> Command {
     args.extend(more);
     args.extend(options(files));
     args.extend(level(&format!("{files:?}")));
-let mut command = command(&args);
+    let mut command = command(&args);
     command.env("SUKI_CACHE", cache());
     command
 }
@@ -119,7 +119,8 @@ fn built_ending_with(code: i32, plan: &str, more: &[&str], files: &[PathBuf], na
 /// What a simulation says.
 fn shown(simulation: &Simulation, args: &[&str]) -> Value {
     let Simulation { program, binary, plan } = simulation;
-    let output = Command::new(binary).args(["--plan", plan]).args(args).args(survives(program)).args(level(program)).output();
+    let output =
+        Command::new(binary).args(["--plan", plan]).args(args).args(survives(program)).args(level(program)).output();
     let output = output.expect("it has been built");
     let text = String::from_utf8_lossy(&output.stdout);
     serde_json::from_str(&text).unwrap_or_else(|error| panic!("{program}: {error}: {text}"))

@@ -54,7 +54,8 @@ thread_local! {
 fn piece_elements() -> usize {
     let waited_ns = answers::waited_ns();
     let (before_ns, last) = PIECE.get();
-    let next = match waited_ns - before_ns {
+    // Simulated processes share this thread, but each has its own total.
+    let next = match waited_ns.saturating_sub(before_ns) {
         0..TURN_NS_QUICK => (4 * last).min(PIECE_ELEMENTS_MAX),
         TURN_NS_QUICK..TURN_NS_MAX => last,
         _ => (last / 4).max(1),

@@ -105,7 +105,7 @@ impl Tail {
 #[derive(Debug)]
 enum Job {
     Rotate { path: PathBuf, magic: [u8; 8], first: Vec<u8> },
-    Append { block: Vec<u8>, sinks: Vec<Arc<OutputFile>> },
+    Append { block: Vec<u8>, sinks: Vec<Arc<dyn Unsynced>> },
 }
 
 /// What the process and the thread share.

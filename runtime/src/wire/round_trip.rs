@@ -13,7 +13,7 @@ use std::fmt::Debug;
 /// # Panics
 /// Panics in a simulation if the value changes. `declared` names the types whose declaration is then false.
 pub fn check_round_trip<Read: DeserializeOwned + Debug>(value: &dyn Debug, written: &impl Serialize, declared: &str) {
-    if !crate::environment::is_simulated() {
+    if !is_due() {
         return;
     }
     let mut bytes = Vec::new();
@@ -51,4 +51,10 @@ mod tests {
         check(&Visit { page: 1, nth: 0 });
         check(&Visit { page: 1, nth: 2 });
     }
+}
+
+/// Returns whether to check the next value. Whole processes check a sample, because the texts would take much of their time.
+fn is_due() -> bool {
+    on_simulated_machine!(machine => return machine.world.below(16) == 0);
+    crate::environment::is_simulated()
 }

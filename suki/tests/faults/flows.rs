@@ -85,3 +85,10 @@ pub fn roles(proposers: Proposers, acceptors: Acceptors, replicas: Replicas, cli
         .linearizable(|| None, |last, (_, swap)| last.replace(swap.seq), |reply| reply.value)
         .per_key(|(_, swap)| swap.key);
 }
+
+/// This seed isolates an acceptor for longer than its lease. It runs no replica and no proposer, so it reports no status.
+#[test]
+fn an_isolated_acceptor_is_not_ready() {
+    let report = crate::Subject::new(roles, None).run("--first-seed 8 --seeds 1 --faults partition");
+    assert_eq!(report.violations, []);
+}

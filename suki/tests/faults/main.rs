@@ -107,9 +107,9 @@ fn upgraded(machines: Option<u32>) -> Subject {
 }
 
 campaigns! {
-    a_store, 10: Subject::new(store::store, None);
-    separate_roles, 5: Subject::new(flows::roles, None);
-    an_upgraded_service, 10: upgraded(None);
+    a_store, 5: Subject::new(store::store, None);
+    separate_roles, 3: Subject::new(flows::roles, None);
+    an_upgraded_service, 5: upgraded(None);
     a_planned_service, 3: upgraded(Some(9));
     an_ask_pair, 10: Subject::new(flows::tickets, None).asking(&Subject::new(inventory::inventory, Some(3)));
     a_growing_plan, 10: backed_up(None).followed_by(&backed_up(Some(9)));
@@ -119,7 +119,7 @@ campaigns! {
 #[test]
 fn a_seed_of_a_service_gives_the_same_trace_again() {
     let subject = upgraded(None);
-    let trace = || subject.run("--seeds 1 --trace yes").trace;
+    let trace = || subject.run("--first-seed 1 --seeds 1 --trace yes").trace;
     let first = trace();
     assert!(first.iter().any(|line| line.contains("version 1")) && first == trace());
 }

@@ -1,5 +1,6 @@
 //! Two versions of a service that compute different results, and services that must fail.
 
+use crate::Subject;
 use suki_runtime::simulation::Machine;
 
 pub mod first {
@@ -101,12 +102,15 @@ impl Marks {
 #[test]
 fn a_replica_with_another_digest_stops() {
     let services = Marks::service().workload(|calls, rng| calls.to::<Marks>(rng.next_u64() % 64).mark());
-    let report = crate::Subject::new(services, None).run("--seeds 40 --faults none --shrink no");
+    // Only long seeds, such as the first of these, reach a comparison.
+    let report = Subject::new(services, None).run("--first-seed 8 --seeds 40 --faults none --shrink no");
     assert!(report.violations.iter().any(|it| it.why.starts_with("nodes/0/0: its state has diverged")), "{report:?}");
 }
 
 #[test]
-#[should_panic(expected = "the upgrade is refused")]
-fn an_incompatible_upgrade_fails_the_simulation() {
-    suki::simulate(first::services()).upgrade(Marks::service()).faults("upgrade").check();
+fn only_a_compatible_upgrade_passes() {
+    suki::simulate(first::services()).upgrade(second::services()).seeds(2).check();
+    let subject = Subject::new(first::services(), None).followed_by(&Subject::new(Marks::service(), None));
+    let report = subject.run("--seeds 10 --faults upgrade --shrink no");
+    assert!(report.violations.iter().any(|it| it.why.contains("the upgrade is refused")), "{report:?}");
 }

@@ -96,7 +96,9 @@ impl Flags {
                         "processes" => Level::Processes,
                         "both" => Level::Both,
                         _ => {
-                            return Err(format!("invalid value `{value}` for --level: use elements, processes or both"));
+                            return Err(format!(
+                                "invalid value `{value}` for --level: use elements, processes or both"
+                            ));
                         }
                     }
                 }

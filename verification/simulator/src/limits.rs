@@ -59,7 +59,7 @@ pub const OPERATOR_POLL_US: u64 = 20_000;
 /// One in this many seeds also runs at the level of processes, where a seed takes much longer.
 pub const SEEDS_PER_PROCESS_SEED: u64 = 10;
 /// The cost of a step of a whole process, in steps at the level of elements. It limits the time for shrinking.
-pub const PROCESS_STEP_COST: u64 = 100;
+pub const PROCESS_STEP_COST: u64 = 400;
 /// Time without faults in which whole processes must make progress. It exceeds the sum of their timeouts.
 pub const PATIENCE_MS: u64 = 20_000;
 /// The longest time between two checks of whole processes.

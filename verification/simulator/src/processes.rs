@@ -28,8 +28,10 @@ use suki_runtime::Place;
 use suki_runtime::rejoin::{Layout, Storage};
 use suki_runtime::simulation::{self, Conditions, Machine, Scheduler, World};
 
-/// The times for which the faults of a seed may continue. The longest exceeds the timeouts of sessions and of readiness.
-pub const SPANS_MS: &[u64] = &[100, 600, 600, 1_500, 1_500, 4_000, 8_000];
+/// The times for which the faults of a seed may continue. The long ones exceed the timeouts of sessions and of readiness, and the time in
+/// which replicas compare their digests.
+pub const SPANS_MS: &[u64] =
+    &[100, 100, 300, 300, 600, 600, 600, 600, 600, 1_500, 1_500, 1_500, 4_000, 4_000, 8_000, 15_000];
 
 /// The programs that run together with the simulated one. Only the level of processes has them.
 #[derive(Clone, Copy, Default)]

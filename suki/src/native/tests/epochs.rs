@@ -158,13 +158,15 @@ fn all_plans_publish_what_the_program_means() {
 }
 
 fn crashes(seeds: &str) {
-    for executable in executables() {
-        let report = simulate(&executable.simulated(), ["--seeds", seeds].map(String::from).into_iter())
-            .expect("the flag is valid");
+    for (executable, level) in executables().into_iter().flat_map(|it| [(it.clone(), "elements"), (it, "processes")]) {
+        let report =
+            simulate(&executable.simulated(), ["--seeds", seeds, "--level", level].map(String::from).into_iter())
+                .expect("the flag is valid");
         if let Some(failed) = report.violations.first() {
             panic!("seed {}: {}: {}\n{}", failed.seed, failed.oracle, failed.why, failed.trace.join("\n"));
         }
-        assert!(report.faults.values().all(|count| *count > 10), "{report:?}");
+        let kinds = if level == "elements" { ["pause", "delay"] } else { ["power", "reset"] };
+        assert!(kinds.iter().all(|kind| report.faults[kind] > 10), "{report:?}");
     }
 }
 

@@ -1,7 +1,7 @@
 //! Compares what processes report about their readiness and their time with the faults that they really have.
 
 use super::Host;
-use crate::limits::{PATIENCE_MS, TIME_LEAD_MS_MAX};
+use crate::limits::{PATIENCE_MS, POLL_MS, TIME_LEAD_MS_MAX};
 use crate::oracle::{Oracle, Violation};
 use std::ops::Range;
 use suki_runtime::clock::SPREAD_MS_MAX;
@@ -10,6 +10,9 @@ use suki_runtime::simulation::{Health, World};
 
 /// The time after which a process must have noticed an obstacle: the documented five seconds, and the time to find and report it.
 const NOTICED_MS: u64 = 6_500;
+
+/// The time after which a replica has reported its progress, also if it has loaded or copied its state.
+const REPORTED_MS: u64 = 1_000;
 
 /// The facts about a host that the checks need.
 #[derive(Default)]
@@ -20,6 +23,8 @@ pub struct Observed {
     pub cut_until_ms: u64,
     /// The most commands that another member had applied when this process started.
     floor: Option<u64>,
+    /// The last time at which it was not ready.
+    unready_ms: u64,
     /// The generation of its last start, and whether that is the current one.
     generation: Option<u64>,
     is_current: bool,
@@ -37,13 +42,17 @@ pub fn check(hosts: &mut [Host<'_>], world: &World) -> Result<(), Violation> {
     let is_replicated = all.iter().flatten().any(|health| health.can_lead);
     for (at, health) in all.iter().enumerate().filter_map(|(at, health)| Some((at, (*health)?))) {
         check_generation(&mut hosts[at])?;
-        let Host { version, setup, .. } = hosts[at];
+        let Host { version, setup, start_ms, .. } = hosts[at];
         let alike = hosts.iter().zip(&all).filter(|(other, _)| {
             std::ptr::eq(other.version, version)
                 && suki_runtime::Place { member: setup.place.member, ..other.setup.place } == setup.place
         });
         let most = alike.filter_map(|(_, health)| health.as_ref()?.applied).max().unwrap_or(0);
-        let floor = *hosts[at].observed.floor.get_or_insert(if health.is_ready { 0 } else { most });
+        let floor =
+            *hosts[at].observed.floor.get_or_insert(if world.now_ms() <= start_ms + POLL_MS { most } else { 0 });
+        if !health.is_ready {
+            hosts[at].observed.unready_ms = world.now_ms();
+        }
         let (host, now_ms) = (&hosts[at], world.now_ms());
         let violation = |oracle, why: String| Err(Violation::new(oracle, format!("{} {why}", host.machine.name)));
         if let Some(time_ms) = health.time_ms.filter(|_| version.is_service) {
@@ -77,7 +86,10 @@ pub fn check(hosts: &mut [Host<'_>], world: &World) -> Result<(), Violation> {
         if host.observed.isolated_ms.contains(&now_ms) && is_noticed(host.observed.isolated_ms.start) {
             return violation(Oracle::Ready, "is ready, although it hears no other member".into());
         }
-        if let Some(applied) = health.applied.filter(|applied| *applied < floor && host.storage() != Storage::Durable) {
+        let is_reported = now_ms > host.observed.unready_ms.max(disturbed_ms) + REPORTED_MS;
+        if let Some(applied) =
+            health.applied.filter(|applied| *applied < floor && is_reported && host.storage() != Storage::Durable)
+        {
             return violation(
                 Oracle::Ready,
                 format!("is ready after {applied} commands, but {floor} were applied before it started"),

@@ -3,7 +3,6 @@
 use super::Run;
 use crate::oracle::Violation;
 use suki_runtime::rejoin::{Identity, MembersStatus};
-use suki_runtime::simulation::Scope;
 
 impl Run<'_, '_> {
     /// Replaces a `#[rejoin]` member by an empty one. Like `member replace`, it waits until all members are ready.
@@ -11,10 +10,11 @@ impl Run<'_, '_> {
         self.wait_until_ready()?;
         let members = Vec::from_iter(self.hosts.iter().filter(|host| host.domain.cluster.is_some() && host.is_root()));
         let root = members[self.world.below(members.len() as u64) as usize];
-        let (domain, machine) = (root.domain, root.machine.clone());
-        machine.trace("is wiped", String::new);
-        // The operator creates it on its own machine, whose clock may be wrong.
-        let identity = Scope::new(&machine, &root.disk).enter(|| Identity::joining(self.wanted + 1));
+        let domain = root.domain;
+        root.machine.trace("is wiped", String::new);
+        // The operator's clock goes back with each replacement, which must not affect the order of the members.
+        self.scheduler.outside.clock_error_ms.set(-3_600_000 * i64::from(self.wanted));
+        let identity = Identity::joining(self.wanted + 1);
         for at in 0..self.hosts.len() {
             if self.hosts[at].is_in(domain) {
                 self.hosts[at] = self.new_host(self.hosts[at].version, self.hosts[at].setup.place);

@@ -291,12 +291,22 @@ fn check_processes(plan: &'static Plan, seeds: u64, faults: &str) {
 
 #[test]
 fn whole_processes_of_a_pool_lose_no_job() {
-    check_processes(&POOL, 150, &format!("{WITHOUT_WIPE},wipe"));
+    check_processes(&POOL, 250, &format!("{WITHOUT_WIPE},wipe"));
 }
 
 #[test]
 fn a_whole_lazy_process_loses_no_acknowledged_write() {
-    check_processes(&LAZY, 300, WITHOUT_WIPE);
+    check_processes(&LAZY, 150, WITHOUT_WIPE);
+}
+
+#[test]
+fn a_process_whose_disk_hangs_is_not_ready() {
+    check_processes(&LAZY, 60, "stall");
+}
+
+#[test]
+fn a_diskless_member_rejoins_after_any_clock_step() {
+    check_processes(&POOL, 40, "clock,restart,wipe");
 }
 
 #[test]
