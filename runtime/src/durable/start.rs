@@ -99,7 +99,8 @@ pub(crate) fn open(
         }
     };
     // The snapshot of a closed file is missing after a change of the writer, or if a crash has interrupted it.
-    if let Some(settling) = settling.as_mut().filter(|_| !extent.closed().is_empty()) {
+    let has_run = turns > 0 || extent.snapshot.is_some();
+    if let Some(settling) = settling.as_mut().filter(|_| has_run && !extent.closed().is_empty()) {
         settling.start(&net.cx.log);
     }
     writer.shared.lock().is_lazy = net.cx.storage.is_lazy();

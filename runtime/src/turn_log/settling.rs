@@ -66,7 +66,9 @@ impl Settling {
 
     /// Whether turns should go on in a new file. Half of the log is for those that come while a snapshot is made.
     pub fn is_due(&self, file_bytes: u64) -> bool {
-        self.running.is_none() && !self.is_pending && file_bytes > self.snapshot_bytes.max(self.log_bytes / 2)
+        let is_long = file_bytes > self.snapshot_bytes.max(self.log_bytes / 2);
+        // A snapshot from before the first turn would lack the elements of initial sources.
+        self.running.is_none() && !self.is_pending && is_long && !(self.number == 0 && self.is_empty(file_bytes))
     }
 
     /// Begins the next file of turns. All turns before are on disk.
