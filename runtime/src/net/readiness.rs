@@ -13,13 +13,14 @@ use std::collections::BTreeSet;
 /// The flag in a ping with which a lazy process reports to its fault domain that its disk hangs.
 pub(super) const STALLED: u8 = 2;
 
-/// The names of the `ready` sinks of `std::replicated`, which are part of the names of their channels.
-const LEASES: [&str; 2] = ["acceptors_ready", "replicas_ready"];
+/// The streams by which acceptors and replicas of `std::replicated` are recognized. Both back ends name their channels after these.
+const INPUTS: [[&str; 3]; 2] = [["pings", "probes", "marked"], ["committed", "hints", "pieces"]];
 
-/// Returns whether the reports of this process are leases. An acceptor has no [`Status`], and nor has a replica without commands.
+/// Returns whether the reports of this process are leases. An acceptor has no [`Status`], and that of a replica may be at a helper.
 pub(super) fn is_replicated(plan: &Plan, me: Place) -> bool {
-    let mut leases = plan.channels.iter().filter(|channel| LEASES.iter().any(|name| channel.name.contains(name)));
-    Status::here() != Status::default() || leases.any(|channel| plan.roles_at(me).any(|(role, _)| role == channel.to))
+    let is_own = |role: u16| plan.roles_at(me).any(|(_, own)| own.family == plan.roles[usize::from(role)].family);
+    let receives = |name: &&str| plan.channels.iter().any(|it| it.name.contains(name) && is_own(it.to));
+    Status::here() != Status::default() || INPUTS.iter().any(|names| names.iter().all(receives))
 }
 
 /// The timeouts of readiness, in maintenance rounds.
