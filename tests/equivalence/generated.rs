@@ -86,6 +86,7 @@ fn write_workspace(
         for name in &crates {
             text = text.replace(&format!(" ::{name}::"), &format!(" {module}::{name}::"));
         }
+        text = text.replace("&::closures::", "&closures::");
         // Only the simulation of epochs takes snapshots.
         if case.has("epoch") {
             text = text.replace("#[cfg(feature = \"durable\")]", "");
@@ -125,6 +126,6 @@ fn share_types(text: &str, shared: &mut BTreeSet<String>) -> String {
 
 /// Makes the `main` of a simulation return its program instead of running it.
 fn return_program(text: &str) -> String {
-    let (head, _) = text.rsplit_once("suki_simulator::").expect("`main` ends with a call of the simulator");
-    head.replace("fn main() -> ExitCode", "fn main() -> SimulatedProgram") + "program }"
+    let (head, _) = text.rsplit_once("fn main()").expect("only the calls of the simulator follow");
+    format!("{head}fn main() -> SimulatedProgram {{ program() }}")
 }

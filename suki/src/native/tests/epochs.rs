@@ -162,12 +162,14 @@ fn crashes(seeds: &str) {
 }
 
 pub fn assert_survives_crashes(executable: &Executable, seeds: &str) {
-    let report =
-        simulate(&executable.simulated(), ["--seeds", seeds].map(String::from).into_iter()).expect("the flag is valid");
-    if let Some(failed) = report.violations.first() {
-        panic!("seed {}: {}: {}\n{}", failed.seed, failed.oracle, failed.why, failed.trace.join("\n"));
+    for (level, kinds) in [("elements", ["pause", "delay"]), ("processes", ["power", "reset"])] {
+        let flags = ["--seeds", seeds, "--level", level].map(String::from);
+        let report = simulate(&executable.simulated(), flags.into_iter()).expect("the flag is valid");
+        if let Some(failed) = report.violations.first() {
+            panic!("seed {}: {}: {}\n{}", failed.seed, failed.oracle, failed.why, failed.trace.join("\n"));
+        }
+        assert!(kinds.iter().all(|kind| report.faults[kind] > 10), "{report:?}");
     }
-    assert!(report.faults.values().all(|count| *count > 10), "{report:?}");
 }
 
 #[test]
