@@ -26,8 +26,8 @@ pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
 
 pub(super) fn is_default<S: Service>(state: &S) -> bool {
     let default = S::default();
-    // `==` alone would take -0.0 for 0.0.
-    *state == default && encode(state) == encode(&default)
+    // `==` alone would take -0.0 for 0.0, and the encodings of equal hash tables differ.
+    *state == default && Digest::of(state) == Digest::of(&default)
 }
 
 /// Compares two states, by their hashes if they contain a NaN.

@@ -107,3 +107,24 @@ fn a_type_that_only_renames_is_checked_too() {
     use crate::transparency::is_transparent_with_names;
     assert!(is_transparent_with_names::<Vec<String>>() && !is_transparent_with_names::<Vec<Loud>>());
 }
+
+#[suki::data(partial)]
+struct Seats(HashSet<u8>, f64);
+
+impl Default for Seats {
+    fn default() -> Self {
+        Seats((0..50).collect(), 0.0)
+    }
+}
+
+#[suki::service]
+impl Seats {
+    pub fn book(&mut self, seat: u8) -> bool {
+        self.0.remove(&seat)
+    }
+}
+
+#[test]
+fn a_default_state_is_recognized_in_any_hash_order() {
+    assert_eq!([0.0, -0.0].map(|zero| super::is_default(&Seats((0..50).collect(), zero))), [true, false]);
+}
