@@ -134,9 +134,9 @@ impl<K: Clone + Ord, V> IdempotencyTable<K, V> {
         self.expiries.iter().rev().map_while(move |(_, key)| self.get(key, now).map(|(_, reply)| reply))
     }
 
-    /// Passes each reply that has not expired to `retains`, and removes it if that returns false.
-    pub fn retain_unexpired(&mut self, now: u64, mut retains: impl FnMut(&K, &mut V) -> bool) {
-        self.entries.retain(|key, entry| entry.expires <= now || retains(key, &mut entry.reply));
+    /// Passes each reply and the time at which it expires to `retains`, and removes it if that returns false.
+    pub fn retain(&mut self, mut retains: impl FnMut(&K, &mut V, u64) -> bool) {
+        self.entries.retain(|key, entry| retains(key, &mut entry.reply, entry.expires));
         self.expiries.retain(|(_, key)| self.entries.contains_key(key));
     }
 

@@ -133,24 +133,26 @@ impl Replies {
         let mut replies = Self::deserialize(from)?;
         if Services::phase() == Phase::Migration {
             // The time of an idle shard stands still.
-            replies.0.retain_unexpired(command::now_ms().unwrap_or(0), |name, record| migrate(name, record));
+            let now_ms = command::now_ms().unwrap_or(0);
+            replies.0.retain(|name, record, expires_ms| migrate(name, record, expires_ms <= now_ms));
         }
         Ok(replies)
     }
 }
 
-/// Checks a record against the new version. Returns false if no call can name its key any more, and the user has dropped it.
+/// Checks a record against the new version. Returns false if no call can name its key any more, and it is expired or dropped.
+/// Both cases must have one result, because each replica migrates at its own time.
 ///
 /// Any other dropped record stays in the first format, which has no signature to check, so that its retry is not applied again.
-fn migrate(name: &str, bytes: &mut Encoded) -> bool {
+fn migrate(name: &str, bytes: &mut Encoded, is_expired: bool) -> bool {
     let (record, services) = (Record::parse(bytes), Services::current());
     let Ok((service, key, ..)) = serde_json::from_str::<(String, String, IgnoredAny, IgnoredAny)>(name) else {
         return true;
     };
     if let Some(Err(why)) = services.get(service.as_bytes()).map(|service| service.check_key(&key)) {
-        return !Loss::Result { key, why }.record(format!("{service}/results"), 1);
+        return !is_expired && !Loss::Result { key, why }.record(format!("{service}/results"), 1);
     }
-    let Some(method) = &record.method else { return true };
+    let Some(method) = record.method.as_ref().filter(|_| !is_expired) else { return true };
     let call = Parts { service: service.as_bytes(), method: method.as_bytes(), ..Parts::default() };
     if let Err(why) = record.check(services, call)
         && (Loss::Result { key, why }).record(format!("{call}/results"), 1)
@@ -191,6 +193,26 @@ mod tests {
             };
             assert!(matches!(find(&first), Some(Outcome::Returned(Encoded(result))) if result == [7]));
             assert!(matches!(find(&other), Some(Outcome::KeyReused)));
+        }
+    }
+
+    #[suki::data]
+    #[derive(Default)]
+    struct Locker(bool);
+
+    #[suki::service(key = u32)]
+    impl Locker {
+        pub fn close(&mut self) {
+            self.0 = true;
+        }
+    }
+
+    #[test]
+    fn the_time_of_a_migration_does_not_decide_which_records_remain() {
+        Locker::service().begin_migration(&["Locker/results".to_string()]);
+        for is_expired in [false, true] {
+            let names = [r#"["Locker","1",null,"k"]"#, r#"["Locker","a",null,"k"]"#];
+            assert_eq!(names.map(|name| migrate(name, &mut Encoded(vec![7]), is_expired)), [true, false]);
         }
     }
 }
