@@ -26,6 +26,8 @@ use tracing::Instrument;
 
 /// The threads beyond those that running attempts explain, from which on keys are throttled.
 const LEAKED_MAX: usize = 1_024;
+/// The multiple of that limit from which any failure throttles a key, because a handler with its own timeout leaks threads too.
+const ANY_FAILURE_FACTOR: usize = 4;
 /// The time between two attempts of a throttled key.
 const THROTTLE_MS: i64 = 600_000;
 /// The size of tokio's pool. The slots for effects and the throttling keep it from being reached.
@@ -98,7 +100,7 @@ struct Pool {
     threads: Arc<AtomicUsize>,
     running: Cell<usize>,
     workers: RefCell<HashMap<Owner, Worker>>,
-    /// The keys whose last attempt has timed out, each with the time of its last timeout or start.
+    /// The keys whose last attempt may have leaked a thread, each with the time of its last failure or start.
     late: RefCell<HashMap<Owner, i64>>,
 }
 
@@ -126,24 +128,31 @@ impl Pool {
         let result = tokio::time::timeout(self.timeout, result).await;
         self.running.set(self.running.get() - 1);
         drop(worker);
+        let is_exhausted = self.leaked() >= ANY_FAILURE_FACTOR * self.leaked_max;
         let (mut workers, mut late) = (self.workers.borrow_mut(), self.late.borrow_mut());
         // After a timeout the thread may be blocked, so later attempts get another one.
         if result.is_err() || workers.get(&owner).is_some_and(|worker| worker.strong_count() == 1) {
             workers.remove(&owner);
         }
-        let Ok(result) = result else {
+        if result.is_err() || (is_exhausted && !matches!(result, Ok(Ok(Ok(_))))) {
             late.retain(|_, last| monotonic_ms() - *last < 2 * THROTTLE_MS);
             late.insert(owner, monotonic_ms());
-            return Err(format!("no result within {:?}", self.timeout));
-        };
-        late.remove(&owner);
+        } else {
+            late.remove(&owner);
+        }
+        let Ok(result) = result else { return Err(format!("no result within {:?}", self.timeout)) };
         result.unwrap_or_else(|_| Err("it has panicked".into()))
+    }
+
+    /// Counts the threads that no running attempt explains.
+    fn leaked(&self) -> usize {
+        let explained = self.workers.borrow().len() + self.running.get();
+        self.threads.load(Ordering::Relaxed).saturating_sub(explained)
     }
 
     /// Fails if the key is throttled.
     fn admit(&self, owner: &Owner) -> Result<(), String> {
-        let explained = self.workers.borrow().len() + self.running.get();
-        let leaked = self.threads.load(Ordering::Relaxed).saturating_sub(explained);
+        let leaked = self.leaked();
         if let Some(last) = self.late.borrow_mut().get_mut(owner) {
             if leaked >= self.leaked_max && monotonic_ms() - *last < THROTTLE_MS {
                 return Err(format!(
@@ -231,5 +240,17 @@ mod tests {
         assert!(ends_with("FinishEffect"));
         start("pool", 2);
         assert!(ends_with("it was not started"));
+    }
+
+    #[test]
+    fn far_above_the_limit_any_failure_throttles_its_key() {
+        let executor = Executor::with_limits(Courier::service(), ATTEMPT_TIMEOUT, 0).expect("a thread");
+        for is_throttled in [false, true] {
+            let call = MethodCall::new("Courier", "a", "missing", &[0]).expect("a short key");
+            let message = Message { call, then: None, traceparent: None };
+            executor.run(Run { effect: 1, id: "id".into(), attempt: 1, message, error: None });
+            let end = format!("{:?}", executor.finished.recv_timeout(Duration::from_secs(60)));
+            assert_eq!(end.contains("it was not started"), is_throttled, "{end}");
+        }
     }
 }
