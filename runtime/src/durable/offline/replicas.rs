@@ -3,10 +3,12 @@
 use super::Snapshot;
 use crate::durable::service_log::{REPLICAS, each_shard};
 use crate::idempotency::hash;
+use crate::wire::named;
 use serde::de::{Error, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use std::collections::BTreeMap;
 use std::fmt;
+use std::marker::PhantomData;
 
 #[derive(Deserialize)]
 struct Replica {
@@ -24,9 +26,54 @@ struct Shard {
     position: u64,
     /// By service and key.
     services: BTreeMap<String, BTreeMap<String, Digest>>,
+    now_ms: u64,
+    agenda: Agenda,
+}
+
+#[derive(Deserialize)]
+struct Agenda {
+    /// By due time and number.
+    timers: BTreeMap<(u64, u64), Timer>,
+}
+
+#[derive(Deserialize)]
+struct Timer {
+    #[serde(deserialize_with = "hash_call")]
+    call: u64,
+}
+
+fn hash_call<'de, D: Deserializer<'de>>(from: D) -> Result<u64, D::Error> {
+    from.deserialize_any(CallHashing)
+}
+
+/// Hashes a `MethodCall` of the crate `suki`. It decodes the arguments, because they may contain hash tables.
+struct CallHashing;
+
+impl Visitor<'_> for CallHashing {
+    type Value = u64;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an encoded call")
+    }
+
+    fn visit_bytes<E: Error>(self, call: &[u8]) -> Result<u64, E> {
+        let &[service, method, low, high, ..] = call else { return Ok(0) };
+        let length = 4 + usize::from(service) + usize::from(method) + usize::from(u16::from_le_bytes([low, high]));
+        let (target, arguments) = call.split_at(length.min(call.len()));
+        Ok(hash(named::decode(PhantomData::<Digest>, arguments).map_or(0, |digest| digest.0), target))
+    }
 }
 
 impl Shard {
+    /// Returns whether the future timers differ. At one position, a chore can still add a due timer, or move all with the time.
+    fn has_other_timers(&self, other: &Shard) -> bool {
+        self.now_ms == other.now_ms && self.future_timers().ne(other.future_timers())
+    }
+
+    fn future_timers(&self) -> impl Iterator<Item = (u64, u64)> {
+        self.agenda.timers.range((self.now_ms, u64::MAX)..).map(|((due_ms, _), timer)| (*due_ms, timer.call))
+    }
+
     /// Returns a service and a key whose state is not the same in `other`.
     fn first_difference(&self, other: &Shard) -> Option<(&String, &String)> {
         self.services.iter().find_map(|(service, keys)| {
@@ -37,7 +84,7 @@ impl Shard {
     }
 }
 
-/// Describes each pair of replicas that have applied the same calls to a shard, and have different states.
+/// Describes each pair of replicas that have applied the same calls to a shard, and have different states or timers.
 ///
 /// # Errors
 /// Fails if a snapshot cannot be read.
@@ -60,6 +107,8 @@ pub fn compare_replicas(snapshots: &mut [Snapshot]) -> Result<Vec<String>, crate
                 if let Some((service, key)) = state.first_difference(theirs).or_else(|| theirs.first_difference(&state))
                 {
                     differences.push(format!("{other} and {process} differ at the key {key:?} of `{service}`"));
+                } else if state.has_other_timers(theirs) {
+                    differences.push(format!("{other} and {process} differ in the timers of shard {number}"));
                 }
             }
             if differences.len() - before == others.len() {
@@ -146,5 +195,19 @@ mod tests {
         assert_eq!(plain, of(r#"{"b":null,"a":[2,1]}"#));
         let others = [r#"{"b":[1,2],"a":null}"#, r#"{"a":[0,3],"b":null}"#, r#"{"a":[1,2],"b":[]}"#];
         assert!(!others.map(of).contains(&plain));
+    }
+
+    #[test]
+    fn only_the_future_timers_of_shards_with_one_time_are_compared() {
+        let shard = |now_ms: u64, [first, second]: [u8; 2]| {
+            let stored = [&b"\x81\xa4call\xc4\x0a\x01\x01\x01\x00Smk\x92"[..], &[first, second]].concat();
+            let timer = named::decode(PhantomData::<Timer>, &stored).expect("it is valid");
+            let agenda = Agenda { timers: BTreeMap::from([((10, 1), timer)]) };
+            Shard { position: 1, services: BTreeMap::new(), now_ms, agenda }
+        };
+        assert!(shard(9, [1, 2]).has_other_timers(&shard(9, [1, 3])));
+        assert!(!shard(9, [1, 2]).has_other_timers(&shard(9, [2, 1])));
+        assert!(!shard(9, [1, 2]).has_other_timers(&shard(10, [1, 2])));
+        assert!(!shard(10, [1, 2]).has_other_timers(&shard(10, [1, 3])));
     }
 }
