@@ -154,7 +154,9 @@ impl Staged {
             parts.refuse(&OPEN, why);
         }
         if !self.split_inputs.is_empty() || old.iter().any(|it| it.has_split_input) {
-            let why = format!("a run cannot change to or from a plan whose partitions parse a file. {NEW_DIRECTORY}");
+            let why = format!(
+                "a run cannot change to or from a plan whose partitions parse a file; `--plan source` has none. {NEW_DIRECTORY}"
+            );
             parts.refuse(&SECTION, why);
             return Ok(());
         }

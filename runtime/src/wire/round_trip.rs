@@ -27,6 +27,12 @@ pub fn check_round_trip<Read: DeserializeOwned + Debug>(value: &dyn Debug, writt
     assert!(is_same, "#[transparent] does not hold for {declared}: {value:?} is decoded as {decoded:?}");
 }
 
+/// Returns whether to check the next value. Whole processes check a sample, because the texts would take much of their time.
+fn is_due() -> bool {
+    on_simulated_machine!(machine => return machine.world.below(16) == 0);
+    crate::environment::is_simulated()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -51,10 +57,4 @@ mod tests {
         check(&Visit { page: 1, nth: 0 });
         check(&Visit { page: 1, nth: 2 });
     }
-}
-
-/// Returns whether to check the next value. Whole processes check a sample, because the texts would take much of their time.
-fn is_due() -> bool {
-    on_simulated_machine!(machine => return machine.world.below(16) == 0);
-    crate::environment::is_simulated()
 }

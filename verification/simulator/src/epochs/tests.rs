@@ -138,7 +138,7 @@ impl Operators for Countdown {
             Action::Advance { scope: 0 } => self.totals = (0, 0),
             Action::Advance { .. } => self.now = std::mem::take(&mut self.next),
             Action::Clear { .. } => self.seen.clear(),
-            Action::Read { .. } | Action::Mute { .. } => {}
+            Action::Read { .. } | Action::Judge { .. } | Action::Mute { .. } => {}
         }
         0
     }
