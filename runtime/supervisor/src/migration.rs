@@ -56,6 +56,7 @@ impl Migration<'_> {
             return Ok(MigrationReport::new(program, true));
         }
         self.check_record(data)?;
+        let found = self.catch_up_if_unreadable(found, data, changes)?;
         let found = match self.drain(found, data) {
             Ok(found) => self.catch_up(found, data, changes)?,
             Err(error) => return self.migrate_undrained(data, out, error),

@@ -107,14 +107,18 @@ fn a_state_that_cannot_be_decoded_survives_in_the_log_until_an_upgrade() {
         block_on(async { TallyClient::connect(running.options()).await?.key("a").add(amount).await }).ok()
     };
     running.start(&mut version(&running, 6));
+    running.stop();
+    // Without this member, the upgrade has to run the old version, and no other member can fall behind the log.
+    std::fs::remove_dir_all(running.folder.join("data/nodes-2-0")).expect("it exists");
+    running.start(&mut version(&running, 6));
     assert_eq!([1, 2_000, 13].map(|amount| add(&running, amount)), [None, Some(2_000), None]);
     running.stop();
     running.start(&mut version(&running, 6));
     assert_eq!(add(&running, 1), Some(2_001));
     running.stop();
-    assert_refused(&running, 6, "backup data backup", "cannot save the key \"a\" of `Tally`");
+    assert_refused(&running, 6, "backup data backup --without nodes/2", "cannot save the key \"a\" of `Tally`");
     for (number, line, expected) in [
-        (6, "backup data backup", "cannot load its own snapshot"),
+        (6, "backup data backup --without nodes/2", "cannot load its own snapshot"),
         (2, "upgrade data --drop Counter.padding", "success"),
     ] {
         let output = version(&running, number).env("SUKI_SAVE_UNREADABLE", "1").args(line.split(' ')).output();

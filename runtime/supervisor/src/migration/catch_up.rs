@@ -13,6 +13,7 @@ use crate::{Error, POLL_INTERVAL, Result, admin};
 use std::path::Path;
 use std::time::{Duration, Instant};
 use suki_runtime::control::Inspection;
+use suki_runtime::wire::named::may_save_unreadable;
 
 /// The value of `--drop` with which the user lets the new version apply these calls.
 const PREVIOUS_VERSION: &str = "previous-version";
@@ -27,7 +28,7 @@ impl Migration<'_> {
     pub(super) fn catch_up(&self, mut found: Inspection, data: &Path, changes: &StreamChanges) -> Result<Inspection> {
         let is_complete = self.has_all_members(&found, data)?;
         let is_done = |found: &Inspection| found.is_caught_up(is_complete);
-        if is_done(&found) || changes.drop.iter().any(|name| name == PREVIOUS_VERSION) {
+        if is_done(&found) || is_waived(changes) {
             return Ok(found);
         }
         let _step = self.context.working("applying the last calls with the previous version");
@@ -42,6 +43,21 @@ impl Migration<'_> {
             }
         }
         Err(refusal(&found, data, vec![format!("the nodes have not caught up in {ATTEMPTS} attempts")]))
+    }
+
+    /// Runs the old nodes together before they are drained, if they may be unable to load the snapshots that draining writes.
+    pub(super) fn catch_up_if_unreadable(
+        &self,
+        found: Inspection,
+        data: &Path,
+        changes: &StreamChanges,
+    ) -> Result<Inspection> {
+        if !may_save_unreadable() || found.restless.is_empty() || is_waived(changes) {
+            return Ok(found);
+        }
+        // This is their only run, so it gets the longest times.
+        self.run_until_ready(&found, data, ATTEMPTS - 1)?;
+        self.inspect(data)
     }
 
     /// Returns whether every member has state in `data`. Without a record, there may be members on other hosts.
@@ -91,6 +107,10 @@ impl Migration<'_> {
         }
         Ok(roots)
     }
+}
+
+fn is_waived(changes: &StreamChanges) -> bool {
+    changes.drop.iter().any(|name| name == PREVIOUS_VERSION)
 }
 
 fn refusal(found: &Inspection, data: &Path, cause: Vec<String>) -> Error {
