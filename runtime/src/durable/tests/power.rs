@@ -17,7 +17,7 @@ fn data() -> &'static Path {
 
 /// Starts a process that writes its snapshots itself.
 fn start(log_bytes: u64) -> Outcome<Running> {
-    let options = Options::new(0, 0, Membership::read(&std::env::temp_dir())?);
+    let options = Options::new(0, 0, Membership::read(Path::new("/"))?);
     Ok(Running::with(&PLAN, &Options { data: Some(data().into()), durable: true, log_bytes, settle: None, ..options })?)
 }
 
