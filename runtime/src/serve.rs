@@ -72,6 +72,8 @@ fn serve_boxed(plan: &'static Plan, process: u16, text: Option<&str>, node: Make
     let from =
         arguments.next_if(|first| first == taking_over::TAKE_OVER).map(|_| taking_over::origin(&mut arguments, text));
     let options = match ProcessArgs::parse(arguments).and_then(ProcessArgs::into_options) {
+        // A snapshot process would have to load the previous snapshot.
+        Ok(options) if crate::wire::named::may_save_unreadable() => Options { settle: None, ..options },
         Ok(options) => Options { settle: Some(settle_command), ..options },
         Err(error) => {
             crate::log::plain(&format!("{error}\n\n{}", flags::USAGE));
