@@ -57,7 +57,7 @@ pub struct Inspection {
 }
 
 impl Inspection {
-    /// Returns whether another version of a service can take over without applying a call that was chosen under this one.
+    /// Returns whether another version of a service can start without applying a call that was chosen under this one.
     pub fn is_caught_up(&self, has_all_members: bool) -> bool {
         self.unapplied.is_empty() && (has_all_members || self.retained == 0)
     }

@@ -47,7 +47,7 @@ pub enum FaultKind {
     Stall,
     /// The wall clock of one fault domain jumps, and is corrected later.
     Clock,
-    /// Another version or plan takes over.
+    /// The state migrates to another version or plan.
     Upgrade,
 }
 

@@ -38,7 +38,7 @@ pub const SPANS_MS: &[u64] =
 pub struct Companions<'a> {
     /// The programs among which it finds those that it asks, by name.
     pub callees: &'a [SimulatedProgram],
-    /// The program that takes over in the fault `upgrade`. With a `#[rejoin]` cluster it is another version, and all processes stop for
+    /// The program that the fault `upgrade` migrates to. With a `#[rejoin]` cluster it is another version, and all processes stop for
     /// it. Otherwise it is another plan, to which one fault domain switches at a time.
     pub successor: Option<&'a SimulatedProgram>,
 }
