@@ -1,7 +1,8 @@
 //! Decides which Rust types survive encoding unchanged, by the names that rustc gives them.
 
 use crate::text::{Definition, Transparent};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Mutex, PoisonError};
 use suki_ir::check::transparency::{is_inert, is_known_path};
 use syn::parse::Parser;
 use syn::visit::{self, Visit};
@@ -43,10 +44,14 @@ pub(crate) fn is_transparent_with_names<T>() -> bool {
     search(std::any::type_name::<T>(), true)
 }
 
-fn search(name: &str, has_names: bool) -> bool {
-    let mut search = Search { seen: BTreeSet::new(), has_names, is_transparent: true };
-    search.name(name);
-    search.is_transparent
+/// Keeps its answers, because a search parses type definitions and a simulation builds each node thousands of times.
+fn search(name: &'static str, has_names: bool) -> bool {
+    static ANSWERS: Mutex<BTreeMap<(&str, bool), bool>> = Mutex::new(BTreeMap::new());
+    *ANSWERS.lock().unwrap_or_else(PoisonError::into_inner).entry((name, has_names)).or_insert_with(|| {
+        let mut search = Search { seen: BTreeSet::new(), has_names, is_transparent: true };
+        search.name(name);
+        search.is_transparent
+    })
 }
 
 /// Searches a type and its fields for a part that may not survive encoding.
