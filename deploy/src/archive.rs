@@ -55,7 +55,8 @@ pub fn unpack(from: impl Read, folder: &Path) -> io::Result<()> {
 mod tests {
     use super::*;
     use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-    use suki_supervisor::migration::files::open;
+    use suki_runtime::disk::simulated::{Fault, SimulatedDisk};
+    use suki_supervisor::migration::files::{copy, open};
 
     #[test]
     fn states_arrive_in_whole_or_not_at_all() {
@@ -69,6 +70,12 @@ mod tests {
         unpack(&bytes[..], &to).expect("it is complete");
         assert_eq!(std::fs::read(to.join("leader-0-0/turns.0")).expect("it is there"), [7; 10_000]);
         assert!(!to.join("other").exists() && !to.join(END).exists());
+        // The files are real, so only the sync reaches this disk.
+        let failing = SimulatedDisk::default();
+        failing.fail_after(0, Fault::Io);
+        failing.enter(|| unpack(&bytes[..], &to)).expect_err("an unpacked archive is synced");
+        failing.fail_after(0, Fault::Io);
+        failing.enter(|| copy(&from, &to, false)).expect_err("a copy is synced");
         // Others may write and remove meanwhile.
         let is_over = AtomicBool::new(false);
         std::thread::scope(|scope| {

@@ -71,3 +71,23 @@ fn write_private(dir: &Path, files: &[(&str, &String)]) -> Result<()> {
     files.iter().try_for_each(|(name, text)| write(&dir.join(name), text).context("write", dir.join(name)))?;
     Ok(disk::sync_ancestors(dir).context("sync", dir)?)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use suki_runtime::disk::simulated::scenario::*;
+
+    #[test]
+    fn a_key_survives_power_cuts_whole() {
+        let scenario = Scenario {
+            prepare: || Ok(()),
+            run: || Ok(write_private(Path::new("/tls/ca"), &[("ca.key", &"key".into())]).map(|()| acknowledge(1))?),
+            recover: || match disk::read_to_string(Path::new("/tls/ca/ca.key")) {
+                Ok(text) => ensure(text == "key", text),
+                Err(error) => ensure(acknowledged() == 0, error),
+            },
+        };
+        scenario.assert_recovers();
+        assert_syncs_are_needed(&[scenario], &[(file!(), include_str!("certificates.rs"))]);
+    }
+}

@@ -142,18 +142,18 @@ pub(crate) trait Unsynced: std::fmt::Debug + Send + Sync {
 
 impl Unsynced for OutputFile {
     fn sync(&self) -> std::io::Result<()> {
-        self.file.sync_data().map_err(|error| cannot_sync(&self.path, &error))
+        sync(&self.file, &self.path)
     }
 }
 
 impl Unsynced for SinkFile {
     fn sync(&self) -> std::io::Result<()> {
-        self.file.sync_data().map_err(|error| cannot_sync(&self.path, &error))
+        sync(&self.file.try_clone()?.into(), &self.path)
     }
 }
 
-fn cannot_sync(path: &str, error: &std::io::Error) -> std::io::Error {
-    std::io::Error::new(error.kind(), format!("cannot sync {path}: {error}"))
+fn sync(file: &disk::File, path: &str) -> std::io::Result<()> {
+    file.sync_contents().map_err(|error| std::io::Error::new(error.kind(), format!("cannot sync {path}: {error}")))
 }
 
 fn sync_before_log(file: &Arc<impl Unsynced + 'static>) {

@@ -113,7 +113,7 @@ impl BlockFile {
             file.set_len(0)?;
             file.seek(SeekFrom::Start(0))?;
             file.write_all(&header)?;
-            file.sync_all()?;
+            file.sync_with_metadata()?;
             let zeros =
                 (length > FILE_HEADER_BYTES as u64).then(|| Cut { path: path.into(), bytes: length, kept: None });
             return Ok((BlockFile { file, id, end: FILE_HEADER_BYTES as u64 }, zeros));
@@ -135,7 +135,7 @@ impl BlockFile {
         file.write_all(&[magic, id.to_le_bytes()].concat())?;
         let mut begun = BlockFile { file, id, end: FILE_HEADER_BYTES as u64 };
         begun.write(first)?;
-        begun.file.sync_all()?;
+        begun.file.sync_with_metadata()?;
         disk::sync_name(path)?;
         Ok(begun)
     }
@@ -151,7 +151,7 @@ impl BlockFile {
     /// The block may not be on disk. Nothing may be appended after that.
     pub fn append(&mut self, block: &mut [u8]) -> io::Result<()> {
         self.write(block)?;
-        self.file.sync_data()
+        self.file.sync_contents()
     }
 
     /// Writes a block that need not survive a power failure.
@@ -284,7 +284,7 @@ fn read_at(file: &File, from: u64, to: u64) -> io::Result<Vec<u8>> {
 pub fn rewrite(path: &Path, from: u64, to: u64) -> io::Result<()> {
     let file = File::new(path, Access::Update)?;
     file.write_all_at(&read_at(&file, from, to)?, from)?;
-    file.sync_data()
+    file.sync_contents()
 }
 
 /// Reads the block at `at`, where `input` is. None: there is no whole one.
@@ -345,14 +345,14 @@ pub fn cut_off(file: &mut File, path: &Path, at: u64, length: u64) -> io::Result
         name.push(format!(".cut-{at}"));
         let mut kept = File::create(&name)?;
         kept.write_all(&rest)?;
-        kept.sync_all()?;
+        kept.sync_with_metadata()?;
         disk::sync_name(path)?;
         Some(PathBuf::from(name))
     } else {
         None
     };
     file.set_len(at)?;
-    file.sync_all()?;
+    file.sync_with_metadata()?;
     Ok(Cut { path: path.into(), bytes: length - at, kept })
 }
 

@@ -52,7 +52,7 @@ pub fn replace_with<E: From<io::Error>>(
     write: impl FnOnce() -> Result<File, E>,
 ) -> Result<(), E> {
     let discard = || drop(remove_file(temporary));
-    let synced = write().inspect_err(|_| discard())?.sync_all();
+    let synced = write().inspect_err(|_| discard())?.sync_with_metadata();
     synced.and_then(|()| rename(temporary, path)).inspect_err(|_| discard())?;
     Ok(sync_name(path)?)
 }
@@ -60,7 +60,7 @@ pub fn replace_with<E: From<io::Error>>(
 /// Makes the creations, renames and removals in `dir` durable. The empty path is the working directory.
 #[track_caller]
 pub fn sync_directory(dir: &Path) -> io::Result<()> {
-    File::open(if dir.as_os_str().is_empty() { Path::new(".") } else { dir })?.sync_all()
+    File::open(if dir.as_os_str().is_empty() { Path::new(".") } else { dir })?.sync_with_metadata()
 }
 
 /// Syncs the directory that contains `path`.

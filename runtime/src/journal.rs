@@ -276,7 +276,7 @@ impl Journal {
                     let mut records = Vec::with_capacity(open.pending.len() * 2);
                     elements(&open.pending[BLOCK_HEADER_BYTES..])
                         .for_each(|element| first_form::append(&mut records, element));
-                    file.write_all(&records).and_then(|()| file.sync_data())
+                    file.write_all(&records).and_then(|()| file.sync_contents())
                 }
                 Stored::ByHost => continue,
             };

@@ -175,3 +175,62 @@ fn the_runtime_has_one_turn_sequence() {
     files.retain(|(path, _)| !path.ends_with("src/turn.rs"));
     super::forbid(&files, &["node.turn("], "only `turn::step` calls `Node::turn`");
 }
+
+#[test]
+fn only_the_disk_interface_syncs_and_renames() {
+    let crates = ["runtime/src", "runtime/supervisor/src", "runtime/connectors/src", "runtime/gateway/src"];
+    let mut files: Vec<_> = crates.iter().flat_map(|folder| sources(&root().join(folder))).collect();
+    files.retain(|(path, _)| !["src/disk.rs", "disk/file.rs", "tests.rs"].iter().any(|end| path.ends_with(end)));
+    let calls = ["sync_all", "sync_data", "fsync(", "fdatasync(", "syncfs(", "fs::rename"];
+    super::forbid(&files, &calls, "use `suki_runtime::disk`, so that crash tests see the operation");
+}
+
+/// A limit on lines alone would split files without splitting their state.
+#[test]
+fn no_type_of_the_runtime_spreads_over_many_files() {
+    let below = root().join("runtime/src");
+    let mut files_of: BTreeMap<(String, String), BTreeSet<_>> = BTreeMap::new();
+    for (path, text) in sources(&below) {
+        let inside = path.strip_prefix(&below).expect("it is below").with_extension("");
+        let module = inside.iter().next().expect("it has a name").to_string_lossy().into_owned();
+        let items = syn::parse_file(&text).map_or(Vec::new(), |file| file.items);
+        for item in items.into_iter().filter(|_| inside.iter().all(|part| part != "tests")) {
+            if let syn::Item::Impl(syn::ItemImpl { trait_: None, self_ty, .. }) = item
+                && let syn::Type::Path(ty) = *self_ty
+                && let Some(name) = ty.path.segments.last()
+            {
+                files_of.entry((module.clone(), name.ident.to_string())).or_default().insert(inside.clone());
+            }
+        }
+    }
+    // `Net` is the interface of generated code to all parts of the network.
+    files_of.retain(|(_, name), files| files.len() > if name == "Net" { 11 } else { 8 });
+    assert!(files_of.is_empty(), "move a part of the state of these types into a type of its own: {files_of:#?}");
+}
+
+/// `assert_syncs_are_needed` omits each sync of the files that it gets, so it must get all files that sync.
+#[test]
+fn crash_tests_cover_every_file_that_syncs() {
+    let mut files = [sources(&root().join("runtime")), sources(&root().join("deploy"))].concat();
+    let mut covered = BTreeSet::new();
+    for (path, text) in files.iter().filter(|(_, text)| text.contains("assert_syncs_are_needed(")) {
+        let included = text.split("include_str!(\"").skip(1).filter_map(|rest| rest.split('"').next());
+        covered.extend(included.filter_map(|name| path.with_file_name(name).canonicalize().ok()));
+    }
+    let interface = root().join("runtime/src/disk");
+    files.retain(|(path, _)| {
+        let is_exempt = path.with_extension("").starts_with(&interface) || path.ends_with("tests.rs");
+        !is_exempt && !covered.contains(&path.canonicalize().expect("it was read"))
+    });
+    let calls = [
+        ".sync_contents(",
+        ".sync_with_metadata(",
+        "sync_directory(",
+        "sync_name(",
+        "sync_path(",
+        "sync_ancestors(",
+        "sync_file_system(",
+        "disk::replace",
+    ];
+    super::forbid(&files, &calls, "pass these files to `assert_syncs_are_needed`");
+}

@@ -101,17 +101,19 @@ impl File {
 
     /// Makes the contents and the length durable, but not the name.
     ///
+    /// The sync methods are not named as in [`fs::File`], so that a file that bypasses this interface does not compile in its place.
+    ///
     /// # Errors
     /// After a failure, the unsynced data may stay readable although no later sync writes it.
     #[inline]
     #[track_caller]
-    pub fn sync_data(&self) -> io::Result<()> {
+    pub fn sync_contents(&self) -> io::Result<()> {
         dispatch!(self, file => file.sync_data(), file.sync())
     }
 
-    /// Syncs like [`File::sync_data`], and includes metadata such as permissions.
+    /// Syncs like [`File::sync_contents`], and includes metadata such as permissions.
     #[track_caller]
-    pub fn sync_all(&self) -> io::Result<()> {
+    pub fn sync_with_metadata(&self) -> io::Result<()> {
         dispatch!(self, file => file.sync_all(), file.sync())
     }
 

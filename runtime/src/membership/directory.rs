@@ -3,7 +3,7 @@
 
 use super::MembershipError;
 use crate::Address;
-use crate::disk::File;
+use crate::disk::{self, File};
 use crate::file_lock;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -70,11 +70,11 @@ impl Directory {
     fn write(&self, path: PathBuf, address: &Address) -> Result<(), MembershipError> {
         let half = path.with_extension("half");
         let written = || {
-            let mut file = File::from(std::fs::File::create(&half)?);
+            let mut file = File::create(&half)?;
             // Some file systems have no locks.
             let _ = file_lock::try_lock(&file);
             writeln!(file, "{address}")?;
-            std::fs::rename(&half, &path)?;
+            disk::rename(&half, &path)?;
             Ok(file)
         };
         let file = written().map_err(|error| MembershipError::Io { path: path.clone(), error })?;

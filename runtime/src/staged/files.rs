@@ -153,7 +153,7 @@ pub fn publish(
             contents.check(&file)?;
         }
         // Otherwise a power failure could replace the old result by an incomplete one.
-        file.sync_all()?;
+        file.sync_with_metadata()?;
         disk::rename(hidden, path)?;
         sync_directory(path)?;
         DISK.with_borrow_mut(|record| {
@@ -199,7 +199,7 @@ pub fn check_replaceable(path: &Path) -> io::Result<()> {
 
 /// Empties `path`, if it is a regular file.
 pub fn truncate(path: &Path) -> io::Result<()> {
-    on_disk(|| if disk::is_file(path) { File::create(path)?.sync_all() } else { Ok(()) })
+    on_disk(|| if disk::is_file(path) { File::create(path)?.sync_with_metadata() } else { Ok(()) })
 }
 
 /// Creates the directory for the files of several epochs.
@@ -254,6 +254,7 @@ mod tests {
         let scenario = Scenario { prepare, run: write_window, recover: write_window };
         scenario.assert_recovers();
         assert_syncs_are_needed(&[scenario], &[("staged/files.rs", include_str!("files.rs"))]);
+        assert_syncs_are_needed(&[scenario], &[("answers.rs", include_str!("../answers.rs"))]);
     }
 
     #[test]

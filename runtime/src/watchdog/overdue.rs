@@ -120,3 +120,25 @@ pub fn voters(founders: u32) -> (u64, BTreeSet<u32>) {
         (wanted.version, if listed.is_empty() { (0..founders).collect() } else { listed })
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use disk::simulated::scenario::*;
+
+    #[test]
+    fn an_overdue_write_survives_power_cuts() {
+        const WRITE: Write = Write { shard: 1, start: 2, position: 3 };
+        let scenario = Scenario {
+            prepare: || Ok(()),
+            run: || Ok(record(Path::new("/"), Some(WRITE), &History::default()).map(|()| acknowledge(1))?),
+            recover: || {
+                load(Path::new("/"))?;
+                let found = find(WRITE.shard, WRITE.start, |_| true);
+                ensure(found == Some(WRITE.position) || acknowledged() == 0, found)
+            },
+        };
+        scenario.assert_recovers();
+        assert_syncs_are_needed(&[scenario], &[(file!(), include_str!("overdue.rs"))]);
+    }
+}

@@ -107,6 +107,7 @@ fn the_instructions_per_request_do_not_regress() {
     let [proposers, acceptor, replica] = count_processes(&bin, &folder);
     service.end("-INT");
     let found = [proposers, acceptor, replica, gateway];
+    println!("instructions for each request: {found:?}");
     for ((name, measured), count) in MEASURED.into_iter().zip(found) {
         assert!(count < measured * 5 / 4, "{name} has become slower: {found:?} instead of {MEASURED:?}");
         assert!(count > measured / 2, "{name} has become faster, so update MEASURED to {found:?}");

@@ -75,7 +75,7 @@ pub fn repair(path: &Path, syntax: &dyn Syntax) -> io::Result<&'static str> {
     }
     if suki_runtime::answers::is_logged() {
         // A power failure must not mix new rows with the bytes that this repair, or an interrupted one, has removed.
-        File::open(path)?.sync_data()?;
+        File::open(path)?.sync_contents()?;
     }
     if syntax.can_blank_holes() && !holes.is_empty() {
         blank_lines(&File::new(path, Access::Update)?, offset, kept)?;
@@ -137,7 +137,7 @@ fn blank_lines(file: &File, offset: u64, text: &[u8]) -> io::Result<()> {
             }
             at += line.len() as u64 + 1;
         }
-        file.sync_data()?;
+        file.sync_contents()?;
     }
     Ok(())
 }

@@ -12,7 +12,8 @@ pub type Outcome<T = ()> = Result<T, Box<dyn std::error::Error>>;
 /// The random losses that are tried for each first power cut.
 const SEEDS: u64 = 4;
 /// The texts by which a line of source code that syncs is recognized.
-const SYNC_CALLS: [&str; 5] = [".sync_all(", ".sync_data(", "disk::sync_", "disk::replace", "target.sync("];
+const SYNC_CALLS: [&str; 5] =
+    [".sync_with_metadata(", ".sync_contents(", "disk::sync_", "disk::replace", "target.sync("];
 /// The start of a comment that explains why no scenario needs the sync on the next line.
 const REDUNDANT: &str = "// Redundant sync:";
 

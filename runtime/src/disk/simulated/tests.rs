@@ -20,7 +20,7 @@ fn unsynced_names_are_lost_in_any_order_but_renames_are_atomic() {
     let write = || {
         disk::replace(path("a"), path("part"), b"")?;
         disk::rename(path("a"), path("b"))?;
-        File::create("c")?.sync_all()
+        File::create("c")?.sync_with_metadata()
     };
     let names = || ["a", "b", "c"].into_iter().filter(|name| disk::exists(path(name))).collect::<String>();
     assert_eq!(outcomes(write, names), ["a", "ac", "b", "bc"]);
@@ -42,8 +42,8 @@ fn a_later_sync_does_not_repair_a_failed_one() -> io::Result<()> {
     disk.enter(|| disk::replace(path("a"), path("part"), b"old"))?;
     let file = disk.enter(|| File::with_contents(path("a"), Access::Update, b"new"))?;
     disk.fail_after(0, Fault::Io);
-    assert_eq!(file.sync_data().map_err(|error| Errno::from_io_error(&error)), Err(Some(Errno::IO)));
-    file.sync_data()?;
+    assert_eq!(file.sync_contents().map_err(|error| Errno::from_io_error(&error)), Err(Some(Errno::IO)));
+    file.sync_contents()?;
     let read = |loss| disk.restart(loss).enter(|| disk::read_to_string(path("a")));
     assert_eq!([read(Loss::Nothing)?, read(Loss::Everything)?], ["new", "old"]);
     Ok(())

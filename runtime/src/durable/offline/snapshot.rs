@@ -79,7 +79,7 @@ impl Snapshot {
         // Clients compare generations to detect a lost session. The original may have gone on counting after the snapshot.
         writer.value(GENERATION, &(random_id() as u32))?;
         // Redundant sync: a restore syncs the whole file system before it lets processes start.
-        Ok(writer.finish()?.sync_all()?)
+        Ok(writer.finish()?.sync_with_metadata()?)
     }
 
     /// Returns this process's end of its session with `other`, unless it has given `other` up.

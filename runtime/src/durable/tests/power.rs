@@ -110,6 +110,7 @@ fn an_identity_survives() {
 fn every_sync_is_needed() {
     let sources = [
         ("durable/snapshot.rs", include_str!("../snapshot.rs")),
+        ("offline/snapshot.rs", include_str!("../offline/snapshot.rs")),
         ("programs.rs", include_str!("../programs.rs")),
         ("rejoin.rs", include_str!("../../rejoin.rs")),
         ("identity.rs", include_str!("../../rejoin/identity.rs")),

@@ -80,7 +80,7 @@ impl BackupManifest {
         // File systems without Unix permissions refuse this. Their mount options decide who has access.
         let _ = disk::set_permissions(path, permissions);
         // A sync of the whole file system would also delay the logs of a service on the same disk.
-        File::open(path).and_then(|file| file.sync_all()).context("sync", path)
+        File::open(path).and_then(|file| file.sync_with_metadata()).context("sync", path)
     }
 
     /// Writes the manifest atomically and durably, which completes the backup.

@@ -71,7 +71,7 @@ pub(super) fn copy_logs(manifest: &Manifest, found: &Inspection, data: &Path, ou
 /// Copies the log at `path` durably into the directory `out`.
 pub(super) fn copy_log(path: &Path, out: &Path) -> Result<()> {
     let copy = out.join(path.file_name().unwrap_or_default());
-    disk::copy(path, &copy).and_then(|()| File::open(&copy)?.sync_all()).context("copy", path)?;
+    disk::copy(path, &copy).and_then(|()| File::open(&copy)?.sync_with_metadata()).context("copy", path)?;
     disk::sync_directory(out).context("sync", out)
 }
 
