@@ -7,10 +7,8 @@ use super::table::{Table, Tables};
 use std::any::Any;
 use suki_runtime::poison;
 use suki_runtime::poison::keyed::{KeyedCheckpoints, SavedState};
+use suki_runtime::watchdog::trial::{Load, Read, Retry};
 use suki_runtime::watchdog::{self, overdue::Write};
-
-/// The encoded size from which a state is not copied for the trial of a read.
-const TRIAL_BYTES_MAX: usize = 4 << 20;
 
 /// A call with its method.
 #[derive(Clone, Copy)]
@@ -49,25 +47,26 @@ pub(super) fn run(
     }
 }
 
-/// Returns the name of a read, and a function that runs it on a copy of its key's state, for a [trial](watchdog::trial).
-pub(super) fn detach(
-    tables: &Tables,
-    envelope: &Envelope,
-    scope: &Scope<'_>,
-) -> Option<(String, impl FnOnce() + Send + use<>)> {
-    let Scope { services, now_ms, position, .. } = *scope;
+/// Prepares the [trial](watchdog::trial) of a read on a copy of its key's state.
+pub(super) fn detach<'a>(tables: &'a Tables, envelope: &Envelope, scope: &Scope<'_>) -> Option<Retry<'a>> {
+    let (&Scope { services, now_ms, position, .. }, key) = (scope, scope.call.key.to_owned());
     let ((service, method), Envelope { call, metadata }) = (services.find_public(scope.call).ok()?, envelope.clone());
-    let empty = (service.new_table)();
-    let encoded = tables.get(service).unwrap_or(&*empty).encode_key(scope.call.key, TRIAL_BYTES_MAX)?;
-    let read = move || {
+    let copy = Box::new(move || -> Option<Load> {
+        let encoded = tables.get(service).unwrap_or(&*(service.new_table)()).encode_key(&key).ok()?;
+        Some(Box::new(move || {
+            let mut table = (service.new_table)();
+            // If the state cannot be decoded, the default still reveals a loop that the arguments cause.
+            let _ = table.restore(&key, SavedState { encoded, clone: None });
+            Box::new(table)
+        }))
+    });
+    let read: Read = Box::new(move |table| {
         let scope = Scope::new(services, call.parts(), metadata.as_deref(), now_ms, position);
         let _label = poison::MethodLabel::new(service.name, method.name).at(scope.call.key);
-        let mut table = (service.new_table)();
-        if table.restore(scope.call.key, SavedState { encoded, clone: None }).is_ok() {
-            drop(run(&mut *table, method, &scope, |_| {}));
-        }
-    };
-    Some((format!("`{}` at the key {:?}", scope.call, scope.call.key), read))
+        let table: &mut Box<dyn Table> = table.downcast_mut().expect("`copy` has made it");
+        drop(run(&mut **table, method, &scope, |_| {}));
+    });
+    Some(Retry { owner: (service.name, scope.call.key.into()), method: method.name, copy, read })
 }
 
 impl Rollback {

@@ -27,8 +27,8 @@ pub(super) trait Table: erased_serde::Serialize {
     fn keys_from(&self, first: &str) -> Box<dyn Iterator<Item = &String> + '_>;
     /// Encodes the table with names. This avoids the dynamic call that [`erased_serde`] makes for each field.
     fn encode(&self) -> Result<Vec<u8>, String>;
-    /// Encodes the state of a key, unless that takes `bytes_max` bytes.
-    fn encode_key(&self, key: &str, bytes_max: usize) -> Option<Vec<u8>>;
+    /// Encodes the state of a key.
+    fn encode_key(&self, key: &str) -> Result<Vec<u8>, String>;
     fn add_to(&self, digest: &mut Digest);
     fn read(&self, key: &str, read: &mut dyn FnMut(&dyn Any) -> Returned) -> Returned;
     fn update(&mut self, key: &str, update: &mut dyn FnMut(&mut dyn Any) -> Returned) -> Returned;
@@ -66,8 +66,8 @@ impl<S: Service> Table for BTreeMap<String, S> {
         encode(self)
     }
 
-    fn encode_key(&self, key: &str, bytes_max: usize) -> Option<Vec<u8>> {
-        named::encode_small(self.get(key).unwrap_or(&S::default()), bytes_max)?.ok()
+    fn encode_key(&self, key: &str) -> Result<Vec<u8>, String> {
+        encode(self.get(key).unwrap_or(&S::default()))
     }
 
     fn add_to(&self, digest: &mut Digest) {

@@ -20,6 +20,12 @@ thread_local! {
     static ENCODED_ITEMS: Cell<usize> = const { Cell::new(0) };
 }
 
+static GATE: std::sync::Mutex<()> = std::sync::Mutex::new(());
+
+fn is_trial() -> bool {
+    std::thread::current().name() == Some("trial")
+}
+
 #[derive(Clone, Default, PartialEq, Deserialize)]
 struct List(Vec<u64>);
 
@@ -45,6 +51,12 @@ impl List {
 
     pub fn all(&self) -> Vec<u64> {
         self.0.clone()
+    }
+
+    /// Waits for the `GATE` in a trial, unless `n` is odd.
+    pub fn count(&self, n: u64) -> usize {
+        drop((n.is_multiple_of(2) && is_trial()).then(|| GATE.lock()));
+        self.0.len()
     }
 
     pub fn later(&mut self, cx: &mut Context<Self>, n: u64) {
@@ -346,4 +358,23 @@ fn a_digest_covers_timers_and_stored_results() {
     }
     let unordered = |list: [u8; 2]| arguments::unordered_hash(&encode(&list).expect("bytes"));
     assert_eq!(unordered([1, 2]), unordered([2, 1]));
+}
+
+#[test]
+fn no_retry_of_a_read_runs_without_a_trial_and_a_large_state_is_seldom_copied() {
+    let (replica, _closed) = (Replica::new(), GATE.lock());
+    let is_answered = |key, n: u64| {
+        let (call, shard) = (Address::of::<List>(key).call("count", &["n"], &(n,)), shard_of(key));
+        let action = Action::Call(Envelope { call, metadata: None });
+        let command = ServiceCommand { seq: 0, acked: 0, attempt: 1, now_ms: 1, shard, action };
+        std::thread::sleep(Duration::from_millis(10));
+        replica.shards.borrow()[usize::from(shard)].read_within_limit(Services::current(), &command).response.is_some()
+    };
+    replica.calls("a", "fill", &[500_000]);
+    ENCODED_ITEMS.set(0);
+    assert!((0..20).all(|n| (0..6_000).any(|_| is_answered("a", 2 * n + 1))));
+    // A trial that the machine delays gives up its copy.
+    assert!(ENCODED_ITEMS.get() < 10 * 500_000);
+    assert!((0..50).all(|_| !is_answered("a", 0)), "the state has more than 4 MiB");
+    assert!((0..10).all(|n| !is_answered("b", 2 * n)), "these exceed the budget for trials");
 }
