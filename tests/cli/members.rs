@@ -9,7 +9,7 @@
 mod load;
 mod refusals;
 mod released;
-mod service;
+pub mod service;
 
 use crate::emit::fresh;
 use crate::run::{cache, ran, wait_until};

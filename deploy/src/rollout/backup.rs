@@ -46,6 +46,10 @@ impl Rollout<'_> {
         let report = Migration { manifest: self.new, context }.migrate(unpacked, &migrated, self.options.changes)?;
         context.report(Progress::Migration(&report));
         report.check()?;
+        if report.is_own {
+            // No migration has read the state.
+            restoration.check_loads(backup, &context.stop)?;
+        }
         let id = unpacked.join(SERVICE_ID);
         self.service_id = Some(std::fs::read_to_string(&id).context("read", &id)?);
         let dir = if report.is_own { unpacked.into() } else { migrated };

@@ -3,6 +3,7 @@
 use super::path_of;
 use super::stand_in::{StandIn, name, waiting};
 use crate::emit::fresh;
+use crate::members::service::{Program, Service};
 use crate::run::{cache, wait_until};
 use crate::support::{Run, command, in_rust, run, scratch, suki_opt};
 use serde_json::{Value, json};
@@ -143,6 +144,24 @@ fn member(cluster: &StandIn, action: &str, args: &[&str]) -> Run {
 fn succeeds(run: Run) -> Run {
     assert_eq!(run.code, 0, "{run:?}");
     run
+}
+
+/// The executable in the backup is a script, which stands for one that cannot load its snapshot while a file exists.
+#[test]
+#[ignore = "slow: takes and unpacks a backup"]
+fn a_backup_that_cannot_be_loaded_is_not_deployed() {
+    let (cluster, mut service) = (StandIn::new("unloadable"), Service::new("unloadable", Program::Rust));
+    service.start();
+    service.end(rustix::process::Signal::TERM);
+    let (flag, backup) = (cluster.dir.join("fails"), cluster.dir.join("backup"));
+    let script =
+        format!("#!/bin/sh\ntest ! -e '{}' && exec '{}' \"$@\"", flag.display(), in_rust("suki-store").display());
+    let replace = r#"for it in $(ls | grep -v '[.]'); do rm "$it" && echo "$0" > "$it" && chmod +x "$it"; done"#;
+    succeeds(run(Command::new("sh").args(["-c", replace, &script]).current_dir(service.data.join("programs"))));
+    service.ok(&format!("backup DIR {}", backup.display()));
+    std::fs::write(&flag, "").expect("a file");
+    let refused = deploy(&cluster, &["--restore", path_of(&backup)]);
+    assert!(refused.stderr.contains("cannot load its own snapshot") && identities(&cluster).is_empty(), "{refused:?}");
 }
 
 /// Returns the ID in the volume of each StatefulSet, if it has one.
