@@ -60,6 +60,8 @@ pub use serde;
 pub use simulation::campaign;
 #[doc(hidden)]
 pub use suki_runtime::wire::form;
+#[doc(hidden)]
+pub use transparency::ignores_skipped_fields;
 
 /// The types and traits that most programs need.
 pub mod prelude {

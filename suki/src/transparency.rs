@@ -1,6 +1,7 @@
 //! Decides which Rust types survive encoding unchanged, by the names that rustc gives them.
 
 use crate::text::{Definition, Transparent};
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
 use suki_ir::check::transparency::{is_inert, is_known_path};
@@ -23,6 +24,31 @@ const MARKED: [&str; 3] =
     ["suki_runtime::ids::MemberId", "suki_runtime::rejoin::change::Change", "core::marker::PhantomData"];
 /// The module of the built-in lattices.
 const LATTICES: &str = "suki_runtime::lattice::";
+
+thread_local! {
+    static IGNORES_SKIPPED: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Returns whether the `PartialEq` of a `#[suki::data]` must ignore the fields that serde skips.
+#[inline]
+pub fn ignores_skipped_fields() -> bool {
+    IGNORES_SKIPPED.get()
+}
+
+/// Compares two values without the fields that serde skips, in all their parts with `#[suki::data]`.
+#[inline]
+pub(crate) fn is_stored_alike<T: PartialEq>(one: &T, other: &T) -> bool {
+    /// Restores the flag, also after a panic.
+    struct Restore(bool);
+    impl Drop for Restore {
+        #[inline]
+        fn drop(&mut self) {
+            IGNORES_SKIPPED.set(self.0);
+        }
+    }
+    let _restore = Restore(IGNORES_SKIPPED.replace(true));
+    one == other
+}
 
 /// Returns whether the author declares the type at `path` transparent.
 pub(crate) fn is_declared(path: &str) -> bool {

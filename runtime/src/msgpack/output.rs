@@ -16,6 +16,7 @@ pub struct Output {
     /// The size at which the buffer is written to the file. Without a file, reaching it is an error.
     buffer_max: usize,
     is_exceeded: bool,
+    has_gaps: bool,
 }
 
 impl Default for Output {
@@ -35,12 +36,29 @@ impl Output {
     /// Creates an output in memory that stops the encoder soon after `buffer_max` bytes.
     #[inline]
     pub fn bounded(buffer_max: usize) -> Output {
-        Output { buffer: Vec::new(), file: None, file_bytes: 0, buffer_max, is_exceeded: false }
+        Output { buffer: Vec::new(), file: None, file_bytes: 0, buffer_max, is_exceeded: false, has_gaps: false }
     }
 
     /// Returns whether the value has reached the size of a [bounded](Self::bounded) output.
     pub fn is_exceeded(&self) -> bool {
         self.is_exceeded || self.buffer.len() >= self.buffer_max
+    }
+
+    /// Returns whether a [bounded](Self::bounded) output lacks an element of a collection, because its serialization has failed.
+    pub fn has_gaps(&self) -> bool {
+        self.has_gaps
+    }
+
+    /// Handles the error of an element. A bounded output continues, so that its size does not depend on the order of a hash table.
+    #[cold]
+    pub(super) fn skip<E>(&mut self, error: E) -> Result<(), E> {
+        if self.file.is_some() || self.buffer_max == usize::MAX || self.is_exceeded() {
+            return Err(error);
+        }
+        // The byte bounds the number of such elements.
+        self.buffer.push(0);
+        self.has_gaps = true;
+        Ok(())
     }
 
     /// Returns the number of bytes so far.

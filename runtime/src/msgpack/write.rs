@@ -121,7 +121,7 @@ impl<'a> Parts<'a> {
     fn one<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), Error> {
         self.count += 1;
         self.out.spill()?;
-        encode_to(value, self.out)
+        encode_to(value, self.out).or_else(|error| self.out.skip(error))
     }
 
     fn field<T: Serialize + ?Sized>(&mut self, name: &str, value: &T) -> Result<(), Error> {
@@ -241,7 +241,7 @@ impl SerializeMap for Parts<'_> {
     }
 
     fn serialize_value<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), Error> {
-        encode_to(value, self.out)
+        encode_to(value, self.out).or_else(|error| self.out.skip(error))
     }
 
     fn end(self) -> Result<(), Error> {

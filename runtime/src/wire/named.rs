@@ -26,11 +26,16 @@ pub fn encode<T: Serialize + ?Sized>(value: &T, out: &mut Vec<u8>) -> Result<(),
 }
 
 /// Encodes `value`, unless that takes `bytes_max` bytes or more. The work is bounded by that size.
+///
+/// Whether a value is small does not depend on the order of its elements, even if some have no encoding.
 pub fn encode_small<T: Serialize + ?Sized>(value: &T, bytes_max: usize) -> Option<Result<Vec<u8>, String>> {
     let mut output = msgpack::Output::bounded(bytes_max);
     output.buffer.reserve(bytes_max.min(1_024));
     let encoded = msgpack::encode_to(value, &mut output);
-    (!output.is_exceeded()).then(|| encoded.map(|()| output.buffer).map_err(|error| error.to_string()))
+    (!output.is_exceeded()).then(|| {
+        let encoded = if output.has_gaps() { msgpack::encode(value, &mut Vec::new()) } else { encoded };
+        encoded.map(|()| output.buffer).map_err(|error| error.to_string())
+    })
 }
 
 /// A seed that passes the encoding of the next value to a function. It works only with this format.

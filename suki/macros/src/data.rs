@@ -1,5 +1,6 @@
 //! `#[data]`: derives, and the text of a type for the optimizer.
 
+use crate::equality;
 use crate::form;
 use crate::versions;
 use crate::words;
@@ -53,7 +54,14 @@ pub fn expand(arguments: &TokenStream, item: TokenStream) -> syn::Result<TokenSt
         let known = LACKS.iter().any(|(ty, lacks)| lacks.contains(&derive) && words.iter().any(|word| word == ty));
         known || (is_partial && PARTIAL.contains(&derive)) || own.iter().any(|own| own == derive)
     };
-    let derived = DERIVED.iter().filter(|derive| !lacks(derive)).map(|derive| Ident::new(derive, name.span()));
+    let mut derived: Vec<&str> = DERIVED.iter().copied().filter(|derive| !lacks(derive)).collect();
+    let is_compared = !lacks("PartialEq") || own.iter().any(|own| own == "PartialEq");
+    let comparison = equality::implement(&name, &generics, &item).filter(|_| is_compared);
+    if comparison.is_some() {
+        derived.retain(|derive| *derive != "PartialEq");
+        equality::remove_derive(attributes(&mut item));
+    }
+    let derived = derived.iter().map(|derive| Ident::new(derive, name.span()));
     for field in fields(&mut item) {
         field.attrs.extend(form::attribute(&field.ty));
     }
@@ -62,6 +70,7 @@ pub fn expand(arguments: &TokenStream, item: TokenStream) -> syn::Result<TokenSt
         #[derive(#(#derived,)* ::suki::serde::Serialize, ::suki::serde::Deserialize)]
         #[serde(crate = "::suki::serde")]
         #item
+        #comparison
         #defaults
         #definition
         #requests

@@ -2,9 +2,12 @@
 //!
 //! A [transparent](crate::transparency) type needs no check. Any other small state is checked after each write, which fails like a panic
 //! at all replicas. That would be too slow for a large state, so each snapshot checks all keys, and fails before it replaces the log.
+//!
+//! A field with `#[serde(skip)]` may hold a cache, which a restart resets at one replica. No comparison of states includes it.
 
 use super::Service;
 use super::digest::Digest;
+use crate::transparency::is_stored_alike;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::marker::PhantomData;
@@ -27,13 +30,12 @@ pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
 pub(super) fn is_default<S: Service>(state: &S) -> bool {
     let default = S::default();
     // `==` alone would take -0.0 for 0.0, and the encodings of equal hash tables differ.
-    *state == default && Digest::of(state) == Digest::of(&default)
+    is_stored_alike(state, &default) && Digest::of(state) == Digest::of(&default)
 }
 
 /// Compares two states, by their hashes if they contain a NaN.
-#[allow(clippy::eq_op, reason = "a NaN is not equal to itself")]
 pub(super) fn is_same<S: Service>(one: &S, other: &S) -> bool {
-    one == other || (one != one && Digest::of(one) == Digest::of(other))
+    is_stored_alike(one, other) || (!is_stored_alike(one, one) && Digest::of(one) == Digest::of(other))
 }
 
 /// Checks a state of any size.
@@ -60,8 +62,8 @@ fn compare<S: Service>(state: &S, encoded: Result<Vec<u8>, String>) -> Result<()
         Err(why) => why,
     };
     Err(format!(
-        "it does not survive its own encoding ({why}); look for serde's `skip`, `skip_serializing_if` without `default`, \
-         `untagged`, `flatten` or `rename`"
+        "it does not survive its own encoding ({why}); look for serde's `skip_serializing_if` without `default`, `untagged`, \
+         `flatten` or `rename`, or for `skip` on a variant or in a type without `#[suki::data]`"
     ))
 }
 

@@ -1,9 +1,10 @@
-use super::{decode, encode};
+use super::{Digest, decode, encode};
 use crate::service::call::{Address, Envelope};
 use crate::service::command::{Action, ServiceCommand};
 use crate::service::{Phase, Service, Shard};
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use suki_runtime::poison::Guarded;
+use suki_runtime::wire::named::encode_small;
 
 #[suki::data]
 #[serde(untagged)]
@@ -14,13 +15,13 @@ enum Amount {
 
 #[suki::data(partial)]
 enum Item {
-    Sound(f64, HashSet<u8>),
+    Sound(f64, HashSet<u8>, #[serde(skip)] u8),
     Omitted {
         #[serde(skip_serializing_if = "Vec::is_empty")]
         tags: Vec<u32>,
     },
     Skipped {
-        #[serde(skip)]
+        #[serde(skip_deserializing)]
         count: u8,
     },
     Untagged(Amount),
@@ -39,7 +40,7 @@ enum Item {
 
 fn items() -> [Item; 7] {
     [
-        Item::Sound(f64::NAN, (0..50).collect()),
+        Item::Sound(f64::NAN, (0..50).collect(), 1),
         Item::Omitted { tags: Vec::new() },
         Item::Skipped { count: 1 },
         Item::Untagged(Amount::Euros(1)),
@@ -127,4 +128,54 @@ impl Seats {
 #[test]
 fn a_default_state_is_recognized_in_any_hash_order() {
     assert_eq!([0.0, -0.0].map(|zero| super::is_default(&Seats((0..50).collect(), zero))), [true, false]);
+}
+
+#[test]
+fn an_element_without_an_encoding_counts_alike_in_any_hash_order() {
+    #[suki::data]
+    enum Seat {
+        Numbered(u8),
+        #[serde(skip)]
+        Standing,
+    }
+    for (count, expected) in [(5, Some(false)), (100, None)] {
+        let outcome = |_| {
+            let seats = || (0..count).map(Seat::Numbered).chain([Seat::Standing]);
+            let (keys, values): (HashMap<_, u8>, HashMap<u8, _>) =
+                (seats().zip(0..).collect(), (0..).zip(seats()).collect());
+            let small = [encode_small(&keys, 600), encode_small(&values, 600)];
+            assert_eq!(small.map(|it| it.map(|encoded| encoded.is_ok())), [expected; 2]);
+            Digest::of(&(keys, values))
+        };
+        assert_eq!((0..30).map(outcome).collect::<HashSet<_>>().len(), 1);
+    }
+}
+
+#[suki::data]
+#[derive(Default, PartialEq)]
+struct Cached<T>(T, #[serde(skip)] Option<usize>);
+
+#[suki::data]
+#[derive(Default)]
+struct Page {
+    text: Cached<String>,
+}
+
+#[suki::service]
+impl Page {
+    pub fn write(&mut self, text: String) {
+        self.text = Cached(text.clone(), Some(text.len()));
+    }
+}
+
+#[test]
+fn a_skipped_field_may_hold_a_cache() {
+    let test = suki::test(Page::service());
+    for bytes in [1, 2_000] {
+        test.to::<Page>("a").write("x".repeat(bytes));
+        assert_eq!(super::check(&test.state::<Page>("a")), Ok(()));
+    }
+    let cleared = Page { text: Cached(String::new(), Some(0)) };
+    assert!(super::is_default(&cleared), "a replica that has restarted would delete the key");
+    assert_ne!(cleared, Page::default(), "the author's comparisons see the field");
 }
