@@ -88,7 +88,7 @@ pub fn prometheus(net: &Net, tls: Option<&Tls>) -> String {
         let _ = writeln!(out, "# HELP suki_{name}_total {help}\n# TYPE suki_{name}_total counter");
         let _ = writeln!(out, "suki_{name}_total {value}");
     }
-    let Status { is_leader, applied } = Status::here();
+    let Status { is_leader, applied, .. } = Status::here();
     let leads = is_leader.map(|is_leader| ("leader", "whether it leads a replicated log", u64::from(is_leader)));
     let applied = applied.map(|count| ("applied_commands", "commands of replicated logs in its state", count));
     let diverged = DIVERGED.get().map(|count| ("diverged_shards", "shards that differ at another replica", count));

@@ -11,6 +11,7 @@ mod divergence;
 mod earlier_log;
 mod maintenance;
 mod panics;
+mod predecessor;
 mod reader;
 mod rejoin;
 mod requests;
@@ -251,7 +252,8 @@ pub(crate) async fn start(
         net.peers.iter_mut().for_each(|peer| peer.require(executable));
     }
     AGREEMENT.set(if node.is_opaque() { Agreement::Pending } else { Agreement::Unneeded });
-    rejoin::start(&mut *node, &mut net, &options, has_disks)?;
+    let known = predecessor::ask(&net, &options, tls.as_ref()).await;
+    rejoin::start(&mut *node, &mut net, &options, has_disks, known)?;
     types.write()?;
     for Cut { path, bytes, kept } in &net.journal.cuts {
         let kept = kept.as_ref().map_or("zeros".into(), |kept| kept.display().to_string());

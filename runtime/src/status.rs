@@ -15,6 +15,10 @@ process_local! {
     static LEADS: RefCell<Vec<(TypeId, bool)>> = const { RefCell::new(Vec::new()) };
     static APPLIED: RefCell<Vec<(TypeId, Vec<u64>)>> = const { RefCell::new(Vec::new()) };
     pub(crate) static DIVERGED: Cell<Option<u64>> = const { Cell::new(None) };
+    /// The slots of the members whose state differs, as bits: the last report, and the one that is stored in the identity.
+    pub(crate) static DIFFERS_FROM: Cell<[u32; 2]> = const { Cell::new([0; 2]) };
+    /// The suspended shards, as bits.
+    static SUSPENDED: Cell<u32> = const { Cell::new(0) };
     pub(crate) static IS_OUTVOTED: Cell<bool> = const { Cell::new(false) };
 }
 
@@ -23,9 +27,15 @@ pub fn outvoted() {
     IS_OUTVOTED.set(true);
 }
 
-/// Reports the number of shards of a service in which this node differs from another one.
-pub fn diverged(shards: usize) {
+/// Reports the number of shards of a service in which this node differs from others, and their `slots` as bits.
+pub fn diverged(shards: usize, slots: u32) {
     DIVERGED.set(Some(shards as u64));
+    DIFFERS_FROM.set([slots, DIFFERS_FROM.get()[1]]);
+}
+
+/// Reports whether one of the 32 shards of a service waits for the verdict on an overdue write. The process stays ready.
+pub fn suspended(shard: u8, is_suspended: bool) {
+    SUSPENDED.set(SUSPENDED.get() & !(1 << shard) | u32::from(is_suspended) << shard);
 }
 
 /// Reports whether this process leads a log and reaches a majority. The type `Log` tells the logs of a process apart.
@@ -64,6 +74,8 @@ pub(crate) struct Status {
     pub is_leader: Option<bool>,
     /// The number of commands that it has applied; `None` if it is no replica.
     pub applied: Option<u64>,
+    /// Whether it has a suspended shard.
+    pub is_suspended: bool,
 }
 
 impl Status {
@@ -71,6 +83,7 @@ impl Status {
     const CAN_LEAD: u64 = 1;
     const LEADS: u64 = 2;
     const APPLIES: u64 = 4;
+    const IS_SUSPENDED: u64 = 8;
 
     /// Returns the reports of the process on this thread.
     pub fn here() -> Status {
@@ -78,24 +91,29 @@ impl Status {
         Status {
             is_leader: LEADS.with_borrow(|all| all.iter().map(|(_, is_leader)| *is_leader).max()),
             applied: APPLIED.with_borrow(|all| all.iter().map(total).reduce(u64::saturating_add)),
+            is_suspended: SUSPENDED.get() != 0,
         }
     }
 
     /// Combines the reports of two processes of one member.
     pub fn and(self, other: Status) -> Status {
         let applied = self.applied.into_iter().chain(other.applied).reduce(u64::saturating_add);
-        Status { is_leader: self.is_leader.max(other.is_leader), applied }
+        let is_suspended = self.is_suspended || other.is_suspended;
+        Status { is_leader: self.is_leader.max(other.is_leader), applied, is_suspended }
     }
 
     pub fn encode(self) -> Welcome {
         let leads = self.is_leader.map_or(0, |is_leader| Self::CAN_LEAD | if is_leader { Self::LEADS } else { 0 });
-        Welcome { incarnation: leads | self.applied.map_or(0, |_| Self::APPLIES), received: self.applied.unwrap_or(0) }
+        let replica =
+            self.applied.map_or(0, |_| Self::APPLIES) | if self.is_suspended { Self::IS_SUSPENDED } else { 0 };
+        Welcome { incarnation: leads | replica, received: self.applied.unwrap_or(0) }
     }
 
     pub fn decode(Welcome { incarnation: bits, received }: Welcome) -> Status {
         Status {
             is_leader: (bits & Self::CAN_LEAD != 0).then_some(bits & Self::LEADS != 0),
             applied: (bits & Self::APPLIES != 0).then_some(received),
+            is_suspended: bits & Self::IS_SUSPENDED != 0,
         }
     }
 }
@@ -111,8 +129,17 @@ mod tests {
         [4, 9, 8].into_iter().for_each(|next| applied::<u8>(next, 4));
         applied::<u16>(10, 1);
         leads::<u8>(false);
-        assert_eq!(reported(), Status { is_leader: Some(false), applied: Some(14) });
+        assert_eq!(reported(), Status { is_leader: Some(false), applied: Some(14), is_suspended: false });
         leads::<u16>(true);
         assert_eq!(reported().is_leader, Some(true));
+    }
+
+    #[test]
+    fn a_member_is_suspended_while_any_shard_of_any_process_is() {
+        let reports = [(0, true), (31, true), (0, false), (31, false)].map(|(shard, is_suspended)| {
+            suspended(shard, is_suspended);
+            Status::default().and(Status::decode(Status::here().encode())).is_suspended
+        });
+        assert_eq!(reports, [true, true, true, false]);
     }
 }

@@ -70,7 +70,7 @@ pub fn fate(shard: u8, position: u64, accepted_ms: u64) -> Fate {
 }
 
 /// Ends the process between two calls, and passes its history on to the next start.
-fn exit(why: &str) -> ! {
+pub fn exit(why: &str) -> ! {
     // Without the history, the next start leaves more verdicts to the operator.
     let _ = with_call(|call| call.record());
     Logger::here().line(Level::Warn, "ending", &[("why", &why)]);

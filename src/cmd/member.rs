@@ -192,7 +192,7 @@ fn init(
     };
     if joins && wanted.is_none() {
         ui.warning(
-            "without --wanted, the member cannot join if its predecessor was created with that flag or under a later clock",
+            "without --wanted, the member may be refused as older than its predecessor, unless it is lazy and reaches a peer at its first start",
             "repeat the command with `--wanted VERSION`, the next version of the file `wanted`",
         );
     }

@@ -29,7 +29,11 @@ impl Health {
         let problem = connection
             .outage()
             .or_else(|| locations().find(has_none).map(|it| format!("no member of {it} responds")))
-            .or_else(|| locations().find(lacks_leader).map(|it| format!("{it} has no leader that reaches a majority")));
+            .or_else(|| locations().find(lacks_leader).map(|it| format!("{it} has no leader that reaches a majority")))
+            .or_else(|| {
+                let MemberStatus { location, member, .. } = members.iter().find(|it| it.is_suspended)?;
+                Some(format!("{location}/{member} has suspended a shard after an overdue write: see `admin overdue`"))
+            });
         Health { problem, members }
     }
 

@@ -15,7 +15,7 @@ impl Greeting {
             let is_copy = self.starts < known.starts || (self.starts == known.starts && self.nonce != known.nonce);
             return if is_copy { Err(Refusal::Fenced) } else { Ok(()) };
         }
-        // The generation of a diskless member is its start time. A clock that is set back must not exclude the slot for good.
+        // A diskless member that has reached no peer at its start has only its clock, which must not exclude it for good.
         if new < old && (is_alive || storage != Storage::None) { Err(Refusal::Incarnation) } else { Ok(()) }
     }
 }

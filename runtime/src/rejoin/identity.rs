@@ -23,6 +23,16 @@ pub struct Identity {
     /// Whether no majority of the replicas of its service had the state of this one. The process does not start again.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_diverged: bool,
+    /// The slots, as bits, whose replicas differ from that of this member, as far as the last start of the process has found.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub differs_from: u32,
+    /// Whether only a clock orders the member after its predecessor. A lazy one then asks its peers at its first start.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_unordered: bool,
+}
+
+fn is_zero(bits: &u32) -> bool {
+    *bits == 0
 }
 
 impl Identity {
@@ -44,6 +54,11 @@ impl Identity {
         let mut identity = Identity::draw(0);
         identity.incarnation.generation = Self::ABOVE_CLOCKS + u64::from(version) * Self::GENERATIONS_PER_MEMBER;
         identity
+    }
+
+    /// Draws the identity of a member that joins, if nothing is known about its predecessor.
+    pub fn unordered() -> Identity {
+        Identity { is_unordered: true, ..Identity::draw(0) }
     }
 
     /// Returns the identity of a member that is created with its service.

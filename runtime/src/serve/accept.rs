@@ -1,6 +1,6 @@
 //! Accepts connections and their handshakes.
 
-use super::{Core, reader, rejoin, turn};
+use super::{Core, predecessor, reader, rejoin, turn};
 use crate::ask::lookup;
 use crate::control::CLOSED_FILE;
 use crate::disk;
@@ -57,6 +57,13 @@ pub(super) fn admit(core: &Rc<Core>, halves: (Reading, Writing)) {
             Ok((hello, _)) if hello.from == From::LOOKUP => {
                 // The asker reports the error, or connects again.
                 let _ = lookup::serve(&core, &hello, &guest, (reading, writing)).await;
+            }
+            Ok((hello, None)) if predecessor::is_question(hello.from) => {
+                let net = core.net.borrow();
+                if let Ok(Caller::Peer(index)) = caller(&net, &hello, &guest) {
+                    // The peer can do without an answer.
+                    let _ = writing.try_write(&encode_answer(Ok(predecessor::answer(&net, index))));
+                }
             }
             Ok((hello, greeting)) => {
                 let connection = Rc::new(Connection::new(writing, handle));

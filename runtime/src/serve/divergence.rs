@@ -1,13 +1,13 @@
 //! Keeps a node of a service from serving once its state differs from that of the others.
 //!
 //! The verdict is stored in the [`Identity`] of the process, so it survives restarts and migrations, and ends with a replacement.
+//! Differences are stored there before any verdict. A backup could not find them itself, because its replay runs the calls again.
 
 use super::Core;
 use crate::control::is_draining;
-use crate::log::Level;
 use crate::net::Net;
 use crate::rejoin::Identity;
-use crate::status::IS_OUTVOTED;
+use crate::status::{DIFFERS_FROM, IS_OUTVOTED};
 
 /// The variable with which the operator lets nodes serve although they differ.
 const OVERRIDE: &str = "SUKI_SERVE_DIVERGED";
@@ -24,10 +24,15 @@ pub fn may_start(identity: &Identity) -> bool {
 /// Clears the verdict of a process that starts to serve, which only the operator can have allowed.
 pub fn start(identity: &mut Identity) {
     identity.has_diverged &= is_draining();
+    identity.differs_from = 0;
 }
 
-/// Ends the process in a maintenance round if it has been outvoted.
+/// Stores the known differences in a maintenance round, and ends the process if it has been outvoted.
 pub fn enforce(core: &Core, net: &mut Net) {
+    let [differs_from, stored] = DIFFERS_FROM.get();
+    if differs_from != stored && store(core, net, |identity| Identity { differs_from, ..identity }) {
+        DIFFERS_FROM.set([differs_from; 2]);
+    }
     if !IS_OUTVOTED.take() {
         return;
     }
@@ -35,12 +40,15 @@ pub fn enforce(core: &Core, net: &mut Net) {
         let why = format!("{OVERRIDE} is set, so its answers may differ from those of other nodes");
         return net.cx.log.once("diverged_but_serving", &[("why", &why)]);
     }
-    if let Some(data) = core.options.data.as_deref().filter(|_| core.options.durable) {
-        let name = core.plan.name(core.me);
-        let mark = |identity: Identity| Identity { has_diverged: true, ..identity }.write(data, &name);
-        if let Err(error) = Identity::read(data, &name).and_then(|found| found.map_or(Ok(()), mark)) {
-            net.cx.log.line(Level::Warn, "identity_not_written", &[("why", &error)]);
-        }
-    }
+    store(core, net, |identity| Identity { has_diverged: true, ..identity });
     net.fail(Identity::DIVERGED.into());
+}
+
+/// Changes the identity of the process, if it has one. Returns false after an error.
+fn store(core: &Core, net: &mut Net, change: impl FnOnce(Identity) -> Identity) -> bool {
+    let Some(data) = core.options.data.as_deref().filter(|_| core.options.durable) else { return true };
+    let name = core.plan.name(core.me);
+    let written =
+        Identity::read(data, &name).and_then(|found| found.map_or(Ok(()), |it| change(it).write(data, &name)));
+    written.inspect_err(|error| net.cx.log.once("identity_not_written", &[("why", error)])).is_ok()
 }

@@ -51,10 +51,17 @@ pub fn prepare(plan: &Plan, me: Place, layout: &Layout, options: &mut Options) -
 }
 
 /// Gives a process its incarnation after it has opened its state, and reads the wanted slots. `has_disks` is the flag `--durable`.
+/// `known` is the generation of its predecessor, if it had to ask for that.
 ///
 /// # Errors
 /// Fails if the identity cannot be written, or if the file `wanted` is not valid.
-pub fn start(node: &mut dyn Node, net: &mut Net, options: &Options, has_disks: bool) -> Result<(), ServeError> {
+pub fn start(
+    node: &mut dyn Node,
+    net: &mut Net,
+    options: &Options,
+    has_disks: bool,
+    known: Option<u64>,
+) -> Result<(), ServeError> {
     let (plan, me) = (net.cx.plan, net.cx.me);
     if !net.members.exist() {
         return Ok(());
@@ -69,6 +76,10 @@ pub fn start(node: &mut dyn Node, net: &mut Net, options: &Options, has_disks: b
             let mut identity = Identity::read(data, &name).map_err(|error| failed(data, &error))?.unwrap_or_default();
             identity.starts += 1;
             divergence::start(&mut identity);
+            // This leaves room for restarts of the predecessor, and stays below a successor with the next version.
+            let lowest = known.map_or(0, |known| known.saturating_add(Identity::GENERATIONS_PER_MEMBER / 2));
+            identity.incarnation.generation = identity.incarnation.generation.max(lowest);
+            identity.is_unordered = false;
             identity.incarnation.generation += u64::from(storage == Storage::Lazy && is_root);
             identity.write(data, &name).map_err(|error| failed(data, &error))?;
             let incarnation = (is_root || storage == Storage::Durable).then_some(identity.incarnation);
@@ -80,7 +91,7 @@ pub fn start(node: &mut dyn Node, net: &mut Net, options: &Options, has_disks: b
                 && !has_disks
                 && wanted.version == 0
                 && options.membership.is_first_start(plan, me);
-            let drawn = Identity::draw(0).incarnation;
+            let drawn = Identity::draw(known.unwrap_or(0)).incarnation;
             let incarnation = Incarnation { id: if is_founder { 0 } else { drawn.id }, ..drawn };
             Greeting { incarnation: is_root.then_some(incarnation), starts: 0, nonce: random_id() }
         }

@@ -165,7 +165,7 @@ impl Process {
     /// Returns its state, if it responds.
     pub fn health(&self) -> Option<Health> {
         self.query(|core| {
-            let (net, Status { is_leader, applied }) = (core.net.borrow(), Status::here());
+            let (net, Status { is_leader, applied, .. }) = (core.net.borrow(), Status::here());
             Health {
                 is_ready: net.members.obstacle(&net.cx, &net.peers).is_none(),
                 is_finished: net.scopes.progress.is_some_and(|progress| progress.is_finished),

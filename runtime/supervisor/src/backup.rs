@@ -31,7 +31,6 @@ pub use target::work_directory_name;
 pub use volume::{Cut, PAUSE_MAX, Pause, Volume};
 
 use crate::directory::{entries, entry, plan_file};
-use crate::members::folders;
 use crate::migration::commit::PROGRAMS;
 use crate::{Error, IoContext, Result, StopSignal};
 use std::path::{Path, PathBuf};
@@ -99,13 +98,11 @@ impl Backup {
         }
         coverage.check_snapshots(&snapshots, &absent)?;
         let mut differences = offline::compare_replicas(&mut snapshots)?;
-        // A node that has stopped falls behind, so its state can no longer be compared.
-        let stopped = snapshots.iter().map(Snapshot::process).filter(|name| folders::has_diverged(&work, name));
-        differences.extend(stopped.map(|name| format!("{name} has stopped, because it differed from other nodes")));
+        let processes: Vec<String> = snapshots.iter().map(|snapshot| snapshot.process().into()).collect();
+        differences.extend(recorded_differences(&work, &processes));
         if !differences.is_empty() {
             return Err(Failure::Diverged(differences).into());
         }
-        let processes = snapshots.iter().map(|snapshot| snapshot.process().into()).collect();
         let manifest = BackupManifest::describe(&work, taken_at, processes, absent)?;
         stop.check()?;
         target.install(&work, FILES)?;
@@ -162,6 +159,22 @@ pub fn copy_service_id(from: &Path, to: &Path) -> Result<()> {
         return Ok(());
     }
     disk::read(&from).and_then(|id| crate::directory::write_atomically(&to, id)).context("copy", &from)
+}
+
+/// Describes the differences that `processes` have found among themselves.
+///
+/// Snapshots may not show them: a node that has stopped falls behind, and a replay may compute another state than the node has served.
+fn recorded_differences(data: &Path, processes: &[String]) -> Vec<String> {
+    let slots = || processes.iter().filter_map(|name| name.split('/').nth(1)?.parse::<u32>().ok());
+    let describe = |name: &String| {
+        let identity = Identity::read(data, name).ok()??;
+        if identity.has_diverged {
+            return Some(format!("{name} has stopped, because it differed from other nodes"));
+        }
+        let slot = slots().find(|slot| identity.differs_from.unbounded_shr(*slot) & 1 == 1)?;
+        Some(format!("{name} has found that its state differs from that of nodes/{slot}"))
+    };
+    processes.iter().filter_map(describe).collect()
 }
 
 /// Fails if `dir` has the remains of a backup or a restore that has not finished.

@@ -196,3 +196,24 @@ fn a_silent_member_is_lost() {
     drop(gate);
     service.joined(1);
 }
+
+#[test]
+fn a_member_follows_a_predecessor_whose_generation_exceeds_every_clock() {
+    let service = Service::new(&DIRECT, Storage::Lazy);
+    let _front = service.start(FRONT);
+    let run = |identity: Identity, has_disk: bool| {
+        std::fs::remove_dir_all(service.folder(0)).expect("it exists");
+        service.create(0, identity);
+        let member = service.start_with(worker(0), move |options| options.durable = has_disk);
+        let joined = service.joined(0);
+        assert_eq!(member.stop(), ExitReason::Stopped);
+        joined.generation
+    };
+    let generations = [
+        run(Identity::joining(1), true),
+        run(Identity::unordered(), true),
+        run(Identity::founder(), false),
+        run(Identity::joining(2), true),
+    ];
+    assert!(generations.is_sorted_by(|a, b| a < b), "{generations:?}");
+}

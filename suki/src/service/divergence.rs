@@ -73,6 +73,8 @@ impl Sampler {
 #[derive(Default)]
 pub(super) struct Comparison {
     now: u64,
+    /// The version of the membership.
+    version: u64,
     own: BTreeMap<u8, Sample>,
     peers: BTreeMap<u32, Peer>,
     /// The shards in which this node has no majority, each with the time at which it has found that.
@@ -85,6 +87,8 @@ struct Peer {
     samples: BTreeMap<u8, Sample>,
     /// The shards whose last comparable sample has differed.
     differing: BTreeSet<u8>,
+    /// The version of the membership at the last difference. In a later one, the slot may have another member.
+    differed_in: u64,
 }
 
 impl Comparison {
@@ -97,11 +101,12 @@ impl Comparison {
 
     /// Takes a sample of a `peer`, or of this node if there is none, and reports the result to the runtime.
     #[inline(never)] // `benches/service_checks.sh` finds it by name.
-    pub fn report(&mut self, shard: u8, peer: Option<u32>, sample: Sample) {
+    pub fn report(&mut self, shard: u8, peer: Option<u32>, sample: Sample, version: u64) {
+        self.version = version;
         if self.add(shard, peer, sample) {
             status::outvoted();
         }
-        status::diverged(self.diverged_shards());
+        status::diverged(self.diverged_shards(), self.differing_slots());
     }
 
     /// Returns the members whose samples have arrived lately.
@@ -143,7 +148,10 @@ impl Comparison {
             differs |= theirs != own;
             if theirs == own {
                 peer.differing.remove(&shard);
-            } else if peer.differing.insert(shard) {
+                continue;
+            }
+            peer.differed_in = self.version;
+            if peer.differing.insert(shard) {
                 let why = format!(
                     "shard {shard} has different states after {} calls, so a method is not deterministic. `state` prints each replica",
                     own.position.0
@@ -152,6 +160,12 @@ impl Comparison {
             }
         }
         differs
+    }
+
+    /// Returns the slots, as bits, whose current members are known to differ from this node.
+    fn differing_slots(&self) -> u32 {
+        let known = self.peers.iter().filter(|(_, it)| !it.differing.is_empty() && it.differed_in == self.version);
+        known.fold(0, |bits, (slot, _)| bits | 1u32.unbounded_shl(*slot))
     }
 
     /// Returns the number of shards that differ from those of some peer.
@@ -196,6 +210,17 @@ mod tests {
             comparison.diverged_shards()
         });
         assert_eq!(counts, [0, 0, 1, 1, 0, 0]);
+    }
+
+    #[test]
+    fn a_slot_differs_from_its_first_other_sample_until_its_member_may_have_changed() {
+        let mut comparison = Comparison::default();
+        let samples = [(None, 1, 0), (Some(2), 2, 0), (None, 1, 1), (Some(2), 2, 1), (Some(2), 1, 1)];
+        let slots = samples.map(|(peer, hash, version)| {
+            comparison.report(0, peer, Sample { position: (1, 0), hash }, version);
+            comparison.differing_slots()
+        });
+        assert_eq!(slots, [0, 0b100, 0, 0b100, 0]);
     }
 
     /// Returns the nodes that stop if they have these `hashes`, and each sends its sample so many `times`.

@@ -4,7 +4,7 @@
 //! so can share connections. The runtime's own thread drives I/O and enforces the time limit.
 //!
 //! A blocked thread cannot be cancelled, so each attempt that times out may leak one. Once many have leaked, the keys with such attempts
-//! are throttled, and the others still get threads.
+//! are throttled, and the others still get threads. If leaks use up the pool nevertheless, only a restart of the node frees it.
 
 use super::Services;
 use super::agenda::{ATTEMPT_TIMEOUT, Run};
@@ -13,7 +13,7 @@ use super::describe::Returned;
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
 use std::rc::Rc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, mpsc};
 use std::task::Poll;
 use std::time::Duration;
@@ -24,17 +24,27 @@ use tokio::sync::oneshot;
 use tokio::task::{LocalSet, spawn_blocking, spawn_local};
 use tracing::Instrument;
 
-/// The threads beyond those that running attempts explain, from which on keys are throttled.
-const LEAKED_MAX: usize = 1_024;
-/// The multiple of that limit from which any failure throttles a key, because a handler with its own timeout leaks threads too.
-const ANY_FAILURE_FACTOR: usize = 4;
+const LIMITS: Limits = Limits { timeout: ATTEMPT_TIMEOUT, threads: 4_096, workers: 1_024, leaked: 1_024 };
+/// The multiple of [`Limits::leaked`] from which any failure throttles a key, because a handler with its own timeout leaks threads too.
+const ANY_FAILURE_FACTOR: usize = 2;
 /// The time between two attempts of a throttled key.
 const THROTTLE_MS: i64 = 600_000;
-/// The size of tokio's pool. The slots for effects and the throttling keep it from being reached.
-const THREADS_MAX: usize = 1 << 20;
+/// The checks of the pool within one time limit. Counting them keeps a suspended process from being taken for an exhausted one.
+const CHECKS: u32 = 10;
 
-/// A service and one of its keys.
-type Owner = (Vec<u8>, String);
+#[derive(Clone, Copy)]
+struct Limits {
+    timeout: Duration,
+    /// The size of tokio's pool, which has the threads of keys and those of `spawn_blocking`.
+    threads: usize,
+    /// The keys with their own thread. Further ones share one for each service, which leaves room for `spawn_blocking`.
+    workers: usize,
+    /// The threads beyond those that running attempts explain, from which on keys are throttled.
+    leaked: usize,
+}
+
+/// A service and one of its keys, or none for its shared thread.
+type Owner = (Vec<u8>, Option<String>);
 /// The queue of a key's thread, which ends when this is dropped.
 type Worker = UnboundedSender<(Run, oneshot::Sender<Returned>)>;
 
@@ -42,21 +52,22 @@ type Worker = UnboundedSender<(Run, oneshot::Sender<Returned>)>;
 pub(super) struct Executor {
     runs: UnboundedSender<Run>,
     finished: mpsc::Receiver<(u8, Chore)>,
+    is_exhausted: Arc<AtomicBool>,
 }
 
 impl Executor {
     /// Starts the thread of the runtime.
     pub fn start(services: Services) -> Result<Self, String> {
-        Self::with_limits(services, ATTEMPT_TIMEOUT, LEAKED_MAX)
+        Self::with_limits(services, LIMITS)
     }
 
-    fn with_limits(services: Services, timeout: Duration, leaked_max: usize) -> Result<Self, String> {
+    fn with_limits(services: Services, limits: Limits) -> Result<Self, String> {
         let ((runs, mut queue), (report, finished)) = (unbounded_channel::<Run>(), mpsc::channel());
         let threads = Arc::new(AtomicUsize::new(0));
         let (started, stopped) = (threads.clone(), threads.clone());
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
-            .max_blocking_threads(THREADS_MAX)
+            .max_blocking_threads(limits.threads)
             .on_thread_start(move || {
                 // Tokio catches the panics of tasks. Without the guards, the panic hook would end the process before that.
                 poison::guard_thread();
@@ -65,10 +76,12 @@ impl Executor {
             .on_thread_stop(move || _ = stopped.fetch_sub(1, Ordering::Relaxed))
             .build()
             .map_err(|error| error.to_string())?;
+        let is_exhausted = Arc::new(AtomicBool::new(false));
+        runtime.spawn(watch_pool(limits.timeout, is_exhausted.clone()));
         let body = move || {
             poison::guard_thread();
             let (running, workers, late) = Default::default();
-            let pool = Rc::new(Pool { services, timeout, leaked_max, threads, running, workers, late });
+            let pool = Rc::new(Pool { services, limits, threads, running, workers, late });
             LocalSet::new().block_on(&runtime, async move {
                 while let Some(run) = queue.recv().await {
                     let (pool, report) = (pool.clone(), report.clone());
@@ -79,7 +92,12 @@ impl Executor {
             runtime.shutdown_background();
         };
         std::thread::Builder::new().name("effects".into()).spawn(body).map_err(|error| error.to_string())?;
-        Ok(Executor { runs, finished })
+        Ok(Executor { runs, finished, is_exhausted })
+    }
+
+    /// Returns whether no thread has become free for the whole time limit, so that no key can start an attempt.
+    pub fn is_exhausted(&self) -> bool {
+        self.is_exhausted.load(Ordering::Relaxed)
     }
 
     /// Starts an attempt. If it is lost, its lease expires.
@@ -93,10 +111,19 @@ impl Executor {
     }
 }
 
+/// Sets the flag once an empty task has waited `timeout` for a thread. That also detects a lower limit of the operating system.
+async fn watch_pool(timeout: Duration, is_exhausted: Arc<AtomicBool>) {
+    let (mut probe, mut checks) = (spawn_blocking(|| ()), 0);
+    while checks < CHECKS {
+        tokio::time::sleep(timeout / CHECKS).await;
+        (probe, checks) = if probe.is_finished() { (spawn_blocking(|| ()), 0) } else { (probe, checks + 1) };
+    }
+    is_exhausted.store(true, Ordering::Relaxed);
+}
+
 struct Pool {
     services: Services,
-    timeout: Duration,
-    leaked_max: usize,
+    limits: Limits,
     threads: Arc<AtomicUsize>,
     running: Cell<usize>,
     workers: RefCell<HashMap<Owner, Worker>>,
@@ -108,7 +135,7 @@ impl Pool {
     /// Runs an attempt, and logs its failure.
     async fn perform(&self, run: Run) -> (u8, Chore) {
         let call = run.message.call.parts();
-        let result = self.attempt((call.service.into(), call.key.into()), run.clone()).await;
+        let result = self.attempt((call.service.into(), Some(call.key.into())), run.clone()).await;
         if let Err(why) = &result {
             let (Run { attempt, id, .. }, key) = (&run, call.key);
             log::plain(&format!(
@@ -120,28 +147,35 @@ impl Pool {
 
     async fn attempt(&self, owner: Owner, run: Run) -> Returned {
         self.admit(&owner)?;
+        let owner = self.assign(owner);
         let worker =
             self.workers.borrow_mut().entry(owner.clone()).or_insert_with(|| start_worker(self.services)).clone();
         let (reply, result) = oneshot::channel();
         let _ = worker.send((run, reply));
         self.running.set(self.running.get() + 1);
-        let result = tokio::time::timeout(self.timeout, result).await;
+        let result = tokio::time::timeout(self.limits.timeout, result).await;
         self.running.set(self.running.get() - 1);
         drop(worker);
-        let is_exhausted = self.leaked() >= ANY_FAILURE_FACTOR * self.leaked_max;
+        let is_scarce = self.leaked() >= ANY_FAILURE_FACTOR * self.limits.leaked;
         let (mut workers, mut late) = (self.workers.borrow_mut(), self.late.borrow_mut());
         // After a timeout the thread may be blocked, so later attempts get another one.
         if result.is_err() || workers.get(&owner).is_some_and(|worker| worker.strong_count() == 1) {
             workers.remove(&owner);
         }
-        if result.is_err() || (is_exhausted && !matches!(result, Ok(Ok(Ok(_))))) {
+        if result.is_err() || (is_scarce && !matches!(result, Ok(Ok(Ok(_))))) {
             late.retain(|_, last| monotonic_ms() - *last < 2 * THROTTLE_MS);
             late.insert(owner, monotonic_ms());
         } else {
             late.remove(&owner);
         }
-        let Ok(result) = result else { return Err(format!("no result within {:?}", self.timeout)) };
+        let Ok(result) = result else { return Err(format!("no result within {:?}", self.limits.timeout)) };
         result.unwrap_or_else(|_| Err("it has panicked".into()))
+    }
+
+    /// Returns the owner of the thread for an attempt. No key is blamed for the failures on a shared one.
+    fn assign(&self, owner: Owner) -> Owner {
+        let workers = self.workers.borrow();
+        if workers.len() < self.limits.workers || workers.contains_key(&owner) { owner } else { (owner.0, None) }
     }
 
     /// Counts the threads that no running attempt explains.
@@ -154,7 +188,7 @@ impl Pool {
     fn admit(&self, owner: &Owner) -> Result<(), String> {
         let leaked = self.leaked();
         if let Some(last) = self.late.borrow_mut().get_mut(owner) {
-            if leaked >= self.leaked_max && monotonic_ms() - *last < THROTTLE_MS {
+            if leaked >= self.limits.leaked && monotonic_ms() - *last < THROTTLE_MS {
                 return Err(format!(
                     "it was not started, because attempts that have timed out still block {leaked} threads; give blocking calls a \
                      timeout, or restart the node"
@@ -223,34 +257,59 @@ mod tests {
         }
     }
 
+    /// Starts an executor while the gate is closed.
+    fn executor(timeout_s: u64, limits: Limits) -> (Executor, impl Sized) {
+        let (closed, timeout) = (GATE.write(), Duration::from_secs(timeout_s));
+        (Executor::with_limits(Courier::service(), Limits { timeout, ..limits }).expect("a thread"), closed)
+    }
+
+    impl Executor {
+        fn begin(&self, key: impl ToString, effect: &str, mode: u8) {
+            let call = MethodCall::new("Courier", &key.to_string(), effect, &[mode]).expect("a short key");
+            let message = Message { call, then: None, traceparent: None };
+            self.run(Run { effect: 1, id: "id".into(), attempt: 1, message, error: None });
+        }
+
+        fn ends_with(&self, text: &str) -> bool {
+            format!("{:?}", self.finished.recv_timeout(Duration::from_secs(60))).contains(text)
+        }
+    }
+
     #[test]
     fn blocked_threads_time_out_and_throttle_only_their_own_keys() {
-        let _closed = GATE.write();
-        let executor = Executor::with_limits(Courier::service(), Duration::from_secs(3), 100).expect("a thread");
-        let start = |key, mode| {
-            let call = MethodCall::new("Courier", key, "deliver", &[mode]).expect("a short key");
-            let message = Message { call, then: None, traceparent: None };
-            executor.run(Run { effect: 1, id: "id".into(), attempt: 1, message, error: None });
-        };
-        let ends_with = |text| format!("{:?}", executor.finished.recv_timeout(Duration::from_secs(60))).contains(text);
-        start("inline", 1);
-        (0..520).for_each(|_| start("pool", 2));
-        assert!((0..521).all(|_| ends_with("no result within")));
-        start("other", 0);
-        assert!(ends_with("FinishEffect"));
-        start("pool", 2);
-        assert!(ends_with("it was not started"));
+        let (executor, _closed) = executor(3, Limits { leaked: 100, ..LIMITS });
+        executor.begin("inline", "deliver", 1);
+        (0..520).for_each(|_| executor.begin("pool", "deliver", 2));
+        assert!((0..521).all(|_| executor.ends_with("no result within")));
+        executor.begin("other", "deliver", 0);
+        assert!(executor.ends_with("FinishEffect"));
+        executor.begin("pool", "deliver", 2);
+        assert!(executor.ends_with("it was not started") && !executor.is_exhausted());
     }
 
     #[test]
     fn far_above_the_limit_any_failure_throttles_its_key() {
-        let executor = Executor::with_limits(Courier::service(), ATTEMPT_TIMEOUT, 0).expect("a thread");
+        let (executor, _closed) = executor(30, Limits { leaked: 0, ..LIMITS });
         for is_throttled in [false, true] {
-            let call = MethodCall::new("Courier", "a", "missing", &[0]).expect("a short key");
-            let message = Message { call, then: None, traceparent: None };
-            executor.run(Run { effect: 1, id: "id".into(), attempt: 1, message, error: None });
-            let end = format!("{:?}", executor.finished.recv_timeout(Duration::from_secs(60)));
-            assert_eq!(end.contains("it was not started"), is_throttled, "{end}");
+            executor.begin("a", "missing", 0);
+            assert_eq!(executor.ends_with("it was not started"), is_throttled);
         }
+    }
+
+    #[test]
+    fn more_keys_than_threads_complete_their_effects() {
+        let (executor, _closed) = executor(10, Limits { threads: 8, workers: 2, ..LIMITS });
+        (0..100).for_each(|key| executor.begin(key, "deliver", 0));
+        assert!((0..100).all(|_| executor.ends_with("FinishEffect")));
+    }
+
+    #[test]
+    fn a_pool_whose_threads_have_all_leaked_is_reported() {
+        let (executor, _closed) = executor(1, Limits { threads: 8, ..LIMITS });
+        (0..8).for_each(|key| executor.begin(key, "deliver", 1));
+        assert!((0..1_000).any(|_| {
+            std::thread::sleep(Duration::from_millis(10));
+            executor.is_exhausted()
+        }));
     }
 }

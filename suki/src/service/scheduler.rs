@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 use suki_runtime::clock::{self, REWIND, SPREAD_MS_MAX};
 use suki_runtime::control::is_draining;
 use suki_runtime::log::{self, Level, Logger};
-use suki_runtime::watchdog::overdue;
+use suki_runtime::watchdog::{self, overdue};
 
 /// The ticks after which a chore without progress is sent again.
 const RETRY_TICKS: u64 = 25;
@@ -103,6 +103,9 @@ impl Dispatcher {
     /// Reports the effects that have ended, and polls the shards that are due and the next one of the sweep.
     pub fn tick(&mut self, out: &mut Vec<Submission>) {
         self.ticks += 1;
+        if self.executor.as_ref().is_some_and(Executor::is_exhausted) {
+            watchdog::exit("effects block all threads that they may use: give their blocking calls a timeout");
+        }
         for (shard, chore) in self.executor.as_ref().map(Executor::finished).unwrap_or_default() {
             self.submit_chore(shard, chore, false, out);
         }
@@ -160,7 +163,8 @@ impl Dispatcher {
             }
             Some(ShardNews::Ahead { stored_ms }) => self.handle_lead(shard, stored_ms, out),
             Some(ShardNews::Sampled { member, sample }) => {
-                self.comparison.report(shard, (member != self.member()).then_some(member), sample);
+                let (version, _) = overdue::voters(0);
+                self.comparison.report(shard, (member != self.member()).then_some(member), sample, version);
             }
             // After a restart, a replica may apply the chore of an earlier scheduler again. Those effects may have ended long ago.
             Some(ShardNews::Started { .. }) | None => {}

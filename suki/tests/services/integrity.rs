@@ -134,19 +134,37 @@ fn a_state_that_cannot_be_decoded_survives_in_the_log_until_an_upgrade() {
 fn a_replica_that_differs_from_the_majority_stops_until_it_is_replaced() {
     let mut running = Running::new("outvoted");
     running.start(&mut version(&running, 1));
-    let process = running.process(0).and_then(|id| id.parse().ok()).expect("it runs");
     let members = || call(&running, 1, "member list data").1;
     block_on(async {
-        let tallies = TallyClient::connect(running.options()).await.expect("it serves");
-        // A replica that lags behind would copy the result.
-        until("all are ready", async || members().matches("ready").count() == 3).await;
-        tallies.key("a").diverge_at(process).await.expect("an answer");
+        let tallies = diverge_at_first_node(&running).await;
         until("it fails at each start", async || members().contains("its state has diverged")).await;
         assert_eq!(tallies.key("a").add(1).await.ok(), Some(2));
     });
     assert_refused(&running, 1, "backup data backup", "nodes/0/0 has stopped, because it differed");
-    for line in ["member replace data nodes/0", "backup data backup"] {
+    for line in ["backup data partial --without nodes/0", "member replace data nodes/0", "backup data backup"] {
         let (is_done, text) = call(&running, 1, line);
         assert!(is_done, "{text}");
     }
+}
+
+/// The variable prolongs the time between the detection and the stop. The replays of the backup all compute the same state.
+#[test]
+#[ignore = "slow: waits for a comparison"]
+fn a_backup_is_refused_from_the_first_warning_of_a_difference() {
+    let mut running = Running::new("differs");
+    running.start(version(&running, 1).env("SUKI_SERVE_DIVERGED", "1"));
+    block_on(async {
+        diverge_at_first_node(&running).await;
+        until("a node warns", async || running.log().contains("has diverged from")).await;
+    });
+    assert_refused(&running, 1, "backup data backup", "has found that its state differs");
+}
+
+async fn diverge_at_first_node(running: &Running) -> TallyClient {
+    let process = running.process(0).and_then(|id| id.parse().ok()).expect("it runs");
+    let tallies = TallyClient::connect(running.options()).await.expect("it serves");
+    // A replica that lags behind would copy the result.
+    until("all are ready", async || call(running, 1, "member list data").1.matches("ready").count() == 3).await;
+    tallies.key("a").diverge_at(process).await.expect("an answer");
+    tallies
 }

@@ -2,9 +2,10 @@
 
 use crate::processes::{call, version};
 use crate::running::{Running, block_on, until};
-use crate::tally::first::TallyClient;
+use crate::tally::first::{Tally, TallyClient};
 use serde_json::Value;
 use std::time::Duration;
+use tower_service::Service as _;
 
 fn items(running: &Running, number: u8, line: &str) -> Value {
     let (_, text) = call(running, number, &format!("admin {line} --timeout 90"));
@@ -75,11 +76,19 @@ fn an_overdue_write_waits_for_the_operator_after_a_crash() {
         until("it is in doubt", async || running.log().contains("cannot rule out")).await;
         until("all are suspended", is_suspended).await;
         assert!(hasty.key("a").total().await.is_err());
+        let mut gateway = suki::http::Gateway::connect(Tally::service(), running.options()).await.expect("it serves");
+        let mut is_healthy = async || {
+            let request = hyper::Request::get("/health").body(String::new()).expect("it is valid");
+            gateway.call(request).await.is_ok_and(|response| response.status() == 200)
+        };
+        until("all are ready", async || call(&running, 1, "member list data").1.matches("ready").count() == 3).await;
+        assert!(tallies.key("b").add(1).await.is_ok() && !is_healthy().await);
         let id = items(&running, 1, "overdue data")[0]["id"].take();
         let (is_done, text) =
             call(&running, 1, &format!("admin cancel data {} --timeout 90", id.as_str().expect("an ID")));
         assert!(is_done, "{text}");
         assert_eq!(tallies.key("a").total().await.ok(), Some(1));
+        until("it is healthy", is_healthy).await;
     });
 }
 

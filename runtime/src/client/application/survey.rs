@@ -26,6 +26,8 @@ pub struct MemberStatus {
     pub is_leader: Option<bool>,
     /// The commands of replicated logs that it has applied; `None` if it is unreachable or no replica.
     pub applied: Option<u64>,
+    /// Whether a shard of its service waits for the verdict on an overdue write.
+    pub is_suspended: bool,
 }
 
 /// Returns the state of every member and slot of `plan`.
@@ -51,6 +53,7 @@ pub(super) async fn survey(plan: &'static Plan, access: &Arc<Access>) -> Vec<Mem
         is_reachable: status.is_some(),
         is_leader: status.and_then(|status| status.is_leader),
         applied: status.and_then(|status| status.applied),
+        is_suspended: status.is_some_and(|status| status.is_suspended),
     };
     members.into_iter().map(member).collect()
 }

@@ -165,7 +165,7 @@ pub(crate) fn set_aside(data: &Path, process: &str) -> Result<()> {
 /// # Errors
 /// Fails without a change if a member does not exist or has state, or if it would be a founder of a service that has already run.
 pub fn init(data: &Path, manifest: &Manifest, named: &[(String, u32)], joins: bool) -> Result<Vec<String>> {
-    init_as(data, manifest, named, joins.then_some(&|| Identity::draw(0)))
+    init_as(data, manifest, named, joins.then_some(&Identity::unordered))
 }
 
 /// Creates members like [`init`] that join with this `version` of the wanted slots, which orders them after their predecessors.

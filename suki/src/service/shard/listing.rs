@@ -132,6 +132,7 @@ impl Shard {
             ),
         ];
         service_metrics::report(shard, &gauges);
+        suki_runtime::status::suspended(shard, self.suspension.awaited().is_some());
     }
 }
 
