@@ -96,7 +96,7 @@ impl Loss {
             ),
             Loss::Suspended => format!(
                 "commands wait behind a write that has exceeded the time limit ({count} in all); run all members with the previous \
-                 version until `suki_service_suspended_shards` is 0"
+                 version and decide with `admin overdue`"
             ),
         };
         format!("{problem}, or accept the loss with `upgrade --drop {name}`")
