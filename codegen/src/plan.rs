@@ -46,6 +46,11 @@ impl std::ops::Deref for Plan<'_> {
 }
 
 impl<'a> Plan<'a> {
+    /// Returns the program before its scopes were lowered.
+    pub fn written(&self) -> &Program {
+        self.stages.as_ref().map_or(self.program, |stages| stages.written())
+    }
+
     pub fn new(program: &'a Program, types: &'a Types, source: Source<'a>) -> Self {
         let mut physical = PhysicalPlan::of(program);
         let (program, types) = match &physical.stages {

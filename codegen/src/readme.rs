@@ -107,7 +107,18 @@ fn programs(plan: &Plan, manifest: &Manifest, is_served: bool, page: &mut String
          `suki-opt certificates .` creates in `tls`. `--profile measure` instead of `--release` takes longer to build, \
          and\ngives the fastest executables. An executable prints its usage when it is given an unknown flag.\n",
     );
-    page.push_str(if manifest.has_rejoin() { NO_CONTAINERS } else { CONTAINERS });
+    match crate::deploy::static_obstacle(plan.written()) {
+        _ if manifest.has_rejoin() => page.push_str(NO_CONTAINERS),
+        None => page.push_str(CONTAINERS),
+        Some(why) => {
+            let _ = writeln!(
+                page,
+                "\n`deploy/Dockerfile` builds an image. There are no files for Docker Compose or Kubernetes, because\n{why}. \
+                 `suki-opt deploy` runs this program on Kubernetes, and `suki-opt run` on\none machine. Processes that you \
+                 start yourself run until you stop them."
+            );
+        }
+    }
 }
 
 fn library(manifest: &Manifest, page: &mut String) {

@@ -122,7 +122,7 @@ pub(crate) fn files(plan: &Plan, form: Form) -> Files {
     }
     // The platforms cannot create, replace or add members yet.
     if has_processes && !plan.program.has_rejoin() {
-        for (path, text) in deploy::files(&manifest::of(plan), client::exists(plan)) {
+        for (path, text) in deploy::files(plan.written(), &manifest::of(plan), client::exists(plan)) {
             add(path, text);
         }
     }

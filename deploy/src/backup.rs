@@ -49,6 +49,7 @@ pub fn take(
     scratch: &Path,
     stop: &StopSignal,
 ) -> Result<(Backup, Duration)> {
+    deployed.check_portable("back up")?;
     let coverage = Coverage::new(Cluster::all(&deployed.manifest, true), omitted)?;
     let pods = Pods { deployed, scratch, longest_pause: Cell::default(), error: RefCell::default() };
     let backup =

@@ -1,8 +1,9 @@
 //! Inspection and removal of an existing deployment.
 
+use crate::job::{JobState, Jobs};
 use crate::members::slots;
 use crate::objects::{is_lost, is_paused, is_ready};
-use crate::record::{Upgrade, members_of};
+use crate::record::{SharedVolume, Upgrade, members_of};
 use crate::volumes::Volumes;
 use crate::wait::Workloads;
 use crate::{Error, KINDS, Kubectl, Result, name_of, pod_name, unix_time};
@@ -34,6 +35,7 @@ pub struct Deployed<'a> {
     pub autoscale: Option<(Duration, String)>,
     /// The effect on the service of a rollout that is in progress or was interrupted.
     pub unfinished: Option<&'static str>,
+    shared_volume: Option<SharedVolume>,
 }
 
 /// The status of one process.
@@ -85,7 +87,35 @@ impl<'a> Deployed<'a> {
         });
         let plan = record["data"][PLAN].as_str().map(Into::into);
         let unfinished = Upgrade::of(&record).ok().flatten().map(|upgrade| upgrade.phase.effect());
-        Ok(Deployed { kubectl, deployment, manifest, plan, autoscale, unfinished })
+        Ok(Deployed {
+            kubectl,
+            deployment,
+            manifest,
+            plan,
+            autoscale,
+            unfinished,
+            shared_volume: SharedVolume::read(&record),
+        })
+    }
+
+    /// Returns whether the program is finite.
+    pub fn is_job(&self) -> bool {
+        self.shared_volume.as_ref().is_some_and(|volume| volume.is_job)
+    }
+
+    /// Returns the state of the last run, if the program is finite.
+    pub fn job_state(&self) -> Result<Option<JobState>> {
+        Ok(self.jobs()?.map(|jobs| jobs.state(self.manifest.names().len())))
+    }
+
+    fn jobs(&self) -> Result<Option<Jobs>> {
+        self.is_job().then(|| Jobs::read(self.kubectl, &self.deployment.selector())).transpose()
+    }
+
+    /// Refuses an `action` that runs processes on a copy of the state, if they need the shared volume.
+    pub(crate) fn check_portable(&self, action: &'static str) -> Result<()> {
+        let Some(SharedVolume { claim, .. }) = &self.shared_volume else { return Ok(()) };
+        Err(Error::UsesFiles { action, name: self.deployment.name.clone(), claim: claim.clone() })
     }
 
     /// Records the status of the autoscaler, or that there is none. The status is informational, so a failure is ignored.
@@ -96,6 +126,7 @@ impl<'a> Deployed<'a> {
 
     /// Copies the state of all processes to a local directory while they run. Leaves out `#[rejoin]` processes that are down.
     pub fn download(&self, to: &Path) -> Result<()> {
+        self.check_portable("replay")?;
         let (deployment, all) = (&self.deployment, Workloads::read(self.kubectl, &self.deployment.selector())?);
         let instances = deployment.instances(&self.manifest);
         let available =
@@ -108,20 +139,24 @@ impl<'a> Deployed<'a> {
         let (kubectl, selector) = (self.kubectl, self.deployment.selector());
         let names = self.deployment.processes(&self.manifest);
         let vacant: Vec<String> = self.manifest.names().into_iter().filter(|name| !names.contains(name)).collect();
-        if kubectl.list("statefulsets", &selector)?.is_empty() {
+        let jobs = self.jobs()?;
+        if jobs.is_none() && kubectl.list("statefulsets", &selector)?.is_empty() {
             return Err(Error::Undeployed(self.deployment.name.clone()));
         }
         let pods = kubectl.list("pods", &selector)?;
+        let pod_of = |process: &str| match &jobs {
+            Some(jobs) => jobs.pod(&self.deployment.set_name(process)),
+            None => pods.iter().find(|pod| name_of(pod) == pod_name(&self.deployment, process)),
+        };
         let sample = |name: &String| -> Result<Sample> {
-            let text = kubectl.query_pod(&pod_name(&self.deployment, name), "counters");
-            Ok(text.ok().and_then(|text| Some((Instant::now(), serde_json::from_str(&text).ok()?))))
+            let text = pod_of(name).and_then(|pod| kubectl.query_pod(name_of(pod), "counters").ok());
+            Ok(text.and_then(|text| Some((Instant::now(), serde_json::from_str(&text).ok()?))))
         };
         let before = in_parallel(&names, CONCURRENT_QUERIES, sample)?;
         std::thread::sleep(SAMPLE_INTERVAL);
         let after = in_parallel(&names, CONCURRENT_QUERIES, sample)?;
         let statuses = names.iter().zip(before.iter().zip(&after)).map(|(name, samples)| {
-            let pod = pods.iter().find(|pod| name_of(pod) == pod_name(&self.deployment, name));
-            let mut status = status(name, pod.unwrap_or(&Value::Null), samples);
+            let mut status = status(name, pod_of(name).unwrap_or(&Value::Null), samples);
             status.missing.retain(|peer| !vacant.contains(peer));
             status
         });
@@ -139,9 +174,14 @@ impl<'a> Deployed<'a> {
 
     /// Removes the deployment, and waits until its pods are gone. Returns the number of its volumes.
     ///
-    /// Unless `delete_data` is set, the volumes, secrets and ConfigMap remain for the next rollout.
+    /// Unless `delete_data` is set, the volumes, secrets and ConfigMap of a service remain for the next rollout. The shared volume
+    /// always remains.
     pub fn remove(&self, delete_data: bool) -> Result<usize> {
         let (kubectl, selector) = (self.kubectl, &self.deployment.selector());
+        let delete_data = delete_data || self.is_job();
+        if self.is_job() {
+            kubectl.run(&["delete", "jobs", "-l", selector, "--ignore-not-found"])?;
+        }
         kubectl.run(&["delete", KINDS, "-l", selector, "--ignore-not-found"])?;
         kubectl.run(&["wait", "pod", "-l", selector, "--for=delete", "--timeout=600s"])?;
         let volumes = kubectl.list("persistentvolumeclaims", selector)?.len();

@@ -112,6 +112,21 @@ pub enum Error {
     /// A rollout has failed, and has left the service in this `state`. `restore` is the failure of the attempt to undo it.
     #[error("{error}; {state}")]
     Rollout { error: Box<Error>, state: ServiceState, restore: Option<Box<Error>> },
+    #[error("cannot use the volume claim `{claim}`: {cause}")]
+    SharedVolume { claim: String, cause: &'static str },
+    #[error(
+        "cannot {action} {name}: its state refers to files in the volume claim `{claim}`, which this host cannot reach"
+    )]
+    UsesFiles { action: &'static str, name: String, claim: String },
+    #[error("cannot ask `{program}`: the deployment {name} {cause}")]
+    Callee { program: String, name: String, cause: &'static str },
+    #[error("cannot deploy {0}: that job is still running, with another image, volume or environment")]
+    JobRunning(String),
+    #[error("the job {name} has failed, and its results are incomplete")]
+    JobFailed { name: String, cause: Vec<String> },
+    /// The wait for a job has ended before the job.
+    #[error("{error}; the job {name} stays in the cluster")]
+    JobUnfinished { name: String, error: Box<Error> },
     #[error("could not create a certificate: {0}")]
     Certificate(#[from] rcgen::Error),
     #[error("could not use the certificate authority in {location}: {cause}")]
@@ -144,12 +159,13 @@ impl Error {
             | Error::EarlierClaims { claims: lines, .. }
             | Error::OrphanedClaims { claims: lines, .. }
             | Error::Host { output: lines, .. }
+            | Error::JobFailed { cause: lines, .. }
             | Error::NoCut { causes: lines, .. }
             | Error::NoBackupSession { output: lines, .. }
             | Error::PodFailed { log: lines, .. }
             | Error::PreviousPodFailed { log: lines, .. }
             | Error::NotReady { pending: lines, .. } => lines.clone(),
-            Error::Rollout { error, restore: None, .. } => error.details(),
+            Error::Rollout { error, restore: None, .. } | Error::JobUnfinished { error, .. } => error.details(),
             Error::Rollout { error, restore: Some(cause), .. } => {
                 [error.details(), vec![format!("restoring the previous version failed: {cause}")], cause.details()]
                     .concat()

@@ -5,7 +5,7 @@
 //! removes what is running, [`Members`] replaces and adds members, and [`backup`] copies the state. [`hosts`] lists and backs up members
 //! on plain hosts.
 //!
-//! **Scope**: rollouts with state migration, changes of members, backups, images, volumes, autoscaling decisions, certificates and Terraform.
+//! **Scope**: rollouts with state migration, jobs, changes of members, backups, images, volumes, autoscaling decisions, certificates and Terraform.
 //! **Out of scope**: the Kubernetes objects themselves (`suki_codegen::deploy`); planning and compiling; terminal output and
 //! advice. Failures are returned as an [`Error`], and progress goes to the callback of a [`suki_supervisor::Context`].
 
@@ -21,6 +21,7 @@ mod deployed;
 mod error;
 pub mod hosts;
 pub mod image;
+mod job;
 mod kubectl;
 mod loader;
 mod members;
@@ -39,6 +40,7 @@ mod wait;
 
 pub use deployed::{Deployed, ProcessStatus};
 pub use error::{Error, Result};
+pub use job::JobState;
 pub use kubectl::Kubectl;
 pub use loader::ImageLoader;
 pub use members::Members;

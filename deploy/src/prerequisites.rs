@@ -4,10 +4,12 @@
 //! confirms that something is missing.
 
 use crate::image::{ARCHITECTURE_LABEL, OS_LABEL, architecture};
-use crate::objects::is_set;
+use crate::objects::{container, is_set};
+use crate::record::PROGRAM;
 use crate::{Error, Kubectl, Result, name_of};
 use serde_json::Value;
 use std::collections::BTreeSet;
+use suki_codegen::Manifest;
 use suki_codegen::deploy::{Certificates, Deployment};
 
 /// The annotations that mark the default storage class.
@@ -38,6 +40,51 @@ pub fn check(kubectl: &Kubectl, deployment: &Deployment, objects: &[Value], pull
     check_storage(kubectl, deployment, objects)
 }
 
+/// Checks that the shared volume exists, and that all processes can write to it.
+pub fn check_shared_volume(kubectl: &Kubectl, deployment: &Deployment, manifest: &Manifest) -> Result<()> {
+    let Some(name) = &deployment.volume else { return Ok(()) };
+    let unusable = |cause| Err(Error::SharedVolume { claim: name.clone(), cause });
+    let Some(claim) = kubectl.json(&["get", "persistentvolumeclaim", name])? else {
+        return unusable("it does not exist in the namespace");
+    };
+    if claim["metadata"]["labels"]["app.kubernetes.io/managed-by"] == "suki-opt" {
+        return unusable("it belongs to a deployment, and would be deleted with its state");
+    }
+    let has = |mode: &str| claim["spec"]["accessModes"].as_array().is_some_and(|all| all.contains(&mode.into()));
+    let has_one_node = || kubectl.all("nodes").is_some_and(|nodes| nodes.len() == 1);
+    if has("ReadWriteMany") || manifest.names().len() == 1 || (has("ReadWriteOnce") && has_one_node()) {
+        return Ok(());
+    }
+    unusable("its access mode does not let all processes write to it")
+}
+
+/// Returns the callees that are not running.
+///
+/// # Errors
+/// Fails if the deployment of a callee has another program, or differs in its use of TLS.
+pub fn missing_callees(kubectl: &Kubectl, deployment: &Deployment) -> Result<Vec<String>> {
+    let mut missing = Vec::new();
+    for (program, name) in &deployment.callees {
+        let callee = Deployment::new(name, "");
+        let unusable = |cause| Err(Error::Callee { program: program.clone(), name: callee.name.clone(), cause });
+        let record = kubectl.json(&["get", "configmap", &callee.name])?;
+        if record.is_some_and(|record| record["metadata"]["annotations"][PROGRAM] != **program) {
+            return unusable("is another program");
+        }
+        let sets = kubectl.list("statefulsets", &callee.selector())?;
+        let mut commands = sets.iter().filter_map(|set| container(set)["command"].as_array());
+        // Paused pods and trials run no process.
+        let command = commands.find(|words| words.contains(&"--membership".into()));
+        match (command.map(|words| words.contains(&"--tls".into())), deployment.certificates != Certificates::None) {
+            (None, _) => missing.push(callee.name),
+            (Some(true), false) => return unusable("requires TLS"),
+            (Some(false), true) => return unusable("runs without TLS"),
+            _ => {}
+        }
+    }
+    Ok(missing)
+}
+
 /// Fails if only the platform keeps a pod with this `selector` from the nodes. An autoscaler may add nodes of any other kind.
 fn check_nodes(nodes: &[Value], selector: &Value) -> Result<()> {
     let others = || {
@@ -62,7 +109,7 @@ fn check_storage(kubectl: &Kubectl, deployment: &Deployment, objects: &[Value]) 
         let name = format!("data-{}-0", name_of(set));
         claims.iter().any(|claim| name_of(claim) == name && claim["status"]["phase"] == "Bound")
     };
-    if objects.iter().filter(|object| is_set(object)).all(is_bound) {
+    if deployment.job.is_none() && objects.iter().filter(|object| is_set(object)).all(is_bound) {
         return Ok(());
     }
     let Some(classes) = kubectl.all("storageclasses") else { return Ok(()) };

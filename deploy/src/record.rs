@@ -15,7 +15,9 @@ use suki_supervisor::members::{Cluster, MemberRecord, Wanted, folders};
 const MANIFEST: &str = "manifest.json";
 /// The key with the [`Settings`]. Its name has the version of that format.
 const SETTINGS: &str = "settings-v1.json";
-const PROGRAM: &str = "suki-opt/program";
+/// The key with the [`SharedVolume`]. Its name has the version of that format.
+const SHARED_VOLUME: &str = "volume-v1.json";
+pub const PROGRAM: &str = "suki-opt/program";
 /// The annotation with the version of the runtime in the executables. The first releases did not write it.
 const RUNTIME: &str = "suki-opt/runtime";
 /// The annotation with the [`Upgrade`] as JSON. Its name has the version of that format.
@@ -32,6 +34,29 @@ pub struct Settings {
     /// The architecture of the image.
     pub architecture: String,
     pub pull_secrets: Vec<String>,
+}
+
+/// The use of a shared volume, with the settings that determine which files are read and written.
+#[derive(PartialEq, Eq, Serialize, Deserialize)]
+pub struct SharedVolume {
+    pub claim: String,
+    pub image: String,
+    pub environment: Value,
+    /// Whether the program is finite.
+    pub is_job: bool,
+}
+
+impl SharedVolume {
+    /// Describes a deployment, if it has such a volume.
+    pub fn of(deployment: &Deployment) -> Option<Self> {
+        let Deployment { volume, image, environment, job, .. } = deployment.clone();
+        Some(SharedVolume { claim: volume?, image, environment: json!(environment), is_job: job.is_some() })
+    }
+
+    /// Reads the description from a ConfigMap.
+    pub fn read(configmap: &Value) -> Option<Self> {
+        serde_json::from_str(configmap["data"][SHARED_VOLUME].as_str()?).ok()
+    }
 }
 
 /// A rollout that has begun to change the cluster.
@@ -197,6 +222,16 @@ impl Record {
         self.object["data"][SETTINGS] = json!(json!(settings).to_string());
     }
 
+    /// Returns the use of a shared volume, if there is one.
+    pub fn shared_volume(&self) -> Option<SharedVolume> {
+        SharedVolume::read(&self.object)
+    }
+
+    /// Records the use of a shared volume.
+    pub fn set_shared_volume(&mut self, volume: &SharedVolume) {
+        self.object["data"][SHARED_VOLUME] = json!(json!(volume).to_string());
+    }
+
     /// Returns the version of the runtime in the executables, if it is known.
     pub fn runtime(&self) -> Option<&str> {
         self.object["metadata"]["annotations"][RUNTIME].as_str()
@@ -241,7 +276,7 @@ pub fn members_of(configmap: &Value, manifest: &Manifest) -> Result<MemberRecord
 }
 
 fn describes_plan(key: &str) -> bool {
-    [MANIFEST, PLAN, SETTINGS].contains(&key)
+    [MANIFEST, PLAN, SETTINGS, SHARED_VOLUME].contains(&key)
 }
 
 fn select(map: &Value, has: impl Fn(&str) -> bool) -> Map<String, Value> {

@@ -6,9 +6,10 @@
 //! also one whose command was killed.
 //!
 //! A rollout keeps the [`members`] of `#[rejoin]` clusters, and creates the founders of a new service. A new service can also start
-//! from a [`backup`].
+//! from a [`backup`]. A finite program is not upgraded, but runs as a [`job`].
 
 mod backup;
+mod job;
 mod members;
 mod migration;
 mod restore;
@@ -17,7 +18,7 @@ mod trial;
 
 use crate::image::{self, Image};
 use crate::objects::{self, container, differs, find, is_paused, is_set, retain_volumes, revision};
-use crate::record::{Phase, Record, Settings, Upgrade};
+use crate::record::{Phase, Record, Settings, SharedVolume, Upgrade};
 use crate::volumes::Volumes;
 use crate::wait::{Restarts, Watch};
 use crate::{Error, ImageLoader, KINDS, Kubectl, Result, name_of, ownership, prerequisites, secrets, unix_time};
@@ -123,10 +124,16 @@ impl<'a> Rollout<'a> {
             rollout.note(&format!("an earlier rollout is unfinished: {}", upgrade.phase.effect()));
         }
         prerequisites::check(kubectl, deployment, &rollout.target(&[]).objects, rollout.options.pull_secrets)?;
+        prerequisites::check_shared_volume(kubectl, deployment, new)?;
+        for callee in prerequisites::missing_callees(kubectl, deployment)? {
+            rollout
+                .note(&format!("{callee} is not running in this namespace; requests to it wait until it is deployed"));
+        }
         if configmap["data"]["manifest.json"].is_null() {
             ownership::check_earlier_claims(kubectl, deployment, rollout.options.given_name)?;
         }
         let old = rollout.record()?;
+        rollout.check_kind(old.as_ref())?;
         rollout.check_origin(old.as_ref())?;
         rollout.adopt(old.as_ref())?;
         ownership::check_names(kubectl, &rollout.deployment, new)?;
@@ -156,6 +163,8 @@ impl<'a> Rollout<'a> {
     fn deploy(&mut self, image: &Image) -> Result<usize> {
         // The build may have taken long.
         let old = self.record()?;
+        self.check_kind(old.as_ref())?;
+        self.check_shared_volume(old.as_ref())?;
         self.check_origin(old.as_ref())?;
         self.adopt(old.as_ref())?;
         let restored = self.options.backup.map(|backup| self.unpack(backup)).transpose()?;
@@ -214,6 +223,8 @@ impl<'a> Rollout<'a> {
             Some("another version of suki-opt has built the running processes")
         } else if sets.iter().any(flags_differ) || old.files() != target.record.files() {
             Some("the processes connect in another way")
+        } else if old.shared_volume().is_none() && self.deployment.volume.is_some() {
+            Some("the processes get a shared volume")
         } else if has_new_code && !self.options.changes.is_empty() {
             Some("streams are dropped or renamed")
         } else if dry_run.as_ref().is_some_and(|result| result.needs_full_stop) {
@@ -253,6 +264,7 @@ impl<'a> Rollout<'a> {
         retain_volumes(&mut objects, present);
         let mut record = Record::new(objects.remove(0), self.new, self.options.runtime);
         self.service_id.iter().for_each(|id| record.set_service_id(id));
+        SharedVolume::of(&self.deployment).iter().for_each(|volume| record.set_shared_volume(volume));
         if self.new.has_rejoin() {
             let (architecture, pull_secrets) = (image::architecture().into(), self.options.pull_secrets.to_vec());
             record.set_settings(&Settings { deployment: self.deployment.clone(), architecture, pull_secrets });

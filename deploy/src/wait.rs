@@ -3,6 +3,8 @@
 //! Restart counts and events outlive the rollout that caused them. They are compared with their values at the start of this
 //! rollout, which needs no agreement between clocks.
 
+mod job;
+
 use crate::absence::Absence;
 use crate::objects::{component, is_live, is_ready, is_set, is_started, is_terminating};
 use crate::{Error, Kubectl, Result, name_of};
@@ -145,14 +147,7 @@ impl<'a> Watch<'a> {
 
     /// Reads the StatefulSets and pods.
     pub fn workloads(&self) -> Result<Workloads> {
-        let mut failures = 0;
-        loop {
-            match Workloads::read(self.kubectl, &self.selector) {
-                Err(_) if failures < QUERY_FAILURES_MAX => failures += 1,
-                result => return result,
-            }
-            std::thread::sleep(POLL_INTERVAL);
-        }
+        retried(|| Workloads::read(self.kubectl, &self.selector))
     }
 
     /// Returns the reason to give up a wait that `began` then, if there is one.
@@ -286,17 +281,27 @@ impl<'a> Watch<'a> {
 
     /// Returns the events about pods that could not be created. They only explain a failure, so an error is ignored.
     fn events(&self) -> Vec<Value> {
-        let failed = "reason=FailedCreate,involvedObject.kind=StatefulSet";
-        let events = self.kubectl.json(&["get", "events", "--field-selector", failed]).ok().flatten();
+        let events = self.kubectl.json(&["get", "events", "--field-selector", "reason=FailedCreate"]).ok().flatten();
         events.and_then(|list| list["items"].as_array().cloned()).unwrap_or_default()
     }
 
-    /// Fails if a quota or a policy of the namespace has prevented the StatefulSet `set` from creating its pod.
+    /// Fails if a quota or a policy of the namespace has prevented the StatefulSet or Job `set` from creating its pod.
     fn check_events(&self, set: &str) -> Result<()> {
         let is_new = |event: &Value| self.earlier.get(&uid(event)).is_none_or(|count| event_count(event) > *count);
         let event = self.events().into_iter().rfind(|event| event["involvedObject"]["name"] == set && is_new(event));
         event.map_or(Ok(()), |event| Err(Error::PodsRefused(text(&event["message"]))))
     }
+}
+
+/// Repeats a query that fails, up to [`QUERY_FAILURES_MAX`] times.
+fn retried<T>(query: impl Fn() -> Result<T>) -> Result<T> {
+    for _ in 0..QUERY_FAILURES_MAX {
+        match query() {
+            Err(_) => std::thread::sleep(POLL_INTERVAL),
+            found => return found,
+        }
+    }
+    query()
 }
 
 /// The duration of one wait, and of each pod's current condition.

@@ -130,6 +130,12 @@ impl<T, Request: Serialize, Reply: DeserializeOwned> AskState<T, Request, Reply>
     }
 }
 
+/// Returns the names of the environment variables with the addresses of a callee, and with the client certificate for it.
+pub fn variables(callee: &str) -> [String; 2] {
+    let suffix = callee.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_").to_ascii_uppercase();
+    [format!("SUKI_MEMBERSHIP_{suffix}"), format!("SUKI_TLS_{suffix}")]
+}
+
 /// Draws the ID of the first request. The upper half of the IDs that JSON represents exactly is left for counting.
 fn first_id() -> u64 {
     let bytes = answers::io(|| (random_id() & (JSON_INTEGER_MAX >> 1)).to_le_bytes().to_vec());

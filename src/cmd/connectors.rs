@@ -23,11 +23,6 @@ pub fn check(program: &Program, text: &Text) -> Result<(), Problem> {
     Ok(())
 }
 
-/// The first command or file that `program` names, if there is one.
-pub fn first(program: &Program) -> Option<String> {
-    connectors::uses(program).into_iter().find_map(|used| used.argument)
-}
-
 /// What is missing of a command, and what to do about it.
 fn missing_program(command: &str) -> Option<(String, String)> {
     // Words with quotes are read when the program starts.

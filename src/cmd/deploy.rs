@@ -4,7 +4,8 @@ mod autoscale;
 mod capacity;
 pub mod cluster;
 mod flags;
-mod page;
+mod needs;
+pub mod page;
 mod programs;
 mod volumes;
 
@@ -25,7 +26,7 @@ use crate::ui::Ui;
 use autoscale::Limits;
 use capacity::Prediction;
 use cluster::ClusterArgs;
-use page::Served;
+use page::{Finished, Served};
 use programs::Programs;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -35,19 +36,30 @@ use suki_deploy::image::{self, Image};
 use suki_deploy::{ImageLoader, Kubectl, LABEL_MAX, Rollout, RolloutOptions};
 use suki_ir::Program;
 use suki_supervisor::backup::Backup;
-use suki_supervisor::{IoContext, RunDirectory, StopSignal};
+use suki_supervisor::{CLIENT, Ending, IoContext, RunDirectory, StopSignal};
 
 /// The minimum number of gateway pods. One can be replaced while the other serves.
 const GATEWAYS: u32 = 2;
 /// The size of the longest plan that is stored in the cluster. A ConfigMap is limited to 1 MiB.
 const PLAN_BYTES_MAX: usize = 512 << 10;
+/// The permissions that a job needs besides those of a service.
+const JOB_PERMISSIONS: [[&str; 2]; 4] = [
+    ["create", "jobs.batch"],
+    ["delete", "jobs.batch"],
+    ["create", "persistentvolumeclaims"],
+    ["delete", "persistentvolumeclaims"],
+];
 /// The tag until the image is built. The real one is the hash of the image.
 const NOT_BUILT: &str = "not-built";
+/// The ID of a job's run until it starts.
+const NOT_STARTED: &str = "not-started";
 
 /// Build a program and deploy it to Kubernetes, with persistent volumes for its state
 ///
 /// Deploying another version or plan under the same name upgrades the service and retains its state. If that fails, the previous
-/// version is restored. The command needs kubectl, but no container engine.
+/// version is restored. A finite program runs as a job, and the command waits for its results.
+///
+/// The command needs kubectl, but no container engine.
 #[derive(Clone, Debug, clap::Args)]
 #[group(id = "deploy")]
 pub struct Args {
@@ -124,6 +136,14 @@ pub struct Args {
     #[arg(long, value_name = "SIZE", value_parser = flags::mebibytes)]
     memory: Option<u64>,
 
+    /// Existing PersistentVolumeClaim with the program's files; it is the working directory of all processes
+    #[arg(long, value_name = "CLAIM", conflicts_with_all = ["autoscale", "restore"])]
+    volume: Option<String>,
+
+    /// Deployment of a program that this one asks, if it has its own --name; can be repeated
+    #[arg(long, value_name = "PROGRAM=NAME", value_parser = flags::callee)]
+    callee: Vec<(String, String)>,
+
     /// Volume size for each process
     #[arg(long, value_name = "SIZE", default_value = "10Gi")]
     disk: String,
@@ -177,7 +197,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
             Some(compiled) => compiled.program,
             None => read::program(&read::source(&args.file)?).program,
         };
-        super::epochs::refuse_deployment(&program)?;
+        args.check_program(&program)?;
     }
     match args.autoscale {
         Some(limits) => autoscale::run(args, limits, &asked, ui),
@@ -221,15 +241,25 @@ fn deploy(args: &Args, asked: &StopSignal, ui: &Ui) -> Result<(), Problem> {
         backup: backup.as_ref(),
     };
     let mut rollout = Rollout::check(&kubectl, &deployment, &manifest, options)?;
-    volumes::warn(&kubectl, rollout.deployment(), &manifest, ui);
-    rollout.recover()?;
-    let names = programs.provide(serve::programs(&manifest, args.http), &context.dir, args.build, asked, ui)?;
+    if deployment.job.is_some() {
+        args.cluster.connect(&JOB_PERMISSIONS)?;
+    } else {
+        volumes::warn(&kubectl, rollout.deployment(), &manifest, ui);
+        rollout.recover()?;
+    }
+    let mut names = serve::programs(&manifest, args.http);
+    names.retain(|name| name != CLIENT || !manifest.ports.is_empty());
+    let names = programs.provide(names, &context.dir, args.build, asked, ui)?;
     let own = context.dir.executable("suki-opt");
     std::env::current_exe().and_then(|program| std::fs::copy(program, &own)).context("copy", "suki-opt")?;
     let files: Vec<PathBuf> = names.iter().map(|name| context.dir.executable(name)).chain([own]).collect();
     // Generated code has no HTTPS client.
     let roots = deployment.one.as_ref().and_then(|_| image::host_roots());
     let image = Image::with_roots(&args.repository(&manifest), &files, roots.as_deref())?;
+    if deployment.job.is_some() {
+        let summary = rollout.run_job(&image)?;
+        return ui.show(&Finished { deployment: rollout.deployment(), manifest: &manifest, summary });
+    }
     let changed = rollout.apply(&image)?;
     deployment.image = image.name;
     capacity.review(&kubectl, &deployment, &manifest, ui);
@@ -258,8 +288,7 @@ impl Args {
     /// Plans a program, and generates its code.
     fn generated(&self, cluster: Option<&Kubectl>, asked: &StopSignal, ui: &Ui) -> Result<Prepared, Problem> {
         let Planned { program, source, prediction } = asked.interruptible(|| self.program(cluster, ui))?;
-        super::epochs::refuse_deployment(&program)?;
-        self.check_connectors(&program)?;
+        self.check_program(&program)?;
         let search = (self.plan == Which::Optimised).then(|| self.search());
         let workspace = cache::folder(&self.file, self.plan.as_str(), search.as_ref());
         let emit: Emit = if self.http { served } else { rust };
@@ -269,29 +298,18 @@ impl Args {
         building.is_incremental = false;
         building.has_tls = !self.without_tls;
         let manifest = workspace::manifest(&workspace)?;
-        let deployment = self.deployment(&manifest, &source.text);
+        let deployment = self.deployment(&program, &manifest, &source.text);
         Ok(Prepared { manifest, deployment, programs: Programs::Generated(building, source), prediction })
     }
 
     /// Prepares a Rust program, which is already planned and compiled.
     fn compiled(&self, compiled: Compiled, cluster: Option<&Kubectl>, ui: &Ui) -> Result<Prepared, Problem> {
         programs::check(&compiled, !self.without_tls, self.plan == Which::Source, ui)?;
-        self.check_connectors(&compiled.program)?;
         let prediction = self.predict(&compiled.program, cluster, ui)?;
         let (manifest, one) = (compiled.manifest.clone(), Some(programs::one_program(&compiled)));
         // No plan text is stored, because only the program itself can run its closures for profiling.
-        let deployment = Deployment { one, plan: None, ..self.deployment(&manifest, "") };
+        let deployment = Deployment { one, plan: None, ..self.deployment(&compiled.program, &manifest, "") };
         Ok(Prepared { manifest, deployment, programs: Programs::Compiled(Box::new(compiled)), prediction })
-    }
-
-    /// Refuses a program that needs external programs or files.
-    fn check_connectors(&self, program: &Program) -> Result<(), Problem> {
-        let Some(used) = connectors::first(program) else { return Ok(()) };
-        let file = self.file.display();
-        Err(Problem::failed(format!(
-            "cannot deploy {file}: it uses `{used}`, which the generated image would not contain"
-        ))
-        .help("add it to the Dockerfile that `suki-opt FILE --emit rust=DIR` writes, and build your own image"))
     }
 
     /// Connects to the cluster, and chooses how to deliver images to it.
@@ -336,7 +354,7 @@ impl Args {
         self.image.clone().unwrap_or_else(|| host_name(name, LABEL_MAX))
     }
 
-    fn deployment(&self, manifest: &Manifest, text: &str) -> Deployment {
+    fn deployment(&self, program: &Program, manifest: &Manifest, text: &str) -> Deployment {
         let name = self.name.as_deref().unwrap_or(&manifest.program);
         let image = format!("{}:{NOT_BUILT}", self.repository(manifest));
         Deployment {
@@ -346,6 +364,9 @@ impl Args {
                 variables: self.env.iter().cloned().collect(),
                 secrets: self.env_from_secret.clone(),
             },
+            volume: self.volume.clone(),
+            callees: self.callees(program),
+            job: (Ending::of(program) == Some(Ending::ByItself)).then(|| NOT_STARTED.into()),
             disk: self.disk.clone(),
             storage_class: self.storage_class.clone(),
             domain: match self.fault_domain {

@@ -129,6 +129,11 @@ fn product(kind: Product, plan: &CheckedPlan, file: &FileRequest, args: &Args, u
                     "the workspace has no `deploy/`: files for Compose, Kubernetes or systemd cannot create `#[rejoin]` members",
                     "use `suki-opt deploy` or `suki-opt run`; its README.md shows how to start the processes yourself",
                 );
+            } else if let Some(why) = suki_codegen::deploy::static_obstacle(&program).filter(|_| form == Form::Programs)
+            {
+                ui.say(&format!(
+                    "the workspace has no files for Compose or Kubernetes, because {why}; use `suki-opt deploy`"
+                ));
             }
             let mut files = generate::planned(&program, &text, form, &cache::root(), ui)?;
             cache::tell_apart(&read::stem(Path::new(file.name())), &mut files);

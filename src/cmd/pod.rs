@@ -1,5 +1,6 @@
 //! The commands that `suki-opt deploy`, `status`, `member` and `backup` run inside pods, or on plain hosts.
 
+mod job;
 mod member;
 
 use super::compiled::Compiled;
@@ -39,7 +40,11 @@ pub struct Args {
     #[arg(long, value_name = "ID", required_if_eq("action", "revert"))]
     upgrade: Option<String>,
 
-    /// The process of a `#[rejoin]` member.
+    /// With `job`: the directory that all processes of the run share
+    #[arg(long, value_name = "DIR", required_if_eq("action", "job"), requires_all = ["process", "command"])]
+    shared: Option<PathBuf>,
+
+    /// The process of a job or of a `#[rejoin]` member.
     #[command(flatten)]
     member: member::Args,
 }
@@ -71,6 +76,8 @@ enum Action {
     Members,
     /// Run the process of a `#[rejoin]` member, once that has been created and unless it is lost
     Start,
+    /// Run the process of a finite program, until all of its processes have finished
+    Job,
     /// Write the identity of a member that has yet to be created
     Create,
     /// Take part in a backup, as standard input directs
@@ -127,6 +134,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         }
         Action::Report => ui.write(&format!("{}\n", serde_json::json!(HostReport::collect(data)?)))?,
         Action::Start => args.member.start(data, ui)?,
+        Action::Job => job::run(&args.member, data, &args.shared.clone().unwrap_or_default(), ui)?,
         Action::Create => args.member.create(data)?,
         Action::Cut => suki_deploy::backup::serve(data, io::stdin(), ui.stream())?,
         Action::Programs => {

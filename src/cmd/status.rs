@@ -1,6 +1,7 @@
 //! `suki-opt status`: the health and the load of a deployed program.
 
 use super::deploy::cluster::{self, ClusterArgs};
+use super::deploy::page::indented;
 use crate::problem::Problem;
 use crate::ui::number::{bytes, percent};
 use crate::ui::table::{flush_left, right, section, table};
@@ -8,7 +9,7 @@ use crate::ui::{Paint, Render, Ui};
 use serde_json::json;
 use std::collections::BTreeSet;
 use std::time::Duration;
-use suki_deploy::ProcessStatus;
+use suki_deploy::{Error, JobState, ProcessStatus};
 
 /// The age at which the autoscaler's status counts as stale. It samples more often, but a rollout can take long.
 const STALE_AFTER: Duration = Duration::from_secs(600);
@@ -35,27 +36,38 @@ struct Status {
     autoscale: Option<String>,
     /// The effect of a rollout that is in progress or was interrupted.
     rollout: Option<&'static str>,
+    /// The state of a finite program.
+    job: Option<JobState>,
 }
 
-/// Samples the processes, and prints their status.
+/// Samples the processes, and prints their status. Fails if a job has.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let kubectl = args.cluster.connect(&[["list", "pods"], ["create", "pods/exec"]])?;
     let deployed = cluster::find(&kubectl, &args.program)?;
     let live = ui.live();
     live.say("querying all processes");
-    let processes = deployed.status()?;
+    let (job, processes) = (deployed.job_state()?, deployed.status()?);
     drop(live);
     let autoscale = deployed.autoscale.map(|(age, status)| match age > STALE_AFTER {
         true => format!("inactive, because `deploy --autoscale` is no longer running. Last status: {status}"),
         false => status,
     });
     let (name, rollout) = (deployed.deployment.name, deployed.unfinished);
-    ui.show(&Status { name, namespace: kubectl.namespace, processes, autoscale, rollout })
+    let status = Status { name, namespace: kubectl.namespace, processes, autoscale, rollout, job };
+    ui.show(&status)?;
+    let Some(JobState::Failed(cause)) = status.job else { return Ok(()) };
+    Err(Error::JobFailed { name: status.name, cause }.into())
 }
 
 impl Render for Status {
     fn page(&self, paint: Paint) -> String {
         let mut page = format!("{}\n", paint.bold(&format!("{} in namespace {}", self.name, self.namespace)));
+        match &self.job {
+            Some(JobState::Finished(summary)) => return page + "the job has finished\n" + &indented(summary),
+            Some(JobState::Failed(_)) => return page,
+            Some(JobState::Running) => page.push_str("the job is running\n"),
+            None => {}
+        }
         if let Some(words) = &self.autoscale {
             page.push_str(&format!("autoscale: {words}\n"));
         }
@@ -105,7 +117,7 @@ impl Render for Status {
     fn json(&self) -> String {
         let object = json!({
             "reason": "status", "name": self.name, "namespace": self.namespace, "processes": self.processes,
-            "autoscale": self.autoscale, "rollout": self.rollout,
+            "autoscale": self.autoscale, "rollout": self.rollout, "job": self.job,
         });
         format!("{object}\n")
     }

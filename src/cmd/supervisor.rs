@@ -119,6 +119,8 @@ pub fn advice(error: &Error) -> (Exit, Option<String>) {
         }
         Error::WrongWatermark(_) => "filter out wrong times before `window`, sort the input, or increase `late_after`",
         Error::StillDeferred(_) => "use longer windows, or let the filter of the cycle release its elements earlier",
+        Error::KilledRepeatedly { .. } => "raise --memory or `#[memory_mib(..)]`, or plan for more machines",
+        Error::JobFailed { .. } => "fix the cause, then deploy the job again",
         Error::NotRunning(_) => "name a process of an occupied slot",
         Error::UnknownProcess { name, known } => {
             let known: Vec<&str> = known.iter().map(String::as_str).collect();

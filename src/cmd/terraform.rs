@@ -7,7 +7,6 @@ use suki_driver::CheckedPlan;
 
 /// Returns the configuration for the plan of `program`, and prints the warnings.
 pub fn file(plan: &CheckedPlan, program: &str, ui: &Ui) -> Result<String, Problem> {
-    super::epochs::refuse_deployment(plan.program())?;
     let (text, warnings) = configuration(program, plan.program(), plan.after(), &plan.options().target)?;
     for warning in warnings {
         let help = match warning {

@@ -4,7 +4,7 @@ use super::deploy::cluster::{self, ClusterArgs};
 use crate::problem::Problem;
 use crate::ui::Ui;
 
-/// Remove a deployment from Kubernetes; its data is retained unless --delete-data is given
+/// Remove a deployment from Kubernetes; the data of a service is retained unless --delete-data is given
 #[derive(Debug, clap::Args)]
 #[group(id = "undeploy")]
 pub struct Args {
@@ -31,6 +31,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     drop(live);
     let name = &deployed.deployment.name;
     ui.say(&match args.delete_data {
+        _ if deployed.is_job() => format!("removed the job {name}; its files remain in the shared volume"),
         true => format!("removed {name}, and deleted its data in {volumes}"),
         false => format!("removed {name}; its data is retained in {volumes} for the next `deploy`"),
     });

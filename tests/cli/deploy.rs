@@ -10,7 +10,9 @@
 mod addons;
 mod capacity;
 mod compiled;
+mod endless;
 mod growth;
+mod jobs;
 mod members;
 mod ownership;
 mod placement;
@@ -55,6 +57,13 @@ fn refused(name: &str, script: Option<&str>, args: &[&str], words: &[&str]) {
     let run = deploy_with(&path_with(name, script), args);
     assert_eq!((run.code, run.stdout.as_str()), (2, ""), "{run:?}");
     words.iter().for_each(|word| assert!(run.stderr.contains(word), "{word:?} is missing in\n{}", run.stderr));
+}
+
+/// Checks the exit code, and that the output contains all `words`.
+#[track_caller]
+fn assert_fails(run: &Run, code: i32, words: &[&str]) {
+    let has = |word: &&str| run.stderr.contains(word) || run.stdout.contains(word);
+    assert!(run.code == code && words.iter().all(has), "{run:?}");
 }
 
 #[test]
@@ -243,8 +252,9 @@ impl Cluster {
     fn command(&self, file: &Path, args: &[&str]) -> Command {
         let load = format!("{} load", root().join("tests/kubernetes/cluster").display());
         let (file, load) = (path_of(file), ["--load", &load]);
-        let all = ["deploy", file, "--name", self.name, "--build", "dev", "--disk", "100Mi"];
+        let all = ["deploy", file, "--build", "dev", "--disk", "100Mi"];
         let all = [&all[..], if args.contains(&"--load") { &[] } else { &load }].concat();
+        let all = [all, if args.contains(&"--name") { vec![] } else { vec!["--name", self.name] }].concat();
         let mut command = command(&[&all[..], &within(self.name), args, &["--message-format", "json"]].concat());
         command.env("SUKI_CACHE", cache());
         command
@@ -400,8 +410,12 @@ fn path_of(path: &Path) -> &str {
     path.to_str().expect("it is UTF-8")
 }
 
-/// Sends a request to a gateway, and returns the reply, or else the whole response. Retries connecting.
 fn post(address: &str, body: &Value) -> Result<Value, String> {
+    post_to(address, "requests", body)
+}
+
+/// Sends a request to an input of a gateway, and returns the reply, or else the whole response. Retries connecting.
+fn post_to(address: &str, input: &str, body: &Value) -> Result<Value, String> {
     let (body, began) = (body.to_string(), Instant::now());
     loop {
         assert!(began.elapsed() < Duration::from_secs(1_800), "no gateway accepts the request");
@@ -409,7 +423,7 @@ fn post(address: &str, body: &Value) -> Result<Value, String> {
             std::thread::sleep(Duration::from_millis(50));
             continue;
         };
-        let head = "POST /requests HTTP/1.1\r\nHost: test\r\nConnection: close\r\nContent-Length:";
+        let head = format!("POST /{input} HTTP/1.1\r\nHost: test\r\nConnection: close\r\nContent-Length:");
         let sent = stream.write_all(format!("{head} {}\r\n\r\n{body}", body.len()).as_bytes());
         let mut response = String::new();
         sent.and_then(|()| stream.read_to_string(&mut response)).map_err(|error| error.to_string())?;

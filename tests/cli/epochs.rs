@@ -3,7 +3,7 @@
 //! Most checks take a [`BackEnd`]. They run by default for the Rust examples, which are built already, and in a campaign for the `.ir` ones.
 
 mod composed;
-mod jobs;
+pub mod jobs;
 mod late;
 mod memory;
 
@@ -440,7 +440,6 @@ fn commands_that_cannot_handle_epochs_refuse() {
         let refused = suki_opt(args);
         assert!(refused.code != 0 && refused.stderr.contains(expected), "{refused:?}");
     };
-    check(&["deploy", "examples/epochs/bfs.ir", "--dry-run"], "cannot deploy a program with epochs");
     check(&["run", "examples/epochs/bfs.ir"], "cannot read edges.csv: no such file");
     let text = b"process p; epoch e at p: whole; let _n = p.source_iter(|| vec![1u64]).batch(e).write_to(stdout());";
     let file = folder("flags", &[("one.ir", text)]).join("one.ir");

@@ -71,6 +71,11 @@ impl Stages {
         lower::lower(program, streams, dataflow)
     }
 
+    /// Returns the program before lowering.
+    pub fn written(&self) -> &Program {
+        &self.written
+    }
+
     /// Returns a written operator with the same element type as `id`. A written operator is its own origin.
     pub fn origin(&self, id: OperatorId) -> OperatorId {
         self.origins[id.index()]

@@ -22,7 +22,7 @@ impl Environment {
             // Kubernetes would expand `$(NAME)`, and reduce `$$` to `$`.
             let own =
                 self.variables.iter().map(|(name, value)| json!({ "name": name, "value": value.replace('$', "$$") }));
-            container["env"] = container["env"].as_array().into_iter().flatten().cloned().chain(own).collect();
+            super::append(&mut container["env"], own);
         }
         if !self.secrets.is_empty() {
             container["envFrom"] = self.secrets.iter().map(|name| json!({ "secretRef": { "name": name } })).collect();

@@ -59,6 +59,15 @@ pub struct Deployment {
     /// The variables of processes and gateways.
     #[serde(default)]
     pub environment: Environment,
+    /// The volume claim that all processes share as their working directory.
+    #[serde(default)]
+    pub volume: Option<String>,
+    /// For each program that this one asks, the name of its deployment in the same namespace.
+    #[serde(default)]
+    pub callees: BTreeMap<String, String>,
+    /// The ID of the run, if the program is finite. Its processes are then Jobs, and need the shared volume.
+    #[serde(skip)]
+    pub job: Option<String>,
     /// How large the volume of an instance is.
     pub disk: String,
     /// The class of volumes; none: that of the cluster.
@@ -121,6 +130,9 @@ impl Deployment {
             machine: None,
             memory_mib: None,
             environment: Environment::default(),
+            volume: None,
+            callees: BTreeMap::new(),
+            job: None,
             disk: "10Gi".into(),
             storage_class: None,
             domain: FaultDomain::default(),
@@ -140,6 +152,11 @@ impl Deployment {
     pub fn objects(&self, manifest: &Manifest) -> Vec<Value> {
         let mut objects = vec![self.addresses(manifest), self.service()];
         objects.extend(self.certificate_objects(manifest));
+        if let Some(run) = &self.job {
+            objects.extend(self.pod_monitor());
+            objects.extend(self.instances(manifest).flat_map(|it| self.job_objects(manifest, &it, run)));
+            return objects;
+        }
         objects.extend(self.budgets(manifest));
         objects.extend(self.pod_monitor());
         objects.extend(self.sets(manifest));
@@ -202,7 +219,7 @@ impl Deployment {
         })
     }
 
-    fn set(&self, manifest: &Manifest, it: &Instance) -> Value {
+    pub(super) fn set(&self, manifest: &Manifest, it: &Instance) -> Value {
         let name = self.set_name(&it.name());
         let mut labels = json!({ COMPONENT: "instance" });
         for (key, value) in self.placement_labels(manifest, it) {
@@ -287,6 +304,9 @@ impl Deployment {
         let mut spec = self.pod_spec(container, &self.set_name(&it.name()));
         if let Some(volumes) = spec["volumes"].as_array_mut().filter(|_| volume.is_none()) {
             volumes.push(json!({ "name": VOLUME, "emptyDir": {} }));
+        }
+        if runs {
+            self.mount_external(&mut spec);
         }
         spec["terminationGracePeriodSeconds"] = json!(STOP_S);
         spec["nodeSelector"] = nodes;

@@ -7,23 +7,29 @@ mod budgets;
 mod certificates;
 mod compose;
 mod environment;
+mod job;
 mod kubernetes;
 mod members;
 mod monitor;
+mod mounts;
 mod names;
 mod place;
 mod systemd;
 
 pub use certificates::{CertificateOf, Certificates};
 pub use environment::Environment;
+pub use job::INTERRUPTED_EXIT_CODE;
 pub use kubernetes::{Deployment, GATEWAY_PORT, OneProgram, PAUSED, PLAN};
 pub use members::{LOST_EXIT_CODE, MEMBER_RECORD, STORAGE_ANNOTATION};
+pub use mounts::FILES;
 pub use names::host_name;
 pub use place::{Apart, FAMILY_LABEL, FaultDomain, HOME_LABEL, machine_owner, place_label, region_of_zone};
 
 use crate::manifest::{Instance, Manifest};
 use crate::workspace::Files;
 use serde_json::Value;
+use suki_ir::{Program, ask, connectors};
+use suki_physical::Ending;
 use suki_runtime::{Address, ProcessArgs};
 
 /// The port for other instances and clients.
@@ -32,6 +38,8 @@ const PORT: u16 = 7000;
 pub const ADMIN_PORT: u16 = 9000;
 /// The path of the membership file in a container.
 const MEMBERSHIP: &str = "/etc/suki/membership.toml";
+/// The path of the manifest in a container.
+pub const MANIFEST: &str = "/etc/suki/manifest.json";
 /// The folder of states and logs in a container.
 pub const DATA: &str = "/data";
 /// The seconds that a process gets to drain and write a snapshot when it is stopped.
@@ -54,8 +62,22 @@ fn command(instance: &Instance, data: Option<&str>, durable: bool) -> Vec<String
     [vec![instance.kind.name.clone()], args.to_args()].concat()
 }
 
-/// The files.
-pub(crate) fn files(manifest: &Manifest, has_client: bool) -> Files {
+/// Returns why static files for Compose and Kubernetes cannot run a program, if they cannot. The text is a clause about those files.
+pub fn static_obstacle(program: &Program) -> Option<&'static str> {
+    let is_file = |used: &connectors::Use| !["program", "stdout"].contains(&used.function.as_str());
+    if Ending::of(program) == Some(Ending::ByItself) {
+        Some("they would not detect the end of the job")
+    } else if ask::is_used(program) {
+        Some("they would lack the addresses of the programs that it asks")
+    } else if program.has_scopes() && connectors::uses(program).iter().any(is_file) {
+        Some("they would lack a volume for its files")
+    } else {
+        None
+    }
+}
+
+/// Returns the files that can run `program`.
+pub(crate) fn files(program: &Program, manifest: &Manifest, has_client: bool) -> Files {
     let mut programs: Vec<&str> = manifest.processes.iter().map(|process| process.name.as_str()).collect();
     programs.extend(has_client.then_some("client"));
     let file = |name: &str, text: String| (format!("deploy/{name}"), text);
@@ -63,14 +85,21 @@ pub(crate) fn files(manifest: &Manifest, has_client: bool) -> Files {
     let image = format!("{name}:{}", manifest.hash);
     let deployment = Deployment::new(&manifest.program, &image);
     let list = serde_json::json!({ "apiVersion": "v1", "kind": "List", "items": deployment.objects(manifest) });
-    Files::from([
+    let mut files = Files::from([
         file("Dockerfile", dockerfile(&programs)),
         file("Dockerfile.dockerignore", dockerignore(manifest)),
-        file("compose.json", written(&compose::file(&name, &image, manifest, has_client))),
-        file("kubernetes.json", written(&list)),
-        file("instance@.service", systemd::unit(&name)),
         file("membership.toml", membership(manifest, compose::host)),
-    ])
+    ]);
+    if static_obstacle(program).is_none() {
+        files.extend([
+            file("compose.json", written(&compose::file(&name, &image, manifest, has_client))),
+            file("kubernetes.json", written(&list)),
+        ]);
+    }
+    if Ending::of(program) != Some(Ending::ByItself) {
+        files.extend([file("instance@.service", systemd::unit(&name))]);
+    }
+    files
 }
 
 /// The addresses of all instances.
@@ -105,6 +134,11 @@ fn dockerignore(manifest: &Manifest) -> String {
 
 fn written(value: &Value) -> String {
     format!("{value:#}\n")
+}
+
+/// Appends `items` to an array, which may be `null` so far.
+fn append(array: &mut Value, items: impl IntoIterator<Item = Value>) {
+    *array = array.as_array().into_iter().flatten().cloned().chain(items).collect();
 }
 
 /// An object of the entries that have a value.

@@ -27,8 +27,8 @@ impl Rollout<'_> {
         match old.map(is_restoring) {
             Some(false) if has_backup => Err(Error::AlreadyDeployed(name)),
             Some(true) if !has_backup => Err(Error::UnfinishedRestore(name)),
-            // A founder that has lost its volume would be created again.
-            None if has_backup || self.new.has_rejoin() => {
+            // A founder that has lost its volume would be created again, and a job would delete the volumes.
+            None if has_backup || self.new.has_rejoin() || self.deployment.job.is_some() => {
                 let claims = self.kubectl.list("persistentvolumeclaims", &self.deployment.selector())?;
                 let claims: Vec<String> = claims.iter().map(|claim| name_of(claim).into()).collect();
                 if claims.is_empty() { Ok(()) } else { Err(Error::OrphanedClaims { name, claims }) }

@@ -73,7 +73,9 @@ impl Rollout<'_> {
         self.volumes().commit(&names)?;
         // A process without a state has no marker, and the runtime of the first releases ignores it.
         let is_closed = closed >= self.sets_in(self.new).len() && self.options.runtime.is_some();
-        if !is_closed || !self.unborn_founders().is_empty() {
+        // Reverting the state would not undo files and requests to other programs, which need no client.
+        let has_effects = self.deployment.volume.is_some() || !self.deployment.callees.is_empty();
+        if !is_closed || has_effects || !self.unborn_founders().is_empty() {
             return Ok(());
         }
         self.apply_revertibly(target.select(is_set), &self.id)?;

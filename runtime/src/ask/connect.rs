@@ -40,8 +40,7 @@ struct Access<'a> {
 impl<'a> Access<'a> {
     fn read(target: &'a [String; 3]) -> Result<Self, Break> {
         let callee = &target[0];
-        let suffix = callee.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_").to_ascii_uppercase();
-        let variable = format!("SUKI_MEMBERSHIP_{suffix}");
+        let [variable, tls] = super::variables(callee);
         let path = crate::environment::variable(&variable).map_or_else(|| PathBuf::from(callee), PathBuf::from);
         let membership = Membership::read(&path).map_err(|error| {
             Break::Away(format!(
@@ -49,7 +48,7 @@ impl<'a> Access<'a> {
                 path.display()
             ))
         })?;
-        let folder = crate::environment::variable(&format!("SUKI_TLS_{suffix}"));
+        let folder = crate::environment::variable(&tls);
         let processes = handshake::Access::new(callee, membership, folder.as_ref().map(Path::new));
         Ok(Access { target, path, processes: processes.map_err(|error| Break::Mismatch(error.to_string()))? })
     }

@@ -95,7 +95,12 @@ pub(crate) fn members_at(address: &Address) -> Option<MembersStatus> {
 
 /// Returns the progress of a process with epochs, if it responds quickly. It does not while it closes a large stage.
 pub(crate) fn epoch_progress(socket: &Path) -> Option<Progress> {
-    let mut counters: Value = serde_json::from_str(&get_body(socket, "/counters", STATUS_TIMEOUT)?).ok()?;
+    parse_progress(&get_body(socket, "/counters", STATUS_TIMEOUT)?)
+}
+
+/// Extracts the progress of epochs from a response to `/counters`.
+pub(crate) fn parse_progress(body: &str) -> Option<Progress> {
+    let mut counters: Value = serde_json::from_str(body).ok()?;
     serde_json::from_value(counters.get_mut("progress")?.take()).ok()
 }
 

@@ -99,6 +99,11 @@ pub enum Error {
     WrongWatermark(String),
     #[error("the results of {0} are incomplete: a cycle still defers elements at the limit of windows after the input")]
     StillDeferred(String),
+    #[error("{process} was killed {kills} times without progress, probably for lack of memory")]
+    KilledRepeatedly { process: String, kills: u32 },
+    /// The failure of a job, as the supervisor of another process has reported it.
+    #[error("{cause}")]
+    JobFailed { cause: String, details: Vec<String> },
     /// A live plan change has stopped while messages are still rerouted.
     #[error("{0}")]
     SwitchUnfinished(Box<Error>),
@@ -116,6 +121,7 @@ impl Error {
         match self {
             Error::Exited { log: lines, .. }
             | Error::Driver { log: lines }
+            | Error::JobFailed { details: lines, .. }
             | Error::Connector { message: lines, .. }
             | Error::NoFinalSnapshot { failures: lines, .. }
             | Error::MembersChanged { changes: lines, .. }

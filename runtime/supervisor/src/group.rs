@@ -1,5 +1,6 @@
 //! The processes of one plan, started, monitored and restarted together.
 
+pub(crate) mod job;
 mod members;
 mod rolling;
 mod stop;

@@ -32,6 +32,7 @@ pub use directory::{CLIENT, RunDirectory, check_unused, executables, install};
 pub use directory::{store_manifest, store_plan, stored_manifest, stored_plan};
 pub use error::{Error, IoContext, Result, reason};
 pub use gateway::http_address;
+pub use group::job::JobProcess;
 pub use group::{ALL, Fault, GroupOptions, KindUsage, ProcessGroup};
 pub use migration::{Migration, MigrationReport, StreamChanges};
 pub use restart::Outlook;

@@ -53,6 +53,25 @@ fn advice(error: &Error) -> (Exit, Option<String>) {
             "fix the cause, then repeat the command".into()
         }
         Error::Rollout { error, .. } => return advice(error),
+        Error::SharedVolume { .. } => "pass --volume a claim of your own with the access mode ReadWriteMany".into(),
+        Error::UsesFiles { action: "upgrade", name, .. } => format!(
+            "deploy the same executables with the same --volume, or start over after `suki-opt undeploy {name} --delete-data`, \
+             which leaves the files"
+        ),
+        Error::UsesFiles { .. } => "this works only for deployments without --volume".into(),
+        Error::Callee { program, .. } => {
+            format!("name its deployment with `--callee {program}=NAME`, and pass --without-tls to both programs or to neither")
+        }
+        Error::JobRunning(name) => format!("wait for its end, stop it with `suki-opt undeploy {name}`, or choose another --name"),
+        Error::JobFailed { name, .. } => {
+            let help = format!("fix the cause, then deploy it again; `suki-opt undeploy {name}` removes it");
+            return (Exit::Failed, Some(help));
+        }
+        Error::JobUnfinished { name, error } => {
+            let (exit, fix) = advice(error);
+            let fix = fix.map(|fix| fix + "; ").unwrap_or_default();
+            return (exit, Some(format!("{fix}`suki-opt status {name}` shows the job, and `suki-opt undeploy {name}` stops it")));
+        }
         Error::OrphanedClaims { .. } => {
             "bring the ConfigMap back, or choose another --name; or delete these claims, with the data in them".into()
         }

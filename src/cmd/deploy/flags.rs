@@ -72,6 +72,7 @@ impl Args {
         }
         let named = [
             ("--namespace", self.cluster.namespace.as_deref()),
+            ("--volume", self.volume.as_deref()),
             ("--storage-class", self.storage_class.as_deref()),
             ("--cert-manager", issuer.map(|(_, name)| name)),
         ];
@@ -99,6 +100,13 @@ pub(super) fn variable(text: &str) -> Result<(String, String), &'static str> {
         Some((name, value)) if is_valid(name) => Ok((name.into(), value.into())),
         _ => Err("expected a name of letters, digits and `_`, and a value, such as REGION=eu"),
     }
+}
+
+/// Parses a value of `--callee`.
+pub(super) fn callee(text: &str) -> Result<(String, String), &'static str> {
+    let pair = text.split_once('=').filter(|(program, name)| !program.is_empty() && !name.is_empty());
+    let expected = "expected a program and the name of its deployment, such as inventory=stock";
+    pair.map(|(program, name)| (program.into(), name.into())).ok_or(expected)
 }
 
 /// Parses a value of `--memory`.

@@ -1,4 +1,4 @@
-//! Where a deployed program serves.
+//! The result of `deploy`: the addresses of a service, or the summary of a job.
 
 use crate::ui::number::count;
 use crate::ui::{Paint, Render};
@@ -20,6 +20,7 @@ pub struct Served {
     plan: String,
     /// The secret that clients need.
     secret: Option<String>,
+    has_clients: bool,
 }
 
 impl Served {
@@ -32,6 +33,7 @@ impl Served {
             processes: deployment.instances(manifest).count(),
             url,
             changed,
+            has_clients: !manifest.ports.is_empty(),
             namespace,
             image: deployment.image.clone(),
             plan: manifest.hash.clone(),
@@ -46,8 +48,10 @@ impl Render for Served {
         let processes = count(*processes, "process", "processes");
         let mut page = paint.bold(&format!("{name} is running in namespace {namespace}: {processes}"));
         page.push_str(if *changed == 0 { ", nothing has changed\n\n" } else { "\n\n" });
-        page.push_str(&format!("  clients   the file membership.toml in the ConfigMap {name}\n"));
-        if let Some(secret) = &self.secret {
+        if self.has_clients {
+            page.push_str(&format!("  clients   the file membership.toml in the ConfigMap {name}\n"));
+        }
+        if let Some(secret) = self.secret.as_ref().filter(|_| self.has_clients) {
             page.push_str(&format!("            with --tls and the files in the secret {secret}\n"));
         }
         if let Some(url) = url {
@@ -63,11 +67,46 @@ impl Render for Served {
     }
 
     fn json(&self) -> String {
-        let Served { name, namespace, processes, url, changed, image, plan, secret } = self;
+        let Served { name, namespace, processes, url, changed, image, plan, secret, .. } = self;
         let object = json!({
             "reason": "deployed", "name": name, "namespace": namespace, "processes": processes, "http": url,
             "changed": changed, "image": image, "plan": plan, "secret": secret,
         });
         format!("{object}\n")
     }
+}
+
+/// A job whose results are all written.
+pub struct Finished<'a> {
+    pub deployment: &'a Deployment,
+    pub manifest: &'a Manifest,
+    pub summary: Vec<String>,
+}
+
+impl Render for Finished<'_> {
+    fn page(&self, paint: Paint) -> String {
+        let Deployment { name, volume, .. } = self.deployment;
+        let processes = count(self.manifest.names().len(), "process", "processes");
+        let claim = volume.as_deref().unwrap_or_default();
+        let title = format!("{name} has finished with {processes}; its results are in the volume claim {claim}");
+        format!("{}\n{}", paint.bold(&title), indented(&self.summary))
+    }
+
+    fn lines(&self) -> String {
+        format!("{} finished\n", self.deployment.name)
+    }
+
+    fn json(&self) -> String {
+        let Deployment { name, namespace, image, volume, .. } = self.deployment;
+        let object = json!({
+            "reason": "finished", "name": name, "namespace": namespace, "processes": self.manifest.names().len(),
+            "image": image, "plan": self.manifest.hash, "volume": volume, "summary": self.summary,
+        });
+        format!("{object}\n")
+    }
+}
+
+/// Formats the summary of a job.
+pub fn indented(lines: &[String]) -> String {
+    lines.iter().flat_map(|line| ["  ", line, "\n"]).collect()
 }

@@ -45,13 +45,14 @@ pub struct Args {
     #[arg(long, value_name = "FILE", default_value = MEMBER_RECORD)]
     record: PathBuf,
 
-    /// With `start`: the command of the process
+    /// With `start` and `job`: the command of the process
     #[arg(last = true, required_if_eq("action", "start"))]
-    command: Vec<String>,
+    pub command: Vec<String>,
 }
 
 impl Args {
-    fn process(&self) -> &str {
+    /// Returns the name of the process.
+    pub fn process(&self) -> &str {
         self.process.as_deref().unwrap_or_default()
     }
 

@@ -5,7 +5,7 @@ use crate::run::{cache, left, runs, wait_until};
 use crate::support::{command, suki_opt};
 use std::fs;
 
-const PROGRAM: &str = r#"
+pub const PROGRAM: &str = r#"
 struct Note { time: u64, text: String }
 process p;
 helper h of p[3];
@@ -15,12 +15,14 @@ let _late = notes.late().gather(p).write_to(csv("late.csv"));
 let _sorted = notes.gather(p).sort().exchange(h, |note| note.time.clone()).gather(p).write_to(#[split] csv("sorted"));
 "#;
 
+/// Returns a file of notes with these times.
+pub fn table(times: &mut dyn Iterator<Item = u64>) -> String {
+    times.fold(String::from("time,text\n"), |all, time| all + &format!("{time},\"a\n{time},b\"\n"))
+}
+
 #[test]
 #[ignore = "slow: builds a program"]
 fn split_files_keep_their_rows_and_their_order_across_kills() {
-    let table = |times: &mut dyn Iterator<Item = u64>| {
-        times.fold(String::from("time,text\n"), |all, time| all + &format!("{time},\"a\n{time},b\"\n"))
-    };
     // Each window is in descending order, and ends with an element of the previous one.
     let mut times = (1..150).flat_map(|window| (window * 1_000 - 1..(window + 1) * 1_000).rev());
     let folder = folder("split", &[("job.ir", PROGRAM.as_bytes()), ("notes.csv", table(&mut times).as_bytes())]);

@@ -10,11 +10,11 @@ use suki_physical::Ending;
 use suki_runtime::{ExitReason, staged};
 
 /// How often durable processes may be killed without any progress in between. More suggests a lack of memory.
-const KILLS_MAX: u32 = 8;
+pub(super) const KILLS_MAX: u32 = 8;
 
 /// The work of a run, including that of earlier runs on the same data directory.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Work {
+pub(super) struct Work {
     /// Rows read from files.
     rows: u64,
     /// Epochs that the busiest process has completed.
@@ -29,6 +29,17 @@ struct Work {
     has_wrong_watermark: bool,
     /// Elements that cycles did not release within the limit of windows.
     abandoned: u64,
+}
+
+impl Work {
+    /// Fails if a wrong watermark or the limit of windows has left elements out of the results of `program`.
+    pub(super) fn check(self, program: String) -> Result<()> {
+        match self {
+            Work { has_wrong_watermark: true, .. } => Err(Error::WrongWatermark(program)),
+            Work { abandoned: 1.., .. } => Err(Error::StillDeferred(program)),
+            _ => Ok(()),
+        }
+    }
 }
 
 impl fmt::Display for Work {
@@ -89,11 +100,7 @@ impl<'a> ProcessGroup<'a> {
         };
         group.stop()?;
         context.report(Progress::Note(&format!("{program} {word} after {elapsed:.2?}: {work}")));
-        match work {
-            Work { has_wrong_watermark: true, .. } => Err(Error::WrongWatermark(program)),
-            Work { abandoned: 1.., .. } => Err(Error::StillDeferred(program)),
-            _ => Ok(()),
-        }
+        work.check(program)
     }
 
     /// Waits until all processes have finished, and keeps `work` up to date.
@@ -147,7 +154,7 @@ impl<'a> ProcessGroup<'a> {
 }
 
 /// Reduces the log in the error of a process to the reasons for its exit.
-fn without_routine_events(mut error: Error) -> Error {
+pub(super) fn without_routine_events(mut error: Error) -> Error {
     if let Error::Exited { log, .. } = &mut error {
         let reason = |line: String| match serde_json::from_str::<serde_json::Value>(&line) {
             Ok(event) if event["level"] == "info" => None,
@@ -159,7 +166,7 @@ fn without_routine_events(mut error: Error) -> Error {
     error
 }
 
-fn total(each: &[staged::Progress]) -> Work {
+pub(super) fn total(each: &[staged::Progress]) -> Work {
     each.iter().fold(Work { is_finished: true, ..Work::default() }, |work, process| Work {
         rows: work.rows + process.rows,
         epochs: work.epochs.max(process.epochs),

@@ -1,0 +1,174 @@
+//! Runs one process of a finite program whose other processes are on other hosts.
+//!
+//! A process that has done its work must keep running, because a peer that restarts needs its unacknowledged messages. The
+//! supervisors therefore vote in a shared directory. Each writes `PROCESS.finished` once the end of its work is on disk, and succeeds
+//! when all have. Votes are never withdrawn, so a supervisor that restarts after the others have ended reaches the same result.
+
+use super::unattended::{KILLS_MAX, Work, total, without_routine_events};
+use crate::restart::was_killed;
+use crate::{ChildProcess, Error, IoContext, Result, StopSignal, admin};
+use std::fs::File;
+use std::io::{self, BufRead, BufReader};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+use suki_runtime::disk;
+use suki_runtime::file_lock::FileLock;
+use suki_runtime::staged::Progress;
+
+/// The time between two looks at the process and at the votes, which may be on a network file system.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// The time that a process gets to stop. Its log makes a final snapshot unnecessary.
+const STOP_TIMEOUT: Duration = Duration::from_secs(10);
+/// The file in the shared directory with the cause of a failure.
+const FAILED: &str = "failed";
+/// The extensions of the files of a process in the shared directory.
+const FINISHED: &str = "finished";
+const STDOUT: &str = "stdout";
+
+/// The supervisor of one durable process of a job.
+pub struct JobProcess<'a> {
+    /// The name of the process.
+    pub name: &'a str,
+    /// The names of all processes, including this one.
+    pub processes: &'a [String],
+    /// The executable and its arguments.
+    pub command: &'a [String],
+    /// Its data directory.
+    pub data: &'a Path,
+    /// The directory that all supervisors of this run share, and no other run uses.
+    pub shared: &'a Path,
+    /// Returns the response of the process's admin endpoint for a path.
+    pub get: &'a dyn Fn(&str) -> io::Result<String>,
+    /// Receives each line of its log.
+    pub on_log: &'a dyn Fn(&str),
+    /// Interrupts the supervisor.
+    pub stop: &'a StopSignal,
+}
+
+impl JobProcess<'_> {
+    /// Runs the process until all processes have written their results. Returns a summary of their work.
+    ///
+    /// # Errors
+    /// After [`Error::Interrupted`], another call continues the job. Any other error ends it for all processes.
+    pub fn run(&self) -> Result<String> {
+        disk::create_dir_all(self.shared).context("create", self.shared)?;
+        let work = self.supervise().inspect_err(|error| self.report_failure(error))?;
+        work.check("the job".into())?;
+        let files = self.processes.iter().map(|process| self.file(process, STDOUT));
+        let printed = files.filter(|path| path.metadata().is_ok_and(|file| file.len() > 0));
+        Ok(printed.fold(work.to_string(), |all, path| format!("{all}\nstandard output is in {}", path.display())))
+    }
+
+    fn supervise(&self) -> Result<Work> {
+        let _lock = self.lock()?;
+        loop {
+            if let Some(work) = self.outcome()? {
+                return Ok(work);
+            }
+            self.stop.check()?;
+            // A lack of memory may kill the supervisor too, so each start counts as a kill until it proves otherwise.
+            let kills = disk::read_to_string(&self.kills_file()).ok().and_then(|text| text.parse().ok()).unwrap_or(0);
+            if kills > KILLS_MAX {
+                return Err(Error::KilledRepeatedly { process: self.name.into(), kills });
+            }
+            self.set_kills(kills + 1)?;
+            let mut child = self.spawn()?;
+            self.watch(&mut child)?;
+        }
+    }
+
+    /// Waits until an earlier supervisor of this process has ended. It may outlive a pod that was deleted by force.
+    fn lock(&self) -> Result<FileLock> {
+        let path = self.data.join("job.lock");
+        loop {
+            if let Some(lock) = FileLock::where_supported(File::create(&path).context("create", &path)?) {
+                return Ok(lock);
+            }
+            self.stop.check()?;
+            std::thread::sleep(POLL_INTERVAL);
+        }
+    }
+
+    fn spawn(&self) -> Result<ChildProcess> {
+        // Rows are not printed again once their turn is logged, so they must be on disk by then.
+        let (path, synced) = (self.file(self.name, STDOUT), rustix::fs::OFlags::DSYNC.bits() as i32);
+        let output = File::options().append(true).create(true).custom_flags(synced).open(&path);
+        let mut command = Command::new(&self.command[0]);
+        command.args(&self.command[1..]).stdout(output.context("create", &path)?);
+        disk::sync_path(&path).context("sync", &path)?;
+        ChildProcess::spawn(self.name.into(), command, self.data.join("job.stderr")).context("start", self.name)
+    }
+
+    /// Votes for the process when it has finished. Returns when it was killed, or has stopped because of a signal or the last vote.
+    fn watch(&self, child: &mut ChildProcess) -> Result<()> {
+        let mut log = BufReader::new(File::open(&child.log).context("read", &child.log)?);
+        let (vote, mut last) = (self.file(self.name, FINISHED), None);
+        loop {
+            let status = child.exit_status();
+            (&mut log).lines().map_while(Result::ok).for_each(|line| (self.on_log)(&line));
+            if self.outcome()?.is_some() || self.stop.received().is_some() {
+                child.stop(STOP_TIMEOUT);
+                return self.set_kills(0);
+            }
+            match status {
+                // It exits with 0 only after a stop signal.
+                Some(status) if was_killed(status) || status.success() => return Ok(()),
+                Some(_) => return child.check_running().map_err(without_routine_events),
+                None => {}
+            }
+            if let Some(progress) = (self.get)("/counters").ok().and_then(|body| admin::parse_progress(&body)) {
+                if last.replace(progress).is_some_and(|last| last != progress) {
+                    self.set_kills(1)?;
+                }
+                if progress.is_finished && !disk::exists(&vote) && self.is_synced() {
+                    self.publish(&vote, &serde_json::json!(progress).to_string()).context("write", &vote)?;
+                }
+            }
+            std::thread::sleep(POLL_INTERVAL);
+        }
+    }
+
+    /// Returns whether all turns so far are on disk. `/members` waits for that, and a process whose disk fails stops responding.
+    fn is_synced(&self) -> bool {
+        ["/members", "/live"].iter().all(|path| (self.get)(path).is_ok_and(|body| !body.is_empty()))
+    }
+
+    /// Returns the work of the job if all processes have finished. Otherwise fails if one has.
+    fn outcome(&self) -> Result<Option<Work>> {
+        let vote = |process: &String| serde_json::from_slice(&disk::read(&self.file(process, FINISHED)).ok()?).ok();
+        if let Some(votes) = self.processes.iter().map(vote).collect::<Option<Vec<Progress>>>() {
+            return Ok(Some(total(&votes)));
+        }
+        let Ok(text) = disk::read_to_string(&self.shared.join(FAILED)) else { return Ok(None) };
+        let mut lines = text.lines().map(String::from);
+        let cause = lines.next().unwrap_or_else(|| "another process has failed".into());
+        Err(Error::JobFailed { cause, details: lines.collect() })
+    }
+
+    fn report_failure(&self, error: &Error) {
+        if !matches!(error, Error::Interrupted(_) | Error::JobFailed { .. }) {
+            let (path, text) =
+                (self.shared.join(FAILED), [vec![error.to_string()], error.details()].concat().join("\n"));
+            // A full volume may still take an empty file. The caller reports the cause in any case.
+            let _ = self.publish(&path, &text).or_else(|_| disk::write(&path, ""));
+        }
+    }
+
+    fn publish(&self, path: &Path, text: &str) -> io::Result<()> {
+        disk::replace(path, &self.file(self.name, "part"), text.as_bytes())
+    }
+
+    fn file(&self, process: &str, extension: &str) -> PathBuf {
+        self.shared.join(format!("{}.{extension}", process.replace('/', "-")))
+    }
+
+    fn kills_file(&self) -> PathBuf {
+        self.data.join("job.kills")
+    }
+
+    fn set_kills(&self, kills: u32) -> Result<()> {
+        disk::write(&self.kills_file(), kills.to_string()).context("write", &self.kills_file())
+    }
+}
