@@ -111,10 +111,15 @@ pub fn in_rust(name: &str) -> PathBuf {
 
 /// A version of the shop in `suki/examples/versions.rs`, as a file of the test `test`.
 pub fn version(test: &str, number: u8) -> PathBuf {
+    numbered(&in_rust("suki-versions"), test, number)
+}
+
+/// Returns a copy of an executable with `number` appended, so that it counts as another build.
+pub fn numbered(program: &Path, test: &str, number: u8) -> PathBuf {
     let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{test}-version-{number}"));
     // Written here, it could be open in the child of another test at its start, and would be busy.
     let mut copy = Command::new("sh");
     copy.args(["-c", "cp -f \"$0\" \"$1\" && printf \"$2\" >> \"$1\""]);
-    assert!(copy.arg(in_rust("suki-versions")).arg(&path).arg(number.to_string()).status().expect("a shell").success());
+    assert!(copy.arg(program).arg(&path).arg(number.to_string()).status().expect("a shell").success());
     path
 }

@@ -2,7 +2,7 @@
 
 use super::stand_in::StandIn;
 use super::{Cluster, assert_fails, path_of, post, post_to};
-use crate::support::{copy_executable, in_rust, root, run, scratch, version};
+use crate::support::{in_rust, numbered, root, run, version};
 use serde_json::json;
 use std::path::Path;
 
@@ -64,10 +64,8 @@ fn a_service_with_epochs_keeps_its_state_in_an_upgrade_on_kubernetes() {
     };
     // The stock has 100 items.
     assert!(!(0..99).any(is_refused));
-    let changed = scratch("atoms-bytes", [std::fs::read(&first).expect("it is built"), vec![0]].concat());
-    let (second, before) = (changed.with_file_name("atoms-next"), cluster.generations());
-    copy_executable(&changed, &second);
-    deploy(&second);
+    let before = cluster.generations();
+    deploy(&numbered(&first, "atoms", 2));
     assert_ne!(cluster.generations(), before);
     assert_eq!([99, 100].map(is_refused), [false, true]);
 }
