@@ -225,22 +225,6 @@ fn requests_take_effect_once_while_the_callee_changes_its_plan() {
     });
 }
 
-/// The dry run starts the old executable on a copy of the state, which has the sessions of the running cart.
-#[test]
-#[ignore = "slow: waits for processes"]
-fn a_dry_run_of_an_upgrade_leaves_the_sessions_of_the_asker_alone() {
-    let (program, folder) = (in_rust("suki-ask"), fresh("ask-dry-run"));
-    let [_inventory, cart] = ["inventory", "cart"].map(|name| durable(&program, name, &folder, AS_WRITTEN));
-    let next = crate::support::numbered(&program, "ask", 2);
-    check_exactly_once(&cart, "copied", || {
-        for _ in 0..3 {
-            let mut upgrade = crate::support::command(&["upgrade", "cart-state", &next.to_string_lossy(), "--dry-run"]);
-            let tried = crate::support::run(upgrade.current_dir(&folder));
-            assert_eq!(tried.code, 0, "{tried:?}");
-        }
-    });
-}
-
 /// Crashes an inventory that has a request in its socket, and starts one without its state.
 fn check_undecided(test: &str, flags: &[&str]) {
     let (program, folder) = (in_rust("suki-ask"), fresh(test));

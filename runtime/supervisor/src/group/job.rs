@@ -53,7 +53,6 @@ impl JobProcess<'_> {
     /// # Errors
     /// After [`Error::Interrupted`], another call continues the job. Any other error ends it for all processes.
     pub fn run(&self) -> Result<String> {
-        disk::create_dir_all(self.shared).context("create", self.shared)?;
         let work = self.supervise().inspect_err(|error| self.report_failure(error))?;
         work.check("the job".into())?;
         let files = self.processes.iter().map(|process| self.file(process, STDOUT));
@@ -62,6 +61,7 @@ impl JobProcess<'_> {
     }
 
     fn supervise(&self) -> Result<Work> {
+        self.create_output().context("write to", self.shared)?;
         let _lock = self.lock()?;
         loop {
             if let Some(work) = self.outcome()? {
@@ -91,13 +91,20 @@ impl JobProcess<'_> {
         }
     }
 
+    /// Creates the shared directory, and in it the file for the standard output of the process.
+    fn create_output(&self) -> io::Result<()> {
+        let path = self.file(self.name, STDOUT);
+        disk::create_dir_all(self.shared)?;
+        disk::File::new(&path, disk::Access::UpdateOrCreate)?;
+        disk::sync_path(&path)
+    }
+
     fn spawn(&self) -> Result<ChildProcess> {
         // Rows are not printed again once their turn is logged, so they must be on disk by then.
         let (path, synced) = (self.file(self.name, STDOUT), rustix::fs::OFlags::DSYNC.bits() as i32);
-        let output = File::options().append(true).create(true).custom_flags(synced).open(&path);
+        let output = File::options().append(true).custom_flags(synced).open(&path);
         let mut command = Command::new(&self.command[0]);
-        command.args(&self.command[1..]).stdout(output.context("create", &path)?);
-        disk::sync_path(&path).context("sync", &path)?;
+        command.args(&self.command[1..]).stdout(output.context("open", &path)?);
         ChildProcess::spawn(self.name.into(), command, self.data.join("job.stderr")).context("start", self.name)
     }
 
@@ -170,5 +177,44 @@ impl JobProcess<'_> {
 
     fn set_kills(&self, kills: u32) -> Result<()> {
         disk::write(&self.kills_file(), kills.to_string()).context("write", &self.kills_file())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use suki_runtime::disk::simulated::scenario::{
+        Outcome, Scenario, acknowledge, acknowledged, assert_syncs_are_needed, ensure,
+    };
+
+    /// Repeats only the steps that were not acknowledged, and checks the effects of all.
+    fn vote() -> Outcome {
+        let job = JobProcess {
+            name: "a",
+            processes: &["a".into()],
+            command: &[],
+            data: Path::new("data"),
+            shared: Path::new("jobs/run"),
+            get: &|_| Ok(String::new()),
+            on_log: &|_| {},
+            stop: &StopSignal::default(),
+        };
+        if acknowledged() < 1 {
+            job.create_output()?;
+            acknowledge(1);
+        }
+        if acknowledged() < 2 {
+            job.publish(&job.file("a", FINISHED), &serde_json::json!(Progress::default()).to_string())?;
+            acknowledge(2);
+        }
+        let found = (disk::exists(&job.file("a", STDOUT)), job.outcome()?.is_some());
+        ensure(found == (true, true), found)
+    }
+
+    #[test]
+    fn the_output_file_and_the_vote_survive_power_cuts() {
+        let scenario = Scenario { prepare: || Ok(()), run: vote, recover: vote };
+        scenario.assert_recovers();
+        assert_syncs_are_needed(&[scenario], &[("group/job.rs", include_str!("job.rs"))]);
     }
 }
