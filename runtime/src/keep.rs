@@ -20,6 +20,8 @@ pub(crate) mod sections;
 #[cfg(feature = "durable")]
 mod table;
 
+#[cfg(feature = "durable")]
+pub(crate) use fields::unsavable;
 pub use fields::{Part, Savable, Unsavable};
 #[cfg(feature = "durable")]
 pub use fields::{Rows, Tables, take};
@@ -153,6 +155,9 @@ pub struct Parts<'a> {
     /// The streams that were passed to [`Parts::per_epoch`].
     #[cfg(feature = "durable")]
     per_epoch: Vec<&'static str>,
+    /// The arguments of [`Parts::split_window`], each with its stream.
+    #[cfg(feature = "durable")]
+    pub(crate) split_windows: Vec<(u32, &'static Stream)>,
 }
 
 #[derive(Debug)]
@@ -178,6 +183,8 @@ impl<'a> Parts<'a> {
             partitioned: None,
             #[cfg(feature = "durable")]
             per_epoch: Vec::new(),
+            #[cfg(feature = "durable")]
+            split_windows: Vec::new(),
         }
     }
 
@@ -371,7 +378,7 @@ impl<'a> Parts<'a> {
     /// Returns whether the drained state of a whole fault domain is being loaded, which may have had another plan.
     #[cfg(feature = "durable")]
     pub fn is_migration(&self) -> bool {
-        matches!(&self.mode, Mode::Load(from) if from.part.is_some())
+        self.migrated_part().is_some()
     }
 
     /// Adds a service to the report of a migration, with the number of its stored keys, or the reason why they are incompatible.

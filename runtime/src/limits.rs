@@ -28,7 +28,7 @@ pub const HELD_BYTES_HIGH: usize = 4 << 20;
 pub const RUN_BYTES: usize = 32 << 10;
 /// Elements of one run, which matters if they are encoded in no bytes.
 pub const RUN_ELEMENTS_MAX: u64 = 1 << 16;
-/// The least size of a block of a split file. The positions in stored state depend on it.
+/// The least size of a block of a split file.
 pub(crate) const BLOCK_BYTES: usize = 64 << 10;
 /// The number of blocks for each partition that may be in flight.
 pub(crate) const BLOCKS_AHEAD_MAX: usize = 16;

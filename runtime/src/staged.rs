@@ -30,6 +30,8 @@ pub use carried::{Carried, Contents, DebugContents};
 pub use files::{Disk, Publication};
 pub use gate::describe_frame;
 pub use sink::{Format, Rows, Target};
+#[cfg(feature = "durable")]
+pub use window::saved::UnsavableWindows;
 pub use window::{Watermark, Windows};
 
 use crate::keep::{KeepError, Parts, Stream};
@@ -369,6 +371,7 @@ impl Node for Staged {
         if !std::mem::replace(&mut self.state.has_started, true) {
             self.prepare_outputs(net);
         }
+        self.state.split_inputs.begin_turn();
         self.flush_split_outputs(net);
         self.operators.turn(net);
         self.deliver_outer(net);
@@ -425,6 +428,7 @@ impl Node for Staged {
         #[cfg(feature = "durable")]
         {
             parts.save_per_epoch()?;
+            self.keep_split_inputs(parts)?;
             self.state.summary = Some(self.summary());
         }
         self.keep_progress(parts)?;

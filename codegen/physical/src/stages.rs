@@ -118,6 +118,21 @@ impl PhysicalPlan {
         matches!(self.op(id), Op::Window { .. }) && suki_ir::scope::split::source(self.written(), id).is_some()
     }
 
+    /// Returns the split windows whose watermarks are at a location.
+    pub fn split_windows_of(&self, clock: LocationId) -> impl Iterator<Item = OperatorId> + '_ {
+        self.order().filter(move |id| self.is_split_window(*id) && self.program.family(self.at(*id)) == clock)
+    }
+
+    /// Returns whether an operator is a `read_from` at partitions. It has no state, because the root process has its position.
+    pub fn is_parser(&self, id: OperatorId) -> bool {
+        matches!(self.op(id), Op::Read { .. }) && self.stages.as_ref().is_some_and(|it| it.splits.contains_key(&id))
+    }
+
+    /// Returns the operator whose name the state of `id` has in snapshots. A split file saves its position as the written `read_from`.
+    pub fn saved_as(&self, id: OperatorId) -> OperatorId {
+        self.stages.as_ref().filter(|_| matches!(self.op(id), Op::Read { .. })).map_or(id, |it| it.origin(id))
+    }
+
     /// Returns whether an operator is a `defer_tick` or `next_round` of a scope.
     ///
     /// Its input is outside ticks. The elements wait until the scope advances, and are then available in the operator's tick.

@@ -16,7 +16,7 @@ const SECTIONS: [&str; 3] = [WATERMARK, "all", "is_over"];
 /// Returns the statement that begins a `section` of an operator's state in a snapshot. Its entries have the type `entry`.
 pub(crate) fn descriptor(plan: &Plan, id: OperatorId, section: &str, entry: TokenStream) -> TokenStream {
     let State { op, location, meaning, key, copied } = plan.layout().state(plan, id, section);
-    let (name, place) = (plan.names.get(id), plan.source.place(plan.operator(id).span));
+    let (name, place) = (plan.names.get(plan.saved_as(id)), plan.source.place(plan.operator(id).span));
     let (meaning, entry) = (Literal::u64_unsuffixed(meaning), suki_ir::text::tokens(entry));
     let copied = copied.map(Literal::u8_unsuffixed).map_or_else(|| quote!(None), |side| quote!(Some(#side)));
     quote! {
@@ -53,7 +53,12 @@ impl Transducer<'_> {
                         staged.get(&field.name).map_or_else(|| keep_plain(field), |id| self.keep_staged(field, *id))
                     }
                 });
-                quote!(parts.form(#form)?; #(#kept)* Ok(()))
+                let watermarks = self.plan.split_windows_of(self.at).map(|id| {
+                    let descriptor = descriptor(self.plan, id, "", self.element_type(id).to_token_stream());
+                    let operator = Literal::u32_unsuffixed(id.0);
+                    quote!(#descriptor parts.split_window(#operator);)
+                });
+                quote!(parts.form(#form)?; #(#kept)* #(#watermarks)* Ok(()))
             }
         };
         quote! {
@@ -84,7 +89,16 @@ impl Transducer<'_> {
 
     /// Returns the code for a field of [`Self::staged_owners`]. Earlier releases saved these without a stream.
     fn keep_staged(&self, field: &Field, id: OperatorId) -> TokenStream {
-        let (name, kept) = (&field.name, keep_plain(field));
+        let (name, is_split) = (&field.name, self.plan.is_split_window(id));
+        let kept = match self.plan.op(id) {
+            _ if self.plan.is_parser(id) => return TokenStream::new(),
+            Op::Window { .. } => quote!({
+                #[allow(unused_imports, reason = "only elements without `Serialize` need it")]
+                use suki_runtime::staged::UnsavableWindows as _;
+                self.#name.keep(stringify!(#name), #is_split, parts)?;
+            }),
+            _ => keep_plain(field),
+        };
         if self.plan.is_per_epoch(id) {
             return quote!(if !parts.is_migration() { #kept });
         }

@@ -1,8 +1,9 @@
 //! Cuts a text into blocks of whole rows, which partitions parse independently. See [`suki_runtime::staged::blocks`].
 //!
-//! The position of such a source is the number of its blocks, and their checksum.
+//! The position of such a source is a [`Prefix`] of its text, whereas one reader counts rows. After a change of plan, the first read
+//! converts one into the other.
 
-use crate::position::Checksum;
+use crate::position::{Checksum, Position, RowReader};
 use crate::text::{Bytes, Text};
 use crate::{ROW_BYTES_MAX, fail};
 use memchr::{memchr, memchr_iter, memchr2};
@@ -14,6 +15,8 @@ use suki_runtime::staged::blocks::{self, BlockSize, append_trailer, split_traile
 
 /// The bytes that are read beyond the least size of a block, to find the end of its last row.
 const LOOKAHEAD_BYTES: usize = 1 << 10;
+/// The size of the blocks in which a prefix is read again.
+const REREAD_BYTES: u64 = 64 << 10;
 
 /// The place of a block in its file. The default describes a whole file.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -31,6 +34,47 @@ pub trait Context<T>: Clone + Serialize + DeserializeOwned {
 
 impl<T> Context<T> for () {}
 
+/// The text that has been cut. It does not depend on the sizes of the blocks.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Prefix {
+    bytes: u64,
+    /// The checksum of its words of eight bytes.
+    checksum: u64,
+    /// The bytes after the last whole word.
+    tail: u64,
+}
+
+impl Prefix {
+    fn extend(&mut self, text: &[u8]) {
+        let (head, aligned) = text.split_at(text.len().min((self.bytes.wrapping_neg() % 8) as usize));
+        let (words, tail) = aligned.as_chunks::<8>();
+        head.iter().for_each(|byte| self.push(*byte));
+        self.checksum = Checksum(self.checksum).with_words(words).0;
+        self.bytes += 8 * words.len() as u64;
+        tail.iter().for_each(|byte| self.push(*byte));
+    }
+
+    fn push(&mut self, byte: u8) {
+        (self.tail, self.bytes) = (self.tail << 8 | u64::from(byte), self.bytes + 1);
+        if self.bytes.is_multiple_of(8) {
+            self.checksum = Checksum(self.checksum).with_words(&[std::mem::take(&mut self.tail).to_be_bytes()]).0;
+        }
+    }
+}
+
+/// The description that follows the text of a block.
+#[derive(Clone, Serialize, Deserialize)]
+struct Trailer<C> {
+    /// The text up to the end of the block.
+    prefix: Prefix,
+    extent: Extent,
+    context: C,
+    /// The number of its rows that an earlier plan has read.
+    rows_taken: u64,
+}
+
+type Block<C> = (Vec<u8>, Trailer<C>);
+
 /// A file that is being cut.
 pub struct Cutter<C> {
     text: Text<Bytes>,
@@ -39,34 +83,70 @@ pub struct Cutter<C> {
     /// The separator of a table, in which quoted cells may have line breaks.
     separator: Option<u8>,
     context: C,
-    offset: u64,
+    prefix: Prefix,
     lines: u64,
-    checksum: Checksum,
 }
 
-/// Implements the `read` of a connector, if its file is split. Returns `None` otherwise.
-pub fn read<T, C: Context<T>>(
-    path: &str,
-    (taken, checksum, cutter): (&mut u64, &mut Option<u64>, &mut Option<Box<Cutter<C>>>),
-    open: impl FnOnce() -> Cutter<C>,
-    parse: impl FnOnce(Vec<u8>, Extent, C) -> Vec<T>,
+/// The fields of a connector with its position. A `prefix` takes precedence over the rows that were `taken`.
+pub struct Source<'a, C> {
+    pub path: &'a str,
+    pub taken: &'a mut u64,
+    pub checksum: &'a mut Option<u64>,
+    pub prefix: &'a mut Option<Prefix>,
+    pub cutter: &'a mut Option<Box<Cutter<C>>>,
+}
+
+/// Implements the `read` of a connector, if its file is split. Otherwise returns `None`, and leaves a position that counts rows.
+pub fn read<T, C: Context<T>, R: RowReader<T>>(
+    Source { path, taken, checksum, prefix, cutter }: Source<'_, C>,
+    open: impl Fn() -> Cutter<C>,
+    reader: impl Fn(Vec<u8>, Extent, C) -> R,
 ) -> Option<Vec<T>> {
+    let rows_of = |(text, trailer): Block<C>| reader(text, trailer.extent, trailer.context);
     let cut = |size: BlockSize| {
         let block = answers::io(|| {
-            let resume = || Box::new(open().resumed::<T>(path, size, *taken, *checksum));
-            cutter.get_or_insert_with(resume).next_block::<T>(path, size)
+            let (is_open, cutter) = (cutter.is_some(), cutter.get_or_insert_with(|| Box::new(open())));
+            if let Some(prefix) = prefix.filter(|_| !is_open) {
+                cutter.skip_prefix::<T>(path, prefix, drop);
+            }
+            let block = match prefix.is_none() && *taken > 0 {
+                true => cutter.skip_rows(path, Position { taken: *taken, checksum: *checksum }, size, rows_of),
+                false => cutter.next_block::<T>(path, size(cutter.prefix.bytes)),
+            };
+            block.map_or_else(Vec::new, |(text, trailer)| joined(text, &trailer))
         });
-        if let Some((_, (sum, ..))) = split_trailer::<(u64, Extent, C)>(&block) {
-            (*taken, *checksum) = (*taken + 1, Some(sum));
-        }
+        *prefix = split_trailer::<Trailer<C>>(&block).map(|(_, trailer)| trailer.prefix).or(*prefix);
         block
     };
-    blocks::serve(cut, |mut block| {
-        let parts = split_trailer::<(u64, Extent, C)>(&block).map(|(text, trailer)| (text.len(), trailer));
-        let (length, (_, extent, context)) = parts.unwrap_or_else(|| fail(&format!("a block of {path} is damaged")));
-        block.truncate(length);
-        parse(block, extent, context)
-    })
+    let served = blocks::serve(cut, |block| {
+        let (text, trailer) = separated::<Trailer<C>>(path, block);
+        let (rows_taken, mut rows) = (trailer.rows_taken, rows_of((text, trailer)));
+        (0..rows_taken).for_each(|_| _ = rows.advance());
+        std::iter::from_fn(|| rows.advance().then(|| rows.element())).collect()
+    });
+    if let Some(prefix) = prefix.take_if(|_| served.is_none()) {
+        let logged = answers::io(|| {
+            let (mut count, mut sum) = (0_u64, Checksum::default());
+            open().skip_prefix::<T>(path, prefix, |block| {
+                let mut rows = rows_of(block);
+                count += std::iter::from_fn(|| rows.advance_into(&mut sum)).count() as u64;
+            });
+            joined(Vec::new(), &(count, (count > 0).then_some(sum.0)))
+        });
+        (*taken, *checksum) = separated(path, logged).1;
+    }
+    served
+}
+
+fn joined(mut text: Vec<u8>, trailer: &impl Serialize) -> Vec<u8> {
+    append_trailer(&mut text, trailer);
+    text
+}
+
+fn separated<T: DeserializeOwned>(path: &str, mut block: Vec<u8>) -> (Vec<u8>, T) {
+    let (text, trailer) = split_trailer(&block).unwrap_or_else(|| fail(&format!("a block of {path} is damaged")));
+    block.truncate(text.len());
+    (block, trailer)
 }
 
 impl Cutter<()> {
@@ -79,45 +159,69 @@ impl Cutter<()> {
 impl<C> Cutter<C> {
     /// Creates a cutter for the bytes in `buffer`, followed by `text`.
     pub fn new(buffer: Vec<u8>, text: Text<Bytes>, separator: Option<u8>, context: C) -> Self {
-        Cutter { text, buffer, separator, context, offset: 0, lines: 0, checksum: Checksum::default() }
+        Cutter { text, buffer, separator, context, prefix: Prefix::default(), lines: 0 }
     }
 
-    /// Skips the blocks that were cut before a restart, and fails if they have changed.
-    fn resumed<T>(mut self, path: &str, size: BlockSize, taken: u64, checksum: Option<u64>) -> Self
+    /// Passes the text that was cut before a restart to `visit`, and fails if it has changed.
+    fn skip_prefix<T>(&mut self, path: &str, prefix: Prefix, mut visit: impl FnMut(Block<C>))
     where
         C: Context<T>,
     {
-        (0..taken).for_each(|_| drop(self.next_block::<T>(path, size)));
-        if checksum.is_some_and(|sum| sum != self.checksum.0) {
+        while self.prefix.bytes < prefix.bytes
+            && let Some(block) = self.next_block::<T>(path, REREAD_BYTES.min(prefix.bytes - self.prefix.bytes) as usize)
+        {
+            visit(block);
+        }
+        if self.prefix != prefix {
             fail(&format!(
                 "{path} has changed in the part that was read before this start. Restore it, or start again with another --data"
             ));
         }
-        self
     }
 
-    /// Returns the next block with its trailer, or nothing at the end of the file.
-    fn next_block<T>(&mut self, path: &str, size: BlockSize) -> Vec<u8>
+    /// Skips the rows that one reader has taken, and returns the block with the last of them.
+    fn skip_rows<T, R: RowReader<T>>(
+        &mut self,
+        path: &str,
+        position: Position,
+        size: BlockSize,
+        rows_of: impl Fn(Block<C>) -> R,
+    ) -> Option<Block<C>>
     where
         C: Context<T>,
     {
-        let end = self.fill(size(self.offset)).unwrap_or_else(|why| {
-            fail(&format!("{path}, from line {} on: {why}", self.lines + 1));
+        let (mut current, mut sum) = (None::<(R, Block<C>)>, Checksum::default());
+        position.seek(path, || {
+            loop {
+                if let Some((rows, (_, trailer))) = &mut current
+                    && rows.advance_into(&mut sum).is_some()
+                {
+                    trailer.rows_taken += 1;
+                    return Some(sum);
+                }
+                let block = self.next_block::<T>(path, size(self.prefix.bytes))?;
+                current = Some((rows_of(block.clone()), block));
+            }
         });
+        current.map(|(_, block)| block)
+    }
+
+    /// Returns the next block, which has at least `size` bytes unless it is the last one.
+    fn next_block<T>(&mut self, path: &str, size: usize) -> Option<Block<C>>
+    where
+        C: Context<T>,
+    {
+        let end =
+            self.fill(size).unwrap_or_else(|why| fail(&format!("{path}, from line {} on: {why}", self.lines + 1)));
         let rest = self.buffer.split_off(end);
-        let mut text = std::mem::replace(&mut self.buffer, rest);
-        if text.is_empty() {
-            return text;
-        }
+        let text = Some(std::mem::replace(&mut self.buffer, rest)).filter(|text| !text.is_empty())?;
         let extent = Extent { lines_before: self.lines, is_continued: !self.buffer.is_empty() };
         let context = self.context.clone();
         self.context.skip(path, &text, extent);
-        self.checksum.add_words(&text);
+        self.prefix.extend(&text);
         let lone_returns = |_| memchr_iter(b'\r', &text).filter(|at| text.get(at + 1) != Some(&b'\n')).count();
         self.lines += (memchr_iter(b'\n', &text).count() + self.separator.map_or(0, lone_returns)) as u64;
-        self.offset += end as u64;
-        append_trailer(&mut text, &(self.checksum.0, extent, context));
-        text
+        Some((text, Trailer { prefix: self.prefix, extent, context, rows_taken: 0 }))
     }
 
     /// Reads until the buffer has a block of at least `size` bytes and a byte behind it, or the rest of the file. Returns its length.

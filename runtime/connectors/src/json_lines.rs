@@ -1,7 +1,7 @@
 //! Files with a JSON value on each line.
 
-use crate::blocks::{self, Cutter, Extent};
-use crate::position::{Checksum, Position, advance};
+use crate::blocks::{self, Cutter, Extent, Prefix, Source};
+use crate::position::{Checksum, Resumed, RowReader, advance};
 use crate::text::{Bytes, Text};
 use crate::{ROW_BYTES_MAX, excerpt, fail, line_of, sink, type_name};
 use serde::de::DeserializeOwned;
@@ -19,8 +19,11 @@ pub struct JsonLinesConnector {
     /// The checksum of their rows.
     #[serde(default)]
     checksum: Option<u64>,
+    /// The position while partitions parse the file.
+    #[serde(default)]
+    prefix: Option<Prefix>,
     #[serde(skip)]
-    open: Option<Lines>,
+    open: Option<Box<Resumed<Lines>>>,
     #[serde(skip)]
     cutter: Option<Box<Cutter<()>>>,
 }
@@ -37,7 +40,6 @@ struct Lines {
     file: Option<BufReader<Text<Bytes>>>,
     number: u64,
     line: Vec<u8>,
-    checksum: Checksum,
 }
 
 impl JsonLinesConnector {
@@ -46,16 +48,14 @@ impl JsonLinesConnector {
     /// # Panics
     /// The file cannot be read, or a line is no `T`.
     pub fn read<T: Serialize + DeserializeOwned>(&mut self) -> Vec<T> {
-        let JsonLinesConnector { path, taken, checksum, open, cutter } = self;
-        let parse = |text, extent: Extent, ()| Lines::new(path, Text::decoded(text), extent).elements::<T>(usize::MAX);
-        if let Some(elements) =
-            blocks::read(path, (&mut *taken, &mut *checksum, cutter), || Cutter::of_lines(path), parse)
-        {
-            return elements;
-        }
-        advance(taken, checksum, |position, count| {
-            let lines = open.get_or_insert_with(|| Lines::open(path, position));
-            (lines.elements(count), Some(lines.checksum.0))
+        let JsonLinesConnector { path, taken, checksum, prefix, open, cutter } = self;
+        let reader = |text, extent, ()| Lines::new(path, Text::decoded(text), extent);
+        let split = blocks::read(Source { path, taken, checksum, prefix, cutter }, || Cutter::of_lines(path), reader);
+        split.unwrap_or_else(|| {
+            advance(taken, checksum, |position, count| {
+                let whole = || Lines::new(path, Text::open(path, false), Extent::default());
+                open.get_or_insert_with(|| Resumed::at::<T>(path, position, whole())).piece(|it| it.len() >= count)
+            })
         })
     }
 
@@ -99,14 +99,7 @@ impl Format for JsonLinesConnector {
 impl Lines {
     fn new(path: &str, text: Text<Bytes>, extent: Extent) -> Lines {
         let (file, number) = (Some(BufReader::new(text)), extent.lines_before);
-        Lines { path: path.into(), file, number, line: Vec::new(), checksum: Checksum::default() }
-    }
-
-    /// Opens a file behind its first elements.
-    fn open(path: &str, position: Position) -> Lines {
-        let mut lines = Lines::new(path, Text::open(path, false), Extent::default());
-        position.seek(path, || lines.next().then_some(lines.checksum));
-        lines
+        Lines { path: path.into(), file, number, line: Vec::new() }
     }
 
     /// Reads the next line that is not empty. Whether there is one.
@@ -125,19 +118,10 @@ impl Lines {
                 Err(error) => fail(&format!("{}, line {}: {error}", self.path, self.number + 1)),
             }
             if !self.line.trim_ascii().is_empty() {
-                self.checksum.add(self.line.trim_ascii());
                 return true;
             }
         }
         false
-    }
-
-    fn elements<T: DeserializeOwned>(&mut self, count: usize) -> Vec<T> {
-        let mut elements = Vec::new();
-        while elements.len() < count && self.next() {
-            elements.push(serde_json::from_slice(&self.line).unwrap_or_else(|error| self.refuse::<T>(&error)));
-        }
-        elements
     }
 
     fn refuse<T>(&self, error: &serde_json::Error) -> ! {
@@ -152,6 +136,20 @@ impl Lines {
             fail(&format!("{path}, line {number}: lines end with CR alone. Save the file with LF or CRLF line ends"));
         }
         fail(&format!("{path}, line {number}: `{line}` is not a valid {} in JSON: {error}", type_name::<T>()))
+    }
+}
+
+impl<T: DeserializeOwned> RowReader<T> for Lines {
+    fn advance(&mut self) -> bool {
+        self.next()
+    }
+
+    fn add_to(&self, checksum: &mut Checksum) {
+        checksum.add(self.line.trim_ascii());
+    }
+
+    fn element(&self) -> T {
+        serde_json::from_slice(&self.line).unwrap_or_else(|error| self.refuse::<T>(&error))
     }
 }
 

@@ -1,7 +1,7 @@
 //! Text files with one `String` on each line.
 
-use crate::blocks::{self, Cutter, Extent};
-use crate::position::{Checksum, Position, advance};
+use crate::blocks::{self, Cutter, Extent, Prefix, Source};
+use crate::position::{Checksum, Resumed, RowReader, advance};
 use crate::text::{Bytes, Text};
 use crate::{ROW_BYTES_MAX, excerpt, fail, sink, stdout};
 use serde::{Deserialize, Serialize};
@@ -21,8 +21,11 @@ pub struct LinesConnector {
     taken: u64,
     /// The checksum of these lines.
     checksum: Option<u64>,
+    /// The position while partitions parse the file.
+    #[serde(default)]
+    prefix: Option<Prefix>,
     #[serde(skip)]
-    open: Option<Reader>,
+    open: Option<Box<Resumed<Reader>>>,
     #[serde(skip)]
     cutter: Option<Box<Cutter<()>>>,
 }
@@ -38,14 +41,16 @@ impl LinesConnector {
     /// # Panics
     /// Panics if the file cannot be read, if a line is not valid text, or if `T` is not `String`.
     pub fn read<T: 'static>(&mut self) -> Vec<T> {
-        let LinesConnector { path, taken, checksum, open, cutter } = self;
-        let parse =
-            |text, extent: Extent, ()| Reader::new(path, Text::decoded(text), extent).piece(usize::MAX, usize::MAX);
-        let split = blocks::read(path, (&mut *taken, &mut *checksum, cutter), || Cutter::of_lines(path), parse);
+        let LinesConnector { path, taken, checksum, prefix, open, cutter } = self;
+        let reader = |text, extent, ()| Reader::new(path, Text::decoded(text), extent);
+        let split = blocks::read(Source { path, taken, checksum, prefix, cutter }, || Cutter::of_lines(path), reader);
         let lines = split.unwrap_or_else(|| {
             advance(taken, checksum, |position, count| {
-                let reader = open.get_or_insert_with(|| Reader::open(path, position));
-                (reader.piece(count, PIECE_BYTES), Some(reader.checksum.0))
+                let (whole, mut bytes) = (|| Reader::new(path, Text::open(path, false), Extent::default()), 0);
+                open.get_or_insert_with(|| Resumed::at(path, position, whole())).piece(|piece: &[String]| {
+                    bytes += piece.last().map_or(0, String::len);
+                    piece.len() >= count || bytes >= PIECE_BYTES
+                })
             })
         });
         let lines: Box<dyn Any> = Box::new(lines);
@@ -84,23 +89,21 @@ struct Reader {
     /// Whether the file continues behind this text.
     is_continued: bool,
     line: Vec<u8>,
-    checksum: Checksum,
 }
 
 impl Reader {
     fn new(path: &str, text: Text<Bytes>, Extent { lines_before: number, is_continued }: Extent) -> Self {
         let file = Some(BufReader::with_capacity(PIECE_BYTES, text));
-        Reader { path: path.into(), file, number, is_continued, line: Vec::new(), checksum: Checksum::default() }
+        Reader { path: path.into(), file, number, is_continued, line: Vec::new() }
     }
 
-    fn open(path: &str, position: Position) -> Self {
-        let mut reader = Reader::new(path, Text::open(path, false), Extent::default());
-        position.seek(path, || reader.next().then_some(reader.checksum));
-        reader
+    fn refuse(&self, why: &str) -> ! {
+        fail(&format!("{}, line {}: {why}", self.path, self.number))
     }
+}
 
-    /// Reads the next line, and returns whether there is one.
-    fn next(&mut self) -> bool {
+impl RowReader<String> for Reader {
+    fn advance(&mut self) -> bool {
         let Some(file) = &mut self.file else { return false };
         self.line.clear();
         self.number += 1;
@@ -121,30 +124,24 @@ impl Reader {
                 {
                     self.refuse("lines end with CR alone. Save the file with LF or CRLF line ends");
                 }
-                self.checksum.add_words(&self.line);
             }
             Err(error) => self.refuse(&error.to_string()),
         }
         self.file.is_some()
     }
 
-    fn piece(&mut self, count: usize, bytes_max: usize) -> Vec<String> {
-        let (mut lines, mut bytes) = (Vec::new(), 0);
-        while lines.len() < count && bytes < bytes_max && self.next() {
-            let line = std::str::from_utf8(&self.line).unwrap_or_else(|_| {
-                self.refuse(&format!(
-                    "`{}` is not valid UTF-8. Convert the file, for example with `iconv`",
-                    excerpt(&self.line)
-                ))
-            });
-            bytes += line.len();
-            lines.push(line.to_string());
-        }
-        lines
+    fn add_to(&self, checksum: &mut Checksum) {
+        checksum.add_words(&self.line);
     }
 
-    fn refuse(&self, why: &str) -> ! {
-        fail(&format!("{}, line {}: {why}", self.path, self.number))
+    fn element(&self) -> String {
+        let line = std::str::from_utf8(&self.line).unwrap_or_else(|_| {
+            self.refuse(&format!(
+                "`{}` is not valid UTF-8. Convert the file, for example with `iconv`",
+                excerpt(&self.line)
+            ))
+        });
+        line.to_string()
     }
 }
 

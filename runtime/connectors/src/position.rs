@@ -21,6 +21,7 @@ impl Default for Checksum {
 
 impl Checksum {
     /// Adds one value.
+    #[inline]
     pub fn add(&mut self, value: &[u8]) {
         self.0 = value.iter().map(|byte| u64::from(*byte)).chain([value.len() as u64]).fold(self.0, step);
     }
@@ -28,14 +29,64 @@ impl Checksum {
     /// Adds one value in steps of eight bytes, which is faster and gives another result.
     pub fn add_words(&mut self, value: &[u8]) {
         let (words, rest) = value.as_chunks::<8>();
-        // A multiplication carries changes only towards the high bits.
-        self.0 = words.iter().fold(self.0, |sum, word| step(sum, u64::from_le_bytes(*word)).rotate_left(29));
+        *self = self.with_words(words);
         self.add(rest);
+    }
+
+    /// Returns the checksum after `words`.
+    pub fn with_words(self, words: &[[u8; 8]]) -> Self {
+        // A multiplication carries changes only towards the high bits.
+        Checksum(words.iter().fold(self.0, |sum, word| step(sum, u64::from_le_bytes(*word)).rotate_left(29)))
     }
 }
 
 fn step(sum: u64, next: u64) -> u64 {
     (sum ^ next).wrapping_mul(0x0100_0000_01b3)
+}
+
+/// A reader of a text file, or of one of its blocks.
+pub trait RowReader<T> {
+    /// Moves to the next row with an element, and returns whether there is one.
+    fn advance(&mut self) -> bool;
+
+    /// Adds the current row to a checksum.
+    fn add_to(&self, checksum: &mut Checksum);
+
+    /// Parses the current row, and panics if it is malformed.
+    fn element(&self) -> T;
+
+    /// Moves to the next row, and adds it to `checksum`. Returns the result, or `None` at the end.
+    #[inline]
+    fn advance_into(&mut self, checksum: &mut Checksum) -> Option<Checksum> {
+        self.advance().then(|| self.add_to(checksum)).map(|()| *checksum)
+    }
+}
+
+/// A reader of a whole file, with the checksum of its rows so far.
+pub struct Resumed<R>(R, Checksum);
+
+impl<R> Resumed<R> {
+    /// Skips the rows before `position`. They are not parsed, because they have been accepted already.
+    pub fn at<T>(path: &str, position: Position, mut rows: R) -> Box<Self>
+    where
+        R: RowReader<T>,
+    {
+        let mut checksum = Checksum::default();
+        position.seek(path, || rows.advance_into(&mut checksum));
+        Box::new(Resumed(rows, checksum))
+    }
+
+    /// Reads elements until the piece `is_full`, and returns it with the checksum after it.
+    pub fn piece<T>(&mut self, mut is_full: impl FnMut(&[T]) -> bool) -> (Vec<T>, Option<u64>)
+    where
+        R: RowReader<T>,
+    {
+        let (Resumed(rows, checksum), mut piece) = (self, Vec::new());
+        while !is_full(&piece) && rows.advance_into(checksum).is_some() {
+            piece.push(rows.element());
+        }
+        (piece, Some(checksum.0))
+    }
 }
 
 /// The position of a source. Programs have no checksum, and neither have positions that were stored without one.

@@ -9,9 +9,9 @@ mod number;
 mod spaces;
 mod write;
 
-use crate::blocks::{self, Context, Cutter, Extent};
+use crate::blocks::{self, Context, Cutter, Extent, Prefix, Source};
 use crate::fail;
-use crate::position::{Checksum, Position, advance};
+use crate::position::{Checksum, Resumed, RowReader, advance};
 use crate::text::{Bytes, Text};
 use csv::{ReaderBuilder, StringRecord};
 use layout::Layout;
@@ -39,8 +39,11 @@ pub struct CsvConnector {
     /// The checksum of their rows.
     #[serde(default)]
     checksum: Option<u64>,
+    /// The position while partitions parse the file.
+    #[serde(default)]
+    prefix: Option<Prefix>,
     #[serde(skip)]
-    open: Option<Box<Rows>>,
+    open: Option<Box<Resumed<Rows>>>,
     #[serde(skip)]
     cutter: Option<Box<Cutter<Preamble>>>,
 }
@@ -108,22 +111,22 @@ impl CsvConnector {
     /// # Panics
     /// The file cannot be read, or a row is no `T`, or could be several.
     pub fn read<T: Serialize + DeserializeOwned>(&mut self) -> Vec<T> {
-        let CsvConnector { path, options, taken, checksum, open, cutter } = self;
+        let CsvConnector { path, options, taken, checksum, prefix, open, cutter } = self;
+        let is_resumed = *taken > 0;
         let open_cutter = || {
-            let (sample, text, preamble) = Preamble::open::<T>(path, *options, false);
+            let (sample, text, preamble) = Preamble::open::<T>(path, *options, is_resumed);
             Cutter::new(sample, text, Some(preamble.layout.separator), preamble)
         };
-        let parse = |text, extent: Extent, preamble: Preamble| {
+        let reader = |text, extent, preamble| {
             let mut rows = Rows::new(path, Vec::new(), Text::decoded(text), extent, preamble);
             rows.skip_header(true);
-            rows.elements::<T>(usize::MAX)
+            rows
         };
-        if let Some(elements) = blocks::read(path, (&mut *taken, &mut *checksum, cutter), open_cutter, parse) {
-            return elements;
-        }
-        advance(taken, checksum, |position, count| {
-            let rows = open.get_or_insert_with(|| Box::new(Rows::open::<T>(path, *options, position)));
-            (rows.elements(count), Some(rows.checksum.0))
+        blocks::read(Source { path, taken, checksum, prefix, cutter }, open_cutter, reader).unwrap_or_else(|| {
+            advance(taken, checksum, |position, count| {
+                let resume = || Resumed::at::<T>(path, position, Rows::open::<T>(path, *options, position.taken > 0));
+                open.get_or_insert_with(resume).piece(|piece| piece.len() >= count)
+            })
         })
     }
 
@@ -180,7 +183,7 @@ impl<T: DeserializeOwned> Context<T> for Preamble {
         if self.widths.is_none() {
             let mut rows = Rows::new(path, Vec::new(), Text::decoded(text.to_vec()), extent, self.clone());
             rows.skip_header(false);
-            rows.next_element::<T>();
+            RowReader::<T>::advance(&mut rows);
             (self.layout, self.widths) = (rows.layout, rows.widths);
         }
     }
@@ -197,7 +200,6 @@ struct Rows {
     start: RowStart,
     /// The numbers of cells that a row may have; none before the header or the first row.
     widths: Option<RangeInclusive<usize>>,
-    checksum: Checksum,
     reads_quoted_blanks: bool,
 }
 
@@ -211,16 +213,15 @@ impl Rows {
         }
         let content = Unspaced::new(Cursor::new(first).chain(text), layout.separator, layout.spaces);
         let rows = Some(reader(layout.separator).from_reader(content.starting_at(extent.lines_before.max(1))));
-        let (row, start, checksum) = Default::default();
-        Rows { path: path.into(), layout, rows, row, start, widths, checksum, reads_quoted_blanks }
+        let (row, start) = Default::default();
+        Rows { path: path.into(), layout, rows, row, start, widths, reads_quoted_blanks }
     }
 
-    /// Opens a file at a position. Rows before it are not checked: they have been accepted already.
-    fn open<T: DeserializeOwned>(path: &str, options: Options, position: Position) -> Rows {
-        let (sample, text, preamble) = Preamble::open::<T>(path, options, position.taken > 0);
+    /// Opens a file, and skips its header.
+    fn open<T: DeserializeOwned>(path: &str, options: Options, is_resumed: bool) -> Rows {
+        let (sample, text, preamble) = Preamble::open::<T>(path, options, is_resumed);
         let mut rows = Rows::new(path, sample, text, Extent::default(), preamble);
-        rows.skip_header(position.taken > 0);
-        position.seek(path, || rows.next_element::<T>().then_some(rows.checksum));
+        rows.skip_header(is_resumed);
         rows
     }
 
@@ -267,29 +268,10 @@ impl Rows {
         false
     }
 
-    /// Reads the next row below the header, and adds it to the checksum. Whether there is one.
-    fn next_element<T: DeserializeOwned>(&mut self) -> bool {
-        let is_there = self.next(Self::is_blank_element::<T>);
-        if is_there {
-            self.row.iter().for_each(|cell| self.checksum.add(cell.trim().as_bytes()));
-            self.widths.get_or_insert(self.row.len()..=self.row.len());
-        }
-        is_there
-    }
-
     /// Returns whether a row of blank cells is an element. Quotes tell it from the padding that spreadsheets write.
     fn is_blank_element<T: DeserializeOwned>(&self) -> bool {
         let fits = self.layout.is_list || self.widths.as_ref().is_none_or(|widths| widths.contains(&self.row.len()));
         self.reads_quoted_blanks && self.start.has_quotes && fits && cell::row::<T>(&self.row, &self.layout).is_ok()
-    }
-
-    fn elements<T: DeserializeOwned>(&mut self, count: usize) -> Vec<T> {
-        let mut elements = Vec::new();
-        while elements.len() < count && self.next_element::<T>() {
-            self.check_row();
-            elements.push(cell::row(&self.row, &self.layout).unwrap_or_else(|why| self.refuse(why)));
-        }
-        elements
     }
 
     /// Refuses a row whose cells may be in the wrong columns.
@@ -322,6 +304,28 @@ impl Rows {
             "{path}, line {line}, column {column}: invalid UTF-8. Save the file as UTF-8, or write \
              `csv({path:?}).windows_1252()`"
         ))
+    }
+}
+
+impl<T: DeserializeOwned> RowReader<T> for Rows {
+    #[inline]
+    fn advance(&mut self) -> bool {
+        let is_there = self.next(Self::is_blank_element::<T>);
+        if is_there {
+            self.widths.get_or_insert(self.row.len()..=self.row.len());
+        }
+        is_there
+    }
+
+    #[inline]
+    fn add_to(&self, checksum: &mut Checksum) {
+        self.row.iter().for_each(|cell| checksum.add(cell.trim().as_bytes()));
+    }
+
+    #[inline]
+    fn element(&self) -> T {
+        self.check_row();
+        cell::row(&self.row, &self.layout).unwrap_or_else(|why| self.refuse(why))
     }
 }
 

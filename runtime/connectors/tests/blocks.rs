@@ -22,7 +22,9 @@ fn outcome<T>(next: impl FnMut() -> Option<Vec<T>>) -> Result<Vec<T>, String> {
     all.map_err(|panic| *panic.downcast().expect("it has a message"))
 }
 
-/// Compares both ways of reading, and returns whether the file is valid. With `restarts`, each block comes from a resumed connector.
+/// Compares both ways of reading and an alternation of them, and returns whether the file is valid.
+///
+/// With `restarts`, each block comes from a resumed connector.
 #[track_caller]
 fn check<C: Clone, T: Debug + PartialEq>(connector: &C, read: fn(&mut C) -> Vec<T>, restarts: bool) -> bool {
     let mut whole = connector.clone();
@@ -37,6 +39,16 @@ fn check<C: Clone, T: Debug + PartialEq>(connector: &C, read: fn(&mut C) -> Vec<
             Some(blocks::parse(block, || read(&mut connector.clone())))
         });
         assert_eq!(found, expected);
+        let (mut source, mut turns) = (connector.clone(), 0);
+        let migrated = outcome(|| {
+            (source, turns) = (source.clone(), turns + 1);
+            if turns % 3 == 0 {
+                return Some(read(&mut source)).filter(|piece| !piece.is_empty());
+            }
+            let block = Some(blocks::cut(size, || drop(read(&mut source)))).filter(|block| !block.is_empty())?;
+            Some(blocks::parse(block, || read(&mut connector.clone())))
+        });
+        assert_eq!(migrated, expected);
     }
     expected.is_ok()
 }
@@ -79,6 +91,19 @@ fn lines_keep_their_numbers() {
         check(&json_lines(&path), JsonLinesConnector::read::<u64>, true);
         check(&lines(&path), LinesConnector::read::<String>, true);
     }
+}
+
+#[test]
+fn one_reader_can_stop_within_a_block() {
+    let text: String = (0..9_000).map(|row| format!("{row}\n")).collect();
+    let (mut source, mut rows) = (csv(&saved("long", format!("n\n{text}").as_bytes())), Vec::new());
+    for _ in 0..2 {
+        rows.extend(source.read::<u64>());
+        let block = blocks::cut(SIZES[2], || drop(source.read::<u64>()));
+        rows.extend(blocks::parse(block, || source.clone().read::<u64>()));
+        source = source.clone();
+    }
+    assert!(rows.len() > 2_000 && rows.iter().copied().eq(0..rows.len() as u64), "{rows:?}");
 }
 
 #[test]

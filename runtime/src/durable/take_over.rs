@@ -9,7 +9,7 @@ use super::{callers, programs, snapshot};
 use crate::block_file::{self, BlockError, BlockFile};
 use crate::folder::Folder;
 use crate::journal::Journal;
-use crate::keep::epochs::PER_EPOCH;
+use crate::keep::epochs::{BLOCKS_IN_FLIGHT, PER_EPOCH};
 use crate::keep::loading::{Loading, StateMigration, old_titles};
 use crate::keep::{Parts, SectionHeader};
 use crate::log::Logger;
@@ -105,6 +105,8 @@ pub fn inspect(plan: &Plan, layout: &Layout, is_opaque: bool, from: &Origin) -> 
             }
             let (found, are_all) = (Locations::new(&from.folder, &all, plan, layout), from.family.is_empty());
             restless = fleet::on_their_way(&all, are_all, |from, to| are_all && found.may_lose(from, to));
+            let dealers = all.iter().filter(|one| one.file.find(|title| title.name == BLOCKS_IN_FLIGHT).is_some());
+            restless.extend(dealers.map(|one| format!("{} has blocks of a split file in flight", one.name)));
             (refused, locations) = (found.conflicts(), found.old);
         }
     }

@@ -84,7 +84,7 @@ impl<T, F> Unsavable for Tables<'_, T, F> {
     }
 }
 
-fn unsavable<T>(name: &str) -> KeepError {
+pub(crate) fn unsavable<T>(name: &str) -> KeepError {
     KeepError(format!("`{name}` is a {}, which cannot be serialized", std::any::type_name::<T>()))
 }
 

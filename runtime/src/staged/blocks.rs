@@ -7,7 +7,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::cell::Cell;
 
-/// Returns the least size of the block at an offset. It must not change while a file is read.
+/// Returns the least size of the block at an offset.
 pub type BlockSize = fn(u64) -> usize;
 
 enum Slot {

@@ -91,7 +91,6 @@ impl Clock {
     }
 
     /// Returns whether operators have received elements of the open epoch.
-    #[cfg(feature = "durable")]
     pub fn has_admitted(&self) -> bool {
         self.has_elements && !self.is_withheld
     }

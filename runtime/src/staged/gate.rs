@@ -42,6 +42,8 @@ pub enum Marker {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Verdict {
     pub operator: u32,
+    /// The number of the block, from 1.
+    pub block: usize,
     /// The number of elements.
     pub count: usize,
     /// The ascending indices of the late ones.

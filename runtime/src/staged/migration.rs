@@ -28,9 +28,6 @@ pub struct Summary {
     unpublished: Vec<(String, Target, Sink)>,
     /// See [`Schedule::histories`](super::schedule::Schedule::histories).
     histories: Vec<(u64, bool)>,
-    /// Whether its plan has a split input, whose position counts blocks and whose watermarks are apart from their elements.
-    #[serde(default)]
-    has_split_input: bool,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -110,7 +107,6 @@ impl Staged {
             sources: files.map(|(file, has_ended)| self.source(file, *has_ended)).collect(),
             unpublished: outputs.filter(|(.., sink)| sink.is_publishing()).collect(),
             histories: self.schedule.histories.clone(),
-            has_split_input: !self.split_inputs.is_empty(),
         }
     }
 
@@ -137,6 +133,7 @@ impl Staged {
             .map(|(_, entry)| self.with_watermark(*entry, |it, _| (it.size_ms, it.late_after_ms)))
             .collect();
         self.operators.keep(parts)?;
+        self.keep_split_inputs(parts)?;
         if !self.has_state() {
             return Ok(());
         }
@@ -153,12 +150,8 @@ impl Staged {
             );
             parts.refuse(&OPEN, why);
         }
-        if !self.split_inputs.is_empty() || old.iter().any(|it| it.has_split_input) {
-            let why = format!(
-                "a run cannot change to or from a plan whose partitions parse a file; `--plan source` has none. {NEW_DIRECTORY}"
-            );
-            parts.refuse(&SECTION, why);
-            return Ok(());
+        if states.iter().any(|state| state.split_inputs.has_blocks_in_flight()) {
+            parts.refuse(&OPEN, "blocks of a split file are in flight. Run the previous program once more".into());
         }
         if let Err(why) = self
             .check_histories(&old)
@@ -189,6 +182,15 @@ impl Staged {
         let own = old.iter().position(|it| it.process == self.plan.name(self.me));
         (self.state.progress, self.state.is_migrated) = (own.map(|at| states[at].progress).unwrap_or_default(), true);
         Ok(())
+    }
+
+    /// Saves or migrates the watermarks of the split files whose clock is this process.
+    pub(super) fn keep_split_inputs(&mut self, parts: &mut Parts<'_>) -> Result<(), KeepError> {
+        let state = &mut self.state.split_inputs;
+        for (operator, stream) in std::mem::take(&mut parts.split_windows) {
+            state.windows.get_mut(&operator).map_or(Ok(()), |windows| windows.keep_at_clock(stream, parts))?;
+        }
+        if state.has_blocks_in_flight() { parts.save_blocks_in_flight() } else { Ok(()) }
     }
 
     /// Migrates the unpublished files. Returns false if their `write_to` no longer exists.
@@ -253,7 +255,9 @@ impl Staged {
     fn migrate_sources(&mut self, old: &[Summary]) -> Result<(), String> {
         for (index, file) in self.schedule.files.iter().enumerate().filter(|(_, it)| runs(self.plan, self.me, it.role))
         {
-            let new = self.source(file, false);
+            // Partitions have ended if their root process has.
+            let split = self.split_inputs.iter().find(|input| input.parser == index);
+            let new = self.source(split.map_or(file, |input| &self.schedule.files[input.cutter]), false);
             let old = old.iter().flat_map(|it| &it.sources).filter(|it| it.location == new.location);
             let (same, others): (Vec<&Source>, Vec<&Source>) = old.partition(|it| it.connector == new.connector);
             let is_gone = |it: &Source| self.schedule.files.iter().all(|file| file.connector != it.connector);

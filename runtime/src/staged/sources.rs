@@ -5,10 +5,10 @@ use super::gate::Marker;
 use super::schedule::{Entry, File, Kind};
 use super::steps::{Next, Step};
 use super::{Action, Handle, Staged, Watermark, runs};
+use crate::control::is_draining;
 use crate::limits::{LATE_AT_END_MAX, LATE_IN_A_ROW_MAX, QUIET_EVENTS_MAX, WITHHELD_ELEMENTS_MAX};
 use crate::log::Level;
 use crate::{Net, answers};
-use std::sync::LazyLock;
 
 impl Staged {
     /// Returns the entries of an epoch at this process.
@@ -48,6 +48,9 @@ impl Staged {
             Kind::Windows { size_ms, trailing, .. } => {
                 let Some(()) = self.take_reports(epoch) else { return Next::Wait };
                 let clock = &mut self.state.positions[epoch].clock;
+                if self.state.split_inputs.is_draining && !clock.has_admitted() {
+                    return Next::Wait;
+                }
                 let cut = clock.cut_window(&views, trailing, u64::MAX / size_ms);
                 clock.is_armed = clock.awaited.is_some() && !has_ended;
                 (cut, size_ms)
@@ -73,10 +76,10 @@ impl Staged {
             // An idle entry may come back with elements for windows that have gone.
             let passed = window.saturating_add(is_closed.into());
             self.with_watermark(operator, |watermark, _| watermark.passed = watermark.passed.max(passed));
-            if let Some(windows) = self.state.split_inputs.windows.get_mut(&operator) {
-                windows.take(window);
-            } else if !is_withheld {
-                self.perform(Action::Admit { operator, window }, net);
+            match self.state.split_inputs.windows.get_mut(&operator) {
+                _ if is_withheld => {}
+                Some(windows) => drop(windows.take(window)),
+                None => _ = self.perform(Action::Admit { operator, window }, net),
             }
         }
         if !is_closed {
@@ -215,6 +218,7 @@ impl Staged {
             return false;
         }
         fed.is_empty()
+            || self.state.split_inputs.is_draining
             || self.split_inputs.iter().any(|input| input.cutter == file && input.feeds_whole)
             || self.schedule.outer.iter().any(|outer| outer.upstream.files.contains(&file))
             || fed.into_iter().any(|(epoch, operator)| {
@@ -269,6 +273,5 @@ impl Staged {
 
 /// Returns whether sources must wait. The answer is logged, because it depends on the speed of other processes.
 pub(super) fn is_congested(net: &Net) -> bool {
-    static IS_DRAINING: LazyLock<bool> = LazyLock::new(|| std::env::var_os(crate::guard::DRAINING).is_some());
-    answers::io(|| vec![u8::from(net.peers.is_congested(&net.cx) || *IS_DRAINING)]) == [1]
+    answers::io(|| vec![u8::from(net.peers.is_congested(&net.cx) || is_draining())]) == [1]
 }

@@ -6,12 +6,16 @@
 //!
 //! A verdict precedes the announcement of its windows on the same channel. Both sides run at most [`BLOCKS_AHEAD_MAX`] blocks for each
 //! partition ahead of the verdicts, which bounds their memory.
+//!
+//! While a migration drains it, the clock judges all blocks that it has dealt, and begins no window. Each row before the position of the
+//! file is then late, or has a window.
 
 use super::gate::{Marker, Verdict};
 use super::schedule::{SplitInput, SplitWindow};
 use super::sources::is_congested;
 use super::steps::{Next, send, send_message, send_to};
 use super::{Action, Staged, Windows, blocks, runs};
+use crate::control::is_draining;
 use crate::limits::{BLOCK_BYTES, BLOCKS_AHEAD_MAX};
 use crate::{Net, answers};
 use serde::{Deserialize, Serialize};
@@ -29,6 +33,9 @@ pub struct SplitInputs {
     unjudged: BTreeMap<u32, usize>,
     /// By channel of late elements: the number of blocks whose elements have been delivered.
     late_blocks: BTreeMap<u16, usize>,
+    /// At the clock: whether a migration runs the current turn.
+    #[serde(skip)]
+    pub is_draining: bool,
 }
 
 /// The progress of a root process in one file.
@@ -51,7 +58,18 @@ impl SplitInputs {
             windows: at_clock.iter().map(|it| (it.operator, Windows::new(it.size_ms, it.late_after_ms))).collect(),
             unjudged: at_partition.iter().map(|it| (it.operator, 0)).collect(),
             late_blocks: at_clock.iter().flat_map(|it| &it.late).map(|channel| (*channel, 0)).collect(),
+            is_draining: false,
         }
+    }
+
+    pub fn begin_turn(&mut self) {
+        self.is_draining = !self.windows.is_empty() && answers::io(|| vec![u8::from(is_draining())]) == [1];
+    }
+
+    /// Returns whether this root process has dealt a block that it has not judged.
+    #[cfg(feature = "durable")]
+    pub fn has_blocks_in_flight(&self) -> bool {
+        self.files.iter().any(|file| file.judged < file.dealt)
     }
 }
 
@@ -92,7 +110,7 @@ impl Staged {
             if is_exhausted || dealt - judged >= blocks_ahead_max() * parts {
                 return true;
             }
-            if is_congested(net) || is_connecting(net) {
+            if is_congested(net) {
                 return false;
             }
             let block = blocks::cut(block_size, || _ = self.operators.perform(Action::Read { operator }, net));
@@ -146,8 +164,9 @@ impl Staged {
         for (SplitWindow { operator, scope, .. }, times) in input.windows.iter().zip(times) {
             let Some(windows) = state.windows.get_mut(operator) else { continue };
             let late = (0..times.len()).filter(|at| windows.offer(times[*at], ()).is_some()).collect();
-            let open = self.state.positions[*scope].clock.open;
-            let verdict = Marker::Verdict(Verdict { operator: *operator, count: times.len(), late, open });
+            let (clock, block) = (&self.state.positions[*scope].clock, state.files[index].judged);
+            let open = clock.open.filter(|_| clock.has_admitted());
+            let verdict = Marker::Verdict(Verdict { operator: *operator, block, count: times.len(), late, open });
             for channel in &self.schedule.scopes[*scope].control {
                 if let Some(to) = self.gate.receivers(*channel).iter().find(|to| self.plan.place(**to) == partition) {
                     send_to(*channel, &[*to], &verdict, net);
@@ -209,11 +228,6 @@ impl Staged {
         }
         true
     }
-}
-
-/// Returns whether a peer is not connected. Long turns would make its handshake time out, which can end the fault domain.
-fn is_connecting(net: &Net) -> bool {
-    answers::io(|| vec![u8::from(!answers::is_simulated() && net.peers.missing().next().is_some())]) == [1]
 }
 
 /// A simulation has few blocks, and must reach the limit.

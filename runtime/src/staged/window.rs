@@ -1,5 +1,8 @@
 //! The state of a `window` operator. Windows are identified by their index: their start divided by their size.
 
+#[cfg(feature = "durable")]
+pub mod saved;
+
 use super::Handle;
 use super::gate::Verdict;
 use crate::limits::{IDLE_JUMP_MS_MAX, JUMP_WINDOWS_MAX, LATE_WINDOWS_MAX};
@@ -102,13 +105,25 @@ pub struct Windows<T> {
     /// At a partition of a split file: the elements without a verdict, each after its window.
     #[serde(default = "VecDeque::new")]
     held: VecDeque<(u64, T)>,
+    /// At such a partition, by window: the blocks of the waiting elements, each with the index of its first one.
+    #[serde(default)]
+    blocks: BTreeMap<u64, Vec<(usize, usize)>>,
+    /// In a snapshot: whether this is such a partition, whose watermark is unused.
+    #[serde(default)]
+    is_partition: bool,
 }
 
 impl<T> Windows<T> {
     /// Creates the state for windows of `size_ms`, whose watermark is `late_after_ms` behind the largest time.
     pub fn new(size_ms: u64, late_after_ms: u64) -> Self {
         let watermark = Watermark { size_ms, late_after_ms, ..Watermark::default() };
-        Windows { watermark, waiting: BTreeMap::new(), held: VecDeque::new() }
+        Windows {
+            watermark,
+            waiting: BTreeMap::new(),
+            held: VecDeque::new(),
+            blocks: BTreeMap::new(),
+            is_partition: false,
+        }
     }
 
     /// Stores an element, or returns it if it is late.
@@ -146,17 +161,32 @@ impl<T> Windows<T> {
 
     /// Applies the clock's verdict on the oldest held elements, and returns the late ones.
     pub fn judge(&mut self) -> Vec<T> {
-        let (Verdict { count, late, .. }, mut refused) = (std::mem::take(&mut self.watermark.verdict), Vec::new());
-        for (index, (window, element)) in self.held.drain(..count.min(self.held.len())).enumerate() {
-            let is_late = late.get(refused.len()) == Some(&index);
-            let queue = if is_late { &mut refused } else { self.waiting.entry(window).or_default() };
+        let (Verdict { block, count, late, .. }, mut refused) =
+            (std::mem::take(&mut self.watermark.verdict), Vec::new());
+        let mut held = self.held.drain(..count.min(self.held.len())).enumerate().peekable();
+        while let Some((index, (window, element))) = held.next() {
+            let next_late = late.get(refused.len()).copied();
+            if next_late == Some(index) {
+                refused.push(element);
+                continue;
+            }
+            let (queue, blocks) = (self.waiting.entry(window).or_default(), self.blocks.entry(window).or_default());
+            if blocks.last().is_none_or(|(last, _)| *last != block) {
+                blocks.push((block, queue.len()));
+            }
             queue.push(element);
+            while let Some((_, (_, element))) =
+                held.next_if(|(index, next)| next.0 == window && next_late != Some(*index))
+            {
+                queue.push(element);
+            }
         }
         refused
     }
 
     /// Removes the waiting elements of a window.
     pub fn take(&mut self, window: u64) -> Vec<T> {
+        self.blocks.remove(&window);
         self.waiting.remove(&window).unwrap_or_default()
     }
 

@@ -12,6 +12,7 @@ mod copy;
 mod into_program;
 #[rustfmt::skip]
 mod nexmark;
+mod paced;
 #[rustfmt::skip]
 mod word_count;
 
@@ -23,6 +24,7 @@ fn main() -> std::process::ExitCode {
         Ok("copy") => suki::run(copy::copy),
         Ok("into_program") => suki::run(into_program::into_program),
         Ok("nexmark") => suki::run(nexmark::nexmark),
+        Ok("paced") => suki::run(paced::paced),
         _ => suki::run(word_count::word_count),
     }
 }

@@ -84,12 +84,12 @@ impl Process {
     fn kept(&self) -> Vec<(OperatorId, &'static Stream, &dyn Kept)> {
         let Shared { plan, makes, .. } = &*self.shared;
         let states = self.instances.iter().flat_map(|instance| &instance.kept);
-        let states = states.map(|(id, part, kept)| (*id, *part, &**kept));
+        let states = states.filter(|(id, ..)| !plan.is_parser(*id)).map(|(id, part, kept)| (*id, *part, &**kept));
         let queues = self
             .entries()
             .filter_map(|(id, entry)| Some((*id, WAITING, entry.kept().filter(|_| plan.has_queue(*id))?)));
         let described = states.chain(queues).map(|(id, part, kept)| {
-            (id, self.shared.descriptors().stream(plan, makes[id.index()].as_ref(), (id, part), kept), kept)
+            (id, self.shared.descriptors().stream(plan, makes[id.index()].as_ref(), (id, part), kept.entry()), kept)
         });
         described.collect()
     }
@@ -250,8 +250,19 @@ impl Node for Process {
             }
             let mut partitioner = Partitioner::new(partitioning, partitions, route);
             partitioner.has_copies = annex.get().is_some_and(|annex| annex.shared.contains(&id.0));
+            partitioner.is_split_window = plan.is_split_window(id);
             kept.keep(parts, &partitioner)
         })?;
+        let locations = &plan.topology.processes[usize::from(self.me.process)].locations;
+        for id in locations.iter().flat_map(|at| plan.split_windows_of(*at)) {
+            parts.of(self.shared.descriptors().stream(
+                plan,
+                self.shared.makes[id.index()].as_ref(),
+                (id, ""),
+                "Watermark",
+            ));
+            parts.split_window(id.0);
+        }
         if let Some(services) = self.shared.services.filter(|_| parts.dropped().is_some()) {
             services.report_migration(parts);
         }

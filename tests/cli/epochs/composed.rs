@@ -5,7 +5,7 @@ use super::{
 };
 use crate::run::{left, remaining, runs, wait_until};
 use crate::support::{in_rust, run};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -109,6 +109,17 @@ fn an_element_that_is_deferred_beyond_the_limit_fails_the_job() {
     assert_eq!(published(&folder, &["due"]), BTreeMap::from([("due/8000.csv".into(), "100".into())]));
 }
 
+/// Starts a durable run, and kills all of its processes when `file` appears.
+fn kill_once_published(command: &mut Command, file: &Path, runs: &Path) {
+    let mut supervisor = Supervisor::start(command.args(["--data", "state"]));
+    wait_until("the last complete window", || file.exists() || supervisor.has_exited());
+    assert!(!supervisor.has_exited());
+    let ids = process_ids(runs, "");
+    drop(supervisor);
+    signal("KILL", ids);
+    assert_eq!(remaining(runs), Vec::<String>::new());
+}
+
 /// Runs each command on a further part of the input, and kills all but the last while a window is open.
 fn check_migrations(back_end: BackEnd, name: &str, commands: impl Fn(&Path, &Path) -> Vec<Command>) {
     let (times, folder, runs) = (times(5, 60), inputs(back_end, name, &[]), runs(name));
@@ -117,15 +128,9 @@ fn check_migrations(back_end: BackEnd, name: &str, commands: impl Fn(&Path, &Pat
     fs::write(folder.join("more"), "").expect("it can be written");
     for (mut command, part) in commands.into_iter().zip([&times[..20], &times[..40]]) {
         feed(&folder, part);
-        let mut supervisor = Supervisor::start(command.args(["--data", "state"]));
         let closed = part.iter().map(|time| time / 1_000).rfind(|second| *second < part[part.len() - 1] / 1_000);
         let file = folder.join(format!("recent/{}000.csv", closed.expect("there are several windows")));
-        wait_until("the last complete window", || file.exists() || supervisor.has_exited());
-        assert!(!supervisor.has_exited());
-        let ids = process_ids(&runs, "");
-        drop(supervisor);
-        signal("KILL", ids);
-        assert_eq!(remaining(&runs), Vec::<String>::new());
+        kill_once_published(&mut command, &file, &runs);
     }
     feed(&folder, &times);
     fs::remove_file(folder.join("more")).expect("it exists");
@@ -141,6 +146,38 @@ fn open_windows_survive_changes_of_the_plan() {
     check_migrations(Rust, "replanned", |folder, runs| {
         [Rust, PlannedRust, Rust].map(|it| it.example("composed", folder, runs)).into()
     });
+}
+
+/// The program stops each run within a window, while the file is ahead. Padding makes the file longer than the blocks in flight.
+#[test]
+fn a_file_changes_between_partitions_and_one_reader() {
+    let (pace, runs) = ([0, 2_500, 7_500, 28_500, 33_500], runs("resplit"));
+    let events = (0..40_000_u64).map(|row| if row > 2_000 && row % 7 == 0 { row - 2_000 } else { row });
+    let events: String = events.map(|time| format!("{time:<400}\n")).collect();
+    let [straight, migrated] = ["unsplit", "resplit"].map(|name| {
+        let folder = inputs(Rust, name, &pace);
+        fs::write(folder.join("events.jsonl"), &events).expect("it can be written");
+        folder
+    });
+    assert_eq!(Rust.finish("paced", &straight).code, 0);
+    fs::write(migrated.join("more"), "").expect("it can be written");
+    for (last, back_end) in (1..).zip([Rust, PlannedRust, Rust, PlannedRust]) {
+        feed(&migrated, &pace[..=last]);
+        let file = migrated.join(format!("digits/{}.csv", pace[last] - 1_500));
+        kill_once_published(&mut back_end.example("paced", &migrated, &runs), &file, &runs);
+    }
+    assert!(
+        fs::read_to_string(migrated.with_extension("paced.plan"))
+            .is_ok_and(|plan| plan.contains("#[split] json_lines"))
+    );
+    fs::remove_file(migrated.join("more")).expect("it exists");
+    let finished = run(Rust.example("paced", &migrated, &runs).args(["--data", "state"]));
+    assert_eq!(finished.code, 0, "{finished:?}");
+    assert_eq!(published(&migrated, &["digits"]), published(&straight, &["digits"]));
+    // A crash may repeat rows outside epochs.
+    let late = |folder| BTreeSet::from_iter(published(folder, &["late.csv"])["late.csv"].split(' ').map(String::from));
+    assert!(late(&migrated) == late(&straight));
+    left(&runs);
 }
 
 #[test]

@@ -173,8 +173,8 @@ impl Builder<'_> {
         let timer = plan.topology.timers.iter().position(|timer| plan.inputs(id).contains(&timer.id));
         let connector = plan.op(id).closures()[0].text().split_once("|| ").map(|(_, connector)| connector);
         json!({
-            "operator": id.0, "role": role(plan.at(id)), "timer": timer, "name": plan.program.operator(id).name,
-            "connector": connector.unwrap_or_default(),
+            "operator": id.0, "role": role(plan.at(id)), "timer": timer,
+            "name": plan.program.operator(plan.saved_as(id)).name, "connector": connector.unwrap_or_default(),
         })
     }
 

@@ -187,12 +187,14 @@ impl Peers {
         }
     }
 
-    /// Returns whether files must not be read, because a process cannot keep up or this one is stopping.
+    /// Returns whether files must not be read, because a process cannot keep up or is not connected, or this one is stopping.
     pub fn is_congested(&self, cx: &Context) -> bool {
         let is_long = |peer: &Peer| {
             peer.is_indispensable && (peer.state == State::Failed || peer.queue.outbox.kept_bytes() > QUEUE_BYTES_HIGH)
         };
-        self.are_slow() || cx.stopping || cx.is_isolated || self.all.iter().any(is_long)
+        // A handshake takes several turns, and times out if these are long.
+        let is_connecting = self.missing().any(|peer| peer.is_indispensable || peer.family);
+        self.are_slow() || cx.stopping || cx.is_isolated || is_connecting || self.all.iter().any(is_long)
     }
 }
 

@@ -1,6 +1,5 @@
 //! The descriptors and fingerprints that identify state and channels to other versions and plans of the program.
 
-use super::Kept;
 use crate::native::make::Make;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -16,7 +15,7 @@ pub(in crate::native) struct Descriptors {
     pub fingerprints: &'static fingerprint::Native,
     /// By log: the type of its elements; empty if it is never recovered.
     pub log_types: &'static [&'static str],
-    streams: Mutex<BTreeMap<(OperatorId, &'static str), &'static Stream>>,
+    streams: Mutex<BTreeMap<(OperatorId, &'static str, &'static str), &'static Stream>>,
 }
 
 impl Descriptors {
@@ -32,22 +31,22 @@ impl Descriptors {
         }
     }
 
-    /// Returns the descriptor of a `section` of an operator's state.
+    /// Returns the descriptor of a `section` of an operator's state, whose entries have the type `entry`.
     pub fn stream(
         &self,
         plan: &PhysicalPlan,
         make: Option<&Make>,
         (id, section): (OperatorId, &'static str),
-        kept: &dyn Kept,
+        entry: &'static str,
     ) -> &'static Stream {
         let mut known = self.streams.lock().unwrap_or_else(PoisonError::into_inner);
-        known.entry((id, section)).or_insert_with(|| {
+        known.entry((id, section, entry)).or_insert_with(|| {
             let State { op, location, meaning, key, copied } = self.layout.state(plan, id, section);
             let place = make
                 .and_then(|make| make.at)
                 .map(|at| format!("{}:{}", Path::new(at.file()).file_name().unwrap_or_default().display(), at.line()));
             Box::leak(Box::new(Stream {
-                name: self.names[id.index()].clone().leak(),
+                name: self.names[plan.saved_as(id).index()].clone().leak(),
                 part: section,
                 op,
                 place: place.unwrap_or_else(|| "the plan".into()).leak(),
@@ -55,7 +54,7 @@ impl Descriptors {
                 meaning,
                 // Waiting elements are saved in the wire encoding, which only their own type can read.
                 key: if section == WAITING { self.fingerprints.elements[&id].as_str() } else { key.leak() },
-                entry: without_modules(kept.entry()).leak(),
+                entry: without_modules(entry).leak(),
                 copied,
             }))
         })

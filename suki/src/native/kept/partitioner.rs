@@ -18,6 +18,8 @@ pub(in crate::native) struct Partitioner {
     pub tables: Vec<(Vec<String>, Vec<String>)>,
     /// Whether every partition has a copy of the state outside these tables.
     pub has_copies: bool,
+    /// Whether the state is that of a `window` behind a split file, whose elements may be at any partition.
+    pub is_split_window: bool,
 }
 
 impl Partitioner {
@@ -26,7 +28,7 @@ impl Partitioner {
         let parts = if partitioning == Partitioning::Replicated { Partitions::ONE } else { parts };
         let Route { key, tables } = route.filter(|_| partitioning == Partitioning::ByKey).cloned().unwrap_or_default();
         let key = key.and_then(|text| Picks::of(&Closure::from_canonical(text, Span::NONE)));
-        Partitioner { parts, key, tables, has_copies: false }
+        Partitioner { parts, key, tables, has_copies: false, is_split_window: false }
     }
 
     /// Whether there are several parts.

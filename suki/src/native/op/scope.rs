@@ -189,7 +189,7 @@ impl Saved for Rows {
 impl<T: Element> Saved for Windows<T> {
     type Entry = Self;
 
-    fn keep(&mut self, parts: &mut Parts<'_>, _: &Partitioner) -> Result<(), KeepError> {
-        parts.part("", self)
+    fn keep(&mut self, parts: &mut Parts<'_>, partitioner: &Partitioner) -> Result<(), KeepError> {
+        Windows::keep(self, "", partitioner.is_split_window, parts)
     }
 }
