@@ -24,8 +24,9 @@ words-2             words  words_2   optimised  words           2          1.0  
 words-2-uncombined  words  words_2   source     words           2          -     -
 words-2-combined    words  words_2   optimised  combined-words  2          -     -
 keys-2              keys   keys_2    source     keys            2          1.2   -
-search-1            graph  search_1  source     search          1          1.4   2.0
-search-2            graph  search_2  source     search          2          1.4   2.0
+search-1            graph  search_1  source     search          1          1.2   2.0
+search-2            graph  search_2  source     search          2          1.2   2.0
+ranks-1             links  ranks_1   source     ranks           1          -     -
 rounds-2            path   search_2  source     search          2          2.0   -'
 
 work=$(mktemp -d)

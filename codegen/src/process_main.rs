@@ -352,10 +352,15 @@ impl Glue<'_> {
             let send = if plan.is_event(id) { quote!(publish) } else { quote!(reply) };
             return quote!(for (client, x) in #drain { net.#send(#number, client, #x); });
         }
-        let is_broadcast = channel.route.members == Members::All && !is_tuple && !channel.route.is_local;
-        if is_broadcast && !self.plan.has_runs(channel.id) && !plan.forms.has_form(&plan.wire_type(id)) {
-            let (number, list) = (Literal::u16_unsuffixed(channel.number), format_ident!("to_{}", channel.name));
+        let is_plain = !is_tuple && !channel.route.is_local && !plan.forms.has_form(&plan.wire_type(id));
+        let [number, role] = [channel.number, channel.roles[1]].map(Literal::u16_unsuffixed);
+        if is_plain && channel.route.members == Members::All && !plan.has_runs(channel.id) {
+            let list = format_ident!("to_{}", channel.name);
             return quote!(net.send_each_to_all(#number, &self.#list, #drain););
+        }
+        let is_single = channel.route.members == Members::First && !matches!(channel.route.parts, Parts::All);
+        if is_plain && is_single && plan.has_runs(channel.id) {
+            return quote!(net.send_each_in_run(#number, Instance::new(#role, 0, 0), #drain););
         }
         let (pattern, route) = (if is_tuple { quote!((#member #part x)) } else { quote!(x) }, self.route(channel, &x));
         quote!(for #pattern in #drain { #route })

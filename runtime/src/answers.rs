@@ -207,7 +207,7 @@ pub fn are_sources_held() -> bool {
     ARE_HELD.get()
 }
 
-/// Reads a file regardless of backpressure, so that no rows mean its end. `rows_max` replaces the adaptive size of the piece.
+/// Reads a file regardless of backpressure, so that no rows mean its end. `rows_max` limits the size of the piece.
 pub(crate) fn read_now<T>(rows_max: Option<usize>, read: impl FnOnce() -> T) -> T {
     let were_held = ARE_HELD.replace(false);
     ROWS_MAX.set(rows_max);
@@ -235,7 +235,7 @@ pub fn note_running_source() {
     IS_SOURCE_RUNNING.set(true);
 }
 
-/// Returns the number of rows that a source may yield now, if the caller has fixed it.
+/// Returns the number of rows that a source may yield now, if the caller has limited it.
 pub fn rows_max() -> Option<usize> {
     ROWS_MAX.get()
 }

@@ -28,6 +28,8 @@ pub const HELD_BYTES_HIGH: usize = 4 << 20;
 pub const RUN_BYTES: usize = 32 << 10;
 /// Elements of one run, which matters if they are encoded in no bytes.
 pub const RUN_ELEMENTS_MAX: u64 = 1 << 16;
+/// The bytes that the rows of one turn should cause to be sent. More would leave the cache before they are written.
+pub(crate) const PIECE_SENT_BYTES: u64 = 256 << 10;
 /// The least size of a block of a split file.
 pub(crate) const BLOCK_BYTES: usize = 64 << 10;
 /// The number of blocks for each partition that may be in flight.

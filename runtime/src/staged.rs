@@ -45,7 +45,7 @@ use schedule::Schedule;
 use serde::{Deserialize, Serialize};
 use sink::Sink;
 use split_input::SplitInputs;
-use split_output::Collector;
+use split_output::SplitOutputs;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 use steps::Step;
@@ -177,8 +177,7 @@ struct State {
     /// The channels outside scopes on which this process has sent its end.
     closed: BTreeSet<u16>,
     split_inputs: SplitInputs,
-    /// By split output.
-    collectors: Vec<Collector>,
+    collectors: SplitOutputs,
     /// Whether another version or plan has begun the run.
     is_migrated: bool,
     /// The state in terms that other versions and plans understand. Version 1 has none.
@@ -200,6 +199,9 @@ pub struct Staged {
     state: State,
     /// The timers of the protocol that need not fire at present.
     disarmed: Vec<u16>,
+    /// The rows that a source may yield in the next turn. Replay takes them from the log instead.
+    rows_max: Option<usize>,
+    spare: gate::Spare,
 }
 
 impl Staged {
@@ -217,11 +219,23 @@ impl Staged {
             ended: schedule.files.iter().map(|file| !runs(plan, me, file.role)).collect(),
             sinks: vec![Sink::default(); schedule.sinks.len()],
             split_inputs: SplitInputs::new(&schedule.split_inputs, |file| runs(plan, me, schedule.files[file].role)),
-            collectors: vec![Collector::default(); schedule.split_outputs.len()],
+            collectors: SplitOutputs::new(&schedule.split_outputs),
             ..State::default()
         };
         let split_inputs = schedule.split_inputs.as_slice().into();
-        Staged { operators, plan, me, schedule, split_inputs, gate, steps, state, disarmed: Vec::new() }
+        Staged {
+            operators,
+            plan,
+            me,
+            schedule,
+            split_inputs,
+            gate,
+            steps,
+            state,
+            disarmed: Vec::new(),
+            rows_max: None,
+            spare: gate::Spare::default(),
+        }
     }
 
     /// Performs an action, and handles its results.
@@ -254,15 +268,24 @@ impl Staged {
             while let Some(run) = self.state.links[link].next_run() {
                 let (channel, from) = self.gate.sender(link);
                 let received = match run[0] {
-                    gate::BYTES => self.collect_rows(channel, from.part, &run[1..]).ok_or(WireError::Channel(channel)),
+                    gate::BYTES => self
+                        .state
+                        .collectors
+                        .collect(&self.schedule.split_outputs, &mut *self.operators, channel, from.part, &run[1..])
+                        .ok_or(WireError::Channel(channel)),
                     _ => self.operators.receive(channel, Sender::Peer(from), &run[1..]),
                 };
                 if let Err(error) = received {
                     net.fail(format!("cannot decode `{}`: {error}", self.plan.channels[usize::from(channel)].name));
                 }
+                self.spare.recycle(run);
                 self.operators.turn(net);
             }
         }
+    }
+
+    fn flush_split_outputs(&mut self, net: &mut Net) {
+        self.state.collectors.flush(&self.schedule.split_outputs, &mut *self.operators, &self.gate, net);
     }
 
     /// Claims the outputs of the epochs that have not ended, and removes the late elements of an earlier run.
@@ -334,7 +357,7 @@ impl Staged {
 impl Node for Staged {
     fn receive(&mut self, channel: u16, from: Sender, payload: &[u8]) -> Result<(), WireError> {
         match self.gate.link(channel, from)? {
-            Some(link) => self.state.links[link].hold(payload),
+            Some(link) => self.state.links[link].hold(self.spare.copy(payload)),
             None => self.operators.receive(channel, from, payload),
         }
     }
@@ -428,7 +451,7 @@ impl Node for Staged {
         #[cfg(feature = "durable")]
         {
             parts.save_per_epoch()?;
-            self.keep_split_inputs(parts)?;
+            self.state.split_inputs.keep(parts)?;
             self.state.summary = Some(self.summary());
         }
         self.keep_progress(parts)?;

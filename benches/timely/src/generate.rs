@@ -14,7 +14,8 @@ pub fn write(input: &str) -> Result<(), String> {
     let (name, generator): (_, Generator) = match input {
         "words" => ("words.txt", words),
         "keys" => ("keys.jsonl", keys),
-        "graph" => ("edges.csv", graph),
+        "graph" => ("edges.csv", graph::<1_000_000>),
+        "links" => ("edges.csv", graph::<200_000>),
         "path" => ("edges.csv", path),
         _ => return Err(USAGE.into()),
     };
@@ -47,9 +48,9 @@ fn keys(rng: &mut Rng, out: &mut dyn Write) -> io::Result<()> {
     (0..500_000).try_for_each(|_| writeln!(out, "{}", rng.u32(..)))
 }
 
-/// Writes 10 million random edges between a million nodes.
-fn graph(rng: &mut Rng, out: &mut dyn Write) -> io::Result<()> {
-    (0..10_000_000).try_for_each(|_| writeln!(out, "{},{}", rng.u32(..1_000_000), rng.u32(..1_000_000)))
+/// Writes ten random edges for each node.
+fn graph<const NODES: u32>(rng: &mut Rng, out: &mut dyn Write) -> io::Result<()> {
+    (0..10 * NODES).try_for_each(|_| writeln!(out, "{},{}", rng.u32(..NODES), rng.u32(..NODES)))
 }
 
 /// Writes a path of 10,000 edges, on which a search finds one node in each round.

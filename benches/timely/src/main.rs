@@ -11,13 +11,14 @@
 mod count;
 mod files;
 mod generate;
+mod ranks;
 mod search;
 
 use std::process::ExitCode;
 use timely::worker::Worker;
 
-const USAGE: &str = "usage: timely-baseline generate words|keys|graph|path
-       timely-baseline words|combined-words|keys|search [TIMELY_FLAGS..]";
+const USAGE: &str = "usage: timely-baseline generate words|keys|graph|links|path
+       timely-baseline words|combined-words|keys|search|ranks [TIMELY_FLAGS..]";
 
 fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
@@ -35,6 +36,7 @@ fn run(name: &str, flags: &[String]) -> Result<(), String> {
         "words" => count::words,
         "combined-words" => count::combined_words,
         "keys" => count::keys,
+        "ranks" => ranks::ranks,
         "search" => search::search,
         _ => return Err(USAGE.into()),
     };

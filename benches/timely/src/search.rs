@@ -14,13 +14,14 @@ pub fn search(worker: &mut Worker) {
     worker.dataflow(|scope| {
         let (next_round, further) = scope.feedback(1);
         let found = first_visits(start.to_stream(scope).concat(further));
-        neighbors(found.clone(), input.to_stream(scope)).connect_loop(next_round);
+        with_successors(found.clone(), input.to_stream(scope), |_, _| (), |to, ()| to).connect_loop(next_round);
         files::write(found, 0);
     });
     files::read(worker, input, "edges.csv", |line| edge(line).expect("a line is not a pair of numbers"));
 }
 
-fn edge(line: &str) -> Option<(u32, u32)> {
+/// Parses a line of `edges.csv`.
+pub fn edge(line: &str) -> Option<(u32, u32)> {
     let (from, to) = line.split_once(',')?;
     Some((from.parse().ok()?, to.parse().ok()?))
 }
@@ -49,8 +50,13 @@ fn first_visits(nodes: Rows<'_, u32>) -> Rows<'_, (u32, u32)> {
     })
 }
 
-/// Emits the successors of the nodes in `found`, once all edges have arrived.
-fn neighbors<'scope>(found: Rows<'scope, (u32, u32)>, edges: Rows<'scope, (u32, u32)>) -> Rows<'scope, u32> {
+/// Emits an element for each successor of the nodes in `found`, once all edges have arrived. `share` gets a node's value and degree.
+pub fn with_successors<'scope, V: Copy + 'static, S: Copy, T: Clone + 'static>(
+    found: Rows<'scope, (u32, V)>,
+    edges: Rows<'scope, (u32, u32)>,
+    share: impl Fn(V, u64) -> S + 'static,
+    element: impl Fn(u32, S) -> T + Copy + 'static,
+) -> Rows<'scope, T> {
     let by_source = Exchange::new(|(from, _): &(u32, u32)| u64::from(*from));
     found.binary_frontier(edges, Pipeline, by_source, "Neighbors", |_, _| {
         let (mut successors, mut waiting) = (HashMap::<u32, Vec<u32>>::default(), Vec::new());
@@ -65,8 +71,12 @@ fn neighbors<'scope>(found: Rows<'scope, (u32, u32)>, edges: Rows<'scope, (u32, 
                 return;
             }
             for (capability, nodes) in waiting.drain(..) {
-                let lists = nodes.iter().filter_map(|(node, _)| successors.get(node));
-                output.session(&capability).give_iterator(lists.flatten().copied());
+                let lists = nodes.iter().filter_map(|(node, value)| {
+                    let list = successors.get(node)?;
+                    let share = share(*value, list.len() as u64);
+                    Some(list.iter().map(move |to| element(*to, share)))
+                });
+                output.session(&capability).give_iterator(lists.flatten());
             }
         }
     })

@@ -262,7 +262,7 @@ fn keep_plain(Field { name, ty, .. }: &Field) -> TokenStream {
 }
 
 /// The name and the arguments of a type that has many entries: a `Vec`, or one of `suki_runtime::op`.
-fn arguments(ty: &TokenStream) -> Option<(String, Vec<TokenStream>)> {
+pub(super) fn arguments(ty: &TokenStream) -> Option<(String, Vec<TokenStream>)> {
     let syn::Type::Path(path) = syn::parse2::<syn::Type>(ty.clone()).ok()? else { return None };
     let last = path.path.segments.last()?;
     let segments = &path.path.segments;

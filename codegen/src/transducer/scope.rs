@@ -240,7 +240,7 @@ impl Transducer<'_> {
             self.operators().filter(|id| suki_physical::PhysicalPlan::scope(self.plan, *id) == Some(scope)).collect();
         let carried: TokenStream =
             own.iter().filter(|id| self.plan.is_carried(**id)).map(|id| self.carry(*id)).collect();
-        let resets = |is_reset: &dyn Fn(OperatorId) -> bool| -> TokenStream {
+        let resets = |is_reset: &dyn Fn(OperatorId) -> bool, is_reused: bool| -> TokenStream {
             let names = |id: OperatorId| {
                 PARTS.map(|part| self.plan.names.part(id, part)).into_iter().chain([self
                     .plan
@@ -256,10 +256,16 @@ impl Transducer<'_> {
                 .collect();
             let fields = self.fields.borrow();
             let fields = fields.iter().filter(|field| names.contains(&field.name));
-            fields.map(|Field { name, init, .. }| quote!(self.#name = #init;)).collect()
+            let reset = |Field { name, ty, init, .. }: &Field| match super::keep::arguments(ty) {
+                Some((kind, _)) if is_reused && kind == "Groups" => quote!(self.#name.reset();),
+                _ => quote!(self.#name = #init;),
+            };
+            fields.map(reset).collect()
         };
-        let (each_time, at_end) =
-            (resets(&|id| self.plan.is_reset_each_time(id)), resets(&|id| self.plan.is_dropped_with_scope(id)));
+        let (each_time, at_end) = (
+            resets(&|id| self.plan.is_reset_each_time(id), true),
+            resets(&|id| self.plan.is_dropped_with_scope(id), false),
+        );
         let shrunk = (!self.plan.program.tick_kind(scope).is_epoch()).then(|| self.shrink_batches(&own));
         let scope = Literal::usize_unsuffixed(scope.index());
         quote! {

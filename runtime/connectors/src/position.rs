@@ -127,8 +127,11 @@ pub fn advance<T: Serialize + DeserializeOwned>(
     checksum: &mut Option<u64>,
     read: impl FnOnce(Position, usize) -> (Vec<T>, Option<u64>),
 ) -> Vec<T> {
-    let (position, count) =
-        (Position { taken: *taken, checksum: *checksum }, answers::rows_max().unwrap_or_else(piece_elements));
+    let position = Position { taken: *taken, checksum: *checksum };
+    let count = match answers::rows_max() {
+        Some(count) if answers::is_simulated() => count,
+        limit => piece_elements().min(limit.unwrap_or(usize::MAX)),
+    };
     let mut live = None;
     let logged = answers::io(|| {
         let (elements, sum) = if answers::are_sources_held() { (Vec::new(), None) } else { read(position, count) };

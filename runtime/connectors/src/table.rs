@@ -7,6 +7,7 @@ mod cell;
 pub(crate) mod layout;
 mod number;
 mod spaces;
+mod unquoted;
 mod write;
 
 use crate::blocks::{self, Context, Cutter, Extent, Prefix, Source};
@@ -17,12 +18,13 @@ use csv::{ReaderBuilder, StringRecord};
 use layout::Layout;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use spaces::{RowStart, Unspaced};
+use spaces::{RowStart, Spaces, Unspaced};
 use std::fmt;
 use std::io::{Chain, Cursor, Read};
 use std::ops::RangeInclusive;
 use suki_runtime::log::{Level, Logger};
 use suki_runtime::staged::{Format, Target};
+use unquoted::Unquoted;
 
 /// Text at the beginning of a file that its layout follows from.
 const SAMPLE_BYTES: u64 = 64 << 10;
@@ -145,7 +147,9 @@ impl Format for CsvConnector {
     }
 
     fn encode<T: Serialize + ?Sized>(&self, element: &T, is_first: bool, out: &mut Vec<u8>) {
-        out.extend(write::encoded(&self.path, self.options, element, is_first));
+        if is_first || !write::append_plain(&self.path, self.options, element, out) {
+            out.extend(write::encoded(&self.path, self.options, element, is_first));
+        }
     }
 
     fn header(&self, fields: &[&str]) -> Vec<u8> {
@@ -193,7 +197,8 @@ impl<T: DeserializeOwned> Context<T> for Preamble {
 struct Rows {
     path: String,
     layout: Layout,
-    /// None at its end.
+    /// The fast reader, and the general one that follows it. Neither exists at the end.
+    unquoted: Option<Unquoted>,
     rows: Option<csv::Reader<Content>>,
     row: StringRecord,
     /// The line on which `row` begins, and any fault in its quotes.
@@ -205,16 +210,31 @@ struct Rows {
 
 impl Rows {
     /// Creates a reader of the bytes in `first`, followed by `text`.
-    fn new(path: &str, mut first: Vec<u8>, text: Text<Bytes>, extent: Extent, preamble: Preamble) -> Rows {
+    fn new(path: &str, first: Vec<u8>, text: Text<Bytes>, extent: Extent, preamble: Preamble) -> Rows {
         let Preamble { layout, widths, reads_quoted_blanks } = preamble;
-        if extent.lines_before > 0 {
-            // The `csv` crate would drop a byte order mark at the start of a block.
-            first.insert(0, b'\n');
+        let (unquoted, (row, start)) = (Some(Unquoted::new(first, text, extent.lines_before)), Default::default());
+        let mut rows =
+            Rows { path: path.into(), layout, unquoted, rows: None, row, start, widths, reads_quoted_blanks };
+        if rows.layout.spaces != Spaces::default() {
+            rows.start_general_reader();
         }
-        let content = Unspaced::new(Cursor::new(first).chain(text), layout.separator, layout.spaces);
-        let rows = Some(reader(layout.separator).from_reader(content.starting_at(extent.lines_before.max(1))));
-        let (row, start) = Default::default();
-        Rows { path: path.into(), layout, rows, row, start, widths, reads_quoted_blanks }
+        rows
+    }
+
+    #[cold]
+    fn start_general_reader(&mut self) {
+        let Some(Unquoted { mut rest, text, line, .. }) = self.unquoted.take() else { return };
+        if line > 0 {
+            // The `csv` crate would drop a byte order mark at the start of its input.
+            rest.insert(0, b'\n');
+        }
+        let content = Unspaced::new(Cursor::new(rest).chain(text), self.layout.separator, self.layout.spaces);
+        self.rows = Some(reader(self.layout.separator).from_reader(content.starting_at(line.max(1))));
+    }
+
+    #[inline]
+    fn is_blank(&self) -> bool {
+        trimmed(self.row.as_slice()).is_empty()
     }
 
     /// Opens a file, and skips its header.
@@ -253,11 +273,21 @@ impl Rows {
 
     /// Reads the next row, and returns whether there is one. Skips each row of blank cells unless `is_wanted` holds for it.
     fn next(&mut self, is_wanted: impl Fn(&Self) -> bool) -> bool {
+        while let Some(unquoted) = &mut self.unquoted {
+            self.start.line = unquoted.line + 1;
+            match unquoted.read(self.layout.separator, &mut self.row) {
+                Ok(false) if unquoted.rest.is_empty() => self.unquoted = None,
+                Ok(false) => self.start_general_reader(),
+                Ok(true) if self.is_blank() => {}
+                Ok(true) => return true,
+                Err(error) => self.refuse(error),
+            }
+        }
         while let Some(rows) = &mut self.rows {
             let read = rows.read_record(&mut self.row);
             let end = rows.position().byte();
             self.start = rows.get_mut().row_before(end);
-            let is_blank = self.start.fault.is_none() && self.row.iter().all(|cell| cell.trim().is_empty());
+            let is_blank = self.start.fault.is_none() && self.is_blank();
             match read {
                 Ok(true) if is_blank && !is_wanted(self) => {}
                 Ok(true) => return true,
@@ -319,13 +349,22 @@ impl<T: DeserializeOwned> RowReader<T> for Rows {
 
     #[inline]
     fn add_to(&self, checksum: &mut Checksum) {
-        self.row.iter().for_each(|cell| checksum.add(cell.trim().as_bytes()));
+        self.row.iter().for_each(|cell| checksum.add(trimmed(cell).as_bytes()));
     }
 
     #[inline]
     fn element(&self) -> T {
         self.check_row();
         cell::row(&self.row, &self.layout).unwrap_or_else(|why| self.refuse(why))
+    }
+}
+
+/// Removes the white space around a text. Most cells have none, which two bytes show.
+#[inline]
+fn trimmed(text: &str) -> &str {
+    match text.as_bytes() {
+        [first, .., last] if first.is_ascii_graphic() && last.is_ascii_graphic() => text,
+        _ => text.trim(),
     }
 }
 

@@ -114,3 +114,17 @@ fn a_file_that_changes_before_a_restart_is_refused() {
     let resumed = || Some(blocks::cut(SIZES[0], || drop(cutter.clone().read::<String>()))).filter(|it| !it.is_empty());
     assert!(outcome(resumed).is_err_and(|why| why.contains("has changed")));
 }
+
+/// A CR in the first line leaves the whole file to the general reader.
+#[test]
+fn rows_without_quotes_are_read_alike_by_both_readers() {
+    let pieces = ["a", ",", " ", "\n", "\u{a0}"];
+    for number in 0..pieces.len().pow(4) {
+        let text: String = (0..4).map(|at| pieces[number / pieces.len().pow(at) % pieces.len()]).collect();
+        let [fast, general] = ["\n", "\r\n"].map(|end| {
+            let mut table = csv(&saved("unquoted", format!("x,y{end}{text}\n{text}").as_bytes())).separator(',');
+            outcome(|| Some(table.read::<(String, String)>()).filter(|piece| !piece.is_empty()))
+        });
+        assert_eq!(fast, general, "{text:?}");
+    }
+}

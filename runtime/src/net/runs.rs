@@ -23,6 +23,8 @@ pub(crate) struct Scopes {
     pub timers_armed: Rc<Notify>,
     /// Channels whose routing is recorded, each with the partitions of the elements that it has sent in this turn.
     pub receivers: Vec<(Option<u16>, Vec<u32>)>,
+    /// The size of all runs so far.
+    pub framed_bytes: u64,
     /// By channel and peer: the elements of the current turn that have not been framed.
     all: Vec<Vec<Run>>,
     /// The channels and receivers that may have elements, in the order of their first ones.
@@ -35,11 +37,44 @@ struct Run {
     bytes: Vec<u8>,
 }
 
+impl Run {
+    #[inline]
+    fn is_full(&self) -> bool {
+        self.bytes.len() >= RUN_BYTES || self.count >= RUN_ELEMENTS_MAX
+    }
+}
+
 impl Net {
     /// Sends an element on a channel of a scope to one instance.
     #[inline]
     pub fn send_in_run<T: Serialize>(&mut self, channel: u16, to: Instance, value: &T) {
         self.append_to_run(channel, to, |out| Wire::encode(value, out));
+    }
+
+    /// Sends elements on a channel of a scope whose receiver has one partition. It looks up each run only once.
+    pub fn send_each_in_run<T: Serialize>(&mut self, channel: u16, to: Instance, mut values: impl Iterator<Item = T>) {
+        while let Some(first) = values.next() {
+            self.send_in_run(channel, to, &first);
+            let Some(peer) = self.peers.index(to) else { continue };
+            let slot = &mut self.scopes.all[usize::from(channel)][peer];
+            if slot.count == 0 {
+                continue;
+            }
+            let mut run = std::mem::take(slot);
+            while !run.is_full()
+                && let Some(value) = values.next()
+            {
+                run.count += 1;
+                if let Err(error) = Wire::encode(&value, &mut run.bytes) {
+                    self.cx.unsendable(channel, &error);
+                    run = Run::default();
+                }
+            }
+            *slot = run;
+            if slot.is_full() {
+                self.send_run(channel, to);
+            }
+        }
     }
 
     /// Sends an element on a channel of a scope to several instances.
@@ -68,7 +103,7 @@ impl Net {
         let run = &mut self.scopes.all[usize::from(channel)][peer];
         run.count += 1;
         match write(&mut run.bytes) {
-            Ok(()) if run.bytes.len() < RUN_BYTES && run.count < RUN_ELEMENTS_MAX => {}
+            Ok(()) if !run.is_full() => {}
             Ok(()) => self.send_run(channel, to),
             Err(error) => {
                 *run = Run::default();
@@ -82,6 +117,7 @@ impl Net {
         let Some(peer) = self.peers.index(to) else { return };
         let Run { count, mut bytes } = std::mem::take(&mut self.scopes.all[usize::from(channel)][peer]);
         if count > 0 {
+            self.scopes.framed_bytes += bytes.len() as u64;
             self.send_encoded(channel, &[to], &|out| {
                 out.push(RUN);
                 // Both codecs write a `Vec` as its length, followed by its elements.

@@ -110,6 +110,13 @@ impl<K: Hash + Eq + Clone, A> Groups<K, A> {
         self.entries.iter().map(|(key, value)| (key, value))
     }
 
+    /// Removes everything, and retains the memory for as many keys, which the next epoch or round is likely to have.
+    pub fn reset(&mut self) {
+        let keys = self.drain().count();
+        self.positions.shrink_to(keys);
+        self.entries.shrink_to(2 * keys);
+    }
+
     /// Removes and returns everything.
     pub fn drain(&mut self) -> impl Iterator<Item = (K, A)> + '_ {
         self.positions.clear();

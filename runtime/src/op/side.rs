@@ -35,11 +35,13 @@ impl<K: Hash + Eq, V> Side<K, V> {
     }
 
     /// Adds a pair.
+    #[inline]
     pub fn insert(&mut self, key: K, value: V) {
         self.values.entry(key).or_default().push(value);
     }
 
     /// All values of a key.
+    #[inline]
     pub fn get(&self, key: &K) -> &[V] {
         self.values.get(key).map_or(&[], Vec::as_slice)
     }

@@ -28,6 +28,25 @@ impl Staged {
             && self.gate.outer_links().all(|link| self.state.links[link].marker.is_some())
     }
 
+    /// Delivers the elements of channels outside scopes. The late elements of a split file follow the order of their blocks.
+    pub(super) fn deliver_outer(&mut self, net: &mut Net) {
+        'channels: for index in 0..self.schedule.outer.len() {
+            let channel = self.schedule.outer[index].channel;
+            let links = self.gate.links_of_channel(channel);
+            while let Some(block) = self.state.split_inputs.late_blocks.get(&channel).copied() {
+                let link = links.start + block % links.len();
+                self.deliver_links(link..link + 1, net);
+                match self.state.links[link].marker {
+                    Some(Marker::Complete) => self.state.links[link].marker = None,
+                    Some(_) => break,
+                    None => continue 'channels,
+                }
+                self.state.split_inputs.late_blocks.insert(channel, block + 1);
+            }
+            self.deliver_links(links, net);
+        }
+    }
+
     /// Sends the end of each stream that has ended in this turn.
     pub(super) fn send_ends(&mut self, net: &mut Net) {
         for outer in &self.schedule.outer {

@@ -5,6 +5,7 @@
 
 use super::schedule::Schedule;
 use super::{Carried, runs};
+use crate::limits::{HELD_BYTES_HIGH, RUN_BYTES};
 use crate::net::RUN;
 use crate::wire::{Codec, Wire, WireError};
 use crate::{Channel, Instance, Place, Plan, Reach, Sender};
@@ -106,6 +107,28 @@ pub fn describe_frame(frame: &[u8], run: impl FnOnce(&[u8]) -> String) -> String
     }
 }
 
+/// The buffers of full runs that have been delivered. The allocator would return them to the system after each turn.
+#[derive(Debug, Default)]
+pub struct Spare(Vec<Vec<u8>>);
+
+impl Spare {
+    const SIZES: Range<usize> = RUN_BYTES..2 * RUN_BYTES;
+
+    pub fn copy(&mut self, frame: &[u8]) -> Vec<u8> {
+        let mut buffer = self.0.pop_if(|_| Self::SIZES.contains(&frame.len())).unwrap_or_default();
+        buffer.clear();
+        buffer.reserve_exact(frame.len());
+        buffer.extend_from_slice(frame);
+        buffer
+    }
+
+    pub fn recycle(&mut self, buffer: Vec<u8>) {
+        if Self::SIZES.contains(&buffer.len()) && self.0.len() < HELD_BYTES_HIGH / RUN_BYTES {
+            self.0.push(buffer);
+        }
+    }
+}
+
 /// The frames of one sender on one channel.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Link {
@@ -120,12 +143,12 @@ impl Link {
     ///
     /// # Errors
     /// Fails if it is neither a run nor a marker.
-    pub fn hold(&mut self, frame: &[u8]) -> Result<(), WireError> {
-        if !matches!(frame, [RUN | BYTES, ..]) && Marker::decode(frame).is_none() {
+    pub fn hold(&mut self, frame: Vec<u8>) -> Result<(), WireError> {
+        if !matches!(frame[..], [RUN | BYTES, ..]) && Marker::decode(&frame).is_none() {
             return Err(WireError::Message("it is neither a run of elements nor a marker".into()));
         }
         self.held_bytes += frame.len() + FRAME_OVERHEAD_BYTES;
-        self.held.push_back(frame.to_vec());
+        self.held.push_back(frame);
         Ok(())
     }
 
@@ -272,7 +295,7 @@ mod tests {
     fn a_link_holds_frames_behind_its_marker() {
         let mut link = Link::default();
         for frame in [vec![RUN, 1], frame(Marker::Complete), vec![RUN, 2], frame(Marker::Epoch(7))] {
-            link.hold(&frame).expect("it is valid");
+            link.hold(frame).expect("it is valid");
         }
         assert_eq!([link.next_run(), link.next_run(), link.next_run()], [Some(vec![RUN, 1]), None, None]);
         assert_eq!(link.marker.take(), Some(Marker::Complete));
@@ -283,7 +306,7 @@ mod tests {
     #[test]
     fn invalid_frames_are_rejected() {
         for frame in [&[][..], &[1, 0], &[2, 1, 2], &[4], &[5], &[5; 18], &[6], &[6; 17], &[7]] {
-            assert!(Link::default().hold(frame).is_err(), "{frame:?}");
+            assert!(Link::default().hold(frame.to_vec()).is_err(), "{frame:?}");
         }
     }
 }

@@ -133,7 +133,7 @@ impl Staged {
             .map(|(_, entry)| self.with_watermark(*entry, |it, _| (it.size_ms, it.late_after_ms)))
             .collect();
         self.operators.keep(parts)?;
-        self.keep_split_inputs(parts)?;
+        self.state.split_inputs.keep(parts)?;
         if !self.has_state() {
             return Ok(());
         }
@@ -182,15 +182,6 @@ impl Staged {
         let own = old.iter().position(|it| it.process == self.plan.name(self.me));
         (self.state.progress, self.state.is_migrated) = (own.map(|at| states[at].progress).unwrap_or_default(), true);
         Ok(())
-    }
-
-    /// Saves or migrates the watermarks of the split files whose clock is this process.
-    pub(super) fn keep_split_inputs(&mut self, parts: &mut Parts<'_>) -> Result<(), KeepError> {
-        let state = &mut self.state.split_inputs;
-        for (operator, stream) in std::mem::take(&mut parts.split_windows) {
-            state.windows.get_mut(&operator).map_or(Ok(()), |windows| windows.keep_at_clock(stream, parts))?;
-        }
-        if state.has_blocks_in_flight() { parts.save_blocks_in_flight() } else { Ok(()) }
     }
 
     /// Migrates the unpublished files. Returns false if their `write_to` no longer exists.

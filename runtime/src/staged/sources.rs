@@ -3,10 +3,11 @@
 use super::clock::{Cut, View};
 use super::gate::Marker;
 use super::schedule::{Entry, File, Kind};
+use super::split_input::SplitFiles;
 use super::steps::{Next, Step};
-use super::{Action, Handle, Staged, Watermark, runs};
+use super::{Action, Handle, Staged, State, Watermark, runs};
 use crate::control::is_draining;
-use crate::limits::{LATE_AT_END_MAX, LATE_IN_A_ROW_MAX, QUIET_EVENTS_MAX, WITHHELD_ELEMENTS_MAX};
+use crate::limits::{LATE_AT_END_MAX, LATE_IN_A_ROW_MAX, PIECE_SENT_BYTES, QUIET_EVENTS_MAX, WITHHELD_ELEMENTS_MAX};
 use crate::log::Level;
 use crate::{Net, answers};
 
@@ -230,7 +231,7 @@ impl Staged {
     /// Reads the next rows of a source. Returns whether it had any, or has ended.
     fn read(&mut self, file: usize, net: &mut Net) -> bool {
         // Small pieces give a simulation more schedules, and must not depend on its speed.
-        let rows_max = answers::is_simulated().then(|| 1 + self.state.progress.rows as usize / 8);
+        let rows_max = answers::is_simulated().then(|| 1 + self.state.progress.rows as usize / 8).or(self.rows_max);
         let File { operator, timer, .. } = self.schedule.files[file];
         let (rows, is_running) = answers::read_now(rows_max, || match timer {
             None => (self.perform(Action::Read { operator }, net), false),
@@ -246,6 +247,39 @@ impl Staged {
         rows > 0 || !is_running
     }
 
+    pub(super) fn split_files(&mut self) -> SplitFiles<'_> {
+        let Staged { state: State { split_inputs, links, positions, .. }, operators, gate, schedule, .. } = self;
+        SplitFiles { state: split_inputs, links, operators: &mut **operators, gate, schedule, positions }
+    }
+
+    /// Does the work of one turn for all split inputs. Returns whether one has to wait for a slow peer.
+    fn read_split_files(&mut self, net: &mut Net) -> bool {
+        let (inputs, mut is_held) = (self.split_inputs.clone(), false);
+        for (index, input) in inputs.iter().enumerate() {
+            let mut has_progressed = false;
+            if !self.state.ended[input.parser] {
+                let rows = self.split_files().parse_block(input, net);
+                self.state.progress.rows += rows.unwrap_or(0) as u64;
+                self.state.ended[input.parser] = self.split_files().is_parsed(input);
+                has_progressed = rows.is_some() || self.state.ended[input.parser];
+            }
+            if !self.state.ended[input.cutter] {
+                while self.is_wanted(input.cutter) && self.split_files().judge_block(index, input, net) {
+                    has_progressed = true;
+                    self.advance_all(net);
+                }
+                is_held |= !self.split_files().deal_blocks(index, input, net);
+                self.state.ended[input.cutter] = self.state.split_inputs.is_judged(index);
+                has_progressed |= self.state.ended[input.cutter];
+            }
+            if has_progressed {
+                self.advance_all(net);
+                net.again();
+            }
+        }
+        is_held
+    }
+
     /// Reads the next rows of each source that is wanted. Returns whether one has to wait for a slow peer or for its program.
     pub(super) fn read_files(&mut self, net: &mut Net) -> bool {
         let is_due = std::mem::take(&mut self.state.is_poll_due);
@@ -255,8 +289,12 @@ impl Staged {
             })
             .collect();
         let is_held = !wanted.is_empty() && is_congested(net);
+        let (rows, bytes) = (self.state.progress.rows, net.scopes.framed_bytes);
         if !is_held && wanted.into_iter().filter(|file| self.read(*file, net)).count() > 0 {
             self.advance_all(net);
+            let fitting =
+                ((self.state.progress.rows - rows) * PIECE_SENT_BYTES).checked_div(net.scopes.framed_bytes - bytes);
+            self.rows_max = fitting.map(|rows| 1 + rows as usize);
             net.again();
         }
         let is_held = self.read_split_files(net) || is_held;

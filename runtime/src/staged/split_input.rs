@@ -10,17 +10,18 @@
 //! While a migration drains it, the clock judges all blocks that it has dealt, and begins no window. Each row before the position of the
 //! file is then late, or has a window.
 
-use super::gate::{Marker, Verdict};
-use super::schedule::{SplitInput, SplitWindow};
+use super::gate::{Gate, Link, Marker, Verdict};
+use super::schedule::{Schedule, SplitInput, SplitWindow};
 use super::sources::is_congested;
-use super::steps::{Next, send, send_message, send_to};
-use super::{Action, Staged, Windows, blocks, runs};
+use super::steps::{send, send_message, send_to};
+use super::{Action, Handle, Operators, Position, Watermark, Windows, blocks, runs};
 use crate::control::is_draining;
+#[cfg(feature = "durable")]
+use crate::keep::{KeepError, Parts};
 use crate::limits::{BLOCK_BYTES, BLOCKS_AHEAD_MAX};
 use crate::{Net, answers};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use std::ops::Range;
 
 /// The state of a process for all split inputs.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -32,7 +33,7 @@ pub struct SplitInputs {
     /// At a partition, by `window`: the number of blocks without a verdict.
     unjudged: BTreeMap<u32, usize>,
     /// By channel of late elements: the number of blocks whose elements have been delivered.
-    late_blocks: BTreeMap<u16, usize>,
+    pub late_blocks: BTreeMap<u16, usize>,
     /// At the clock: whether a migration runs the current turn.
     #[serde(skip)]
     pub is_draining: bool,
@@ -62,6 +63,21 @@ impl SplitInputs {
         }
     }
 
+    /// Returns whether this root process has judged all blocks of a file.
+    pub fn is_judged(&self, index: usize) -> bool {
+        let Blocks { dealt, judged, is_exhausted } = self.files[index];
+        is_exhausted && judged == dealt
+    }
+
+    /// Saves or migrates the watermarks at the clock, after the operators have announced their streams.
+    #[cfg(feature = "durable")]
+    pub fn keep(&mut self, parts: &mut Parts<'_>) -> Result<(), KeepError> {
+        for (operator, stream) in std::mem::take(&mut parts.split_windows) {
+            self.windows.get_mut(&operator).map_or(Ok(()), |windows| windows.keep_at_clock(stream, parts))?;
+        }
+        if self.has_blocks_in_flight() { parts.save_blocks_in_flight() } else { Ok(()) }
+    }
+
     pub fn begin_turn(&mut self) {
         self.is_draining = !self.windows.is_empty() && answers::io(|| vec![u8::from(is_draining())]) == [1];
     }
@@ -78,35 +94,36 @@ fn block_size(offset: u64) -> usize {
     if answers::is_simulated() { 1 + offset as usize / 8 } else { BLOCK_BYTES }
 }
 
-impl Staged {
-    /// Does the work of one turn for all split inputs. Returns whether one has to wait for a slow peer.
-    pub(super) fn read_split_files(&mut self, net: &mut Net) -> bool {
-        let (inputs, mut is_held) = (self.split_inputs.clone(), false);
-        for (index, input) in inputs.iter().enumerate() {
-            let mut has_progressed = !self.state.ended[input.parser] && self.parse_block(input, net);
-            if !self.state.ended[input.cutter] {
-                while self.is_wanted(input.cutter) && self.judge_block(index, input, net) {
-                    has_progressed = true;
-                    self.advance_all(net);
-                }
-                is_held |= !self.deal_blocks(index, input, net);
-                let Blocks { dealt, judged, is_exhausted } = self.state.split_inputs.files[index];
-                self.state.ended[input.cutter] = is_exhausted && judged == dealt;
-                has_progressed |= self.state.ended[input.cutter];
+/// The two sides of the protocol, with the parts of a process that they use.
+pub(super) struct SplitFiles<'a> {
+    pub state: &'a mut SplitInputs,
+    pub links: &'a mut [Link],
+    pub operators: &'a mut dyn Operators,
+    pub gate: &'a Gate,
+    pub schedule: &'a Schedule,
+    pub positions: &'a [Position],
+}
+
+impl SplitFiles<'_> {
+    fn perform(&mut self, action: Action, net: &mut Net) -> usize {
+        let rows = self.operators.perform(action, net);
+        self.operators.turn(net);
+        rows
+    }
+
+    fn with_watermark(&mut self, operator: u32, mut action: impl FnMut(&mut Watermark)) {
+        self.operators.visit(operator, &mut |handle| {
+            if let Handle::Window(watermark, _) = handle {
+                action(watermark);
             }
-            if has_progressed {
-                self.advance_all(net);
-                net.again();
-            }
-        }
-        is_held
+        });
     }
 
     /// Sends up to one block to each partition. Returns false if a slow peer prevents that.
-    fn deal_blocks(&mut self, index: usize, input: &SplitInput, net: &mut Net) -> bool {
+    pub fn deal_blocks(&mut self, index: usize, input: &SplitInput, net: &mut Net) -> bool {
         let (parts, operator) = (self.gate.receivers(input.blocks).len(), self.schedule.files[input.cutter].operator);
         for _ in 0..parts {
-            let Blocks { dealt, judged, is_exhausted } = self.state.split_inputs.files[index];
+            let Blocks { dealt, judged, is_exhausted } = self.state.files[index];
             if is_exhausted || dealt - judged >= blocks_ahead_max() * parts {
                 return true;
             }
@@ -115,10 +132,10 @@ impl Staged {
             }
             let block = blocks::cut(block_size, || _ = self.operators.perform(Action::Read { operator }, net));
             if block.is_empty() {
-                self.state.split_inputs.files[index].is_exhausted = true;
-                send(&self.gate, &[input.blocks], Marker::End, net);
+                self.state.files[index].is_exhausted = true;
+                send(self.gate, &[input.blocks], Marker::End, net);
             } else {
-                self.state.split_inputs.files[index].dealt += 1;
+                self.state.files[index].dealt += 1;
                 send_message(input.blocks, self.gate.receivers(input.blocks)[dealt % parts], &block, net);
             }
         }
@@ -126,49 +143,52 @@ impl Staged {
         true
     }
 
-    /// Parses the next block, and reports its times. Returns whether there was one, or the file has ended.
-    fn parse_block(&mut self, input: &SplitInput, net: &mut Net) -> bool {
-        let unjudged = input.windows.iter().map(|it| self.state.split_inputs.unjudged[&it.operator]).max().unwrap_or(0);
-        if unjudged >= blocks_ahead_max() {
-            return false;
+    fn unjudged(&self, input: &SplitInput) -> usize {
+        input.windows.iter().map(|it| self.state.unjudged[&it.operator]).max().unwrap_or(0)
+    }
+
+    /// Returns whether this partition has the verdicts on all of its blocks of a file.
+    pub fn is_parsed(&self, input: &SplitInput) -> bool {
+        self.links[self.gate.links_of_channel(input.blocks).start].marker.is_some() && self.unjudged(input) == 0
+    }
+
+    /// Parses the next block, if there is one, and reports its times. Returns the number of its rows.
+    pub fn parse_block(&mut self, input: &SplitInput, net: &mut Net) -> Option<usize> {
+        if self.unjudged(input) >= blocks_ahead_max() {
+            return None;
         }
-        let link = &mut self.state.links[self.gate.links_of_channel(input.blocks).start];
-        let Some(block) = link.next_message() else {
-            self.state.ended[input.parser] = link.marker.is_some() && unjudged == 0;
-            return self.state.ended[input.parser];
-        };
+        let block = self.links[self.gate.links_of_channel(input.blocks).start].next_message()?;
         let operator = self.schedule.files[input.parser].operator;
         let rows = blocks::parse(block, || self.perform(Action::Read { operator }, net));
-        self.state.progress.rows += rows as u64;
         let (mut times, mut report) = (Vec::new(), Vec::new());
         for SplitWindow { operator, .. } in &input.windows {
-            times.extend(self.with_watermark(*operator, |it, _| std::mem::take(&mut it.unreported_ms)));
-            self.state.split_inputs.unjudged.entry(*operator).and_modify(|count| *count += 1);
+            self.with_watermark(*operator, |it| times.push(std::mem::take(&mut it.unreported_ms)));
+            self.state.unjudged.entry(*operator).and_modify(|count| *count += 1);
         }
         blocks::append_trailer(&mut report, &times);
         send_message(input.reports, self.gate.receivers(input.reports)[0], &report, net);
-        true
+        Some(rows)
     }
 
     /// Passes the times of the next block through the watermarks, and sends the verdicts. Returns whether its report has arrived.
-    fn judge_block(&mut self, index: usize, input: &SplitInput, net: &mut Net) -> bool {
-        let (links, state) = (self.gate.links_of_channel(input.reports), &mut self.state.split_inputs);
+    pub fn judge_block(&mut self, index: usize, input: &SplitInput, net: &mut Net) -> bool {
+        let (links, state) = (self.gate.links_of_channel(input.reports), &mut *self.state);
         let link = links.start + state.files[index].judged % links.len();
-        let Some(report) = self.state.links[link].next_message() else { return false };
+        let Some(report) = self.links[link].next_message() else { return false };
         let Some((_, times)) = blocks::split_trailer::<Vec<Vec<u64>>>(&report) else {
-            net.fail(format!("cannot decode `{}`", self.plan.channels[usize::from(input.reports)].name));
+            net.fail(format!("cannot decode `{}`", net.cx.plan.channels[usize::from(input.reports)].name));
             return false;
         };
         state.files[index].judged += 1;
-        let partition = self.plan.place(self.gate.sender(link).1);
+        let partition = net.cx.plan.place(self.gate.sender(link).1);
         for (SplitWindow { operator, scope, .. }, times) in input.windows.iter().zip(times) {
             let Some(windows) = state.windows.get_mut(operator) else { continue };
             let late = (0..times.len()).filter(|at| windows.offer(times[*at], ()).is_some()).collect();
-            let (clock, block) = (&self.state.positions[*scope].clock, state.files[index].judged);
+            let (clock, block) = (&self.positions[*scope].clock, state.files[index].judged);
             let open = clock.open.filter(|_| clock.has_admitted());
             let verdict = Marker::Verdict(Verdict { operator: *operator, block, count: times.len(), late, open });
             for channel in &self.schedule.scopes[*scope].control {
-                if let Some(to) = self.gate.receivers(*channel).iter().find(|to| self.plan.place(**to) == partition) {
+                if let Some(to) = self.gate.receivers(*channel).iter().find(|to| net.cx.plan.place(**to) == partition) {
                     send_to(*channel, &[*to], &verdict, net);
                 }
             }
@@ -176,57 +196,32 @@ impl Staged {
         true
     }
 
-    /// Applies a verdict that has arrived in place of the announcement of a window, and continues to wait for that.
-    pub(super) fn apply_verdict(&mut self, epoch: usize, verdict: &Verdict, net: &mut Net) -> Next {
+    /// Applies a verdict that has arrived in place of the announcement of a window.
+    pub fn apply_verdict(&mut self, epoch: usize, verdict: &Verdict, net: &mut Net) {
         let operator = verdict.operator;
-        self.with_watermark(operator, |watermark, _| watermark.verdict.clone_from(verdict));
+        self.with_watermark(operator, |watermark| watermark.verdict.clone_from(verdict));
         self.perform(Action::Judge { operator }, net);
-        self.state.split_inputs.unjudged.entry(operator).and_modify(|count| *count = count.saturating_sub(1));
-        for window in self.split_inputs.iter().flat_map(|it| &it.windows).filter(|it| it.operator == operator) {
-            send(&self.gate, &window.late, Marker::Complete, net);
+        self.state.unjudged.entry(operator).and_modify(|count| *count = count.saturating_sub(1));
+        for window in self.schedule.split_inputs.iter().flat_map(|it| &it.windows).filter(|it| it.operator == operator)
+        {
+            send(self.gate, &window.late, Marker::Complete, net);
         }
         if let Some(window) = verdict.open {
             self.perform(Action::Admit { operator, window }, net);
         }
-        self.gate.links_on(&self.schedule.scopes[epoch].control).for_each(|link| self.state.links[link].marker = None);
-        self.deliver(epoch, net);
+        self.gate.links_on(&self.schedule.scopes[epoch].control).for_each(|link| self.links[link].marker = None);
         net.again();
-        Next::Jump(0)
     }
 
     /// Admits the elements that wait at this partition for the window that starts at `start_ms`.
-    pub(super) fn admit_split(&mut self, epoch: usize, start_ms: u64, net: &mut Net) {
-        for input in self.split_inputs.clone().iter() {
-            let is_here = runs(self.plan, self.me, self.schedule.files[input.parser].role);
+    pub fn admit(&mut self, epoch: usize, start_ms: u64, net: &mut Net) {
+        for input in &self.schedule.split_inputs {
+            let is_here = runs(net.cx.plan, net.cx.me, self.schedule.files[input.parser].role);
             for SplitWindow { operator, size_ms, .. } in input.windows.iter().filter(|it| is_here && it.scope == epoch)
             {
                 self.perform(Action::Admit { operator: *operator, window: start_ms / size_ms }, net);
             }
         }
-    }
-
-    /// Delivers the elements of channels outside scopes. The late elements of a split file follow the order of their blocks.
-    pub(super) fn deliver_outer(&mut self, net: &mut Net) {
-        for index in 0..self.schedule.outer.len() {
-            let channel = self.schedule.outer[index].channel;
-            let links = self.gate.links_of_channel(channel);
-            if self.deliver_late(channel, &links, net) {
-                self.deliver_links(links, net);
-            }
-        }
-    }
-
-    /// Delivers the late elements of consecutive blocks. Returns false while the next block is incomplete.
-    fn deliver_late(&mut self, channel: u16, links: &Range<usize>, net: &mut Net) -> bool {
-        while let Some(block) = self.state.split_inputs.late_blocks.get(&channel).copied() {
-            let link = links.start + block % links.len();
-            self.deliver_links(link..link + 1, net);
-            if self.state.links[link].marker.take_if(|marker| *marker == Marker::Complete).is_none() {
-                return self.state.links[link].marker.is_some();
-            }
-            self.state.split_inputs.late_blocks.insert(channel, block + 1);
-        }
-        true
     }
 }
 

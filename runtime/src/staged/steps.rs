@@ -111,9 +111,13 @@ impl Staged {
         match step {
             Step::Cut => self.cut(epoch, net),
             Step::Follow => match self.announcement(epoch) {
-                Some(Marker::Verdict(verdict)) => self.apply_verdict(epoch, &verdict, net),
+                Some(Marker::Verdict(verdict)) => {
+                    self.split_files().apply_verdict(epoch, &verdict, net);
+                    self.deliver(epoch, net);
+                    Next::Jump(0)
+                }
                 Some(Marker::Epoch(number)) => {
-                    self.admit_split(epoch, number, net);
+                    self.split_files().admit(epoch, number, net);
                     self.begin(epoch, number, 0, Vec::new())
                 }
                 Some(Marker::Empty(number, gap, muted)) => self.begin(epoch, number, gap, muted),

@@ -34,6 +34,7 @@ struct Row<'r> {
 }
 
 impl<'r> Row<'r> {
+    #[inline]
     fn cell(self, at: usize, name: Option<&'r str>) -> Cell<'r> {
         let decimal = self.layout.decimals.get(at).copied().unwrap_or(self.layout.decimal);
         Cell { text: self.row.get(at).unwrap_or(""), at, name, decimal }
@@ -151,6 +152,7 @@ impl Cell<'_> {
         }
     }
 
+    #[inline]
     fn number<N: FromStr>(self, is_whole: bool) -> Result<N, Error> {
         // Most numbers are only digits, which mean the same in every notation.
         let digits = self.text.strip_prefix('-').unwrap_or(self.text);
@@ -159,6 +161,11 @@ impl Cell<'_> {
         {
             return Ok(number);
         }
+        self.formatted_number(is_whole)
+    }
+
+    #[inline(never)]
+    fn formatted_number<N: FromStr>(self, is_whole: bool) -> Result<N, Error> {
         let text = self.text.trim();
         if text.is_empty() {
             return Err(self.wrong("it is empty; use `Option<..>` to allow empty values"));

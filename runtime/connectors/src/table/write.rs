@@ -2,8 +2,9 @@
 
 use super::{Options, ascii, reader};
 use crate::{fail, listed, plain, sink};
-use csv::{QuoteStyle, WriterBuilder};
+use csv::{QuoteStyle, Writer, WriterBuilder};
 use serde::Serialize;
+use std::cell::{Cell, RefCell};
 use std::io::{self, Read};
 
 /// The first characters of a cell that spreadsheets evaluate.
@@ -69,6 +70,46 @@ pub fn encoded(path: &str, options: Options, element: &(impl Serialize + ?Sized)
     // Readers skip a blank row that has no quotes.
     let text = if ends_with_blank_row(&text, separator) { encode(QuoteStyle::Always) } else { text };
     if options.allows_formulas { text } else { without_formulas(&text, separator) }
+}
+
+/// The output of a [`Writer`], which lends it only by a shared reference.
+#[derive(Default)]
+struct Output(RefCell<Vec<u8>>);
+
+impl io::Write for Output {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0.get_mut().write(bytes)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// Appends the row of an element without creating a writer. Returns false if it needs [`encoded`], as it may be blank or invalid.
+pub fn append_plain(path: &str, options: Options, element: &(impl Serialize + ?Sized), out: &mut Vec<u8>) -> bool {
+    thread_local!(static LAST: Cell<Option<(u8, Box<Writer<Output>>)>> = const { Cell::new(None) });
+    let separator = separator(path, options);
+    let create =
+        || WriterBuilder::new().delimiter(separator).has_headers(false).flexible(true).from_writer(Output::default());
+    let mut writer = LAST.take().filter(|last| last.0 == separator).map_or_else(|| Box::new(create()), |last| last.1);
+    if writer.serialize(element).is_err() || writer.flush().is_err() {
+        return false;
+    }
+    let mut row = writer.get_ref().0.borrow_mut();
+    let is_blank = row.first().is_none_or(|first| !first.is_ascii_graphic() || *first == separator);
+    if !is_blank {
+        let has_signs = row.iter().any(|byte| !byte.is_ascii() || FORMULA_SIGNS.contains(&char::from(*byte)));
+        if has_signs && !options.allows_formulas {
+            out.extend(without_formulas(&row, separator))
+        } else {
+            out.extend_from_slice(&row)
+        }
+    }
+    row.clear();
+    drop(row);
+    LAST.set(Some((separator, writer)));
+    !is_blank
 }
 
 /// Returns whether the last line has only separators and white space.

@@ -146,3 +146,13 @@ fn pauses_are_waited_for_as_long_as_earlier_ones() {
     }
     assert_eq!(rounds_awaited(peer), STALLED_ROUNDS_MAX);
 }
+
+#[test]
+fn files_wait_until_the_peers_of_their_epochs_are_connected() {
+    let net = &mut nets()[0];
+    net.peers.depend_on(&net.cx, [0].into_iter());
+    for (peer, is_needed) in [(3, false), (1, true)] {
+        net.peers.set(peer, State::Disconnected);
+        assert_eq!(net.peers.is_congested(&net.cx), is_needed);
+    }
+}
