@@ -41,6 +41,11 @@ limit() {
   echo "$1" >"$group/cgroup.procs"
 }
 
+throttled() {
+  awk -v periods=$((1000 * elapsed_ms / period_us)) '$1 == "nr_throttled" { printf "%d %% ", 100 * $2 / periods }' \
+    "$cgroups/suki-jobs-$$-$1/cpu.stat"
+}
+
 fail() {
   cat ../log >&2
   exit 1
@@ -76,7 +81,8 @@ measure() {
   wait "${children[0]}" || fail
   children=()
   elapsed_ms=$((($(date +%s%N) - began) / 1000000))
-  echo "  $plan: ${#processes[@]} processes, $elapsed_ms ms"
+  echo "  $plan: ${#processes[@]} processes, $elapsed_ms ms; periods in which each used up its quota:" \
+    "$(for process in "${processes[@]}"; do throttled "$process"; done)"
   rm "${inputs[@]}"
   cd ..
 }

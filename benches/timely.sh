@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Compares the CPU time and memory of programs with epochs with those of timely dataflow. Both sides are in `benches/timely/`. They
 # run in turn on the same input files, over TCP on loopback, and must write the same rows. It needs an idle Linux machine, GNU time
-# and jq. The exit code is 1 if a goal is missed, and 2 if a run fails.
+# and jq. `join-1` runs beside DuckDB instead, which needs `pip install duckdb`.
+# The exit code is 1 if a goal is missed, and 2 if a run fails.
 #
 #     benches/timely.sh [WORKLOAD..]       all workloads in the table below by default
 #
@@ -27,7 +28,8 @@ keys-2              keys   keys_2    source     keys            2          1.2  
 search-1            graph  search_1  source     search          1          1.2   2.0
 search-2            graph  search_2  source     search          2          1.2   2.0
 ranks-1             links  ranks_1   source     ranks           1          -     -
-rounds-2            path   search_2  source     search          2          2.0   -'
+rounds-2            path   search_2  source     search          2          2.0   -
+join-1              orders orders    source     duckdb          1          -     -'
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -43,19 +45,22 @@ fail() {
 choose() {
     read -r workload input program plan timely processes time_goal memory_goal < <(awk -v name="$1" 'NR > 2 && $1 == name' <<<"$table") ||
         fail "there is no workload $1; see the table in $0"
-    built=$tools/$program-$plan
+    built=$tools/$program-$plan result=result.csv
+    [ "$program" != orders ] || result=top.csv
 }
 
-# Builds a program by running it on tiny inputs, and puts its executables and manifest into $built. All programs share a workspace,
-# so that the runtime is compiled once.
+# Builds a program by running it on tiny inputs, and copies its manifest and its executables, with their stamps, from the cache to $built.
 build() {
-    local name
-    touch words.txt keys.jsonl && echo 0,1 >edges.csv
-    "$suki_opt" run "$root/benches/timely/$program.ir" --plan "$plan" --max-machines "$processes" --out "$tools/workspace" &>log ||
-        fail "cannot build $program.ir"
-    mkdir -p "$built"
-    cp "$tools/workspace/manifest.json" "$built"
-    for name in $(jq -r '.processes[].name' "$built/manifest.json"); do cp "$SUKI_CACHE/target/release/$name" "$built"; done
+    local executable source=$root/benches/timely/$program.ir
+    [ -e "$source" ] || source=$root/benches/jobs/$program.ir
+    touch words.txt keys.jsonl {customer,orders,lineitem}.csv && echo 0,1 >edges.csv
+    rm -f "${SUKI_CACHE:?}/$program-$plan"-*/manifest.json
+    "$suki_opt" run "$source" --plan "$plan" --max-machines "$processes" &>log || fail "cannot build $program.ir"
+    local manifest=("$SUKI_CACHE/$program-$plan"-*/manifest.json)
+    install -D "${manifest[0]}" "$built/manifest.json"
+    for executable in "${manifest[0]%/*}"/.built/*/*/*; do
+        cat "$executable" "${manifest[0]%/*}/executable.stamp" | install /dev/stdin "$built/${executable##*/}"
+    done
 }
 
 # Runs COMMAND.. for up to two minutes, and appends its user time, system time and peak memory to the file `usage`.
@@ -69,7 +74,7 @@ run_suki() {
     local instances name member part
     instances=$(jq -r '.processes[] | "\(.name) \(range(.members)) \(range(.parts))"' "$built/manifest.json")
     mkdir addresses
-    await test -e result.csv | {
+    await test -e "$result" | {
         while read -r -u 3 name member part; do
             timed "$built/$name" --member "$member" --part "$part" --membership addresses --scratch addresses <&0 &
         done 3<<<"$instances"
@@ -90,11 +95,11 @@ run_timely() {
 
 # Runs SIDE once. Writes its sorted rows to SIDE.csv, and its total CPU seconds and MiB to SIDE.usage.
 measure() {
-    rm -rf result.csv addresses
+    rm -rf "$result" addresses
     : >usage 2>log
-    if [ "$1" = suki ]; then run_suki; else run_timely; fi
-    [ -s result.csv ] || fail "$workload: $1 has written no result"
-    LC_ALL=C sort result.csv >"$1.csv"
+    if [ "$1" = suki ]; then run_suki; elif [ "$timely" = duckdb ]; then python3 "$root/benches/jobs/orders.py" >usage; else run_timely; fi
+    [ -s "$result" ] || fail "$workload: $1 has written no result"
+    LC_ALL=C sort "$result" >"$1.csv"
     awk '{ seconds += $1 + $2; kib += $3 } END { print seconds, kib / 1024 }' usage >"$1.usage"
 }
 
@@ -124,7 +129,7 @@ done
 printf '%-20s %8s %8s %8s %10s %8s %8s\n' workload 'suki s' 'timely s' ratio 'suki MiB' timely ratio
 for name in "${workloads[@]}"; do
     choose "$name"
-    "$baseline" generate "$input"
+    if [ "$input" = orders ]; then awk -v job=orders -v rows=2000000 -f "$root/benches/jobs/inputs.awk"; else "$baseline" generate "$input"; fi
     for ((pair = 1; pair <= pairs; pair++)); do
         # The order alternates, so that a drift in speed favors neither side.
         if ((pair % 2 == 1)); then sides=(timely suki); else sides=(suki timely); fi

@@ -8,19 +8,11 @@ pub mod admin_address;
 pub use crate::durable::{
     Inspection, Origin, Outcome, ProcessMigration, StateMigration, StoredLocation, StoredProcess,
 };
-pub use crate::guard::DRAINING;
+pub use crate::guard::{DRAINING, is_draining};
 pub use crate::keep::SectionHeader;
 pub use crate::stage::{FILE as STAGE_FILE, Stage};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use std::sync::LazyLock;
-
-/// Returns whether a migration runs this process, as [`DRAINING`] states.
-pub fn is_draining() -> bool {
-    static IS_DRAINING: LazyLock<bool> = LazyLock::new(|| std::env::var_os(DRAINING).is_some());
-    on_simulated_machine!(machine => return machine.is_draining.get());
-    *IS_DRAINING
-}
 
 /// The file in the directory of a durable process that makes it refuse clients for as long as the file exists.
 ///

@@ -6,7 +6,7 @@ use super::schedule::{Entry, File, Kind};
 use super::split_input::SplitFiles;
 use super::steps::{Next, Step};
 use super::{Action, Handle, Staged, State, Watermark, runs};
-use crate::control::is_draining;
+use crate::guard::is_draining;
 use crate::limits::{LATE_AT_END_MAX, LATE_IN_A_ROW_MAX, PIECE_SENT_BYTES, QUIET_EVENTS_MAX, WITHHELD_ELEMENTS_MAX};
 use crate::log::Level;
 use crate::{Net, answers};

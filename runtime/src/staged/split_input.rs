@@ -15,7 +15,7 @@ use super::schedule::{Schedule, SplitInput, SplitWindow};
 use super::sources::is_congested;
 use super::steps::{send, send_message, send_to};
 use super::{Action, Handle, Operators, Position, Watermark, Windows, blocks, runs};
-use crate::control::is_draining;
+use crate::guard::is_draining;
 #[cfg(feature = "durable")]
 use crate::keep::{KeepError, Parts};
 use crate::limits::{BLOCK_BYTES, BLOCKS_AHEAD_MAX};
