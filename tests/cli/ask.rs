@@ -225,6 +225,22 @@ fn requests_take_effect_once_while_the_callee_changes_its_plan() {
     });
 }
 
+/// Each upgrade first runs the old executable on a copy of the state, which has the sessions of the running cart.
+#[test]
+#[ignore = "slow: waits for processes"]
+fn requests_take_effect_once_while_the_asker_is_upgraded() {
+    let (program, folder) = (in_rust("suki-ask"), fresh("ask-dry-run"));
+    let [_inventory, cart] = ["inventory", "cart"].map(|name| durable(&program, name, &folder, AS_WRITTEN));
+    check_exactly_once(&cart, "copied", || {
+        for number in 1..=3 {
+            let next = crate::support::numbered(&program, "ask", number);
+            let mut migrate = crate::support::command(&["migrate", "cart-state", "--live", "--to"]);
+            let migrated = crate::support::run(migrate.arg(next).args(AS_WRITTEN).current_dir(&folder));
+            assert_eq!(migrated.code, 0, "{migrated:?}");
+        }
+    });
+}
+
 /// Crashes an inventory that has a request in its socket, and starts one without its state.
 fn check_undecided(test: &str, flags: &[&str]) {
     let (program, folder) = (in_rust("suki-ask"), fresh(test));
