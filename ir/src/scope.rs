@@ -106,6 +106,15 @@ pub fn entered(op: &Op) -> Option<TickId> {
     if let Op::Batch(tick) | Op::Window { tick, .. } = op { Some(*tick) } else { None }
 }
 
+/// Returns whether `op` is a `window` whose time is a literal, as in `|_| 0`. If its input ends, it is a *table*, which is never idle.
+pub fn has_constant_time(op: &Op) -> bool {
+    let Op::Window { time, .. } = op else { return false };
+    time.parsed().is_some_and(|closure| match &*closure.body {
+        syn::Expr::Block(body) => matches!(body.block.stmts[..], [syn::Stmt::Expr(syn::Expr::Lit(_), None)]),
+        body => matches!(body, syn::Expr::Lit(_)),
+    })
+}
+
 /// Returns the operators that reach `entry` through element-wise operators only, and are not element-wise themselves.
 pub fn origins(program: &Program, entry: OperatorId) -> Vec<OperatorId> {
     let (mut seen, mut found) = (BTreeSet::new(), BTreeSet::new());

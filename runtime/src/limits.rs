@@ -36,16 +36,18 @@ pub(crate) const BLOCK_BYTES: usize = 64 << 10;
 pub(crate) const BLOCKS_AHEAD_MAX: usize = 16;
 /// Encoded rows that a `write_to` in an epoch collects before it writes them.
 pub const SINK_BUFFER_BYTES: usize = 256 << 10;
-/// Late elements in a row after which a `window` warns.
-pub const LATE_IN_A_ROW_MAX: u64 = 1_000;
+/// Late elements after which a `window` warns, unless as many punctual ones have come between them.
+pub const LATE_IN_A_ROW_MAX: u64 = 100;
 /// The distance behind the watermark, in windows, at which a single late element causes a warning.
 pub const LATE_WINDOWS_MAX: u64 = 100;
 /// The distance beyond the largest time, in windows, by which a single element can advance the watermark.
 pub const JUMP_WINDOWS_MAX: u64 = 100;
 /// The jump in event time that the last element of an idle entry can make.
 pub const IDLE_JUMP_MS_MAX: u64 = 24 * 60 * 60 * 1_000;
-/// Late elements in a row at the end of the input that cause a warning.
-pub const LATE_AT_END_MAX: u64 = 2;
+/// The number by which the late elements of a whole input must outnumber the punctual ones to fail a job.
+pub const LATE_MAJORITY_MAX: i64 = 100;
+/// The silence of a table after which the clock warns that windows wait for it.
+pub const QUIET_TABLE_MS_MAX: u64 = 10_000;
 /// The elements that a durable clock holds back until their epoch closes. Beyond this number they enter it as they arrive.
 pub const WITHHELD_ELEMENTS_MAX: usize = 250_000;
 /// The longest gap, in windows, that is run for an output that needs every window.

@@ -291,9 +291,10 @@ impl Staged {
     /// Claims the outputs of the epochs that have not ended, and removes the late elements of an earlier run.
     fn prepare_outputs(&mut self, net: &mut Net) {
         let ended: Vec<bool> = (0..self.steps.len()).map(|scope| self.has_ended(scope)).collect();
-        self.each_sink(net, |sink| !ended[sink.scope], Sink::prepare);
+        let is_migrated = self.state.is_migrated;
+        self.each_sink(net, |sink| !ended[sink.scope], |sink, context| sink.prepare(is_migrated, context));
         for (role, path) in &self.schedule.late_files {
-            if runs(self.plan, self.me, *role) && !self.state.is_migrated {
+            if runs(self.plan, self.me, *role) && !is_migrated {
                 sink::once(path, || files::truncate(path)).unwrap_or_else(|why| net.fail(why));
             }
         }
@@ -311,7 +312,7 @@ impl Staged {
                 let (kind, blocks) = (self.schedule.scopes[place.scope].kind, net.cx.storage.blocks());
                 self.operators.visit(place.operator, &mut |handle| {
                     let Handle::Rows(rows) = handle else { return };
-                    let mut context = sink::Context { operator: place.operator, rows, kind, blocks };
+                    let mut context = sink::Context { operator: place.operator, rows, kind, blocks, net };
                     action(sink, &mut context).unwrap_or_else(|why| net.fail(why));
                 });
             }

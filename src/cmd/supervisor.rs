@@ -87,6 +87,9 @@ pub fn advice(error: &Error) -> (Exit, Option<String>) {
             "its peers know a later state of it. If it is a cluster member whose folder is empty or an old copy, move that folder out \
              of the data directory: the service then runs without it"
         }
+        Error::Exited { status, log, .. } if status.success() || log.is_empty() => {
+            "find out what has stopped the process, then repeat the command"
+        }
         Error::Exited { .. } => "these are the last lines of its log",
         Error::NoFinalSnapshot { .. } => {
             "no acknowledged request is lost; run this version once more and stop it before you upgrade"

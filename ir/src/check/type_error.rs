@@ -241,8 +241,8 @@ fn order_matters(name: &str, span: Span, operation: &str, of: &Ty) -> Diagnostic
     let (reason, suggestion) = match of.to_string().as_str() {
         "f32" | "f64" => (
             "rounding depends on the order",
-            "sum integers of a smaller unit, such as cents or microseconds; or remove `#[commutative]` and order the \
-             elements with `.arrival_order()`, or `.sort()` in a tick",
+            "sum integers of a smaller unit, such as cents; in a tick or epoch, use `float_sums` of `std::analytics`; \
+             outside epochs, remove `#[commutative]` and add `.arrival_order()`",
         ),
         _ => (
             "saturates at both ends, so the result depends on the order",

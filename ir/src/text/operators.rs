@@ -392,6 +392,9 @@ pub(super) fn meant<'a>(name: &str, flows: impl Iterator<Item = &'a str>) -> Opt
         ("send_partitioned", "demux"),
         ("for_each", "output"),
     ];
+    if matches!(name, "sort_by" | "sort_by_key" | "order_by") {
+        return Some("map the elements to `(key, value)`, then use `sort()`".into());
+    }
     if matches!(name, "tee" | "clone" | "split") {
         return Some("use the stream's name several times: each use receives all elements".into());
     }

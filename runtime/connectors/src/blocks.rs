@@ -3,6 +3,7 @@
 //! The position of such a source is a [`Prefix`] of its text, whereas one reader counts rows. After a change of plan, the first read
 //! converts one into the other.
 
+use crate::directory::{Files, files};
 use crate::position::{Checksum, Position, RowReader};
 use crate::text::{Bytes, Text};
 use crate::{ROW_BYTES_MAX, fail};
@@ -65,6 +66,8 @@ impl Prefix {
 /// The description that follows the text of a block.
 #[derive(Clone, Serialize, Deserialize)]
 struct Trailer<C> {
+    /// The file that contains the block.
+    path: String,
     /// The text up to the end of the block.
     prefix: Prefix,
     extent: Extent,
@@ -75,15 +78,25 @@ struct Trailer<C> {
 
 type Block<C> = (Vec<u8>, Trailer<C>);
 
-/// A file that is being cut.
+/// A function that opens one file of a source.
+type Open<'a, C> = &'a dyn Fn(&str) -> FileCutter<C>;
+
+/// The files of a source that is being cut. No block spans two of them.
 pub struct Cutter<C> {
+    current: Option<FileCutter<C>>,
+    files: Files,
+    prefix: Prefix,
+}
+
+/// A file that is being cut.
+pub struct FileCutter<C> {
+    path: String,
     text: Text<Bytes>,
     /// Bytes that have been read, from the start of a row on.
     buffer: Vec<u8>,
     /// The separator of a table, in which quoted cells may have line breaks.
     separator: Option<u8>,
     context: C,
-    prefix: Prefix,
     lines: u64,
 }
 
@@ -99,19 +112,19 @@ pub struct Source<'a, C> {
 /// Implements the `read` of a connector, if its file is split. Otherwise returns `None`, and leaves a position that counts rows.
 pub fn read<T, C: Context<T>, R: RowReader<T>>(
     Source { path, taken, checksum, prefix, cutter }: Source<'_, C>,
-    open: impl Fn() -> Cutter<C>,
-    reader: impl Fn(Vec<u8>, Extent, C) -> R,
+    open: Open<'_, C>,
+    reader: impl Fn(&str, Vec<u8>, Extent, C) -> R,
 ) -> Option<Vec<T>> {
-    let rows_of = |(text, trailer): Block<C>| reader(text, trailer.extent, trailer.context);
+    let rows_of = |(text, trailer): Block<C>| reader(&trailer.path, text, trailer.extent, trailer.context);
     let cut = |size: BlockSize| {
         let block = answers::io(|| {
-            let (is_open, cutter) = (cutter.is_some(), cutter.get_or_insert_with(|| Box::new(open())));
+            let (is_open, cutter) = (cutter.is_some(), cutter.get_or_insert_with(|| Box::new(Cutter::new(path))));
             if let Some(prefix) = prefix.filter(|_| !is_open) {
-                cutter.skip_prefix::<T>(path, prefix, drop);
+                cutter.skip_prefix::<T>(path, open, prefix, drop);
             }
             let block = match prefix.is_none() && *taken > 0 {
-                true => cutter.skip_rows(path, Position { taken: *taken, checksum: *checksum }, size, rows_of),
-                false => cutter.next_block::<T>(path, size(cutter.prefix.bytes)),
+                true => cutter.skip_rows(path, open, Position { taken: *taken, checksum: *checksum }, size, rows_of),
+                false => cutter.next_block::<T>(open, size(cutter.prefix.bytes)),
             };
             block.map_or_else(Vec::new, |(text, trailer)| joined(text, &trailer))
         });
@@ -127,7 +140,7 @@ pub fn read<T, C: Context<T>, R: RowReader<T>>(
     if let Some(prefix) = prefix.take_if(|_| served.is_none()) {
         let logged = answers::io(|| {
             let (mut count, mut sum) = (0_u64, Checksum::default());
-            open().skip_prefix::<T>(path, prefix, |block| {
+            Cutter::new(path).skip_prefix::<T>(path, open, prefix, |block| {
                 let mut rows = rows_of(block);
                 count += std::iter::from_fn(|| rows.advance_into(&mut sum)).count() as u64;
             });
@@ -149,26 +162,25 @@ fn separated<T: DeserializeOwned>(path: &str, mut block: Vec<u8>) -> (Vec<u8>, T
     (block, trailer)
 }
 
-impl Cutter<()> {
+impl FileCutter<()> {
     /// Opens a file in which each LF ends a row.
     pub fn of_lines(path: &str) -> Self {
-        Cutter::new(Vec::new(), Text::open(path, false), None, ())
+        FileCutter::new(path, Vec::new(), Text::open(path, false), None, ())
     }
 }
 
 impl<C> Cutter<C> {
-    /// Creates a cutter for the bytes in `buffer`, followed by `text`.
-    pub fn new(buffer: Vec<u8>, text: Text<Bytes>, separator: Option<u8>, context: C) -> Self {
-        Cutter { text, buffer, separator, context, prefix: Prefix::default(), lines: 0 }
+    fn new(path: &str) -> Self {
+        Cutter { current: None, files: files(path), prefix: Prefix::default() }
     }
 
     /// Passes the text that was cut before a restart to `visit`, and fails if it has changed.
-    fn skip_prefix<T>(&mut self, path: &str, prefix: Prefix, mut visit: impl FnMut(Block<C>))
+    fn skip_prefix<T>(&mut self, path: &str, open: Open<'_, C>, prefix: Prefix, mut visit: impl FnMut(Block<C>))
     where
         C: Context<T>,
     {
         while self.prefix.bytes < prefix.bytes
-            && let Some(block) = self.next_block::<T>(path, REREAD_BYTES.min(prefix.bytes - self.prefix.bytes) as usize)
+            && let Some(block) = self.next_block::<T>(open, REREAD_BYTES.min(prefix.bytes - self.prefix.bytes) as usize)
         {
             visit(block);
         }
@@ -183,6 +195,7 @@ impl<C> Cutter<C> {
     fn skip_rows<T, R: RowReader<T>>(
         &mut self,
         path: &str,
+        open: Open<'_, C>,
         position: Position,
         size: BlockSize,
         rows_of: impl Fn(Block<C>) -> R,
@@ -199,29 +212,50 @@ impl<C> Cutter<C> {
                     trailer.rows_taken += 1;
                     return Some(sum);
                 }
-                let block = self.next_block::<T>(path, size(self.prefix.bytes))?;
+                let block = self.next_block::<T>(open, size(self.prefix.bytes))?;
                 current = Some((rows_of(block.clone()), block));
             }
         });
         current.map(|(_, block)| block)
     }
 
-    /// Returns the next block, which has at least `size` bytes unless it is the last one.
-    fn next_block<T>(&mut self, path: &str, size: usize) -> Option<Block<C>>
+    /// Returns the next block, which has at least `size` bytes unless it is the last one of its file.
+    fn next_block<T>(&mut self, open: Open<'_, C>, size: usize) -> Option<Block<C>>
     where
         C: Context<T>,
     {
+        loop {
+            if let Some(block) = self.current.as_mut().and_then(|file| file.cut::<T>(size, &mut self.prefix)) {
+                return Some(block);
+            }
+            self.current = Some(open(&self.files.next()?));
+        }
+    }
+}
+
+impl<C> FileCutter<C> {
+    /// Creates a cutter for the bytes in `buffer`, followed by `text`.
+    pub fn new(path: &str, buffer: Vec<u8>, text: Text<Bytes>, separator: Option<u8>, context: C) -> Self {
+        FileCutter { path: path.into(), text, buffer, separator, context, lines: 0 }
+    }
+
+    /// Returns the next block, and adds it to `prefix`.
+    fn cut<T>(&mut self, size: usize, prefix: &mut Prefix) -> Option<Block<C>>
+    where
+        C: Context<T>,
+    {
+        let path = self.path.clone();
         let end =
             self.fill(size).unwrap_or_else(|why| fail(&format!("{path}, from line {} on: {why}", self.lines + 1)));
         let rest = self.buffer.split_off(end);
         let text = Some(std::mem::replace(&mut self.buffer, rest)).filter(|text| !text.is_empty())?;
         let extent = Extent { lines_before: self.lines, is_continued: !self.buffer.is_empty() };
         let context = self.context.clone();
-        self.context.skip(path, &text, extent);
-        self.prefix.extend(&text);
+        self.context.skip(&path, &text, extent);
+        prefix.extend(&text);
         let lone_returns = |_| memchr_iter(b'\r', &text).filter(|at| text.get(at + 1) != Some(&b'\n')).count();
         self.lines += (memchr_iter(b'\n', &text).count() + self.separator.map_or(0, lone_returns)) as u64;
-        Some((text, Trailer { prefix: self.prefix, extent, context, rows_taken: 0 }))
+        Some((text, Trailer { path, prefix: *prefix, extent, context, rows_taken: 0 }))
     }
 
     /// Reads until the buffer has a block of at least `size` bytes and a byte behind it, or the rest of the file. Returns its length.

@@ -1,6 +1,6 @@
 //! Files with a JSON value on each line.
 
-use crate::blocks::{self, Cutter, Extent, Prefix, Source};
+use crate::blocks::{self, Cutter, Extent, FileCutter, Prefix, Source};
 use crate::position::{Checksum, Resumed, RowReader, advance};
 use crate::text::{Bytes, Text};
 use crate::{ROW_BYTES_MAX, excerpt, fail, line_of, sink, type_name};
@@ -49,12 +49,12 @@ impl JsonLinesConnector {
     /// The file cannot be read, or a line is no `T`.
     pub fn read<T: Serialize + DeserializeOwned>(&mut self) -> Vec<T> {
         let JsonLinesConnector { path, taken, checksum, prefix, open, cutter } = self;
-        let reader = |text, extent, ()| Lines::new(path, Text::decoded(text), extent);
-        let split = blocks::read(Source { path, taken, checksum, prefix, cutter }, || Cutter::of_lines(path), reader);
+        let reader = |path: &str, text, extent, ()| Lines::new(path, Text::decoded(text), extent);
+        let split = blocks::read(Source { path, taken, checksum, prefix, cutter }, &FileCutter::of_lines, reader);
         split.unwrap_or_else(|| {
             advance(taken, checksum, |position, count| {
-                let whole = || Lines::new(path, Text::open(path, false), Extent::default());
-                open.get_or_insert_with(|| Resumed::at::<T>(path, position, whole())).piece(|it| it.len() >= count)
+                let whole = |path: &str| Lines::new(path, Text::open(path, false), Extent::default());
+                open.get_or_insert_with(|| Resumed::at::<T>(path, position, whole)).piece(whole, |it| it.len() >= count)
             })
         })
     }

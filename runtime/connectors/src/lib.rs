@@ -10,8 +10,10 @@
 
 mod blocks;
 mod command;
+mod directory;
 mod feed;
 mod form;
+mod gzip;
 mod json_lines;
 mod limits;
 mod lines;

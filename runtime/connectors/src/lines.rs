@@ -1,6 +1,6 @@
 //! Text files with one `String` on each line.
 
-use crate::blocks::{self, Cutter, Extent, Prefix, Source};
+use crate::blocks::{self, Cutter, Extent, FileCutter, Prefix, Source};
 use crate::position::{Checksum, Resumed, RowReader, advance};
 use crate::text::{Bytes, Text};
 use crate::{ROW_BYTES_MAX, excerpt, fail, sink, stdout};
@@ -42,12 +42,13 @@ impl LinesConnector {
     /// Panics if the file cannot be read, if a line is not valid text, or if `T` is not `String`.
     pub fn read<T: 'static>(&mut self) -> Vec<T> {
         let LinesConnector { path, taken, checksum, prefix, open, cutter } = self;
-        let reader = |text, extent, ()| Reader::new(path, Text::decoded(text), extent);
-        let split = blocks::read(Source { path, taken, checksum, prefix, cutter }, || Cutter::of_lines(path), reader);
+        let reader = |path: &str, text, extent, ()| Reader::new(path, Text::decoded(text), extent);
+        let split = blocks::read(Source { path, taken, checksum, prefix, cutter }, &FileCutter::of_lines, reader);
         let lines = split.unwrap_or_else(|| {
             advance(taken, checksum, |position, count| {
-                let (whole, mut bytes) = (|| Reader::new(path, Text::open(path, false), Extent::default()), 0);
-                open.get_or_insert_with(|| Resumed::at(path, position, whole())).piece(|piece: &[String]| {
+                let (whole, mut bytes) =
+                    (|path: &str| Reader::new(path, Text::open(path, false), Extent::default()), 0);
+                open.get_or_insert_with(|| Resumed::at(path, position, whole)).piece(whole, |piece: &[String]| {
                     bytes += piece.last().map_or(0, String::len);
                     piece.len() >= count || bytes >= PIECE_BYTES
                 })

@@ -3,6 +3,7 @@
 //! A durable process resumes a file by skipping that many rows. The checksum detects a file that was replaced meanwhile. It covers
 //! the content of rows and not the bytes of the file, so rows can be appended, and line ends or the encoding can change.
 
+use crate::directory::{Files, files};
 use crate::{fail, piece_elements, type_name};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -62,30 +63,48 @@ pub trait RowReader<T> {
     }
 }
 
-/// A reader of a whole file, with the checksum of its rows so far.
-pub struct Resumed<R>(R, Checksum);
+/// A reader of all files of a source, with the checksum of their rows so far. The `open` of its methods opens one file.
+pub struct Resumed<R> {
+    rows: Option<R>,
+    files: Files,
+    checksum: Checksum,
+}
 
 impl<R> Resumed<R> {
     /// Skips the rows before `position`. They are not parsed, because they have been accepted already.
-    pub fn at<T>(path: &str, position: Position, mut rows: R) -> Box<Self>
+    pub fn at<T>(path: &str, position: Position, open: impl Fn(&str) -> R) -> Box<Self>
     where
         R: RowReader<T>,
     {
-        let mut checksum = Checksum::default();
-        position.seek(path, || rows.advance_into(&mut checksum));
-        Box::new(Resumed(rows, checksum))
+        let mut reader = Resumed { rows: None, files: files(path), checksum: Checksum::default() };
+        position.seek(path, || reader.advance::<T>(&open).is_some().then_some(reader.checksum));
+        Box::new(reader)
+    }
+
+    /// Moves to the next row, and returns the reader of its file.
+    #[inline]
+    fn advance<T>(&mut self, open: impl Fn(&str) -> R) -> Option<&R>
+    where
+        R: RowReader<T>,
+    {
+        while self.rows.as_mut().and_then(|rows| rows.advance_into(&mut self.checksum)).is_none() {
+            self.rows = Some(open(&self.files.next()?));
+        }
+        self.rows.as_ref()
     }
 
     /// Reads elements until the piece `is_full`, and returns it with the checksum after it.
-    pub fn piece<T>(&mut self, mut is_full: impl FnMut(&[T]) -> bool) -> (Vec<T>, Option<u64>)
+    pub fn piece<T>(&mut self, open: impl Fn(&str) -> R, mut is_full: impl FnMut(&[T]) -> bool) -> (Vec<T>, Option<u64>)
     where
         R: RowReader<T>,
     {
-        let (Resumed(rows, checksum), mut piece) = (self, Vec::new());
-        while !is_full(&piece) && rows.advance_into(checksum).is_some() {
+        let mut piece = Vec::new();
+        while !is_full(&piece)
+            && let Some(rows) = self.advance::<T>(&open)
+        {
             piece.push(rows.element());
         }
-        (piece, Some(checksum.0))
+        (piece, Some(self.checksum.0))
     }
 }
 

@@ -10,7 +10,7 @@ mod spaces;
 mod unquoted;
 mod write;
 
-use crate::blocks::{self, Context, Cutter, Extent, Prefix, Source};
+use crate::blocks::{self, Context, Cutter, Extent, FileCutter, Prefix, Source};
 use crate::fail;
 use crate::position::{Checksum, Resumed, RowReader, advance};
 use crate::text::{Bytes, Text};
@@ -114,20 +114,22 @@ impl CsvConnector {
     /// The file cannot be read, or a row is no `T`, or could be several.
     pub fn read<T: Serialize + DeserializeOwned>(&mut self) -> Vec<T> {
         let CsvConnector { path, options, taken, checksum, prefix, open, cutter } = self;
-        let is_resumed = *taken > 0;
-        let open_cutter = || {
-            let (sample, text, preamble) = Preamble::open::<T>(path, *options, is_resumed);
-            Cutter::new(sample, text, Some(preamble.layout.separator), preamble)
+        // The position in a directory does not show which of its files have been accepted.
+        let resumed = (*taken > 0).then_some(path.as_str());
+        let open_cutter = |path: &str| {
+            let (sample, text, preamble) = Preamble::open::<T>(path, *options, resumed == Some(path));
+            FileCutter::new(path, sample, text, Some(preamble.layout.separator), preamble)
         };
-        let reader = |text, extent, preamble| {
+        let reader = |path: &str, text, extent, preamble| {
             let mut rows = Rows::new(path, Vec::new(), Text::decoded(text), extent, preamble);
             rows.skip_header(true);
             rows
         };
-        blocks::read(Source { path, taken, checksum, prefix, cutter }, open_cutter, reader).unwrap_or_else(|| {
+        blocks::read(Source { path, taken, checksum, prefix, cutter }, &open_cutter, reader).unwrap_or_else(|| {
             advance(taken, checksum, |position, count| {
-                let resume = || Resumed::at::<T>(path, position, Rows::open::<T>(path, *options, position.taken > 0));
-                open.get_or_insert_with(resume).piece(|piece| piece.len() >= count)
+                let whole = |path: &str| Rows::open::<T>(path, *options, resumed == Some(path));
+                open.get_or_insert_with(|| Resumed::at::<T>(path, position, whole))
+                    .piece(whole, |piece| piece.len() >= count)
             })
         })
     }

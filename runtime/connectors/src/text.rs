@@ -1,15 +1,12 @@
 //! Files as UTF-8, whatever they were saved in, read in pieces.
 
-use crate::fail;
+use crate::{fail, gzip};
 use encoding_rs::{Decoder, DecoderResult, Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
-use flate2::read::MultiGzDecoder;
 use std::fs::File;
-use std::io::{self, BufRead, Cursor, Read};
+use std::io::{self, BufRead, BufReader, Cursor, Read};
 
 /// Bytes that are read at once, and those that tell how a file is encoded.
 const PIECE_BYTES: usize = 64 << 10;
-
-const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 
 /// The bytes of a file, after decompression.
 pub type Bytes = Box<dyn Read + Send + Sync>;
@@ -17,9 +14,9 @@ pub type Bytes = Box<dyn Read + Send + Sync>;
 /// Decompresses a file that begins like gzip, whatever its name. Reading fails if it is truncated or corrupt.
 fn decompressed(mut file: impl Read + Send + Sync + 'static) -> io::Result<Bytes> {
     let mut magic = Vec::new();
-    file.by_ref().take(GZIP_MAGIC.len() as u64).read_to_end(&mut magic)?;
-    let (is_gzip, all) = (magic == GZIP_MAGIC, Cursor::new(magic).chain(file));
-    Ok(if is_gzip { Box::new(MultiGzDecoder::new(all)) } else { Box::new(all) })
+    file.by_ref().take(gzip::MAGIC.len() as u64).read_to_end(&mut magic)?;
+    let (is_gzip, all) = (magic == gzip::MAGIC, Cursor::new(magic).chain(file));
+    Ok(if is_gzip { Box::new(gzip::Members::new(BufReader::with_capacity(PIECE_BYTES, all))) } else { Box::new(all) })
 }
 
 /// The text of a file, as UTF-8 without a byte order mark.
@@ -97,7 +94,7 @@ impl<R: Read> Text<R> {
 const OTHERS: [(&[u8], &str); 4] = [
     (b"PK\x03\x04", "a workbook or archive, not text: save the sheet as CSV"),
     (&[0xd0, 0xcf, 0x11, 0xe0], "a legacy workbook, not text: save the sheet as CSV"),
-    (&GZIP_MAGIC, "compressed twice: decompress it once"),
+    (&gzip::MAGIC, "compressed twice: decompress it once"),
     (b"PAR1", "a Parquet file, not text: read it with `parquet(\"..\")`"),
 ];
 

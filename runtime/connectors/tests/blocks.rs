@@ -128,3 +128,43 @@ fn rows_without_quotes_are_read_alike_by_both_readers() {
         assert_eq!(fast, general, "{text:?}");
     }
 }
+
+fn directory(name: &str, files: &[(&str, &str)]) -> String {
+    let path = format!("{}/blocks-{name}", env!("CARGO_TARGET_TMPDIR"));
+    let _ = std::fs::remove_dir_all(&path);
+    std::fs::create_dir(&path).expect("the folder can be written");
+    files.iter().for_each(|(file, text)| drop(saved(&format!("{name}/{file}"), text.as_bytes())));
+    path
+}
+
+#[test]
+fn a_directory_is_read_in_the_order_of_its_numbers() {
+    let files = [("10.csv", "n;m\n3;4\n"), ("9.csv", "n,m\n1,2"), ("0.csv", ""), ("_SUCCESS", "x"), (".3.part", "x")];
+    let table = csv(&directory("parts", &files));
+    assert_eq!(table.clone().read::<(u8, u8)>(), [(1, 2), (3, 4)]);
+    assert!(check(&table, CsvConnector::read::<(u8, u8)>, true));
+    let path = directory("parts", &[("a.log.1", "1\n2"), ("a.log.2", "\u{feff}3\n")]);
+    assert_eq!(json_lines(&path).read::<u8>(), [1, 2, 3]);
+    assert!(check(&lines(&path), LinesConnector::read::<String>, true));
+    assert!(csv(&directory("parts", &[])).read::<u8>().is_empty());
+}
+
+#[test]
+fn a_restart_accepts_only_valid_files_behind_its_position() {
+    for (added, expected) in [
+        (("6.csv", "n\n6\n"), "Ok([6])"),
+        (("4.csv", "4\n"), "has changed"),
+        (("6.csv", "6x\n7\n"), "6.csv, line 1"),
+        (("README.md", "6\n"), "different extensions"),
+    ] {
+        let mut whole = csv(&directory("grown", &[("5.csv", "5\n")]));
+        let mut split = whole.clone();
+        whole.read::<u8>();
+        blocks::cut(SIZES[0], || drop(split.read::<u8>()));
+        directory("grown", &[("5.csv", "5\n"), added]);
+        for mut resumed in [whole.clone(), split.clone()] {
+            let found = outcome(|| Some(resumed.read::<u8>()).filter(|piece| !piece.is_empty()));
+            assert!(format!("{found:?}").contains(expected), "{found:?}");
+        }
+    }
+}

@@ -331,7 +331,7 @@ fn gzip(text: &str) -> Vec<u8> {
 
 #[test]
 fn all_members_of_a_gzip_file_are_read() {
-    let path = file("members.gz", [gzip("\u{feff}1\r\n2"), gzip("3\n")].concat());
+    let path = file("members.gz", [gzip("\u{feff}1\r\n2"), gzip("3\n"), vec![0; 512]].concat());
     assert_eq!(json_lines(&path).read::<u64>(), [1, 23]);
     assert_eq!(csv(&path).read::<u64>(), [1, 23]);
     assert_eq!(suki_connectors::lines(&path).read::<String>(), ["1", "23"]);
@@ -343,10 +343,11 @@ fn a_damaged_gzip_file_is_refused() {
     let mut flipped = whole.clone();
     flipped[whole.len() - 6] ^= 1;
     for (damaged, cause) in [
-        (&whole[..5], "end of file"),
-        (&whole[..whole.len() * 3 / 4], "incomplete"),
-        (&whole[..whole.len() - 1], "end of file"),
+        (&whole[..5], "truncated"),
+        (&whole[..whole.len() * 3 / 4], "truncated"),
+        (&whole[..whole.len() - 1], "truncated"),
         (&flipped[..], "checksum"),
+        (&[&whole[..], &[0], &whole[..]].concat()[..], "other data"),
     ] {
         let path = file("damaged.gz", damaged);
         let (mut json, mut table, mut lines) = (json_lines(&path), csv(&path), suki_connectors::lines(&path));
@@ -358,4 +359,13 @@ fn a_damaged_gzip_file_is_refused() {
             assert!(why.contains("damaged.gz") && why.contains(cause), "{why}");
         }
     }
+}
+
+#[test]
+fn non_finite_floats_and_long_quoted_cells_are_read_as_written() {
+    let (long, mut text) = ("1,a\n".repeat(1 << 16), Vec::new());
+    let rows = [order(1, "a", f64::NAN), order(2, "b", f64::INFINITY), order(3, &long, f64::NEG_INFINITY)];
+    rows.iter().for_each(|row| suki_runtime::staged::Format::encode(&csv(""), row, row.id == 1, &mut text));
+    let found = csv(&file("non-finite.csv", text)).read::<Order>();
+    assert!(found[0].price.is_nan() && found[1..] == rows[1..]);
 }

@@ -202,6 +202,25 @@ pub fn truncate(path: &Path) -> io::Result<()> {
     on_disk(|| if disk::is_file(path) { File::create(path)?.sync_with_metadata() } else { Ok(()) })
 }
 
+/// Returns the numbers of the epochs that have a file with this `extension` in `directory`.
+pub fn published_numbers(directory: &Path, extension: &str) -> io::Result<Vec<u64>> {
+    let number = |path: &PathBuf| {
+        let digits = path.file_name()?.to_str()?.strip_suffix(extension)?.strip_suffix('.')?;
+        digits.parse().ok().filter(|number: &u64| number.to_string() == digits)
+    };
+    let mut paths = Vec::new();
+    on_disk(|| disk::list(directory).map(|found| paths = found))?;
+    Ok(paths.iter().filter_map(number).collect())
+}
+
+/// Removes a published file, unless a consumer or a lost turn has done so.
+pub fn retract(path: &Path) -> io::Result<()> {
+    on_disk(|| match disk::remove_file(path) {
+        Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
+        _ => sync_directory(path),
+    })
+}
+
 /// Creates the directory for the files of several epochs.
 pub fn create_directory(path: &Path) -> io::Result<()> {
     on_disk(|| {
@@ -226,7 +245,7 @@ mod tests {
         Outcome, Scenario, acknowledge, acknowledged, assert_syncs_are_needed, ensure,
     };
 
-    /// Continues a durable run after its last logged turn. The first turn writes a window, and the second publishes it.
+    /// Continues a durable run after its last logged turn. The turns write a window, publish it, and retract another.
     fn write_window() -> Outcome {
         let (hidden, path, late) = (Path::new("new/nested/.0.part"), Path::new("new/nested/0.csv"), Path::new("late"));
         let (mut contents, mut unsynced, logged_turns) = (Contents::default(), Vec::new(), acknowledged());
@@ -244,13 +263,17 @@ mod tests {
             publish(hidden, contents, path, false, logged_turns == 1)?;
             acknowledge(2);
         }
+        if logged_turns < 3 {
+            retract(Path::new("stale"))?;
+            acknowledge(3);
+        }
         let found = (disk::read_to_string(path)?, disk::read_to_string(late)?);
-        ensure(found.0 == "rows" && found.1.is_empty(), found)
+        ensure(found.0 == "rows" && found.1.is_empty() && !disk::exists(Path::new("stale")), found)
     }
 
     #[test]
     fn a_window_in_new_nested_directories_survives_power_cuts() {
-        let prepare = || Ok(disk::write(Path::new("late"), "old")?);
+        let prepare = || Ok(["late", "stale"].iter().try_for_each(|name| disk::write(Path::new(name), "old"))?);
         let scenario = Scenario { prepare, run: write_window, recover: write_window };
         scenario.assert_recovers();
         assert_syncs_are_needed(&[scenario], &[("staged/files.rs", include_str!("files.rs"))]);

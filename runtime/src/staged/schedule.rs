@@ -204,6 +204,9 @@ pub struct Entry {
     /// Whether its input may pause for any time, which that of files does not.
     #[serde(default)]
     pub is_live: bool,
+    /// Whether it ends and has a constant time. It is then never idle, because all of its remaining elements would be late.
+    #[serde(default)]
+    pub is_table: bool,
 }
 
 /// A source that ends: a file or an external program.

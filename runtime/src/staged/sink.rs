@@ -6,11 +6,12 @@
 
 use super::files::{self, Claim, Contents, Hidden};
 use super::schedule::Kind;
-use crate::answers;
 use crate::limits::{BLOCK_BYTES, SINK_BUFFER_BYTES};
+use crate::log::Level;
 use crate::net::Blocks;
+use crate::{Net, answers};
 use serde::{Deserialize, Serialize};
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
 
 /// The destination of a `write_to` in an epoch.
@@ -119,6 +120,7 @@ pub struct Context<'a> {
     pub kind: Kind,
     /// The position of the log, if the process is durable and not replaying.
     pub blocks: Option<Blocks>,
+    pub net: &'a Net,
 }
 
 impl Context<'_> {
@@ -149,6 +151,15 @@ pub struct Sink {
     written: Contents,
     /// The sealed files that may not have been renamed.
     sealed: VecDeque<Sealed>,
+    /// The windows ahead that have a file from an earlier run.
+    #[serde(default)]
+    stale: BTreeSet<u64>,
+    /// Whether no window has closed since a migration. The files before the next one then belong to this run.
+    #[serde(default)]
+    is_migrated: bool,
+    /// Whether a stale file was reported since the process started.
+    #[serde(skip)]
+    has_warned: bool,
     #[serde(skip)]
     hidden: Hidden,
     #[serde(skip)]
@@ -172,7 +183,7 @@ impl Sink {
     }
 
     /// Creates and locks the directory or the hidden file, so that a wrong path is reported before the work is done.
-    pub fn prepare(&mut self, context: &mut Context<'_>) -> Result<(), String> {
+    pub fn prepare(&mut self, is_migrated: bool, context: &mut Context<'_>) -> Result<(), String> {
         let Some((hidden, path)) = context.paths(0, 0) else { return Ok(()) };
         if context.kind == Kind::Whole {
             once(&path, || {
@@ -182,7 +193,34 @@ impl Sink {
             })
         } else {
             let directory = path.parent().unwrap_or(&path);
-            once(directory, || files::create_directory(directory).and_then(|()| self.claim.take(directory)))
+            once(directory, || files::create_directory(directory).and_then(|()| self.claim.take(directory)))?;
+            self.is_migrated = is_migrated;
+            if context.kind != Kind::Batches {
+                let (extension, mut found) = (path.extension().unwrap_or_default().to_string_lossy(), Vec::new());
+                once(directory, || files::published_numbers(directory, &extension).map(|numbers| found = numbers))?;
+                let logged = answers::io(|| found.into_iter().flat_map(u64::to_le_bytes).collect());
+                self.stale = logged.as_chunks().0.iter().copied().map(u64::from_le_bytes).collect();
+            }
+            Ok(())
+        }
+    }
+
+    /// Warns if a window up to `number` retains the file of an earlier run. That run may have had other input, so the file stays.
+    pub fn report_stale(&mut self, number: u64, context: &Context<'_>) {
+        if std::mem::take(&mut self.is_migrated) {
+            self.stale = self.stale.split_off(&number);
+        }
+        while let Some(first) = self.stale.first().copied().filter(|first| *first <= number) {
+            self.stale.remove(&first);
+            if !std::mem::replace(&mut self.has_warned, true)
+                && let Some((_, path)) = context.paths(0, first)
+            {
+                let why = format!(
+                    "files of an earlier run, such as {}, remain among the results; empty that directory first to avoid this",
+                    path.display()
+                );
+                context.net.log_unless_replayed(Level::Warn, "stale_files", &why);
+            }
         }
     }
 
@@ -195,7 +233,17 @@ impl Sink {
     }
 
     /// Ends the file of the epoch `number`. An epoch without rows has none, unless it is a `whole`.
-    pub fn seal(&mut self, number: u64, context: &mut Context<'_>) -> Result<(), String> {
+    ///
+    /// If it `has_input`, it also supersedes the file of an earlier run when it has no rows.
+    pub fn seal(&mut self, number: u64, has_input: bool, context: &mut Context<'_>) -> Result<(), String> {
+        let is_superseded = (has_input || context.rows.has_any) && self.stale.remove(&number);
+        if is_superseded
+            && !context.rows.has_any
+            && let Some((_, path)) = context.paths(0, number)
+        {
+            once(&path, || files::retract(&path))?;
+        }
+        self.report_stale(number, context);
         if !std::mem::take(&mut context.rows.has_any) {
             if context.kind != Kind::Whole {
                 return Ok(());

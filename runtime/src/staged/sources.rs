@@ -7,7 +7,7 @@ use super::split_input::SplitFiles;
 use super::steps::{Next, Step};
 use super::{Action, Handle, Staged, State, Watermark, runs};
 use crate::guard::is_draining;
-use crate::limits::{LATE_AT_END_MAX, LATE_IN_A_ROW_MAX, PIECE_SENT_BYTES, QUIET_EVENTS_MAX, WITHHELD_ELEMENTS_MAX};
+use crate::limits::{PIECE_SENT_BYTES, QUIET_EVENTS_MAX, QUIET_TABLE_MS_MAX, WITHHELD_ELEMENTS_MAX};
 use crate::log::Level;
 use crate::{Net, answers};
 
@@ -124,12 +124,13 @@ impl Staged {
     /// Describes the entries of `windows`. At an idle one, event time continues from the largest time of all at the speed of the timer.
     fn views(&mut self, epoch: usize) -> Vec<View> {
         let Kind::Windows { idle_events, period_ms, .. } = self.schedule.scopes[epoch].kind else { return Vec::new() };
-        let ends: Vec<(u32, bool)> = self.entries(epoch).map(|it| (it.operator, self.has_entry_ended(it))).collect();
-        let largest_ms =
-            ends.iter().filter_map(|(operator, _)| self.with_watermark(*operator, |it, _| it.largest_ms)).max();
-        let views = ends.into_iter().filter_map(|(operator, has_ended)| {
+        let entries: Vec<(u32, bool, bool)> =
+            self.entries(epoch).map(|it| (it.operator, it.is_table, self.has_entry_ended(it))).collect();
+        let timed = entries.iter().filter(|(_, is_table, _)| !is_table);
+        let largest_ms = timed.filter_map(|(operator, ..)| self.with_watermark(*operator, |it, _| it.time_ms())?).max();
+        let views = entries.into_iter().filter_map(|(operator, is_table, has_ended)| {
             self.with_watermark(operator, |watermark, first| {
-                let is_idle = idle_events.is_some_and(|events| watermark.quiet_events > events);
+                let is_idle = !is_table && idle_events.is_some_and(|events| watermark.quiet_events > events);
                 // The first event may directly follow the last element.
                 let quiet_ms = u64::from(watermark.quiet_events.saturating_sub(1)).saturating_mul(period_ms);
                 let now_ms = largest_ms.filter(|_| is_idle).map_or(0, |it| it.saturating_add(quiet_ms));
@@ -143,7 +144,7 @@ impl Staged {
     /// Counts the timer events that entries of `windows` have been quiet for. Time under backpressure does not count.
     pub(super) fn check_idle(&mut self, net: &mut Net) {
         for epoch in 0..self.steps.len() {
-            let Kind::Windows { idle_events, .. } = self.schedule.scopes[epoch].kind else { continue };
+            let Kind::Windows { idle_events, period_ms, .. } = self.schedule.scopes[epoch].kind else { continue };
             if !std::mem::take(&mut self.state.positions[epoch].clock.has_fired) || is_congested(net) {
                 continue;
             }
@@ -154,8 +155,8 @@ impl Staged {
             let quiet = self
                 .entries(epoch)
                 .filter(|it| it.is_live && !self.has_entry_ended(it) && it.upstream.files.iter().all(is_quiet));
-            let quiet: Vec<(u32, String)> = quiet.map(|entry| (entry.operator, entry.name.clone())).collect();
-            for (operator, name) in quiet {
+            let quiet: Vec<_> = quiet.map(|entry| (entry.operator, entry.name.clone(), entry.is_table)).collect();
+            for (operator, name, is_table) in quiet {
                 let events = self.with_watermark(operator, |watermark, _| {
                     watermark.quiet_events = watermark.quiet_events.saturating_add(1);
                     if idle_events.is_some_and(|events| watermark.quiet_events > events) {
@@ -163,8 +164,11 @@ impl Staged {
                     }
                     watermark.quiet_events
                 });
-                if idle_events.is_none() && events == Some(QUIET_EVENTS_MAX) {
-                    let scope = &self.schedule.scopes[epoch].name;
+                let scope = &self.schedule.scopes[epoch].name;
+                if is_table && events.map(u64::from) == Some(QUIET_TABLE_MS_MAX.div_ceil(period_ms)) {
+                    let why = format!("windows of `{scope}` stay open until the source of the table `{name}` exits");
+                    net.log_unless_replayed(Level::Warn, "slow_table", &why);
+                } else if idle_events.is_none() && events == Some(QUIET_EVENTS_MAX) {
                     let why = format!("`{name}` gets no elements, so windows of `{scope}` stay open; see `idle_after`");
                     net.log_unless_replayed(Level::Info, "idle_entry", &why);
                 }
@@ -176,33 +180,14 @@ impl Staged {
     fn count_late(&mut self, epoch: usize, is_last: bool, net: &Net) {
         for (index, operator) in self.operators_of_entries(epoch).into_iter().enumerate() {
             let found = self.with_watermark(operator, |it, _| {
-                let jump = it.jump_ms.take().filter(|_| !std::mem::replace(&mut it.has_warned, true));
-                let outlier = it.outlier_ms.take().filter(|_| !std::mem::replace(&mut it.has_reported_outlier, true));
-                (std::mem::take(&mut it.late), it.late_in_a_row, it.largest_ms, jump, outlier, it.support)
+                (std::mem::take(&mut it.late), it.is_contradicted(), it.take_warnings(is_last))
             });
-            let Some((late, in_a_row, largest_ms, jump, outlier, support)) = found else { return };
+            let Some((late, is_contradicted, warnings)) = found else { return };
             self.state.progress.late += late;
-            self.state.progress.has_wrong_watermark |= is_last && support < 0;
+            self.state.progress.has_wrong_watermark |= is_last && is_contradicted;
             let name = self.entries(epoch).nth(index).map_or("", |entry| &entry.name);
-            if let Some((time_ms, next_ms)) = outlier {
-                let why = format!(
-                    "an element of `{name}` has the time {time_ms}, but the next has {next_ms}; it waits for its window, and does not \
-                     advance the watermark"
-                );
-                net.log_unless_replayed(Level::Warn, "time_jump", &why);
-            }
-            if let Some((time_ms, largest_ms)) = jump {
-                let why = format!(
-                    "an element of `{name}` with the time {time_ms} is late, after one with the time {largest_ms}; if that time is \
-                     wrong, filter it out before `window`"
-                );
-                net.log_unless_replayed(Level::Warn, "time_jump", &why);
-            }
-            let limit = if is_last { LATE_AT_END_MAX } else { LATE_IN_A_ROW_MAX };
-            if in_a_row >= limit && in_a_row.saturating_sub(late) < LATE_IN_A_ROW_MAX {
-                let why =
-                    format!("{in_a_row} elements of `{name}` in a row are late, after one with the time {largest_ms}");
-                net.log_unless_replayed(Level::Warn, "late_elements", &why);
+            for (event, why) in warnings {
+                net.log_unless_replayed(Level::Warn, event, &format!("in `{name}`, {why}"));
             }
         }
     }

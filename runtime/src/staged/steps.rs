@@ -89,6 +89,14 @@ impl Staged {
                 Next::End => {
                     *at = self.steps[epoch].len();
                     self.warn_of_carried(epoch, net);
+                    self.each_sink(
+                        net,
+                        |sink| sink.scope == epoch,
+                        |sink, context| {
+                            sink.report_stale(u64::MAX, context);
+                            Ok(())
+                        },
+                    );
                 }
                 Next::Yield(to) => {
                     *at = to;
@@ -174,6 +182,7 @@ impl Staged {
                 self.perform(Action::Close { tick, number }, net);
             }
         }
+        let has_input = self.state.positions[scope].gap == 0;
         self.each_sink(
             net,
             |sink| (sink.scope, sink.stage) == (scope, stage),
@@ -181,7 +190,7 @@ impl Staged {
                 if muted.contains(&context.operator) {
                     sink.discard(context);
                 }
-                sink.seal(number, context)
+                sink.seal(number, has_input, context)
             },
         );
         self.flush_split_outputs(net);

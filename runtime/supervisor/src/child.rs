@@ -43,6 +43,13 @@ impl Panic {
         }
     }
 
+    /// Returns whether it comes from a connector, or begins with `FILE:LINE: column` as in the parsers of imported programs.
+    fn is_about_input(&self) -> bool {
+        let place = self.why.split_once(": column ").and_then(|(place, _)| place.rsplit_once(':'));
+        place.is_some_and(|(_, line)| line.parse::<u64>().is_ok())
+            || self.at.split_once("connectors").is_some_and(|(_, rest)| rest.split('/').nth(1) == Some("src"))
+    }
+
     fn parse(line: &str) -> Option<Panic> {
         line.contains(r#""event":"panic""#).then(|| serde_json::from_str(line).ok())?
     }
@@ -137,6 +144,8 @@ impl ChildProcess {
             "ask_",
             "late_elements",
             "time_jump",
+            "slow_table",
+            "stale_files",
             "carried_elements",
         ];
         let mut bytes = Vec::new();
@@ -176,9 +185,8 @@ impl ChildProcess {
 
     /// Returns the panic message if a connector has ended the process. It explains the failure better than the log does.
     pub(crate) fn connector_failure(&self) -> Option<Vec<String>> {
-        let Panic { why, at, .. } = self.last_lines().iter().rev().find_map(|line| Panic::parse(line))?;
-        let (_, rest) = at.split_once("connectors")?;
-        (rest.split('/').nth(1) == Some("src")).then(|| why.lines().map(Into::into).collect())
+        let panic = self.last_lines().iter().rev().find_map(|line| Panic::parse(line))?;
+        panic.is_about_input().then(|| panic.why.lines().map(Into::into).collect())
     }
 
     /// Returns the cause of its exit: the last log line above the level `info`.

@@ -10,6 +10,7 @@ mod cart;
 mod composed;
 mod copy;
 mod into_program;
+mod lookup;
 #[rustfmt::skip]
 mod nexmark;
 mod paced;
@@ -20,6 +21,7 @@ fn main() -> std::process::ExitCode {
     match std::env::var("EXAMPLE").as_deref() {
         Ok("bfs") => suki::run(bfs::bfs),
         Ok("cart") => suki::run(cart::cart),
+        Ok("lookup") => suki::run(lookup::lookup),
         Ok("composed") => suki::run(composed::composed),
         Ok("copy") => suki::run(copy::copy),
         Ok("into_program") => suki::run(into_program::into_program),

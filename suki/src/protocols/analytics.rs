@@ -47,15 +47,14 @@ pub fn top<Item: Data + Ord, P: Batched>(items: Stream<Item, P>, count: usize) -
     best.flat_map(|best| best)
 }
 
-/// Returns the sum of each key in each epoch or tick. It adds in ascending order, so every plan rounds alike.
+/// Returns the sum of each key in each epoch or tick. It rounds only once, so the order does not matter.
 #[rustfmt::skip] // Closures are written as in the language's library.
 #[suki::flow]
 pub fn float_sums<Key: crate::Key + Ord, P: Batched>(values: Stream<(Key, f64), P>) -> Stream<(Key, f64), P> {
-    let keys = values.map(|(key, value)| (key, float_key(value)));
-    keys.sort()
-        .key_by(|(key, _)| key.clone())
-        .fold(|| 0.0f64, |sum, (_, value)| *sum += key_float(value))
+    values.key_by(|(key, _)| key.clone())
+        .fold(|| Vec::<(usize, i128)>::new(), #[commutative] |sum, (_, value)| add_to_exact_sum(sum, value))
         .entries()
+        .map(|(key, sum)| (key, round_exact_sum(&sum)))
 }
 
 #[cfg(test)]
@@ -67,6 +66,41 @@ mod tests {
         let values = [f64::NEG_INFINITY, -2.5, -1.0, -0.0, 0.0, 5e-324, 1.0, f64::INFINITY, f64::NAN.abs()];
         assert!(values.map(float_key).is_sorted_by(|x, y| x < y));
         assert_eq!(values.map(|value| key_float(float_key(value)).to_bits()), values.map(f64::to_bits));
+    }
+
+    #[track_caller]
+    fn check_sum(values: &[f64], expected: f64) {
+        let mut sum = Vec::new();
+        values.iter().for_each(|value| add_to_exact_sum(&mut sum, *value));
+        assert_eq!(format!("{:?}", round_exact_sum(&sum)), format!("{expected:?}"), "{values:?}");
+    }
+
+    /// The hardware rounds the sum of two floats correctly, and a pair that cancels must not change it.
+    #[test]
+    fn sums_are_rounded_once() {
+        let (tie, tiny, max) = (f64::EPSILON / 2.0, f64::MIN_POSITIVE, f64::MAX);
+        let sizes = [
+            0.0,
+            5e-324,
+            tiny.next_down(),
+            tiny,
+            tie,
+            0.1,
+            1.0,
+            1.0_f64.next_up(),
+            1e16,
+            1e292,
+            max,
+            f64::INFINITY,
+            f64::NAN,
+        ];
+        let values = [sizes, sizes.map(|size| -size)].concat();
+        for (x, y) in values.iter().flat_map(|x| values.iter().map(|y| (*x, *y))) {
+            check_sum(&[x, y], x + y);
+            check_sum(&[max, x, max, -max, y, -max], x + y + 0.0);
+        }
+        check_sum(&[1.0, tie, 5e-324], 1.0_f64.next_up());
+        check_sum(&[0.1; 10], 1.0);
     }
 
     #[test]

@@ -58,8 +58,10 @@ fn expected(times: &[u64]) -> BTreeMap<String, String> {
         write("visits", second, ended.map(|it| format!("{},{},{}", it[0] % 3, it[0], it.len())).collect());
         write("latest", second, within(second).rev().zip(0..2).map(|(time, rank)| format!("{rank},{time}")).collect());
         let sum = |key: u64| {
-            let shares = within(second).rev().filter(|time| **time % 2 == key).map(|time| 1.0 / *time as f64);
-            shares.reduce(|sum, share| sum + share).map(|sum| format!("{key},{}", sum.to_bits()))
+            // The scaled shares are integers, so their sum is exact.
+            let scale = (1_u128 << 100) as f64;
+            let shares = within(second).filter(|time| **time % 2 == key).map(|time| (scale / *time as f64) as u128);
+            shares.reduce(|sum, share| sum + share).map(|sum| format!("{key},{}", (sum as f64 / scale).to_bits()))
         };
         write("sums", second, (0..2).filter_map(sum).collect());
         if second % 60 == 0 {
@@ -137,6 +139,7 @@ fn check_migrations(back_end: BackEnd, name: &str, commands: impl Fn(&Path, &Pat
     fs::write(folder.join("table.csv"), "it is not read again").expect("it can be written");
     let finished = run(last.args(["--data", "state"]));
     assert!(finished.code == 0 && folder.join("state/before").exists(), "{finished:?}");
+    assert!(!finished.stderr.contains("files of an earlier run"), "{finished:?}");
     assert_eq!(published(&folder, &OUTPUTS), expected);
     left(&runs);
 }

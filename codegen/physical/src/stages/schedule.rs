@@ -147,9 +147,11 @@ impl Builder<'_> {
         let timer = period_ms.map(|period_ms| self.timer(format!("{}_clock", tick.name), tick.at, period_ms));
         let entry = |id: &OperatorId| {
             let (at, upstream) = self.entry_at_clock(*id).unwrap_or_else(|| (plan.at(*id), self.upstream(*id)));
+            let is_finite = self.stages.ends.is_finite[plan.input(*id, 0).index()];
             json!({
                 "operator": id.0, "name": plan.label(*id), "role": role(at), "upstream": upstream,
-                "is_finite": self.stages.ends.is_finite[plan.input(*id, 0).index()], "is_live": self.is_live(*id),
+                "is_finite": is_finite, "is_live": self.is_live(*id),
+                "is_table": is_finite && scope::has_constant_time(&written.operator(*id).op),
             })
         };
         let votes = self.operators(scope).filter(|id| written.operator(*id).op == Op::NextRound);

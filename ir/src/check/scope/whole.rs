@@ -2,7 +2,7 @@
 
 use crate::check::graph::Graph;
 use crate::check::place::Place;
-use crate::scope::{end_obstacle, ends, entered, is_finite_source, is_poll_timer};
+use crate::scope::{end_obstacle, ends, entered, has_constant_time, is_finite_source, is_poll_timer};
 use crate::{Code, Diagnostic, Kind, LocationId, Op, OperatorId, TickId, TickKind};
 use std::collections::BTreeSet;
 
@@ -29,8 +29,10 @@ pub(in crate::check) fn check(graph: &Graph, places: &[Place], broken: &[bool]) 
         uses[scope.index()].is_entered |= entered(op).is_some();
         uses[scope.index()].repeats |= *op == Op::NextRound;
     }
-    let mut found = endless_entries(graph, broken);
-    found.extend(program.operator_ids().filter(|id| !broken[id.index()]).filter_map(|id| unread_late(graph, id)));
+    let ends = ends(program);
+    let mut found = endless_entries(graph, broken, &ends);
+    found
+        .extend(program.operator_ids().filter(|id| !broken[id.index()]).filter_map(|id| unread_late(graph, id, &ends)));
     // An operator with an error may have been meant as the missing entry or `next_round`.
     let is_whole = !broken.contains(&true)
         && program.operator_ids().all(|id| graph.inputs(id).count() == graph.op(id).inputs.len());
@@ -71,12 +73,12 @@ fn reached(graph: &Graph, start: impl Fn(OperatorId) -> bool) -> Vec<Option<Oper
 }
 
 /// Reports the entries of `whole` whose end cannot be observed.
-fn endless_entries(graph: &Graph, broken: &[bool]) -> Vec<Diagnostic> {
+fn endless_entries(graph: &Graph, broken: &[bool], ends: &[bool]) -> Vec<Diagnostic> {
     let is_endless = |id: OperatorId| {
         let op = &graph.op(id).op;
         op.kind() == Kind::Source && !is_finite_source(op) && !is_poll_timer(graph.program, id, graph.consumers(id))
     };
-    let (ends, endless) = (ends(graph.program), reached(graph, is_endless));
+    let endless = reached(graph, is_endless);
     let report = |id: OperatorId| {
         let scope = entered(&graph.op(id).op).filter(|tick| graph.program.tick_kind(*tick) == TickKind::Whole)?;
         let input = graph.input(id, 0).filter(|input| !ends[input.index()])?;
@@ -109,9 +111,10 @@ fn blocked_end(graph: &Graph, id: OperatorId) -> Diagnostic {
     .help("use `#[durable]` instead of `persist_to`, `rounds` for a cycle, or a reliable hop")
 }
 
-fn unread_late(graph: &Graph, id: OperatorId) -> Option<Diagnostic> {
+fn unread_late(graph: &Graph, id: OperatorId, ends: &[bool]) -> Option<Diagnostic> {
     let Op::Window { tick, .. } = &graph.op(id).op else { return None };
-    (!graph.consumers(id).iter().any(|reader| graph.op(*reader).op == Op::Late)).then(|| {
+    let is_table = has_constant_time(&graph.op(id).op) && graph.input(id, 0).is_some_and(|input| ends[input.index()]);
+    (!is_table && !graph.consumers(id).iter().any(|reader| graph.op(*reader).op == Op::Late)).then(|| {
         let message = format!("late elements of `{}` are dropped", graph.tick_name(*tick));
         Diagnostic::new(Code::UnreadLate, graph.span(id), message)
             .label("nothing reads `late()` of this stream")

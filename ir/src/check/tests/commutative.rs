@@ -34,7 +34,7 @@ fn the_error_names_what_is_wrong() {
         r#"
             S0043 the step of `fold` is declared commutative, but `+=` on `f64` is not
             at #[commutative] |sum, r| *sum += r.value -- rounding depends on the order
-            help: sum integers of a smaller unit, such as cents or microseconds; or remove `#[commutative]` and order the elements with `.arrival_order()`, or `.sort()` in a tick
+            help: sum integers of a smaller unit, such as cents; in a tick or epoch, use `float_sums` of `std::analytics`; outside epochs, remove `#[commutative]` and add `.arrival_order()`
         "#,
     );
     check(

@@ -205,6 +205,8 @@ fn dropped_elements_and_partial_durability_are_warnings() {
     let warns = |statements: &str, code| check(&program(statements)).iter().any(|found| found.code == code);
     assert!(warns("let w = rows.window(pane, |row| row.0);", Code::UnreadLate));
     assert!(!warns("let w = rows.window(pane, |row| row.0); let _late = w.late();", Code::UnreadLate));
+    assert!(!warns("let w = rows.window(pane, |_| 0);", Code::UnreadLate));
+    assert!(warns("let w = p.interval(1s).window(pane, |_| 0);", Code::UnreadLate));
     assert!(warns("#[durable] process d; let x = all.send(d);", Code::PartlyDurable));
     assert!(!warns("#[durable] process d; let x = all.all_ticks().send(d);", Code::PartlyDurable));
 }
@@ -249,4 +251,17 @@ fn an_obstacle_to_the_end_of_the_input_is_a_warning() {
     );
     assert_eq!(obstacle(&format!("{logged} {timer} let z = y.batch(atom);")), None);
     assert_eq!(obstacle("let x = rows.send(q);"), None);
+}
+
+#[test]
+fn top_needs_a_total_order() {
+    valid("use std::analytics; let x = all.map(|row| row.0).top::<u64>(3);");
+    let floats = program("use std::analytics; let x = all.map(|row| row.0 as f64).top::<f64>(3);");
+    assert!(check(&floats).iter().any(|found| found.code == Code::NoKeyType));
+}
+
+#[test]
+fn a_duration_argument_is_in_milliseconds_within_a_closure() {
+    let (program, _) = valid("flow later(x, gap) { x.map(|row| row.0 + gap) } let x = all.later(2min);");
+    assert!(program.to_string().contains("row.0 + 120000"), "{program}");
 }

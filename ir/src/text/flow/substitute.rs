@@ -4,6 +4,7 @@ use crate::membership::CHANGE;
 use crate::text::bounds;
 use crate::text::fragment::Expression;
 use crate::text::groups::Tokens;
+use crate::text::literal::milliseconds;
 use crate::text::tokens::canonical;
 use crate::{Diagnostic, Quoted, Span};
 use proc_macro2::{TokenStream, TokenTree};
@@ -148,12 +149,15 @@ impl Finder<'_> {
         self.visit_expr(&tree);
     }
 
-    /// The text of the constant that a word stands for.
+    /// The text of the constant that a word stands for. Rust has no literals for durations, so they become milliseconds.
     fn constant(&self, word: &syn::Ident) -> Option<String> {
         let word = word.to_string();
         let constant = self.substitution.constants.get(&word).filter(|_| !self.shadowed.contains(&word))?;
         let plain = matches!(constant.tree, syn::Expr::Lit(_) | syn::Expr::Path(_) | syn::Expr::Paren(_));
         let text = constant.quoted.text();
+        if let Ok(duration_ms) = milliseconds(text, Span::NONE) {
+            return Some(duration_ms.to_string());
+        }
         Some(if plain { text.to_string() } else { format!("({text})") })
     }
 

@@ -136,6 +136,8 @@ fn operators() {
     check("let a = requests.mpa(|x| x);", &["S0005 mpa: unknown operator `mpa` (did you mean `map`?)"]);
     let unused = "it is a library protocol: add `use std::commit;` first";
     check("let a = requests.commit(leader);", &[&format!("S0005 commit: unknown operator `commit` ({unused})")]);
+    let by_key = "S0005 sort_by: unknown operator `sort_by` (map the elements to `(key, value)`, then use `sort()`)";
+    check("let a = requests.sort_by(|x| x);", &[by_key]);
     check("let a = requests.concat(requests);", &["S0005 concat: unknown operator `concat` (did you mean `union`?)"]);
     check(
         "let a = requests.frobnicate(1).gargle();",

@@ -179,8 +179,13 @@ impl Cell<'_> {
         plain.parse().map_err(|_| self.wrong(format!("`{text}` is not a valid {}", std::any::type_name::<N>())))
     }
 
-    /// Reads a floating-point number. Parsing alone would turn one that is too large into infinity.
-    fn finite<N: FromStr + Copy + Into<f64>>(self) -> Result<N, Error> {
+    /// Reads a floating-point number, or a word such as `inf` or `NaN`. Parsing alone would turn one that is too large into infinity.
+    fn float<N: FromStr + Copy + Into<f64>>(self) -> Result<N, Error> {
+        if !self.text.bytes().any(|byte| byte.is_ascii_digit())
+            && let Ok(word) = self.text.trim().parse()
+        {
+            return Ok(word);
+        }
         let number: N = self.number(false)?;
         if number.into().is_finite() {
             return Ok(number);
@@ -208,8 +213,8 @@ impl<'de> Deserializer<'de> for Cell<'_> {
         deserialize_u32() => visitor.visit_u32(self.number(true)?);
         deserialize_u64() => visitor.visit_u64(self.number(true)?);
         deserialize_u128() => visitor.visit_u128(self.number(true)?);
-        deserialize_f32() => visitor.visit_f32(self.finite()?);
-        deserialize_f64() => visitor.visit_f64(self.finite()?);
+        deserialize_f32() => visitor.visit_f32(self.float()?);
+        deserialize_f64() => visitor.visit_f64(self.float()?);
         deserialize_newtype_struct(_) => visitor.visit_newtype_struct(self);
     }
 

@@ -9,7 +9,7 @@ use std::io::{self, Read};
 
 /// The first characters of a cell that spreadsheets evaluate.
 const FORMULA_SIGNS: [char; 8] = ['=', '+', '-', '@', '\u{ff1d}', '\u{ff0b}', '\u{ff0d}', '\u{ff20}'];
-/// The buffer of the writer, which is created for each row.
+/// The initial buffer of the writer, which is created for each row.
 const BUFFER_BYTES: usize = 256;
 
 /// Appends an element to the table at `path`. Returns nothing to log.
@@ -58,13 +58,18 @@ fn separator(path: &str, options: Options) -> u8 {
 /// Returns the row of an element, after the names of its fields if it `has_header`.
 pub fn encoded(path: &str, options: Options, element: &(impl Serialize + ?Sized), has_header: bool) -> Vec<u8> {
     let (separator, mut builder) = (separator(path, options), WriterBuilder::new());
-    builder.delimiter(separator).has_headers(has_header).flexible(true).buffer_capacity(BUFFER_BYTES);
-    let mut encode = |quotes| {
-        let mut writer = builder.quote_style(quotes).from_writer(Vec::new());
-        let text = writer.serialize(element).map_err(|error| error.to_string());
-        text.and_then(|()| writer.into_inner().map_err(|error| error.to_string())).unwrap_or_else(|error| {
-            fail(&format!("{path}: an element is not a table row: {error}. `json_lines` accepts any element"))
-        })
+    builder.delimiter(separator).has_headers(has_header).flexible(true);
+    let mut capacity = BUFFER_BYTES;
+    let mut encode = |quotes| loop {
+        let mut writer = builder.quote_style(quotes).buffer_capacity(capacity).from_writer(Output::default());
+        let written = writer.serialize(element).and_then(|()| Ok(writer.flush()?));
+        match (written, writer.get_ref().0.take()) {
+            (Ok(()), text) => return text,
+            (Err(_), text) if !text.is_empty() => capacity *= 4,
+            (Err(error), _) => {
+                fail(&format!("{path}: an element is not a table row: {error}. `json_lines` accepts any element"))
+            }
+        }
     };
     let text = encode(QuoteStyle::Necessary);
     // Readers skip a blank row that has no quotes.
@@ -73,12 +78,15 @@ pub fn encoded(path: &str, options: Options, element: &(impl Serialize + ?Sized)
 }
 
 /// The output of a [`Writer`], which lends it only by a shared reference.
+///
+/// It accepts only one buffer for each row. The writer scans the rest of a quoted cell for each buffer, which would take quadratic time.
 #[derive(Default)]
 struct Output(RefCell<Vec<u8>>);
 
 impl io::Write for Output {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.0.get_mut().write(bytes)
+        let row = self.0.get_mut();
+        if row.is_empty() { row.write(bytes) } else { Err(io::ErrorKind::StorageFull.into()) }
     }
 
     fn flush(&mut self) -> io::Result<()> {
@@ -86,7 +94,7 @@ impl io::Write for Output {
     }
 }
 
-/// Appends the row of an element without creating a writer. Returns false if it needs [`encoded`], as it may be blank or invalid.
+/// Appends the row of an element without creating a writer. Returns false if it needs [`encoded`], as it may be blank, long or invalid.
 pub fn append_plain(path: &str, options: Options, element: &(impl Serialize + ?Sized), out: &mut Vec<u8>) -> bool {
     thread_local!(static LAST: Cell<Option<(u8, Box<Writer<Output>>)>> = const { Cell::new(None) });
     let separator = separator(path, options);

@@ -10,6 +10,49 @@ pub fn key_float(key: u64) -> f64 {
     f64::from_bits(if key >> 63 == 0 { !key } else { key ^ (1 << 63) })
 }
 
+/// Adds a float to an exact sum, which has the total of the signed significands for each exponent, in ascending order.
+fn add_to_exact_sum(sum: &mut Vec<(usize, i128)>, value: f64) {
+    let (exponent, fraction) = ((value.abs().to_bits() >> 52) as usize, i128::from(value.to_bits() % (1 << 52)));
+    let size = if exponent == 0 { fraction } else { fraction + (1 << 52) };
+    let term = match (exponent, value.is_sign_negative()) {
+        (0, true) if size == 0 => return,
+        (2_047, _) if value.is_nan() => (2_049, 0),
+        (2_047, true) => (2_048, 0),
+        (_, true) => (exponent.max(1), -size),
+        (_, false) => (exponent.max(1), size),
+    };
+    match sum.binary_search_by_key(&term.0, |other| other.0) {
+        Ok(at) => sum[at].1 += term.1,
+        Err(at) => sum.insert(at, term),
+    }
+}
+
+/// Returns the float nearest to an exact sum, with ties to even. The exponents from 2,047 on stand for `inf`, `-inf` and NaN.
+fn round_exact_sum(sum: &[(usize, i128)]) -> f64 {
+    let (lowest, highest) = match sum {
+        [] => return -0.0,
+        [.., (2_049, _)] | [.., (2_047, _), _] => return f64::NAN,
+        [.., (2_048, _)] => return f64::NEG_INFINITY,
+        [.., (2_047, _)] => return f64::INFINITY,
+        _ => (sum[0].0, sum[sum.len() - 1].0),
+    };
+    let carried = |(carry, last): (i128, usize), term: &(usize, i128)| {
+        ((carry >> (term.0 - last).min(127)) + term.1, term.0)
+    };
+    let sign = if sum.iter().fold((0, lowest), carried).0 < 0 { -1 } else { 1 };
+    let (mut bits, mut carry, mut terms) = (vec![false; lowest], 0i128, sum.iter().peekable());
+    while bits.len() <= highest || carry > 0 {
+        carry += terms.next_if(|term| term.0 == bits.len()).map_or(0, |term| sign * term.1);
+        bits.push(carry % 2 != 0);
+        carry >>= 1;
+    }
+    let exponent = bits.iter().rposition(|bit| *bit).unwrap_or(0).max(53) - 52;
+    let significand = bits[exponent..].iter().rev().fold(0u64, |high, bit| 2 * high + u64::from(*bit));
+    let rounds_up = bits[exponent - 1] && (significand % 2 == 1 || bits[lowest..exponent - 1].contains(&true));
+    let size = ((exponent as u64 - 1) << 52) + significand + u64::from(rounds_up);
+    f64::from_bits(size.min(f64::INFINITY.to_bits())).copysign(sign as f64)
+}
+
 /// Parses an RFC 3339 time, or a date in UTC, to milliseconds since 1970. Returns `None` for earlier times and other text.
 pub fn unix_ms(text: &str) -> Option<u64> {
     let field = |text: &str, start: usize, end: usize, separator: &str, limit: u64| {
