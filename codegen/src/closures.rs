@@ -190,7 +190,7 @@ impl Function<'_> {
         let place = format!(" {}", plan.source.place(self.closure.span()));
         let start = if start.is_empty() { scope.clone() } else { start };
         let body = match (&*body, &bind) {
-            (syn::Expr::Block(block), None) => {
+            (syn::Expr::Block(block), None) if block.label.is_none() => {
                 let statements = &block.block.stmts;
                 quote!(#(#statements)*)
             }
