@@ -176,7 +176,7 @@ impl JobProcess<'_> {
     }
 
     fn set_kills(&self, kills: u32) -> Result<()> {
-        disk::write(&self.kills_file(), kills.to_string()).context("write", &self.kills_file())
+        disk::write(&self.kills_file(), kills.to_string()).context("write", self.kills_file())
     }
 }
 
