@@ -39,7 +39,10 @@ static PLAN: Plan = Plan {
         channel("clock_to_sink", 0, 2),
         channel("votes", 1, 1),
     ],
-    timers: &[Timer { name: "sink_poll", role: 2, period_ms: 10 }],
+    timers: &[
+        Timer { name: "sink_poll", role: 2, period_ms: 10 },
+        Timer { name: "source_poll", role: 0, period_ms: 10 },
+    ],
     logs: &[],
 };
 
@@ -53,7 +56,7 @@ const SCHEDULE: &str = r#"{
         {"id": 1, "name": "step", "kind": {"rounds": {}}, "roles": [1], "clock": 0, "control": [5], "entries": [], "votes": [[1, 2]],
          "stages": [{"channels": [], "ticks": [[1, 2]], "loops": []}, {"channels": [1], "ticks": [], "loops": []}]}
     ],
-    "files": [{"operator": 0, "role": 0}], "sinks": [{"operator": 3, "role": 2, "scope": 0, "stage": 3}], "polls": [0],
+    "files": [{"operator": 0, "role": 0}], "sinks": [{"operator": 3, "role": 2, "scope": 0, "stage": 3}], "polls": [0, 1],
     "is_finite": true
 }"#;
 
