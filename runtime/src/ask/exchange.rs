@@ -25,7 +25,7 @@ process_local! {
 
 /// Lets the `ask` operators of the process on this thread use the network. Until then they only replay its log.
 ///
-/// A process that a migration runs stays offline. Its state may be a copy, which would take over the sessions of the original.
+/// A process that a migration runs stays offline. Its state may be a copy, which would resume the sessions of the original.
 pub(crate) fn attach(core: &Rc<Core>) {
     HOST.set(if crate::control::is_draining() { Weak::new() } else { Rc::downgrade(core) });
 }
