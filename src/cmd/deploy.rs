@@ -168,7 +168,7 @@ pub struct Args {
     #[command(flatten)]
     missing: MissingStreams,
 
-    /// Seconds to wait for pods to become ready, in each step of the rollout
+    /// Seconds to wait for pods to become ready, in each step of the rollout, or for a pod of a job to return
     #[arg(long, value_name = "S", default_value = "600")]
     timeout: u64,
 

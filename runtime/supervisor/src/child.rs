@@ -135,19 +135,6 @@ impl ChildProcess {
 
     /// Reports the new lines of its log that the user must see: plain text, failed requests, and the warnings of `ask`.
     pub(crate) fn forward_log(&mut self, report: &dyn Fn(Progress<'_>)) {
-        const SHOWN_EVENTS: &[&str] = &[
-            "clock",
-            "diverged",
-            "shard_suspended",
-            "no_snapshot",
-            "cannot_ask",
-            "ask_",
-            "late_elements",
-            "time_jump",
-            "slow_table",
-            "stale_files",
-            "carried_elements",
-        ];
         let mut bytes = Vec::new();
         // After a read error, the next poll tries again.
         let _ = File::open(&self.log).and_then(|mut file| {
@@ -167,7 +154,7 @@ impl ChildProcess {
                 let (name, place) = (&self.name, panic.place());
                 report(Progress::RequestFailed(&format!("{name}: request_failed: panicked {place}: {}", panic.why)));
             } else if let Some(warning) = crate::warnings::warning(line)
-                && SHOWN_EVENTS.iter().any(|event| warning.event.starts_with(event))
+                && warning.is_shown()
             {
                 report(Progress::Note(&format!("warning: {}", warning.describe())));
             }

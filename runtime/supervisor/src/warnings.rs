@@ -8,6 +8,20 @@ use std::path::Path;
 
 /// Events after which messages are missing.
 const LOSSES: [&str; 3] = ["peer_crashed", "client_does_not_read", "frames_too_large_at_once"];
+/// The prefixes of the events that the user must see without reading a log.
+const SHOWN_EVENTS: &[&str] = &[
+    "clock",
+    "diverged",
+    "shard_suspended",
+    "no_snapshot",
+    "cannot_ask",
+    "ask_",
+    "late_elements",
+    "time_jump",
+    "slow_table",
+    "stale_files",
+    "carried_elements",
+];
 
 /// One kind of warning of one process.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -27,6 +41,10 @@ pub struct Warning {
 }
 
 impl Warning {
+    pub(crate) fn is_shown(&self) -> bool {
+        SHOWN_EVENTS.iter().any(|event| self.event.starts_with(event))
+    }
+
     /// Describes the warning in one line.
     pub fn describe(&self) -> String {
         let Warning { process, event, peer, why, count, .. } = self;

@@ -56,6 +56,15 @@ fn a_job_ends_when_all_of_its_processes_have_finished() {
 }
 
 #[test]
+fn the_summary_of_a_job_has_the_warnings_from_before_and_after_a_restart() {
+    let [stale, routine, slow] = ["stale_files", "no_hello", "slow_table"]
+        .map(|event| format!("echo '{}' >&2", json!({ "level": "warn", "process": "b", "event": event })));
+    let script = format!("[ -e once ] || {{ touch once; {stale}; kill -9 $$; }}; {routine}; {slow}; touch done");
+    let expected = "4 rows read, 1 epoch\nwarning: b slow table\nwarning: b stale files";
+    assert_eq!(common_result("job-warnings", &script), Ok(expected.into()));
+}
+
+#[test]
 fn all_processes_of_a_job_report_the_failure_of_one() {
     assert_eq!(common_result("job-failure", "echo bad row >&2; exit 1"), Err("b exited with code 1: bad row".into()));
     let killed = common_result("job-kills", "kill -9 $$").expect_err("it never finishes");

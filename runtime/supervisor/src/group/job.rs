@@ -6,7 +6,8 @@
 
 use super::unattended::{KILLS_MAX, Work, total, without_routine_events};
 use crate::restart::was_killed;
-use crate::{ChildProcess, Error, IoContext, Result, StopSignal, admin};
+use crate::{ChildProcess, Error, IoContext, Result, StopSignal, admin, warnings};
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader};
 use std::os::unix::fs::OpenOptionsExt;
@@ -26,6 +27,9 @@ const FAILED: &str = "failed";
 /// The extensions of the files of a process in the shared directory.
 const FINISHED: &str = "finished";
 const STDOUT: &str = "stdout";
+const WARNINGS: &str = "warnings";
+/// The file in the data directory with the log of the last start.
+const LOG: &str = "job.stderr";
 
 /// The supervisor of one durable process of a job.
 pub struct JobProcess<'a> {
@@ -48,7 +52,7 @@ pub struct JobProcess<'a> {
 }
 
 impl JobProcess<'_> {
-    /// Runs the process until all processes have written their results. Returns a summary of their work.
+    /// Runs the process until all processes have written their results. Returns a summary of their work and their warnings.
     ///
     /// # Errors
     /// After [`Error::Interrupted`], another call continues the job. Any other error ends it for all processes.
@@ -57,7 +61,10 @@ impl JobProcess<'_> {
         work.check("the job".into())?;
         let files = self.processes.iter().map(|process| self.file(process, STDOUT));
         let printed = files.filter(|path| path.metadata().is_ok_and(|file| file.len() > 0));
-        Ok(printed.fold(work.to_string(), |all, path| format!("{all}\nstandard output is in {}", path.display())))
+        let mut lines = vec![work.to_string()];
+        lines.extend(printed.map(|path| format!("standard output is in {}", path.display())));
+        lines.extend(self.processes.iter().flat_map(|process| self.warnings(process).into_values()));
+        Ok(lines.join("\n"))
     }
 
     fn supervise(&self) -> Result<Work> {
@@ -74,6 +81,7 @@ impl JobProcess<'_> {
                 return Err(Error::KilledRepeatedly { process: self.name.into(), kills });
             }
             self.set_kills(kills + 1)?;
+            self.publish_warnings()?;
             let mut child = self.spawn()?;
             self.watch(&mut child)?;
         }
@@ -105,7 +113,7 @@ impl JobProcess<'_> {
         let output = File::options().append(true).custom_flags(synced).open(&path);
         let mut command = Command::new(&self.command[0]);
         command.args(&self.command[1..]).stdout(output.context("open", &path)?);
-        ChildProcess::spawn(self.name.into(), command, self.data.join("job.stderr")).context("start", self.name)
+        ChildProcess::spawn(self.name.into(), command, self.data.join(LOG)).context("start", self.name)
     }
 
     /// Votes for the process when it has finished. Returns when it was killed, or has stopped because of a signal or the last vote.
@@ -130,11 +138,30 @@ impl JobProcess<'_> {
                     self.set_kills(1)?;
                 }
                 if progress.is_finished && !disk::exists(&vote) && self.is_synced() {
+                    self.publish_warnings()?;
                     self.publish(&vote, &serde_json::json!(progress).to_string()).context("write", &vote)?;
                 }
             }
             std::thread::sleep(POLL_INTERVAL);
         }
+    }
+
+    /// Returns the first published warning of a process for each event.
+    fn warnings(&self, process: &str) -> BTreeMap<String, String> {
+        serde_json::from_slice(&disk::read(&self.file(process, WARNINGS)).unwrap_or_default()).unwrap_or_default()
+    }
+
+    /// Publishes the warnings in the log. The next start replaces the log, and its replay does not repeat them.
+    fn publish_warnings(&self) -> Result<()> {
+        let (path, mut all, mut logged) = (self.file(self.name, WARNINGS), self.warnings(self.name), Vec::new());
+        warnings::read(&self.data.join(LOG), |_| false, &mut logged);
+        for warning in logged.iter().filter(|warning| warning.is_shown()) {
+            all.entry(warning.event.clone()).or_insert_with(|| format!("warning: {}", warning.describe()));
+        }
+        if all.is_empty() {
+            return Ok(());
+        }
+        self.publish(&path, &serde_json::json!(all).to_string()).context("write", &path)
     }
 
     /// Returns whether all turns so far are on disk. `/members` waits for that, and a process whose disk fails stops responding.
