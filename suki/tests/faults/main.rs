@@ -123,3 +123,9 @@ fn a_seed_of_a_service_gives_the_same_trace_again() {
     let first = trace();
     assert!(first.iter().any(|line| line.contains("version 1")) && first == trace());
 }
+
+/// This seed isolates the leader for eight seconds. It must stop confirming itself before its sessions end.
+#[test]
+fn an_isolated_leader_is_not_ready() {
+    assert_eq!(Subject::new(store::store, None).run("--first-seed 5455 --seeds 1").violations, []);
+}

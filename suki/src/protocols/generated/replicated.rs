@@ -670,7 +670,7 @@ impl<P: AnyMembers, Request: Data + Repeated> Reign<P, Request> {
         if self.steward.is_stuck(&self.reachable(), self.now) && self.hears_quorum() {
             return self.campaign(out);
         }
-        if self.now % PING == 0 && self.is_wanted() {
+        if self.now % PING == 0 && self.is_wanted() && self.hears_quorum() {
             self.steward.announce(&next.map_or(Vec::new(), |sets| sets.concat()), out);
         }
     }
