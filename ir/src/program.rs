@@ -201,6 +201,11 @@ impl Program {
         self.locations.iter().any(|location| location.wishes.durable)
     }
 
+    /// Returns whether each process and cluster is declared `#[durable]`.
+    pub fn declares_all_durable(&self) -> bool {
+        self.location_ids().all(|id| self.members(id) == 0 || self.location(self.family(id)).wishes.durable)
+    }
+
     /// Whether `id` is durable where a program is started with a folder for its state: all locations are, unless the program
     /// names some. A `#[rejoin]` cluster is durable only if declared so. A fault domain is durable as a whole.
     pub fn is_durable(&self, id: LocationId) -> bool {

@@ -45,7 +45,7 @@ pub struct Args {
     search: Search,
 
     /// Number of seeds
-    #[arg(long, value_name = "N", default_value_t = 1_000)]
+    #[arg(long, value_name = "N", default_value_t = 1_000, value_parser = clap::value_parser!(u64).range(1..))]
     seeds: u64,
 
     /// The first seed
@@ -65,10 +65,11 @@ pub struct Args {
     #[arg(long, value_name = "KINDS")]
     faults: Option<String>,
 
-    /// Run only the operators (`elements`), or whole durable `processes`; with `both`, a tenth of the seeds of a program that stores
-    /// state run at both levels
-    #[arg(long, value_name = "LEVEL", default_value = "both", value_parser = ["elements", "processes", "both"])]
-    level: String,
+    /// Run only the operators (`elements`), or whole durable `processes`; with `both`, a tenth of the seeds run at both levels
+    /// [default: both for a durable program]
+    #[arg(long, value_name = "LEVEL", value_parser = ["elements", "processes", "both"])]
+    level: Option<String>,
+
     /// Declare that N members of a location may crash or be cut off without any request being lost; may be repeated
     #[arg(long, value_name = "NAME=N")]
     survives: Vec<String>,
@@ -190,7 +191,7 @@ pub fn of_both(file: &Path, search: &Search, seeds: u64, build: Profile, ui: &Ui
         seed,
         trace,
         faults,
-        level: "both".into(),
+        level: None,
         survives,
         bounded,
         set,
@@ -258,7 +259,7 @@ fn each(args: &Args, ui: &Ui, mut then: impl FnMut(&Report) -> Result<(), Proble
     let folder = RunDirectory::new()?;
     compile(args, &plans, &folder, &asked, ui)?;
     for plan in &plans {
-        let shown = simulate(args, &plan.key, &claims(args, plan, &plans), &folder, &asked)?;
+        let shown = simulate(args, plan, &claims(args, plan, &plans), &folder, &asked)?;
         then(&Report { program: read::stem(plan.file), plan: plan.name, checks: plan.checks.clone(), shown })?;
     }
     Ok(())
@@ -309,7 +310,7 @@ fn compile(args: &Args, plans: &[Plan<'_>], folder: &RunDirectory, asked: &StopS
     })?;
     // The code for snapshots takes long to compile. Without it, the log of a whole process only grows.
     building.is_durable = args.search.durable
-        || args.level == "processes"
+        || args.level.as_ref().is_some_and(|level| level != "elements")
         || !args.bounded.is_empty()
         || plans.iter().any(|plan| Ending::of(&plan.program).is_some());
     let texts: Vec<&Text> = plans.iter().map(|plan| &plan.text).collect();
@@ -332,7 +333,7 @@ fn overflow_checks(files: &suki_codegen::Files, are_on: bool) -> String {
 
 fn simulate(
     args: &Args,
-    plan: &str,
+    plan: &Plan<'_>,
     claims: &[&str],
     folder: &RunDirectory,
     asked: &StopSignal,
@@ -340,10 +341,13 @@ fn simulate(
     let cores = std::thread::available_parallelism().map_or(1, |cores| cores.get() as u32);
     let mut command = Command::new(folder.executable(SIMULATION));
     let (first_seed, seeds) = args.seed.map_or((args.first_seed, args.seeds), |seed| (seed, 1));
-    command.args(["--plan", plan, "--first-seed", &first_seed.to_string(), "--seeds", &seeds.to_string()]);
+    command.args(["--plan", &plan.key, "--first-seed", &first_seed.to_string(), "--seeds", &seeds.to_string()]);
     command.args(["--jobs", &args.jobs.unwrap_or(cores).to_string()]);
     command.args(["--trace", if args.trace { "yes" } else { "no" }]);
-    command.args(["--level", &args.level, "--mutant", &args.mutant.to_string()]);
+    if let Some(level) = args.level.as_deref().or(plan.program.declares_all_durable().then_some("both")) {
+        command.args(["--level", level]);
+    }
+    command.args(["--mutant", &args.mutant.to_string()]);
     if args.search.durable {
         command.args(["--durable", "yes"]);
     }

@@ -72,6 +72,12 @@ impl Simulation {
         self
     }
 
+    /// Runs only this seed, for example to repeat a failure.
+    pub fn seed(mut self, seed: u64) -> Self {
+        self.flags.extend(["--seed".into(), seed.to_string()]);
+        self
+    }
+
     /// Selects the faults to inject: `none`, or a comma-separated list of `crash`, `restart`, `pause`, `partition`, `drift`,
     /// `delay`, `loss`, `reset`, `link`, `burst`, `churn`, `extreme`, `wipe`, `zombie`, `resize`, `blackout`, `power`, `full`,
     /// `stall`, `clock` and `upgrade`. All are enabled by default.
@@ -82,13 +88,14 @@ impl Simulation {
 
     /// Selects what runs: only the operators (`elements`), or whole durable `processes` with their connections, logs and snapshots.
     ///
-    /// With `both`, the default, a tenth of the seeds of a program that stores state also run as whole processes.
+    /// With `both`, the default for a durable program, a tenth of the seeds also run as whole processes.
     pub fn level(mut self, level: &str) -> Self {
         self.flags.extend(["--level".into(), level.into()]);
         self
     }
 
-    /// Adds a program that this one asks. It runs as written, and has the same faults. All seeds then run whole processes.
+    /// Adds a program that this one asks. It runs as written, and has the same faults, but its own workload is not checked.
+    /// All seeds then run whole processes.
     pub fn callee<Places>(mut self, program: impl Protocol<Places>) -> Self {
         self.callees.push(crate::build(program));
         self
@@ -97,7 +104,13 @@ impl Simulation {
     /// Upgrades a program of services to the version `next` in most seeds, while the workload and the faults continue.
     ///
     /// A seed fails if the migration is refused, or if both versions apply the same call. All seeds then run whole processes.
+    /// The workload of `next` does not run, so simulate that version by itself too.
+    ///
+    /// # Panics
+    /// Panics if it is called twice.
+    #[track_caller]
     pub fn upgrade(mut self, next: Services) -> Self {
+        assert!(self.successor.is_none(), "a simulation has one upgrade: simulate each pair of versions separately");
         self.successor = Some(crate::build(self.built.as_ref().map_or(next, |flow| next.named(&flow.name))));
         self
     }
@@ -158,6 +171,7 @@ impl Simulation {
                 if let Some(violation) = violation(flow, &report) {
                     panic!("{violation}");
                 }
+                assert!(report.faults.get("upgrade") != Some(&0), "no seed has reached the upgrade: add seeds");
             }
             Err(error) => panic!("{error}"),
         }
@@ -224,7 +238,8 @@ pub fn campaign(
         return Err(format!("cannot simulate {}: it has no workload; {SERVICE_WORKLOAD_HELP}", flow.name));
     }
     let tolerance = flow.services.iter().flat_map(|_| ["--survives", "nodes=1"].map(String::from));
-    let (clients, flags) = (Clients::new(flow, executable), tolerance.chain(flags));
+    let level = flow.program.declares_all_durable().then(|| "--level=both".to_string());
+    let (clients, flags) = (Clients::new(flow, executable), tolerance.chain(level).chain(flags));
     let specification = clients.specification();
     suki_simulator::simulate_with(&executable.simulated(), companions, clients, || specification.clone(), flags)
 }
@@ -250,5 +265,6 @@ pub(crate) fn violation(flow: &Flow, report: &Report) -> Option<String> {
     if !places.is_empty() {
         let _ = writeln!(text, "\nsource locations of these streams:\n{}", places.join("\n"));
     }
+    let _ = writeln!(text, "\nto repeat it, add `--seed {0}` to the command, or `.seed({0})` to the test", failed.seed);
     Some(text)
 }

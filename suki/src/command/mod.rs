@@ -209,6 +209,9 @@ fn simulate(flow: &Flow, one: &Executable, is_planned: bool, arguments: Vec<Stri
         None => {
             let which = form(is_planned);
             log::product(&format!("{}, {which}: {} seeds, no violations", flow.name, report.seeds));
+            let struck = report.faults.iter().filter(|(_, count)| **count > 0);
+            let faults = Vec::from_iter(struck.map(|(kind, count)| format!("{kind} {count}"))).join(", ");
+            log::product(&format!("  faults: {}", if faults.is_empty() { "none" } else { &faults }));
             report.trace.iter().for_each(|line| log::product(line));
             Ok(())
         }

@@ -111,6 +111,6 @@ fn a_replica_with_another_digest_stops() {
 fn only_a_compatible_upgrade_passes() {
     suki::simulate(first::services()).upgrade(second::services()).seeds(2).check();
     let subject = Subject::new(first::services(), None).followed_by(&Subject::new(Marks::service(), None));
-    let report = subject.run("--seeds 10 --faults upgrade --shrink no");
+    let report = subject.run("--seeds 10 --faults power --shrink no");
     assert!(report.violations.iter().any(|it| it.why.contains("the upgrade is refused")), "{report:?}");
 }

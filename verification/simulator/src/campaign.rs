@@ -162,7 +162,7 @@ where
             Box::new(Requests::new(program, spec(), start))
         })
     };
-    Ok(run_levels(&flags, &deployment, can_occur, [&|record| simulate(&setting, spec(), record), &whole]))
+    run_levels(&flags, &deployment, can_occur, [&|record| simulate(&setting, spec(), record), &whole])
 }
 
 /// Runs the campaign of each level that applies, until one fails. `can_occur` selects the faults at the level of elements.
@@ -171,10 +171,15 @@ pub(crate) fn run_levels(
     deployment: &Deployment<'_>,
     can_occur: impl Fn(FaultKind) -> bool,
     [elements, processes]: [Run<'_>; 2],
-) -> Report {
+) -> Result<Report, String> {
+    flags.kinds.check(|kind| match deployment.level {
+        Level::Elements => can_occur(kind),
+        Level::Processes => deployment.can_occur(kind),
+        Level::Both => can_occur(kind) || deployment.can_occur(kind),
+    })?;
     let whole = |flags: &Flags| run_campaign(flags, PROCESS_STEP_COST, |kind| deployment.can_occur(kind), processes);
     if deployment.level == Level::Processes {
-        return whole(flags);
+        return Ok(whole(flags));
     }
     let mut report = run_campaign(flags, 1, can_occur, elements);
     if deployment.level == Level::Both && report.violations.is_empty() {
@@ -183,7 +188,7 @@ pub(crate) fn run_levels(
         (report.steps, report.violations) = (report.steps + more.steps, more.violations);
         report.violations.iter_mut().for_each(|failed| failed.why.push_str(" (with `--level processes`)"));
     }
-    report
+    Ok(report)
 }
 
 /// Simulates one seed.
@@ -206,7 +211,7 @@ fn run_campaign(flags: &Flags, step_cost: u64, can_occur: impl Fn(FaultKind) -> 
     let explain = || {
         report.violations.extend(failed.map(|failed| minimized(run, failed, flags.shrinks, step_cost)));
         if flags.trace {
-            report.trace = attempt(run, Choices::of_seed(flags.first_seed), Trace::full()).lines();
+            report.trace = attempt(run, Choices::of_seed(flags.first_seed), Trace::full()).lines(usize::MAX);
         }
     };
     // The caller's thread may have an async runtime, within which no other can run.
@@ -295,11 +300,11 @@ struct Attempt {
 }
 
 impl Attempt {
-    fn lines(self) -> Vec<String> {
+    fn lines(self, lines_max: usize) -> Vec<String> {
         let mut lines = self.record.trace.into_lines();
         lines.extend(self.ended.err().map(|violation| violation.to_string()));
-        let above = lines.len().saturating_sub(TRACE_LINES_MAX);
-        lines.drain(..above);
+        let above = lines.len().saturating_sub(lines_max);
+        lines.splice(..above, (above > 0).then(|| format!("  .. {above} earlier lines")));
         lines
     }
 }
@@ -326,5 +331,11 @@ fn minimized(run: Run<'_>, failed: FirstFailure, shrinks: bool, step_cost: u64) 
     let smallest = if shrinks { shrink(failing, retry) } else { failing };
     let done = attempt(run, Choices::replay(smallest.choices), Trace::kept());
     let why = done.ended.as_ref().err().map_or_else(|| violation.why.clone(), |found| found.why.clone());
-    FailedSeed { seed, oracle: violation.oracle.as_str(), why, steps: [steps, smallest.steps], trace: done.lines() }
+    FailedSeed {
+        seed,
+        oracle: violation.oracle.as_str(),
+        why,
+        steps: [steps, smallest.steps],
+        trace: done.lines(TRACE_LINES_MAX),
+    }
 }

@@ -64,7 +64,7 @@ pub fn simulate(simulated: &SimulatedProgram, arguments: impl Iterator<Item = St
             Box::new(Consumer { output: Output::new(expected), machine: start.outside.clone(), published_ms: 0 })
         })
     };
-    Ok(run_levels(&flags, &deployment, |kind| matches!(kind, FaultKind::Pause | FaultKind::Delay), [&elements, &whole]))
+    run_levels(&flags, &deployment, |kind| matches!(kind, FaultKind::Pause | FaultKind::Delay), [&elements, &whole])
 }
 
 /// Runs the program without faults, and returns the files that it publishes.

@@ -127,6 +127,23 @@ impl FaultKinds {
     pub fn has(&self, kind: FaultKind) -> bool {
         self.0.contains(&kind)
     }
+
+    /// Returns the kinds that the user has selected. There are none if all are enabled.
+    pub(crate) fn selected(&self) -> &[FaultKind] {
+        if self.0 == FaultKind::ALL { &[] } else { &self.0 }
+    }
+
+    /// Refuses a selection that would pass without the faults that it names.
+    ///
+    /// One list may serve several programs, so it may have some faults of elements that this one lacks.
+    pub(crate) fn check(&self, can_occur: impl Fn(FaultKind) -> bool) -> Result<(), String> {
+        let (possible, missing): (Vec<FaultKind>, _) = self.selected().iter().partition(|kind| can_occur(**kind));
+        let Some(kind) = missing.iter().find(|kind| kind.needs_processes() || possible.is_empty()) else {
+            return Ok(());
+        };
+        let others = FaultKinds(FaultKind::ALL.into_iter().filter(|kind| can_occur(*kind)).collect());
+        Err(format!("the fault `{}` cannot occur in this program at this level: choose among {others}", kind.as_str()))
+    }
 }
 
 impl Default for FaultKinds {

@@ -8,10 +8,11 @@ use suki_runtime::Plan;
 pub const USAGE: &str = "\
 --seeds N           number of seeds (1000)
 --first-seed S      the first seed (0)
+--seed S            only this seed
 --jobs N            number of seeds to simulate in parallel (1)
 --faults KINDS      none, or any of crash, restart, pause, partition, drift, delay, loss, reset, link, burst, churn,
                     extreme, wipe, zombie, resize, blackout, power, full, stall, clock, upgrade (all)
---level LEVEL       elements, processes, or both: then a tenth of the seeds of a durable program run at both levels (both)
+--level LEVEL       elements, processes, or both: then a tenth of the seeds also run as processes (both if durable)
 --survives NAME=N   N members of a location may crash or be cut off without any request being lost; may be repeated
 --bounded NAME      the state of a location must not grow with the number of departed clients; may be repeated
 --durable yes|no    processes recover their whole state after a crash (no)
@@ -27,7 +28,7 @@ pub enum Level {
     Elements,
     /// Whole processes, with their connections, logs and snapshots.
     Processes,
-    /// Elements, and then processes if the program stores state.
+    /// Elements, and then processes.
     Both,
 }
 
@@ -38,8 +39,8 @@ pub struct Flags {
     pub seeds: u64,
     /// The first seed.
     pub first_seed: u64,
-    /// The part of the runtime that runs.
-    pub level: Level,
+    /// The part of the runtime that runs. With `None`, the storage of the program and the faults decide.
+    pub level: Option<Level>,
     /// Number of threads.
     pub jobs: u32,
     /// The kinds of faults that are enabled.
@@ -67,7 +68,7 @@ impl Flags {
         let mut flags = Flags {
             seeds: 1_000,
             first_seed: 0,
-            level: Level::Both,
+            level: None,
             jobs: 1,
             kinds: FaultKinds::default(),
             survives: BTreeMap::new(),
@@ -82,6 +83,7 @@ impl Flags {
             match flag.as_str() {
                 "--seeds" => flags.seeds = value.parse().map_err(wrong)?,
                 "--first-seed" => flags.first_seed = value.parse().map_err(wrong)?,
+                "--seed" => (flags.first_seed, flags.seeds) = (value.parse().map_err(wrong)?, 1),
                 "--jobs" => flags.jobs = value.parse().map_err(wrong)?,
                 "--faults" => flags.kinds = value.parse()?,
                 "--survives" => {
@@ -91,7 +93,7 @@ impl Flags {
                 "--bounded" => flags.bounded.push(location(&value, plan)?),
                 "--mutant" => flags.mutant = value.parse().map_err(wrong)?,
                 "--level" => {
-                    flags.level = match value.as_str() {
+                    flags.level = Some(match value.as_str() {
                         "elements" => Level::Elements,
                         "processes" => Level::Processes,
                         "both" => Level::Both,
@@ -100,7 +102,7 @@ impl Flags {
                                 "invalid value `{value}` for --level: use elements, processes or both"
                             ));
                         }
-                    }
+                    });
                 }
                 "--plan" => {}
                 "--durable" => flags.durable = value == "yes",
@@ -109,10 +111,13 @@ impl Flags {
                 _ => return Err(format!("unknown flag {flag}")),
             }
         }
+        if flags.seeds == 0 {
+            return Err("a simulation of 0 seeds checks nothing: use at least 1".into());
+        }
         if !flags.bounded.is_empty() && !flags.kinds.has(FaultKind::Churn) {
             return Err("--bounded is checked under client churn: add `churn` to --faults".into());
         }
-        if !flags.bounded.is_empty() && flags.level == Level::Processes {
+        if !flags.bounded.is_empty() && flags.level == Some(Level::Processes) {
             return Err("--bounded is checked at the level of elements: remove `--level processes`".into());
         }
         Ok(flags)

@@ -44,7 +44,7 @@ pub const SHRINK_STEPS_MAX: u64 = 20_000_000;
 pub const SHOWN_CHARS_MAX: usize = 160;
 /// Characters of the description of a violation, which may quote a large value.
 pub const WHY_CHARS_MAX: usize = 4_000;
-/// Lines of a trace in a report: the last ones are kept.
+/// Lines in the trace of a failed seed: the last ones are kept.
 pub const TRACE_LINES_MAX: usize = 10_000;
 /// Seeds that a thread takes at a time.
 pub const SEEDS_PER_TURN: u64 = 8;

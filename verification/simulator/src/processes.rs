@@ -108,13 +108,14 @@ impl<'a> Deployment<'a> {
         }
         let has_companions = !main.callees.is_empty() || companions.successor.is_some();
         let has_disks = flags.durable || main.topology.layout.clusters.iter().any(|it| it.storage != Storage::None);
+        let needs_processes = has_disks || flags.kinds.selected().iter().any(|kind| kind.needs_processes());
         let level = match flags.level {
-            level if has_companions && (level == Level::Elements || !flags.bounded.is_empty()) => {
+            level if has_companions && (level == Some(Level::Elements) || !flags.bounded.is_empty()) => {
                 return Err("`ask` and upgrades need whole processes: remove `--level elements` and `--bounded`".into());
             }
             _ if has_companions => Level::Processes,
-            Level::Both if !has_disks => Level::Elements,
-            level => level,
+            None if needs_processes => Level::Both,
+            level => level.unwrap_or(Level::Elements),
         };
         let successor = companions.successor.map(|program| Version::new(program, 1));
         Ok(Deployment { main, level, callees, successor, kinds: flags.kinds.clone() })
@@ -130,7 +131,7 @@ impl<'a> Deployment<'a> {
     }
 
     fn has(&self, kind: FaultKind) -> bool {
-        self.kinds.has(kind) && self.can_occur(kind)
+        (self.kinds.has(kind) || kind == FaultKind::Upgrade) && self.can_occur(kind)
     }
 }
 

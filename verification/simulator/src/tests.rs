@@ -304,6 +304,21 @@ fn durable_processes_do_again_what_they_have_done() {
 }
 
 #[test]
+fn a_selected_fault_occurs_or_is_refused() {
+    assert!(run(Bug::None, "--seeds 40 --faults power").faults["power"] > 0);
+    for flags in [
+        "--level elements --faults pause,power",
+        "--level processes --faults crash",
+        "--faults upgrade",
+        "--faults wipe",
+    ] {
+        let read = Flags::read(flags.split(' ').map(String::from), &PLAN).expect("they are right");
+        let error = campaign(&simulated(Bug::None), Default::default(), &Clients, &register, read).expect_err(flags);
+        assert!(error.contains("cannot occur"), "{error}");
+    }
+}
+
+#[test]
 fn a_panic_is_a_violation() {
     let report = run(Bug::Panics, "--seeds 1000");
     assert_eq!(report.violations.first().map(|violated| violated.oracle), Some("panic"), "{report:?}");
@@ -313,8 +328,11 @@ fn a_panic_is_a_violation() {
 #[test]
 fn load_faults_find_their_bugs() {
     let check = |bug: Bug, kind: FaultKind, oracle: &str, traced: &str| {
-        let others: Vec<&str> =
-            FaultKind::ALL.into_iter().filter(|other| *other != kind).map(FaultKind::as_str).collect();
+        let others: Vec<&str> = FaultKind::ALL
+            .into_iter()
+            .filter(|other| *other != kind && !other.needs_processes())
+            .map(FaultKind::as_str)
+            .collect();
         assert_eq!(run(bug, &format!("--seeds 400 --faults {}", others.join(","))).violations, [], "{kind:?}");
         let report = run(bug, "--seeds 400");
         let [failed] = report.violations.as_slice() else { panic!("{kind:?}: {report:?}") };
@@ -341,6 +359,7 @@ fn flags_are_checked() {
         assert!(error.contains(expect), "{flags}: {error}");
     };
     check("--seeds", "needs a value");
+    check("--seeds 0", "checks nothing");
     check("--seeds many", "invalid value `many`");
     check("--survives stor=1", "unknown location `stor`");
     check("--survives clients=1", "unknown location `clients`");
