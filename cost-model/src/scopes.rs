@@ -6,6 +6,8 @@ use suki_ir::{Kind, Op, Program, Shape, Stream, TickKind};
 
 /// The cost of finding an accumulator, relative to that of inserting an element into the table of a `join` or `unique`.
 const LOOKUP_SHARE: f64 = 1.0 / 3.0;
+/// The assumed cost of sorting an element, in the same unit. An epoch of 50,000 elements needs about 16 comparisons for each.
+const SORT_SHARE: f64 = 4.0;
 
 /// Returns the CPU time for each element that an operator needs in addition to its [price](crate::op_ns).
 ///
@@ -20,7 +22,9 @@ pub(crate) fn work_ns(target: &Target, op: &Op, result: &Stream) -> f64 {
         _ if is_keyed_aggregate(op, result) && result.scope.is_some() => {
             target.factors().unwrap_or_default().operators * target.operators.hash_ns * LOOKUP_SHARE
         }
-        Op::Sort if result.scope.is_some() => target.factors().unwrap_or_default().operators * target.operators.hash_ns,
+        Op::Sort if result.scope.is_some() => {
+            target.factors().unwrap_or_default().operators * target.operators.hash_ns * SORT_SHARE
+        }
         _ => 0.0,
     }
 }
