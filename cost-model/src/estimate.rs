@@ -223,10 +223,12 @@ fn alignment(&Costs { program, streams, rates, keys, .. }: &Costs) -> Option<Ass
 
 /// Each machine has the price of its region. One box costs what it costs, however many processes it runs.
 fn price_per_hour(program: &Program, target: &Target, roles: &Roles, gateways: u32) -> Option<f64> {
-    let region = |at: &LocationId| program.location(program.family(*at)).wishes.region.as_deref();
+    let wishes = |at: &LocationId| &program.location(program.family(*at)).wishes;
     let prices = roles.roles.iter().zip(roles.machines(target)).map(|(role, machines)| {
-        let each = target.price_per_hour_in(role.locations.iter().find_map(region))?;
-        Some(each * machines as f64)
+        let placed = role.locations.iter().map(wishes).find(|wishes| wishes.region.is_some());
+        let price = |member| target.price_per_hour_in(placed.and_then(|wishes| wishes.region_of(member)));
+        let members = if placed.is_some_and(|wishes| wishes.regions().count() > 1) { role.members } else { 1 };
+        Some((0..members).map(price).sum::<Option<f64>>()? / f64::from(members) * machines as f64)
     });
     if target.isolation == Isolation::Machine {
         return Some(prices.sum::<Option<f64>>()? + target.machine.price_per_hour? * f64::from(gateways));

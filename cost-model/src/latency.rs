@@ -1,18 +1,22 @@
 //! The median time from an input to an output, over all paths, weighted by their rates.
 
 mod branches;
+mod distance;
 mod distribution;
+
+pub use distance::link_delay_ns;
 
 use crate::charge::Costs;
 use crate::graph::{components, forward_order};
 use crate::limits::{LATENCY_RATE_MIN, ROUND_TRIP_SHARE_MIN};
 use crate::{Flush, LogCost, Target, op_ns};
 use branches::sibling_work_ns;
+use distance::delay_ns;
 use distribution::Distribution;
 use serde::Serialize;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
-use suki_ir::{Kind, LocationId, Op, OperatorId, Program};
+use suki_ir::{Kind, Op, OperatorId};
 
 /// Returns the median time from a request to each output that requests reach.
 ///
@@ -196,23 +200,6 @@ fn service_ns(costs: &Costs, id: OperatorId) -> f64 {
         (op, None) if op.kind() == Kind::Source => 0.0,
         _ => work_ns,
     }
-}
-
-/// How long a message of operator `id` is on its way.
-fn delay_ns(costs: &Costs, id: OperatorId) -> f64 {
-    let operator = costs.program.operator(id);
-    let to = if let Op::Output { to, .. } = &operator.op { Some(*to) } else { operator.op.target() };
-    let ends = operator.inputs.first().zip(to);
-    let delay_ns =
-        ends.map(|(input, to)| link_delay_ns(costs.program, costs.target, costs.streams[input.index()].at, to));
-    delay_ns.unwrap_or(costs.target.link.delay_ns_p50)
-}
-
-/// How long a message from `from` to `to` is on its way, median: as far as they are from one another, where regions say.
-pub fn link_delay_ns(program: &Program, target: &Target, from: LocationId, to: LocationId) -> f64 {
-    let region = |at: LocationId| program.location(program.family(at)).wishes.region.as_deref();
-    let far = || target.regions.as_ref()?.delay_ns_p50(region(from)?, region(to)?);
-    far().unwrap_or(target.link.delay_ns_p50)
 }
 
 /// A time that can be compared; never NaN, since targets have finite figures.

@@ -1,9 +1,9 @@
 //! Regions, how far they are from one another, and what machines cost there.
 
-use crate::{Rates, Target};
+use crate::{Rate, Rates, Target};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use suki_ir::{LocationId, Op, Program, Stream};
+use suki_ir::{Kind, LocationId, Op, OperatorId, Program, Stream};
 
 /// Regions with the round trips between them. Locations say by `#[region(..)]` where they are; those that do not are
 /// beside whoever they talk to.
@@ -64,12 +64,9 @@ impl Regions {
 
     /// Returns the price in US dollars of the traffic between regions that one unit of workload causes.
     pub fn traffic_price(&self, program: &Program, streams: &[Stream], rates: &Rates) -> f64 {
-        let region = |at: LocationId| program.location(program.family(at)).wishes.region.as_deref();
         let bytes = program.operator_ids().filter_map(|id| {
-            let operator = program.operator(id);
-            let to = if let Op::Output { to, .. } = operator.op { to } else { operator.op.target()? };
-            let input = operator.inputs.first()?.index();
-            (region(streams[input].at)? != region(to)?).then(|| rates.of(id).total * rates.bytes[input])
+            let share = Route::of(program, streams, rates, id)?.crossing_share();
+            Some(share * rates.of(id).total * rates.bytes[program.operator(id).inputs[0].index()])
         });
         bytes.fold(0.0, |sum, bytes| sum + bytes) * self.price_per_gb / 1e9
     }
@@ -84,6 +81,37 @@ impl Regions {
             price_per_hour: self.price_per_hour.clone(),
             price_per_gb: self.price_per_gb,
         })
+    }
+}
+
+/// The regions at the ends of a hop or an output: one for each member, unless they are all equal or the first member has all traffic.
+pub(crate) struct Route<'a> {
+    pub senders: Vec<&'a str>,
+    pub receivers: Vec<&'a str>,
+}
+
+impl<'a> Route<'a> {
+    /// Returns `None` if `id` stays within a fault domain, or if an end has no region.
+    pub fn of(program: &'a Program, streams: &[Stream], rates: &Rates, id: OperatorId) -> Option<Self> {
+        let operator = program.operator(id);
+        let to = match operator.op {
+            Op::Output { to, .. } => to,
+            ref op => op.target().filter(|_| op.kind() == Kind::Hop)?,
+        };
+        let end = |at: LocationId, rate: Rate| {
+            let wishes = &program.location(program.family(at)).wishes;
+            let is_spread = wishes.regions().count() > 1 && rate.members().round() > 1.0;
+            let members = if is_spread { program.members(at).max(1) } else { 1 };
+            (0..members).map(|member| wishes.region_of(member)).collect::<Option<Vec<_>>>()
+        };
+        let input = *operator.inputs.first()?;
+        Some(Route { senders: end(streams[input.index()].at, rates.of(input))?, receivers: end(to, rates.of(id))? })
+    }
+
+    /// Returns the share of the messages that leave their region.
+    fn crossing_share(&self) -> f64 {
+        let crossing = self.senders.iter().flat_map(|from| self.receivers.iter().filter(move |to| from != *to));
+        crossing.count() as f64 / (self.senders.len() * self.receivers.len()) as f64
     }
 }
 

@@ -125,7 +125,7 @@ pub fn restrict_to_cluster(target: Target, program: &Program, kubectl: &Kubectl)
 fn among(nodes: &Value, mut target: Target, program: &Program) -> Target {
     let nodes = || nodes["items"].as_array().into_iter().flatten();
     let has = |label: &str, value: &str| nodes().any(|node| node["metadata"]["labels"][label] == value);
-    let is_named = |region: &str| program.locations.iter().any(|it| it.wishes.region.as_deref() == Some(region));
+    let is_named = |region: &str| program.locations.iter().any(|it| it.wishes.regions().any(|it| it == region));
     target.cloud = target.cloud.filter(|cloud| has(MACHINE, &cloud.machine));
     target.regions =
         target.regions.and_then(|regions| regions.only(|name| has(place_label(name), name) || is_named(name)));

@@ -22,7 +22,7 @@ pub enum Warning {
     SeveralRegions { provider: Provider, regions: String },
 }
 
-/// The processes of a location, a helper or colocated locations. They get a node for each machine of the prediction.
+/// One member of a location, a helper or colocated locations. It gets a node for each of its machines in the prediction.
 struct Role {
     /// The location that it belongs to.
     name: String,
@@ -113,15 +113,18 @@ fn roles(program: &Program, estimate: &Estimate) -> Vec<Role> {
         let root = program.family(role.location);
         let group = merged.iter().find(|group| group.contains(&root)).cloned().unwrap_or_else(|| vec![root]);
         let wishes = || group.iter().map(|at| &program.location(*at).wishes);
-        Role {
+        let (members, machines) = (role.members, u32::try_from(role.machines).unwrap_or(u32::MAX));
+        let member = |member: u32| Role {
             name: program.location(group[0]).name.clone(),
-            machines: u32::try_from(role.machines).unwrap_or(u32::MAX),
+            // Only the first members may lack a machine, if their root processes share one.
+            machines: machines.saturating_add(member) / members,
             cores: program.location(root).wishes.cpu_milli.map_or(0.0, |milli| f64::from(milli) / 1e3),
             machine: wishes().find_map(|it| it.machine.clone()),
-            region: wishes().find_map(|it| it.region.clone()),
-        }
+            region: wishes().find_map(|it| it.region_of(member)).map(Into::into),
+        };
+        (0..members).map(member).collect::<Vec<_>>()
     };
-    estimate.roles.iter().filter(|role| role.machines > 0).map(role).collect()
+    estimate.roles.iter().flat_map(role).filter(|role| role.machines > 0).collect()
 }
 
 /// Returns pools with a node for each machine of the plan.

@@ -69,7 +69,7 @@ pub use fact::Fact;
 pub use hash::{HASH_START, hash_text};
 pub use id::{LocationId, OperatorId, TickId};
 pub use library::{LIBRARY, LibraryModule};
-pub use location::{Affinity, AffinityKind, Location, LocationKind, Wishes};
+pub use location::{Affinity, AffinityKind, Location, LocationKind, Wishes, member_region};
 pub use op::{Kind, Op};
 pub use positions::is_enumerate;
 pub use program::{Item, Operator, Program, Tick, TickKind};

@@ -29,7 +29,7 @@ impl Location {
 pub struct Wishes {
     /// `#[machine("n2-standard-4")]`: a type of machine.
     pub machine: Option<String>,
-    /// `#[region("us-east1")]`: where the machine stands.
+    /// `#[region("us-east1")]`: the region or zone. A cluster may list several, with commas; see [`member_region`].
     pub region: Option<String>,
     /// `#[cpu(2.0)]`: thousandths of a core.
     pub cpu_milli: Option<u32>,
@@ -53,6 +53,27 @@ pub struct Wishes {
     /// `#[with_root]`, on a helper: its first partition shares a machine with the root process.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub with_root: bool,
+}
+
+impl Wishes {
+    /// Returns the regions that `#[region(..)]` lists.
+    pub fn regions(&self) -> impl Iterator<Item = &str> {
+        self.region.iter().flat_map(|list| listed_regions(list))
+    }
+
+    /// Returns the region of a member and its helpers, if the location has any.
+    pub fn region_of(&self, member: u32) -> Option<&str> {
+        member_region(self.region.as_deref()?, member)
+    }
+}
+
+/// Returns the region of a member, given the text of `#[region(..)]`. Members take the listed regions in turn.
+pub fn member_region(list: &str, member: u32) -> Option<&str> {
+    listed_regions(list).nth(member as usize % listed_regions(list).count())
+}
+
+fn listed_regions(list: &str) -> impl Iterator<Item = &str> {
+    list.split(',').map(str::trim)
 }
 
 /// The kinds of location.

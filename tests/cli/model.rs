@@ -35,6 +35,52 @@ fn a_filter_precedes_the_ocean_if_traffic_costs_more_than_the_machine() {
     }
 }
 
+const US_FIRST: &str = "us-east-1, ap-northeast-1, eu-central-1";
+
+/// Plans `text` with the members of a `cluster` in these `regions`, and the clients in the first of them.
+fn spread(name: &str, text: &str, cluster: &str, regions: &str, flags: &[&str]) -> Value {
+    let home = regions.split(',').next().expect("there is one");
+    let text = text
+        .replace(&format!("\ncluster {cluster}"), &format!("\n#[region({regions:?})] cluster {cluster}"))
+        .replace("\nexternal", &format!("\n#[region({home:?})] external"));
+    plan(name, &text, &[&["--target", "aws-three-regions", "--max-machines", "9"], flags].concat())
+}
+
+#[test]
+fn a_quorum_waits_for_its_nearest_members() {
+    let voting = |count| include_str!("../../examples/voting.ir").replace("id, N)", &format!("id, {count})"));
+    let [paxos, store] = [include_str!("../../examples/paxos.ir"), include_str!("../../examples/store.ir")];
+    for (text, cluster, regions, round_trip_ms) in [
+        (&*voting(1), "participants", US_FIRST, 0.0),
+        (&voting(2), "participants", US_FIRST, 91.0),
+        (&voting(3), "participants", US_FIRST, 147.0),
+        (&voting(2), "participants", "us-east-1, eu-central-1", 0.0),
+        (paxos, "acceptors", US_FIRST, 91.0),
+        (store, "nodes", US_FIRST, 91.0),
+        (store, "nodes", "ap-northeast-1, eu-central-1, us-east-1", 147.0),
+    ] {
+        let report = spread("quorum", text, cluster, regions, &[]);
+        for found in ["before", "after"].map(|side| latency_ms(&report[side])) {
+            assert!(
+                (0.0..5.0).contains(&(found - round_trip_ms)),
+                "{cluster} in {regions}: {found} ms, not {round_trip_ms}"
+            );
+        }
+    }
+}
+
+#[test]
+fn each_member_pays_for_its_own_machine_and_traffic() {
+    let prices = |regions| {
+        let voting = include_str!("../../examples/voting.ir");
+        let report = spread("prices", voting, "participants", regions, &["--min-throughput", "1000"]);
+        ["price_per_hour", "traffic_price_per_hour"].map(|it| report["regions"][0][it].as_f64().expect("a price"))
+    };
+    let ([machines, two_far], [_, one_far]) = (prices(US_FIRST), prices("us-east-1, eu-central-1"));
+    assert!((machines - (2.0 * 0.192 + 0.23 + 0.248)).abs() < 1e-9, "{machines}");
+    assert!((two_far / one_far - 2.0).abs() < 1e-9, "{two_far} and {one_far}");
+}
+
 #[test]
 fn branches_run_in_sequence_only_within_a_process() {
     let together = include_str!("model/fork.ir");

@@ -96,6 +96,32 @@ fn terraform_accepts_the_node_count_for_zonal_and_regional_clusters() {
 }
 
 #[test]
+fn members_and_their_helpers_take_the_listed_regions_in_turn() {
+    let text = r#"#[region("eu-central-1, us-east-1")] cluster c[3]; external clients;
+        #[balanced] let asked = clients.input::<(MemberId<c>, u64)>("in").demux(c);
+        clients.output("out", asked.unordered().map(#[cost_ns(100_000)] |(client, n)| (client, n / 2)));"#;
+    let file = scratch("spread.ir", text);
+    let file = file.to_str().expect("it is UTF-8");
+    let json = |args: &[&str]| {
+        let made = suki_opt(&[args, &["--target", "aws-three-regions", "--max-machines", "6"]].concat());
+        serde_json::from_str::<Value>(&made.stdout).unwrap_or_else(|_| panic!("{made:?}"))
+    };
+    let nodes = json(&[file, "--emit", "terraform"]);
+    let pools = nodes["resource"]["aws_eks_node_group"].as_object().expect("it has pools").values();
+    let sizes: Vec<_> = pools.map(|it| (it["region"].as_str(), it["scaling_config"]["min_size"].as_u64())).collect();
+    assert_eq!(sizes, [(Some("eu-central-1"), Some(4)), (Some("us-east-1"), Some(2))]);
+
+    let list = json(&["deploy", file, "--dry-run"]);
+    let sets = list["items"].as_array().expect("it has items").iter().filter(|it| it["kind"] == "StatefulSet");
+    let pods: Vec<&Value> = sets.map(|set| &set["spec"]["template"]).collect();
+    assert!(pods.len() >= 6, "the plan has helpers");
+    for pod in pods {
+        let expected = if pod["metadata"]["labels"]["suki-opt/family"] == "c-1" { "us-east-1" } else { "eu-central-1" };
+        assert_eq!(pod["spec"]["nodeSelector"]["topology.kubernetes.io/region"], expected, "{}", pod["metadata"]);
+    }
+}
+
+#[test]
 fn pods_ask_for_the_nodes_that_are_described() {
     let file = voting("selected", "#[region(\"eu-central-1\")]");
     let file = file.to_str().expect("it is UTF-8");

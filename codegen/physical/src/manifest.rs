@@ -89,7 +89,7 @@ pub struct ResourceRequest {
     /// The type of machine.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub machine: Option<String>,
-    /// The region or zone.
+    /// The region or zone, or a [list for the members](suki_ir::member_region).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,
     /// Whether the program explicitly requests a disk for the whole state.

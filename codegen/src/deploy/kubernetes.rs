@@ -293,13 +293,13 @@ impl Deployment {
             ("securityContext", Some(confined())),
             ("volumeMounts", Some(json!([{ "name": volume.as_deref().unwrap_or(VOLUME), "mountPath": DATA }]))),
         ]);
-        let place = wishes.region.as_deref().unwrap_or_default();
+        let place = wishes.region.as_deref().and_then(|list| suki_ir::member_region(list, it.member));
         let nodes = object([
             (
                 "node.kubernetes.io/instance-type",
                 wishes.machine.as_ref().or(self.machine.as_ref()).map(|machine| json!(machine)),
             ),
-            (place::place_label(place), wishes.region.as_ref().map(|place| json!(place))),
+            (place::place_label(place.unwrap_or_default()), place.map(|place| json!(place))),
         ]);
         let mut spec = self.pod_spec(container, &self.set_name(&it.name()));
         if let Some(volumes) = spec["volumes"].as_array_mut().filter(|_| volume.is_none()) {

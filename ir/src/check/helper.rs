@@ -1,4 +1,4 @@
-//! The declarations that plans make for helpers: `#[striped]`, `#[with_root]` and `fuse`.
+//! The declarations that place processes: lists of regions, and `#[striped]`, `#[with_root]` and `fuse` for helpers.
 
 use crate::{AffinityKind, Code, Diagnostic, Location, LocationId, LocationKind, Program};
 use std::collections::BTreeMap;
@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 /// Reports these attributes on other locations, and root processes that would have to run on two machines.
 pub(super) fn check(program: &Program) -> Vec<Diagnostic> {
     let mut diagnostics = fused_helpers(program);
+    diagnostics.extend(program.locations.iter().filter_map(region_list));
     let mut hosts: BTreeMap<LocationId, &str> = BTreeMap::new();
     for Location { name, kind, wishes, span } in &program.locations {
         let mut report = |message: String, help: &str| {
@@ -33,6 +34,21 @@ pub(super) fn check(program: &Program) -> Vec<Diagnostic> {
         }
     }
     diagnostics
+}
+
+/// Reports a list of regions that has an empty name, or a name that no member would get.
+fn region_list(Location { name, kind, wishes, span }: &Location) -> Option<Diagnostic> {
+    let count = Some(wishes.regions().count()).filter(|count| *count > 1)?;
+    let (problem, help) = match kind {
+        _ if wishes.regions().any(str::is_empty) => ("one has no name", "remove the extra comma"),
+        LocationKind::Cluster { members, .. } if count <= *members as usize => return None,
+        LocationKind::Cluster { .. } => ("has fewer members", "list at most one region for each member"),
+        _ => ("is not a cluster", "name one region"),
+    };
+    Some(
+        Diagnostic::new(Code::WrongAttribute, *span, format!("`{name}` lists {count} regions, but {problem}"))
+            .help(help),
+    )
 }
 
 /// Reports helpers that cannot share processes. Each process has one partition number and one root process.
@@ -71,6 +87,14 @@ mod tests {
         check("process p; #[striped] #[with_root] helper h of p[2];", &[]);
         check("#[striped] process p;", &["`p` is not a helper, so it cannot be `#[striped]`"]);
         check("#[with_root] cluster c[2];", &["`c` is not a helper, so it cannot be `#[with_root]`"]);
+    }
+
+    #[test]
+    fn each_listed_region_needs_a_name_and_a_member() {
+        check("#[region(\"a, b\")] cluster c[2];", &[]);
+        check("#[region(\"a, b\")] cluster c[1];", &["`c` lists 2 regions, but has fewer members"]);
+        check("#[region(\"a, \")] cluster c[2];", &["`c` lists 2 regions, but one has no name"]);
+        check("#[region(\"a, b\")] process p;", &["`p` lists 2 regions, but is not a cluster"]);
     }
 
     #[test]

@@ -43,7 +43,8 @@ impl Request {
         let regions = regions::choose(&mut program, &options);
         // Budgets are made of what a machine costs: at most that of the dearest region.
         let prices = program.locations.iter().filter(|location| location.kind != LocationKind::External);
-        let prices = prices.filter_map(|it| options.target.price_per_hour_in(it.wishes.region.as_deref()));
+        let prices =
+            prices.flat_map(|it| it.wishes.regions()).filter_map(|it| options.target.price_per_hour_in(Some(it)));
         options.target.machine.price_per_hour = prices.reduce(f64::max).or(options.target.machine.price_per_hour);
         Ok(Self { program: program.into(), options: options.into(), permissions, replanned, regions })
     }
@@ -208,12 +209,13 @@ fn unknown_measurements(program: &Program, profile: &Profile) -> Vec<UnknownMeas
 /// Refuses regions that the target does not have: the plan could not keep a location there.
 fn known_regions(program: &Program, target: &Target) -> Result<(), PlanError> {
     let Some(regions) = &target.regions else { return Ok(()) };
-    let mut bound = program.locations.iter().filter_map(|location| Some((location, location.wishes.region.as_ref()?)));
+    let mut bound =
+        program.locations.iter().flat_map(|it| it.wishes.regions().map(move |region| (it, region.to_string())));
     let Some((location, region)) = bound.find(|(_, region)| !regions.names.contains(region)) else { return Ok(()) };
     Err(PlanError::UnknownRegion {
         location: location.name.clone(),
         span: location.span,
-        region: region.clone(),
+        region,
         target: target.name.clone(),
         known: regions.names.clone(),
     })

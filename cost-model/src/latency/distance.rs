@@ -1,0 +1,99 @@
+//! The time on the link between locations whose members may be in several regions.
+//!
+//! A request does not wait for all members that it reaches. It waits for as many of the nearest as its `quorum` counts. Without that
+//! operator it waits for a majority, which is also the median if each request needs only one member.
+
+use super::{usual_min, waits_for};
+use crate::Target;
+use crate::charge::Costs;
+use crate::region::Route;
+use std::collections::BTreeSet;
+use suki_ir::{Kind, LocationId, Op, OperatorId, Program};
+
+/// Returns the median delay of a message from `from` to `to`, between their nearest members.
+pub fn link_delay_ns(program: &Program, target: &Target, from: LocationId, to: LocationId) -> f64 {
+    let regions = |at| program.location(program.family(at)).wishes.regions();
+    let delays = regions(from).flat_map(|from| regions(to).map(move |to| between_ns(target, from, to)));
+    delays.reduce(f64::min).unwrap_or(target.link.delay_ns_p50)
+}
+
+fn between_ns(target: &Target, from: &str, to: &str) -> f64 {
+    target.regions.as_ref().and_then(|regions| regions.delay_ns_p50(from, to)).unwrap_or(target.link.delay_ns_p50)
+}
+
+/// Returns the delay of those messages of `id` that a request waits for.
+pub(super) fn delay_ns(costs: &Costs, id: OperatorId) -> f64 {
+    let Some(Route { senders, receivers }) = Route::of(costs.program, costs.streams, costs.rates, id) else {
+        return costs.target.link.delay_ns_p50;
+    };
+    let nth = |mut delays: Vec<f64>, rank: usize| {
+        delays.sort_by(f64::total_cmp);
+        delays[rank.clamp(1, delays.len()) - 1]
+    };
+    let senders = if senders.len() > 1 && is_answered_by_leader(costs, id) { &senders[..1] } else { &senders };
+    let heard = if senders.len() > 1 { awaited_senders(costs, id) } else { 1 };
+    let reached = if receivers.len() > 1 { awaited_receivers(costs, id) } else { 1 };
+    let arrival_ns = |to| nth(senders.iter().map(|from| between_ns(costs.target, from, to)).collect(), heard);
+    nth(receivers.into_iter().map(arrival_ns).collect(), reached)
+}
+
+/// Returns the number of members whose messages of `id` the receiver needs.
+fn awaited_senders(costs: &Costs, id: OperatorId) -> usize {
+    let quorums = downstream(costs, id).into_iter().filter_map(|id| match costs.program.operator(id).op {
+        Op::Quorum { members, .. } => Some(members as usize),
+        _ => None,
+    });
+    quorums.max().unwrap_or_else(|| majority(costs, sender(costs, id)))
+}
+
+/// Returns the number of members that must get a message of `id`, so that enough of them can send the most frequent answer.
+fn awaited_receivers(costs: &Costs, id: OperatorId) -> usize {
+    let is_broadcast = matches!(costs.program.operator(id).op, Op::Broadcast { .. });
+    let answers = downstream(costs, id).into_iter().filter(|id| is_broadcast && leaves(costs, *id));
+    match answers.max_by(|one, other| costs.rates.of(*one).total.total_cmp(&costs.rates.of(*other).total)) {
+        Some(answer) if is_answered_by_leader(costs, answer) => 1,
+        Some(answer) => awaited_senders(costs, answer),
+        None => majority(costs, costs.streams[id.index()].at),
+    }
+}
+
+/// Returns whether `output` follows a broadcast of one member to its own cluster. That member can answer first.
+fn is_answered_by_leader(costs: &Costs, output: OperatorId) -> bool {
+    let program = costs.program;
+    let is_cause = |id: OperatorId| match program.operator(id).op {
+        Op::Broadcast { to, .. } => {
+            program.family(to) == sender(costs, id)
+                && costs.rates.of(program.operator(id).inputs[0]).members().round() <= 1.0
+                && downstream(costs, id).contains(&output)
+        }
+        _ => false,
+    };
+    matches!(program.operator(output).op, Op::Output { .. }) && program.operator_ids().any(is_cause)
+}
+
+/// Returns the operators that usually wait for `id`, up to those that leave the fault domain.
+fn downstream(costs: &Costs, id: OperatorId) -> BTreeSet<OperatorId> {
+    let (consumers, usual_min) = (costs.program.consumers(), usual_min(costs));
+    let (mut found, mut pending) = (BTreeSet::new(), vec![id]);
+    while let Some(id) = pending.pop() {
+        for &next in &consumers[id.index()] {
+            if waits_for(costs, usual_min, next).contains(&id.index()) && found.insert(next) && !leaves(costs, next) {
+                pending.push(next);
+            }
+        }
+    }
+    found
+}
+
+fn leaves(costs: &Costs, id: OperatorId) -> bool {
+    let op = &costs.program.operator(id).op;
+    op.kind() == Kind::Hop || matches!(op, Op::Output { .. })
+}
+
+fn sender(costs: &Costs, id: OperatorId) -> LocationId {
+    costs.program.family(costs.streams[costs.program.operator(id).inputs[0].index()].at)
+}
+
+fn majority(costs: &Costs, at: LocationId) -> usize {
+    costs.program.members(at) as usize / 2 + 1
+}
