@@ -14,6 +14,7 @@ mod directory;
 mod feed;
 mod form;
 mod gzip;
+mod input_file;
 mod json_lines;
 mod limits;
 mod lines;

@@ -7,6 +7,7 @@ mod shape;
 mod times;
 mod value;
 
+use crate::input_file::{CHANGED, InputFile};
 use crate::position::{Checksum, Position, advance};
 use crate::{fail, type_name};
 use ::parquet::basic::ConvertedType;
@@ -55,6 +56,7 @@ struct OpenFile {
     partition: Vec<(String, Field)>,
     schema: SchemaDescPtr,
     rows: RowIter<'static>,
+    watched: InputFile,
     /// Rows that were read.
     number: u64,
 }
@@ -124,6 +126,7 @@ impl OpenFile {
     fn open(TableFile { path, mut partition }: TableFile) -> OpenFile {
         let shown = path.display();
         let open = || File::open(&path).unwrap_or_else(|error| fail(&format!("{shown} cannot be read: {error}")));
+        let watched = InputFile::new(open()).unwrap_or_else(|error| fail(&format!("{shown} cannot be read: {error}")));
         let mut reader = SerializedFileReader::new(open()).unwrap_or_else(|error| {
             fail(&format!(
                 "{shown} is not a complete Parquet file: {error}. Write or copy it again; use `csv(..)` for text tables"
@@ -142,11 +145,15 @@ impl OpenFile {
         }
         // Some writers store the partition columns in the files as well.
         partition.retain(|(name, _)| schema.root_schema().get_fields().iter().all(|column| column.name() != name));
-        OpenFile { path, partition, schema, rows: reader.into_iter(), number: 0 }
+        OpenFile { path, partition, schema, rows: reader.into_iter(), watched, number: 0 }
     }
 
     fn next(&mut self) -> Option<Row> {
-        let row = self.rows.next()?;
+        let row = self.rows.next();
+        if !matches!(row, Some(Ok(_))) && self.watched.is_modified().unwrap_or(true) {
+            fail(&format!("{} cannot be read: {CHANGED}", self.path.display()));
+        }
+        let row = row?;
         self.number += 1;
         let (path, number) = (self.path.display(), self.number);
         let row = row.unwrap_or_else(|error| {

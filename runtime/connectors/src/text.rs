@@ -1,5 +1,6 @@
 //! Files as UTF-8, whatever they were saved in, read in pieces.
 
+use crate::input_file::InputFile;
 use crate::{fail, gzip};
 use encoding_rs::{Decoder, DecoderResult, Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 use std::fs::File;
@@ -41,7 +42,7 @@ impl Text<Bytes> {
             let folder = std::env::current_dir().map(|folder| folder.display().to_string()).unwrap_or_default();
             fail(&format!("{path} cannot be read from the working directory {folder}: {error}"))
         });
-        match decompressed(file).and_then(|bytes| Text::new(bytes, is_windows_1252)) {
+        match InputFile::new(file).and_then(decompressed).and_then(|bytes| Text::new(bytes, is_windows_1252)) {
             Ok(Ok(text)) => text,
             Ok(Err(what)) => fail(&format!("{path} is {what}")),
             Err(error) => fail(&format!("{path} cannot be read: {error}")),

@@ -369,3 +369,34 @@ fn non_finite_floats_and_long_quoted_cells_are_read_as_written() {
     let found = csv(&file("non-finite.csv", text)).read::<Order>();
     assert!(found[0].price.is_nan() && found[1..] == rows[1..]);
 }
+
+#[test]
+fn a_file_may_grow_or_be_replaced_while_it_is_read_but_not_be_overwritten() {
+    const ROWS: usize = 30_000;
+    type Reader = Box<dyn FnMut() -> usize>;
+    fn reader<C: 'static, T: 'static>(mut connector: C, read: fn(&mut C) -> Vec<T>) -> Reader {
+        Box::new(move || read(&mut connector).len())
+    }
+    let formats: [fn(&str) -> Reader; 3] = [
+        |path| reader(suki_connectors::lines(path), |it| it.read::<String>()),
+        |path| reader(json_lines(path), |it| it.read::<u64>()),
+        |path| reader(csv(path), |it| it.read::<(u64,)>()),
+    ];
+    let rows = |digit: &str, count: usize| format!("{}\n", digit.repeat(14)).repeat(count);
+    for open in formats {
+        let count = |new: String, is_renamed: bool| {
+            let path = file("changing.txt", rows("1", ROWS));
+            std::fs::File::open(&path).and_then(|it| it.set_modified(std::time::UNIX_EPOCH)).expect("it is ours");
+            let mut read = open(&path);
+            let first = read();
+            std::fs::rename(file(if is_renamed { "changed.txt" } else { "changing.txt" }, new), path)
+                .expect("it is ours");
+            first + std::iter::repeat_with(read).take_while(|count| *count > 0).sum::<usize>()
+        };
+        assert_eq!([count(rows("1", ROWS + 5), false), count(rows("2", 1), true)], [ROWS + 5, ROWS]);
+        for new in [rows("1", 1), rows("1", ROWS - 1), rows("2", ROWS), rows("2", 2 * ROWS)] {
+            let error = refused(|| count(new, false));
+            assert!(error.contains("changing.txt") && error.contains("has changed while it was read"), "{error}");
+        }
+    }
+}
