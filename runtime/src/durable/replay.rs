@@ -123,8 +123,8 @@ fn replay(node: &mut dyn Node, net: &mut Net, block: &[u8]) -> Result<(), String
     answers::repeated();
     if net.cx.storage.durable_mut().is_some_and(|log| log.take_checksum() != *said) {
         return Err("replaying the log produced different output from the original run. Either the code has changed, or a \
-                    closure depends on more than its arguments. `suki-opt upgrade` replays the log with the executable that \
-                    wrote it, if that is in DIR/programs".into());
+                    closure depends on more than its arguments, or on state that a snapshot lacks, as with `#[serde(skip)]`. \
+                    `suki-opt upgrade` replays the log with the executable that wrote it, if that is in DIR/programs".into());
     }
     Ok(())
 }

@@ -99,3 +99,35 @@ fn an_isolated_acceptor_is_not_ready() {
     let report = crate::Subject::new(roles, None).run("--first-seed 8 --seeds 1 --faults partition");
     assert_eq!(report.violations, []);
 }
+
+#[suki::epoch(Desk, windows(1s))]
+pub struct Pane;
+
+/// A state that every snapshot loses.
+#[derive(Clone, Debug, Default, PartialEq, serde::Serialize, serde::Deserialize)]
+struct Forgetful {
+    #[serde(skip)]
+    count: u64,
+}
+
+impl Forgetful {
+    fn next(&mut self) -> String {
+        self.count += 1;
+        self.count.to_string()
+    }
+}
+
+#[suki::flow]
+pub fn numbered(desk: Desk, pane: Pane) {
+    let rows =
+        desk.read_from::<String>(suki::lines("tests/faults/times.txt")).window(pane, |it| it.parse().unwrap_or(0));
+    let _numbers =
+        rows.sort().scan(|| Forgetful::default(), |state, _, out| out.push(state.next())).write_to(suki::lines("out"));
+}
+
+#[test]
+fn a_short_job_is_restored_from_snapshots_between_its_windows() {
+    let report = crate::Subject::new(numbered, None).run("--seeds 100 --shrink no");
+    let is_found = |why: &str| why.contains("out/") || why.contains("`#[serde(skip)]`");
+    assert!(report.violations.iter().any(|it| it.seed > 0 && is_found(&it.why)), "{report:?}");
+}

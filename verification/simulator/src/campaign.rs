@@ -186,7 +186,7 @@ pub(crate) fn run_levels(
         let more = whole(&Flags { seeds: flags.seeds.div_ceil(SEEDS_PER_PROCESS_SEED), trace: false, ..flags.clone() });
         more.faults.into_iter().for_each(|(kind, count)| *report.faults.entry(kind).or_default() += count);
         (report.steps, report.violations) = (report.steps + more.steps, more.violations);
-        report.violations.iter_mut().for_each(|failed| failed.why.push_str(" (with `--level processes`)"));
+        report.violations.iter_mut().for_each(|failed| failed.why.push_str(" (at the level of processes)"));
     }
     Ok(report)
 }

@@ -27,14 +27,19 @@ use std::sync::OnceLock;
 use suki_runtime::Recovered;
 use suki_runtime::host::{self, Host, Receiver};
 use suki_runtime::rejoin::Layout;
+use suki_runtime::simulation::Conditions;
 
 /// The contents of published files, by path. Standard output appears as files whose names begin with `stdout-`.
 pub type Files = BTreeMap<String, String>;
 
 /// The longest pause of a process or delay of a link, in steps.
 const HOLD_STEPS_MAX: u32 = 200;
-/// The times for which the faults of whole processes may continue. Turns take no time, so a program soon ends.
-const SPANS_MS: &[u64] = &[20, 60, 200, 600];
+/// The times for which the faults of whole processes may continue. Turns usually take no time, so a program soon ends.
+const SPANS_MS: &[u64] = &[20, 60, 200, 600, SLOW_SPAN_MS, SLOW_SPAN_MS];
+/// The span of seeds with slow turns. Only a maintenance round takes a snapshot, and in other seeds a short job ends before the first.
+const SLOW_SPAN_MS: u64 = 2_000;
+/// The longest time that a slow turn takes.
+const SLOW_TURN_MS: u64 = 400;
 
 /// Implements the `main` of a generated simulation, like [`main`](crate::main).
 pub fn main(simulated: &SimulatedProgram) -> ExitCode {
@@ -61,6 +66,9 @@ pub fn simulate(simulated: &SimulatedProgram, arguments: impl Iterator<Item = St
     let whole = |record: &mut RunRecord| {
         let expected = Some(expected()?);
         processes::simulate(&deployment, SPANS_MS, record, &mut |start| {
+            if start.calm_ms >= SLOW_SPAN_MS {
+                start.outside.world.conditions.update(|usual| Conditions { busy_ms: SLOW_TURN_MS, ..usual });
+            }
             Box::new(Consumer { output: Output::new(expected), machine: start.outside.clone(), published_ms: 0 })
         })
     };
