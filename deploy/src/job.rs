@@ -21,13 +21,19 @@ pub enum JobState {
 pub struct Jobs {
     pub jobs: Vec<Value>,
     pub pods: Vec<Value>,
+    /// The number of volume claims. Each Job has one for its state, which is created before it.
+    claims: usize,
 }
 
 impl Jobs {
     /// Reads the objects that match a label selector.
     pub fn read(kubectl: &Kubectl, selector: &str) -> Result<Self> {
-        let (jobs, pods) = kubectl.list("jobs,pods", selector)?.into_iter().partition(|it| it["kind"] == "Job");
-        Ok(Jobs { jobs, pods })
+        Ok(Jobs::of(&kubectl.list("jobs,pods,persistentvolumeclaims", selector)?))
+    }
+
+    fn of(objects: &[Value]) -> Self {
+        let all = |kind: &str| Vec::from_iter(objects.iter().filter(|it| it["kind"] == kind).cloned());
+        Jobs { jobs: all("Job"), pods: all("Pod"), claims: all("PersistentVolumeClaim").len() }
     }
 
     /// Deletes the Jobs that match a label selector, and then the volumes with their state.
@@ -57,6 +63,10 @@ impl Jobs {
             JobState::Failed(lines(longest("Failed").or(failure["message"].as_str())))
         } else if self.jobs.iter().filter(|job| !is_terminating(job)).count() < processes {
             JobState::Failed(vec!["some of its Jobs were deleted, or never created".into()])
+        } else if self.claims < processes {
+            JobState::Failed(vec![
+                "the volume with the state of a process was deleted, so the run cannot continue".into(),
+            ])
         } else {
             JobState::Running
         }
@@ -66,4 +76,16 @@ impl Jobs {
 /// Returns the condition of this `kind`, if it holds.
 fn condition<'a>(job: &'a Value, kind: &str) -> Option<&'a Value> {
     job["status"]["conditions"].as_array()?.iter().find(|it| it["type"] == kind && it["status"] == "True")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_job_fails_without_the_volume_of_its_state() {
+        let objects = ["Job", "Pod", "PersistentVolumeClaim"].map(|kind| serde_json::json!({ "kind": kind }));
+        assert_eq!(Jobs::of(&objects).state(1), JobState::Running);
+        assert!(matches!(Jobs::of(&objects[..2]).state(1), JobState::Failed(cause) if cause[0].contains("volume")));
+    }
 }

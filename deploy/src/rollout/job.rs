@@ -33,7 +33,9 @@ impl Rollout<'_> {
             self.note(&format!("{name} is already running, and keeps its settings; waiting for its end"));
         } else {
             if !present.jobs.is_empty() {
-                self.note(&format!("running {name} again from the beginning"));
+                self.note(&format!(
+                    "running {name} again from the beginning; a `write_to` outside epochs appends to its file"
+                ));
             }
             Jobs::delete(self.kubectl, &selector)?;
             let target = self.target(&[]);

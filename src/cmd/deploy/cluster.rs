@@ -70,7 +70,7 @@ fn advice(error: &Error) -> (Exit, Option<String>) {
         Error::JobUnfinished { name, error } => {
             let (exit, fix) = advice(error);
             let fix = fix.map(|fix| fix + "; ").unwrap_or_default();
-            return (exit, Some(format!("{fix}`suki-opt status {name}` shows the job, and `suki-opt undeploy {name}` stops it")));
+            return (exit, Some(format!("{fix}`suki-opt status {name}` shows the job, and `suki-opt undeploy {name}` stops it; once it has ended, `deploy` runs it again")));
         }
         Error::OrphanedClaims { .. } => {
             "bring the ConfigMap back, or choose another --name; or delete these claims, with the data in them".into()

@@ -62,6 +62,10 @@ fn the_summary_of_a_job_has_the_warnings_from_before_and_after_a_restart() {
     let script = format!("[ -e once ] || {{ touch once; {stale}; kill -9 $$; }}; {routine}; {slow}; touch done");
     let expected = "4 rows read, 1 epoch\nwarning: b slow table\nwarning: b stale files";
     assert_eq!(common_result("job-warnings", &script), Ok(expected.into()));
+    for (first, may_repeat) in [("echo row", true), ("true", false)] {
+        let script = format!("[ -e once ] || {{ touch once; {first}; kill -9 $$; }}; echo row; touch done");
+        assert_eq!(common_result("job-repeats", &script).map(|it| it.contains("may repeat rows")), Ok(may_repeat));
+    }
 }
 
 #[test]

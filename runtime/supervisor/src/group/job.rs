@@ -59,8 +59,7 @@ impl JobProcess<'_> {
     pub fn run(&self) -> Result<String> {
         let work = self.supervise().inspect_err(|error| self.report_failure(error))?;
         work.check("the job".into())?;
-        let files = self.processes.iter().map(|process| self.file(process, STDOUT));
-        let printed = files.filter(|path| path.metadata().is_ok_and(|file| file.len() > 0));
+        let printed = self.processes.iter().filter_map(|process| self.printed(process));
         let mut lines = vec![work.to_string()];
         lines.extend(printed.map(|path| format!("standard output is in {}", path.display())));
         lines.extend(self.processes.iter().flat_map(|process| self.warnings(process).into_values()));
@@ -81,7 +80,7 @@ impl JobProcess<'_> {
                 return Err(Error::KilledRepeatedly { process: self.name.into(), kills });
             }
             self.set_kills(kills + 1)?;
-            self.publish_warnings()?;
+            self.publish_warnings(true)?;
             let mut child = self.spawn()?;
             self.watch(&mut child)?;
         }
@@ -138,12 +137,17 @@ impl JobProcess<'_> {
                     self.set_kills(1)?;
                 }
                 if progress.is_finished && !disk::exists(&vote) && self.is_synced() {
-                    self.publish_warnings()?;
+                    self.publish_warnings(false)?;
                     self.publish(&vote, &serde_json::json!(progress).to_string()).context("write", &vote)?;
                 }
             }
             std::thread::sleep(POLL_INTERVAL);
         }
+    }
+
+    /// Returns the file with the standard output of a process, unless it is empty.
+    fn printed(&self, process: &str) -> Option<PathBuf> {
+        Some(self.file(process, STDOUT)).filter(|path| path.metadata().is_ok_and(|file| file.len() > 0))
     }
 
     /// Returns the first published warning of a process for each event.
@@ -152,11 +156,16 @@ impl JobProcess<'_> {
     }
 
     /// Publishes the warnings in the log. The next start replaces the log, and its replay does not repeat them.
-    fn publish_warnings(&self) -> Result<()> {
+    fn publish_warnings(&self, is_starting: bool) -> Result<()> {
         let (path, mut all, mut logged) = (self.file(self.name, WARNINGS), self.warnings(self.name), Vec::new());
         warnings::read(&self.data.join(LOG), |_| false, &mut logged);
         for warning in logged.iter().filter(|warning| warning.is_shown()) {
             all.entry(warning.event.clone()).or_insert_with(|| format!("warning: {}", warning.describe()));
+        }
+        if is_starting && self.printed(self.name).is_some() {
+            let why =
+                "has restarted, so its standard output may repeat rows; write a file in the epoch to get each once";
+            all.insert(STDOUT.into(), format!("warning: {} {why}", self.name));
         }
         if all.is_empty() {
             return Ok(());

@@ -157,11 +157,12 @@ impl<'a> ProcessGroup<'a> {
 pub(super) fn without_routine_events(mut error: Error) -> Error {
     if let Error::Exited { log, status, .. } = &mut error {
         let reason = |line: String| match serde_json::from_str::<serde_json::Value>(&line) {
-            Ok(event) if event["level"] == "info" => None,
+            Ok(event) if event["level"] == "info" || event["event"] == "anybody_can_connect" => None,
             Ok(event) => Some(event["why"].as_str().map_or(line, Into::into)),
             Err(_) => Some(line),
         };
         *log = std::mem::take(log).into_iter().filter_map(reason).collect();
+        log.dedup();
         if status.success() {
             log.push("it was stopped from outside, as by SIGTERM or SIGINT".into());
         }
