@@ -84,7 +84,9 @@ fn at_low_load(costs: &Costs) -> Target {
 fn arrivals(costs: &Costs, waits_ns: &[f64]) -> Vec<Option<Distribution>> {
     let usual_min = usual_min(costs);
     let mut waits: Vec<Vec<usize>> = costs.program.operator_ids().map(|id| waits_for(costs, usual_min, id)).collect();
-    let turns = turns(costs, &waits);
+    // Distances must not decide what counts as feedback: a checkpoint of a near member may overtake a request to a far one.
+    let near = costs.target.regions.is_some().then(|| Target { regions: None, ..costs.target.clone() });
+    let turns = turns(&Costs { target: near.as_ref().unwrap_or(costs.target), ..*costs }, &waits);
     drop_rare_feedback(costs, &turns, &mut waits);
     let queueing_ns = |id: OperatorId| {
         let to =
