@@ -1,6 +1,9 @@
 //! What each choice of the space costs, and whom.
 
+mod barrier;
 mod message;
+
+pub(crate) use barrier::state_signal_rates;
 
 use crate::volume::Volumes;
 use egg::Id;
@@ -174,7 +177,9 @@ impl Charges {
         match &choice.means {
             Means::Execute(id) => {
                 let logical = prices.encoded.graph.analysis.payloads.logical(*id);
-                self.execution(space, prices, site, choice, logical)
+                let mut charges = self.execution(space, prices, site, choice, logical);
+                charges.extend(self.barrier(space, prices, site, choice, logical));
+                charges
             }
             Means::Enter(_) | Means::Move => self.message(space, prices, site, choice),
             Means::Widen | Means::Refer(_) => Vec::new(),
@@ -264,13 +269,18 @@ impl Charges {
     fn inside(&self, prices: &Prices, site: &Site, id: OperatorId) -> Vec<Charge> {
         let operator = prices.encoded.program().operator(id);
         let each_ns = op_ns(prices.target, prices.flush, &operator.op);
-        let inputs = operator.inputs.iter().map(|input| prices.rates.of(*input));
-        inputs.filter_map(|rate| self.cpu(site.place.role, rate, each_ns, site)).collect()
+        let charge = |input: &OperatorId| {
+            let charge = self.cpu(site.place.role, prices.rates.of(*input), each_ns, site)?;
+            let is_copied = site.place.role.is_split() && prices.encoded.is_copied(*input);
+            Some(Charge { every_part: charge.every_part || is_copied, ..charge })
+        };
+        operator.inputs.iter().filter_map(charge).collect()
     }
 
     fn cpu(&self, role: Role, rate: Rate, each_ns: f64, input: &Site) -> Option<Charge> {
+        // Only a barrier reads an input at another role, and it copies that input to all partitions.
+        let every_part = input.place.distribution == Distribution::Replicated || input.place.role != role;
         let role = self.role(role)?;
-        let every_part = input.place.distribution == Distribution::Replicated;
         let charge = Charge {
             role,
             hottest_ns: rate.hottest * each_ns,

@@ -2,7 +2,6 @@
 
 mod advice;
 mod as_written;
-mod barriers;
 mod candidate;
 mod combiners;
 mod epochs;
@@ -33,7 +32,7 @@ use given::{machines_max, well_formed};
 use refused::Forbidden;
 use suki_cost_model::{Flush, Profile, Rates, Target, estimate_by, piggyback, rates_by};
 use suki_ir::{Affinity, AffinityKind, Diagnostic, Fact, LocationId, OperatorId, Program, Span};
-use suki_rewrites::barrier::Barriers;
+use suki_rewrites::barrier;
 use suki_rewrites::condition::Conditions;
 use suki_rewrites::encode::encode_with;
 use suki_rewrites::limits::NODES_MAX;
@@ -155,10 +154,7 @@ pub(crate) fn plan(
     let is_excluded = |rule: &Rule| goal.keeps_closures && rule.invents_closures() || pins_state(rule);
     let rules: Vec<Rule> = rules().iter().filter(|rule| !is_excluded(rule)).copied().collect();
     let search = |program: &Program, check: &mut Check<'_>| {
-        let search = |barriers: &Barriers, check: &mut Check<'_>| {
-            optimize_with((&rules, barriers), (program, profile, target), (goal, purpose), check)
-        };
-        barriers::search_with_barriers((program, profile), (goal, purpose), check, &search)
+        optimize_with(&rules, (program, profile, target), (goal, purpose), check)
     };
     let search = |check: &mut Check<'_>| {
         combiners::search_with_combiners((program, profile, target), (goal, purpose), check, &search)
@@ -181,11 +177,11 @@ pub fn optimize_by(
     goal: &Goal,
     check: &mut Check<'_>,
 ) -> Result<(Outcome, Vec<RefusedCandidate>), Failure> {
-    optimize_with((rules, &Barriers::default()), (program, profile, target), (goal, Purpose::Plan), check)
+    optimize_with(rules, (program, profile, target), (goal, Purpose::Plan), check)
 }
 
 fn optimize_with(
-    (rules, barriers): (&[Rule], &Barriers),
+    rules: &[Rule],
     (program, profile, target): (&Program, &Profile, &Target),
     (goal, purpose): (&Goal, Purpose<'_>),
     check: &mut Check<'_>,
@@ -201,15 +197,17 @@ fn optimize_with(
     }
     let conditions = purpose.conditions();
     let mut fusions = fusions(program, goal, conditions)?;
+    let rates = inference.read(program, |items, _| rates_by(program, &streams, items, profile));
+    let barriers = barrier::find(program, &streams, &|id| rates.of(id).total);
     let encoded = |conditions| {
         let mut encoded = encode_with(program, &streams, conditions);
         (encoded.keeps_closures, encoded.has_gateway) = (goal.keeps_closures, target.has_gateway());
         encoded.checks_overflow = goal.checks_overflow;
-        encoded.use_barriers(barriers);
+        encoded.use_barriers(&barriers);
         encoded
     };
     let saturated = saturate_by(rules, encoded(conditions), NODES_MAX);
-    let mut choice = Choice::of(saturated, inference, profile, target, goal, purpose);
+    let mut choice = Choice::of(saturated, (inference, rates), profile, target, goal, purpose);
     let lawful = || saturate_by(rules, encoded(Conditions::all()), NODES_MAX);
     if let Some(outcome) = choice.without_plan(&written, &fusions, &lawful)? {
         return Ok((outcome, Vec::new()));
@@ -263,16 +261,14 @@ struct Choice<'a> {
 impl<'a> Choice<'a> {
     fn of(
         saturated: Saturated,
-        inference: Inference,
+        (inference, rates): (Inference, Rates),
         profile: &'a Profile,
         target: &'a Target,
         goal: &'a Goal,
         purpose: Purpose<'a>,
     ) -> Self {
-        let (program, streams) = (saturated.encoded.program(), saturated.encoded.streams());
-        let rates = inference.read(program, |items, _| rates_by(program, streams, items, profile));
         let volumes = Volumes::of(&saturated.encoded, &rates);
-        let machines_max = machines_max(program, goal, target);
+        let machines_max = machines_max(saturated.encoded.program(), goal, target);
         Self { profile, rates, volumes, target, goal, machines_max, saturated, inference, purpose }
     }
 

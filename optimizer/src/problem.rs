@@ -34,6 +34,8 @@ pub struct Problem {
     /// For each partitioned helper, the root process that may share the machine of its first partition, or [`HostId::NONE`]. If it is
     /// empty, none may.
     pub(crate) root_of: IdVec<HostId, HostId>,
+    /// For each host that may have a barrier, the slot that pays for its signals.
+    pub(crate) signals: Vec<SlotId>,
     /// The ways of grouping aligned hosts, each group of which may save calls by having equally many partitions.
     pub(crate) ties: Vec<Vec<Vec<HostId>>>,
     /// What costs are added up in.

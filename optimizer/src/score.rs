@@ -234,15 +234,15 @@ impl Tally {
 
     fn sizing_within(&self, problem: &Problem, limit_ns: f64, instances_max: u64) -> Option<Sizing> {
         let members = self.members(problem);
-        let ones = members.iter().map(|members| u32::from(*members > 0)).collect();
-        self.parts_from(problem, (&members, ones), limit_ns, instances_max)
+        let fewest = self.fewest_parts(problem, &members);
+        self.parts_from(problem, (&members, fewest), limit_ns, instances_max)
     }
 
     /// Whether a plan may keep to the limit that there is for as many instances as it needs for that. The more instances there
     /// are the lower it must be.
     pub fn may_keep_to(&self, problem: &Problem, instances_max: u64, limit_ns: impl Fn(u64) -> f64) -> bool {
         let members = self.members(problem);
-        let mut parts: IdVec<HostId, u32> = members.iter().map(|members| u32::from(*members > 0)).collect();
+        let mut parts = self.fewest_parts(problem, &members);
         let mut now_ns = limit_ns(instances(&parts, &members));
         loop {
             let Some(needed) = self.parts_from(problem, (&members, parts), now_ns, instances_max) else { return false };
@@ -257,7 +257,7 @@ impl Tally {
     /// What is missing for no instance to have more than `limit_ns` to do, and the instances that this takes.
     pub fn missing_within(&self, problem: &Problem, limit_ns: f64) -> Missing {
         let members = self.members(problem);
-        let mut parts: IdVec<HostId, u32> = members.iter().map(|members| u32::from(*members > 0)).collect();
+        let mut parts = self.fewest_parts(problem, &members);
         loop {
             let loads = self.loads(problem, &parts, limit_ns / problem.machines.share);
             let (mut grows, mut instances_ns) = (false, 0.0);
@@ -363,8 +363,8 @@ impl Tally {
             }
         }
         let members = self.members(problem);
-        let ones: IdVec<HostId, u32> = members.iter().map(|members| u32::from(*members > 0)).collect();
-        let loads = self.loads(problem, &ones, 0.0);
+        let fewest = self.fewest_parts(problem, &members);
+        let loads = self.loads(problem, &fewest, 0.0);
         let most_parts = |host: HostId| if problem.hosts[host].is_split { instances_max as u32 } else { 1 };
         let least = loads.entries().map(|(host, load)| load.instance_ns(most_parts(host)));
         let cores_ns = if problem.machines.is_one_box { cores_ns(problem, &loads) } else { 0.0 };
@@ -372,8 +372,8 @@ impl Tally {
         if let Some(sizing) = self.sizing_within(problem, low, instances_max) {
             return Some((sizing, low));
         }
-        let mut high = self.loads_ns(problem, &ones, f64::MAX).iter().copied().fold(low, f64::max);
-        let mut best = self.parts_from(problem, (&members, ones), high, instances_max)?;
+        let mut high = self.loads_ns(problem, &fewest, f64::MAX).iter().copied().fold(low, f64::max);
+        let mut best = self.parts_from(problem, (&members, fewest), high, instances_max)?;
         // What is possible changes in steps. So halving soon leaves one, which is the best when nothing just below it is.
         let mut was_below = true;
         while high > low * (1.0 + SAME) {

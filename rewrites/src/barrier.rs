@@ -1,8 +1,8 @@
 //! Partial partitioning: a `scan` or tick is partitioned although all of its elements read a shared state that seldom changes.
 //!
 //! Every partition gets a copy of that state, and a [barrier](suki_ir::barrier) keeps the copies consistent. [`find`] lists the places
-//! for barriers, and the rule offers nothing until [`Encoded::use_barriers`] has been called with them. The e-graph knows only that
-//! the rare events are replicated. Decoding adds the operators of the barrier.
+//! for barriers, and the rule offers nothing until [`Encoded::use_barriers`] has been called with them. A barrier is one more way to
+//! fill a site, which reads its rare events from the root process. Decoding adds their channel and the operators of the barrier.
 
 mod obstacle;
 mod scan;
@@ -15,9 +15,10 @@ pub(crate) use tick::{Flow, SharedTick};
 use crate::decode::Decoded;
 use crate::encode::Encoded;
 use crate::lineage::Memo;
-use crate::placement::{execute, operators};
-use crate::rule::{Apply, Demand, Offer, Rule, Strength};
-use crate::{Distribution, Logical, Sort};
+use crate::placement::{execute, moved, operators};
+use crate::rule::{Apply, Demand, Need, Offer, Rule, Strength};
+use crate::space::{Choice, Site};
+use crate::{Distribution, Logical, Role, Sort};
 use egg::Id;
 use obstacle::Obstacle;
 use suki_ir::{LocationId, OperatorId, Program, Stream, TickId};
@@ -52,14 +53,6 @@ impl Barriers {
     /// Returns whether there is none.
     pub fn is_empty(&self) -> bool {
         self.scans.is_empty() && self.ticks.is_empty()
-    }
-
-    /// Lists the streams of rare events.
-    fn rare(&self) -> impl Iterator<Item = OperatorId> + '_ {
-        self.scans
-            .iter()
-            .flat_map(|scan| scan.rare.iter().copied())
-            .chain(self.ticks.iter().filter_map(|tick| tick.rare))
     }
 }
 
@@ -113,15 +106,6 @@ impl Finder<'_> {
 impl Encoded {
     /// Lets plans use `barriers`, which were found in this program.
     pub fn use_barriers(&mut self, barriers: &Barriers) {
-        let of_scans = barriers.scans.iter().flat_map(|scan| scan.fixed.iter().copied());
-        let of_ticks = barriers.ticks.iter().flat_map(SharedTick::unkeyed);
-        // A stage that stays behind its `batch` must not move before the trigger of that `batch` either.
-        let of_ticks = of_ticks.flat_map(|id| {
-            let operator = self.program().operator(id);
-            std::iter::once(id).chain(matches!(operator.op, suki_ir::Op::Batch(_)).then(|| operator.inputs[0]))
-        });
-        let fixed: Vec<Id> = of_scans.chain(of_ticks).filter_map(|id| self.classes[id.index()]).collect();
-        self.freeze(fixed);
         self.barriers = barriers.clone();
     }
 
@@ -130,10 +114,35 @@ impl Encoded {
         self.classes[id.index()].is_some_and(|class| self.graph.find(class) == self.graph.find(stream))
     }
 
-    /// Returns whether `demand` asks for the rare events of a barrier at all partitions. They must come from the root process.
-    pub(crate) fn is_announcement(&self, demand: &Demand) -> bool {
-        demand.place.distribution == Distribution::Replicated
-            && self.barriers.rare().any(|id| self.is_class_of(id, demand.stream))
+    /// Lists the streams of rare events of each barrier. A barrier for a maximum has none.
+    pub fn rare_events(&self) -> impl Iterator<Item = &[OperatorId]> {
+        let Barriers { scans, ticks } = &self.barriers;
+        scans.iter().map(|scan| scan.rare.as_slice()).chain(ticks.iter().map(|tick| tick.rare.as_slice()))
+    }
+
+    /// Returns the rare events of the barrier behind which `choice` runs a `scan` or a part of a tick, if there is one.
+    pub fn barrier_of(&self, site: &Site, choice: &Choice, logical: &Logical) -> Option<&[OperatorId]> {
+        let tick = match logical {
+            _ if !site.place.role.is_split() => return None,
+            Logical::Scan { .. } if choice.rule == NAME => return Some(&self.shared_scan(site.stream)?.rare),
+            Logical::Region { tick, .. } => *tick,
+            Logical::Project { output } => {
+                self.streams()[self.program().operator(*output).inputs[0].index()].group()?
+            }
+            _ => return None,
+        };
+        Some(self.shared_tick(tick)?.rare.as_slice())
+    }
+
+    /// Returns whether each partition of a tick computes all of the stream `id`, because it depends only on rare events.
+    pub fn is_copied(&self, id: OperatorId) -> bool {
+        self.barriers.ticks.iter().any(|tick| tick.copied.contains(&id))
+    }
+
+    /// Returns the need for rare events at the root process, if it may send them to all partitions of `role`.
+    fn announced(&self, role: Role, stream: Id) -> Option<Need> {
+        let copies = self.demand(self.need(role, Distribution::Replicated, self.graph.find(stream)));
+        moved(self, &copies, |from| matches!(from, Role::Home(_))).next().map(|offer| offer.needs[0])
     }
 
     /// Returns the barrier of the scan that yields `stream`.
@@ -157,7 +166,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         let needs = match logical {
             Logical::Scan { op, .. } => encoded.shared_scan(demand.stream).map(|scan| scan.needs(encoded, demand, op)),
             Logical::Project { output } => {
-                tick(children[1]).map(|tick| tick.needs_of_exit(encoded, demand, *output, children[1]))
+                tick(children[1]).map(|tick| tick.needs_of_exit(encoded, demand, *output, [children[0], children[1]]))
             }
             Logical::Trigger { batch } => {
                 tick(demand.stream).map(|tick| tick.needs_of_entry(encoded, demand, *batch, children[0]))
@@ -170,7 +179,8 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
             // The running value that a tick reads.
             Logical::Whole(_) if demand.place.distribution == Distribution::Replicated => {
                 let is_read = |tick: &SharedTick| tick.running.is_some_and(|id| encoded.is_class_of(id, demand.stream));
-                encoded.barriers.ticks.iter().any(is_read).then(|| vec![vec![demand.beside(children[0])]])
+                let events = encoded.announced(demand.place.role, children[0]);
+                events.filter(|_| encoded.barriers.ticks.iter().any(is_read)).map(|need| vec![vec![need]])
             }
             _ => None,
         };

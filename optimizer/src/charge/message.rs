@@ -14,6 +14,16 @@ use suki_rewrites::{Distribution, HopKind, Logical, Role, lineage};
 /// The cost that each field of a key adds: too little to decide anything but which of two equal keys is the narrower.
 const KEY_FIELD_NS: f64 = 0.001;
 
+impl Prices<'_> {
+    /// Returns the system calls of one message, if no other message shares them.
+    pub(super) fn calls(&self, with: Peer) -> MessageCalls {
+        match self.flush {
+            Flush::Each => MessageCalls { own: self.target.link.calls(), shared: Calls::default() },
+            Flush::Turn => MessageCalls { own: Calls::default(), shared: turn_calls(self.target, with) },
+        }
+    }
+}
+
 impl Charges {
     /// Sending at the need's role, receiving at the site's; a queue where both are in one process.
     pub(super) fn message(&self, space: &Space, prices: &Prices, site: &Site, choice: &Choice) -> Vec<Charge> {
@@ -112,14 +122,10 @@ impl Charges {
         // What is executed and sends is an output.
         let with_client = matches!(choice.means, Means::Execute(_)) || is_outside(program, from);
         let with = if with_client { Peer::Client } else { Peer::Process };
-        let (own, shared) = match prices.flush {
-            _ if goes_along => Default::default(),
-            Flush::Each => (target.link.calls(), Calls::default()),
-            Flush::Turn => (Calls::default(), turn_calls(target, with)),
-        };
+        let calls = if goes_along { MessageCalls::default() } else { prices.calls(with) };
         let receivers = if hop == Some(HopKind::Demux) { arrives.rate.members() } else { 1.0 };
         let calls_per_s = target.link.turn.turns_per_s * connections(target, with, sent.rate, receivers);
-        let (flush, calls) = (prices.flush, MessageCalls { own, shared });
+        let flush = prices.flush;
         // As in `dataflow::hands_over_directly`: a network operator to a helper always has a key.
         let is_handed_over = hop.is_some() && !program.is_lazy(from.family()) && (is_home(to) || from != to);
         let cost = MessageCost { target, flush, calls, bytes: sent.bytes, copies, is_handed_over };

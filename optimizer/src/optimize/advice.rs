@@ -40,7 +40,7 @@ impl Choice<'_> {
 
     /// Returns the best score, if it reaches `per_s_min` and only the lifted condition allows it.
     ///
-    /// A score omits some costs of a plan, such as the signals of barriers, so it is compared with the lawful score too.
+    /// A score may exceed the estimate of its plan, so it is compared with the lawful score too.
     fn blocked_gain(
         &mut self,
         fusions: &[Vec<Vec<LocationId>>],

@@ -1,6 +1,6 @@
 //! One search for a plan: from choices to a program with its certificate.
 
-use super::report::{assumptions, declarations, unrounded, uses};
+use super::report::{assumptions, declarations, raises, unrounded, uses};
 use super::search::{Found, Fusion};
 use super::{Choice, Failure, Objection, certificate_as_written};
 use crate::duplicate_sends::sends_copies;
@@ -102,7 +102,11 @@ impl Written {
             rules: uses(&certificate, fused),
             egraph,
             extraction,
-            assumptions: declarations(&plan, &streams).into_iter().chain(assumptions(before, &after)).collect(),
+            assumptions: declarations(&plan, &streams)
+                .into_iter()
+                .chain(assumptions(before, &after))
+                .chain(raises(&plan))
+                .collect(),
             objective,
             plan,
             streams,
@@ -214,7 +218,7 @@ impl Choice<'_> {
                 return Some(Written { plan, streams, certificate, estimate, fused, made_of, errors });
             }
             annotate_by(&mut plan, &streams, items, profile, &carried);
-            super::barriers::state_signal_rates(&mut plan, &streams, profile, step.found.score.per_s);
+            crate::charge::state_signal_rates(&mut plan, &streams, profile, step.found.score.per_s);
             let machines = u32::try_from(step.found.score.machines).unwrap_or(u32::MAX);
             let estimate = estimate_within(&plan, &streams, items, profile, self.target, self.goal.flush, machines);
             Some(Written { plan, streams, certificate, estimate, fused, made_of, errors: Vec::new() })

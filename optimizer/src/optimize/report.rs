@@ -4,8 +4,10 @@ use crate::outcome::RuleUse;
 use rustc_hash::FxHashSet;
 use std::collections::BTreeSet;
 use suki_cost_model::{Assumption, Estimate};
+use suki_ir::barrier::Step;
 use suki_ir::check::transparency;
-use suki_ir::{Program, Stream};
+use suki_ir::{Op, Program, Stream};
+use suki_rewrites::limits::RAISES_RATE;
 use suki_rewrites::{Certificate, rules};
 
 /// What counts as the same figure.
@@ -37,6 +39,13 @@ pub(super) fn declarations(plan: &Program, streams: &[Stream]) -> Option<Assumpt
     let names = transparency::listed(channels.values().flatten().collect::<BTreeSet<_>>());
     let sentence = format!("values of {names} survive encoding, as #[transparent] declares; `simulate` checks it");
     Some(Assumption { operator: *channels.keys().next()?, sentence })
+}
+
+/// Returns the assumed rate of changes, if a plan shares a maximum behind a barrier.
+pub(super) fn raises(plan: &Program) -> Option<Assumption> {
+    let operator = plan.operator_ids().find(|id| plan.operator(*id).op == Op::Barrier(Step::Raise))?;
+    let sentence = format!("the maximum behind a barrier is assumed to change {RAISES_RATE} times per request");
+    Some(Assumption { operator, sentence })
 }
 
 /// What both estimates assume, each in its words once.

@@ -112,6 +112,8 @@ impl Problem {
         // The gateway's capacity does not grow with the weights of the network.
         let gateway = gateway.map(|gateway| problem.gateway(gateway.load_ns * prices.network.capacity()));
         problem.share_calls();
+        let has_signals = |it: &Slot| it.every_part && it.each_part_of == it.host && !it.is_kept && it.shared.is_none();
+        problem.signals = problem.slots.ids().filter(|slot| has_signals(&problem.slots[*slot])).collect();
         problem.ties = problem.aligned_groupings();
         problem.cycles = Cycle::of(encoded, prices.rates, |stream| streams.get(&stream).copied());
         problem.roots = space.roots.iter().map(|root| place[*root]).chain(gateway).collect();

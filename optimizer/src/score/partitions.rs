@@ -14,9 +14,18 @@ use suki_cost_model::KeySpread;
 const SLACK: f64 = 1e-12;
 
 impl Tally {
+    /// Returns one partition for each host in use, and two for a host with a barrier.
+    pub(super) fn fewest_parts(&self, problem: &Problem, members: &IdVec<HostId, u32>) -> IdVec<HostId, u32> {
+        let mut parts: IdVec<HostId, u32> = members.iter().map(|members| u32::from(*members > 0)).collect();
+        for slot in problem.signals.iter().filter(|slot| self.total_ns[**slot] > 0.0) {
+            parts[problem.slots[*slot].host] *= 2;
+        }
+        parts
+    }
+
     /// Returns the sizing with the fewest machines in which no instance is busy for more than `limit_ns`, if it fits `instances_max`.
     ///
-    /// `least` has the partitions that suffice for a higher limit, or one for each host in use.
+    /// `least` has the partitions that suffice for a higher limit, or the fewest possible.
     pub(super) fn parts_from(
         &self,
         problem: &Problem,
@@ -31,9 +40,9 @@ impl Tally {
             return self.grow(problem, (members, least), &[], limit_ns, instances_max);
         }
         // A lower limit may favor other ties, and with them fewer partitions for some host.
-        let ones: IdVec<HostId, u32> = members.iter().map(|members| u32::from(*members > 0)).collect();
+        let fewest = self.fewest_parts(problem, members);
         let ways = std::iter::once(&[][..]).chain(ties.map(Vec::as_slice));
-        ways.filter_map(|tied| self.grow(problem, (members, ones.clone()), tied, limit_ns, instances_max))
+        ways.filter_map(|tied| self.grow(problem, (members, fewest.clone()), tied, limit_ns, instances_max))
             .min_by_key(|sizing| sizing.machines(members))
     }
 

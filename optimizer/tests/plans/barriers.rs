@@ -58,6 +58,40 @@ fn ticks_are_partitioned() {
 }
 
 #[test]
+fn the_bound_includes_the_signals() {
+    let with_timer = include_str!("../services/token_bucket.ir");
+    for text in [&program("quota"), &program("expiry"), with_timer] {
+        let outcome = crate::sequences::checked(&Ask { flush: Flush::Turn, ..Ask::machines(20) }, text);
+        assert!(
+            has_barrier(&outcome.plan) && outcome.extraction.gap < 0.005,
+            "{:?}\n{}",
+            outcome.extraction,
+            outcome.plan
+        );
+    }
+}
+
+#[test]
+fn senders_filter_the_events_of_a_barrier() {
+    let text = r#"enum Event { Read(u64), Write(u64) } process p; cluster edges[4]; external clients;
+        #[balanced] let all = clients.input::<(MemberId<edges>, u64)>("in").demux(edges).map(|(_, n)| n);
+        #[selectivity(0.1)] let reads = all.send(p).filter_map(|(_, n)| if n > 9 { Some(Event::Read(n)) } else { None });
+        #[rate(0.0001)] let writes = clients.input::<u64>("writes").send(p).map(|(_, n)| Event::Write(n));
+        let sums = reads.union(writes).arrival_order().scan(|| 0u64, #[cost_ns(2_000)] |base, event, out| match event {
+            Event::Read(n) => out.push((ClientId::new(0), *base + n)),
+            Event::Write(n) => *base = n,
+        });
+        clients.output("sums", sums.unordered());"#;
+    let outcome = planned(text, false);
+    assert!(
+        has_barrier(&outcome.plan) && outcome.rules.iter().any(|it| it.name == "push-down-tagged"),
+        "{}",
+        outcome.plan
+    );
+    crate::composition::forged(text, ["Some(Event::Read(", "Some(Event::Write("], "may change the shared state");
+}
+
+#[test]
 fn frequent_changes_get_no_barrier() {
     assert!(!has_barrier(&planned(&program("quota").replace("0.0001", "0.9"), false).plan));
 }

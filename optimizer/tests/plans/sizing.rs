@@ -5,7 +5,7 @@
 
 use crate::support::{EXAMPLES, example, read};
 use suki_cost_model::{Estimate, Flush, Profile, Target, estimate};
-use suki_ir::{AffinityKind, LocationId, LocationKind, Program};
+use suki_ir::{AffinityKind, Fact, LocationId, LocationKind, Op, Program, barrier};
 use suki_optimizer::{Failure, Goal, Outcome, optimize};
 
 /// Returns a pipeline of keyed scans with 32 keys. Each stage names its location and the cost of its step.
@@ -39,6 +39,21 @@ fn price(plan: &Program) -> Estimate {
     estimate(plan, &suki_ir::infer(plan).0, &Profile::default(), &target(plan), Flush::Turn)
 }
 
+/// Restates the rate of the signals at a helper for `count` partitions. Each partition receives those of all.
+fn scale_signals(plan: &mut Program, at: LocationId, count: u32) {
+    let (factor, roles) = (f64::from(count) / f64::from(plan.parts(at)), barrier::roles(plan));
+    let signals = plan
+        .operators
+        .iter_mut()
+        .zip(roles)
+        .filter(|(it, role)| *role == barrier::Role::Signal && it.op == Op::Replicate { to: at });
+    for fact in signals.flat_map(|(it, _)| &mut it.facts) {
+        if let Fact::Rate(rate) = fact {
+            *rate *= factor;
+        }
+    }
+}
+
 /// Returns `plan` with each combination of `counts` for its partitioned helpers. Fused helpers keep equal counts.
 fn resized(plan: &Program, counts: &[u32]) -> Vec<Program> {
     let processes = suki_ir::dataflow::processes(plan).into_iter().filter(|process| plan.parts(process[0]) > 1);
@@ -46,6 +61,7 @@ fn resized(plan: &Program, counts: &[u32]) -> Vec<Program> {
         let with = |plan: &Program, count: u32| {
             let mut plan = plan.clone();
             for at in &process {
+                scale_signals(&mut plan, *at, count);
                 let of = plan.family(*at);
                 plan.locations[at.index()].kind = LocationKind::Helper { of, parts: count };
             }

@@ -20,8 +20,6 @@ pub(crate) struct SharedScan {
     pub rare: Vec<OperatorId>,
     /// Whether every partition computes the same results for a rare event, so that only one may emit them.
     pub mutes: bool,
-    /// The streams whose readers must stay as they are, because they show the variants of each operand.
-    pub(super) fixed: Vec<OperatorId>,
 }
 
 impl Finder<'_> {
@@ -43,15 +41,14 @@ impl Finder<'_> {
         lineage.shared_keys(init, step, element).ok_or(Obstacle::NothingShared)?;
         let sharing =
             lineage.subset().over(element).sharing(init.text(), step.text()).ok_or(Obstacle::NothingShared)?;
-        let (mut frequent, mut rare, mut events, mut fixed) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        let (mut frequent, mut rare, mut events) = (Vec::new(), Vec::new(), Vec::new());
         let mut open = vec![union];
         while let Some(id) = open.pop() {
-            fixed.push(id);
             if *self.op(id) == Op::Union && self.has_one_reader(id) {
                 open.extend(self.inputs(id).iter().rev());
                 continue;
             }
-            let event = self.event(id, lineage, &mut fixed);
+            let event = self.event(id, lineage);
             if sharing.is_keyed(&event) && !self.is_timed(id) {
                 frequent.push(id);
             } else {
@@ -65,16 +62,15 @@ impl Finder<'_> {
         require(!rare.is_empty(), Obstacle::NothingShared)?;
         require(rate(&rare) <= rate(&frequent), Obstacle::Reversed)?;
         require(rate(&rare) < rate(&frequent), Obstacle::NotRare)?;
-        Ok(SharedScan { scan, order, union, frequent, rare, mutes: emits.once, fixed })
+        Ok(SharedScan { scan, order, union, frequent, rare, mutes: emits.once })
     }
 
-    /// Returns the elements of an operand as the result of the closure that makes them. Adds the streams in between to `fixed`.
-    fn event(&self, mut id: OperatorId, lineage: &Memo, fixed: &mut Vec<OperatorId>) -> Value {
+    /// Returns the elements of an operand as the result of the closure that makes them.
+    fn event(&self, mut id: OperatorId, lineage: &Memo) -> Value {
         for _ in &self.program.operators {
             let Some(input) = self.inputs(id).first().copied() else { break };
             let from = &self.streams[input.index()];
             let result = |f: &str| lineage.subset().over(&from.element).result(f, Passed::ByValue, &Value::Element);
-            fixed.push(input);
             match self.op(id) {
                 Op::Scan { step, .. } => return lineage.subset().emitted(step.text()),
                 Op::Values | Op::KeyBy(_) => id = input,
@@ -127,14 +123,15 @@ impl SharedScan {
         let Some(entries) = encoded.graph.analysis.lineage.shared_keys(init, step, element) else { return Vec::new() };
         let class = |id: &OperatorId| encoded.classes[id.index()].map(|class| encoded.graph.find(class));
         let role = demand.place.role;
+        let rare: Option<Vec<Need>> =
+            self.rare.iter().filter_map(class).map(|it| encoded.announced(role, it)).collect();
+        let Some(rare) = rare else { return Vec::new() };
         let needs = entries.keys.iter().map(|entry| {
             let spread =
                 if entry.tables.is_empty() { Distribution::Any } else { Distribution::Hash(entry.key.clone()) };
             let frequent = self.frequent.iter().filter_map(class);
             let frequent = frequent.map(|class| encoded.need(role, spread.clone(), encoded.without_order(class)));
-            let rare =
-                self.rare.iter().filter_map(class).map(|class| encoded.need(role, Distribution::Replicated, class));
-            frequent.chain(rare).collect()
+            frequent.chain(rare.iter().copied()).collect()
         });
         needs.collect()
     }

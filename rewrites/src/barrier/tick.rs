@@ -45,6 +45,8 @@ pub(crate) struct SharedTick {
     pub running: Option<OperatorId>,
     /// The operators of the group, and its exits.
     pub flows: BTreeMap<OperatorId, Flow>,
+    /// The operators that depend only on the rare events.
+    pub copied: BTreeSet<OperatorId>,
     /// Whether the partitioned streams have state or meet one another, so that they need a key.
     pub has_keys: bool,
 }
@@ -122,7 +124,15 @@ impl Finder<'_> {
             }
             _ => return Err(Obstacle::NothingShared),
         };
-        let mut found = SharedTick { tick, source, rare, running, flows: BTreeMap::new(), has_keys: false };
+        let mut found = SharedTick {
+            tick,
+            source,
+            rare,
+            running,
+            flows: BTreeMap::new(),
+            copied: BTreeSet::from_iter(rare.map(|_| source)),
+            has_keys: false,
+        };
         for id in group.iter().copied() {
             let inside = self.inputs(id).iter().filter(|input| self.streams[input.index()].group() == Some(tick));
             let inputs: Option<Vec<Flow>> = inside.map(|input| found.flows.get(input).copied()).collect();
@@ -136,6 +146,9 @@ impl Finder<'_> {
                 _ => inputs.and_then(|inputs| self.flow(id, &inputs)).ok_or(Obstacle::Operator(id))?,
             };
             found.flows.insert(id, flow);
+            if flow.is_shared() && self.inputs(id).iter().all(|input| found.copied.contains(input)) {
+                found.copied.insert(id);
+            }
         }
         for id in group.iter().rev() {
             let is_candidate = |reader: &OperatorId| found.flows.get(reader) == Some(&Flow::Candidates);
@@ -236,14 +249,23 @@ impl SharedTick {
         before.into_iter().filter(|id| matches!(program.operator(*id).op, Op::Batch(_))).collect()
     }
 
+    /// Returns whether an unkeyed entry or exit reads another `input` than in the source, because stages have left the tick.
+    fn has_lost_stages(&self, encoded: &Encoded, boundary: OperatorId, input: Id) -> bool {
+        self.unkeyed().any(|id| id == boundary)
+            && !encoded.is_class_of(encoded.program().operator(boundary).inputs[0], input)
+    }
+
     /// Lists the ways to provide the `region` for one of its exits. `split-by-key` offers the exits that have a key.
     pub(super) fn needs_of_exit(
         &self,
         encoded: &Encoded,
         demand: &Demand,
         exit: OperatorId,
-        region: Id,
+        [body, region]: [Id; 2],
     ) -> Vec<Vec<Need>> {
+        if self.has_lost_stages(encoded, exit, body) {
+            return Vec::new();
+        }
         match (&demand.place.distribution, self.has_keys) {
             (Distribution::Any, false) => vec![vec![demand.beside(region)]],
             (Distribution::Any, true) if self.flows.get(&exit) == Some(&Flow::Events) => {
@@ -263,7 +285,11 @@ impl SharedTick {
         stream: Id,
     ) -> Vec<Vec<Need>> {
         let distribution = match self.flows.get(&entry) {
-            _ if entry == self.source => Distribution::Replicated,
+            _ if self.has_lost_stages(encoded, entry, stream) => return Vec::new(),
+            Some(Flow::Events) => {
+                return Vec::from_iter(encoded.announced(demand.place.role, stream).map(|it| vec![it]));
+            }
+            Some(Flow::Value) => Distribution::Replicated,
             // One partition takes all of them, if that is the only way to keep the order of each sender.
             Some(Flow::Candidates) if encoded.keeps_senders(stream) && encoded.sender_keys(stream).is_empty() => {
                 Distribution::Hash(Key::Tuple(Vec::new()))

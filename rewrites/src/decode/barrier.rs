@@ -1,13 +1,26 @@
-//! Writes the operators of barriers, of which the e-graph knows nothing.
+//! Writes the operators of barriers.
 
 use super::{Decoder, Wire};
 use crate::barrier::{Flow, NAME, SharedScan, SharedTick};
 use crate::limits::{RAISES_RATE, RARE_RATE_STEPS};
+use crate::space::{Choice, SiteIndex};
 use crate::{Distribution, Placement};
 use suki_ir::barrier::Step;
 use suki_ir::{Fact, Op, OperatorId};
 
 impl Decoder<'_> {
+    /// Writes the operand of `choice` that the site `need` provides. Rare events get a channel to all partitions.
+    pub(super) fn operand(&mut self, site: SiteIndex, choice: &Choice, need: SiteIndex) -> Wire {
+        let (role, input) = (self.space.sites[site].place.role, self.emit(need));
+        if choice.rule != NAME || self.space.sites[need].place.role == role {
+            return input;
+        }
+        let op = Op::Replicate { to: self.helpers.location(role) };
+        let id = self.push("replicate", op, vec![input], Distribution::Replicated);
+        self.assign_name(id, self.space.sites[need].stream, true);
+        Wire::Operator(id)
+    }
+
     /// Writes the ordered input of a scan behind a barrier, from its frequent operands and the `replicate` of each rare one.
     pub(super) fn events(&mut self, scan: &SharedScan, operands: &[Wire], spread: &Distribution) -> Wire {
         let (frequent, rare) = operands.split_at(scan.frequent.len());

@@ -133,7 +133,8 @@ impl Decoder<'_> {
             }
             let needs = self.choice(site).strong_needs();
             let missing: Vec<SiteIndex> = needs.iter().copied().filter(|need| !self.done.contains_key(need)).collect();
-            if missing.is_empty() {
+            // A barrier writes its own operands, each directly before its channel.
+            if missing.is_empty() || self.choice(site).rule == crate::barrier::NAME {
                 let wire = self.fill(site);
                 self.done.insert(site, wire);
                 stack.pop();
@@ -221,7 +222,8 @@ impl Decoder<'_> {
     }
 
     fn execute(&mut self, site: SiteIndex, choice: &Choice, logical: &Logical) -> Wire {
-        let mut inputs: Vec<Wire> = choice.needs.iter().map(|need| self.done[need]).collect();
+        let mut inputs: Vec<Wire> = choice.needs.iter().rev().map(|need| self.operand(site, choice, *need)).collect();
+        inputs.reverse();
         let (distribution, encoded) = (self.spread(site), self.encoded);
         if let Some(scan) =
             encoded.shared_scan(self.space.sites[site].stream).filter(|_| choice.rule == crate::barrier::NAME)
@@ -235,7 +237,7 @@ impl Decoder<'_> {
             }),
             Logical::Forget => return inputs[0],
             Logical::Region { .. } => return self.region(site, choice, logical),
-            Logical::Trigger { batch } => return self.entry(site, choice, *batch),
+            Logical::Trigger { batch } => return self.entry(site, choice, *batch, inputs[0]),
             Logical::Project { output } => self.project(site, choice, *output),
             Logical::Source { op, .. } => {
                 Wire::Operator(self.push(choice.rule, self.source(site, op), Vec::new(), distribution))

@@ -26,8 +26,7 @@ impl Bodies {
 
 impl Decoder<'_> {
     /// Writes how a stream enters its tick.
-    pub(super) fn entry(&mut self, site: SiteIndex, choice: &Choice, batch: OperatorId) -> Wire {
-        let input = self.done[&choice.needs[0]];
+    pub(super) fn entry(&mut self, site: SiteIndex, choice: &Choice, batch: OperatorId, input: Wire) -> Wire {
         let op = self.encoded.program().operator(batch).op.clone();
         let argument = self.argument(choice, batch);
         let distribution = argument.map_or(Distribution::One, |stream| self.held(site, stream));

@@ -115,13 +115,6 @@ impl Encoded {
         self.delivery.by_sender[id.index()] && self.conditions.hold(Condition::SenderOrder)
     }
 
-    /// Keeps the algebra from rewriting the readers of `classes`.
-    pub(crate) fn freeze(&mut self, classes: Vec<Id>) {
-        let classes: Vec<Id> =
-            classes.into_iter().flat_map(|class| self.with_forgotten(self.graph.find(class))).collect();
-        self.frozen.extend(classes);
-    }
-
     /// Returns the class of the same elements without their order, if there is one, and else `class`.
     pub(crate) fn without_order(&self, class: Id) -> Id {
         self.with_forgotten(class).next().unwrap_or(class)

@@ -44,11 +44,7 @@ pub(crate) fn operators<'a>(
     demand: &Demand,
 ) -> impl Iterator<Item = (LogicalId, &'a Logical, &'a [Id])> + use<'a> {
     let is_elsewhere = !matches!(demand.place.role, Role::Home(_)) && encoded.is_made_at_home(demand.stream);
-    let nodes = if is_elsewhere || encoded.is_announcement(demand) {
-        &[]
-    } else {
-        encoded.graph[demand.stream].nodes.as_slice()
-    };
+    let nodes = if is_elsewhere { &[] } else { encoded.graph[demand.stream].nodes.as_slice() };
     nodes.iter().filter_map(|node| match node.head {
         Head::Logical(id) => Some((id, encoded.graph.analysis.payloads.logical(id), node.children.as_slice())),
         _ => None,
@@ -116,7 +112,7 @@ pub fn admissible(encoded: &Encoded, demand: &Demand) -> bool {
     if role.family() != facts.family && encoded.conditions.hold(Condition::StateInFamily) && !is_sink() {
         return false;
     }
-    let is_away = !matches!(role, Role::Home(_)) && !encoded.is_announcement(demand);
+    let is_away = !matches!(role, Role::Home(_));
     if facts.timed && is_away && encoded.conditions.hold(Condition::TimerStays) {
         return false;
     }

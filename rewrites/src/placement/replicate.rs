@@ -1,9 +1,9 @@
 //! To every part.
 
+use crate::Distribution;
 use crate::encode::Encoded;
 use crate::placement::moved;
 use crate::rule::{Apply, Demand, Offer, Rule, Strength};
-use crate::{Distribution, Role};
 
 pub(crate) const RULE: Rule = Rule {
     name: "replicate",
@@ -21,9 +21,6 @@ pub(crate) const RULE: Rule = Rule {
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     if !demand.place.role.is_split() || demand.place.distribution != Distribution::Replicated {
         return Vec::new();
-    }
-    if encoded.is_announcement(demand) {
-        return moved(encoded, demand, |role| matches!(role, Role::Home(_))).collect();
     }
     moved(encoded, demand, |role| !role.is_split() || role == demand.place.role).collect()
 }

@@ -14,6 +14,26 @@ fn require(holds: bool, otherwise: &str) -> Result<(), String> {
     if holds { Ok(()) } else { Err(otherwise.into()) }
 }
 
+/// The change of an element on its way to a `scan`. A cluster may make an event before a channel pairs it with the sender's ID.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Tag {
+    Same,
+    /// It becomes the second half of a pair.
+    Added,
+    /// Only its second half remains.
+    Dropped,
+}
+
+impl Tag {
+    fn apply(self, value: Value) -> Value {
+        match self {
+            Tag::Same => value,
+            Tag::Added => Value::tuple(vec![Value::Element, value]),
+            Tag::Dropped => value.field("1"),
+        }
+    }
+}
+
 impl Placing<'_> {
     /// Checks a barrier, and returns the operators whose placement it justifies.
     pub(super) fn barrier(&self, logic: &View<'_>, barrier: &Barrier) -> Result<BTreeSet<OperatorId>, String> {
@@ -114,22 +134,35 @@ impl Placing<'_> {
 
     /// Lists the forms that the elements of a stream may have, each as the result of the closure that makes it.
     fn made(&self, stream: OperatorId) -> Vec<Value> {
-        let (plan, mut seen, mut open, mut found) = (self.view.program, BTreeSet::new(), vec![stream], Vec::new());
-        while let Some(id) = open.pop() {
+        let (plan, mut seen, mut found) = (self.view.program, BTreeSet::new(), Vec::new());
+        let mut open = vec![(stream, Tag::Same)];
+        while let Some((id, tag)) = open.pop() {
             let from = self.inputs(id).first().map(|input| self.stream(*input));
             let is_untagged =
                 from.is_some_and(|from| plan.location(plan.family(from.at)).kind == LocationKind::Process);
+            let is_unkeyed = from.is_some_and(|from| from.shape == Shape::Collection);
+            let inputs = |tag: Tag| self.inputs(id).iter().map(move |input| (*input, tag));
             match self.op(id) {
-                _ if !seen.insert(id) => {}
-                Op::Scan { step, .. } => found.push(self.keys.emitted(step.text())),
-                Op::Values | Op::KeyBy(_) => open.extend(self.inputs(id)),
+                _ if !seen.insert((id, tag)) => {}
+                Op::Scan { step, .. } if tag == Tag::Same || is_unkeyed => {
+                    found.push(tag.apply(self.keys.emitted(step.text())))
+                }
+                Op::Values | Op::KeyBy(_) if tag == Tag::Same => open.extend(inputs(tag)),
                 Op::Map(_) | Op::FilterMap(_) | Op::FlatMap(_) => {
                     self.keys.over(&self.stream(self.inputs(id)[0]).element);
-                    found.push(self.yielded(id).unwrap_or(Value::Element));
+                    match self.yielded(id).unwrap_or(Value::Element) {
+                        value if is_unkeyed && tag == Tag::Same && value == Value::Element.field("1") => {
+                            open.extend(inputs(Tag::Dropped))
+                        }
+                        value => found.push(tag.apply(value)),
+                    }
                 }
-                Op::Send { .. } | Op::Broadcast { .. } if is_untagged => open.extend(self.inputs(id)),
-                Op::Filter(_) | Op::Unordered | Op::Union => open.extend(self.inputs(id)),
-                op if op.kind() == Kind::Move => open.extend(self.inputs(id)),
+                Op::Send { .. } | Op::Broadcast { .. } if is_untagged => open.extend(inputs(tag)),
+                Op::Send { .. } | Op::Broadcast { .. } if is_unkeyed && tag != Tag::Added => {
+                    open.extend(inputs(if tag == Tag::Dropped { Tag::Same } else { Tag::Added }))
+                }
+                Op::Filter(_) | Op::Unordered | Op::Union => open.extend(inputs(tag)),
+                op if op.kind() == Kind::Move => open.extend(inputs(tag)),
                 // Any variant.
                 _ => found.push(Value::Element),
             }

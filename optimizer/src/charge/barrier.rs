@@ -1,0 +1,129 @@
+//! The costs of a barrier: a copy of each rare event for every partition, and a signal from every partition to every other.
+
+use super::{Charge, Charges, Prices, SharedCalls};
+use std::collections::BTreeSet;
+use std::rc::Rc;
+use suki_cost_model::{LogCost, MessageCost, Peer, Profile, Rate, element_bytes, op_ns, rates};
+use suki_ir::barrier::{Step, has_barrier};
+use suki_ir::{Fact, Kind, Op, OperatorId, Program, Stream, Ty};
+use suki_rewrites::limits::{RAISES_RATE, RARE_RATE_STEPS};
+use suki_rewrites::rule::Means;
+use suki_rewrites::space::{Choice, Site, Space};
+use suki_rewrites::{Distribution, Logical, Place, barrier};
+
+/// The least rate of signals. Sizing recognizes a barrier by their charge, so it must not be zero.
+const SIGNALS_MIN: f64 = 1e-12;
+
+impl Charges {
+    /// Returns the charges that a barrier adds to the execution of `logical`.
+    pub(super) fn barrier(
+        &self,
+        space: &Space,
+        prices: &Prices,
+        site: &Site,
+        choice: &Choice,
+        logical: &Logical,
+    ) -> Vec<Charge> {
+        let (role, mut charges) = (site.place.role, Vec::new());
+        let passes = |stream: &Site, op: Op| {
+            self.cpu(role, prices.volumes.get(stream.stream).rate, op_ns(prices.target, prices.flush, &op), stream)
+        };
+        for need in choice.needs.iter().filter(|_| choice.rule == barrier::NAME) {
+            let input = &space.sites[*need];
+            if input.place.role != role {
+                let place = Rc::new(Place { role, distribution: Distribution::Replicated });
+                let copies = Site { place, stream: input.stream, choices: Vec::new() };
+                let channel = Choice { means: Means::Move, needs: [*need].into_iter().collect(), rule: choice.rule };
+                charges.extend(self.message(space, prices, &copies, &channel));
+            }
+            if matches!(logical, Logical::Scan { .. }) {
+                charges.extend([Op::Union, Op::ArrivalOrder].into_iter().filter_map(|op| passes(input, op)));
+            }
+        }
+        let Some(rare) = prices.encoded.barrier_of(site, choice, logical) else { return charges };
+        if !matches!(logical, Logical::Region { .. }) {
+            charges.extend(passes(site, Op::Barrier(Step::Hold)));
+        }
+        if !matches!(logical, Logical::Project { .. }) {
+            charges.extend(self.signals(prices, site, rare));
+        }
+        charges
+    }
+
+    /// Returns the charges for the signals of the `rare` events. Each partition pays them once for every partition.
+    fn signals(&self, prices: &Prices, site: &Site, rare: &[OperatorId]) -> Vec<Charge> {
+        let Prices { encoded, target, flush, .. } = *prices;
+        let (program, role) = (encoded.program(), site.place.role);
+        let at_each_member =
+            |rate: f64| Rate { hottest: rate, total: rate * f64::from(program.members(role.family())) };
+        let least = at_each_member(if rare.is_empty() { RAISES_RATE } else { SIGNALS_MIN });
+        let rates = rare.iter().map(|id| prices.rates.of(*id));
+        let rate = rates.fold(least, |sum, it| Rate { total: sum.total + it.total, hottest: sum.hottest + it.hottest });
+
+        let bytes = element_bytes(&encoded.vocabulary, &Step::Begin.element(Ty::Unknown));
+        let calls = prices.calls(Peer::Process);
+        let cost = MessageCost { target, flush, calls, bytes, copies: 1.0, is_handed_over: false };
+        let log_ns = LogCost::at(program, target, self.logs_for(role)).map_or(0.0, |log| log.message_ns(bytes));
+        let work_ns = op_ns(target, flush, &Op::Union) + op_ns(target, flush, &Op::Barrier(Step::Hold));
+        let [remote_ns, own_ns] =
+            [0.0, 1.0].map(|local| cost.send_ns(local) + cost.receive_ns(local) + (1.0 - local) * log_ns + work_ns);
+        let calls_ns = cost.send_calls_ns(0.0) + cost.receive_calls_ns(0.0);
+
+        // The barriers of a helper share their calls, so all are priced with the slowest timers.
+        let timers = encoded.rare_events().map(|rare| timer_events_per_s(program, rare));
+        let timed_per_s = timers.filter(|per_s| *per_s > 0.0).reduce(f64::min).unwrap_or(0.0);
+        let timed_turns = timed_per_s.min(target.link.turn.turns_per_s);
+        let charge = |rate: Rate, each_ns: f64, ns_per_s: Option<f64>| {
+            let charge = self.cpu(role, rate, each_ns, site)?;
+            let shared = ns_per_s.map(|ns_per_s| SharedCalls { with: Some(charge.role), ns_per_s, aligned: false });
+            Some(Charge { every_part: true, for_each_part_of: Some(charge.role), shared, ..charge })
+        };
+        let [kept_hottest_ns, kept_total_ns] = [rate.hottest, rate.total].map(|rate| rate * (remote_ns - own_ns));
+        let messages = charge(rate, remote_ns, None).map(|it| Charge { kept_hottest_ns, kept_total_ns, ..it });
+        let calls = charge(rate, calls_ns, Some(calls_ns * (target.link.turn.turns_per_s - timed_turns)));
+        // Timers take a fixed share of each second, as the calls of a busy connection do.
+        let timed_ns_per_s = timed_per_s * remote_ns + timed_turns * calls_ns;
+        let timed = charge(at_each_member(1.0), remote_ns + calls_ns, Some(timed_ns_per_s));
+        [messages, calls, timed.filter(|_| timer_events_per_s(program, rare) > 0.0)].into_iter().flatten().collect()
+    }
+}
+
+/// States the rates of the signals for rare events, in a plan that handles `per_s` units of workload per second.
+///
+/// Each partition receives a signal from every partition. Timers count here, although the model otherwise takes them to be free.
+pub(crate) fn state_signal_rates(plan: &mut Program, streams: &[Stream], profile: &Profile, per_s: f64) {
+    if !has_barrier(plan) {
+        return;
+    }
+    let (rates, readers) = (rates(plan, streams, profile), plan.consumers());
+    for id in plan.operator_ids() {
+        if plan.operator(id).op != Op::Barrier(Step::Begin) {
+            continue;
+        }
+        let at = streams[id.index()].at;
+        let rate = rates.of(id).total
+            + timer_events_per_s(plan, &plan.operator(id).inputs) * f64::from(plan.members(at)) / per_s.max(1.0);
+        let received = readers[id.index()].iter().filter(|reader| plan.operator(**reader).op.kind() == Kind::Move);
+        let received = received.map(|reader| (*reader, rate * f64::from(plan.parts(at))));
+        for (id, rate) in received.chain([(id, rate)]).collect::<Vec<_>>() {
+            plan.operators[id.index()].facts.push(Fact::Rate((rate * RARE_RATE_STEPS).round() / RARE_RATE_STEPS));
+        }
+    }
+}
+
+/// Returns how often per second the timers fire whose events reach `streams` without passing a state.
+fn timer_events_per_s(plan: &Program, streams: &[OperatorId]) -> f64 {
+    let (mut seen, mut open, mut per_s) = (BTreeSet::new(), streams.to_vec(), 0.0);
+    while let Some(id) = open.pop() {
+        let operator = plan.operator(id);
+        match &operator.op {
+            _ if !seen.insert(id) => {}
+            Op::Interval { period_ms, .. } | Op::Random { period_ms, .. } => per_s += 1e3 / (*period_ms).max(1) as f64,
+            op if *op == Op::ArrivalOrder || matches!(op.kind(), Kind::Stateless | Kind::Hop | Kind::Move) => {
+                open.extend(&operator.inputs);
+            }
+            _ => {}
+        }
+    }
+    per_s
+}
