@@ -6,10 +6,13 @@
 
 mod obstacle;
 mod scan;
+mod sequencer;
 mod tick;
 
 pub use obstacle::obstacles;
 pub(crate) use scan::SharedScan;
+pub(crate) use sequencer::SEQUENCER_PREFIX;
+pub use sequencer::is_sequencer;
 pub(crate) use tick::{Flow, SharedTick};
 
 use crate::decode::Decoded;
@@ -106,7 +109,8 @@ impl Finder<'_> {
 impl Encoded {
     /// Lets plans use `barriers`, which were found in this program.
     pub fn use_barriers(&mut self, barriers: &Barriers) {
-        self.barriers = barriers.clone();
+        let ticks = barriers.ticks.iter().filter(|tick| tick.rare.len() < 2 || self.can_sequence(&tick.rare));
+        self.barriers = Barriers { scans: barriers.scans.clone(), ticks: ticks.cloned().collect() };
     }
 
     /// Returns whether `stream` is the result of the source's operator `id`.
@@ -178,7 +182,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
             }
             // The running value that a tick reads.
             Logical::Whole(_) if demand.place.distribution == Distribution::Replicated => {
-                let is_read = |tick: &SharedTick| tick.running.is_some_and(|id| encoded.is_class_of(id, demand.stream));
+                let is_read = |tick: &SharedTick| tick.running.iter().any(|id| encoded.is_class_of(*id, demand.stream));
                 let events = encoded.announced(demand.place.role, children[0]);
                 events.filter(|_| encoded.barriers.ticks.iter().any(is_read)).map(|need| vec![vec![need]])
             }

@@ -67,3 +67,6 @@ pub const MAPS_PASSED_MAX: usize = 8;
 
 /// The nesting depth to which the fields that a map copies are found.
 pub const COPIED_DEPTH_MAX: usize = 4;
+
+/// The streams of rare events that one tick may share. They travel as a tuple, and much longer ones lack the standard traits.
+pub const SHARED_SOURCES_MAX: usize = 8;

@@ -118,6 +118,7 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
             "verification/src/conditions/barrier.rs::is_read_as_bag",
             "verification/src/conditions/barrier.rs::made",
             "verification/src/conditions/barrier.rs::shared_scan",
+            "verification/src/conditions/barrier/tick.rs::entry",
             "verification/src/conditions/barrier/tick.rs::flow",
             "verification/src/conditions/barrier/tick.rs::flows",
             "verification/src/conditions/barrier/tick.rs::keyed_behind_barrier",

@@ -3,10 +3,12 @@
 //! A barrier changes no stream. The checker validates that its operators are connected in one of the known ways, removes them, and
 //! checks the remaining plan as usual. `conditions::barrier` then decides whether each barrier protects what it must.
 
+mod sequencer;
+
 use crate::refusal::{Refusal, Side, Site};
 use crate::well_formed;
 use std::collections::{BTreeMap, BTreeSet};
-use suki_ir::barrier::{Step, has_barrier, remove};
+use suki_ir::barrier::{Step, has_barrier};
 use suki_ir::check::{Memo, Vocabulary, operators_that_free};
 use suki_ir::{Fact, Op, OperatorId, Program, Stream, Ty};
 use suki_rewrites::{Certificate, Distribution, Origin};
@@ -26,8 +28,9 @@ pub enum Emitters {
 /// A correctly wired barrier, in the IDs of the plan without barriers.
 #[derive(Debug)]
 pub struct Barrier {
-    /// The origin of its versions: a `replicate` of events in one order, or a `max` that learns the maxima of all partitions.
-    pub source: OperatorId,
+    /// The origin of its versions: one or more `replicate`s whose events reach all partitions in one common order, or a `max` that
+    /// learns the maxima of all partitions.
+    pub sources: Vec<OperatorId>,
     /// The streams that it holds. Nothing else reads them.
     pub held: BTreeMap<OperatorId, Emitters>,
 }
@@ -54,11 +57,25 @@ pub fn unwire(plan: &Program, certificate: &Certificate) -> Result<Option<Unwire
     for hold in plan.operator_ids().filter(|id| plan.operator(*id).op == Op::Barrier(Step::Hold)) {
         let (own, source, held, emitters) =
             wiring.hold(hold).ok_or_else(|| refuse(hold, "its barrier is not wired correctly"))?;
-        found.entry(own).or_insert(Barrier { source, held: BTreeMap::new() }).held.insert(held, emitters);
+        found
+            .entry(own)
+            .or_insert(Barrier { sources: vec![source], held: BTreeMap::new() })
+            .held
+            .insert(held, emitters);
     }
     let malformed =
         || vec![Refusal::Malformed { side: Side::Plan, reason: "the signals of a barrier are read outside it".into() }];
-    let (plain, ids) = remove(plan).ok_or_else(malformed)?;
+    let mut unpacked = Vec::new();
+    for barrier in found.values_mut() {
+        let events = barrier.sources[0];
+        if certificate.placements.get(events.index()).is_some_and(|it| it.distribution == Distribution::Any) {
+            let sequencer =
+                wiring.sequencer(events).ok_or_else(|| refuse(events, "its sequencer is not wired correctly"))?;
+            barrier.sources = sequencer.channels.iter().map(|(id, _)| *id).collect();
+            unpacked.push(sequencer);
+        }
+    }
+    let (plain, ids) = sequencer::remove(plan, &unpacked, &wiring.used).ok_or_else(malformed)?;
     let renumbered = |id: OperatorId| ids.binary_search(&id).ok().map(OperatorId::new);
     let (frees, frees_without) = (operators_that_free(plan), operators_that_free(&plain));
     if certificate.placements.len() != plan.operators.len() {
@@ -80,9 +97,9 @@ pub fn unwire(plan: &Program, certificate: &Certificate) -> Result<Option<Unwire
         vec![Refusal::Entry { list: "origins", index: 0, reason: "an operator of a barrier has an origin".into() }]
     })?;
     let placements = ids.iter().map(|id| certificate.placements[id.index()].clone()).collect();
-    let barrier = |Barrier { source, held }: Barrier| {
+    let barrier = |Barrier { sources, held }: Barrier| {
         let held = held.into_iter().map(|(id, emitters)| Some((renumbered(id)?, emitters))).collect::<Option<_>>()?;
-        Some(Barrier { source: renumbered(source)?, held })
+        Some(Barrier { sources: sources.into_iter().map(renumbered).collect::<Option<_>>()?, held })
     };
     let barriers = found.into_values().map(barrier).collect::<Option<_>>().ok_or_else(malformed)?;
     let certificate = Certificate { origins, placements, ..certificate.clone() };

@@ -6,6 +6,8 @@
 mod build;
 mod hoist;
 
+pub(crate) use build::closure;
+
 use crate::conditions::{first_elements, synchronized_paths};
 use crate::encode::View;
 use crate::operators::any_aggregate;

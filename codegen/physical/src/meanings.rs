@@ -21,7 +21,26 @@ pub fn meanings(program: &Program, streams: &[Stream]) -> Meanings {
         operator.op = Op::Unordered;
         operator.inputs.truncate(1);
     }
+    for id in program.operator_ids() {
+        if let Some(events) = unpacked_events(program, streams, id) {
+            plain.operators[id.index()] = Operator::new(Op::Unordered, vec![events]);
+        }
+    }
     without_combiners(&plain, streams)
+}
+
+/// Returns the stream that `id` restores, if it unpacks one of several streams of rare events that share a channel.
+fn unpacked_events(program: &Program, streams: &[Stream], id: OperatorId) -> Option<OperatorId> {
+    let before =
+        |id: OperatorId, steps: usize| (0..steps).try_fold(id, |id, _| program.operator(id).inputs.first().copied());
+    let Op::FlatMap(unpack) = &program.operator(id).op else { return None };
+    let packs = format!("|packed, partial| {}.push(partial)", unpack.text().strip_prefix("|packed| ")?);
+    // The path is `arrival_order`, `batch`, `fold`, .., `reduce`, `all_ticks`, `arrival_order`, `replicate`.
+    let channel = before(id, 1).filter(|channel| barrier::is_announcement(program, *channel))?;
+    let tick = streams[before(channel, 3)?.index()].clock;
+    let is_packing =
+        |id: &OperatorId| matches!(&program.operator(*id).op, Op::Fold { step, .. } if step.text() == packs);
+    before(program.operator_ids().filter(is_packing).find(|id| streams[id.index()].clock == tick)?, 3)
 }
 
 fn without_combiners(program: &Program, streams: &[Stream]) -> Meanings {
@@ -77,6 +96,26 @@ mod tests {
             let named = program.operator_ids().find(|id| program.operator(*id).name.as_deref() == Some(name));
             meanings.get(named.expect("the stream exists"))
         })
+    }
+
+    #[test]
+    fn sequencers_do_not_change_the_hashes() {
+        let streams = "let a = all.filter(|n| n % 2 == 1); let b = all.filter(|n| *n > 8);";
+        let packed = |name: &str, index: usize| {
+            format!(
+                "{name}.arrival_order().batch(s).fold(|| (Vec::<u64>::new(), Vec::<u64>::new()),
+                |packed, partial| packed.{index}.push(partial)).flat_map(|partial| [partial])"
+            )
+        };
+        let plan = format!(
+            "{streams} helper h of p[2]; tick s at p;
+            let events = {}.union({}).reduce(#[commutative] |_, _| {{}}).all_ticks().arrival_order().replicate(h);
+            let own = events.barrier_begin();
+            let odd = events.flat_map(|packed| packed.0).count(); let by_key = events.flat_map(|packed| packed.1).count();",
+            packed("a", 0),
+            packed("b", 1)
+        );
+        assert_eq!(hashes(&plan)[..2], hashes(&format!("{streams} let odd = a.count(); let by_key = b.count();"))[..2]);
     }
 
     #[test]

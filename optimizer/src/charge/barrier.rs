@@ -70,7 +70,7 @@ impl Charges {
         let calls_ns = cost.send_calls_ns(0.0) + cost.receive_calls_ns(0.0);
 
         // The barriers of a helper share their calls, so all are priced with the slowest timers.
-        let timers = encoded.rare_events().map(|rare| timer_events_per_s(program, rare));
+        let timers = encoded.rare_events().map(|rare| timer_events_per_s(program, encoded.streams(), rare));
         let timed_per_s = timers.filter(|per_s| *per_s > 0.0).reduce(f64::min).unwrap_or(0.0);
         let timed_turns = timed_per_s.min(target.link.turn.turns_per_s);
         let charge = |rate: Rate, each_ns: f64, ns_per_s: Option<f64>| {
@@ -84,7 +84,10 @@ impl Charges {
         // Timers take a fixed share of each second, as the calls of a busy connection do.
         let timed_ns_per_s = timed_per_s * remote_ns + timed_turns * calls_ns;
         let timed = charge(at_each_member(1.0), remote_ns + calls_ns, Some(timed_ns_per_s));
-        [messages, calls, timed.filter(|_| timer_events_per_s(program, rare) > 0.0)].into_iter().flatten().collect()
+        [messages, calls, timed.filter(|_| timer_events_per_s(program, encoded.streams(), rare) > 0.0)]
+            .into_iter()
+            .flatten()
+            .collect()
     }
 }
 
@@ -102,7 +105,8 @@ pub(crate) fn state_signal_rates(plan: &mut Program, streams: &[Stream], profile
         }
         let at = streams[id.index()].at;
         let rate = rates.of(id).total
-            + timer_events_per_s(plan, &plan.operator(id).inputs) * f64::from(plan.members(at)) / per_s.max(1.0);
+            + timer_events_per_s(plan, streams, &plan.operator(id).inputs) * f64::from(plan.members(at))
+                / per_s.max(1.0);
         let received = readers[id.index()].iter().filter(|reader| plan.operator(**reader).op.kind() == Kind::Move);
         let received = received.map(|reader| (*reader, rate * f64::from(plan.parts(at))));
         for (id, rate) in received.chain([(id, rate)]).collect::<Vec<_>>() {
@@ -111,15 +115,18 @@ pub(crate) fn state_signal_rates(plan: &mut Program, streams: &[Stream], profile
     }
 }
 
-/// Returns how often per second the timers fire whose events reach `streams` without passing a state.
-fn timer_events_per_s(plan: &Program, streams: &[OperatorId]) -> f64 {
-    let (mut seen, mut open, mut per_s) = (BTreeSet::new(), streams.to_vec(), 0.0);
+/// Returns how often per second the timers fire whose events reach `ends` without passing a state.
+fn timer_events_per_s(plan: &Program, streams: &[Stream], ends: &[OperatorId]) -> f64 {
+    let (mut seen, mut open, mut per_s) = (BTreeSet::new(), ends.to_vec(), 0.0);
     while let Some(id) = open.pop() {
         let operator = plan.operator(id);
         match &operator.op {
             _ if !seen.insert(id) => {}
             Op::Interval { period_ms, .. } | Op::Random { period_ms, .. } => per_s += 1e3 / (*period_ms).max(1) as f64,
             op if *op == Op::ArrivalOrder || matches!(op.kind(), Kind::Stateless | Kind::Hop | Kind::Move) => {
+                open.extend(&operator.inputs);
+            }
+            _ if operator.inputs.iter().chain([&id]).any(|id| barrier::is_sequencer(plan, &streams[id.index()])) => {
                 open.extend(&operator.inputs);
             }
             _ => {}

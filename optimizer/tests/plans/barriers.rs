@@ -179,3 +179,45 @@ fn stages_of_unkeyed_inputs_stay_in_their_tick() {
         }
     }
 }
+
+#[test]
+fn a_tick_shares_several_settings() {
+    let settings = program("settings");
+    let acknowledged = settings.replace("let fee = fees.batch(round)", "let new = fees.batch(round); let fee = new")
+        + r#"clients.output("acks", new.map(|fee| (ClientId::new(0), fee)).all_ticks());"#;
+    let reported = r#"tick second at server;
+        let report = server.interval(1s).batch(second).cross_singleton(quotes.all_ticks().count().snapshot(second));
+        clients.output("count", report.map(|(_, count)| (ClientId::new(0), *count)).all_ticks());"#;
+    let combined = settings.replace(r#"clients.output("quotes", quotes.all_ticks());"#, reported);
+    for text in [&settings, &acknowledged, &combined] {
+        crate::composition::assert_gains(text, 12.0);
+    }
+}
+
+#[test]
+fn settings_that_cannot_be_packed_stay_whole() {
+    let settings = program("settings");
+    assert!(!has_barrier(&planned(&settings, true).plan));
+    let changes = [
+        ("process server;", "const packed: u8 = 0; process server;"),
+        ("fees.batch(round).persist()", "fees.batch(round)"),
+        ("fees.batch(round)", "floors.batch(round)"),
+    ];
+    for (old, new) in changes {
+        assert!(!has_barrier(&planned(&settings.replace(old, new), false).plan), "{new}");
+    }
+}
+
+/// Partial sums could reach the root process in another order than that of their versions. With the factors 1 and then 10, the
+/// requests 1 and 2 could be reported as 20 and then 21, although the first report shows that the factor 1 is gone.
+#[test]
+fn a_tick_that_reports_a_sum_of_its_results_stays_whole() {
+    let text = format!(
+        r#"{TICK} let factor = changes.map(|(_, n)| n).max().snapshot(t);
+        let total = asks.unordered().batch(t).cross_singleton(factor).map(|((_, n), factor)| n * *factor)
+            .persist().fold(|| 0u64, #[commutative] |sum, n| *sum += n);
+        let report = p.interval(1s).batch(t).cross_singleton(total);
+        clients.output("total", report.map(|(_, total)| (ClientId::new(0), *total)).all_ticks());"#
+    );
+    assert!(!has_barrier(&planned(&text, false).plan));
+}

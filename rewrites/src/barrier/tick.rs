@@ -1,7 +1,8 @@
-//! Barriers for a tick whose frequent elements read a value that depends only on one rare input, or on one maximum.
+//! Barriers for a tick whose frequent elements read values that depend only on rare inputs, or on one maximum.
 
 use super::{Finder, Obstacle, require};
 use crate::encode::{Encoded, reached};
+use crate::limits::SHARED_SOURCES_MAX;
 use crate::rule::{Demand, Need};
 use crate::ticks::split_by_key::way;
 use crate::{Distribution, Key};
@@ -37,12 +38,12 @@ impl Flow {
 #[derive(Clone, Debug)]
 pub(crate) struct SharedTick {
     pub tick: TickId,
-    /// The first shared operator: a `batch`, a `snapshot`, or the `max`.
-    pub source: OperatorId,
-    /// The rare events outside the tick; none for a maximum.
-    pub rare: Option<OperatorId>,
-    /// The running value of these events, if the source is a `snapshot`.
-    pub running: Option<OperatorId>,
+    /// The first shared operators: each a `batch` or a `snapshot`, or only the `max`.
+    pub sources: Vec<OperatorId>,
+    /// The rare events of each source, outside the tick; empty for a maximum.
+    pub rare: Vec<OperatorId>,
+    /// The running values of these events that the sources take snapshots of.
+    pub running: Vec<OperatorId>,
     /// The operators of the group, and its exits.
     pub flows: BTreeMap<OperatorId, Flow>,
     /// The operators that depend only on the rare events.
@@ -67,7 +68,7 @@ impl Finder<'_> {
         let waits = |op: &Op| !matches!(op, Op::Batch(_) | Op::DeferTick { .. }) && op.kind() != Kind::Hop;
         let mut group = suki_ir::dataflow::inputs_first(self.program, waits);
         group.retain(|id| is_inside(id) || self.inputs(*id).iter().any(is_inside));
-        let tried = group.iter().map(|source| (*source, self.shared_from(tick, &group, *source)));
+        let tried = group.iter().map(|source| (*source, self.shared_from(tick, &group, &[*source])));
         // Without a barrier, the obstacle of the rarest source is the one to report.
         let rank = |(source, found): &(OperatorId, Result<SharedTick, Obstacle>)| match found {
             Ok(_) => f64::NEG_INFINITY,
@@ -75,9 +76,14 @@ impl Finder<'_> {
             Err(_) => (self.rate)(self.inputs(*source)[0]),
         };
         let best = tried.min_by(|one, other| rank(one).total_cmp(&rank(other)));
-        let found = best.map_or(Err(Obstacle::NothingShared), |(_, found)| found)?;
+        let found = best.map_or(Err(Obstacle::NothingShared), |(_, found)| found);
+        let found = found.or_else(|obstacle| match self.shared_from(tick, &group, &self.value_entries(&group)) {
+            Err(Obstacle::NothingShared | Obstacle::Operator(_)) => Err(obstacle),
+            found => found,
+        })?;
         // One sender's elements must enter the tick in order, by whichever path.
-        let is_apart = |end: &OperatorId| found.flows.contains_key(end) && (!found.has_keys || *end == found.source);
+        let is_apart =
+            |end: &OperatorId| found.flows.contains_key(end) && (!found.has_keys || found.sources.contains(end));
         let delivery = Delivery::of(self.program, self.streams);
         let is_reordered = delivery.bundles.iter().flat_map(|bundle| &bundle.ends).any(is_apart);
         let is_sequence = |batch: OperatorId| self.streams[batch.index()].order != Order::None;
@@ -85,10 +91,21 @@ impl Finder<'_> {
         require(!is_reordered && !self.raises_in_order(&found, &delivery), Obstacle::OrderedInput).map(|()| found)
     }
 
+    /// Lists the entries of a tick from which the values derive that its operators read.
+    fn value_entries(&self, group: &[OperatorId]) -> Vec<OperatorId> {
+        let reads_value =
+            |id: &&OperatorId| matches!(self.op(**id), Op::CrossSingleton | Op::FilterIfSome | Op::FilterIfNone);
+        let is_entry = |id: OperatorId| matches!(self.op(id), Op::Batch(_) | Op::Snapshot(_));
+        let before = reached(group.iter().filter(reads_value).map(|id| self.inputs(*id)[1]), |id| {
+            if is_entry(id) || self.op(id).is_constant_fold() { Vec::new() } else { self.inputs(id).to_vec() }
+        });
+        group.iter().copied().filter(|id| is_entry(*id) && before.contains(id)).collect()
+    }
+
     /// Returns whether requests that have an order, in total or for each sender, contribute to the shared maximum. A later one could
     /// then read a maximum that lacks an earlier one.
     fn raises_in_order(&self, tick: &SharedTick, delivery: &Delivery) -> bool {
-        let (mut seen, mut open) = (BTreeSet::new(), Vec::from_iter(tick.rare.is_none().then_some(tick.source)));
+        let (mut seen, mut open) = (BTreeSet::new(), Vec::from_iter(tick.rare.is_empty().then_some(tick.sources[0])));
         while let Some(id) = open.pop() {
             if seen.insert(id) {
                 open.extend(
@@ -105,42 +122,54 @@ impl Finder<'_> {
         requests.map(|id| self.inputs(id)[0]).any(is_ordered)
     }
 
-    /// Divides the operators of a tick, inputs first, if its shared values derive from `source`.
-    fn shared_from(&self, tick: TickId, group: &[OperatorId], source: OperatorId) -> Result<SharedTick, Obstacle> {
-        let input = *self.inputs(source).first().ok_or(Obstacle::NothingShared)?;
-        let read = &self.streams[input.index()];
-        let (rare, running) = match self.op(source) {
-            Op::Batch(_) => (Some(input), None),
-            Op::Snapshot(_)
-                if matches!(read.shape, Shape::RunningSingleton | Shape::RunningOptional) && read.group().is_none() =>
-            {
-                require(self.has_one_reader(input), Obstacle::Operator(source))?;
-                (Some(self.inputs(input)[0]), Some(input))
+    /// Returns a tick with the rare events of `sources`, whose other operators are not classified yet.
+    fn with_sources(&self, tick: TickId, sources: &[OperatorId]) -> Result<SharedTick, Obstacle> {
+        require((1..=SHARED_SOURCES_MAX).contains(&sources.len()), Obstacle::NothingShared)?;
+        let (mut rare, mut running) = (Vec::new(), Vec::new());
+        for source in sources.iter().copied() {
+            let input = *self.inputs(source).first().ok_or(Obstacle::NothingShared)?;
+            let read = &self.streams[input.index()];
+            match self.op(source) {
+                Op::Batch(_) => rare.push(input),
+                Op::Snapshot(_)
+                    if matches!(read.shape, Shape::RunningSingleton | Shape::RunningOptional)
+                        && read.group().is_none() =>
+                {
+                    require(self.has_one_reader(input), Obstacle::Operator(source))?;
+                    rare.push(self.inputs(input)[0]);
+                    running.push(input);
+                }
+                Op::Max
+                    if *self.op(input) == Op::Persist
+                        && self.has_one_reader(input)
+                        && read.element == Ty::path("u64") => {}
+                _ => return Err(Obstacle::NothingShared),
             }
-            Op::Max
-                if *self.op(input) == Op::Persist && self.has_one_reader(input) && read.element == Ty::path("u64") =>
-            {
-                (None, None)
-            }
-            _ => return Err(Obstacle::NothingShared),
-        };
-        let mut found = SharedTick {
+        }
+        let copied = sources.iter().copied().filter(|_| !rare.is_empty()).collect();
+        Ok(SharedTick {
             tick,
-            source,
+            sources: sources.to_vec(),
             rare,
             running,
             flows: BTreeMap::new(),
-            copied: BTreeSet::from_iter(rare.map(|_| source)),
+            copied,
             has_keys: false,
-        };
+        })
+    }
+
+    /// Divides the operators of a tick, inputs first, if its shared values derive from `sources`.
+    fn shared_from(&self, tick: TickId, group: &[OperatorId], sources: &[OperatorId]) -> Result<SharedTick, Obstacle> {
+        let mut found = self.with_sources(tick, sources)?;
+        let is_maximum = found.rare.is_empty();
         for id in group.iter().copied() {
             let inside = self.inputs(id).iter().filter(|input| self.streams[input.index()].group() == Some(tick));
             let inputs: Option<Vec<Flow>> = inside.map(|input| found.flows.get(input).copied()).collect();
             let flow = match self.op(id) {
-                Op::Batch(_) if id == source => Flow::Events,
-                _ if id == source => Flow::Value,
+                Op::Batch(_) if sources.contains(&id) => Flow::Events,
+                _ if sources.contains(&id) => Flow::Value,
                 Op::DeferTick { init: None } => Flow::Kept,
-                Op::Persist if rare.is_none() && id == input => {
+                Op::Persist if is_maximum && self.inputs(sources[0]) == [id] => {
                     inputs.filter(|it| *it == [Flow::Fresh]).map(|_| Flow::Candidates).ok_or(Obstacle::Operator(id))?
                 }
                 _ => inputs.and_then(|inputs| self.flow(id, &inputs)).ok_or(Obstacle::Operator(id))?,
@@ -152,7 +181,7 @@ impl Finder<'_> {
         }
         for id in group.iter().rev() {
             let is_candidate = |reader: &OperatorId| found.flows.get(reader) == Some(&Flow::Candidates);
-            if self.is_per_element(*id) && self.readers[id.index()].iter().all(is_candidate) && rare.is_none() {
+            if self.is_per_element(*id) && self.readers[id.index()].iter().all(is_candidate) && is_maximum {
                 found.flows.insert(*id, Flow::Candidates);
             }
         }
@@ -160,19 +189,20 @@ impl Finder<'_> {
         let has_keys = with(Flow::Kept).next().is_some() || !with(Flow::Fresh).all(|id| self.is_per_element(id));
         let is_ordered = |id: OperatorId| self.streams[id.index()].order != Order::None;
         let is_boundary = |id: &OperatorId| matches!(self.op(*id), Op::Batch(_) | Op::AllTicks | Op::EndAtomic);
-        let unkeyed = with(Flow::Candidates).chain(with(Flow::Events).filter(|id| *id != source));
+        let unkeyed = with(Flow::Candidates).chain(with(Flow::Events).filter(|id| !sources.contains(id)));
         let loses_order = unkeyed.chain(with(Flow::Fresh).filter(|_| !has_keys)).filter(is_boundary).any(is_ordered);
         let is_atomic = group.iter().any(|id| *self.op(*id) == Op::AllTicksAtomic);
         let defers_shared = with(Flow::Kept)
             .flat_map(|id| self.inputs(id))
             .any(|id| found.flows.get(id).is_some_and(|it| it.is_shared()));
         let batches = with(Flow::Fresh).filter(|id| matches!(self.op(*id), Op::Batch(_)));
-        let is_useful = match rare {
-            Some(rare) => (self.rate)(rare) < batches.map(|id| (self.rate)(id)).sum::<f64>(),
-            None => self.is_epoch(&found),
+        let is_rare = || {
+            found.rare.iter().map(|id| (self.rate)(*id)).sum::<f64>() < batches.map(|id| (self.rate)(id)).sum::<f64>()
         };
+        let is_useful = if is_maximum { self.is_epoch(&found) } else { is_rare() };
+        let has_other_state = has_keys || sources.len() > 1 || with(Flow::History).next().is_some();
         require(!loses_order, Obstacle::OrderedInput)?;
-        require(!(defers_shared || is_atomic && (has_keys || with(Flow::History).next().is_some())), Obstacle::Atomic)?;
+        require(!(defers_shared || is_atomic && has_other_state), Obstacle::Atomic)?;
         require(is_useful, Obstacle::NotRare)?;
         Ok(SharedTick { has_keys, ..found })
     }

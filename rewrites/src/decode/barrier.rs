@@ -5,6 +5,7 @@ use crate::barrier::{Flow, NAME, SharedScan, SharedTick};
 use crate::limits::{RAISES_RATE, RARE_RATE_STEPS};
 use crate::space::{Choice, SiteIndex};
 use crate::{Distribution, Placement};
+use std::collections::BTreeMap;
 use suki_ir::barrier::Step;
 use suki_ir::{Fact, Op, OperatorId};
 
@@ -82,20 +83,30 @@ impl Decoder<'_> {
     }
 
     fn add_to_tick(&mut self, shared: &SharedTick) -> Option<()> {
-        let (encoded, mut source) = (self.encoded, None);
+        let (encoded, mut planned) = (self.encoded, BTreeMap::new());
         let is_exit = |id: &OperatorId| matches!(encoded.program().operator(*id).op, Op::AllTicks | Op::EndAtomic);
         for (written, _) in shared.flows.iter().filter(|(id, flow)| flow.is_shared() && !is_exit(id)) {
             let yields = |id: &OperatorId| self.streams[id.index()].is_some_and(|it| encoded.is_class_of(*written, it));
             for id in self.plan.operator_ids().filter(yields).collect::<Vec<_>>() {
                 self.placements[id.index()] = Placement { rule: NAME.into(), distribution: Distribution::Replicated };
-                source = source.or((*written == shared.source).then_some(id));
+                planned.entry(*written).or_insert(id);
             }
         }
-        let (source, input) = (source?, self.input(source?));
-        let signals = match (shared.rare, shared.running) {
-            (Some(rare), None) => self.announce(input, &[rare])?.1,
-            (Some(rare), Some(_)) => self.announce(self.input(input), &[rare])?.1,
-            (None, _) => {
+        let sources: Vec<OperatorId> =
+            shared.sources.iter().map(|id| planned.get(id).copied()).collect::<Option<_>>()?;
+        let channel = |source: &OperatorId| match self.plan.operator(*source).op {
+            Op::Snapshot(_) => self.input(self.input(*source)),
+            _ => self.input(*source),
+        };
+        let channels: Vec<OperatorId> = sources.iter().map(channel).collect();
+        let signals = match shared.rare.len() {
+            1 => self.announce(channels[0], &shared.rare)?.1,
+            2.. => {
+                let events = self.sequence(&channels, &shared.rare);
+                self.announce(events, &shared.rare)?.1
+            }
+            0 => {
+                let (source, input) = (sources[0], self.input(sources[0]));
                 let at = self.plan.tick(shared.tick).at;
                 let values = self.add(Op::AllTicks, &[source]);
                 let instances = self.plan.parts(at) * self.plan.members(at);
@@ -123,6 +134,13 @@ impl Decoder<'_> {
     fn announce(&mut self, events: OperatorId, rare: &[OperatorId]) -> Option<(OperatorId, OperatorId)> {
         let replicate = Some(self.plan.operator(events).op.clone()).filter(|op| matches!(op, Op::Replicate { .. }))?;
         self.plan.operators[events.index()].inputs = vec![self.add(Op::ArrivalOrder, &[self.input(events)])];
+        self.label_events(events, rare);
+        let own = self.add(Op::Barrier(Step::Begin), &[events]);
+        Some((own, self.exchange_signals(own, replicate).1))
+    }
+
+    /// Gives a name and the rate of the source's streams `rare` to the operator `events`.
+    pub(super) fn label_events(&mut self, events: OperatorId, rare: &[OperatorId]) {
         self.plan.operators[events.index()].name.get_or_insert_with(|| "barrier_events".into());
         // The source may state the rate only after the events have entered their tick.
         let classes = rare.iter().filter_map(|id| self.encoded.classes[id.index()]);
@@ -130,8 +148,6 @@ impl Decoder<'_> {
         let facts = &mut self.plan.operators[events.index()].facts;
         facts.retain(|fact| !matches!(fact, Fact::Rate(_) | Fact::Selectivity(_)));
         facts.push(Fact::Rate((rate * RARE_RATE_STEPS).round() / RARE_RATE_STEPS));
-        let own = self.add(Op::Barrier(Step::Begin), &[events]);
-        Some((own, self.exchange_signals(own, replicate).1))
     }
 
     /// Sends the signals `own` to all partitions. Returns those that a partition receives, and all that it knows.
@@ -152,13 +168,13 @@ impl Decoder<'_> {
         self.add(Op::Barrier(step), &Vec::from_iter(std::iter::once(stream).chain(signals)))
     }
 
-    fn add(&mut self, op: Op, inputs: &[OperatorId]) -> OperatorId {
+    pub(super) fn add(&mut self, op: Op, inputs: &[OperatorId]) -> OperatorId {
         let id = self.push(NAME, op, Vec::new(), Distribution::Any);
         self.plan.operators[id.index()].inputs = inputs.to_vec();
         id
     }
 
-    fn input(&self, id: OperatorId) -> OperatorId {
+    pub(super) fn input(&self, id: OperatorId) -> OperatorId {
         self.plan.operator(id).inputs[0]
     }
 

@@ -5,6 +5,7 @@ mod helpers;
 mod names;
 mod pinned;
 mod region;
+mod sequencer;
 
 use crate::encode::Encoded;
 use crate::limits::RATE_STEPS;

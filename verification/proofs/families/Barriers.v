@@ -86,3 +86,10 @@ Qed.
 (** A fold with an empty step has the same value at every partition, whichever elements it gets. *)
 Theorem constant_fold {T A} (start : T) (x : list A) : fold_left (fun s _ => s) x start = start.
 Proof. induction x; auto. Qed.
+
+(** A sequencer sends the new events of two streams as one rare event. After any number of them, each half of the shared state is
+    the fold of its own stream, in order. More streams nest in the second half. *)
+Theorem sequenced_sources {S T A B} (f : S -> A -> S) (g : T -> B -> T) (packed : list (list A * list B)) : forall s t,
+  fold_left (fun st p => (fold_left f (fst p) (fst st), fold_left g (snd p) (snd st))) packed (s, t) =
+  (fold_left f (flat_map fst packed) s, fold_left g (flat_map snd packed) t).
+Proof. induction packed as [|p rest IH]; intros s t; simpl; [reflexivity|]. now rewrite IH, !fold_left_app. Qed.

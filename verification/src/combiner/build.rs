@@ -157,6 +157,6 @@ fn merge(aggregate: &Aggregate<'_>) -> Option<Op> {
     Some(Op::Fold { init: (*init).clone(), step })
 }
 
-pub(super) fn closure(text: &str) -> Closure {
+pub(crate) fn closure(text: &str) -> Closure {
     Closure::from_canonical(text.parse().map_or_else(|_| text.to_string(), suki_ir::text::tokens), Span::NONE)
 }

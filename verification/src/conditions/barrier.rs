@@ -37,7 +37,7 @@ impl Tag {
 impl Placing<'_> {
     /// Checks a barrier, and returns the operators whose placement it justifies.
     pub(super) fn barrier(&self, logic: &View<'_>, barrier: &Barrier) -> Result<BTreeSet<OperatorId>, String> {
-        let (at, readers) = (self.stream(barrier.source).at, self.view.program.consumers());
+        let (at, readers) = (self.stream(barrier.sources[0]).at, self.view.program.consumers());
         require(self.is_split(at), "a barrier needs several partitions")?;
         let family = self.view.families[at.index()];
         let recovers =
@@ -48,21 +48,19 @@ impl Placing<'_> {
             !may_forget,
             "the partitions of a location that may lose state could restart with different shared states",
         )?;
-        if *self.op(barrier.source) != Op::Max {
-            require(readers[barrier.source.index()].len() == 1, "the rare events of a barrier have several readers")?;
-            require(
-                *self.distribution(barrier.source) == Distribution::Replicated,
-                "the rare events are not replicated",
-            )?;
-            self.edge(barrier.source)?;
+        for events in barrier.sources.iter().copied().filter(|source| *self.op(*source) != Op::Max) {
+            require(readers[events.index()].len() == 1, "the rare events of a barrier have several readers")?;
+            require(*self.distribution(events) == Distribution::Replicated, "the rare events are not replicated")?;
+            self.edge(events)?;
         }
         let mut covered = match barrier.held.first_key_value() {
             Some((scan, emitters)) if self.op(*scan).kind() != Kind::Boundary && barrier.held.len() == 1 => {
-                self.shared_scan(&readers, *scan, barrier.source, *emitters)?
+                require(barrier.sources.len() == 1, "a scan has one stream of rare events")?;
+                self.shared_scan(&readers, *scan, barrier.sources[0], *emitters)?
             }
             _ => self.shared_tick(logic, &readers, barrier)?,
         };
-        covered.insert(barrier.source);
+        covered.extend(&barrier.sources);
         Ok(covered)
     }
 

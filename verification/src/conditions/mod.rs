@@ -94,7 +94,7 @@ pub fn check(
     for barrier in barriers {
         match placing.barrier(logic, barrier) {
             Ok(operators) => covered.extend(operators),
-            Err(reason) => refuse(refusals, barrier.source, reason),
+            Err(reason) => refuse(refusals, barrier.sources[0], reason),
         }
     }
     for id in plan.operator_ids() {

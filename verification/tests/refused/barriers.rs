@@ -10,6 +10,7 @@ use suki_verification::check;
 const QUOTA: &str = include_str!("../../../optimizer/tests/programs/quota.ir");
 const FLAGS: &str = include_str!("../../../optimizer/tests/programs/flags.ir");
 const TARIFF: &str = include_str!("../../../optimizer/tests/programs/tariff.ir");
+const SETTINGS: &str = include_str!("../../../optimizer/tests/programs/settings.ir");
 const VOTERS: &str = include_str!("../../../optimizer/tests/programs/voters.ir");
 
 fn parse(text: &str) -> Program {
@@ -51,7 +52,7 @@ fn copies_need_their_barrier() {
 
 #[test]
 fn results_must_wait_for_all_partitions() {
-    for source in [QUOTA, TARIFF, VOTERS] {
+    for source in [QUOTA, TARIFF, VOTERS, SETTINGS] {
         let (plan, certificate) = planned(source);
         let hold = find(&plan, Step::Hold);
         let [held, signals] = plan.operator(hold).inputs[..] else { panic!("it has two inputs") };
@@ -110,4 +111,36 @@ fn requests_that_raise_a_maximum_must_have_no_order() {
         plan.operators[planned.index()].op = op;
         assert_refused(&source, &plan, &certificate, "contribute to the shared maximum have an order");
     }
+}
+
+#[test]
+fn a_sequencer_must_restore_each_stream() {
+    let (plan, certificate) = planned(SETTINGS);
+    let changes = [
+        ("packed.1.push(partial)", "packed.1.insert(0, partial)"),
+        ("packed.1.extend(partial.1);", ""),
+        ("Vec::<u64>::new()", "vec![1u64]"),
+        ("|packed| packed.1", "|packed| packed.0"),
+        ("process server;", "struct W; impl Clone for W { fn clone(&self) -> W { W } } process server;"),
+    ];
+    for (from, to) in changes {
+        assert_refused(SETTINGS, &parse(&plan.to_string().replace(from, to)), &certificate, "sequencer is not wired");
+    }
+    let [floors, fees] = ["floors", "fees"].map(|name| {
+        let reads = |input: &OperatorId| plan.operator(*input).name.as_deref() == Some(name);
+        plan.operators.iter().position(|it| it.inputs.iter().any(reads)).expect("it is packed")
+    });
+    let mut swapped = plan.clone();
+    swapped.operators.swap(floors, fees);
+    assert_refused(SETTINGS, &swapped, &certificate, "not proved equal");
+}
+
+#[test]
+fn settings_must_share_one_channel() {
+    let (mut plan, certificate) = planned(SETTINGS);
+    let named =
+        |name: &str| plan.operator_ids().find(|id| plan.operator(*id).name.as_deref() == Some(name)).expect(name);
+    let (channel, unpacked, fees) = (named("barrier_events"), named("barrier_events_2"), named("fees"));
+    plan.operators[unpacked.index()] = suki_ir::Operator::new(plan.operator(channel).op.clone(), vec![fees]);
+    assert_refused(SETTINGS, &plan, &certificate, "sequencer is not wired");
 }

@@ -48,18 +48,16 @@ impl Placing<'_> {
         barrier: &Barrier,
     ) -> Result<BTreeSet<OperatorId>, String> {
         let mut covered = BTreeSet::new();
-        let mut source =
-            if *self.op(barrier.source) == Op::Max { barrier.source } else { readers[barrier.source.index()][0] };
-        if self.stream(source).group().is_none() {
-            let is_running = matches!(self.stream(source).shape, Shape::RunningSingleton | Shape::RunningOptional);
-            let is_copied = *self.distribution(source) == Distribution::Replicated;
-            require(is_running && is_copied && readers[source.index()].len() == 1, "the rare events enter no tick")?;
-            covered.insert(source);
-            source = readers[source.index()][0];
-        }
+        let sources = barrier.sources.iter().map(|origin| self.entry(readers, *origin, &mut covered));
+        let sources: Vec<OperatorId> = sources.collect::<Result<_, _>>()?;
+        let source = sources[0];
         let tick = self.stream(source).group().ok_or("the rare events enter no tick")?;
         require(self.view.program.tick(tick).at == self.stream(source).at, "a tick group is in two places")?;
-        let flows = self.flows(tick, source)?;
+        require(
+            sources.iter().all(|id| self.stream(*id).group() == Some(tick)),
+            "the rare events enter several ticks",
+        )?;
+        let flows = self.flows(tick, &sources)?;
         if *self.op(source) == Op::Max {
             self.raises_without_order(logic, &flows, source)?;
         }
@@ -76,7 +74,7 @@ impl Placing<'_> {
         // A value of the atomic region lags by one tick, so together with any other value it would show how events were batched.
         let is_atomic = flows.keys().any(|id| *self.op(*id) == Op::AllTicksAtomic);
         require(
-            !is_atomic || with(Flow::History).next().is_none(),
+            !is_atomic || sources.len() == 1 && with(Flow::History).next().is_none(),
             "the shared values depend on the batching of events",
         )?;
         let is_exit = |id: &OperatorId| properties(self.op(*id)).term == TermKind::Exit;
@@ -125,6 +123,24 @@ impl Placing<'_> {
         }
         covered.extend(flows.into_keys());
         Ok(covered)
+    }
+
+    /// Returns the first operator in a tick that one origin of versions reaches. Adds a running value on the way to `covered`.
+    fn entry(
+        &self,
+        readers: &[Vec<OperatorId>],
+        origin: OperatorId,
+        covered: &mut BTreeSet<OperatorId>,
+    ) -> Result<OperatorId, String> {
+        let first = if *self.op(origin) == Op::Max { origin } else { readers[origin.index()][0] };
+        if self.stream(first).group().is_some() {
+            return Ok(first);
+        }
+        let is_running = matches!(self.stream(first).shape, Shape::RunningSingleton | Shape::RunningOptional);
+        let is_copied = *self.distribution(first) == Distribution::Replicated;
+        require(is_running && is_copied && readers[first.index()].len() == 1, "the rare events enter no tick")?;
+        covered.insert(first);
+        Ok(readers[first.index()][0])
     }
 
     /// Checks the inputs that contribute to the shared `maximum`. One that has an order must have no key and no other use: a later
@@ -179,8 +195,8 @@ impl Placing<'_> {
         }
     }
 
-    /// Classifies the operators of a tick group, and its exits. All shared streams derive from `source`.
-    fn flows(&self, tick: TickId, source: OperatorId) -> Result<BTreeMap<OperatorId, Flow>, String> {
+    /// Classifies the operators of a tick group, and its exits. All shared streams derive from `sources`.
+    fn flows(&self, tick: TickId, sources: &[OperatorId]) -> Result<BTreeMap<OperatorId, Flow>, String> {
         const MIXED: &str = "the tick uses its shared state in a way that depends on batching or partitioning";
         let is_inside = |id: &OperatorId| self.stream(*id).group() == Some(tick);
         let inside = |id: OperatorId| self.inputs(id).iter().copied().filter(is_inside);
@@ -194,9 +210,9 @@ impl Placing<'_> {
         for id in order.into_iter().map(OperatorId::new).filter(|id| is_inside(id) || inside(*id).next().is_some()) {
             let inputs: Vec<Flow> = inside(id).filter_map(|input| flows.get(&input).copied()).collect();
             let flow = match self.op(id) {
-                Op::Batch(_) if id == source => Some(Flow::Events),
-                Op::Snapshot(_) | Op::Max if id == source => Some(Flow::Value),
-                Op::Persist if *self.op(source) == Op::Max && self.inputs(source) == [id] => {
+                Op::Batch(_) if sources.contains(&id) => Some(Flow::Events),
+                Op::Snapshot(_) | Op::Max if sources.contains(&id) => Some(Flow::Value),
+                Op::Persist if *self.op(sources[0]) == Op::Max && self.inputs(sources[0]) == [id] => {
                     (inputs == [Flow::Fresh]).then_some(Flow::Candidates)
                 }
                 Op::DeferTick { init: None } => Some(Flow::Kept),
