@@ -27,7 +27,7 @@ const ARROWS: [(&str, &[&str]); 22] = [
     ("datalog", &["suki-ir"]),
     ("verification/subset", &["suki-ir"]),
     ("rewrites", &["suki-ir", "suki-subset"]),
-    ("cost-model", &["suki-ir"]),
+    ("cost-model", &["suki-ir", "suki-subset"]),
     ("optimizer", &["suki-ir", "suki-rewrites", "suki-cost-model"]),
     ("verification", &["suki-ir", "suki-rewrites", "suki-subset"]),
     ("optimizer/driver", &["suki-ir", "suki-rewrites", "suki-cost-model", "suki-optimizer", "suki-verification"]),

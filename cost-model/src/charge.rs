@@ -1,6 +1,6 @@
 //! Which work is done where.
 
-use crate::keys::is_aligned;
+use crate::alignment::aligned;
 use crate::role::{Role, Roles, lives_at};
 use crate::{
     Flush, KeySpread, LogCost, MessageCalls, MessageCost, Peer, Rate, Rates, RoleLoad, Target, connections,
@@ -21,8 +21,7 @@ pub(crate) struct Costs<'a> {
     /// Units of workload per second, which say whether messages share calls.
     pub per_s: f64,
     pub roles: &'a Roles,
-    /// By operator what [`sharing`] says.
-    pub connections: &'a [f64],
+    pub connections: &'a Connections,
     /// The key distribution of each location.
     pub keys: &'a [KeySpread],
     pub durability: &'a Durability,
@@ -234,7 +233,7 @@ impl Costs<'_> {
         let (from, sent) = (self.streams[input.index()].at, self.rates.of(input));
         let local = self.roles.local(self.program, &operator.op, from, sent, self.rates.of(id));
         let local = match operator.op.target() {
-            Some(to) if !is_aligned(self.program, self.keys, &operator.op, from) => local.over_parts(self.parts(to)),
+            Some(to) if !self.connections.is_aligned[id.index()] => local.over_parts(self.parts(to)),
             _ => local,
         };
         let (target, flush, calls) = (self.target, self.flush, self.calls(id, from));
@@ -264,7 +263,7 @@ impl Costs<'_> {
             return MessageCalls::default();
         }
         let with = peer(self.program, &operator.op, from);
-        message_calls(self.target, self.flush, with, self.connections[id.index()], self.per_s)
+        message_calls(self.target, self.flush, with, self.connections.per_message[id.index()], self.per_s)
     }
 }
 
@@ -274,13 +273,27 @@ fn peer(program: &Program, op: &Op, from: LocationId) -> Peer {
     if op.target().is_none() || is_outside { Peer::Client } else { Peer::Process }
 }
 
-/// By operator, if it sends, the connections for each message of a unit of workload that goes the same way, whichever
-/// operator sends it: between two instances there is one connection. Who does not share calls does not ask.
-pub(crate) fn sharing(program: &Program, streams: &[Stream], rates: &Rates, target: &Target, flush: Flush) -> Vec<f64> {
+/// The connections that each operator sends on.
+pub(crate) struct Connections {
+    /// The connections for each message of a unit of workload that goes the same way, whichever operator sends it.
+    per_message: Vec<f64>,
+    /// Whether each partition sends only to the one with its own number.
+    is_aligned: Vec<bool>,
+}
+
+/// Finds the operators that share connections: between two instances there is only one.
+pub(crate) fn sharing(
+    program: &Program,
+    streams: &[Stream],
+    rates: &Rates,
+    target: &Target,
+    flush: Flush,
+) -> Connections {
+    let is_aligned = aligned(program, streams);
     if flush == Flush::Each {
-        return vec![f64::INFINITY; program.operators.len()];
+        return Connections { per_message: vec![f64::INFINITY; program.operators.len()], is_aligned };
     }
-    let (replicated, keys) = (replicated(program, streams), KeySpread::by_location(program));
+    let replicated = replicated(program, streams);
     let parts = |at: LocationId| f64::from(program.parts(at).max(1));
     let fused = program.groups(AffinityKind::Fuse);
     // Fused helpers share their connections.
@@ -295,7 +308,7 @@ pub(crate) fn sharing(program: &Program, streams: &[Stream], rates: &Rates, targ
         let receivers = if matches!(op, Op::Demux { .. }) { rates.of(id).members() } else { 1.0 };
         let all = connections(target, peer(program, op, from), sent, receivers);
         // Of copies for all parts each gets one, and an aligned partition has one peer.
-        let is_aligned = is_aligned(program, &keys, op, from);
+        let is_aligned = is_aligned[id.index()];
         let to_parts = to.filter(|_| !matches!(op, Op::Replicate { .. }) && !is_aligned).map_or(1.0, parts);
         let is_replicated = replicated[input.index()];
         let from_parts = if is_replicated { 1.0 } else { parts(from) };
@@ -312,7 +325,8 @@ pub(crate) fn sharing(program: &Program, streams: &[Stream], rates: &Rates, targ
         .collect();
     let mut messages: BTreeMap<_, f64> = BTreeMap::new();
     ways.iter().flatten().for_each(|(way, of_one)| *messages.entry(*way).or_default() += of_one);
-    ways.iter().map(|way| way.map_or(f64::INFINITY, |(way, _)| 1.0 / messages[&way])).collect()
+    let per_message = ways.iter().map(|way| way.map_or(f64::INFINITY, |(way, _)| 1.0 / messages[&way])).collect();
+    Connections { per_message, is_aligned }
 }
 
 /// Copies that `op` sends of one element.

@@ -9,6 +9,7 @@
 //! Everything is per *unit of workload*: one element at each input that clients drive. All times are CPU
 //! nanoseconds of one whole core unless a name says otherwise. The same arguments always give the same result.
 
+mod alignment;
 mod annotate;
 mod annotations;
 mod assumption;

@@ -199,10 +199,12 @@ fn optimize_with(
     let mut fusions = fusions(program, goal, conditions)?;
     let rates = inference.read(program, |items, _| rates_by(program, &streams, items, profile));
     let barriers = barrier::find(program, &streams, &|id| rates.of(id).total);
+    let fusable = fusions::without_declared_keys(program, &fusions);
     let encoded = |conditions| {
         let mut encoded = encode_with(program, &streams, conditions);
         (encoded.keeps_closures, encoded.has_gateway) = (goal.keeps_closures, target.has_gateway());
         encoded.checks_overflow = goal.checks_overflow;
+        encoded.fusable.clone_from(&fusable);
         encoded.use_barriers(&barriers);
         encoded
     };

@@ -65,6 +65,8 @@ pub struct Encoded {
     pub checks_overflow: bool,
     /// Whether requests come through a gateway. A gateway is a single client, so a `ClientId` spreads no work.
     pub has_gateway: bool,
+    /// The groups of locations whose helpers may be fused, so that a `send` by an unchanged key stays in its process.
+    pub fusable: Vec<Vec<LocationId>>,
     /// The items of the program.
     pub vocabulary: Vocabulary,
     /// Types whose equality is written by hand, which makes them no keys.
@@ -244,6 +246,7 @@ pub fn encode_with(program: &Program, streams: &[Stream], conditions: Conditions
         keeps_closures: false,
         checks_overflow: false,
         has_gateway: false,
+        fusable: Vec::new(),
         own_equality: own_equality(&encoder.program),
         transparency: Transparency::of(&encoder.program, &encoder.vocabulary),
         transparent: Known::default(),

@@ -38,7 +38,8 @@ impl Charges {
         let aligned = is_hop && keys(from).zip(keys(to)).is_some_and(|(from, to)| from.is_aligned_with(&to));
         // Between the members of a cluster, an instance that is alone or aligned has the same peers with any number of parts.
         let is_one_role = self.role(from).is_some() && self.role(from) == self.role(to);
-        let has_fixed_peers = is_hop && is_one_role && (aligned || !to.is_split());
+        let keeps_key = source.place.distribution == site.place.distribution;
+        let has_fixed_peers = is_hop && is_one_role && (aligned || keeps_key || !to.is_split());
         let within = is_one_role && !has_fixed_peers;
         let receives = !matches!(choice.means, Means::Execute(_));
         let sending = self.end(from, sent, ends.send_ns, within, source, replicas);

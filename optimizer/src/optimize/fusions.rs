@@ -108,3 +108,11 @@ pub(super) fn helper_fusions(
     }
     ways
 }
+
+/// Lists the groups of all `fusions`, without the locations that declare `#[keys]`. These count as aligned with any routing key.
+pub(super) fn without_declared_keys(program: &Program, fusions: &[Vec<Vec<LocationId>>]) -> Vec<Vec<LocationId>> {
+    let keys = KeySpread::by_location(program);
+    let undeclared =
+        |group: &Vec<LocationId>| group.iter().copied().filter(|at| !keys[at.index()].is_striped()).collect();
+    fusions.iter().flatten().map(undeclared).collect()
+}

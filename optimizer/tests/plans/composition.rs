@@ -191,3 +191,15 @@ fn a_stage_stays_whole_if_some_state_has_another_key() {
     let numbered = r#"clients.output("all", parsed.arrival_order().enumerate().map(|x| (ClientId::new(0), x)));"#;
     assert!(gain(&planned(&format!("{PARSED} {numbered}"), false)) < 2.0);
 }
+
+#[test]
+fn fused_stages_are_partitioned_by_one_key() {
+    let text = PARSED.replace("#[cost_ns(2_000)]", "") + "colocate(front, parser, store);";
+    let per_s = |text: &str| planned(text, false).after.throughput_per_s;
+    let in_one_process = per_s(&text.replace(".send(parser)", "").replace(".send(store)", ""));
+    for text in [&text, &text.replace(".send(front)", ".send(front).unordered()")] {
+        assert!(per_s(text) > 0.8 * in_one_process, "{}", planned(text, false).plan);
+    }
+    // A computed key needs an exchange.
+    assert!(per_s(&text.replace("(7 / n, key)", "(key, 7 / n)")) < 0.6 * in_one_process);
+}

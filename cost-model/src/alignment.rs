@@ -1,0 +1,128 @@
+//! Aligned network operators: those that connect only partitions with equal numbers.
+//!
+//! Alignment is assumed if both ends declare the same `#[keys]`. Between fused helpers it also follows from the routing keys: an element
+//! that is routed by the field that brought it to its partition stays in its process.
+
+use crate::KeySpread;
+use crate::keys::is_aligned;
+use std::cell::LazyCell;
+use std::collections::BTreeSet;
+use suki_ir::{AffinityKind, Kind, LocationKind, Op, OperatorId, Program, Shape, Stream};
+use suki_subset::{Passed, Subset, Value};
+
+/// Returns for each operator of a plan whether it is aligned.
+pub(crate) fn aligned(program: &Program, streams: &[Stream]) -> Vec<bool> {
+    let (spreads, fused) = (KeySpread::by_location(program), program.groups(AffinityKind::Fuse));
+    let routes = LazyCell::new(|| Routes { program, streams, subset: Subset::of(program) });
+    let is_aligned = |id: OperatorId| {
+        let operator = program.operator(id);
+        let Some(input) = operator.inputs.first().copied() else { return false };
+        let [from, to] = [input, id].map(|id| streams[id.index()].at);
+        is_aligned(program, &spreads, &operator.op, from)
+            || matches!(operator.op, Op::Send { key: Some(_), .. })
+                && program.family(from) != program.family(to)
+                && program.location(program.family(from)).kind == LocationKind::Process
+                && fused.iter().any(|group| group.contains(&from) && group.contains(&to))
+                && spreads[from.index()].is_striped() == spreads[to.index()].is_striped()
+                && routes.key(id).is_some_and(|key| routes.is_partitioned_by(input, key))
+    };
+    program.operator_ids().map(is_aligned).collect()
+}
+
+/// A field of an element, by the names from the outside in.
+type Path = Vec<String>;
+
+struct Routes<'a> {
+    program: &'a Program,
+    streams: &'a [Stream],
+    subset: Subset,
+}
+
+impl Routes<'_> {
+    /// Returns the field by which a channel chooses the partition.
+    fn key(&self, channel: OperatorId) -> Option<Path> {
+        let key = self.program.operator(channel).op.closures().into_iter().next()?;
+        path(&self.subset.over(&self.streams[channel.index()].element).result(
+            key.text(),
+            Passed::ByReference,
+            &Value::Element,
+        ))
+    }
+
+    /// Returns whether all elements of a stream have reached their partition by the value of the field `key`.
+    fn is_partitioned_by(&self, stream: OperatorId, key: Path) -> bool {
+        let (mut open, mut seen) = (vec![(stream, key)], BTreeSet::new());
+        while let Some((id, key)) = open.pop() {
+            let operator = self.program.operator(id);
+            if operator.op.target().is_some() {
+                if self.key(id) != Some(key) {
+                    return false;
+                }
+            } else if seen.insert((id, key.clone())) {
+                let Some(before) = self.before(id, key) else { return false };
+                let inputs = operator.inputs.iter().take(if operator.op == Op::Union { usize::MAX } else { 1 });
+                open.extend(inputs.map(|input| (*input, before.clone())));
+            }
+        }
+        true
+    }
+
+    /// Returns the field of an operator's first input that it copies to the field `key` of its results.
+    fn before(&self, id: OperatorId, key: Path) -> Option<Path> {
+        let operator = self.program.operator(id);
+        let input = &self.streams[operator.inputs.first()?.index()];
+        let result = |closure: &str, passed| self.subset.over(&input.element).result(closure, passed, &Value::Element);
+        let is_in_group_key = key.first().is_some_and(|name| name == "0");
+        let made = match &operator.op {
+            Op::Map(f) => result(f.text(), Passed::ByValue),
+            Op::FilterMap(f) => result(f.text(), Passed::ByValue).if_some(),
+            Op::FlatMap(f) if self.subset.returns_option(f.text()) => result(f.text(), Passed::ByValue).if_some(),
+            Op::KeyBy(f) => Value::tuple(vec![result(f.text(), Passed::ByReference), Value::Element]),
+            Op::Keys => Value::Element.field("0"),
+            Op::Values => Value::Element.field("1"),
+            Op::Filter(_) | Op::Entries | Op::Unordered | Op::Union | Op::Unique | Op::ArrivalOrder => Value::Element,
+            Op::Batch(_) | Op::AllTicks | Op::Persist | Op::Delta | Op::AntiJoin => Value::Element,
+            op if op.kind() == Kind::Effect => Value::Element,
+            Op::Join { .. } if is_in_group_key => Value::Element,
+            op if matches!(op, Op::Scan { .. }) || op.kind() == Kind::Aggregate => {
+                (is_in_group_key && input.shape == Shape::Keyed).then_some(Value::Element)?
+            }
+            _ => return None,
+        };
+        path(&key.iter().fold(made, |value, name| value.field(name)))
+    }
+}
+
+fn path(value: &Value) -> Option<Path> {
+    match value {
+        Value::Element => Some(Vec::new()),
+        Value::Field(of, name) => Some([path(of)?, vec![name.clone()]].concat()),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Checks a `send` by the first field, after `stages` on pairs that have arrived by their first field.
+    #[track_caller]
+    fn check(stages: &str, expect: bool) {
+        let (plan, errors) = suki_ir::parse(&format!(
+            r#"process p; process q; external clients; helper g of p[4]; helper h of q[4]; fuse(p, q); fuse(g, h);
+            let pairs = clients.input::<(u64, u64)>("in").send(g, |x| x.1.0.clone()).map(|x| x.1);
+            let sent = pairs{stages}.send(h, |x| x.0.clone());"#
+        ));
+        assert_eq!(errors, []);
+        assert_eq!(aligned(&plan, &suki_ir::infer(&plan).0).contains(&true), expect, "{stages}");
+    }
+
+    #[test]
+    fn only_a_copied_routing_key_stays_in_its_process() {
+        check(".filter(|x| x.1 > 0).map(|(a, b)| (a, b * 3))", true);
+        check(".union(pairs).key_by(|x| x.0).entries()", true);
+        check(".map(|(a, b)| (b, a))", false);
+        check(".map(|(a, b)| (a + 1, b))", false);
+        check(".union(pairs.exchange(g, |x| x.1.clone()))", false);
+    }
+}
