@@ -1,13 +1,12 @@
 //! What a filter drops need not be joined.
 
+use crate::algebra::{Match, equalities};
 use crate::condition::Condition;
 use crate::encode::Encoded;
-use crate::language::Node;
 use crate::lineage::Value;
 use crate::lineage::remaining::look;
-use crate::rule::{Apply, Derived, Rule, Side, Strength};
-use crate::{Logical, Sort, algebra};
-use smallvec::smallvec;
+use crate::rule::{Apply, Rule, Strength};
+use crate::{Sort, algebra};
 use suki_ir::Op;
 
 pub(crate) const RULE: Rule = Rule {
@@ -21,35 +20,19 @@ pub(crate) const RULE: Rule = Rule {
     theorem: "filter_before_join",
     conditions: &[Condition::ClosedTypes, Condition::StateIsFreed, Condition::TotalClosures],
     armed_by: &[Sort::Stateless],
-    apply: Apply::Algebra(apply),
+    apply: Apply::Algebra(|encoded, node| equalities::apply("filter-before-join", encoded, node)),
 };
 
-fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
-    let Some(stages @ [Op::Filter(f)]) = algebra::stages(encoded, node) else { return Vec::new() };
-    // The partners of dropped elements would stay forever.
-    if encoded.constraints(node.children[0]).frees_pairs {
-        return Vec::new();
-    }
-    // Before the join, the filter also sees elements that have no partner.
-    let is_join = |head: &Logical| matches!(head, Logical::Keyed(Op::Join { .. }));
-    if !algebra::has(encoded, node.children[0], is_join) || !encoded.are_total(stages, node.children[0]) {
-        return Vec::new();
-    }
-    let f = f.clone();
-    let mut derived = Vec::new();
-    for (join, head) in algebra::nodes(encoded, node.children[0]) {
-        let Logical::Keyed(Op::Join { .. }) = *head else { continue };
-        let side = (0..2).find_map(|side| Some((side, look(&element(side), &f)?)));
-        let Some((side, f)) = side else { break };
-        let head = encoded.intern(Logical::Stateless(vec![Op::Filter(f)]));
-        let filtered = Node { head, children: smallvec![join.children[side]] };
-        let mut outer = join.clone();
-        outer.children[side] = encoded.graph.add(filtered.clone());
-        let mut inner = vec![None; side];
-        inner.push(Some(Side::leaf(filtered)));
-        derived.push(Derived { left: Side::over(node.clone(), Side::leaf(join)), right: Side { outer, inner } });
-    }
-    derived
+/// In a join that frees its pairs, the partners of dropped elements would stay forever.
+pub(crate) fn retains_pairs(encoded: &Encoded, found: &mut Match) -> bool {
+    !encoded.constraints(found.input()).frees_pairs
+}
+
+/// Defines the filter for the input `SIDE`, if that is the first one with all fields that the filter reads.
+pub(crate) fn defines_early<const SIDE: usize>(encoded: &Encoded, found: &mut Match) -> bool {
+    let [Op::Filter(f)] = algebra::ops(encoded, found.root()) else { return false };
+    (0..SIDE).all(|side| look(&element(side), f).is_none())
+        && found.define("early", look(&element(SIDE), f).map(Op::Filter))
 }
 
 /// What a pair `(K, (A, B))` has of the element of one side.

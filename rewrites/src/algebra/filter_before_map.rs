@@ -1,15 +1,14 @@
 //! A filter that reads only copied fields runs before an expensive map.
 
+use crate::algebra::{Match, equalities};
 use crate::encode::Encoded;
 use crate::encode::live_fields::{fields, parts_type};
-use crate::language::Node;
 use crate::limits::{COPIED_DEPTH_MAX, MAPS_PASSED_MAX};
 use crate::lineage::Value;
 use crate::lineage::remaining::look_before;
-use crate::rule::{Apply, Derived, Rule, Side, Strength};
-use crate::{Key, Logical, Sort, algebra};
+use crate::rule::{Apply, Rule, Strength};
+use crate::{Key, Sort, algebra};
 use egg::Id;
-use smallvec::smallvec;
 use suki_ir::check::{is_determined, stage_type};
 use suki_ir::{Closure, Op, Span, Ty};
 use suki_subset::Passed;
@@ -25,28 +24,22 @@ pub(crate) const RULE: Rule = Rule {
     theorem: "filter_before_map",
     conditions: &[],
     armed_by: &[Sort::Stateless],
-    apply: Apply::Algebra(apply),
+    apply: Apply::Algebra(|encoded, node| equalities::apply("filter-before-map", encoded, node)),
 };
 
-fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
-    let Some([filter @ Op::Filter(_)]) = algebra::stages(encoded, node) else { return Vec::new() };
-    if !is_expensive(encoded, node.children[0], MAPS_PASSED_MAX) {
-        return Vec::new();
-    }
-    let (filter, mut derived) = (filter.clone(), Vec::new());
-    for (map, head) in algebra::nodes(encoded, node.children[0]) {
-        let Logical::Stateless(stages) = &*head else { continue };
-        let Some(early) = earlier(encoded, &filter, stages, map.children[0]) else { continue };
-        if algebra::is_written(encoded, node.children[0]) || encoded.are_total(stages, map.children[0]) {
-            let inner = Node { head: encoded.intern(Logical::Stateless(vec![early])), children: map.children.clone() };
-            let outer = Node { head: map.head, children: smallvec![encoded.graph.add(inner.clone())] };
-            derived.push(Derived {
-                left: Side::over(node.clone(), Side::leaf(map)),
-                right: Side::over(outer, Side::leaf(inner)),
-            });
-        }
-    }
-    derived
+pub(crate) fn saves_work(encoded: &Encoded, found: &mut Match) -> bool {
+    is_expensive(encoded, found.input(), MAPS_PASSED_MAX)
+}
+
+pub(crate) fn defines_early(encoded: &Encoded, found: &mut Match) -> bool {
+    let [filter, map] = [found.root(), found.inner()].map(|node| algebra::ops(encoded, node));
+    found.define("early", earlier(encoded, &filter[0], map, found.inner().children[0]))
+}
+
+/// An equality holds in both directions, so a plan may apply the map to all elements.
+pub(crate) fn adds_no_panic(encoded: &Encoded, found: &mut Match) -> bool {
+    algebra::is_written(encoded, found.input())
+        || encoded.are_total(algebra::ops(encoded, found.inner()), found.inner().children[0])
 }
 
 /// Returns whether one of the last `depth` maps before a stream has a declared or measured cost. Other maps are not worth passing.

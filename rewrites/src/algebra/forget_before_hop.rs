@@ -1,11 +1,10 @@
 //! An order that the receiver does not read is discarded by the sender, whose partitions may then all send.
 
+use crate::Sort;
+use crate::algebra::{Match, equalities};
 use crate::condition::Condition;
 use crate::encode::Encoded;
-use crate::language::Node;
-use crate::rule::{Apply, Derived, Rule, Side, Strength};
-use crate::{Logical, Sort, algebra};
-use smallvec::smallvec;
+use crate::rule::{Apply, Rule, Strength};
 
 pub(crate) const RULE: Rule = Rule {
     name: "forget-before-hop",
@@ -20,22 +19,9 @@ pub(crate) const RULE: Rule = Rule {
     theorem: "forget_before_hop",
     conditions: &[Condition::GapsUnobservable],
     armed_by: &[Sort::Forget],
-    apply: Apply::Algebra(apply),
+    apply: Apply::Algebra(|encoded, node| equalities::apply("forget-before-hop", encoded, node)),
 };
 
-fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
-    if encoded.logical(node) != Some(&Logical::Forget) {
-        return Vec::new();
-    }
-    let Some(sent) = encoded.sent_in_unread_order(node.children[0]) else { return Vec::new() };
-    let mut derived = Vec::new();
-    for (hop, head) in algebra::all_nodes(encoded, node.children[0]) {
-        if matches!(*head, Logical::Hop { .. }) && encoded.graph.find(hop.children[0]) == sent {
-            let inner = Node { head: node.head, children: hop.children.clone() };
-            let outer = Node { head: hop.head, children: smallvec![encoded.graph.add(inner.clone())] };
-            let (left, right) = (Side::over(node.clone(), Side::leaf(hop)), Side::over(outer, Side::leaf(inner)));
-            derived.push(Derived { left, right });
-        }
-    }
-    derived
+pub(crate) fn is_order_unread(encoded: &Encoded, found: &mut Match) -> bool {
+    encoded.sent_in_unread_order(found.input()) == Some(encoded.graph.find(found.node("hop").children[0]))
 }

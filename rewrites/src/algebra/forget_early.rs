@@ -1,10 +1,9 @@
 //! Order is forgotten as early as it can be.
 
+use crate::Sort;
+use crate::algebra::{Match, equalities};
 use crate::encode::Encoded;
-use crate::language::Node;
-use crate::rule::{Apply, Derived, Rule, Side, Strength};
-use crate::{Logical, Sort, algebra};
-use smallvec::smallvec;
+use crate::rule::{Apply, Rule, Strength};
 
 pub(crate) const RULE: Rule = Rule {
     name: "forget-early",
@@ -16,30 +15,10 @@ pub(crate) const RULE: Rule = Rule {
     theorem: "forget_early",
     conditions: &[],
     armed_by: &[Sort::Forget],
-    apply: Apply::Algebra(apply),
+    apply: Apply::Algebra(|encoded, node| equalities::apply("forget-early", encoded, node)),
 };
 
-fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
-    if encoded.logical(node) != Some(&Logical::Forget) {
-        return Vec::new();
-    }
-    // No operator of a plan changes, but a plan could compute the stream both with and without its order.
-    if encoded.constraints(node.children[0]).is_single {
-        return Vec::new();
-    }
-    let mut derived = Vec::new();
-    for (child, head) in algebra::all_nodes(encoded, node.children[0]) {
-        // A pair of stages is passed one after the other.
-        if !matches!(&*head, Logical::Stateless(stages) if stages.len() == 1) {
-            continue;
-        }
-        let inner = Node { head: node.head, children: child.children.clone() };
-        let forgotten = encoded.graph.add(inner.clone());
-        let outer = Node { head: child.head, children: smallvec![forgotten] };
-        derived.push(Derived {
-            left: Side::over(node.clone(), Side::leaf(child)),
-            right: Side::over(outer, Side::leaf(inner)),
-        });
-    }
-    derived
+/// No operator of a plan changes, but a plan could compute the stream both with and without its order.
+pub(crate) fn may_be_computed_twice(encoded: &Encoded, found: &mut Match) -> bool {
+    !encoded.constraints(found.input()).is_single
 }

@@ -1,11 +1,13 @@
 //! Rules on D: equal histories, whatever the place.
 
 pub mod combine_early;
+pub(crate) mod equalities;
 pub mod filter_before_join;
 pub mod filter_before_map;
 pub mod forget_before_hop;
 pub mod forget_early;
 pub mod fuse_stateless;
+mod pattern;
 pub mod project_before_join;
 pub mod project_early;
 pub mod push_down;
@@ -14,6 +16,8 @@ pub mod reorder_joins;
 pub mod stateless_before_union;
 pub mod unique_early;
 pub mod unique_elimination;
+
+pub(crate) use pattern::Match;
 
 use crate::Logical;
 use crate::encode::Encoded;
@@ -50,6 +54,11 @@ pub(crate) fn is_written(encoded: &Encoded, stream: Id) -> bool {
     encoded.program().operator_ids().any(|id| encoded.is_class_of(id, stream))
 }
 
+/// Returns the stages of a stateless node, and none for any other.
+fn ops<'a>(encoded: &'a Encoded, node: &Node) -> &'a [Op] {
+    if let Some(Logical::Stateless(stages)) = encoded.logical(node) { stages } else { &[] }
+}
+
 /// The stages of a stateless head that may be rewritten.
 pub(crate) fn stages<'a>(encoded: &'a Encoded, node: &Node) -> Option<&'a [Op]> {
     match encoded.logical(node)? {
@@ -63,13 +72,11 @@ pub(crate) fn is_pared(encoded: &Encoded, stream: Id) -> bool {
     encoded.graph[stream].data.stream().pared
 }
 
-/// Adds a stream to the e-graph that is as `pared` as the one that it has been derived from.
-pub(crate) fn add(encoded: &mut Encoded, node: Node, pared: bool) -> Id {
-    let class = encoded.graph.add(node);
-    if pared && !is_pared(encoded, class) {
-        update(encoded, class, |facts| facts.pared = true);
+/// Marks a new stream as pared if the matched one is.
+fn inherit_pared(encoded: &mut Encoded, found: &Match, stream: Id) {
+    if encoded.graph.lookup(found.root().clone()).is_some_and(|class| is_pared(encoded, class)) {
+        update(encoded, stream, |facts| facts.pared = true);
     }
-    class
 }
 
 /// Changes the facts of a class.

@@ -1,11 +1,12 @@
 //! Only what is read further on is kept.
 
+use crate::algebra::{Match, equalities};
 use crate::encode::Encoded;
 use crate::encode::live_fields::parts_type;
 use crate::facts::Facts;
 use crate::language::Node;
 use crate::lineage::Value;
-use crate::rule::{Apply, Derived, Rule, Side, Strength};
+use crate::rule::{Apply, Rule, Strength};
 use crate::{Logical, Sort, algebra};
 use egg::Id;
 use smallvec::smallvec;
@@ -22,22 +23,26 @@ pub(crate) const RULE: Rule = Rule {
     theorem: "project_early",
     conditions: &[],
     armed_by: &[Sort::Stateless],
-    apply: Apply::Algebra(apply),
+    apply: Apply::Algebra(|encoded, node| equalities::apply("project-early", encoded, node)),
 };
 
 /// All who read a stream share what they read together, so that it can be sent once.
-fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
-    let Some(stages) = algebra::stages(encoded, node) else { return Vec::new() };
-    let input = encoded.graph[node.children[0]].data.stream();
+pub(crate) fn defines_keep_and_rest(encoded: &Encoded, found: &mut Match) -> bool {
+    let (stages, lineage) = (algebra::ops(encoded, found.root()), &encoded.graph.analysis.lineage);
+    let input = encoded.graph[found.input()].data.stream();
     let is_pared = |class| algebra::is_pared(encoded, class);
-    let pares = stages.len() == 1 && encoded.graph.lookup(node.clone()).is_some_and(is_pared);
-    let Some(kept) = input.kept.clone().filter(|_| !pares && !input.pared) else { return Vec::new() };
-    let left = encoded.graph.analysis.lineage.remaining(&kept, stages);
-    let Some(left) = left.filter(|left| !left.is_empty()) else { return Vec::new() };
-    let Some((inner, parts)) = project(encoded, node.children[0], &kept) else { return Vec::new() };
-    let head = encoded.intern(Logical::Stateless(left));
-    let right = Side::over(Node { head, children: smallvec![parts] }, Side::leaf(inner));
-    vec![Derived { left: Side::leaf(node.clone()), right }]
+    let pares = stages.len() == 1 && encoded.graph.lookup(found.root().clone()).is_some_and(is_pared);
+    input.kept.as_ref().filter(|_| !pares && !input.pared).is_some_and(|kept| {
+        found.define("rest", lineage.remaining(kept, stages).unwrap_or_default())
+            && found.define("keep", lineage.keep(kept).map(Op::Map))
+    })
+}
+
+/// Gives the projected stream its type.
+pub(crate) fn annotate(encoded: &mut Encoded, found: &Match, _: Id) {
+    if let Some(kept) = encoded.graph[found.input()].data.stream().kept.clone() {
+        project(encoded, found.input(), &kept);
+    }
 }
 
 /// The stream of what is `kept` of the elements of a stream, with its class.
@@ -45,7 +50,8 @@ pub(super) fn project(encoded: &mut Encoded, stream: Id, kept: &Value) -> Option
     let kept_only = encoded.graph.analysis.lineage.keep(kept)?;
     let head = encoded.intern(Logical::Stateless(vec![Op::Map(kept_only)]));
     let node = Node { head, children: smallvec![stream] };
-    let class = algebra::add(encoded, node.clone(), true);
+    let class = encoded.graph.add(node.clone());
+    algebra::update(encoded, class, |facts| facts.pared = true);
     let element = parts_type(&encoded.vocabulary, &encoded.graph[stream].data.stream().element, kept);
     let Facts::Logical(mut facts) = encoded.graph[class].data.clone() else { return None };
     if !facts.element.agrees(&element) || *facts.element != facts.element.merged(&element) {

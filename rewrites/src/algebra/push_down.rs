@@ -1,16 +1,17 @@
 //! Stateless operators cross a hop, so that less is sent.
 
+use crate::algebra::{Match, equalities};
 use crate::condition::Condition;
 use crate::encode::{Constraints, Encoded};
 use crate::language::Node;
 use crate::limits::HOPS_PER_STREAM_MAX;
-use crate::rule::{Apply, Derived, Rule, Side, Strength};
-use crate::{HopKind, Logical, Sort, algebra};
-use smallvec::smallvec;
+use crate::rule::{Apply, Rule, Strength};
+use crate::{Logical, Sort, algebra};
+use egg::Id;
 use suki_ir::check::Closedness;
 use suki_ir::membership::SELF_INCARNATION;
 use suki_ir::op::ResultOrder;
-use suki_ir::{LocationKind, Op, Order};
+use suki_ir::{Op, Order};
 
 pub(crate) const RULE: Rule = Rule {
     name: "push-down",
@@ -31,69 +32,56 @@ pub(crate) const RULE: Rule = Rule {
         Condition::TotalClosures,
     ],
     armed_by: &[Sort::Stateless],
-    apply: Apply::Algebra(apply),
+    apply: Apply::Algebra(|encoded, node| equalities::apply("push-down", encoded, node)),
 };
 
-fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
-    // A run crosses one by one, the first first.
-    let Some(Logical::Stateless(stages)) = encoded.logical(node) else { return Vec::new() };
-    let [stage] = stages.as_slice() else { return Vec::new() };
-    // A process sends elements as they are, so an annotation decides the type from behind the hop, too.
-    let closedness = encoded.closedness(stage);
-    if !algebra::has(encoded, node.children[0], |head| matches!(head, Logical::Hop { .. })) || !crosses(encoded, stage)
-    {
-        return Vec::new();
-    }
-    if repeats(encoded, node) {
-        return Vec::new();
-    }
-    let class = encoded.graph.lookup(node.clone());
-    let annotated = class.filter(|_| closedness == Closedness::Annotated);
-    let is_transparent = match annotated {
-        Some(class) => encoded.is_transparent(class) && encoded.is_transparent(node.children[0]),
-        None => closedness == Closedness::Closed && algebra::is_transparent(encoded, node),
-    };
-    if !is_transparent || encoded.reads_open(node) || !encoded.are_total(stages, node.children[0]) {
-        return Vec::new();
-    }
-    // Without its order the stream may be spread over the sender's partitions, and then a crash leaves gaps.
-    let is_ordered = encoded.graph[node.children[0]].data.stream().order != Order::None;
-    let discards_order = is_ordered && stage.properties().order == ResultOrder::None;
-    let unread = encoded.sent_in_unread_order(node.children[0]);
-    let pared = class.is_some_and(|class| algebra::is_pared(encoded, class));
-    let mut derived = Vec::new();
-    for (hop, head) in algebra::nodes(encoded, node.children[0]) {
-        let Logical::Hop { kind: HopKind::Send | HopKind::Broadcast, from, .. } = *head else { continue };
-        if !matches!(encoded.program().location(from).kind, LocationKind::Process) {
-            continue;
-        }
-        if discards_order && unread != Some(encoded.graph.find(hop.children[0])) {
-            continue;
-        }
-        let inner = Node { head: node.head, children: hop.children.clone() };
-        let sent = algebra::add(encoded, inner.clone(), pared);
-        if let Some(class) = annotated {
-            let element = encoded.graph[class].data.stream().element.clone();
-            algebra::update(encoded, sent, |facts| facts.element = element);
-            encoded.constrain(sent, Constraints { closedness: Closedness::Open, ..Constraints::default() });
-        }
-        let outer = Node { head: hop.head, children: smallvec![sent] };
-        derived.push(Derived {
-            left: Side::over(node.clone(), Side::leaf(hop)),
-            right: Side::over(outer, Side::leaf(inner)),
-        });
-    }
-    derived
+pub(crate) fn may_cross(encoded: &Encoded, found: &mut Match) -> bool {
+    crosses(encoded, &algebra::ops(encoded, found.root())[0])
 }
 
-/// Returns whether the node's input is known to be its own result, or is sent in too many ways already.
+/// Returns whether the stage has the same types before the hop, and both survive encoding.
+pub(crate) fn keeps_types(encoded: &Encoded, found: &mut Match) -> bool {
+    let node = found.root();
+    let is_transparent = match annotated(encoded, node) {
+        Some(class) => encoded.is_transparent(class) && encoded.is_transparent(found.input()),
+        None => encoded.is_closed(node) && algebra::is_transparent(encoded, node),
+    };
+    is_transparent && !encoded.reads_open(node)
+}
+
+/// Without its order the stream may be spread over the sender's partitions, and then a crash leaves gaps.
+pub(crate) fn leaves_no_gaps(encoded: &Encoded, found: &mut Match) -> bool {
+    encoded.graph[found.input()].data.stream().order == Order::None
+        || algebra::ops(encoded, found.root())[0].properties().order != ResultOrder::None
+        || super::forget_before_hop::is_order_unread(encoded, found)
+}
+
+/// Returns the stream of a stage whose type an annotation decides.
+fn annotated(encoded: &Encoded, stage: &Node) -> Option<Id> {
+    encoded
+        .graph
+        .lookup(stage.clone())
+        .filter(|_| encoded.closedness(&algebra::ops(encoded, stage)[0]) == Closedness::Annotated)
+}
+
+/// A process sends elements as they are, so an annotation decides the type from behind the hop, too.
+pub(crate) fn annotate(encoded: &mut Encoded, found: &Match, sent: Id) {
+    algebra::inherit_pared(encoded, found, sent);
+    if let Some(class) = annotated(encoded, found.root()) {
+        let element = encoded.graph[class].data.stream().element.clone();
+        algebra::update(encoded, sent, |facts| facts.element = element);
+        encoded.constrain(sent, Constraints { closedness: Closedness::Open, ..Constraints::default() });
+    }
+}
+
+/// Returns whether the stage's input is neither known to be its own result, nor sent in too many ways already.
 ///
 /// If `f(x) = x` behind a hop, then `x` is also the hop of `f(y)`, of `f(f(y))`, and so on without end.
-fn repeats(encoded: &Encoded, node: &Node) -> bool {
-    let (graph, input) = (&encoded.graph, encoded.graph.find(node.children[0]));
+pub(crate) fn is_new(encoded: &Encoded, found: &mut Match) -> bool {
+    let (graph, node, input) = (&encoded.graph, found.root(), encoded.graph.find(found.input()));
     let is_same = |other: &Node| other.head == node.head && graph.find(other.children[0]) == input;
     let is_hop = |other: &&Node| matches!(encoded.logical(other), Some(Logical::Hop { .. }));
-    graph[input].nodes.iter().any(is_same) || graph[input].nodes.iter().filter(is_hop).count() > HOPS_PER_STREAM_MAX
+    !graph[input].nodes.iter().any(is_same) && graph[input].nodes.iter().filter(is_hop).count() <= HOPS_PER_STREAM_MAX
 }
 
 /// Whether a stage may be executed on either side of a hop.

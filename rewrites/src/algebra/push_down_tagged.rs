@@ -1,15 +1,14 @@
 //! Stateless operators cross a hop from a cluster, whose elements arrive with the sender's id.
 
 use super::push_down::crosses;
+use crate::algebra::{Match, equalities};
 use crate::condition::Condition;
 use crate::encode::Encoded;
-use crate::language::Node;
 use crate::lineage::Value;
 use crate::lineage::remaining::{look, remaining, tagged};
-use crate::rule::{Apply, Derived, Rule, Side, Strength};
-use crate::{HopKind, Logical, Sort, algebra};
-use smallvec::smallvec;
-use suki_ir::{LocationKind, Op};
+use crate::rule::{Apply, Rule, Strength};
+use crate::{Sort, algebra};
+use suki_ir::Op;
 
 pub(crate) const RULE: Rule = Rule {
     name: "push-down-tagged",
@@ -27,46 +26,23 @@ pub(crate) const RULE: Rule = Rule {
         Condition::TotalClosures,
     ],
     armed_by: &[Sort::Stateless],
-    apply: Apply::Algebra(apply),
+    apply: Apply::Algebra(|encoded, node| equalities::apply("push-down-tagged", encoded, node)),
 };
 
-fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
-    let Some(stages) = algebra::stages(encoded, node) else { return Vec::new() };
-    if !algebra::has(encoded, node.children[0], |head| matches!(head, Logical::Hop { .. })) {
-        return Vec::new();
-    }
-    if !algebra::is_transparent(encoded, node) || !encoded.are_total(stages, node.children[0]) {
-        return Vec::new();
-    }
-    let stages = stages.to_vec();
-    let pared = encoded.graph.lookup(node.clone()).is_some_and(|class| algebra::is_pared(encoded, class));
-    let mut derived = Vec::new();
-    for (hop, head) in algebra::nodes(encoded, node.children[0]) {
-        let Logical::Hop { kind: HopKind::Send | HopKind::Broadcast, from, .. } = *head else { continue };
-        if !matches!(encoded.program().location(from).kind, LocationKind::Cluster { .. }) {
-            continue;
-        }
-        let known = &encoded.graph.analysis.lineage.before_hop;
-        let Some((sent, keeps_id)) = known.get(&stages, || before(&stages)) else { break };
-        if !sent.iter().all(|stage| crosses(encoded, stage)) {
-            break;
-        }
-        if !sent.iter().any(|stage| algebra::sends_less(encoded, hop.children[0], stage)) {
-            continue;
-        }
-        let inner = Node { head: encoded.intern(Logical::Stateless(sent)), children: hop.children.clone() };
-        let pushed = Node { head: hop.head, children: smallvec![algebra::add(encoded, inner.clone(), pared)] };
-        let arrives = Side::over(pushed.clone(), Side::leaf(inner));
-        let right = if keeps_id {
-            arrives
-        } else {
-            let Some(value) = encoded.graph.analysis.lineage.keep(&value()) else { break };
-            let head = encoded.intern(Logical::Stateless(vec![Op::Map(value)]));
-            Side::over(Node { head, children: smallvec![encoded.graph.add(pushed)] }, arrives)
-        };
-        derived.push(Derived { left: Side::over(node.clone(), Side::leaf(hop)), right });
-    }
-    derived
+/// Defines the stages that the sender runs instead, if they send less. `KEEPS_ID` is whether the result has the sender's ID.
+pub(crate) fn defines_sent<const KEEPS_ID: bool>(encoded: &Encoded, found: &mut Match) -> bool {
+    let (stages, input) = (algebra::ops(encoded, found.root()).to_vec(), found.node("hop").children[0]);
+    let Some((sent, keeps_id)) = encoded.graph.analysis.lineage.before_hop.get(&stages, || before(&stages)) else {
+        return false;
+    };
+    keeps_id == KEEPS_ID
+        && sent.iter().all(|stage| crosses(encoded, stage))
+        && sent.iter().any(|stage| algebra::sends_less(encoded, input, stage))
+        && found.define("sent", sent)
+}
+
+pub(crate) fn defines_payload(encoded: &Encoded, found: &mut Match) -> bool {
+    found.define("payload", encoded.graph.analysis.lineage.keep(&value()).map(Op::Map))
 }
 
 /// What has been sent, of `(MemberId, T)`.

@@ -1,12 +1,11 @@
 //! What is there twice is sent once.
 
+use crate::algebra::{Match, equalities};
 use crate::condition::Condition;
 use crate::encode::Encoded;
-use crate::language::Node;
-use crate::rule::{Apply, Derived, Rule, Side, Strength};
-use crate::{HopKind, Logical, Sort, algebra};
-use smallvec::smallvec;
-use suki_ir::{LocationKind, Op, Order};
+use crate::rule::{Apply, Rule, Strength};
+use crate::{HopKind, Logical, Sort};
+use suki_ir::{LocationKind, Order};
 
 pub(crate) const RULE: Rule = Rule {
     name: "unique-early",
@@ -19,33 +18,21 @@ pub(crate) const RULE: Rule = Rule {
     theorem: "unique_early",
     conditions: &[Condition::TransparentTypes],
     armed_by: &[Sort::Keyed],
-    apply: Apply::Algebra(apply),
+    apply: Apply::Algebra(|encoded, node| equalities::apply("unique-early", encoded, node)),
 };
 
-fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
-    if encoded.logical(node) != Some(&Logical::Keyed(Op::Unique)) {
-        return Vec::new();
-    }
-    // What arrives without copies was sent without.
-    if !encoded.graph[node.children[0]].data.stream().keys.is_empty() || !encoded.is_transparent(node.children[0]) {
-        return Vec::new();
-    }
-    let mut derived = Vec::new();
-    for (hop, head) in algebra::nodes(encoded, node.children[0]) {
-        let Logical::Hop { kind: HopKind::Send | HopKind::Broadcast, from, to } = *head else { continue };
-        let from_clients = matches!(encoded.program().location(from).kind, LocationKind::External);
-        // A unique reads no order: the hop may have forgotten one.
-        let has_order = encoded.graph[hop.children[0]].data.stream().order != Order::None;
-        let recovers = [from, to].iter().any(|end| encoded.recovers(*end));
-        if from_clients || has_order || recovers {
-            continue;
-        }
-        let inner = Node { head: node.head, children: hop.children.clone() };
-        let outer = Node { head: hop.head, children: smallvec![encoded.graph.add(inner.clone())] };
-        derived.push(Derived {
-            left: Side::over(node.clone(), Side::leaf(hop)),
-            right: Side::over(outer, Side::leaf(inner)),
-        });
-    }
-    derived
+pub(crate) fn may_have_duplicates(encoded: &Encoded, found: &mut Match) -> bool {
+    encoded.graph[found.input()].data.stream().keys.is_empty()
+}
+
+pub(crate) fn has_same_duplicates_at_sender(encoded: &Encoded, found: &mut Match) -> bool {
+    let hop = found.node("hop");
+    let Some(&Logical::Hop { kind: HopKind::Send | HopKind::Broadcast, from, to }) = encoded.logical(hop) else {
+        return false;
+    };
+    encoded.program().location(from).kind != LocationKind::External
+// A unique reads no order: the hop may have forgotten one.
+&& encoded.graph[hop.children[0]].data.stream().order == Order::None
+&& ![from, to].iter().any(|end| encoded.recovers(*end))
+&& encoded.is_transparent(found.input())
 }

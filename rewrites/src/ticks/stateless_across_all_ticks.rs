@@ -1,10 +1,9 @@
 //! Stateless operators leave a tick group with what they are applied to.
 
+use crate::algebra::{Match, equalities};
 use crate::encode::Encoded;
-use crate::language::Node;
-use crate::rule::{Apply, Derived, Rule, Side, Strength};
-use crate::{Logical, Sort, algebra, ticks};
-use smallvec::smallvec;
+use crate::rule::{Apply, Rule, Strength};
+use crate::{Logical, Sort, ticks};
 
 pub(crate) const RULE: Rule = Rule {
     name: "stateless-across-all-ticks",
@@ -16,25 +15,16 @@ pub(crate) const RULE: Rule = Rule {
     theorem: "stateless_across_all_ticks",
     conditions: &[],
     armed_by: &[Sort::Project],
-    apply: Apply::Algebra(apply),
+    apply: Apply::Algebra(|encoded, node| equalities::apply("stateless-across-all-ticks", encoded, node)),
 };
 
-fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
-    let Some(&Logical::Project { output }) = encoded.logical(node) else { return Vec::new() };
-    let [body, region] = node.children[..] else { return Vec::new() };
-    let Some(stage) = ticks::left(encoded, output, body).first() else { return Vec::new() };
-    let op = encoded.program().operator(*stage).op.clone();
-    let mut derived = Vec::new();
-    for (inside, _) in
-        algebra::nodes(encoded, body).into_iter().filter(|(_, head)| **head == Logical::InTick(op.clone()))
-    {
-        let inner = Node { head: node.head, children: smallvec![inside.children[0], region] };
-        let left = encoded.graph.add(inner.clone());
-        let outer = Node { head: encoded.intern(Logical::Stateless(vec![op.clone()])), children: smallvec![left] };
-        derived.push(Derived {
-            left: Side::over(node.clone(), Side::leaf(inside)),
-            right: Side::over(outer, Side::leaf(inner)),
-        });
-    }
-    derived
+/// Defines the operator outside the tick, if it is the next one that may leave.
+pub(crate) fn defines_outside(encoded: &Encoded, found: &mut Match) -> bool {
+    let (Some(Logical::Project { output }), Some(Logical::InTick(op))) =
+        (encoded.logical(found.root()), encoded.logical(found.inner()))
+    else {
+        return false;
+    };
+    let next = ticks::left(encoded, *output, found.input()).first();
+    next.is_some_and(|next| encoded.program().operator(*next).op == *op) && found.define("outside", [op.clone()])
 }
