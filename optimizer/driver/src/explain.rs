@@ -166,7 +166,9 @@ fn names_something(change: &Change) -> bool {
 /// A small gain in `known` may be noise of the heuristic search. The longer search takes seconds, so it runs only if there
 /// is such a gain. Entries that do not beat its result are removed from `known`.
 pub fn longer_search(plan: &CheckedPlan, known: [&mut Vec<Alternative>; 2]) -> Option<Alternative> {
-    let is_small = |found: &&Alternative| found.gain < GAIN_BY_LUCK_MAX;
+    // No search exceeds the bound, so a clear gain over the bound is no noise.
+    let noise_per_s = plan.outcome().extraction.bound_throughput_per_s * GAIN_MIN;
+    let is_small = |found: &&Alternative| found.gain < GAIN_BY_LUCK_MAX && found.throughput_per_s < noise_per_s;
     let is_proved = plan.outcome().extraction.stop == Stop::Optimal || plan.goal().prove;
     if is_proved || !known.iter().flat_map(|found| found.iter()).any(|found| is_small(&found)) {
         return None;

@@ -317,16 +317,22 @@ impl Kept {
         metric.ceilings((&new.cost, &new.low), tolerance, &mut self.ceilings);
         let mut near = None;
         for (position, old) in self.labels.iter().enumerate().skip(self.start) {
-            let is_near = old.cost.hosts & !new.cost.hosts == 0
-                && old.cost.ns.iter().zip(&self.ceilings).all(|(ns, ceiling)| ns <= ceiling)
-                && (old.cost.links & !new.cost.links == 0
-                    || metric.are_light(old.cost.links & !new.low.links, tolerance));
-            if is_near && old.low.dominates(&new.low) {
-                return true;
+            if old.cost.hosts & !new.cost.hosts != 0
+                || !old.cost.ns.iter().zip(&self.ceilings).all(|(ns, ceiling)| ns <= ceiling)
+            {
+                continue;
             }
+            let dominates = old.low.dominates(&new.low);
             // The bound of a label with fewer hosts is not weakened for the sake of one with more.
-            if is_near && old.cost.hosts == new.cost.hosts {
-                near.get_or_insert(position);
+            let is_wanted = dominates || near.is_none() && old.cost.hosts == new.cost.hosts;
+            if is_wanted
+                && (old.cost.links & !new.cost.links == 0
+                    || metric.are_light(old.cost.links & !new.low.links, tolerance))
+            {
+                if dominates {
+                    return true;
+                }
+                near = Some(position);
             }
         }
         near.inspect(|position| self.labels[*position].low.lower_to(&new.low)).is_some()
