@@ -62,9 +62,8 @@ fn with_bugs(program: &str, mutants: &[&Mutant]) -> String {
 fn seeded_bugs_are_found() {
     let rows = find(|mutant| !mutant.rare, SEEDS_MAX);
     let page = std::fs::read_to_string(root().join(PAGE)).expect("the README exists");
-    for row in rows.lines() {
-        assert!(page.contains(row), "{PAGE} says otherwise of {row}: {BLESS}");
-    }
+    let changed: Vec<&str> = rows.lines().filter(|row| !page.contains(row)).collect();
+    assert!(changed.is_empty(), "{PAGE} lacks these rows; run {BLESS}\n{}", changed.join("\n"));
 }
 
 /// `SUKI_BLESS=1` writes the table of the README anew.
