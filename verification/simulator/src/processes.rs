@@ -236,7 +236,6 @@ impl<'a> Run<'a, '_> {
             }
         }
         self.run_until(self.schedule.calm_ms)?;
-        self.world.conditions.set(self.schedule.conditions);
         self.load.hurry();
         self.wait(Oracle::Lost, |run| run.load.pending(&run.hosts))?;
         self.wait_until_ready()?;
