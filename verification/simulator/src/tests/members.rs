@@ -291,7 +291,7 @@ fn check_processes(plan: &'static Plan, seeds: u64, faults: &str) {
 
 #[test]
 fn whole_processes_of_a_pool_lose_no_job() {
-    check_processes(&POOL, 250, &format!("{WITHOUT_WIPE},wipe"));
+    check_processes(&POOL, 500, &format!("{WITHOUT_WIPE},wipe"));
 }
 
 #[test]
