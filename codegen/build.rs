@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 fn main() {
     // Cargo runs this in the directory of the package. All paths are relative, because build outputs may be copied elsewhere.
-    ["runtime", "simulator", "gateway", "connectors"].into_iter().for_each(embed);
+    ["runtime", "base", "client", "simulator", "gateway", "connectors"].into_iter().for_each(embed);
 }
 
 /// Writes a table of the crate's files, with their text, for `include!`.

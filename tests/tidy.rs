@@ -22,7 +22,7 @@ use std::path::{Path, PathBuf};
 const LINES_MAX: usize = 500;
 
 /// Every crate, and which of ours it may depend on.
-const ARROWS: [(&str, &[&str]); 23] = [
+const ARROWS: [(&str, &[&str]); 25] = [
     ("ir", &[]),
     ("datalog", &["suki-ir"]),
     ("verification/subset", &["suki-ir"]),
@@ -34,8 +34,10 @@ const ARROWS: [(&str, &[&str]); 23] = [
     ("verification/semantics", &["suki-ir"]),
     ("codegen/calls", &["suki-ir"]),
     ("codegen/physical", &["suki-ir", "suki-calls"]),
-    ("codegen", &["suki-ir", "suki-rewrites", "suki-calls", "suki-physical", "suki-runtime"]),
-    ("runtime", &[]),
+    ("codegen", &["suki-ir", "suki-rewrites", "suki-calls", "suki-physical", "suki-runtime-base"]),
+    ("runtime/base", &[]),
+    ("runtime/client", &["suki-runtime-base"]),
+    ("runtime", &["suki-runtime-base", "suki-runtime-client"]),
     ("verification/simulator", &["suki-runtime"]),
     ("runtime/gateway", &["suki-runtime"]),
     ("runtime/connectors", &["suki-runtime"]),
@@ -55,9 +57,9 @@ const ARROWS: [(&str, &[&str]); 23] = [
     ),
     ("suki/macros", &[]),
     ("suki/examples", &[]),
-    ("runtime/supervisor", &["suki-physical", "suki-runtime"]),
+    ("runtime/supervisor", &["suki-physical", "suki-runtime-base"]),
     ("deploy", &["suki-supervisor", "suki-codegen", "suki-ir", "suki-cost-model"]),
-    ("benches", &["suki-physical", "suki-runtime"]),
+    ("benches", &["suki-physical", "suki-runtime-base"]),
     ("benches/baselines", &["suki-benches"]),
 ];
 
@@ -140,7 +142,7 @@ fn arrows_lead_to_the_left() {
         let ours: Vec<String> = dependencies(krate).into_iter().filter(|name| name.starts_with("suki-")).collect();
         assert!(ours.iter().all(|name| allowed.contains(&name.as_str())), "{krate} depends on {ours:?}");
     }
-    for linked in ["runtime", "verification/simulator"] {
+    for linked in ["runtime", "runtime/base", "runtime/client", "verification/simulator"] {
         assert!(!manifest(linked).contains("suki-ir"), "generated code is the only bridge between {linked} and ir");
     }
     assert!(!manifest("cost-model").contains("egg"), "the cost model knows no e-graph");
@@ -178,7 +180,7 @@ fn only_ui_prints() {
         "src/ui",
         "src/cmd/new/rust/examples",
         "src/cmd/new/service/examples",
-        "runtime/src/log.rs",
+        "runtime/base/src/log.rs",
         "runtime/src/value/pipes.rs",
         "benches/baselines/src/bin",
         "benches/baselines/src/main.rs",
@@ -195,6 +197,8 @@ fn only_the_binary_the_runtime_and_the_benches_do_io() {
     let outside = [
         "src",
         "runtime/src",
+        "runtime/base/src",
+        "runtime/client/src",
         "runtime/gateway/src",
         "runtime/connectors/src",
         "runtime/supervisor/src",

@@ -4,7 +4,7 @@ use crate::Error;
 use std::io;
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::path::PathBuf;
-use suki_runtime::CpuAccount;
+use suki_runtime_base::CpuAccount;
 
 /// The account of one machine. Its file exists only in memory, so a charge never waits for a disk and a killed run leaves nothing behind.
 #[derive(Debug)]

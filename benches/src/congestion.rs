@@ -6,8 +6,8 @@
 
 use std::net::TcpListener;
 use std::sync::OnceLock;
-use suki_runtime::congestion::set;
-pub use suki_runtime::congestion::{configure, connect};
+use suki_runtime_base::congestion::set;
+pub use suki_runtime_base::congestion::{configure, connect};
 
 /// Returns CUBIC, the default of Linux, if this user may select it, and otherwise Reno, which every user may. Neither paces its packets.
 /// Returns `None` if the system does not let sockets choose.

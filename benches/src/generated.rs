@@ -12,8 +12,8 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use suki_physical::manifest::{HTTP_LOAD, Instance, Manifest};
-use suki_runtime::rejoin::Identity;
-use suki_runtime::{Address, ProcessArgs};
+use suki_runtime_base::rejoin::Identity;
+use suki_runtime_base::{Address, ProcessArgs};
 
 /// A generated workspace that has been built.
 #[derive(Clone, Debug)]

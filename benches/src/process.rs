@@ -9,7 +9,7 @@ use std::net::SocketAddr;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{Child, ChildStdout, Command, ExitStatus, Stdio};
-use suki_runtime::CpuAccount;
+use suki_runtime_base::CpuAccount;
 
 /// A process to start.
 #[derive(Clone, Debug)]
@@ -78,7 +78,7 @@ impl Process {
         if let Isolation::Account(path) = &isolation {
             command.env(CpuAccount::VARIABLE, path);
         }
-        command.envs(congestion::algorithm().map(|name| (suki_runtime::congestion::VARIABLE, name)));
+        command.envs(congestion::algorithm().map(|name| (suki_runtime_base::congestion::VARIABLE, name)));
         let mut spawn = || command.spawn().map_err(|source| Error::Start { program: spec.program.clone(), source });
         let child = match core {
             Some(core) => pin::on_core(core, spawn)?,

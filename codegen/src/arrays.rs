@@ -1,5 +1,5 @@
 //! Long arrays and bytes in messages. Serde supports arrays of up to 32 elements, and writes them element by element;
-//! for other types the generated code names a form of the runtime (`runtime/src/wire/form.rs`): `Vec<[Itself; 64]>`,
+//! for other types the generated code names a form of the runtime (`runtime/base/src/wire/form.rs`): `Vec<[Itself; 64]>`,
 //! `Option<Bytes>`.
 
 use crate::types::arguments;

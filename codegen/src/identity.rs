@@ -19,5 +19,5 @@ pub fn identities(program: &Program, name: &str) -> Vec<Identity> {
 
 /// Returns the identity that may read the metrics of a program, and nothing else.
 pub fn metrics_identity(program: &str) -> Identity {
-    Identity { name: "metrics".into(), uri: suki_runtime::tls::metrics_name(program) }
+    Identity { name: "metrics".into(), uri: suki_runtime_base::tls::metrics_name(program) }
 }

@@ -18,6 +18,8 @@ const RESERVED_CRATES: &[&str] = &[
     "suki_simulator",
     "runtime",
     "suki_runtime",
+    "suki_runtime_base",
+    "suki_runtime_client",
     "core",
     "alloc",
     "std",

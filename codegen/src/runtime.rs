@@ -6,8 +6,10 @@ type Sources = &'static [(&'static str, &'static str)];
 
 const RUNTIME: Sources = include!(concat!(env!("OUT_DIR"), "/runtime.rs"));
 const RUNTIME_MANIFEST: &str = include_str!("../embedded/runtime/manifest.toml");
-/// The features of the runtime's own tests.
-const TESTED: &str = "# For tests.\ndefault = [\"durable\", \"tls\"]\n";
+const BASE: Sources = include!(concat!(env!("OUT_DIR"), "/base.rs"));
+const BASE_MANIFEST: &str = include_str!("../embedded/base/manifest.toml");
+const CLIENT: Sources = include!(concat!(env!("OUT_DIR"), "/client.rs"));
+const CLIENT_MANIFEST: &str = include_str!("../embedded/client/manifest.toml");
 const SIMULATOR: Sources = include!(concat!(env!("OUT_DIR"), "/simulator.rs"));
 const SIMULATOR_MANIFEST: &str = include_str!("../embedded/simulator/manifest.toml");
 const GATEWAY: Sources = include!(concat!(env!("OUT_DIR"), "/gateway.rs"));
@@ -15,13 +17,37 @@ const GATEWAY_MANIFEST: &str = include_str!("../embedded/gateway/manifest.toml")
 const CONNECTORS: Sources = include!(concat!(env!("OUT_DIR"), "/connectors.rs"));
 const CONNECTORS_MANIFEST: &str = include_str!("../embedded/connectors/manifest.toml");
 
+/// The dependency of a generated crate on the runtime, before [`enable_used_modules`].
+pub(crate) const NO_FEATURES: &str =
+    "suki-runtime = { path = \"../runtime\", default-features = false, features = [] }\n";
+
 /// What the licences ask to be given along.
 const LICENCES: [(&str, &str); 2] =
     [("LICENSE-APACHE", include_str!("../LICENSE-APACHE")), ("LICENSE-MIT", include_str!("../LICENSE-MIT"))];
 
-/// The crate `suki-runtime`, without its tests, and without the features that these have by default.
+/// The crate `suki-runtime` and the two crates that it re-exports, without the default features that only their tests need.
 pub(crate) fn files() -> Files {
-    embedded("runtime", RUNTIME, &RUNTIME_MANIFEST.replace(TESTED, ""))
+    let mut files = embedded("runtime", RUNTIME, &RUNTIME_MANIFEST.replace(", \"durable\", \"tls\"]", "]"));
+    files.extend(embedded("runtime/base", BASE, BASE_MANIFEST));
+    files.extend(embedded("runtime/client", CLIENT, CLIENT_MANIFEST));
+    files
+}
+
+/// Enables the optional modules of the runtime for each generated crate that names them, so that a build compiles no others.
+pub(crate) fn enable_used_modules(files: &mut Files) {
+    let crates: Vec<String> = files.keys().filter_map(|path| Some(path.strip_suffix("Cargo.toml")?.into())).collect();
+    for directory in crates {
+        let names = |path: &str| {
+            files
+                .iter()
+                .any(|(file, text)| file.starts_with(&directory) && file.ends_with(".rs") && text.contains(path))
+        };
+        let modules = [("client::", "client"), ("staged", "epochs")];
+        let features: Vec<&str> = modules.into_iter().filter(|(path, _)| names(path)).map(|(_, name)| name).collect();
+        if let Some(manifest) = files.get_mut(&format!("{directory}Cargo.toml")) {
+            *manifest = manifest.replace(NO_FEATURES, &NO_FEATURES.replace("[]", &format!("{features:?}")));
+        }
+    }
 }
 
 /// The crate `suki-simulator`, without its tests.
@@ -49,9 +75,9 @@ fn embedded(name: &str, sources: Sources, manifest: &str) -> Files {
         manifest.split_inclusive('\n').filter(|line| !line.ends_with(".workspace = true\n")).collect();
     let manifest = manifest.replace("\n[package]\n", "\n[package]\npublish = false\n");
     // A generated workspace has all of these crates side by side, and may give them other versions.
+    let manifest = manifest.replace(&format!("\", version = {:?}", env!("CARGO_PKG_VERSION")), "\"");
     let manifest = ["\"..\"", "\"../../runtime\""].iter().fold(manifest, |manifest, path| {
-        let published = format!("suki-runtime = {{ path = {path}, version = {:?}", env!("CARGO_PKG_VERSION"));
-        manifest.replace(&published, "suki-runtime = { path = \"../runtime\"")
+        manifest.replace(&format!("suki-runtime = {{ path = {path}"), "suki-runtime = { path = \"../runtime\"")
     });
     sources.chain([(format!("{name}/Cargo.toml"), format!("{manifest}\n"))]).collect()
 }

@@ -143,6 +143,7 @@ pub(crate) fn files(plan: &Plan, form: Form) -> Files {
     };
     let server = if matches!(form, Form::Closures { .. }) { closure_server::PROFILE } else { "" };
     add("Cargo.toml".into(), format!("{head}{profile}{server}"));
+    runtime::enable_used_modules(&mut files);
     files
 }
 
@@ -176,6 +177,7 @@ pub(crate) fn connecting(name: &str, dependencies: &str) -> String {
 pub(crate) fn package(name: &str, dependencies: &str) -> String {
     format!(
         "[package]\nname = \"{name}\"\nversion = \"0.0.0\"\nedition = \"2024\"\npublish = false\n\n\
-         [dependencies]\n{dependencies}suki-runtime = {{ path = \"../runtime\" }}\n"
+         [dependencies]\n{dependencies}{}",
+        runtime::NO_FEATURES
     )
 }

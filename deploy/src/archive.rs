@@ -55,7 +55,7 @@ pub fn unpack(from: impl Read, folder: &Path) -> io::Result<()> {
 mod tests {
     use super::*;
     use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-    use suki_runtime::disk::simulated::{Fault, SimulatedDisk};
+    use suki_runtime_base::disk::simulated::{Fault, SimulatedDisk};
     use suki_supervisor::migration::files::{copy, open};
 
     #[test]

@@ -75,7 +75,7 @@ fn write_private(dir: &Path, files: &[(&str, &String)]) -> Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use suki_runtime::disk::simulated::scenario::*;
+    use suki_runtime_base::disk::simulated::scenario::*;
 
     #[test]
     fn a_key_survives_power_cuts_whole() {

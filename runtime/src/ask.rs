@@ -19,6 +19,8 @@ mod transfer;
 
 pub(crate) use exchange::attach;
 
+pub use crate::flags::callee_variables as variables;
+
 use crate::answers;
 use crate::ids::{JSON_INTEGER_MAX, random_id};
 use crate::wire::decode;
@@ -128,12 +130,6 @@ impl<T, Request: Serialize, Reply: DeserializeOwned> AskState<T, Request, Reply>
         let sent = std::mem::replace(&mut self.waiting, unsent);
         results.extend(sent.into_values().map(|element| (element, Err(Undecided))));
     }
-}
-
-/// Returns the names of the environment variables with the addresses of a callee, and with the client certificate for it.
-pub fn variables(callee: &str) -> [String; 2] {
-    let suffix = callee.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_").to_ascii_uppercase();
-    [format!("SUKI_MEMBERSHIP_{suffix}"), format!("SUKI_TLS_{suffix}")]
 }
 
 /// Draws the ID of the first request. The upper half of the IDs that JSON represents exactly is left for counting.

@@ -14,15 +14,9 @@ pub(crate) mod lazy;
 #[cfg(feature = "durable")]
 mod locations;
 #[cfg(feature = "durable")]
-mod names;
-#[cfg(feature = "durable")]
-pub(crate) mod offline;
-#[cfg(feature = "durable")]
 mod programs;
 mod replay;
 pub(crate) mod screening;
-#[cfg(feature = "durable")]
-mod service_log;
 #[cfg(feature = "durable")]
 mod settle;
 #[cfg(not(feature = "durable"))]
@@ -39,11 +33,11 @@ mod take_over;
 mod tests;
 
 use crate::net::Net;
+#[cfg(feature = "durable")]
+use crate::stored::names::Names;
 use crate::turn::step;
 use crate::turn_log::{Entry, TurnLog, unwritten};
 use crate::{Node, answers};
-#[cfg(feature = "durable")]
-use names::Names;
 #[cfg(feature = "durable")]
 pub(crate) use programs::keep_program;
 #[cfg(feature = "durable")]
@@ -51,14 +45,6 @@ pub use settle::settle;
 pub(crate) use start::open;
 #[cfg(feature = "durable")]
 pub(crate) use take_over::{inspect, take_over};
-
-#[cfg(feature = "durable")]
-pub use {
-    crate::keep::loading::{Outcome, StateMigration},
-    fleet::StoredProcess,
-    locations::StoredLocation,
-    take_over::{Inspection, Origin, ProcessMigration},
-};
 
 /// Turns that follow one another without anything coming in, and are written together.
 const TURNS_AT_ONCE_MAX: usize = 16;

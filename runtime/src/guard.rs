@@ -13,25 +13,13 @@
 
 mod outline;
 
+pub use crate::control::{DRAINING, is_draining};
 pub use outline::{Step, Visitor, numbers, path_text, visit};
 
 use crate::limits::{GUARD_EAGER_ENTRIES_MAX, GUARD_EAGER_STEPS, GUARD_STEPS_PER_ENTRY_MAX};
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::fmt::{Arguments, Debug};
-use std::sync::LazyLock;
-
-/// The environment variable with which `suki-opt upgrade` starts old processes to drain them.
-///
-/// A message that violates a guard may be in flight, and draining must get past it. The migration then examines the state.
-pub const DRAINING: &str = "SUKI_DRAINING";
-
-/// Returns whether a migration runs this process, as [`DRAINING`] states.
-pub fn is_draining() -> bool {
-    static IS_DRAINING: LazyLock<bool> = LazyLock::new(|| std::env::var_os(DRAINING).is_some());
-    on_simulated_machine!(machine => return machine.is_draining.get());
-    *IS_DRAINING
-}
 
 process_local! {
     static IS_SUSPENDED: Cell<bool> = const { Cell::new(false) };

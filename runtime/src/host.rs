@@ -3,13 +3,13 @@
 //! The node and its [`Net`] are those of a real process, with the same encoding of messages. The simulator and the
 //! interpreter's server are hosts.
 
+use crate::counters::Progress;
 pub use crate::environment::{random, wall_clock_ms};
 use crate::keep::KeepError;
 pub use crate::net::Receiver;
 use crate::net::{Blocks, Net, Storage};
 use crate::notice::{self, Kind, Notice};
 use crate::rejoin::{Change, Incarnation, self_incarnation, set_self_incarnation};
-use crate::staged::Progress;
 use crate::turn::step;
 use crate::wire::WireError;
 use crate::wire::frame::Frame;

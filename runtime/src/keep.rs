@@ -8,8 +8,6 @@
 pub(crate) mod epochs;
 mod fields;
 #[cfg(feature = "durable")]
-pub(crate) mod first_form;
-#[cfg(feature = "durable")]
 mod image;
 #[cfg(feature = "durable")]
 pub(crate) mod loading;
@@ -17,10 +15,11 @@ pub(crate) mod loading;
 mod merge;
 mod omission;
 #[cfg(feature = "durable")]
-pub(crate) mod sections;
-#[cfg(feature = "durable")]
 mod table;
 
+pub use crate::stored::{KeepError, SectionHeader, Stream};
+#[cfg(feature = "durable")]
+pub(crate) use crate::stored::{first_form, sections};
 #[cfg(feature = "durable")]
 pub(crate) use fields::unsavable;
 pub use fields::{Part, Savable, Unsavable};
@@ -30,8 +29,8 @@ pub use fields::{Rows, Tables, take};
 pub use image::Image;
 pub use omission::Omission;
 pub(crate) use omission::check_complete;
+use serde::Serialize;
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
 #[cfg(feature = "durable")]
 pub use table::{Entries, Share, Table};
 #[cfg(feature = "durable")]
@@ -48,101 +47,18 @@ pub(crate) const FORM: &str = "the form of location";
 /// Why a snapshot without streams is refused.
 const NAMELESS: &str = "it has no stream names: only the program that wrote it can resume from it";
 
-/// Why a state cannot be saved or loaded.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{0}")]
-pub struct KeepError(String);
-
-impl KeepError {
-    /// An error with this message.
-    pub fn new(message: impl Into<String>) -> Self {
-        KeepError(message.into())
-    }
-}
-
-/// What a state belongs to, in words that another version of the program has as well.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
-pub struct Stream {
-    /// The stream that the operator defines, or leads to.
-    pub name: &'static str,
-    /// Which of the operator's states it is; empty for the only one, or the main one.
-    pub part: &'static str,
-    /// The operator: `join`.
-    pub op: &'static str,
-    /// Where it is written: `kvs.ir:16`.
-    pub place: &'static str,
-    /// The location of the source program.
-    pub location: &'static str,
-    /// The hash of what the stream is, whatever it is called and wherever it is computed.
-    pub meaning: u64,
-    /// What its keys are: a closure, or how many votes are a quorum.
-    pub key: &'static str,
-    /// The type of its entries.
-    pub entry: &'static str,
-    /// Of a join: the side of which each part of the location has a copy, 0 for the left one. Of another operator: 0 if
-    /// each part has a copy of the whole state.
-    pub copied: Option<u8>,
-}
-
-/// The header of a snapshot section: a [`Stream`] as it was saved.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[allow(missing_docs, reason = "`Stream` documents each field")]
-pub struct SectionHeader {
-    pub name: String,
-    pub part: String,
-    pub op: String,
-    pub place: String,
-    pub location: String,
-    pub meaning: u64,
-    pub key: String,
-    pub entry: String,
-    pub copied: Option<u8>,
-}
-
-impl From<&Stream> for SectionHeader {
-    fn from(stream: &Stream) -> Self {
-        SectionHeader {
-            name: stream.name.into(),
-            part: stream.part.into(),
-            op: stream.op.into(),
-            place: stream.place.into(),
-            location: stream.location.into(),
-            meaning: stream.meaning,
-            key: stream.key.into(),
-            entry: stream.entry.into(),
-            copied: stream.copied,
-        }
-    }
-}
-
-impl SectionHeader {
-    /// The `op` of a service in the report of a migration. A service has no section of its own.
-    ///
-    /// If its states were converted, its `key` is the hash of the old ones, and its `meaning` that of the new ones.
-    pub const SERVICE: &str = "service";
-
-    /// That of something that is no stream.
-    pub(crate) fn plain(name: &str) -> Self {
-        SectionHeader { name: name.into(), ..SectionHeader::default() }
-    }
-
-    /// Checks whether this is state that `std::replicated` no longer has, so that a migration may discard it. `saved` are the sections
-    /// of the same member.
-    ///
-    /// It concerns only the ballot that was current when the service stopped, and a new one begins after the migration.
-    pub fn is_obsolete<'a>(&self, mut saved: impl Iterator<Item = &'a SectionHeader>) -> bool {
-        let is = |header: &SectionHeader, (name, entry): (&str, &str)| {
-            header.location == self.location && header.name.contains(name) && header.entry.contains(entry)
-        };
-        [("known", "Option<Slots"), ("fresh", "Slots"), ("chosen_scan", "Tally")].into_iter().any(|it| is(self, it))
-            && saved.any(|header| is(header, ("shifts", "Reign")))
-    }
-
-    /// Whether it belongs to an operator.
-    pub(crate) fn is_stream(&self) -> bool {
-        !self.op.is_empty()
-    }
-}
+/// The section of a snapshot with the progress of epochs and loops.
+pub(crate) const EPOCH_PROGRESS: Stream = Stream {
+    name: "epochs",
+    part: "",
+    op: "epoch",
+    place: "the plan",
+    location: "",
+    meaning: 1,
+    key: "",
+    entry: "progress, version 2",
+    copied: None,
+};
 
 /// The parts of a state, which are saved or loaded one after the other.
 #[derive(Debug)]

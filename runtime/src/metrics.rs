@@ -1,13 +1,13 @@
 //! Formats the counters: for Prometheus, and as one JSON object.
 
-use crate::cpu_throttle::process_cpu_ns;
+use crate::counters::Progress;
+use crate::counters::REFUSAL_LABELS;
+use crate::cpu_time::process_cpu_ns;
 use crate::log::escape;
 use crate::net::{Net, Peer, State};
 use crate::profile;
-use crate::staged::Progress;
 use crate::status::{DIVERGED, Status};
 use crate::tls::Tls;
-use crate::wire::hello::Refusal;
 use std::fmt::{Display, Write as _};
 
 /// A monotonic counter: name, description, value.
@@ -188,32 +188,6 @@ pub fn health(net: &Net) -> (bool, String) {
     let ready = missing.is_empty() && !net.cx.stopping;
     let text = format!("{{\"ready\":{ready},\"stopping\":{},\"missing\":[{}]}}", net.cx.stopping, missing.join(","));
     (ready, text)
-}
-
-/// The label of each entry of [`Refusal::ALL`] in metrics. Dashboards match on these, so they do not follow the log messages.
-const REFUSAL_LABELS: [&str; Refusal::ALL.len()] = [
-    "it speaks another protocol",
-    "it speaks another version of the protocol",
-    "it runs another plan",
-    "it looks for another process",
-    "it has no channel with this process",
-    "it is another incarnation of a process already met",
-    "it has been declared crashed",
-    "it goes on where nothing was sent",
-    "there are too many connections",
-    "the process is stopping",
-    "the connecting side has shown no certificate: it needs `--tls`",
-    "the connecting side has shown the certificate of somebody else",
-    "the connecting side speaks TLS, and the other was started without `--tls`",
-    "a certificate is missing or not valid",
-    "it is at another stage of a change of plans",
-];
-
-impl Refusal {
-    /// Returns the label under which metrics and `/counters` count this refusal.
-    pub fn label(self) -> &'static str {
-        Refusal::ALL.iter().position(|other| *other == self).map_or("", |at| REFUSAL_LABELS[at])
-    }
 }
 
 fn refusals(net: &Net) -> impl Iterator<Item = (&'static str, u64)> {

@@ -30,13 +30,13 @@ mod send_queue;
 mod storage;
 mod synced;
 
+#[cfg(feature = "durable")]
+pub(crate) use crate::stored::links::Links;
 pub(crate) use clients::Gate;
 pub(crate) use context::Context;
 #[cfg(feature = "durable")]
-pub(crate) use detour::{Earlier, EarlierPlace, EarlierPlan, FIRST_ROLE, Port, SavedDetour};
+pub(crate) use detour::{Earlier, EarlierPlan, FIRST_ROLE, Port, SavedDetour};
 pub use hosted::Receiver;
-#[cfg(feature = "durable")]
-pub(crate) use links::Links;
 pub(crate) use peers::{Admission, Bond, Peer, State};
 pub(crate) use runs::RUN;
 pub(crate) use send_queue::{Connection, SendQueue};

@@ -16,7 +16,7 @@ mod reader;
 mod rejoin;
 mod requests;
 #[cfg(test)]
-pub(crate) mod simulated;
+mod simulated;
 mod stop;
 #[cfg(feature = "durable")]
 mod taking_over;
@@ -249,7 +249,10 @@ pub(crate) async fn start(
             node.start(&recovered)?;
         }
     }
-    options.data.iter().try_for_each(|data| crate::service_id::apply(&mut net, data, &options.membership))?;
+    if let Some(data) = &options.data {
+        let id = crate::service_id::read(data, &options.membership)?;
+        net.peers.iter_mut().for_each(|peer| peer.require(id));
+    }
     if let Some(executable) = node.is_opaque().then(executable_fingerprint).flatten() {
         // Replicas with other code would compute other states from the same log, so the handshake must fail.
         net.peers.iter_mut().for_each(|peer| peer.require(executable));

@@ -35,7 +35,7 @@ pub use sink::{Format, Rows, Target};
 pub use window::saved::UnsavableWindows;
 pub use window::{Watermark, Windows};
 
-use crate::keep::{KeepError, Parts, Stream};
+use crate::keep::{EPOCH_PROGRESS, KeepError, Parts};
 use crate::limits::HELD_BYTES_HIGH;
 use crate::rejoin::{Change, Layout};
 use crate::wire::WireError;
@@ -50,19 +50,6 @@ use split_output::SplitOutputs;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 use steps::Step;
-
-/// The section of a snapshot with the [`State`].
-pub(crate) const SECTION: Stream = Stream {
-    name: "epochs",
-    part: "",
-    op: "epoch",
-    place: "the plan",
-    location: "",
-    meaning: 1,
-    key: "",
-    entry: "progress, version 2",
-    copied: None,
-};
 
 /// The operators of a process with scopes.
 pub trait Operators: Node {
@@ -333,8 +320,8 @@ impl Staged {
     }
 
     fn keep_progress(&mut self, parts: &mut Parts<'_>) -> Result<(), KeepError> {
-        parts.of(&SECTION);
-        parts.part(SECTION.name, &mut self.state)
+        parts.of(&EPOCH_PROGRESS);
+        parts.part(EPOCH_PROGRESS.name, &mut self.state)
     }
 
     /// Reports backpressure, progress and the timers that are needed.

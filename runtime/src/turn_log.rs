@@ -3,7 +3,6 @@
 //! It knows neither the node nor the network. [`crate::durable`] runs and replays the turns that it records.
 
 mod entry;
-pub(crate) mod head;
 mod log_writer;
 #[cfg(feature = "durable")]
 pub(crate) mod memory;
@@ -12,28 +11,24 @@ pub(crate) mod settling;
 #[cfg(not(feature = "durable"))]
 #[path = "turn_log/unsettled.rs"]
 mod settling;
-pub(crate) mod writer;
 
+pub(crate) use crate::stored::head::Head;
+pub(crate) use crate::stored::log_file::{MAGIC, first_block, refused};
+pub(crate) use crate::stored::writer;
 pub(crate) use entry::Entry;
-pub(crate) use head::Head;
 pub(crate) use log_writer::{LogWriter, Shared, Tail};
 pub(crate) use settling::Settling;
 pub(crate) use writer::{executable_fingerprint, own_executable};
 
-use crate::block_file::{BLOCK_HEADER_BYTES, BlockError, BlockFile, advice};
+use crate::Plan;
+use crate::block_file::{BLOCK_HEADER_BYTES, BlockFile, advice};
 use crate::disk::File;
 use crate::limits::{READ_BYTES_MAX, UNLOGGED_BYTES_MAX};
 use crate::log::Logger;
 use crate::rejoin::self_incarnation;
-use crate::wire::WireError;
-use crate::{JournalError, Plan, ServeError};
 use std::io;
-use std::path::Path;
 use std::sync::Arc;
 use twox_hash::XxHash3_64;
-
-/// "suki", and the version of the file format.
-pub const MAGIC: [u8; 8] = *b"sukitrn1";
 
 /// The checksum of what a turn has said.
 pub(crate) const SAID_BYTES: usize = size_of::<u64>();
@@ -276,22 +271,4 @@ fn go_on_in_next(file: &mut BlockFile, settling: &mut Settling, plan: &Plan, log
 /// Why a process cannot go on after an error of its disk.
 pub(crate) fn unwritten(error: &io::Error) -> String {
     format!("the write-ahead log: {error}{}", advice(error))
-}
-
-/// The first block of a file of turns, after room for its header.
-///
-/// # Errors
-/// It has no encoding, which does not happen.
-pub(crate) fn first_block(head: &Head) -> Result<Vec<u8>, ServeError> {
-    let mut block = vec![0; BLOCK_HEADER_BYTES];
-    head.encode(&mut block).map_err(|error| WireError::Message(error.to_string()))?;
-    Ok(block)
-}
-
-/// Why a file cannot be used.
-pub fn refused(path: &Path, error: BlockError) -> ServeError {
-    match error {
-        BlockError::Refused(why) => ServeError::State { path: path.into(), why },
-        error => JournalError::new(path, error).into(),
-    }
 }

@@ -138,9 +138,13 @@ fn share_crate(root: &Path, name: &str, files: &mut Files) -> Option<(PathBuf, F
     let (mut shared, rest): (Files, Files) =
         std::mem::take(files).into_iter().partition(|(path, _)| path.starts_with(&prefix));
     *files = rest;
-    let manifest = shared.get_mut(&format!("{prefix}Cargo.toml"))?;
-    // The crate is no longer a member of a workspace.
-    *manifest = manifest.replace("[lints]\nworkspace = true\n", "");
+    if shared.is_empty() {
+        return None;
+    }
+    // The crate, and those that are nested in it, are no longer members of a workspace.
+    for (_, manifest) in shared.iter_mut().filter(|(path, _)| path.ends_with("Cargo.toml")) {
+        *manifest = manifest.replace("[lints]\nworkspace = true\n", "");
+    }
     let folder = root.join(format!("{name}-{:08x}", hash(&shared) as u32));
     let there = format!("path = {:?}", folder.display().to_string());
     for (path, text) in files.iter_mut().filter(|(path, _)| path.ends_with("Cargo.toml")) {

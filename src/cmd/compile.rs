@@ -137,8 +137,8 @@ impl Building {
         flags.extend(self.is_durable.then_some("--features=durable"));
         flags.extend(self.has_tls.then_some("--features=tls"));
         if self.shared.is_some() && profile == Profile::Dev {
-            // One build of the runtime then serves programs with and without snapshots.
-            flags.push("--features=suki-runtime/durable");
+            // One build of the runtime then serves all programs.
+            flags.push("--features=suki-runtime/client,suki-runtime/durable,suki-runtime/epochs");
         }
         if profile == Profile::Measure && self.folder.join("client").is_dir() {
             flags.push("--features=suki-runtime/typed-driver");

@@ -17,16 +17,26 @@ const PRELUDE: [&str; 8] = [
     "alloc::boxed::Box",
     "alloc::string::String",
     "std::hash::random::RandomState",
-    "suki_runtime::ids::ClientId",
-    "suki_runtime::rejoin::Incarnation",
+    "suki_runtime_base::ids::ClientId",
+    "suki_runtime_base::rejoin::Incarnation",
 ];
 /// Types whose arguments are only markers.
 const MARKED: [&str; 3] =
-    ["suki_runtime::ids::MemberId", "suki_runtime::rejoin::change::Change", "core::marker::PhantomData"];
+    ["suki_runtime_base::ids::MemberId", "suki_runtime_base::rejoin::change::Change", "core::marker::PhantomData"];
 /// The module of the built-in lattices.
 const LATTICES: &str = "suki_runtime::lattice::";
 /// The crates whose types either have a complete encoding, or are hashers.
-const TRUSTED_CRATES: [&str; 7] = ["core", "alloc", "std", "suki", "suki_runtime", "rustc_hash", "foldhash"];
+const TRUSTED_CRATES: [&str; 9] = [
+    "core",
+    "alloc",
+    "std",
+    "suki",
+    "suki_runtime",
+    "suki_runtime_base",
+    "suki_runtime_client",
+    "rustc_hash",
+    "foldhash",
+];
 
 thread_local! {
     static IGNORES_SKIPPED: Cell<bool> = const { Cell::new(false) };

@@ -14,8 +14,15 @@ use std::path::Path;
 use workspace::test_of;
 
 /// The crates whose bugs are looked for here.
-const CRATES: [&str; 5] =
-    ["verification/semantics", "runtime", "verification/simulator", "verification", "codegen/physical"];
+const CRATES: [&str; 7] = [
+    "verification/semantics",
+    "runtime",
+    "runtime/base",
+    "runtime/client",
+    "verification/simulator",
+    "verification",
+    "codegen/physical",
+];
 /// Bugs that all of them have at least.
 const BUGS_MIN: usize = 30;
 

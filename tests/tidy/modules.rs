@@ -101,9 +101,12 @@ fn modules_use_one_another_in_one_direction() {
     assert!(found.is_empty(), "these lead back to a module that is above:\n{}", found.join("\n"));
 }
 
-/// Returns the top-level modules of the runtime, each with those that its code uses. Exported names count for their modules.
-fn imports_of_the_runtime() -> BTreeMap<String, BTreeSet<String>> {
-    let below = root().join("runtime/src");
+/// The sources of the crates of the runtime.
+const RUNTIME: [&str; 3] = ["runtime/src", "runtime/base/src", "runtime/client/src"];
+
+/// Returns the top-level modules of a crate, each with those that its code uses. Exported names count for their modules.
+fn imports_of(folder: &str) -> BTreeMap<String, BTreeSet<String>> {
+    let below = root().join(folder);
     let lib = std::fs::read_to_string(below.join("lib.rs")).expect("the runtime is a library");
     let mut exported = BTreeMap::new();
     for (module, names) in lib.split("\npub use ").skip(1).filter_map(|rest| rest.split(';').next()?.split_once("::")) {
@@ -125,12 +128,17 @@ fn imports_of_the_runtime() -> BTreeMap<String, BTreeSet<String>> {
 /// The one exception is inherent: `Net` delivers to a `Node`, which sends through `Net`.
 #[test]
 fn the_runtime_has_no_import_cycle() {
-    let mut imports = imports_of_the_runtime();
+    let mut imports = imports_of("runtime/src");
     assert!(imports.get_mut("node").is_some_and(|used| used.remove("net")));
     let of_node = imports.remove("node").unwrap_or_default();
     imports.get_mut("net").expect("it exists").extend(of_node);
     imports.get_mut("net").expect("it exists").remove("node");
     imports.insert("node".into(), ["net".to_string()].into());
+    assert_acyclic(imports);
+    assert_acyclic(imports_of("runtime/base/src"));
+}
+
+fn assert_acyclic(mut imports: BTreeMap<String, BTreeSet<String>>) {
     // A module is on no cycle if it uses none of the remaining ones, or if none of them uses it.
     loop {
         let before = imports.clone();
@@ -178,7 +186,7 @@ fn the_runtime_has_one_turn_sequence() {
 
 #[test]
 fn only_the_disk_interface_syncs_and_renames() {
-    let crates = ["runtime/src", "runtime/supervisor/src", "runtime/connectors/src", "runtime/gateway/src"];
+    let crates = [RUNTIME, ["runtime/supervisor/src", "runtime/connectors/src", "runtime/gateway/src"]].concat();
     let mut files: Vec<_> = crates.iter().flat_map(|folder| sources(&root().join(folder))).collect();
     files.retain(|(path, _)| !["src/disk.rs", "disk/file.rs", "tests.rs"].iter().any(|end| path.ends_with(end)));
     let calls = ["sync_all", "sync_data", "fsync(", "fdatasync(", "syncfs(", "fs::rename"];
@@ -188,10 +196,11 @@ fn only_the_disk_interface_syncs_and_renames() {
 /// A limit on lines alone would split files without splitting their state.
 #[test]
 fn no_type_of_the_runtime_spreads_over_many_files() {
-    let below = root().join("runtime/src");
+    let crates = RUNTIME.map(|folder| root().join(folder));
     let mut files_of: BTreeMap<(String, String), BTreeSet<_>> = BTreeMap::new();
-    for (path, text) in sources(&below) {
-        let inside = path.strip_prefix(&below).expect("it is below").with_extension("");
+    for (path, text) in crates.iter().flat_map(|below| sources(below)) {
+        let inside =
+            crates.iter().find_map(|below| path.strip_prefix(below).ok()).expect("it is below").with_extension("");
         let module = inside.iter().next().expect("it has a name").to_string_lossy().into_owned();
         let items = syn::parse_file(&text).map_or(Vec::new(), |file| file.items);
         for item in items.into_iter().filter(|_| inside.iter().all(|part| part != "tests")) {
@@ -217,7 +226,7 @@ fn crash_tests_cover_every_file_that_syncs() {
         let included = text.split("include_str!(\"").skip(1).filter_map(|rest| rest.split('"').next());
         covered.extend(included.filter_map(|name| path.with_file_name(name).canonicalize().ok()));
     }
-    let interface = root().join("runtime/src/disk");
+    let interface = root().join("runtime/base/src/disk");
     files.retain(|(path, _)| {
         let is_exempt = path.with_extension("").starts_with(&interface) || path.ends_with("tests.rs");
         !is_exempt && !covered.contains(&path.canonicalize().expect("it was read"))

@@ -35,6 +35,13 @@ fn the_stated_rust_version_suffices_for_all_dependencies() {
 }
 
 #[test]
+fn the_compiler_is_installed_without_the_event_loop_and_the_client() {
+    let tree = cargo(&["tree", "-p", "suki-opt", "--edges", "normal,build", "--prefix", "none"]);
+    let has = |name: &str| tree.lines().any(|line| line.split(' ').next() == Some(name));
+    assert_eq!(["suki-runtime-base", "suki-runtime", "suki-runtime-client"].map(has), [true, false, false]);
+}
+
+#[test]
 fn rust_programs_compile_rustls_only_with_the_tls_feature() {
     let has_rustls = |features: &str| {
         let tree =

@@ -5,7 +5,7 @@ use crate::identity::metrics_identity;
 use crate::manifest::{Identity, Manifest};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use suki_runtime::tls::{ACCEPT_UNSCOPED, scope_name};
+use suki_runtime_base::tls::{ACCEPT_UNSCOPED, scope_name};
 
 /// The folder of certificates in a container.
 pub(super) const FOLDER: &str = "/etc/suki-tls";

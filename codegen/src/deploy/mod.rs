@@ -30,7 +30,7 @@ use crate::workspace::Files;
 use serde_json::Value;
 use suki_ir::{Program, ask, connectors};
 use suki_physical::Ending;
-use suki_runtime::{Address, ProcessArgs};
+use suki_runtime_base::{Address, ProcessArgs};
 
 /// The port for other instances and clients.
 const PORT: u16 = 7000;

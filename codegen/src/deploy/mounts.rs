@@ -4,7 +4,7 @@ use super::append;
 use super::certificates::Certificates;
 use super::kubernetes::Deployment;
 use serde_json::{Value, json};
-use suki_runtime::ask::variables;
+use suki_runtime_base::flags::callee_variables;
 
 /// The path of the shared volume in a container. It is the working directory.
 pub const FILES: &str = "/files";
@@ -17,7 +17,7 @@ impl Deployment {
             pod["containers"][0]["workingDir"] = json!(FILES);
         }
         for (at, (program, name)) in self.callees.iter().enumerate() {
-            let (callee, [membership, tls]) = (Deployment::new(name, ""), variables(program));
+            let (callee, [membership, tls]) = (Deployment::new(name, ""), callee_variables(program));
             // The volumes are optional, so that the programs can be deployed in either order.
             let (path, source) = (format!("/etc/suki-callee-{at}"), json!({ "name": callee.name, "optional": true }));
             mount(pod, json!({ "name": format!("callee-{at}"), "configMap": source }), &path);

@@ -1,47 +1,17 @@
 //! The states of all processes of a program, in one folder.
 
 use super::Names;
-use super::programs::program;
-use super::snapshot::{self, DETOUR, FORMS, HEAD, NAMES, NETWORK};
+use super::snapshot::{self, DETOUR, HEAD, NAMES, NETWORK};
 use crate::ServeError;
 use crate::block_file::{self, BlockError};
 use crate::disk::{self, File};
 use crate::folder::Folder;
 use crate::keep::sections::Saved;
 use crate::net::{Links, SavedDetour};
+use crate::stored::log_file::program;
+use crate::stored::report::StoredProcess;
 use crate::turn_log::{Head, MAGIC, refused};
-use serde::{Deserialize, Serialize};
-use std::path::{Path, PathBuf};
-
-/// A process that has state in a data directory.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct StoredProcess {
-    /// Its name in the membership.
-    pub name: String,
-    /// The hash of its plan.
-    pub plan: u64,
-    /// The executable that can replay its log.
-    pub program: Option<PathBuf>,
-    /// Whether the process runs.
-    pub is_running: bool,
-    /// Whether all turns are in its snapshot.
-    pub is_settled: bool,
-    /// The head of its last log file.
-    #[serde(skip)]
-    pub(super) head: Head,
-    #[serde(skip)]
-    folder: Folder,
-    #[serde(skip)]
-    snapshot: Option<u64>,
-}
-
-impl StoredProcess {
-    /// Reads the forms of the channels from its last snapshot, if it has one. They are empty if it does not state them.
-    pub(super) fn forms(&self) -> Option<Vec<u64>> {
-        let saved = snapshot::open_saved(&self.folder.state(self.snapshot?));
-        Some(saved.ok().and_then(|mut saved| saved.value(FORMS).ok()).unwrap_or_default())
-    }
-}
+use std::path::Path;
 
 /// The processes that have their states in `data`, by name: those of `family`, or all if that is empty.
 ///

@@ -4,21 +4,10 @@ use super::Names;
 use super::fleet::Resting;
 use crate::folder::Folder;
 use crate::rejoin::{Cluster, Identity, Layout, Storage};
+use crate::stored::report::StoredLocation;
 use crate::{Plan, disk};
-use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
-
-/// A location of the program that wrote a data directory.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct StoredLocation {
-    /// The number of its members, or of its slots if it is `#[rejoin]`.
-    pub members: u32,
-    /// The members of which every process has its state there.
-    pub stored: BTreeSet<u32>,
-    /// Whether its folders show that it is `#[rejoin]`.
-    pub can_rejoin: bool,
-}
 
 /// The old locations by name, with the new plan.
 pub(super) struct Locations<'a> {

@@ -6,6 +6,7 @@
 use super::fleet;
 use crate::disk::{self, Access, File};
 use crate::folder::Folder;
+use crate::stored::log_file::{PROGRAMS, program};
 use crate::turn_log::Head;
 use crate::turn_log::writer::own_executable;
 use crate::{Place, Plan, Recovered, data_directory};
@@ -14,17 +15,8 @@ use rustix::process::{Pid, test_kill_process};
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// The subfolder of the data folder that holds the copies.
-const PROGRAMS: &str = "programs";
 /// The prefix of a copy that is being written; the process id follows.
 const PART: &str = "part-";
-
-/// Returns the path of the executable that began the file with this `head`: `KIND-PLAN-EXECUTABLE`, or `KIND-PLAN` for a head in the
-/// first format.
-pub(super) fn program(data: &Path, head: &Head) -> PathBuf {
-    let executable = head.writer().executable.map_or_else(String::new, |hash| format!("-{hash:016x}"));
-    data.join(PROGRAMS).join(format!("{}-{:016x}{executable}", head.kind(), head.plan()))
-}
 
 /// Copies the running executable into `data`, and removes the copies of its kind that no log needs any more.
 ///

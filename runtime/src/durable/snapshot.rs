@@ -2,33 +2,19 @@
 //! one for each operator that keeps a state.
 
 use super::Names;
-use super::service_log::ServiceLog;
 use crate::Node;
 use crate::block_file::BlockError;
 use crate::disk::{self, File};
 use crate::folder::{Folder, PART};
-use crate::keep::first_form::{self, FirstReader};
 use crate::keep::loading::Loading;
-use crate::keep::sections::{self, Saved, Writer};
-use crate::keep::{CLIENTS_FORM, KeepError, Parts};
+use crate::keep::sections::{Saved, Writer};
+use crate::keep::{CLIENTS_FORM, Parts};
 use crate::net::{Net, Port};
+use crate::stored::head::FirstHead;
+use crate::stored::service_log::ServiceLog;
+pub use crate::stored::snapshot::*;
 use crate::turn_log::Head;
-use crate::turn_log::head::FirstHead;
-use std::io::{Read, Seek};
 use std::path::Path;
-
-/// The names of the sections that all snapshots have. No operator can be called so.
-pub const HEAD: &str = "the head";
-pub const NAMES: &str = "the plan";
-pub const NETWORK: &str = "the network";
-const CALLERS: &str = "plans of clients";
-pub const FORMS: &str = "forms of channels";
-pub const PORTS: &str = "ports of clients";
-pub const EARLIER: &str = "earlier plans";
-pub const DETOUR: &str = "the detour";
-const MEMBERS: &str = "members";
-const LIMIT: &str = "limit of messages";
-pub const GENERATION: &str = "generation of sessions";
 
 /// The reason why a node does not start on the snapshot of another version. It cannot see which calls its peers have applied.
 const OLD_CALLS: &str = "it has calls that only the previous version may apply. Run that version on all nodes until they have been \
@@ -61,40 +47,6 @@ fn write(path: &Path, head: &Head, node: &mut dyn Node, net: &Net) -> Result<Fil
     }
     node.keep(&mut Parts::save(&mut writer))?;
     Ok(writer.finish()?)
-}
-
-/// A snapshot in either form.
-enum Form {
-    First(FirstReader),
-    Second(Saved),
-}
-
-/// Opens a snapshot whose checksum is right.
-fn open(path: &Path) -> Result<Form, BlockError> {
-    let mut file = File::open(path)?;
-    sections::check(&mut file)?;
-    let mut magic = [0; sections::MAGIC.len()];
-    file.read_exact(&mut magic)?;
-    file.rewind()?;
-    match magic {
-        sections::MAGIC => Saved::of(file).map(Form::Second),
-        first_form::MAGIC => FirstReader::of(file).map(Form::First),
-        _ => Err(BlockError::Magic),
-    }
-}
-
-/// Opens a snapshot that another program can read, too.
-///
-/// # Errors
-/// It is damaged, or in the first form.
-pub fn open_saved(path: &Path) -> Result<Saved, BlockError> {
-    match open(path)? {
-        Form::Second(saved) => Ok(saved),
-        Form::First(_) => Err(BlockError::Refused(
-            "only the program that wrote it can read it. Rebuild that program with this version of suki-opt, then start \
-             and stop it to write a new snapshot".into(),
-        )),
-    }
 }
 
 /// Gives `node` and `net` the state in a snapshot. Returns its head, and whether all channels have the forms that they had.
@@ -160,10 +112,4 @@ pub fn load(path: &Path, node: &mut dyn Node, net: &mut Net) -> Result<(Head, bo
 /// Other plans whose clients the process had.
 pub fn callers(saved: &mut Saved) -> Vec<u64> {
     saved.value(CALLERS).unwrap_or_default()
-}
-
-impl From<KeepError> for BlockError {
-    fn from(error: KeepError) -> Self {
-        BlockError::Refused(error.to_string())
-    }
 }

@@ -1,75 +1,29 @@
 //! Another version of a program, or another plan of it, takes over the state of processes that are at rest. What they have
 //! stays as it is.
 
-use super::fleet::{self, Resting, StoredProcess};
-use super::locations::{Locations, StoredLocation};
-use super::service_log::ServiceLog;
+use super::fleet::{self, Resting};
+use super::locations::Locations;
 use super::succession::{self, Succession};
 use super::{callers, programs, snapshot};
 use crate::block_file::{self, BlockError, BlockFile};
 use crate::folder::Folder;
 use crate::journal::Journal;
+use crate::keep::Parts;
 use crate::keep::epochs::{BLOCKS_IN_FLIGHT, PER_EPOCH};
-use crate::keep::loading::{Loading, StateMigration, old_titles};
-use crate::keep::{Parts, SectionHeader};
+use crate::keep::loading::{Loading, old_titles};
 use crate::log::Logger;
 use crate::net::{Net, SavedDetour};
 use crate::rejoin::Layout;
 use crate::stage::{self, Stage};
+use crate::stored::origin::Origin;
+use crate::stored::report::{Inspection, ProcessMigration, StoredProcess};
+use crate::stored::service_log::ServiceLog;
 use crate::turn_log::{Head, MAGIC, first_block, refused};
 use crate::{Flush, JournalError, Node, Options, Place, Plan, Recovered, ServeError, disk};
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 
 /// The number of the first file of turns.
 const FIRST: u64 = 1;
-
-/// The output of `--inspect`: the contents of a data directory, compared with the inspecting program.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct Inspection {
-    /// The processes that have state there.
-    pub processes: Vec<StoredProcess>,
-    /// Whether this plan wrote all of it, with the same shape and partition hash, so that its snapshots load without a migration.
-    pub is_own: bool,
-    /// Whether another executable wrote any of it. Generated code has one executable for each kind of process.
-    #[serde(default)]
-    pub has_other_writer: bool,
-    /// Whether the writer cannot exchange messages with this program, although their manifests do not show it.
-    #[serde(default)]
-    pub needs_full_stop: bool,
-    /// Descriptions of the log tails and the messages in flight, which must be drained before a migration.
-    pub restless: Vec<String>,
-    /// Descriptions of changed member counts, which rule out a migration.
-    pub refused: Vec<String>,
-    /// Whether a snapshot shows that messages in flight have other forms than the program's.
-    #[serde(default)]
-    pub has_other_messages: bool,
-    /// The old locations by name. They are known only if the state may need a migration, and all of it is in snapshots.
-    #[serde(default)]
-    pub locations: BTreeMap<String, StoredLocation>,
-    /// By member of a program of services: the calls in the replicated log that it has yet to apply. Known only if `locations` are.
-    #[serde(default)]
-    pub unapplied: BTreeMap<u32, usize>,
-    /// The applied calls that are still in that log, where a member that misses the migration would find them.
-    #[serde(default)]
-    pub retained: usize,
-}
-
-impl Inspection {
-    /// Returns whether another version of a service can start without applying a call that was chosen under this one.
-    pub fn is_caught_up(&self, has_all_members: bool) -> bool {
-        self.unapplied.is_empty() && (has_all_members || self.retained == 0)
-    }
-
-    /// Compares the snapshots with the `forms` of the program's channels.
-    pub(crate) fn compared_with(self, forms: &[u64]) -> Self {
-        let differs = |one: &StoredProcess| one.forms().is_some_and(|old| old.is_empty() || old != forms);
-        // Processes with epochs state no forms, because they never run beside other code.
-        let needs_full_stop = self.needs_full_stop || forms.is_empty() && (!self.is_own || self.has_other_writer);
-        Inspection { needs_full_stop, has_other_messages: !self.is_own && self.processes.iter().any(differs), ..self }
-    }
-}
 
 /// Looks what is in a folder, without changing it. For `is_opaque`, see [`Node::is_opaque`].
 ///
@@ -122,34 +76,6 @@ pub fn inspect(plan: &Plan, layout: &Layout, is_opaque: bool, from: &Origin) -> 
         unapplied: log.unapplied(),
         retained: log.retained(),
     })
-}
-
-/// The output of `--take-over`: the migration of one new process.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct ProcessMigration {
-    /// Its name.
-    pub process: String,
-    /// Its states.
-    pub taken: Vec<StateMigration>,
-    /// The old states of its member, each with its number of entries.
-    pub before: Vec<(SectionHeader, u64)>,
-    /// The number of client sessions that are retained.
-    pub clients: usize,
-}
-
-/// The source of an inspection or a migration.
-#[derive(Debug, Default)]
-pub struct Origin {
-    /// The folder with the states of the old processes.
-    pub folder: PathBuf,
-    /// Streams by their old names and their new ones.
-    pub renamed: Vec<(String, String)>,
-    /// Streams that start empty, although there is a saved state for them.
-    pub dropped: Vec<String>,
-    /// The processes of one family, while the others go on; empty for all.
-    pub family: Vec<String>,
-    /// The plan file of the program that takes over, if that is one in Rust.
-    pub text: Option<String>,
 }
 
 /// Makes the first snapshot of a process in `options.data` from the states in `from`, which stay as they are.
@@ -211,7 +137,7 @@ pub fn take_over(
     let callers = callers::Callers::of(&mut old, &net);
     // Under the same plan, a process with epochs resumes from its own snapshot, even within an epoch.
     let resumed = old.iter().position(|one| one.name == plan.name(me)).filter(|_| {
-        streams.contains(&&crate::staged::SECTION)
+        streams.contains(&&crate::keep::EPOCH_PROGRESS)
             && old.iter().all(|one| one.head.plan() == plan.hash && !one.head.has_other_partitioning(plan))
     });
     let mut files: Vec<_> = old.into_iter().map(|one| one.file).collect();

@@ -85,7 +85,7 @@ impl<T, F> Unsavable for Tables<'_, T, F> {
 }
 
 pub(crate) fn unsavable<T>(name: &str) -> KeepError {
-    KeepError(format!("`{name}` is a {}, which cannot be serialized", std::any::type_name::<T>()))
+    KeepError::new(format!("`{name}` is a {}, which cannot be serialized", std::any::type_name::<T>()))
 }
 
 /// Passes fields to [`Parts`]: `keep!(parts, self, first, second)`. It returns from the function after an error.

@@ -4,8 +4,8 @@
 use crate::keep::sections::Saved;
 use crate::keep::{CLIENTS_FORM, FORM, GUARDED, KeepError, SectionHeader, Stream};
 use crate::msgpack;
+use crate::stored::report::{Outcome, StateMigration};
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
 
 /// The snapshots that a process loads.
 #[derive(Debug)]
@@ -25,41 +25,6 @@ pub struct Loading {
 
 /// Takes the next entry from the input. See [`Loading::each`].
 type Add<'a> = &'a mut dyn FnMut(&mut msgpack::Input<'_>, Option<u8>) -> Result<bool, msgpack::Error>;
-
-/// The effect of a migration on a state, ordered from the most harmless to the most severe.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Outcome {
-    /// The old program has no such state.
-    #[default]
-    New,
-    /// The stream is unchanged.
-    Same,
-    /// The state is retained, although the stream is computed differently.
-    Changed,
-    /// It starts empty, because the user has dropped the saved state.
-    Dropped,
-    /// The saved state is incompatible.
-    Refused,
-}
-
-/// The migration of one state of the new program.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct StateMigration {
-    /// The new state.
-    pub stream: SectionHeader,
-    /// The old state that it continues.
-    pub before: Option<SectionHeader>,
-    /// The effect on the state.
-    pub outcome: Outcome,
-    /// The reason for a refusal.
-    pub why: String,
-    /// The number of entries that this process has loaded.
-    pub entries: u64,
-    /// Whether it is refused although `--drop` would let it pass: a wrong plan wrote it, or a service cannot keep it.
-    #[serde(default)]
-    pub has_conflicts: bool,
-}
 
 impl Loading {
     /// Loads the snapshot of the same process.

@@ -41,7 +41,7 @@ pub(crate) fn check_complete(
     for (state, omission) in parts.omissions.unwrap_or_default() {
         match omission {
             Omission::Skipped(field) => {
-                return Err(KeepError(format!(
+                return Err(KeepError::new(format!(
                     "cannot store {state}: serde skips `{field}`, so a restart would reset it. Remove the `#[serde(skip)]`, or \
                      declare the type transparent if no result depends on that value"
                 )));

@@ -7,8 +7,6 @@ mod saved;
 mod sessions;
 
 pub(crate) use requests::Gate;
-#[cfg(feature = "durable")]
-pub(crate) use saved::ClientLink;
 
 use super::send_queue::Flushed;
 use super::{Admission, Connection, Context, Peers, SendQueue, Target};

@@ -11,7 +11,7 @@ mod saved;
 
 pub(crate) use earlier::Earlier;
 #[cfg(feature = "durable")]
-pub(crate) use earlier::{EarlierPlace, EarlierPlan, FIRST_ROLE, Port};
+pub(crate) use earlier::{EarlierPlan, FIRST_ROLE, Port};
 pub(crate) use homes::Homes;
 #[cfg(feature = "durable")]
 pub(crate) use saved::SavedDetour;

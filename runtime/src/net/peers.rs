@@ -10,8 +10,6 @@ mod streams;
 
 pub(crate) use open::{Bond, OpenSession};
 pub(crate) use peer::{Peer, State};
-#[cfg(feature = "durable")]
-pub(crate) use saved::PeerLink;
 pub(crate) use streams::Admission;
 
 use super::{Connection, Context};

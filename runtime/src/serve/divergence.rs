@@ -30,7 +30,7 @@ pub fn start(identity: &mut Identity) {
 /// Stores the known differences in a maintenance round, and ends the process if it has been outvoted.
 pub fn enforce(core: &Core, net: &mut Net) {
     let [differs_from, stored] = DIFFERS_FROM.get();
-    if differs_from != stored && store(core, net, |identity| Identity { differs_from, ..identity }) {
+    if differs_from != stored && store(core, net, |identity| identity.differs_from = differs_from) {
         DIFFERS_FROM.set([differs_from; 2]);
     }
     if !IS_OUTVOTED.take() {
@@ -40,15 +40,18 @@ pub fn enforce(core: &Core, net: &mut Net) {
         let why = format!("{OVERRIDE} is set, so its answers may differ from those of other nodes");
         return net.cx.log.once("diverged_but_serving", &[("why", &why)]);
     }
-    store(core, net, |identity| Identity { has_diverged: true, ..identity });
+    store(core, net, |identity| identity.has_diverged = true);
     net.fail(Identity::DIVERGED.into());
 }
 
 /// Changes the identity of the process, if it has one. Returns false after an error.
-fn store(core: &Core, net: &mut Net, change: impl FnOnce(Identity) -> Identity) -> bool {
+fn store(core: &Core, net: &mut Net, change: impl FnOnce(&mut Identity)) -> bool {
     let Some(data) = core.options.data.as_deref().filter(|_| core.options.durable) else { return true };
     let name = core.plan.name(core.me);
-    let written =
-        Identity::read(data, &name).and_then(|found| found.map_or(Ok(()), |it| change(it).write(data, &name)));
+    let written = Identity::read(data, &name).and_then(|found| {
+        let Some(mut identity) = found else { return Ok(()) };
+        change(&mut identity);
+        identity.write(data, &name)
+    });
     written.inspect_err(|error| net.cx.log.once("identity_not_written", &[("why", error)])).is_ok()
 }

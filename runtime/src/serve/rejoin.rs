@@ -262,9 +262,11 @@ pub fn finish(core: &Core, net: &Net) {
     let is_outdated = net.peers.is_outdated();
     let name = core.plan.name(core.me);
     if let Some(data) = core.options.data.as_deref().filter(|_| is_outdated && core.options.durable)
-        && let Ok(Some(identity)) = Identity::read(data, &name)
-        && let Err(error) = (Identity { is_outdated, ..identity }).write(data, &name)
+        && let Ok(Some(mut identity)) = Identity::read(data, &name)
     {
-        net.cx.log.line(Level::Warn, "identity_not_written", &[("why", &error)]);
+        identity.is_outdated = true;
+        if let Err(error) = identity.write(data, &name) {
+            net.cx.log.line(Level::Warn, "identity_not_written", &[("why", &error)]);
+        }
     }
 }

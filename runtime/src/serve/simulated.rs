@@ -1,6 +1,8 @@
 //! A durable process for deterministic tests. Its connections are served by the usual tasks, over pipes in memory. The test runs its
 //! turns and maintenance rounds, so neither a clock nor the speed of the disk influences it.
 
+mod tests;
+
 use super::{Core, accept, turn};
 use crate::journal::Journal;
 use crate::limits::FRAME_ROUNDS_MAX;

@@ -6,12 +6,12 @@
 
 use super::clock::Clock;
 use super::schedule::{File, Kind, Scope};
-use super::{Handle, SECTION, Sink, Staged, State, Target, runs};
-use crate::keep::{KeepError, Parts, Stream};
+use super::{Handle, Sink, Staged, State, Target, runs};
+use crate::keep::{EPOCH_PROGRESS, KeepError, Parts, Stream};
 use serde::{Deserialize, Serialize};
 
 /// The subject of a refusal that ends with the current epoch. A dry run on running processes ignores sections with this `part`.
-const OPEN: Stream = Stream { part: "waiting", ..SECTION };
+const OPEN: Stream = Stream { part: "waiting", ..EPOCH_PROGRESS };
 const NEW_DIRECTORY: &str = "Undo that change, or start again with another --data";
 
 /// The state of one process, by names instead of the numbers of its plan.
@@ -137,11 +137,11 @@ impl Staged {
         if !self.has_state() {
             return Ok(());
         }
-        let states: Vec<State> = parts.all_saved(&SECTION)?;
+        let states: Vec<State> = parts.all_saved(&EPOCH_PROGRESS)?;
         let old = states.iter().map(|state| state.summary.clone().or_else(|| self.summary_of_unnamed(state)));
         let Some(old) = old.collect::<Option<Vec<Summary>>>() else {
             let why = "an earlier release wrote this state. Run the unchanged program and plan once with this release, then upgrade";
-            parts.refuse(&SECTION, why.into());
+            parts.refuse(&EPOCH_PROGRESS, why.into());
             return Ok(());
         };
         if let Some(Epoch { name, .. }) = old.iter().flat_map(|it| &it.epochs).find(|epoch| epoch.is_open) {
@@ -158,7 +158,7 @@ impl Staged {
             .and_then(|()| self.migrate_epochs(&old))
             .and_then(|()| self.migrate_sources(&old))
         {
-            parts.refuse(&SECTION, why);
+            parts.refuse(&EPOCH_PROGRESS, why);
         }
         if !self.migrate_outputs(&old) {
             parts
@@ -174,7 +174,7 @@ impl Staged {
             if is_reachable == Some(false) {
                 let name = &self.schedule.scopes[epoch].name;
                 parts.refuse(
-                    &SECTION,
+                    &EPOCH_PROGRESS,
                     format!("a stream that enters `{name}` had other windows before. {NEW_DIRECTORY}"),
                 );
             }

@@ -5,7 +5,7 @@ use crate::{IoContext, Result, RunDirectory};
 use std::ffi::OsString;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
-use suki_runtime::file_lock::is_locked;
+use suki_runtime_base::file_lock::is_locked;
 
 /// The file with the path of the address directory. Its digit is the version of the format.
 const FILE: &str = "addresses1";

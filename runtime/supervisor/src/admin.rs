@@ -8,10 +8,10 @@ use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::time::Duration;
-use suki_runtime::Address;
-use suki_runtime::control::StageStatus;
-use suki_runtime::rejoin::MembersStatus;
-use suki_runtime::staged::Progress;
+use suki_runtime_base::Address;
+use suki_runtime_base::control::StageStatus;
+use suki_runtime_base::counters::Progress;
+use suki_runtime_base::rejoin::MembersStatus;
 
 /// The response time after which a process is considered stuck.
 pub const TIMEOUT: Duration = Duration::from_secs(5);

@@ -25,8 +25,8 @@ pub use manifest::{BackupManifest, StoredFile};
 pub(crate) use replay::replay;
 pub use restore::Restoration;
 pub(crate) use restore::check_startable;
-pub use suki_runtime::control::offline::Snapshot;
-pub use suki_runtime::control::service_id::FILE as SERVICE_ID;
+pub use suki_runtime_base::control::offline::Snapshot;
+pub use suki_runtime_base::control::service_id::FILE as SERVICE_ID;
 pub use target::work_directory_name;
 pub use volume::{Cut, PAUSE_MAX, Pause, Volume};
 
@@ -35,9 +35,9 @@ use crate::migration::commit::PROGRAMS;
 use crate::{Error, IoContext, Result, StopSignal};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
-use suki_runtime::control::{offline, service_id};
-use suki_runtime::disk;
-use suki_runtime::rejoin::Identity;
+use suki_runtime_base::control::{offline, service_id};
+use suki_runtime_base::disk;
+use suki_runtime_base::rejoin::Identity;
 use target::Target;
 
 /// The directory in a backup with everything but the manifest.
@@ -194,8 +194,8 @@ fn copy_executable(executable: &Path, dir: &Path) -> Result<()> {
     Ok(())
 }
 
-impl From<suki_runtime::ServeError> for Error {
-    fn from(error: suki_runtime::ServeError) -> Error {
+impl From<suki_runtime_base::ServeError> for Error {
+    fn from(error: suki_runtime_base::ServeError) -> Error {
         Failure::Unreadable(error.to_string()).into()
     }
 }

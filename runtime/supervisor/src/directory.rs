@@ -12,9 +12,9 @@ use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
-use suki_runtime::disk::{self, File};
-use suki_runtime::file_lock::{FileLock, is_locked};
-use suki_runtime::{Address, ProcessArgs, data_directory};
+use suki_runtime_base::disk::{self, File};
+use suki_runtime_base::file_lock::{FileLock, is_locked};
+use suki_runtime_base::{Address, ProcessArgs, data_directory};
 
 const PREFIX: &str = "suki-run-";
 /// The name of the load driver's executable.

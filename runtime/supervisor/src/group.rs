@@ -20,7 +20,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 use suki_physical::manifest::{Instance, ProcessEntry};
-use suki_runtime::{Address, ExitReason, ProcessArgs};
+use suki_runtime_base::{Address, ExitReason, ProcessArgs};
 
 /// The time that processes get to connect to their peers.
 const READY_TIMEOUT: Duration = Duration::from_secs(60);

@@ -41,7 +41,7 @@ pub use signal::StopSignal;
 use std::time::Duration;
 pub use suki_physical::Ending;
 pub use suki_physical::manifest::{Manifest, ProcessEntry, ResourceRequest};
-pub use suki_runtime::{Flush, disk, file_lock};
+pub use suki_runtime_base::{Flush, disk, file_lock};
 pub use warnings::Warning;
 
 /// The environment variable with which a Rust program tells `suki-opt` that the user has called the program, not `suki-opt`.

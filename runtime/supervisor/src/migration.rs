@@ -25,11 +25,11 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
-use suki_runtime::ProcessArgs;
-pub use suki_runtime::control::Outcome;
-use suki_runtime::control::{Inspection, Origin, ProcessMigration, StoredProcess};
-use suki_runtime::disk::{Access, File};
-use suki_runtime::file_lock::FileLock;
+use suki_runtime_base::ProcessArgs;
+pub use suki_runtime_base::control::Outcome;
+use suki_runtime_base::control::{Inspection, Origin, ProcessMigration, StoredProcess};
+use suki_runtime_base::disk::{Access, File};
+use suki_runtime_base::file_lock::FileLock;
 
 const INSPECTION_INTERVAL: Duration = Duration::from_millis(100);
 

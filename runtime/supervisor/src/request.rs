@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::fs::File;
 use std::path::{Path, PathBuf};
-use suki_runtime::file_lock::{FileLock, is_locked};
+use suki_runtime_base::file_lock::{FileLock, is_locked};
 
 /// The file that the supervisor keeps locked. It states whether the service has a gateway.
 pub(crate) const SERVICE: &str = "service";

@@ -10,7 +10,7 @@ use rustix::process::Signal;
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 use std::time::{Duration, Instant};
-use suki_runtime::control::quarantine;
+use suki_runtime_base::control::quarantine;
 
 /// The first and the longest delay before a restart.
 const DELAYS: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(2));

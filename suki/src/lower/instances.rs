@@ -193,7 +193,7 @@ impl VisitMut for Resolved {
         });
         let module = match known.max_by_key(rank).and_then(|one| (one.path)().rsplit_once("::")) {
             Some((module, _)) => module,
-            None if ["MemberId", "Change", "Incarnation"].iter().any(|name| last.ident == name) => "suki_runtime",
+            None if ["MemberId", "Change", "Incarnation"].iter().any(|name| last.ident == name) => "suki_runtime_base",
             None => return,
         };
         if let Ok(mut whole) = syn::parse_str::<Path>(module) {

@@ -11,7 +11,7 @@ use syn::visit_mut::{self, VisitMut};
 use syn::{GenericArgument, Path, PathArguments, Type};
 
 /// Crates whose types every program has under their own names.
-const EVERYWHERE: &[&str] = &["core", "alloc", "std", "suki_runtime"];
+const EVERYWHERE: &[&str] = &["core", "alloc", "std", "suki_runtime", "suki_runtime_base", "suki_runtime_client"];
 
 /// Types with a hasher behind so many parameters. The text does not name hashers: generated code has its own.
 const HASHED: &[(&str, usize)] =
@@ -129,7 +129,7 @@ impl Types {
 
 /// Returns the membership type of the runtime that a path names.
 pub(super) fn runtime_type(path: &str) -> Option<RuntimeType> {
-    let name = path.strip_prefix("suki_runtime::")?.rsplit("::").next()?;
+    let name = path.strip_prefix("suki_runtime_base::")?.rsplit("::").next()?;
     [CHANGE, INCARNATION].into_iter().find(|ty| ty.name == name)
 }
 

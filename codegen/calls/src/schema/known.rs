@@ -21,7 +21,7 @@ pub fn definitions() -> Vec<Item> {
 
 /// Checks whether a path that starts with `root` can name one of the [`definitions`]. A path of one segment has an empty root.
 pub fn is_standard(root: &str) -> bool {
-    ["", "crate", "std", "core", "alloc", "suki", "suki_runtime"].contains(&root)
+    ["", "crate", "std", "core", "alloc", "suki", "suki_runtime", "suki_runtime_base"].contains(&root)
 }
 
 impl Schemas {

@@ -110,10 +110,10 @@ fn an_identity_survives() {
 fn every_sync_is_needed() {
     let sources = [
         ("durable/snapshot.rs", include_str!("../snapshot.rs")),
-        ("offline/snapshot.rs", include_str!("../offline/snapshot.rs")),
+        ("offline/snapshot.rs", include_str!("../../../base/src/stored/offline/snapshot.rs")),
         ("programs.rs", include_str!("../programs.rs")),
-        ("rejoin.rs", include_str!("../../rejoin.rs")),
-        ("identity.rs", include_str!("../../rejoin/identity.rs")),
+        ("rejoin.rs", include_str!("../../../base/src/rejoin.rs")),
+        ("identity.rs", include_str!("../../../base/src/rejoin/identity.rs")),
     ];
     assert_syncs_are_needed(&[IDENTITY, EXECUTABLE, SERVE], &sources);
 }

@@ -1,20 +1,9 @@
 //! The sessions of clients in a snapshot.
 
 use super::Session;
-use crate::ClientId;
 use crate::net::{Clients, Context};
 use crate::session::{Inbox, Sent};
-use serde::{Deserialize, Serialize};
-
-/// The session of one client.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct ClientLink {
-    role: u16,
-    client: ClientId,
-    incarnation: u64,
-    received: u64,
-    sent: Sent,
-}
+use crate::stored::links::ClientLink;
 
 impl Clients {
     /// Returns all sessions.

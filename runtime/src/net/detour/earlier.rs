@@ -4,6 +4,7 @@
 //! In the table of clients such a session has a role from [`FIRST_ROLE`] on, which stands for a plan and a process of it.
 
 use crate::net::{Clients, Context, Detour, Peers};
+use crate::stored::names::EarlierPlace;
 use crate::wire::envelope::Envelope;
 use crate::wire::frame::{self, Frame};
 use crate::wire::{WireError, message};
@@ -37,14 +38,6 @@ pub(crate) struct Port {
     signature: u64,
     /// For an output: the kind of process that sends it.
     sender: Option<u16>,
-}
-
-/// A process of an earlier plan.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct EarlierPlace {
-    pub name: String,
-    pub process: u16,
-    pub part: u32,
 }
 
 impl Port {

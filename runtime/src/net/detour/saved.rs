@@ -1,8 +1,8 @@
 //! What a snapshot has of a detour.
 
-use crate::net::peers::PeerLink;
 use crate::net::{Context, Detour, Earlier, Peers};
 use crate::stage::Stage;
+use crate::stored::links::PeerLink;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -37,7 +37,7 @@ impl Detour {
     /// Returns the detour of a process that has handled all its log entries.
     pub fn saved(&self, cx: &Context, peers: &Peers) -> SavedDetour {
         let links = self.homes.links().map(|index| &peers[index]).filter(|peer| peer.wanted());
-        let links = links.map(|peer| (cx.plan.name(peer.place), PeerLink::of(peer))).collect();
+        let links = links.map(|peer| (cx.plan.name(peer.place), peer.saved())).collect();
         SavedDetour { stage: self.stage, held: self.held.clone(), links }
     }
 

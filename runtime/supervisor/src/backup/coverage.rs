@@ -5,8 +5,8 @@ use crate::Result;
 use crate::members::{Cluster, Phase, folders};
 use serde::{Deserialize, Serialize};
 use std::path::Path;
-use suki_runtime::control::offline;
-use suki_runtime::rejoin::Identity;
+use suki_runtime_base::control::offline;
+use suki_runtime_base::rejoin::Identity;
 
 /// The clusters of a service, and the members that its backup leaves out.
 #[derive(Debug, Default)]

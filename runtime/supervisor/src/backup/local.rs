@@ -16,9 +16,9 @@ use std::io::{self, Read};
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
-use suki_runtime::control::{STAGE_FILE, offline};
-use suki_runtime::limits::MAINTENANCE_MS;
-use suki_runtime::rejoin::Identity;
+use suki_runtime_base::control::{STAGE_FILE, offline};
+use suki_runtime_base::limits::MAINTENANCE_MS;
+use suki_runtime_base::rejoin::Identity;
 
 /// The time after which the search for an instant gives up.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -84,7 +84,7 @@ impl DataDirectory<'_> {
     /// Checks that it is a data directory, and gives lazy processes the time to write their logs.
     pub(super) fn prepare(&self) -> Result<()> {
         check_startable(self.0)?;
-        suki_runtime::raise_descriptors();
+        suki_runtime_base::raise_descriptors();
         if entries(self.0)?.iter().any(|dir| dir.join(Identity::FILE).exists()) {
             std::thread::sleep(LAZY_DELAY);
         }

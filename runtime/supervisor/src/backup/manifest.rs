@@ -10,8 +10,8 @@ use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Component, Path};
 use std::time::{SystemTime, UNIX_EPOCH};
-use suki_runtime::control::offline;
-use suki_runtime::disk::{self, Access, File};
+use suki_runtime_base::control::offline;
+use suki_runtime_base::disk::{self, Access, File};
 
 /// The name of the manifest.
 pub const FILE: &str = "suki-backup.json";

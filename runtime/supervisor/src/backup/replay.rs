@@ -6,8 +6,8 @@ use crate::directory::entries;
 use crate::migration::commit::PROGRAMS;
 use crate::{Error, FAST_POLL, IoContext, Result, StopSignal};
 use std::path::Path;
-use suki_runtime::ProcessArgs;
-use suki_runtime::control::offline::{self, ClosedLog};
+use suki_runtime_base::ProcessArgs;
+use suki_runtime_base::control::offline::{self, ClosedLog};
 
 /// The file with the standard error of a replay.
 const ERRORS: &str = "replay.stderr";
@@ -59,7 +59,7 @@ pub(super) fn check_loads(log: &ClosedLog, copy: &Path, executable: &Path, stop:
         other => other,
     })?;
     let files = [trial.snapshot.with_file_name(ERRORS), trial.snapshot, trial.empty_log];
-    files.iter().try_for_each(|path| suki_runtime::disk::remove_file(path).context("remove", path))
+    files.iter().try_for_each(|path| suki_runtime_base::disk::remove_file(path).context("remove", path))
 }
 
 /// Runs the `executable` that has written a closed `log` in the data directory `copy`, until it has written the snapshot.

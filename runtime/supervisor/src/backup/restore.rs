@@ -6,8 +6,8 @@ use crate::directory::{entries, entry, write_atomically};
 use crate::migration::commit::{BEFORE, MARKER, PROGRAMS};
 use crate::{IoContext, Result, StopSignal};
 use std::path::{Path, PathBuf};
-use suki_runtime::control::{offline, service_id};
-use suki_runtime::disk;
+use suki_runtime_base::control::{offline, service_id};
+use suki_runtime_base::disk;
 
 /// Restored state that is not yet in its place. Dropping it leaves the target as it was.
 #[derive(Debug)]

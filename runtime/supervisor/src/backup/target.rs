@@ -4,8 +4,8 @@ use super::{Failure, check_finished};
 use crate::directory::entries;
 use crate::{IoContext, Result};
 use std::path::{Path, PathBuf};
-use suki_runtime::disk::{self, File};
-use suki_runtime::file_lock::FileLock;
+use suki_runtime_base::disk::{self, File};
+use suki_runtime_base::file_lock::FileLock;
 
 /// The prefix of the directory for unfinished work. The process id follows, because children of a killed command may still write.
 const WORK: &str = "incomplete-";

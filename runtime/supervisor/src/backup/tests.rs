@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::migration::commit::MARKER;
-use suki_runtime::control::offline;
-use suki_runtime::disk::simulated::scenario::*;
+use suki_runtime_base::control::offline;
+use suki_runtime_base::disk::simulated::scenario::*;
 
 const PROCESS: &str = "proposers_helper/1/0";
 

@@ -14,8 +14,8 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 use std::time::Duration;
-use suki_runtime::file_lock::FileLock;
-use suki_runtime::limits::BACKUP_PAUSE_MS_MAX;
+use suki_runtime_base::file_lock::FileLock;
+use suki_runtime_base::limits::BACKUP_PAUSE_MS_MAX;
 
 /// The longest time for which a process delays a write.
 pub const PAUSE_MAX: Duration = Duration::from_millis(BACKUP_PAUSE_MS_MAX);
@@ -113,7 +113,7 @@ mod tests {
 
         let log = File::create(dir.join("turns.0")).expect("a file");
         let append = || (&log).write_all(b"turn").expect("there is room");
-        let is_locked = || suki_runtime::file_lock::is_locked(&dir);
+        let is_locked = || suki_runtime_base::file_lock::is_locked(&dir);
         assert!(during(&append).is_none());
         let cut = during(&|| assert!(is_locked())).expect("nothing has changed");
         assert!(!is_locked());

@@ -14,9 +14,9 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
-use suki_runtime::disk;
-use suki_runtime::file_lock::FileLock;
-use suki_runtime::staged::Progress;
+use suki_runtime_base::counters::Progress;
+use suki_runtime_base::disk;
+use suki_runtime_base::file_lock::FileLock;
 
 /// The time between two looks at the process and at the votes, which may be on a network file system.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -219,7 +219,7 @@ impl JobProcess<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use suki_runtime::disk::simulated::scenario::{
+    use suki_runtime_base::disk::simulated::scenario::{
         Outcome, Scenario, acknowledge, acknowledged, assert_syncs_are_needed, ensure,
     };
 

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
-use suki_runtime::rejoin::Wanted;
+use suki_runtime_base::rejoin::Wanted;
 
 /// The time between two checks of the folders.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);

@@ -10,7 +10,7 @@ use crate::migration::commit;
 use crate::{Error, FAST_POLL, IoContext, Manifest, Migration, POLL_INTERVAL, Progress, Result, admin};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
-use suki_runtime::control::{STAGE_FILE, Stage, StageStatus};
+use suki_runtime_base::control::{STAGE_FILE, Stage, StageStatus};
 
 /// The time for the first attempt to drain a fault domain. It doubles with each further attempt.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);

@@ -4,7 +4,7 @@ use super::{Action, Cluster, folders};
 use crate::directory::{entry, process_directories};
 use crate::{Error, IoContext, Manifest, Result};
 use std::path::Path;
-use suki_runtime::rejoin::Wanted;
+use suki_runtime_base::rejoin::Wanted;
 
 /// The result of [`prepare`].
 #[derive(Debug, Default)]

@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 use std::io::{self, ErrorKind};
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
-use suki_runtime::data_directory;
-use suki_runtime::disk;
-use suki_runtime::rejoin::Identity;
+use suki_runtime_base::data_directory;
+use suki_runtime_base::disk;
+use suki_runtime_base::rejoin::Identity;
 
 /// The file with the [`MemberRecord`].
 pub const RECORD: &str = "members";

@@ -4,7 +4,7 @@ use super::{Cluster, MemberRecord, Phase, Slot};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
-use suki_runtime::rejoin::{MembersStatus, Obstacle};
+use suki_runtime_base::rejoin::{MembersStatus, Obstacle};
 
 /// The condition of a member's processes and folders.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -9,7 +9,7 @@
 use super::{Cluster, Health, Member, MemberRecord, Phase, Slot};
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
-use suki_runtime::rejoin::Identity;
+use suki_runtime_base::rejoin::Identity;
 
 /// The reason why a change is not allowed. Nothing has changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]

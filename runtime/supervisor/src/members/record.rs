@@ -3,7 +3,7 @@
 use super::Cluster;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use suki_runtime::rejoin::{Identity, Wanted};
+use suki_runtime_base::rejoin::{Identity, Wanted};
 
 /// The members of all `#[rejoin]` clusters of a service.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -10,8 +10,8 @@ use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
-use suki_runtime::file_lock::{FileLock, is_locked};
-use suki_runtime::rejoin::Identity;
+use suki_runtime_base::file_lock::{FileLock, is_locked};
+use suki_runtime_base::rejoin::Identity;
 
 /// The directory of the exchange, in the data directory.
 pub(crate) const DIRECTORY: &str = "member-requests";
@@ -184,6 +184,6 @@ impl Request {
 /// Writes a file atomically. It is not synced, because that would delay the logs of the service.
 fn put(path: &Path, value: &impl Serialize) -> io::Result<()> {
     let temporary = path.with_extension("part");
-    suki_runtime::disk::write(&temporary, serde_json::to_vec(value)?)?;
-    suki_runtime::disk::rename(&temporary, path)
+    suki_runtime_base::disk::write(&temporary, serde_json::to_vec(value)?)?;
+    suki_runtime_base::disk::rename(&temporary, path)
 }

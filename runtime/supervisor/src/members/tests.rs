@@ -6,7 +6,7 @@ use crate::{Error, Manifest};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use suki_runtime::rejoin::{Identity, MembersStatus, Obstacle, SlotStatus};
+use suki_runtime_base::rejoin::{Identity, MembersStatus, Obstacle, SlotStatus};
 
 /// Returns a plan with `nodes`, which has a helper of two partitions, and a fixed cluster `front`.
 fn manifest(founders: Option<u32>, slots: u32) -> Manifest {

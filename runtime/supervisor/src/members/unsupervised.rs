@@ -5,8 +5,8 @@ use super::{Cluster, MemberRecord, Observation, Slot, folders};
 use crate::{Error, Manifest, Result, admin, stored_manifest};
 use serde::{Deserialize, Serialize};
 use std::path::Path;
-use suki_runtime::control::admin_address;
-use suki_runtime::rejoin::Identity;
+use suki_runtime_base::control::admin_address;
+use suki_runtime_base::rejoin::Identity;
 
 /// The version of a report in JSON.
 #[derive(Debug, Serialize, Deserialize)]

@@ -12,8 +12,8 @@ use crate::members::{Cluster, Phase, folders};
 use crate::{Error, POLL_INTERVAL, Result, admin};
 use std::path::Path;
 use std::time::{Duration, Instant};
-use suki_runtime::control::Inspection;
-use suki_runtime::wire::named::may_save_unreadable;
+use suki_runtime_base::control::Inspection;
+use suki_runtime_base::wire::named::may_save_unreadable;
 
 /// The value of `--drop` with which the user lets the new version apply these calls.
 const PREVIOUS_VERSION: &str = "previous-version";

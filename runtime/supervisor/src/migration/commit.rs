@@ -7,10 +7,10 @@ use crate::members::folders::RECORD;
 use crate::{Error, Result};
 use std::io;
 use std::path::{Path, PathBuf};
-use suki_runtime::control::STAGE_FILE;
-use suki_runtime::disk;
-use suki_runtime::file_lock::FileLock;
-use suki_runtime::rejoin::Identity;
+use suki_runtime_base::control::STAGE_FILE;
+use suki_runtime_base::disk;
+use suki_runtime_base::file_lock::FileLock;
+use suki_runtime_base::rejoin::Identity;
 
 /// The marker file. It contains the name of a [`Step`], or [`DELETING`] followed by directory names.
 pub(crate) const MARKER: &str = "upgrading";

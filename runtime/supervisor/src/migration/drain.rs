@@ -8,9 +8,9 @@ use crate::{Error, IoContext, Result, admin, quarantine};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
-use suki_runtime::ProcessArgs;
-use suki_runtime::control::{DRAINING, Inspection, StoredProcess};
-use suki_runtime::rejoin::Wanted;
+use suki_runtime_base::ProcessArgs;
+use suki_runtime_base::control::{DRAINING, Inspection, StoredProcess};
+use suki_runtime_base::rejoin::Wanted;
 
 /// The number of runs in which the old processes must become quiescent. Each lasts twice as long as the one before.
 const ATTEMPTS: u32 = 5;

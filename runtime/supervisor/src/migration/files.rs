@@ -8,7 +8,7 @@ use crate::{IoContext, Result};
 use std::fs::{File, Metadata};
 use std::io::{self, Read};
 use std::path::Path;
-pub use suki_runtime::disk::sync_file_system as sync_disk;
+pub use suki_runtime_base::disk::sync_file_system as sync_disk;
 
 /// How often a directory is scanned while its files keep disappearing.
 const SCANS_MAX: usize = 100;

@@ -4,7 +4,7 @@ use super::query;
 use crate::directory::entry;
 use crate::{Result, StopSignal, backup};
 use std::path::Path;
-use suki_runtime::control::{Inspection, Origin, offline};
+use suki_runtime_base::control::{Inspection, Origin, offline};
 
 /// Turns the log of a stopped `process` into a snapshot, if another program than `executable` has written it.
 ///

@@ -6,8 +6,8 @@ use crate::members::{Cluster, folders};
 use crate::{Error, IoContext, Manifest, Result};
 use std::collections::BTreeSet;
 use std::path::Path;
-use suki_runtime::control::Inspection;
-use suki_runtime::disk::{self, File};
+use suki_runtime_base::control::Inspection;
+use suki_runtime_base::disk::{self, File};
 
 /// Returns the root processes of the members of `manifest` to which the state that was `found` is migrated.
 ///

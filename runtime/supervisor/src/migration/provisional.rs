@@ -6,8 +6,8 @@
 use super::commit::{self, BEFORE, PROGRAMS};
 use crate::{IoContext, Result};
 use std::path::{Path, PathBuf};
-use suki_runtime::control::CLOSED_FILE;
-use suki_runtime::disk;
+use suki_runtime_base::control::CLOSED_FILE;
+use suki_runtime_base::disk;
 
 /// Marks the state in `dir` as the unconfirmed result of the upgrade `id`. Returns the number of processes that have a state there.
 pub fn close(dir: &Path, id: &str) -> Result<usize> {

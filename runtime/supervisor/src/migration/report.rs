@@ -3,8 +3,8 @@
 use crate::{Error, Result};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use suki_runtime::control::{Outcome, ProcessMigration, SectionHeader, StateMigration};
-use suki_runtime::file_lock::FileLock;
+use suki_runtime_base::control::{Outcome, ProcessMigration, SectionHeader, StateMigration};
+use suki_runtime_base::file_lock::FileLock;
 
 /// The section of a stream that holds elements for a later turn.
 pub(super) const WAITING: &str = "waiting";

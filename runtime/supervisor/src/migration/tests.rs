@@ -4,9 +4,9 @@ use super::commit::{self, BEFORE, MARKER, NEXT};
 use super::provisional;
 use crate::directory::PLAN;
 use std::path::Path;
-use suki_runtime::disk;
-use suki_runtime::disk::simulated::SimulatedDisk;
-use suki_runtime::disk::simulated::scenario::*;
+use suki_runtime_base::disk;
+use suki_runtime_base::disk::simulated::SimulatedDisk;
+use suki_runtime_base::disk::simulated::scenario::*;
 
 /// The files of a version. Each contains the name of the version.
 const FILES: [&str; 3] = ["a/turns.1", "b.log", PLAN];

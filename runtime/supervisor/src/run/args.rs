@@ -5,7 +5,7 @@ use crate::{ALL, Ending, Error, Fault, Manifest, Result, RunDirectory, check_unu
 use std::net::TcpListener;
 use std::path::PathBuf;
 use std::time::Duration;
-use suki_runtime::client::load::Load;
+use suki_runtime_base::load::Load;
 
 /// The flags that `suki-opt run` and the `run` of a Rust program share.
 #[derive(Clone, Debug, clap::Args)]

@@ -1,0 +1,100 @@
+//! The type of the elements of a recovered log, as text in a file beside it. Elements have no names of fields, so another type might
+//! read them as something else without an error.
+
+use super::JournalError;
+use super::layout::Names;
+use crate::block_file::FILE_HEADER_BYTES;
+use crate::disk;
+use crate::{Place, Plan};
+use std::io;
+use std::path::{Path, PathBuf};
+
+/// The logs of a process whose files do not have its types yet.
+#[derive(Debug, Default)]
+pub struct NewTypes(Vec<(PathBuf, &'static str)>);
+
+impl NewTypes {
+    /// Compares the `types` of the logs at `place` with those in `folder`. A log of an earlier version has none.
+    ///
+    /// # Errors
+    /// A log has elements of another type.
+    pub fn find(plan: &Plan, place: Place, folder: &Path, types: &[&'static str]) -> Result<NewTypes, JournalError> {
+        let is_here = |role: u16| plan.roles_at(place).any(|(here, _)| here == role);
+        let mut new = Vec::new();
+        for (log, now) in plan.logs.iter().zip(types).filter(|(log, now)| is_here(log.role) && !now.is_empty()) {
+            let names = Names::new(plan, place.member, log);
+            let path = folder.join(format!("{}.log.type", names.stem));
+            let was = disk::read_to_string(&path).unwrap_or_default().trim().to_string();
+            if was == *now {
+                continue;
+            }
+            let files = names.found(folder).map_err(|error| JournalError::Io { path: folder.into(), error })?;
+            let has_elements =
+                |path: &Path| disk::metadata(path).is_ok_and(|file| file.length > FILE_HEADER_BYTES as u64);
+            if !was.is_empty() && files.iter().any(|file| has_elements(&file.path)) {
+                return Err(JournalError::OtherType { path, was, now });
+            }
+            new.push((path, *now));
+        }
+        Ok(NewTypes(new))
+    }
+
+    /// Writes them, once the process has read its logs and before it appends to them.
+    ///
+    /// # Errors
+    /// A file cannot be written.
+    pub fn write(self) -> Result<(), JournalError> {
+        self.0
+            .into_iter()
+            .try_for_each(|(path, text)| write(&path, text).map_err(|error| JournalError::Io { path, error }))
+    }
+}
+
+fn write(path: &Path, text: &str) -> io::Result<()> {
+    // Several parts may do so at once.
+    let beside = path.with_extension(format!("type-{:x}", crate::ids::random_id()));
+    disk::replace(path, &beside, format!("{text}\n").as_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::journal::Journal;
+    use crate::{Log, Process, Role};
+    use std::fs;
+
+    static PLAN: Plan = Plan {
+        program: "test",
+        hash: 1,
+        processes: &[Process { name: "store", members: 1, parts: 1 }],
+        roles: &[Role { name: "store", process: Some(0), members: 1, parts: 1, family: 0, restartable: true }],
+        channels: &[],
+        timers: &[],
+        logs: &[Log { name: "pairs", role: 0 }],
+    };
+    const ME: Place = Place { process: 0, member: 0, part: 0 };
+
+    #[test]
+    fn elements_of_another_type_are_refused() {
+        let folder = std::env::temp_dir().join(format!("suki-types-{}", std::process::id()));
+        let start = |element: &'static str| {
+            let types = NewTypes::find(&PLAN, ME, &folder, &[element]).map_err(|error| error.to_string())?;
+            let (journal, recovered) = Journal::open(&PLAN, ME, Some(&folder), false, &[]).expect("it is free");
+            types.write().expect("it can be written");
+            Ok::<_, String>((journal, recovered))
+        };
+        drop(start("(b, a)").expect("it is new"));
+        let (mut journal, _) = start("(a, b)").expect("it has no elements");
+        journal.append(0, &(1_u8, 2_u8)).expect("it fits");
+        journal.sync().expect("it can be written");
+        drop(journal);
+        let refused = start("(b, a)").expect_err("it has an element");
+        assert!(refused.contains("store-0-pairs.log.type: ") && refused.contains("`(a, b)`"), "{refused}");
+        let (_, recovered) = start("(a, b)").expect("nothing has changed");
+        let unread = recovered.read::<u64>(0).expect_err("it is too short").to_string();
+        assert!(unread.contains("store-0-0-pairs.log: "), "{unread}");
+        fs::remove_file(folder.join("store-0-pairs.log.type")).expect("it is there");
+        assert!(start("(b, a)").is_ok() && start("(a, b)").is_err(), "without the file the next type counts");
+        fs::remove_dir_all(&folder).expect("it is ours");
+    }
+}

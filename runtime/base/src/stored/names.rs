@@ -1,0 +1,80 @@
+//! What the numbers in a snapshot's network stand for.
+
+use crate::Plan;
+use serde::{Deserialize, Serialize};
+
+/// The names of a plan's processes, locations and logs.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Names {
+    /// All processes, as in [`Plan::places`](crate::Plan::places).
+    pub places: Vec<String>,
+    /// All locations but those of clients.
+    pub roles: Vec<Role>,
+    pub logs: Vec<String>,
+}
+
+/// A location.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Role {
+    pub name: String,
+    /// The location that it helps; itself if it is no helper.
+    pub home: String,
+    pub members: u32,
+    /// The kind of process that it is in.
+    pub process: String,
+}
+
+/// A process of an earlier plan.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct EarlierPlace {
+    pub name: String,
+    pub process: u16,
+    pub part: u32,
+}
+
+impl Names {
+    pub fn of(plan: &Plan) -> Names {
+        let home = |index: u16| plan.roles.get(index as usize).map_or("?", |role| role.name).to_string();
+        let roles = plan.roles.iter().filter_map(|role| {
+            let process = plan.processes.get(role.process? as usize)?.name.to_string();
+            Some(Role { name: role.name.into(), home: home(role.family), members: role.members, process })
+        });
+        Names {
+            places: plan.places().map(|place| plan.name(place)).collect(),
+            roles: roles.collect(),
+            logs: plan.logs.iter().map(|log| log.name.into()).collect(),
+        }
+    }
+
+    /// The name of the home of a process.
+    pub fn home(&self, place: &str) -> String {
+        let (kind, member, _) = split(place);
+        let role = self.roles.iter().find(|role| role.process == kind);
+        let home = role.and_then(|role| self.roles.iter().find(|home| home.name == role.home));
+        home.map_or_else(|| place.into(), |home| format!("{}/{member}/0", home.process))
+    }
+
+    /// All processes that have the same home as this one.
+    pub fn family(&self, place: &str) -> Vec<EarlierPlace> {
+        let mut kinds: Vec<&str> = self.places.iter().map(|name| split(name).0).collect();
+        kinds.dedup();
+        let home = self.home(place);
+        let family = self.places.iter().filter(|name| self.home(name) == home).filter_map(|name| {
+            let (kind, _, part) = split(name);
+            let process = kinds.iter().position(|known| *known == kind)? as u16;
+            Some(EarlierPlace { name: name.clone(), process, part: part.parse().ok()? })
+        });
+        family.collect()
+    }
+
+    /// The number of members of a location of the source program.
+    pub fn members(&self, home: &str) -> Option<u32> {
+        self.roles.iter().find(|role| role.name == home).map(|role| role.members)
+    }
+}
+
+/// The kind, the member and the part in the name of a process.
+fn split(place: &str) -> (&str, &str, &str) {
+    let mut pieces = place.split('/');
+    [(); 3].map(|()| pieces.next().unwrap_or_default()).into()
+}

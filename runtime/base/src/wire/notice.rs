@@ -1,0 +1,41 @@
+//! Notices about requests, which clients receive on reserved channels.
+
+use super::frame;
+use crate::ClientId;
+
+/// The meaning of a notice.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(hidden)]
+pub enum Kind {
+    /// See `poison::fail`.
+    Failed,
+    /// See [`release::expect`](crate::release::expect).
+    Retained,
+    /// See [`release::not_retained`](crate::release::not_retained).
+    NotRetained,
+}
+
+impl Kind {
+    /// Returns the channel on which clients receive it.
+    pub fn channel(self) -> u16 {
+        match self {
+            Kind::Failed => frame::FAILED,
+            Kind::Retained => frame::RETAINED,
+            Kind::NotRetained => frame::NOT_RETAINED,
+        }
+    }
+
+    /// Inverts [`Self::channel`].
+    pub fn of(channel: u16) -> Option<Kind> {
+        [Kind::Failed, Kind::Retained, Kind::NotRetained].into_iter().find(|kind| kind.channel() == channel)
+    }
+}
+
+/// A notice about request number `seq` of `client`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct Notice {
+    pub kind: Kind,
+    pub client: ClientId,
+    pub seq: u64,
+}

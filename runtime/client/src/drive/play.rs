@@ -1,0 +1,93 @@
+//! Plays a script: sends its requests instead of those of the workload, and collects the outputs.
+
+use super::connect::connect_all;
+use super::write::write;
+use super::{IdleTime, Shared, block_on, run_timers, wait};
+use crate::check::Spec;
+use crate::driver::{Driver, Output};
+use crate::json;
+use crate::load::Load;
+use crate::program::Program;
+use crate::script::ScriptLine;
+use crate::think::TICK;
+use std::rc::Rc;
+use std::time::Duration;
+use tokio::task::spawn_local;
+use tokio::time::sleep;
+
+/// The time to settle, divided by the pause that lets a request without an answer take effect before the next line.
+const PAUSES_PER_SETTLE: u32 = 10;
+
+/// Sends the requests of a script instead of the workload, and returns all outputs as lines of JSON. It ends when every
+/// request has an answer, or when no answer has arrived for the time to settle.
+///
+/// # Errors
+/// Describes why it cannot run.
+pub fn play<P, S>(
+    program: P,
+    spec: S,
+    load: Load,
+    script: Vec<impl Into<ScriptLine<P::Request>>>,
+) -> Result<Vec<String>, String>
+where
+    P: Program,
+    S: Spec<Request = P::Request, Reply = P::Reply>,
+{
+    let script: Vec<ScriptLine<P::Request>> = script.into_iter().map(Into::into).collect();
+    let is_one_way: Vec<bool> = script.iter().map(|line| !program.expects_answer(&line.request)).collect();
+    let settle = load.settle;
+    // Without a workload, any request may have an answer that is not recognized as one.
+    let pause = if program.drives() { settle / PAUSES_PER_SETTLE } else { settle };
+    let shared = Shared::new(program, spec, load)?;
+    shared.driver.borrow_mut().outputs = Some(Vec::new());
+    block_on(async {
+        connect_all(&shared).await?;
+        spawn_local(write(Rc::clone(&shared)));
+        spawn_local(run_timers(Rc::clone(&shared)));
+        // No line waits again for the requests and deliveries that an earlier one has waited for.
+        let (mut waited, mut undelivered) = (0, 0);
+        for (at, ScriptLine { client, request, wait }) in script.into_iter().enumerate() {
+            while !shared.driver.borrow_mut().ask_for(client, request.clone()) {
+                sleep(TICK).await;
+            }
+            shared.dirty.notify_one();
+            if !wait {
+                continue;
+            }
+            let missing = |driver: &Driver<P, S>| {
+                driver.outstanding_after(waited, false) + driver.undelivered().saturating_sub(undelivered)
+            };
+            if !until(&shared, settle, |driver| missing(driver) == 0).await {
+                let (count, sent) = (missing(&shared.driver.borrow()), at + 1);
+                crate::log::plain(&format!(
+                    "warning: the script continues after its input {sent}, although {count} expected outputs have not arrived within {settle:?}"
+                ));
+            }
+            let has_one_way = is_one_way[waited..=at].contains(&true);
+            until(&shared, pause, |driver| !has_one_way && driver.outstanding_after(waited, true) == 0).await;
+            (waited, undelivered) = (at + 1, shared.driver.borrow().undelivered());
+        }
+        // The processes may be stopped next, and nothing shows whether they have handled a request without an answer.
+        let has_one_way = is_one_way.contains(&true);
+        until(&shared, settle, |driver| !has_one_way && driver.waiting() + driver.outstanding_after(0, true) == 0)
+            .await;
+        shared.driver.borrow_mut().close();
+        let outputs = shared.driver.borrow_mut().outputs.take().unwrap_or_default();
+        let line = |output: &Output| {
+            let Output { client, port, value } = output;
+            format!(r#"{{"port":{},"client":{client},"value":{value}}}"#, json::write(port))
+        };
+        Ok(outputs.iter().map(line).collect())
+    })
+}
+
+/// Waits until `is_done` holds, or until no answer has arrived for the time `idle`. Returns whether it holds.
+async fn until<P: Program, S: Spec>(
+    shared: &Shared<P, S>,
+    idle: Duration,
+    is_done: impl Fn(&Driver<P, S>) -> bool,
+) -> bool {
+    let mut idle = IdleTime::new(idle);
+    wait(shared, Duration::MAX, &mut |_| {}, |driver| is_done(driver) || idle.is_too_long(driver)).await;
+    is_done(&shared.driver.borrow())
+}
