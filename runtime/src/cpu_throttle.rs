@@ -1,4 +1,4 @@
-//! CPU quotas that need no privileges: between two turns, a process sleeps until its CPU time is paid for.
+//! CPU quotas that need no privileges: between two steps of its work, a process sleeps until its CPU time is paid for.
 //!
 //! The throttle imitates the quota of a control group, so that both give batches of the same size. A process runs at full speed until it
 //! has used the CPU time of one period, and then sleeps for the rest of the period. The processes of one emulated machine share a quota

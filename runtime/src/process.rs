@@ -6,7 +6,7 @@ mod pending;
 use crate::limits::{CLIENT_BUFFERS_BYTES_MAX, READ_BYTES_MAX};
 use crate::net::Net;
 use crate::tls::Tls;
-use crate::{Node, Options, Place, Plan};
+use crate::{CpuThrottle, Node, Options, Place, Plan};
 use pacing::Pacing;
 pub(crate) use pending::Pending;
 use std::cell::{Cell, RefCell};
@@ -38,6 +38,8 @@ pub(crate) struct Core {
     pub uploads: Semaphore,
     /// Permits to serve a connection on which another program looks up ports.
     pub lookups: Semaphore,
+    /// The emulated CPU quota of `--slow-cpu`.
+    throttle: Option<RefCell<CpuThrottle>>,
 }
 
 impl Core {
@@ -46,6 +48,7 @@ impl Core {
             plan: net.cx.plan,
             me: net.cx.me,
             uploads: Semaphore::new(CLIENT_BUFFERS_BYTES_MAX / 2 / options.message_bytes()),
+            throttle: options.slow_cpu.map(|share| CpuThrottle::new(share).into()),
             options,
             tls,
             node: RefCell::new(node),
@@ -57,6 +60,16 @@ impl Core {
             client_buffers: Arc::default(),
             lookups: Semaphore::new(crate::limits::LOOKUPS_MAX),
         })
+    }
+
+    /// Sleeps if the process has used up its emulated CPU quota.
+    ///
+    /// Every task that uses much CPU time calls it. Otherwise the process would pay for all that time at once, and not respond meanwhile.
+    #[inline]
+    pub fn throttle(&self) {
+        if let Some(throttle) = &self.throttle {
+            throttle.borrow_mut().throttle();
+        }
     }
 
     /// Borrows the network for one call that needs several of its parts.

@@ -31,6 +31,8 @@ pub struct Building {
     pub is_durable: bool,
     /// Whether processes support TLS.
     pub has_tls: bool,
+    /// Whether an optimized load driver is compiled for the types of its program. It then needs less CPU time, and builds more slowly.
+    pub has_typed_driver: bool,
     /// Whether the `release` profile compiles the generated crates incrementally, which limits inlining.
     pub is_incremental: bool,
     /// The embedded crates of a cached workspace; none for any other workspace.
@@ -68,6 +70,7 @@ impl Building {
             folder,
             is_durable: false,
             has_tls: false,
+            has_typed_driver: false,
             is_incremental: is_cached,
             shared,
             stamp,
@@ -140,7 +143,8 @@ impl Building {
             // One build of the runtime then serves all programs.
             flags.push("--features=suki-runtime/client,suki-runtime/durable,suki-runtime/epochs");
         }
-        if profile == Profile::Measure && self.folder.join("client").is_dir() {
+        let is_typed = profile == Profile::Measure || (profile == Profile::Release && self.has_typed_driver);
+        if is_typed && self.folder.join("client").is_dir() {
             flags.push("--features=suki-runtime/typed-driver");
         }
         if self.is_incremental && profile == Profile::Release {

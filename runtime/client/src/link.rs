@@ -14,7 +14,8 @@ use std::sync::Arc;
 
 /// The result of a handshake.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Greeting {
+#[doc(hidden)]
+pub enum Greeting {
     /// The link has a connection.
     Connected,
     /// The link has changed its hello, and needs another handshake at once.
@@ -27,7 +28,8 @@ pub(super) enum Greeting {
 ///
 /// With a session, requests are resent on each connection until the process has them on disk. Without one, a request is resent only
 /// if no connection has taken all of it.
-pub(super) struct Link {
+#[doc(hidden)]
+pub struct Link {
     /// Without a session, only the outbox is used.
     session: Session,
     /// True until the process refuses a session, because it is not durable.

@@ -17,6 +17,7 @@ pub async fn maintain(core: Rc<Core>) {
     interval.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         interval.tick().await;
+        core.throttle();
         // Reads what has arrived meanwhile before looking for silent peers.
         tokio::task::yield_now().await;
         change::follow_file(&core);

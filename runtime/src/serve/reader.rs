@@ -45,6 +45,7 @@ pub async fn read(core: Rc<Core>, target: Target, connection: Rc<Connection>, mu
 
 /// Counts the result of a read. Returns false at the end of the connection.
 pub fn filled(core: &Core, read: io::Result<usize>) -> bool {
+    core.throttle();
     let net = &mut *core.net.borrow_mut();
     match read {
         Ok(count) if count > 0 => {

@@ -1,7 +1,6 @@
 //! The turns of a process.
 
 use super::Core;
-use crate::cpu_throttle::CpuThrottle;
 use crate::limits::{READ_BYTES_MIN, TURN_BYTES_MAX, TURN_MS_MAX};
 use crate::net::{Net, Storage};
 use crate::turn::step;
@@ -15,7 +14,6 @@ const TURN_TIME_MAX: Duration = Duration::from_millis(TURN_MS_MAX);
 
 /// Runs a turn whenever something has arrived, forever.
 pub async fn turns(core: Rc<Core>) {
-    let mut slow_cpu = core.options.slow_cpu.map(CpuThrottle::new);
     loop {
         core.turn.notified().await;
         family_answers(&core).await;
@@ -28,9 +26,7 @@ pub async fn turns(core: Rc<Core>) {
             durable::write_turns(&mut net, again);
             again |= durable::save_if_pending(&mut **core.node.borrow_mut(), &mut net);
         }
-        if let Some(slow_cpu) = &mut slow_cpu {
-            slow_cpu.throttle();
-        }
+        core.throttle();
         if again {
             core.turn.notify_one();
             // Lets other tasks run: connections are read between any two turns.
@@ -58,6 +54,11 @@ async fn family_answers(core: &Core) {
         let capacity_available = core.net.borrow().cx.capacity_available.clone();
         capacity_available.notified().await;
     }
+}
+
+/// Returns how long work of this duration takes with a `share` of the core.
+fn slowed(work: Duration, share: f64) -> Duration {
+    Duration::try_from_secs_f64(work.as_secs_f64() / share).unwrap_or(Duration::MAX)
 }
 
 /// Turns that take long handle less, so that the process soon answers others, too.
@@ -106,7 +107,9 @@ fn timed(core: &Core, turn: impl FnOnce()) {
     on_simulated_machine!(_machine => return turn());
     let start = std::time::Instant::now();
     turn();
-    core.turn_bytes.set(next_turn_bytes(core.turn_bytes.get(), start.elapsed()));
+    // A process that throttles itself sleeps after the turn, and cannot respond during that time either.
+    let taken = core.options.slow_cpu.into_iter().fold(start.elapsed(), slowed);
+    core.turn_bytes.set(next_turn_bytes(core.turn_bytes.get(), taken));
 }
 
 /// Syncs the elements that the turn has passed to [`Net::persist`].

@@ -85,7 +85,7 @@ pub struct Args {
     pub keep_unsound: bool,
 
     /// Build profile
-    #[arg(long, value_name = "PROFILE", default_value = "measure")]
+    #[arg(long, value_name = "PROFILE", default_value = "release")]
     pub build: Profile,
 
     /// Save the built programs for `suki-cluster`, in the subdirectories `source` and `plan-MACHINES-FLUSH`

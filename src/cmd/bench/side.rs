@@ -49,7 +49,9 @@ pub fn build(
     let compile = Compile { file: &args.file, profile: args.build, emit, asked, ui };
     let [_, gateway] = client_crates(generate::program_name(source));
     let http = if args.http { vec![gateway.clone(), HTTP_LOAD.into()] } else { Vec::new() };
-    let features = |building: &mut Building| (building.is_durable, building.has_tls) = (args.data.is_some(), args.tls);
+    let features = |building: &mut Building| {
+        (building.is_durable, building.has_tls, building.has_typed_driver) = (args.data.is_some(), args.tls, true);
+    };
     let written = read::program(source).program;
     let side = |program: &Program, text: &Text, which: &str| {
         let own = args.keep.as_deref().unwrap_or(folder.path()).join(which);

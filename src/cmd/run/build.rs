@@ -21,7 +21,7 @@ pub enum Profile {
     Release,
     /// Fastest build, for development
     Dev,
-    /// Fully optimized code for benchmarks; slowest build
+    /// Code with link-time optimization; slowest build
     Measure,
 }
 

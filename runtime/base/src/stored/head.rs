@@ -27,7 +27,7 @@ pub struct Head {
     /// By log: how many elements were there before the first turn. `recover` gives only these.
     pub recovered: Vec<u64>,
     /// The code that began the file; none in the first format.
-    pub(crate) writer: Option<Writer>,
+    pub writer: Option<Writer>,
 }
 
 /// The fields of a head in the first format.

@@ -103,7 +103,8 @@ impl Pipe {
         Poll::Ready(Ok(()))
     }
 
-    pub(crate) fn try_write(&self, bytes: &[u8]) -> io::Result<usize> {
+    #[doc(hidden)]
+    pub fn try_write(&self, bytes: &[u8]) -> io::Result<usize> {
         let mut state = self.state();
         let count = bytes.len().min(state.capacity - state.bytes.len());
         match (state.is_closed, count) {

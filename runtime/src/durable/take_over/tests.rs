@@ -12,6 +12,7 @@ use crate::wire::{decode, frame};
 use crate::{ClientId, Membership};
 use program::{Counter, SPLIT, Version, WHOLE};
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 const CLIENT: ClientId = ClientId::new(7);
 const KEYS: u64 = 5;

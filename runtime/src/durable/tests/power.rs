@@ -62,7 +62,7 @@ const SERVE: Scenario = Scenario {
 };
 
 fn retain_executable() -> Outcome {
-    let path = programs::program(data(), &Head::new(&PLAN, ME, &Recovered::default()));
+    let path = crate::stored::log_file::program(data(), &Head::new(&PLAN, ME, &Recovered::default()));
     if acknowledged() > 0 || disk::exists(&path) {
         let found = [disk::read_to_string(&path)?, disk::read_to_string(&path.with_extension("plan"))?];
         ensure(found == ["code", "plan"], found)?;
@@ -82,8 +82,11 @@ const EXECUTABLE: Scenario = Scenario {
 const IDENTITY: Scenario = Scenario {
     prepare: || Ok(()),
     run: || {
-        Identity { starts: 1, ..Identity::founder() }.create(data(), "p").map(|()| acknowledge(1))?;
-        Ok(Identity { starts: 2, ..Identity::founder() }.write(data(), "p").map(|()| acknowledge(2))?)
+        let mut identity = Identity::founder();
+        identity.starts = 1;
+        identity.create(data(), "p").map(|()| acknowledge(1))?;
+        identity.starts = 2;
+        Ok(identity.write(data(), "p").map(|()| acknowledge(2))?)
     },
     recover: || {
         let found = Identity::read(data(), "p")?;

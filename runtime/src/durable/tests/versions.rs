@@ -3,6 +3,7 @@
 use super::*;
 use crate::Plan;
 use crate::block_file::{self, BLOCK_HEADER_BYTES, BlockFile};
+use crate::control::{Inspection, Origin};
 use crate::disk::File;
 use crate::turn_log::writer::Writer;
 use crate::turn_log::{Head, MAGIC};
@@ -54,7 +55,7 @@ fn crashed(name: &str, plan: &'static Plan, head: impl Fn(&Head) -> Vec<u8>) -> 
     (folder, state)
 }
 
-fn inspected(plan: &Plan, folder: &Folder) -> Result<take_over::Inspection, ServeError> {
+fn inspected(plan: &Plan, folder: &Folder) -> Result<Inspection, ServeError> {
     let folder = folder.0.join("data");
     inspect(plan, &crate::rejoin::Layout::NONE, false, &Origin { folder, ..Origin::default() })
 }
