@@ -109,7 +109,7 @@ pub enum Action {
 /// The state of an operator, as far as the protocol uses it.
 #[derive(Debug)]
 pub enum Handle<'a> {
-    /// The number of elements that wait at a `batch` or a `next_round`.
+    /// The number of elements that wait at a `batch`, a `next_round` or a `defer_tick`.
     Queue(usize),
     /// The elements that a `defer_tick` on a cycle of `windows` has for the next window.
     Carried(Carried),
@@ -397,6 +397,7 @@ impl Node for Staged {
         self.advance_all(net);
         let must_poll = self.read_files(net);
         self.send_ends(net);
+        self.warn_of_ended_ticks(net);
         self.flush_split_outputs(net);
         net.send_runs();
         self.each_sink(net, |_| true, Sink::maintain);

@@ -228,6 +228,15 @@ impl Transducer<'_> {
                 })
             }
             _ if self.plan.is_carried(id) => queue(self.deferred(id)),
+            // Between two local ticks, the main field has the deferred elements.
+            Op::DeferTick { init } => {
+                let field = self.ident(id);
+                match (self.plan.is_value(id), init) {
+                    (false, _) => queue(self.buffer(self.plan.names.get(id), self.element_type(id))),
+                    (true, None) => quote!(suki_runtime::staged::Handle::Queue(usize::from(self.#field.is_some()))),
+                    (true, Some(_)) => quote!(suki_runtime::staged::Handle::Queue(1)),
+                }
+            }
             _ => return None,
         };
         let operator = Literal::u32_unsuffixed(id.0);

@@ -10,7 +10,7 @@ use super::steps::send;
 use crate::Net;
 
 impl Staged {
-    fn has_upstream_ended(&self, Upstream { files, epochs, channels }: &Upstream) -> bool {
+    pub(super) fn has_upstream_ended(&self, Upstream { files, epochs, channels }: &Upstream) -> bool {
         files.iter().all(|file| self.state.ended[*file])
             && epochs.iter().all(|epoch| self.has_ended(*epoch))
             && self.gate.links_on(channels).all(|link| self.state.links[link].marker.is_some())

@@ -1,8 +1,28 @@
-//! Reports the elements that are still deferred when a `whole`, a loop or the last of the `batches` ends.
+//! Reports the elements that are still deferred when a `whole`, a loop, the last of the `batches` or the input of a local tick ends.
 
-use super::{Carried, Handle, Staged, runs};
+use super::schedule::{Holder, TickHolder};
+use super::{Carried, Handle, Operators, Staged, runs};
 use crate::Net;
 use crate::log::Level;
+
+impl Holder {
+    fn count(&self, operators: &mut dyn Operators) -> u64 {
+        let mut found = 0;
+        operators.visit(self.operator, &mut |handle| match handle {
+            Handle::Queue(count) => found = count as u64,
+            Handle::Carried(Carried { count, .. }) => found = count,
+            Handle::Window(..) | Handle::Rows(_) => {}
+        });
+        found
+    }
+
+    /// Logs that `count` elements in `scope` wait for a `next` epoch, round or tick.
+    fn warn(&self, count: u64, scope: &str, next: &str, net: &Net) {
+        let (name, plural) = (&self.name, if count == 1 { "" } else { "s" });
+        let why = format!("`{name}` in `{scope}` still defers {count} element{plural}, but no {next} follows");
+        net.log_unless_replayed(Level::Warn, "carried_elements", &why);
+    }
+}
 
 impl Staged {
     /// Counts the elements that the holders at this process have for the next epoch or round.
@@ -10,15 +30,7 @@ impl Staged {
         let held = &mut self.state.positions[scope].held;
         held.clear();
         for holder in &self.schedule.scopes[scope].holders {
-            let mut found = 0;
-            if runs(self.plan, self.me, holder.role) {
-                self.operators.visit(holder.operator, &mut |handle| match handle {
-                    Handle::Queue(count) => found = count as u64,
-                    Handle::Carried(Carried { count, .. }) => found = count,
-                    Handle::Window(..) | Handle::Rows(_) => {}
-                });
-            }
-            held.push(found);
+            held.push(if runs(self.plan, self.me, holder.role) { holder.count(&mut *self.operators) } else { 0 });
         }
     }
 
@@ -27,10 +39,20 @@ impl Staged {
         let (scope, held) = (&self.schedule.scopes[scope], &self.state.positions[scope].held);
         for (holder, count) in scope.holders.iter().zip(held) {
             if *count > 0 && self.reported_holders.insert(holder.operator) {
-                let (name, plural) = (&holder.name, if *count == 1 { "" } else { "s" });
-                let (next, scope) = (if scope.kind.is_epoch() { "epoch" } else { "round" }, &scope.name);
-                let why = format!("`{name}` in `{scope}` still defers {count} element{plural}, but no {next} follows");
-                net.log_unless_replayed(Level::Warn, "carried_elements", &why);
+                holder.warn(*count, &scope.name, if scope.kind.is_epoch() { "epoch" } else { "round" }, net);
+            }
+        }
+    }
+
+    /// Warns of the elements in the local ticks whose inputs have just ended.
+    pub(super) fn warn_of_ended_ticks(&mut self, net: &Net) {
+        for TickHolder { holder, tick, upstream } in &self.schedule.tick_holders {
+            let has_ended = runs(self.plan, self.me, holder.role) && self.has_upstream_ended(upstream);
+            if has_ended && self.reported_holders.insert(holder.operator) {
+                let count = holder.count(&mut *self.operators);
+                if count > 0 {
+                    holder.warn(count, tick, "tick", net);
+                }
             }
         }
     }

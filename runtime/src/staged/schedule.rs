@@ -30,6 +30,8 @@ pub struct Schedule {
     pub split_inputs: Vec<SplitInput>,
     #[serde(default)]
     pub split_outputs: Vec<SplitOutput>,
+    #[serde(default)]
+    pub tick_holders: Vec<TickHolder>,
 }
 
 /// A file that partitions parse.
@@ -132,6 +134,16 @@ pub struct Holder {
     pub operator: u32,
     pub role: u16,
     pub name: String,
+}
+
+/// A [`Holder`] in a local tick.
+#[derive(Debug, Deserialize)]
+pub struct TickHolder {
+    pub holder: Holder,
+    /// The name of the tick.
+    pub tick: String,
+    /// The origins of the tick's inputs. It has run for the last time once they have ended.
+    pub upstream: Upstream,
 }
 
 /// An epoch or a loop.

@@ -108,13 +108,27 @@ fn elements_that_are_deferred_at_the_end_are_reported_in_every_scope() {
         let some = p.source_iter(|| vec![3u64]).batch(atom);
         let _batches = some.defer_tick().write_to(csv("batches"));
         let looped: u64 = all.batch(level).union(looped.next_round());
-        let _rounds = looped.defer_tick().all_ticks().write_to(csv("rounds.csv"));"#;
+        let _rounds = looped.defer_tick().all_ticks().write_to(csv("rounds.csv"));
+        let size = all.count();
+        let _singleton = size.defer_tick(|| 0u64).flat_map(|n| [n]).write_to(csv("singleton.csv"));
+        tick turn at p;
+        let rows = p.source_iter(|| vec![4u64, 5, 6]).batch(turn);
+        let largest = rows.max();
+        let length = rows.count();
+        let values = largest.defer_tick().flat_map(|n| [n]).union(length.defer_tick(|| 0u64).flat_map(|n| [n]));
+        let _ticks = rows.defer_tick().union(values).all_ticks().batch(job).write_to(csv("ticks.csv"));"#;
     let mut run = command(&["run", "job.ir", "--build", "dev"]);
     run.env("SUKI_CACHE", cache()).current_dir(folder("held", &[("job.ir", text.as_bytes())]));
     let finished = crate::support::run(&mut run);
-    for held in
-        ["`all` in `job` still defers 2", "`some` in `atom` still defers 1", "`looped` in `level` still defers 2"]
-    {
+    for held in [
+        "`all` in `job` still defers 2",
+        "`some` in `atom` still defers 1",
+        "`looped` in `level` still defers 2",
+        "`size` in `job` still defers 1",
+        "`rows` in `turn` still defers 3",
+        "`largest` in `turn` still defers 1",
+        "`length` in `turn` still defers 1",
+    ] {
         assert!(finished.stderr.contains(held), "{held}: {finished:?}");
     }
 }

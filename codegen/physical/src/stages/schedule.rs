@@ -4,6 +4,7 @@ mod splits;
 
 use super::Stages;
 use super::ends::causes;
+use super::held;
 use crate::topology::number;
 use crate::{PhysicalPlan, role};
 use serde_json::{Value, json};
@@ -94,12 +95,16 @@ impl Schedule {
         let is_finite = scope::is_finite(&stages.written, streams);
         let late_files: Vec<_> = plan.order().filter(|_| is_finite).filter_map(|id| builder.late_file(id)).collect();
         let (split_inputs, split_outputs) = (builder.split_inputs(), builder.split_outputs(streams));
-        let text = json!({
+        let mut text = json!({
             "scopes": scopes, "files": files, "sinks": sinks, "polls": polls, "is_finite": is_finite, "outer": outer,
             "late_files": late_files, "histories": builder.histories(),
             "is_end_blocked": scope::end_obstacle(&stages.written).is_some(),
             "split_inputs": split_inputs, "split_outputs": split_outputs,
         });
+        let tick_holders = builder.tick_holders(streams);
+        if !tick_holders.is_empty() {
+            text["tick_holders"] = tick_holders.into();
+        }
         Schedule { text: text.to_string(), ..builder.schedule }
     }
 }
@@ -229,7 +234,7 @@ impl Builder<'_> {
         let carriers: Vec<OperatorId> = self.operators(scope).filter(|id| gaps.carriers.contains(id)).collect();
         let senders = self.representatives(&carriers.iter().map(|id| plan.at(*id)).collect());
         let requests = self.control(&format!("{}_request", tick.name), &senders, &[tick.at]);
-        let name = |id: OperatorId| plan.label(stages.written.operator(id).inputs[0]);
+        let name = |id: OperatorId| held::name(&stages.written, id);
         let carrier = |id: &OperatorId| {
             json!({
                 "operator": id.0, "role": role(plan.at(*id)), "name": name(*id), "is_filtered": gaps.filtered.contains(id),
@@ -255,13 +260,28 @@ impl Builder<'_> {
 
     /// Describes the operators whose elements must be reported if they are still deferred at the end of a scope.
     fn holders(&self, scope: TickId, streams: &[suki_ir::Stream]) -> Vec<Value> {
-        let (plan, written) = (self.plan, &self.stages.written);
-        let all = super::held::holders(plan, written, streams, scope);
-        let holder = |id: OperatorId| {
-            let name = plan.label(suki_ir::state::unmoved(written, written.operator(id).inputs[0]));
-            json!({ "operator": id.0, "role": role(plan.at(id)), "name": name })
-        };
-        self.operators(scope).filter(|id| all.contains(id)).map(holder).collect()
+        let all = held::holders(&self.stages.written, streams, scope);
+        self.operators(scope).filter(|id| all.contains(id)).map(|id| self.holder(id)).collect()
+    }
+
+    /// Describes the holders in the local ticks whose end the protocol can detect.
+    fn tick_holders(&self, streams: &[suki_ir::Stream]) -> Vec<Value> {
+        let (written, ends) = (&self.stages.written, &self.stages.ends);
+        let ticks = (0..written.ticks.len()).map(TickId::new).filter(|tick| !written.tick_kind(*tick).is_scope());
+        let mut found = Vec::new();
+        for tick in ticks {
+            for id in held::holders(written, streams, tick) {
+                if ends.is_finite[id.index()] && ends.awaited.contains(&id) && self.plan.order().any(|it| it == id) {
+                    let name = &written.tick(tick).name;
+                    found.push(json!({ "holder": self.holder(id), "tick": name, "upstream": self.upstream(id) }));
+                }
+            }
+        }
+        found
+    }
+
+    fn holder(&self, id: OperatorId) -> Value {
+        json!({ "operator": id.0, "role": role(self.plan.at(id)), "name": held::name(&self.stages.written, id) })
     }
 
     /// Returns the semantic hashes of the streams that are written in a `whole` or leave it.

@@ -89,3 +89,40 @@ fn elements_that_a_loop_holds_back_are_reported() {
     check_holders("whole", &format!("{search} let out = found.all_ticks();"), &[]);
     check_holders("whole", &format!("{search} let out = found.defer_tick().all_ticks();"), &["found"]);
 }
+
+#[test]
+fn a_deferred_singleton_is_reported_unless_it_is_state() {
+    let total = "let n = x.count(); let next = start.cross_singleton(n).map(|(start, n)| start + n);
+        let start = next.defer_tick(|| 0u64);";
+    for (kind, is_whole) in [("whole", true), ("batches(1ms)", false)] {
+        check_holders(kind, "let n = x.count(); let out = n.defer_tick(|| 0u64).flat_map(|n| [n]);", &["n"]);
+        check_holders(kind, &format!("{total} let out = next.flat_map(|n| [n]);"), &[]);
+        let only_in_whole = |name: &'static str| Vec::from_iter(is_whole.then_some(name));
+        check_holders(kind, &format!("{total} let out = start.flat_map(|n| [n]);"), &only_in_whole("next"));
+        let beside = "let n = x.count(); let out = x.cross_singleton(n.defer_tick(|| 0u64)).map(|(x, n)| x.0 + *n);";
+        check_holders(kind, beside, &only_in_whole("n"));
+    }
+}
+
+#[test]
+fn an_unnamed_input_is_reported_by_its_statement() {
+    check_holders("whole", "let out = x.map(|x| x.0).defer_tick();", &["out"]);
+}
+
+#[test]
+fn elements_that_a_local_tick_holds_back_are_reported() {
+    let holders = |statements: &str| {
+        let plan = PhysicalPlan::of(&parse(&format!(
+            r#"process a; tick t at a; epoch e at a: whole;
+            let x = a.read_from::<(u64, u64)>(csv("in")).batch(t); {statements}
+            let _saved = out.all_ticks().batch(e).write_to(stdout());"#
+        )));
+        schedule(&plan)["tick_holders"].take()
+    };
+    let found = holders("let out = x.defer_tick();");
+    assert_eq!((&found[0]["holder"]["name"], &found[0]["tick"]), (&json!("x"), &json!("t")));
+    assert_eq!(found[0]["upstream"]["files"], json!([0]));
+    let filtered = "let all: (u64, u64) = x.union(all.defer_tick().filter(|x| x.0 > 1)); let out = all.unique();";
+    assert_eq!(holders(filtered)[0]["holder"]["name"], "all");
+    assert_eq!(holders("let out = x.union(x.defer_tick());"), Value::Null);
+}

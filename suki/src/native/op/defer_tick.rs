@@ -7,6 +7,7 @@ use crate::native::store::{Batch, Held, Slot};
 use crate::native::untyped;
 use std::rc::Rc;
 use std::sync::Arc;
+use suki_runtime::staged::Handle;
 
 /// In a tick, `x.defer_tick()` of a batch, an optional or a keyed stream.
 pub fn defer_tick<T: Element>() -> Make {
@@ -20,7 +21,8 @@ pub fn defer_tick<T: Element>() -> Make {
         let (now, next) = (Rc::new(Batch::<T>::new(false)), Rc::new(Batch::<T>::new(false)));
         site.lasts(now.clone());
         site.publish::<T>(now.clone());
-        let own = next.clone();
+        let (own, shown) = (next.clone(), now.clone());
+        site.shows(move |visit| visit(Handle::Queue(shown.len())));
         site.at_end(move || {
             now.clear();
             now.swap(&own);
@@ -45,7 +47,8 @@ fn value<T: Element>(site: &mut Site<'_, '_>, first: Option<T>) {
     site.lasts(now.clone());
     site.publish::<T>(now.clone());
     site.publish_special(now.clone());
-    let own = next.clone();
+    let (own, shown) = (next.clone(), now.clone());
+    site.shows(move |visit| visit(Handle::Queue(usize::from(shown.is_some()))));
     site.at_end(move || {
         now.clear();
         now.swap(&own);

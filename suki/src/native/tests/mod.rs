@@ -10,6 +10,7 @@ mod epochs;
 mod examples;
 #[cfg(feature = "whole-programs")]
 mod gaps;
+mod held;
 mod history;
 mod programs;
 mod reference;
