@@ -142,6 +142,12 @@ impl RowReader<String> for Reader {
                 excerpt(&self.line)
             ))
         });
+        if line.contains('\u{feff}') {
+            self.refuse(
+                "it contains a byte order mark (U+FEFF), as when a file without a final line break is joined to another. Put the \
+                 files into one directory and read that, or remove the mark",
+            );
+        }
         line.to_string()
     }
 }

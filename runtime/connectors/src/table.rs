@@ -14,7 +14,7 @@ mod write;
 use crate::blocks::{self, Context, Cutter, Extent, FileCutter, Prefix, Source};
 use crate::fail;
 use crate::position::{Checksum, Resumed, RowReader, advance};
-use crate::text::{Bytes, MARK, Text};
+use crate::text::{Bytes, Text};
 use csv::{ReaderBuilder, StringRecord};
 use layout::Layout;
 use serde::de::DeserializeOwned;
@@ -31,6 +31,10 @@ use unquoted::Unquoted;
 const SAMPLE_BYTES: u64 = 64 << 10;
 /// The sample grows to this size until it has a header and a row.
 const SAMPLE_BYTES_MAX: usize = 4 << 20;
+
+/// The fix for a table of strings whose first row may be a header.
+const READ_A_STRUCT: &str = "A tuple of strings takes a header for data. Read a struct, and give each export its own file with one header, \
+                             also if this row is data";
 
 /// A file with a table of columns.
 #[derive(Default, Serialize, Deserialize)]
@@ -219,8 +223,10 @@ struct Rows {
     unquoted: Option<Unquoted>,
     rows: Option<csv::Reader<Content>>,
     row: StringRecord,
-    /// The line on which `row` begins, and any fault in its quotes.
+    /// The line on which `row` begins, and any fault in its text.
     start: RowStart,
+    /// Whether `row` is the first one of a file without a header.
+    is_first: bool,
     /// The numbers of cells that a row may have; none before the header or the first row.
     widths: Option<RangeInclusive<usize>>,
     reads_quoted_blanks: bool,
@@ -231,8 +237,17 @@ impl Rows {
     fn new(path: &str, first: Vec<u8>, text: Text<Bytes>, extent: Extent, preamble: Preamble) -> Rows {
         let Preamble { layout, widths, reads_quoted_blanks } = preamble;
         let (unquoted, (row, start)) = (Some(Unquoted::new(first, text, extent.lines_before)), Default::default());
-        let mut rows =
-            Rows { path: path.into(), layout, unquoted, rows: None, row, start, widths, reads_quoted_blanks };
+        let mut rows = Rows {
+            path: path.into(),
+            layout,
+            unquoted,
+            rows: None,
+            row,
+            start,
+            is_first: false,
+            widths,
+            reads_quoted_blanks,
+        };
         if rows.layout.spaces != Spaces::default() {
             rows.start_general_reader();
         }
@@ -325,19 +340,18 @@ impl Rows {
 
     /// Refuses a row that begins another export, or whose cells may be in the wrong columns.
     fn check_row(&self) {
-        const FIX: &str = "Put the exports into one directory, as separate files, and read that";
-        if self.row.as_slice().starts_with(MARK) {
-            self.refuse(format!("the row begins with a byte order mark (U+FEFF), as in concatenated exports. {FIX}"));
-        }
-        if self.layout.is_header(&self.row) {
-            let cells = crate::listed(self.row.iter());
-            self.refuse(format!(
-                "the row {cells} repeats the header, as in concatenated exports. {FIX}. If the row is data, add `_` to the \
-                 names in the header"
-            ));
-        }
         if let Some(fault) = self.start.fault {
             self.refuse(fault);
+        }
+        if !self.is_first && self.layout.is_header(&self.row) {
+            let cells = crate::listed(self.row.iter());
+            self.refuse(match self.layout.has_header {
+                true => format!(
+                    "the row {cells} repeats the header, as in concatenated exports. Put the exports into one directory, as \
+                     separate files, and read that. If the row is data, add `_` to the names in the header"
+                ),
+                false => format!("the row {cells} repeats the first row, which looks like a header. {READ_A_STRUCT}"),
+            });
         }
         let cells = self.row.len();
         let Some(widths) = self.widths.as_ref().filter(|widths| !widths.contains(&cells) && !self.layout.is_list)
@@ -372,6 +386,7 @@ impl<T: DeserializeOwned> RowReader<T> for Rows {
     fn advance(&mut self) -> bool {
         let is_there = self.next(Self::is_blank_element::<T>);
         if is_there {
+            self.is_first = self.widths.is_none();
             self.widths.get_or_insert(self.row.len()..=self.row.len());
         }
         is_there

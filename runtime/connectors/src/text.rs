@@ -21,6 +21,18 @@ pub fn unmarked(mut line: &[u8]) -> &[u8] {
     line
 }
 
+/// Returns a text without the byte order marks at its end. Unless it `is_complete`, that includes the first bytes of one.
+fn without_last_marks(mut text: &[u8], is_complete: bool) -> &[u8] {
+    let mark = MARK.as_bytes();
+    if !is_complete {
+        text = text.strip_suffix(&mark[..2]).or(text.strip_suffix(&mark[..1])).unwrap_or(text);
+    }
+    while let Some(rest) = text.strip_suffix(mark) {
+        text = rest;
+    }
+    text
+}
+
 /// The bytes of a file, after decompression.
 pub type Bytes = Box<dyn Read + Send + Sync>;
 
@@ -32,20 +44,28 @@ fn decompressed(mut file: impl Read + Send + Sync + 'static) -> io::Result<Bytes
     Ok(if is_gzip { Box::new(gzip::Members::new(BufReader::with_capacity(PIECE_BYTES, all))) } else { Box::new(all) })
 }
 
-/// The text of a file, as UTF-8 without a byte order mark.
+/// The text of a file, as UTF-8. It has no byte order mark at its start, and none at its end, where an appended empty file leaves one.
 pub struct Text<R> {
     from: R,
     /// None for UTF-8, which the readers check themselves to name the row of an error.
     decoder: Option<Decoder>,
     /// Decoded bytes that have not been read.
     ready: Cursor<Vec<u8>>,
+    /// The marks behind these, which are withheld until more text follows.
+    marks: Vec<u8>,
     is_at_end: bool,
 }
 
 impl Text<Bytes> {
     /// Wraps a text that is decoded already.
     pub fn decoded(text: Vec<u8>) -> Self {
-        Text { from: Box::new(io::empty()), decoder: None, ready: Cursor::new(text), is_at_end: true }
+        Text {
+            from: Box::new(io::empty()),
+            decoder: None,
+            ready: Cursor::new(text),
+            marks: Vec::new(),
+            is_at_end: true,
+        }
     }
 
     /// Opens a file; one in Windows-1252 says nothing of it, so its reader must.
@@ -76,7 +96,7 @@ impl<R: Read> Text<R> {
         let guessed = || (if is_windows_1252 { WINDOWS_1252 } else { without_mark(&first) }, 0);
         let (encoding, mark_bytes) = Encoding::for_bom(&first).unwrap_or_else(guessed);
         let decoder = (encoding != UTF_8).then(|| encoding.new_decoder_without_bom_handling());
-        let mut text = Text { from, decoder, ready: Cursor::default(), is_at_end: false };
+        let mut text = Text { from, decoder, ready: Cursor::default(), marks: Vec::new(), is_at_end: false };
         text.add(first.split_off(mark_bytes))?;
         Ok(Ok(text))
     }
@@ -98,6 +118,12 @@ impl<R: Read> Text<R> {
             }
             bytes = text.into_bytes();
         }
+        if !self.marks.is_empty() {
+            self.marks.append(&mut bytes);
+            bytes = std::mem::take(&mut self.marks);
+        }
+        let length = without_last_marks(&bytes, self.is_at_end).len();
+        self.marks = bytes.split_off(length);
         self.ready = Cursor::new(bytes);
         Ok(())
     }
@@ -123,8 +149,12 @@ fn without_mark(bytes: &[u8]) -> &'static Encoding {
 
 impl<R: Read> Read for Text<R> {
     fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
-        if self.decoder.is_none() && self.ready.fill_buf()?.is_empty() {
-            return self.from.read(out);
+        if self.decoder.is_none() && self.marks.is_empty() && self.ready.fill_buf()?.is_empty() {
+            let count = self.from.read(out)?;
+            if without_last_marks(&out[..count], false).len() == count {
+                return Ok(count);
+            }
+            self.add(out[..count].to_vec())?;
         }
         while self.ready.fill_buf()?.is_empty() && !self.is_at_end {
             let mut bytes = vec![0; PIECE_BYTES];
@@ -190,5 +220,26 @@ mod tests {
             Text::new(&b"M\xfcller \x80"[..], true).expect("it can be read").unwrap_or_else(|what| panic!("{what}"));
         { text }.read_to_string(&mut found).expect("it is text");
         assert_eq!(found, "Müller €");
+    }
+
+    #[test]
+    fn only_the_marks_at_the_end_are_dropped() {
+        // U+FEC0 begins with the same two bytes as the mark.
+        let inner = "\u{feff}\u{fec0}\u{feff}\u{fec0}";
+        for length in (PIECE_BYTES - 16..=PIECE_BYTES).chain([1]) {
+            let text = format!("{}{inner}", "a".repeat(length));
+            for (end, size) in [("", 1), (MARK, 1), ("\u{feff}\u{feff}", 2), (MARK, PIECE_BYTES)] {
+                let bytes = format!("{text}{end}");
+                let reader = Text::new(bytes.as_bytes(), false).expect("it can be read");
+                let mut reader = reader.unwrap_or_else(|what| panic!("{what}"));
+                let mut found = vec![0; length - 1];
+                reader.read_exact(&mut found).expect("it is long enough");
+                let mut piece = vec![0; size];
+                while let count @ 1.. = reader.read(&mut piece).expect("it can be read") {
+                    found.extend_from_slice(&piece[..count]);
+                }
+                assert!(found == text.as_bytes(), "{length} bytes, in pieces of {size}");
+            }
+        }
     }
 }

@@ -214,6 +214,10 @@ fn the_files_of_a_directory_agree_on_their_decimal_sign() {
     amounts(&[comma, "c,7\n", "d,2.5\n"], "an earlier one was read with `,`");
     amounts(&[comma, "c,7\n", comma], "Ok(");
     check_directory::<(String, String)>("signs", &[comma, open], "Ok(");
+    let unsettled = "c;1,250\nd;4\n";
+    amounts(&["a;2,5\nb;3\n", unsettled], r#"("c", 1.25)"#);
+    amounts(&["a;7\n", unsettled], "2.csv, line 1: column 2: `1,250` could mean");
+    amounts(&["a,2.5\n", unsettled], "2.csv, line 1: column 2: `1,250` could mean");
 }
 
 #[test]
@@ -233,10 +237,30 @@ fn a_repeated_header_is_refused() {
 }
 
 #[test]
-fn an_inner_byte_order_mark_is_not_data() {
-    for text in ["\u{feff}a,1\n\u{feff}a,2\n", "a;1\r\n\u{feff}\"a\";2\r\n", "a,1\n\u{feff}"] {
-        check_directory::<(String, u8)>("marks", &[text], "line 2: the row begins with a byte order mark");
+fn a_repeated_header_is_refused_among_tuples_of_strings() {
+    let pairs = |texts: &[&str], expected| check_directory::<(String, String)>("strings", texts, expected);
+    pairs(&["page,country\n/a,DE\npage,country\n/b,FR\n"], "line 3: the row `page`, `country` repeats the first row");
+    pairs(&["page,country\n/a,DE\n", "Country,Page\nFR,/b\n"], "2.csv: its first row `Country`, `Page` looks like");
+    for data in ["ann,bo\nann,cy\nann,bo\n", "ann,bo\nbo,ann\n", "ann,bo\nann,bo\n", "u1,bo\nu2,cy\nu1,bo\n"] {
+        pairs(&[data, "di,ed\nfy,gil\n"], "Ok(");
     }
+}
+
+#[test]
+fn an_inner_byte_order_mark_is_not_data() {
+    for text in ["\u{feff}a,1\n\u{feff}a,2\n", "a;1\r\n\u{feff}\"a\";2\r\n", "a;1\nb;2\u{feff}c;3\n"] {
+        check_directory::<(String, u8)>("marks", &[text], "line 2: the row has a byte order mark");
+    }
+    for text in ["a\u{feff}b\n", "\"a\"\u{feff}\"b\"\n", "a,b\u{feff}c,d\n"] {
+        check_directory::<Vec<String>>("marks", &[text], "line 1: the row has a byte order mark");
+    }
+    for text in ["a,1\n\u{feff}", "a,1\u{feff}", "a,\"1\"\u{feff}\u{feff}", "\u{feff}\u{feff}a,1\n"] {
+        check_directory::<(String, u8)>("marks", &[text], r#"Ok([("a", 1)])"#);
+    }
+    check_directory::<(String, u8)>("marks", &["\"a\u{feff}\",1\n"], "Ok([(");
+    let mut joined = lines(&saved("joined", "a\nb\u{feff}c\n".as_bytes()));
+    let found = outcome(|| Some(joined.read::<String>()).filter(|piece| !piece.is_empty()));
+    assert!(found.is_err_and(|why| why.contains("line 2: it contains a byte order mark")));
     let path = saved("marked", "\u{feff}1\n\u{feff}\u{feff}2\n\u{feff}".as_bytes());
     assert_eq!(to_end(lines(&path), LinesConnector::read::<String>), ["1", "2"]);
     assert_eq!(to_end(json_lines(&path), JsonLinesConnector::read::<u8>), [1, 2]);

@@ -1,5 +1,6 @@
 //! Checks that the files of a directory are parts of one table, with the same columns and the same decimal signs.
 
+use super::READ_A_STRUCT;
 use super::layout::Layout;
 use super::number::Decimal;
 use crate::{listed, plain};
@@ -10,8 +11,10 @@ use std::collections::BTreeMap;
 pub struct Agreement {
     /// Each distinct set of columns, after the first file that has it.
     tables: Vec<(String, Columns)>,
-    /// The decimal sign of each column, by its field or its position.
-    signs: BTreeMap<String, char>,
+    /// The decimal sign of each column, by its field or its position, with the separator of the file that has settled it.
+    signs: BTreeMap<String, (Decimal, u8)>,
+    /// The normalized first element that looked like a header, after its file.
+    apparent_header: Option<(String, Vec<String>)>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -26,14 +29,29 @@ struct Columns {
 
 /// Adds the file at `path` to the agreement of the `previous` one, and returns its layout with the result.
 ///
-/// A column whose decimal sign differs is [disputed](Decimal::Disputed) and not refused here, because it may be read as text.
+/// A column whose decimal sign differs is [disputed](Decimal::Disputed) and not refused here, because it may be read as text. One that
+/// shows no sign gets the one that the numbers of an earlier file have shown, unless another separator suggests another locale.
 ///
 /// # Errors
 /// Fails if its columns conflict with those of an earlier file.
 pub fn join(path: &str, mut layout: Layout, previous: Option<&Layout>) -> Result<Layout, String> {
     let mut agreement = previous.map(|previous| previous.agreement.clone()).unwrap_or_default();
+    let mut names: Vec<String> = layout.header.iter().map(|name| plain(name)).collect();
+    if !layout.has_header && !names.is_empty() {
+        names.sort_unstable();
+        match &agreement.apparent_header {
+            Some((other_path, other)) if *other == names => {
+                let cells = listed(layout.header.iter().map(String::as_str));
+                return Err(format!(
+                    "its first row {cells} looks like a header, and repeats that of {other_path}. {READ_A_STRUCT}"
+                ));
+            }
+            Some(_) => names.clear(),
+            None => agreement.apparent_header = Some((path.into(), std::mem::take(&mut names))),
+        }
+    }
     let own = Columns {
-        names: layout.header.iter().map(|name| plain(name)).collect(),
+        names,
         fields: layout.columns.iter().map(|(field, _)| field.clone()).collect(),
         width: layout.width.filter(|_| layout.columns.is_empty() && !layout.is_list),
     };
@@ -47,10 +65,13 @@ pub fn join(path: &str, mut layout: Layout, previous: Option<&Layout>) -> Result
             None if layout.columns.is_empty() => at.to_string(),
             None => continue,
         };
-        match (agreement.signs.get(&column).copied(), decimal.of("", true)) {
-            (Some(earlier), own) if own != Some(earlier) => *decimal = Decimal::Disputed(earlier),
-            (None, Some(own)) => _ = agreement.signs.insert(column, own),
-            _ => {}
+        let (earlier, separator) =
+            agreement.signs.get(&column).copied().unwrap_or((Decimal::Unknown, layout.separator));
+        match (earlier.of("", true), decimal.of("", true)) {
+            (Some(sign), own) if own.is_some_and(|own| own != sign) => *decimal = Decimal::Disputed(sign),
+            (Some(sign), _) if earlier == Decimal::Known(sign) && separator == layout.separator => *decimal = earlier,
+            (Some(sign), None) => *decimal = Decimal::Disputed(sign),
+            _ => _ = agreement.signs.insert(column, (*decimal, layout.separator)),
         }
     }
     Ok(Layout { agreement, ..layout })

@@ -44,7 +44,8 @@ pub struct Layout {
     /// The sign before decimals in each column of the sample, and in any further column.
     pub decimals: Vec<Decimal>,
     pub decimal: Decimal,
-    /// The cells of the header, without blank ones at its end. Stored blocks fix the encoding, which therefore omits the remaining fields.
+    /// The cells of the header, without blank ones at its end. Without a header, those of a first element that [looks like
+    /// one](apparent_header). Stored blocks fix the encoding, which therefore omits the remaining fields.
     #[serde(skip)]
     pub header: Vec<String>,
     /// The number of cells of the first element, if there is one.
@@ -108,7 +109,7 @@ impl Layout {
             options.decimal.map_or_else(found, Decimal::Known)
         };
         let width = rows.iter().map(StringRecord::len).max().unwrap_or(0);
-        let names = sample.rows[..above].last().into_iter().flatten();
+        let names = sample.rows[..above].last().or_else(|| apparent_header::<T>(rows)).into_iter().flatten();
         let mut header: Vec<String> = names.map(|name| name.trim().to_string()).collect();
         while header.pop_if(|name| name.is_empty()).is_some() {}
         Ok(Layout {
@@ -126,12 +127,14 @@ impl Layout {
         })
     }
 
-    /// Returns whether a row has the names of the columns that are read, in any order and case. A single name must be exact.
+    /// Returns whether a row has the names of the columns that are read, in any order and case. A single name must be exact, and so
+    /// must an apparent header.
     #[inline]
     pub fn is_header(&self, row: &StringRecord) -> bool {
         let has = |name: &String| name.is_empty() || row.iter().any(|cell| trimmed(cell).eq_ignore_ascii_case(name));
         match &self.header[..] {
             [] => false,
+            names if !self.has_header => row.iter().map(trimmed).eq(names.iter().map(String::as_str)),
             [name] => row.get(0).map(trimmed) == Some(name.as_str()),
             names if self.columns.len() < 2 => names.iter().all(has),
             names => self.columns.iter().all(|(_, at)| names.get(*at).is_some_and(has)),
@@ -244,10 +247,10 @@ fn unnamed<T: DeserializeOwned>(samples: &[Sample]) -> Result<&Sample, String> {
     let even = |sample: &&Sample| {
         let wide = sample.rows.first().map_or(0, StringRecord::len);
         // The start of another export is reported when it is read, and must not hide the separator.
-        let is_data = |row: &&StringRecord| **row != sample.rows[0] && !row.as_slice().starts_with(MARK);
-        let mut rows = sample.rows.iter().filter(is_data).peekable();
+        let unmarked = || sample.rows.iter().filter(|row| !row.as_slice().contains(MARK));
+        let mut rows = unmarked().filter(|row| **row != sample.rows[0]).peekable();
         let first = sample.rows.first().filter(|_| rows.peek().is_none());
-        wide > 1 && sample.rows.iter().all(|row| row.len() == wide) && rows.chain(first).all(is_element::<T>)
+        wide > 1 && unmarked().all(|row| row.len() == wide) && rows.chain(first).all(is_element::<T>)
     };
     match samples.iter().filter(even).collect::<Vec<_>>().as_slice() {
         [one] => Ok(one),
@@ -263,15 +266,27 @@ fn unnamed<T: DeserializeOwned>(samples: &[Sample]) -> Result<&Sample, String> {
 ///
 /// Once elements have been read, a first row that is no element is known to have been skipped.
 fn has_names<T: DeserializeOwned>(sample: &Sample, is_resumed: bool) -> bool {
-    let is_name = |cell: &str| {
-        // Spreadsheets write errors such as `#REF!` and `#NAME?`.
-        let is_error = cell.starts_with('#') && cell.ends_with(['!', '?']);
-        cell.contains(char::is_alphabetic)
-            && !cell.contains(|letter: char| letter.is_ascii_digit())
-            && !is_error
-            && !MISSING.contains(&plain(cell).as_str())
-    };
     sample.rows.first().is_some_and(|first| !is_element::<T>(first) && (is_resumed || first.iter().all(is_name)))
+}
+
+fn is_name(cell: &str) -> bool {
+    // Spreadsheets write errors such as `#REF!` and `#NAME?`.
+    let is_error = cell.starts_with('#') && cell.ends_with(['!', '?']);
+    cell.contains(char::is_alphabetic)
+        && !cell.contains(|letter: char| letter.is_ascii_digit())
+        && !is_error
+        && !MISSING.contains(&plain(cell).as_str())
+}
+
+/// Returns the first of `rows` if it looks like a header: it has several names, of which no other row has one in the same column.
+///
+/// Any row is a tuple of strings, so such a row is read as an element. Only its repetition is refused.
+fn apparent_header<T: DeserializeOwned>(rows: &[StringRecord]) -> Option<&StringRecord> {
+    let first = rows.first().filter(|first| first.len() > 1 && first.iter().all(is_name))?;
+    let shared = |row: &StringRecord| row.iter().zip(first).filter(|(cell, name)| cell.trim() == name.trim()).count();
+    let counts: Vec<usize> = rows.iter().map(shared).filter(|count| *count < first.len()).collect();
+    let is_text = is_element::<T>(&StringRecord::from(vec!["any name"; first.len()]));
+    (is_text && !counts.is_empty() && counts.iter().all(|count| *count == 0)).then_some(first)
 }
 
 /// Whether the cells of a row, in order, are an element.

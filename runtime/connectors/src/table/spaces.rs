@@ -3,9 +3,11 @@
 //! Between a separator and a quote they are no text. Others are text, as spreadsheets have it, unless all separators of a table have
 //! them.
 //!
-//! This scan also finds the line of each row, and quotes that do not pair up: the `csv` crate accepts those without an error.
+//! This scan also finds the line of each row, quotes that do not pair up and stray byte order marks: the `csv` crate accepts those
+//! without an error.
 
 use crate::ROW_BYTES_MAX;
+use crate::text::MARK;
 use std::collections::VecDeque;
 use std::io::{self, Read};
 
@@ -14,6 +16,8 @@ const PIECE_BYTES: usize = 64 << 10;
 const UNCLOSED: &str = "a quote opens a cell and is never closed. Close it, or remove it";
 const TEXT_AFTER_QUOTE: &str = "text follows the closing quote of a cell. Put quotes around the whole cell, and write each quote \
                                 within it as `\"\"`, not as `\\\"`";
+const INNER_MARK: &str = "the row has a byte order mark (U+FEFF), as in concatenated exports. Put the exports into one \
+                          directory, as separate files, and read that. If the mark is text, put quotes around its cell";
 
 /// The beginning of a row.
 #[derive(Clone, Copy, Debug, Default)]
@@ -22,7 +26,7 @@ pub struct RowStart {
     offset: u64,
     /// Its line, from 1.
     pub line: u64,
-    /// The first mistake in its quotes.
+    /// A byte order mark outside quotes, or else the first mistake in its quotes.
     pub fault: Option<&'static str>,
     /// Whether it has a quoted cell.
     pub has_quotes: bool,
@@ -126,13 +130,28 @@ struct Scanner {
     row_bytes: usize,
     line: u64,
     is_after_cr: bool,
+    /// The bytes of a byte order mark that have just been scanned outside quotes.
+    mark_bytes: usize,
 }
 
 impl Scanner {
     fn new(separator: u8, spaces: Spaces) -> Self {
         let (rows, offset, row_bytes, is_after_cr) = Default::default();
         let (place, before, behind) = (Place::Row, None, None);
-        Scanner { separator, spaces, place, held: 0, before, behind, rows, offset, row_bytes, line: 1, is_after_cr }
+        Scanner {
+            separator,
+            spaces,
+            place,
+            held: 0,
+            before,
+            behind,
+            rows,
+            offset,
+            row_bytes,
+            line: 1,
+            is_after_cr,
+            mark_bytes: 0,
+        }
     }
 
     /// Notes a fault of the current row.
@@ -147,8 +166,8 @@ impl Scanner {
         while let [first, rest @ ..] = bytes {
             self.push(*first, out);
             bytes = rest;
-            if self.place == Place::Text && self.held == 0 {
-                let ends_word = |byte: &u8| *byte == self.separator || matches!(byte, b' ' | b'\n' | b'\r');
+            if self.place == Place::Text && self.held == 0 && self.mark_bytes == 0 {
+                let ends_word = |byte: &u8| *byte == self.separator || matches!(byte, b' ' | b'\n' | b'\r' | 0xef);
                 let (word, rest) = rest.split_at(rest.iter().position(ends_word).unwrap_or(rest.len()));
                 out.extend_from_slice(word);
                 self.offset += word.len() as u64;
@@ -169,6 +188,21 @@ impl Scanner {
         self.row_bytes = if is_line_end && self.place == Place::Row { 0 } else { self.row_bytes + 1 };
         self.line += u64::from(is_line_end && !(byte == b'\n' && self.is_after_cr));
         self.is_after_cr = byte == b'\r';
+        self.look_for_mark(byte);
+    }
+
+    fn look_for_mark(&mut self, byte: u8) {
+        let continues = byte == MARK.as_bytes()[self.mark_bytes] && self.place != Place::Quoted;
+        self.mark_bytes = if continues { self.mark_bytes + 1 } else { 0 };
+        if self.mark_bytes == MARK.len() {
+            self.mark_bytes = 0;
+            // The `csv` crate drops a mark at the start of a file.
+            if self.offset > MARK.len() as u64
+                && let Some(row) = self.rows.back_mut()
+            {
+                row.fault = Some(INNER_MARK);
+            }
+        }
     }
 
     fn scan(&mut self, byte: u8, out: &mut Vec<u8>) {

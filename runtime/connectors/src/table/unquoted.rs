@@ -1,10 +1,10 @@
-//! A fast reader for the start of a table, as far as it has only valid UTF-8 and neither quotes nor CRs.
+//! A fast reader for the start of a table, as far as it has only valid UTF-8 and no quotes, CRs or byte order marks.
 //!
 //! Each LF then ends a row, and each separator a cell. The general reader continues with the first piece that has anything else.
 
-use crate::text::{Bytes, Text};
+use crate::text::{Bytes, MARK, Text};
 use csv::StringRecord;
-use memchr::{memchr2, memrchr};
+use memchr::{memchr2, memmem, memrchr};
 use std::io::{self, Read};
 
 const PIECE_BYTES: u64 = 64 << 10;
@@ -49,9 +49,10 @@ impl Unquoted {
     fn fill(&mut self) -> io::Result<bool> {
         self.text.by_ref().take(PIECE_BYTES).read_to_end(&mut self.rest)?;
         let lines = &self.rest[..memrchr(b'\n', &self.rest).map_or(0, |last| last + 1)];
-        // The general reader drops a byte order mark at the start of a file.
-        let is_simple =
-            |lines: &&str| memchr2(b'"', b'\r', lines.as_bytes()).is_none() && !lines.starts_with('\u{feff}');
+        let is_simple = |lines: &&str| {
+            memchr2(b'"', b'\r', lines.as_bytes()).is_none()
+                && memmem::find(lines.as_bytes(), MARK.as_bytes()).is_none()
+        };
         str::from_utf8(lines).ok().filter(is_simple).unwrap_or_default().clone_into(&mut self.piece);
         self.rest.drain(..self.piece.len());
         self.start = 0;
