@@ -56,6 +56,26 @@ fn a_script_is_played() {
     assert_eq!(left(&runs), Vec::<PathBuf>::new());
 }
 
+#[test]
+fn a_script_warns_of_answers_that_never_come() {
+    let text = r#"process server; external clients;
+        clients.output("replies", clients.input::<u64>("asks").send(server).filter(|(_, ask)| *ask != 7));
+        workload { drive("asks", |i, _| i); answer("asks", "replies", |ask, reply| *ask == *reply); }"#;
+    let lines = [
+        r#"{"port":"asks","value":7,"wait":true}"#,
+        r#"{"port":"asks","value":1,"wait":true}"#,
+        r#"{"port":"asks","value":7}"#,
+    ];
+    let (file, script) = (scratch("unanswered.ir", text), scratch("unanswered.jsonl", lines.join("\n")));
+    let [file, script] = [&file, &script].map(|path| path.to_str().expect("it is UTF-8"));
+    let run = run(&mut runner(&[file, "--plan", "source", "--script", script], &runs("unanswered")));
+    assert_eq!((run.code, run.stdout.lines().count()), (0, 1), "{run:?}");
+    for warning in ["the script continues after its input 1,", "the script ends, although 1 "] {
+        assert!(run.stderr.contains(warning), "{warning}: {run:?}");
+    }
+    assert_eq!(run.stderr.matches("warning: the script").count(), 2, "{run:?}");
+}
+
 /// Serde knows arrays of up to 32 elements: longer ones are sent, logged and answered as well, also by themselves.
 #[test]
 fn long_arrays_travel() {

@@ -54,11 +54,8 @@ where
             if !wait {
                 continue;
             }
-            let missing = |driver: &Driver<P, S>| {
-                driver.outstanding_after(waited, false) + driver.undelivered().saturating_sub(undelivered)
-            };
-            if !until(&shared, settle, |driver| missing(driver) == 0).await {
-                let (count, sent) = (missing(&shared.driver.borrow()), at + 1);
+            if !until(&shared, settle, |driver| missing(driver, waited, undelivered) == 0).await {
+                let (count, sent) = (missing(&shared.driver.borrow(), waited, undelivered), at + 1);
                 crate::log::plain(&format!(
                     "warning: the script continues after its input {sent}, although {count} expected outputs have not arrived within {settle:?}"
                 ));
@@ -71,6 +68,12 @@ where
         let has_one_way = is_one_way.contains(&true);
         until(&shared, settle, |driver| !has_one_way && driver.waiting() + driver.outstanding_after(0, true) == 0)
             .await;
+        let count = missing(&shared.driver.borrow(), waited, undelivered);
+        if count > 0 {
+            crate::log::plain(&format!(
+                "warning: the script ends, although {count} expected outputs have not arrived within {settle:?}"
+            ));
+        }
         shared.driver.borrow_mut().close();
         let outputs = shared.driver.borrow_mut().outputs.take().unwrap_or_default();
         let line = |output: &Output| {
@@ -79,6 +82,15 @@ where
         };
         Ok(outputs.iter().map(line).collect())
     })
+}
+
+/// Counts the expected outputs that have not arrived, apart from those of the first `waited` requests and `undelivered` deliveries.
+fn missing<P, S>(driver: &Driver<P, S>, waited: usize, undelivered: usize) -> usize
+where
+    P: Program,
+    S: Spec<Request = P::Request, Reply = P::Reply>,
+{
+    driver.outstanding_after(waited, false) + driver.undelivered().saturating_sub(undelivered)
 }
 
 /// Waits until `is_done` holds, or until no answer has arrived for the time `idle`. Returns whether it holds.

@@ -73,7 +73,7 @@ pub fn drive(
     Ok(Driven { client: result, done: group.usage_by_kind(&before, &after), warnings: group.warnings() })
 }
 
-/// Sends the inputs of a script, and returns the outputs as JSON lines.
+/// Sends the inputs of a script, and returns the outputs as JSON lines. Reports the warnings of the driver.
 pub(super) fn play(group: &mut ProcessGroup<'_>, script: &Path) -> Result<String> {
     let dir = &group.context.dir;
     let mut command = command(dir, &fixed_identity(dir));
@@ -89,7 +89,10 @@ pub(super) fn play(group: &mut ProcessGroup<'_>, script: &Path) -> Result<String
         group.check()?;
     }
     match client.child.wait() {
-        Ok(status) if status.success() => Ok(outputs),
+        Ok(status) if status.success() => {
+            client.forward_log(&*group.context.on_progress);
+            Ok(outputs)
+        }
         _ => Err(failed(&mut client)),
     }
 }
