@@ -206,10 +206,7 @@ impl Ui {
         self.talk(&match self.format {
             MessageFormat::Human => snippet::problem(problem, self.talk),
             MessageFormat::Json => json::problem(problem),
-            MessageFormat::Short => match &problem.line {
-                Some(line) => format!("{}:{}: error: {}", line.path, line.number, problem.message),
-                None => format!("error: {}", problem.message),
-            },
+            MessageFormat::Short => one_line(problem),
         });
     }
 
@@ -230,10 +227,32 @@ impl Ui {
     }
 }
 
+/// Formats a problem on one line. It includes the notes, because they often hold the cause.
+fn one_line(problem: &Problem) -> String {
+    let place = problem.line.as_ref().map(|line| format!("{}:{}: ", line.path, line.number)).unwrap_or_default();
+    let notes = problem.notes.iter().flat_map(|note| note.lines()).map(str::trim);
+    let notes: Vec<&str> = notes.filter(|note| !note.is_empty()).collect();
+    let colon = if notes.is_empty() { "" } else { ": " };
+    format!("{place}error: {}{colon}{}", problem.message, notes.join("; "))
+}
+
 /// How bad a diagnostic is, in a word.
 fn level(severity: Severity) -> &'static str {
     match severity {
         Severity::Error => "error",
         Severity::Warning => "warning",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_short_problem_includes_its_cause() {
+        let problem = Problem::failed("p/0/0 cannot continue");
+        assert_eq!(one_line(&problem), "error: p/0/0 cannot continue");
+        let problem = problem.notes(vec!["a.csv, line 3: it is empty\n".into(), String::new(), "  see above".into()]);
+        assert_eq!(one_line(&problem), "error: p/0/0 cannot continue: a.csv, line 3: it is empty; see above");
     }
 }
