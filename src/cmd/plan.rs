@@ -99,7 +99,11 @@ fn product(kind: Product, plan: &CheckedPlan, file: &FileRequest, args: &Args, u
     Ok(Made::Text(match kind {
         Product::Plan => {
             let next = if ui.is_short() { None } else { next(plan, ui) };
-            ui.render(&PlanPage { plan, report: &Report::of(plan, file.name(), next), verbose: args.verbose })
+            ui.render(&PlanPage {
+                plan,
+                report: &Report::of(plan, file.name(), file.warnings, next),
+                verbose: args.verbose,
+            })
         }
         Product::Ir if plan.goal().keeps_closures => {
             recheck::stamped(&read::program(&file.source()).program, plan.program())
@@ -118,7 +122,7 @@ fn product(kind: Product, plan: &CheckedPlan, file: &FileRequest, args: &Args, u
             let budgets = front::few_budgets(plan);
             live.say(&format!("planning for {}", read::counted(budgets.len(), "budget")));
             let points = front::plans(plan, &budgets).map_err(|error| file.problem(error))?;
-            html::page(plan, &Report::of(plan, file.name(), None), &front::front(points))
+            html::page(plan, &Report::of(plan, file.name(), file.warnings, None), &front::front(points))
         }
         Product::Terraform => terraform::file(plan, &read::stem(Path::new(file.name())), ui)?,
         Product::Rust => {

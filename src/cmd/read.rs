@@ -98,12 +98,17 @@ pub fn used_file(name: &str) -> Result<String, String> {
 
 /// The program in `source`, when it has no errors. Everything that is wrong with it is said; `verb` is what it is for.
 pub fn usable(source: &Text, verb: &str, ui: &Ui) -> Result<Program, Problem> {
+    usable_with_warnings(source, verb, ui).map(|(program, _)| program)
+}
+
+/// Reads a program as [`usable`] does, and also returns the number of warnings that it has reported.
+pub fn usable_with_warnings(source: &Text, verb: &str, ui: &Ui) -> Result<(Program, usize), Problem> {
     let Reading { program, mut diagnostics, sources, .. } = program(source);
     // The author cannot act on warnings about a generated plan.
     diagnostics.retain(|diagnostic| diagnostic.is_error() || source.planned_from.is_none());
     ui.diagnostics(&sources, &diagnostics);
     match diagnostics.iter().filter(|diagnostic| diagnostic.is_error()).count() {
-        0 => Ok(program),
+        0 => Ok((program, diagnostics.len())),
         errors => Err(Problem::failed(format!("could not {verb} {}: {}", source.name, counted(errors, "error")))),
     }
 }

@@ -18,6 +18,8 @@ pub struct FileRequest {
     source: Text,
     /// What is asked of the plan.
     pub request: Request,
+    /// The number of warnings that [`FileRequest::read`] has printed.
+    pub warnings: usize,
     /// The comparison with the plan summary, if this command has other defaults.
     comparison: Option<caveats::Comparison>,
     ui: Ui,
@@ -27,8 +29,8 @@ impl FileRequest {
     /// The program in `file`, and what `search` names.
     pub fn read(file: &Path, search: &Search, ui: &Ui) -> Result<Self, Problem> {
         let source = read::source(file)?;
-        let program = read::usable(&source, "plan", ui)?;
-        Self::of(source, &program, search, ui)
+        let (program, warnings) = read::usable_with_warnings(&source, "plan", ui)?;
+        Ok(Self { warnings, ..Self::of(source, &program, search, ui)? })
     }
 
     /// `program`, which was read from `source`, and what `search` names.
@@ -48,7 +50,7 @@ impl FileRequest {
         request.unknown_measurements().iter().for_each(|unknown| warn(unknown, ui));
         caveats::warn_of_missing_prices(&options, ui);
         let comparison = caveats::Comparison::new(program, options, search.emit_defaults);
-        Ok(Self { source, request, comparison, ui: *ui })
+        Ok(Self { source, request, warnings: 0, comparison, ui: *ui })
     }
 
     /// The program, without the placement that it may have had, with the text that it is read from.

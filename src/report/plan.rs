@@ -166,8 +166,8 @@ pub struct Proof {
 }
 
 impl Report {
-    /// The report on the plan of `program`, a file. `next` is the change that would bring most.
-    pub fn of(plan: &CheckedPlan, program: &str, next: Option<Suggestion>) -> Report {
+    /// The report on the plan of `program`, a file with this number of `warnings`. `next` is the change that would bring most.
+    pub fn of(plan: &CheckedPlan, program: &str, warnings: usize, next: Option<Suggestion>) -> Report {
         let outcome = plan.outcome();
         let (egraph, extraction) = (&outcome.egraph, &outcome.extraction);
         let (source, planned) = (CostedProgram::source(plan), CostedProgram::plan(plan));
@@ -179,7 +179,7 @@ impl Report {
             flush: plan.goal().flush.to_string(),
             machines_max: outcome.machines_max,
             replanned: plan.request().is_replanned(),
-            warnings: source.warnings,
+            warnings,
             rules_known: suki_rewrites::rules().len(),
             before: Figures::of(&source),
             after: Figures::of(&planned),

@@ -83,6 +83,19 @@ fn plans_change_only_when_someone_means_it() {
     }
 }
 
+/// Checking this program again after it has been read finds a warning that `check` does not print.
+#[test]
+fn the_summary_counts_only_the_warnings_that_are_printed() {
+    let page = std::fs::read_to_string(root().join("book/src/language/state.md")).expect("it is there");
+    let snippet =
+        page.split("```ir\n").filter_map(|rest| rest.split("```").next()).find(|it| it.contains("votes.quorum("));
+    let file = scratch("counted-warnings.ir", snippet.expect("the page has the example"));
+    let run = suki_opt(&[file.to_str().expect("it is UTF-8"), "--max-machines", "4", "--message-format", "json"]);
+    let report: Value = serde_json::from_str(&run.stdout).expect("it is JSON");
+    let printed = run.stderr.lines().filter(|line| line.contains(r#""reason":"diagnostic""#)).count();
+    assert_eq!(report["warnings"], printed, "{}", run.stderr);
+}
+
 #[test]
 fn the_page_names_the_key_and_lists_rules_only_with_verbose() {
     let [page, verbose] = [&[][..], &["--verbose"]].map(|flags| plan("examples/echo.ir", "20", flags).stdout);
