@@ -53,7 +53,7 @@ pub fn simulated(program: &Program, source: &Text, cache: &Path, ui: &Ui) -> Res
 
 /// Returns the error for a program that cannot be simulated, because it has no clients and does not end by itself.
 pub fn no_clients(source: &Text) -> Problem {
-    Problem::failed(format!("{} has no clients: there is nobody to ask and to observe", source.name))
+    Problem::failed(format!("{} has no clients, so there are no requests to send and no replies to check", source.name))
 }
 
 /// The same for an interpreter, which calls closures on request.
