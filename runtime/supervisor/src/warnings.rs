@@ -52,6 +52,7 @@ impl Warning {
         let Warning { process, event, peer, why, count, .. } = self;
         let what = match event.as_str() {
             "peer_crashed" => "gave up on".to_string(),
+            "shard_suspended" => "has learned of a suspended shard at".to_string(),
             "diverged" => "has diverged from".to_string(),
             "client_does_not_read" => "disconnected a client that did not read its replies".to_string(),
             "frames_too_large_at_once" => "disconnected a client: too many large messages at once".to_string(),

@@ -244,6 +244,24 @@ impl Agenda {
         self.timers.all().range((now_ms, u64::MAX)..).map(|((due_ms, _), timer)| (*due_ms, timer.call.parts()))
     }
 
+    /// Returns the timers that [`Chore::RunTimers`] would run at `now_ms` with their times, unless one of them cancels or adds others.
+    pub fn due_timers(&self, now_ms: u64) -> impl Iterator<Item = (u64, &Message)> {
+        self.timers.all().range(..=(now_ms, u64::MAX)).take(BATCH_MAX).map(|((due_ms, _), timer)| (*due_ms, timer))
+    }
+
+    /// Returns the `messages` of a [`Chore::Deliver`] that [`Agenda::receive`] would accept.
+    pub fn accepted<'m>(&self, from: u8, first: u64, messages: &'m [Message]) -> Vec<&'m Message> {
+        let expected = self.incoming.get(&from).copied().unwrap_or_default();
+        let is_accepted =
+            |number: u64| first <= expected && expected <= number && !self.cancelled.contains(&(from, number));
+        (first..).zip(messages).filter(|(number, _)| is_accepted(*number)).map(|(_, message)| message).collect()
+    }
+
+    /// Returns the call that [`Agenda::finish_effect`] would add for a `result`.
+    pub fn continuation(&self, effect: u64, result: &[u8]) -> Option<Message> {
+        self.running.get(&effect)?.run.message.clone().reply(result)
+    }
+
     /// Removes the first timer if it is due.
     pub fn pop_timer(&mut self, now_ms: u64) -> Option<Message> {
         self.remove_timer(*self.timers.first().filter(|(due_ms, _)| *due_ms <= now_ms)?)

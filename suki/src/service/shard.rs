@@ -2,6 +2,7 @@
 //!
 //! A method that fails leaves only its position behind. Its client is notified; a timer or message is retained for the operator.
 
+mod culprit;
 mod listing;
 #[cfg(test)]
 mod tests;

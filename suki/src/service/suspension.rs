@@ -132,8 +132,8 @@ impl Votes {
         let position = progress.awaited?;
         if previous.is_none_or(|previous| (previous.awaited, previous.fate) != (progress.awaited, progress.fate)) {
             let wait = match progress.fate {
-                Fate::Unknown => "this member cannot rule out that it was acknowledged",
-                Fate::Ended | Fate::Unfinished(_) => "its shard waits for the reports of all members",
+                Fate::Unknown => "that member cannot rule out that it was acknowledged",
+                Fate::Ended | Fate::Unfinished(_) => "the shard waits for the reports of all members",
             };
             let why = format!(
                 "a write has exceeded the time limit or crashed its node, and {wait}. If `admin overdue` keeps listing \

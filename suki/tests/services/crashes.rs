@@ -33,7 +33,9 @@ fn check_write(test: &str, method: &str, failed: usize, provoke: impl AsyncFnOnc
         assert_eq!(tallies.key("b").add(1).await.ok(), Some(2));
 
         until("it is listed", async || items(&running, 1, "overdue data")[0].is_object()).await;
-        let id = items(&running, 1, "overdue data")[0]["id"].take();
+        let mut item = items(&running, 1, "overdue data")[0].take();
+        assert!(item["method"] == method && item["key"] == "a", "{item}");
+        let id = item["id"].take();
         let (is_done, text) = call(&running, 1, &format!("admin cancel data {}", id.as_str().expect("an ID")));
         assert!(is_done, "{text}");
         assert_eq!(tallies.key("a").add(1).await.ok(), Some(2));

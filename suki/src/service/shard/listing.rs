@@ -1,12 +1,12 @@
 //! The contents of a shard for its operator: pages of JSON, and metrics.
 
 use super::Shard;
+use super::culprit::Culprit;
 use crate::service::Services;
 use crate::service::admin::{Id, Items, Kind, LIMIT_MAX, PAGE_BYTES, Place, Query};
 use crate::service::agenda::repair::Work;
 use crate::service::arguments::{decode, encode};
 use crate::service::call::MethodCall;
-use crate::service::command::Action;
 use crate::service::describe::Returned;
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -80,15 +80,13 @@ impl Shard {
         Ok(())
     }
 
-    /// Returns the place and the fields of the call that suspends the shard. Only the call of a client is known before it runs.
+    /// Returns the place and the fields of the call that suspends the shard.
     fn overdue(&self) -> Option<(Place, String)> {
         let held = self.suspension.held();
         let (position, command) = self.suspension.awaited().zip(held.front())?;
-        let call = if let Action::Call(envelope) = &command.action {
-            call_fields(&envelope.call) + ","
-        } else {
-            String::new()
-        };
+        let call = self.culprit(position).map_or_else(String::new, |Culprit { call, kind, is_certain }| {
+            format!("{},\"kind\":\"{kind}\",\"certain\":{is_certain},", call_fields(&call))
+        });
         Some((Place::Number(position), format!("{call}\"accepted_ms\":{},\"held\":{}", command.now_ms, held.len())))
     }
 

@@ -327,6 +327,47 @@ fn an_operator_decides_on_an_overdue_write() {
     }
 }
 
+/// Returns the kind, the argument and the certainty of the overdue call.
+fn overdue_call(replica: &Replica) -> Value {
+    let item = &replica.list(Kind::Overdue)[0];
+    assert_eq!(item["method"], "push", "{item}");
+    json!([item["kind"], item["arguments"]["n"], item["certain"]])
+}
+
+#[test]
+fn an_overdue_timer_is_listed_by_name() {
+    let replica = Replica::new();
+    replica.calls(&neighbor(), "later", &[5]);
+    replica.calls("a", "later", &[6, 7]);
+    (5..=6).for_each(|position| overdue::add(overdue::Write { shard: shard_of("a"), start: 3, position }));
+    replica.chore(Chore::Acknowledge { to: 0, next: 0 });
+    replica.now_ms.set(2_000);
+    replica.chore(Chore::RunTimers);
+    assert_eq!(overdue_call(&replica), json!(["timer", 6, true]));
+    replica.chore(Chore::Verdict { position: 5, is_skipped: false });
+    assert_eq!(overdue_call(&replica), json!(["timer", 7, false]), "the timer before it has the same key");
+}
+
+#[test]
+fn an_overdue_message_is_listed_by_name() {
+    let replica = Replica::new();
+    replica.calls("a", "send", &[5, 6]);
+    overdue::add(overdue::Write { shard: shard_of("b"), start: 0, position: 2 });
+    replica.advance(0);
+    assert_eq!(overdue_call(&replica), json!(["message", 6, true]));
+}
+
+#[test]
+fn an_overdue_result_of_an_effect_is_listed_by_name() {
+    let replica = Replica::new();
+    replica.calls("a", "start", &[7]);
+    replica.chore(Chore::StartEffects { scheduler: 0 });
+    overdue::add(overdue::Write { shard: shard_of("a"), start: 1, position: 2 });
+    replica.chore(Chore::FinishEffect { effect: 1, attempt: 1, result: encode(&7).ok().map(Encoded) });
+    replica.chore(Chore::RunTimers);
+    assert_eq!(overdue_call(&replica), json!(["timer", 7, true]));
+}
+
 #[test]
 fn a_call_is_skipped_only_if_all_members_know_that_it_has_never_returned() {
     let verdict = |third: Option<(u64, Option<u64>)>, fate| {
