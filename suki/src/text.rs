@@ -65,6 +65,11 @@ inventory::collect!(Source);
 pub struct Transparent(pub fn() -> &'static str);
 inventory::collect!(Transparent);
 
+/// The name of a type that stands for a location, a tick or a scope, as rustc prints it.
+#[derive(Debug)]
+pub struct Marker(pub fn() -> &'static str);
+inventory::collect!(Marker);
+
 /// The settings of a location, taken from its attribute.
 #[derive(Clone, Debug)]
 pub struct Declaration {

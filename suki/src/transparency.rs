@@ -1,6 +1,6 @@
 //! Decides which Rust types survive encoding unchanged, by the names that rustc gives them.
 
-use crate::text::{Definition, Source, Transparent};
+use crate::text::{Definition, Marker, Source, Transparent};
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
@@ -94,11 +94,10 @@ fn search(name: &'static str, has_names: bool) -> bool {
 }
 
 /// Returns the part of the type with this name that a snapshot omits, or else one that it may omit.
-///
-/// `markers` are the paths of the types that name locations. They occur as type arguments, and have no value to lose.
-pub(crate) fn omission(name: &str, markers: &[&str]) -> Option<Omission> {
+pub(crate) fn omission(name: &str) -> Option<Omission> {
     let mut paths = Search::run(name, false).seen;
-    paths.retain(|path| !markers.contains(&path.as_str()));
+    // Locations occur as type arguments, and have no value to lose.
+    paths.retain(|path| inventory::iter::<Marker>.into_iter().all(|marker| (marker.0)() != path));
     let source = |path: &String| inventory::iter::<Source>.into_iter().find(|source| (source.path)() == path);
     let skipped = |source: &Source| suki_physical::skipped_member(&syn::parse_str(source.text).ok()?);
     let is_trusted = |path: &String| path.split("::").next().is_some_and(|root| TRUSTED_CRATES.contains(&root));
@@ -197,12 +196,11 @@ mod tests {
     #[test]
     fn a_skipped_field_is_named_before_a_type_with_unknown_attributes() {
         use std::any::type_name;
-        assert_eq!(omission(type_name::<(Foreign, Vec<Outer>)>(), &[]), Some(Omission::Skipped("Lossy::hits".into())));
+        assert_eq!(omission(type_name::<(Foreign, Vec<Outer>)>()), Some(Omission::Skipped("Lossy::hits".into())));
         // The types of this crate are trusted, so the unknown one needs a path in another crate.
         let unknown = type_name::<Max<Foreign>>().replace(type_name::<Foreign>(), "shop::Cart");
-        assert_eq!(omission(&unknown, &[]), Some(Omission::Unknown("shop::Cart".into())));
-        assert_eq!(omission(&unknown, &["shop::Cart"]), None);
-        assert_eq!(omission(type_name::<(Plain, Declared, suki_runtime::hashed::HashMap<u8, u8>)>(), &[]), None);
+        assert_eq!(omission(&unknown), Some(Omission::Unknown("shop::Cart".into())));
+        assert_eq!(omission(type_name::<(Plain, Declared, suki_runtime::hashed::HashMap<u8, u8>)>()), None);
     }
 
     #[test]

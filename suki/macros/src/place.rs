@@ -153,6 +153,7 @@ pub fn marker(mut item: ItemStruct, at: &TokenStream, items: &TokenStream) -> To
             #items
             fn given() -> Self { Self(()) }
         }
+        ::suki::inventory::submit! { ::suki::text::Marker(::core::any::type_name::<#name>) }
     }
 }
 

@@ -385,9 +385,7 @@ impl Building {
         // Operators may have other numbers in the text: their places tell which they were.
         let program = suki_ir::canonicalize(self.program);
         let before: Vec<usize> = program.operators.iter().map(|operator| Places::operator_of(operator.span)).collect();
-        let mut makes: Vec<Make> = before.iter().filter_map(|at| Some(self.parts.get(*at)?.make.clone())).collect();
-        let markers = self.naming.types.location_paths();
-        makes.iter_mut().for_each(|make| make.markers.clone_from(&markers));
+        let makes = before.iter().filter_map(|at| Some(self.parts.get(*at)?.make.clone())).collect();
         let Building { workload, places, services, naming, .. } = self;
         let type_names = naming.types.names;
         Ok(Flow { program, makes, name: name.to_string(), warnings, workload, places, services, type_names })

@@ -38,11 +38,6 @@ impl Types {
         self.locations.get(path).map(|(_, id)| *id)
     }
 
-    /// Returns the paths of the types that name locations.
-    pub fn location_paths(&self) -> Vec<&'static str> {
-        self.locations.keys().copied().collect()
-    }
-
     pub fn declare(&mut self, path: &'static str, name: &str, id: LocationId) {
         self.locations.insert(path, (name.to_string(), id));
     }

@@ -34,7 +34,6 @@ impl Executable {
     /// Operators of the plan that none of the source's is.
     pub fn planned(name: &str, plan: &Program, source: &Program, makes: &[Make]) -> Result<Self, Vec<Unbound>> {
         let services = makes.iter().find_map(|make| make.services);
-        let markers = makes.first().map(|make| make.markers.clone()).unwrap_or_default();
         let of = |program| PhysicalPlan::without_stages(program, BuildSideRule::EntriesOnly);
         let written = of(plan);
         let makes = if plan == source { bind(&written, &written, makes) } else { bind(&written, &of(source), makes) }?;
@@ -48,7 +47,6 @@ impl Executable {
         ];
         let (constant, (descriptors, annex, hops, interface)) = (network::constant(&plan, name), Default::default());
         let shared = Shared {
-            markers,
             layout: network::layout(&plan),
             plan,
             makes,

@@ -45,8 +45,6 @@ pub struct Make {
     pub(crate) at: Option<Place>,
     /// The services whose methods its closures call.
     pub(crate) services: Option<crate::Services>,
-    /// The paths of the types that name the locations of its flow.
-    pub(crate) markers: Vec<&'static str>,
     /// Its closures in textual order.
     #[cfg(test)]
     pub(super) closures: Vec<Untyped>,
@@ -75,7 +73,6 @@ impl Make {
             merging: None,
             at: None,
             services: None,
-            markers: Vec::new(),
             #[cfg(test)]
             closures: Vec::new(),
         }

@@ -34,8 +34,6 @@ pub(super) struct Shared {
     pub hops: OnceLock<&'static [Hop]>,
     pub interface: OnceLock<&'static str>,
     pub services: Option<crate::Services>,
-    /// The paths of the types that name locations.
-    pub markers: Vec<&'static str>,
 }
 
 impl Shared {
@@ -247,7 +245,7 @@ impl Node for Process {
                 parts.skip();
                 return Ok(());
             }
-            parts.omits(|| crate::transparency::omission(kept.entry(), &self.shared.markers));
+            parts.omits(|| crate::transparency::omission(kept.entry()));
             if plan.is_per_epoch(id) && !parts.per_epoch() {
                 return Ok(());
             }
