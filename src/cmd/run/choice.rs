@@ -16,7 +16,7 @@ use crate::problem::Problem;
 use crate::ui::Ui;
 use std::path::{Path, PathBuf};
 use suki_driver::CheckedPlan;
-use suki_ir::Program;
+use suki_ir::{Program, TickKind};
 use suki_supervisor::Ending;
 
 /// The way in which the processes will run.
@@ -61,6 +61,7 @@ impl Choice<'_> {
     pub fn of_file(&self, path: &Path, ui: &Ui) -> Result<Chosen, Problem> {
         let source = read::source(path)?;
         let written = read::usable(&source, if self.which == Some(Which::Source) { "run" } else { "plan" }, ui)?;
+        let written = self.as_begun(&source, &written, ui)?.unwrap_or(written);
         let (stored, planned) = match self.kept(&written, ui)? {
             Some(kept) if kept.certificate.is_some() => {
                 let planned = plan_text(&kept.plan, source.clone(), "run", ui)?;
@@ -103,6 +104,24 @@ impl Choice<'_> {
         let (_, plan) = self.plan(source, &written, &Search { for_rust: true, ..self.search.clone() }, ui)?;
         let stored = self.stored(&written, plan.as_ref());
         Ok(Some((own.with_plan(&written, &stored.plan)?, stored.text(&written))))
+    }
+
+    /// Returns the program with the library functions that its run has begun with, if an update has changed them.
+    ///
+    /// Any other text is another version, to which a partly computed epoch or the result of a `whole` cannot be migrated.
+    fn as_begun(&self, source: &Text, written: &Program, ui: &Ui) -> Result<Option<Program>, Problem> {
+        let has_whole = written.scopes().any(|scope| written.tick_kind(scope) == TickKind::Whole);
+        let runs_once = || has_whole || Ending::of(written) == Some(Ending::ByItself);
+        let Some(data) = self.data.filter(|_| runs_once()) else { return Ok(None) };
+        let text = suki_supervisor::stored_plan(data)?;
+        let begun = text.and_then(|text| stored::with_stored_library(&text, source, written));
+        if begun.is_some() {
+            ui.say(&format!(
+                "the run in {} keeps the library functions that it has begun with; another --data uses the current ones",
+                data.display()
+            ));
+        }
+        Ok(begun)
     }
 
     /// Returns whether no new plan is wanted. A program without clients gets one only if a flag asks for it.

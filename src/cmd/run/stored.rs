@@ -4,6 +4,7 @@
 //! plan is used only after the current checker has accepted it for the program, so a plan that has turned out to be wrong is replaced.
 
 use crate::args::Search;
+use crate::cmd::read::{self, Text};
 use crate::cmd::recheck;
 use crate::problem::Problem;
 use crate::ui::Ui;
@@ -27,6 +28,26 @@ struct Origin {
     flags: Flags,
     /// The proof of the plan; `None` if the program runs as written, or with its own `.plan` file.
     certificate: Option<Certificate>,
+}
+
+impl Origin {
+    fn of(text: &str) -> Option<Self> {
+        serde_json::from_str(text.rsplit_once(BETWEEN)?.1).ok()
+    }
+}
+
+/// Returns `program` with the library functions of the stored plan `text`, if an update of these is its only change since that plan.
+///
+/// `source` is the text of `program`.
+pub fn with_stored_library(text: &str, source: &Text, program: &Program) -> Option<Program> {
+    let origin = Origin::of(text).filter(|origin| origin.program != hash(program))?;
+    let (sources, mut earlier) = (read::program(source).sources, program.clone());
+    for (item, stored) in earlier.items.iter_mut().zip(suki_ir::parse(text).0.items) {
+        if sources.locate(item.span).is_some_and(|(file, _)| file.name.starts_with("std::")) {
+            item.text = stored.text;
+        }
+    }
+    (hash(&earlier) == origin.program).then_some(earlier)
 }
 
 /// A plan with its origin.
@@ -53,7 +74,7 @@ impl Stored {
     }
 
     fn parse(text: &str, program: &Program, asked: &Flags) -> Result<Option<Self>, Replaced> {
-        let origin = text.rsplit_once(BETWEEN).and_then(|(_, json)| serde_json::from_str::<Origin>(json).ok());
+        let origin = Origin::of(text);
         let is_same_program = origin.as_ref().map(|origin| origin.program == hash(program));
         let (flags, certificate) = origin.map(|origin| (origin.flags, origin.certificate)).unwrap_or_default();
         if is_same_program == Some(false) && asked.is_empty() && !flags.is_empty() {
@@ -164,6 +185,24 @@ mod tests {
         let wrong = text.replace("x.1.key", "x.1.note");
         assert_ne!(wrong, text);
         assert_eq!(is_kept(&wrong, KVS, &[]), None);
+    }
+
+    #[test]
+    fn only_the_functions_of_the_library_are_taken_from_a_stored_plan() {
+        const JOB: &str = r#"use std::analytics; process p; epoch job at p: whole;
+            fn halved(value: f64) -> f64 { value / 2.0 }
+            let _keys = p.read_from::<f64>(csv("in.csv")).batch(job).map(|x| float_key(halved(x))).write_to(stdout());"#;
+        let source = Text::new("job.ir", JOB);
+        let now = read::program(&source).program;
+        let is_taken = |old: &str, new: &str| {
+            let mut earlier = now.clone();
+            earlier.items.iter_mut().for_each(|item| item.text = item.text.replace(old, new));
+            assert!(earlier != now, "{old}");
+            let text = Stored { plan: earlier.clone(), flags: Flags::new(), certificate: None }.text(&earlier);
+            with_stored_library(&text, &source, &now).is_some_and(|found| found == earlier)
+        };
+        assert!(is_taken("NAN.abs()", "NAN.exp()"));
+        assert!(!is_taken("value / 2.0", "value / 3.0"));
     }
 
     /// The names and values are stored, and later versions compare them.

@@ -126,3 +126,18 @@ fn elements_that_a_local_tick_holds_back_are_reported() {
     assert_eq!(holders(filtered)[0]["holder"]["name"], "all");
     assert_eq!(holders("let out = x.union(x.defer_tick());"), Value::Null);
 }
+
+/// The open sessions of release `7e9d04b8` have another semantic hash, so a migration finds them by this name.
+#[test]
+fn open_sessions_keep_their_stored_name() {
+    let plan = PhysicalPlan::of(&parse(
+        r#"use std::analytics; process p; epoch pane at p: windows(1s);
+        let hits = p.read_from::<(u64, u64, u64)>(csv("in")).window(pane, |hit| hit.1);
+        let _visits = hits.sessions::<u64, u64>(pane, 30s).write_to(json_lines("out"));"#,
+    ));
+    let names = suki_ir::state::names(&plan.program, &[], str::to_string);
+    let carried: Vec<&str> =
+        plan.order().filter(|id| plan.is_carried(*id)).map(|id| names[id.index()].as_str()).collect();
+    assert_eq!(carried, ["pieces_defer_tick"]);
+    assert_eq!(schedule(&plan)["scopes"][0]["gaps"]["carriers"][0]["name"], "open");
+}
