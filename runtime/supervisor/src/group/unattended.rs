@@ -7,8 +7,7 @@ use crate::{Context, Error, FAST_POLL, Manifest, POLL_INTERVAL, Progress, Result
 use std::fmt;
 use std::time::{Duration, Instant};
 use suki_physical::Ending;
-use suki_runtime_base::ExitReason;
-use suki_runtime_base::counters::Progress;
+use suki_runtime_base::{ExitReason, counters};
 
 /// How often durable processes may be killed without any progress in between. More suggests a lack of memory.
 pub(super) const KILLS_MAX: u32 = 8;
@@ -108,7 +107,7 @@ impl<'a> ProcessGroup<'a> {
     fn supervise_work(&mut self, ending: Ending, work: &mut Work) -> Result<()> {
         let context = self.context;
         let _step = context.working("starting");
-        let (mut each, mut kills) = (vec![Progress::default(); self.processes.len()], 0);
+        let (mut each, mut kills) = (vec![counters::Progress::default(); self.processes.len()], 0);
         for interval in
             std::iter::successors(Some(FAST_POLL), |last| Some((*last + Duration::from_millis(1)).min(POLL_INTERVAL)))
         {
@@ -118,7 +117,7 @@ impl<'a> ProcessGroup<'a> {
             self.restart_killed(&mut kills)?;
             for (process, known) in self.processes.iter().zip(&mut each) {
                 let reported = admin::epoch_progress(&process.admin);
-                *known = reported.unwrap_or(Progress { is_finished: false, ..*known });
+                *known = reported.unwrap_or(counters::Progress { is_finished: false, ..*known });
             }
             let before = std::mem::replace(work, total(&each));
             if ending == Ending::ByItself && work.is_finished {
@@ -171,7 +170,7 @@ pub(super) fn without_routine_events(mut error: Error) -> Error {
     error
 }
 
-pub(super) fn total(each: &[Progress]) -> Work {
+pub(super) fn total(each: &[counters::Progress]) -> Work {
     each.iter().fold(Work { is_finished: true, ..Work::default() }, |work, process| Work {
         rows: work.rows + process.rows,
         epochs: work.epochs.max(process.epochs),
