@@ -9,7 +9,7 @@
 //!   `process` is the state that its tasks share, and [`ask`] sends requests to other programs.
 //! - The state of operators: [`op`], [`lattice`], [`sequence`] and [`hashed`]. [`guard`] checks partitioned state, and [`poison`] rolls
 //!   back a request that panics.
-//! - Durability: `turn_log` is the write-ahead log, [`keep`] saves and loads state, and `durable` recovers and migrates it. [`answers`]
+//! - Durability: `turn_log` is the write-ahead log, [`keep`](mod@keep) saves and loads state, and `durable` recovers and migrates it. [`answers`]
 //!   logs what files and external programs return.
 //! - Services: their [`clock`], the [`watchdog`] for methods, and [`service_metrics`].
 //! - Other hosts of a node: [`host`] for the simulator, [`value`] for interpreters, and `simulation` for whole processes.

@@ -35,7 +35,7 @@ pub struct Options {
     pub data: Option<PathBuf>,
     /// Whether the folder has the whole state, so that a crash is only a pause. All processes of a program choose alike.
     pub durable: bool,
-    /// How to start this program once more so that it calls [`settle`](crate::settle) with these options. Without it, a
+    /// How to start this program once more so that it calls `settle` with these options. Without it, a
     /// durable process pauses to write its snapshots.
     pub settle: Option<fn() -> Command>,
     /// Bytes of log that a durable process keeps beside its snapshots, unless the state is larger.

@@ -155,6 +155,7 @@ impl Plan {
     }
 
     /// The process in which an instance runs; none for clients and unknown members.
+    #[inline]
     pub fn place(&self, instance: Instance) -> Option<Place> {
         let role = self.roles.get(instance.role as usize)?;
         let process = role.process?;

@@ -112,6 +112,7 @@ impl Outbox {
     }
 
     /// Bytes that were not written to the connection, held ones included.
+    #[inline]
     pub fn waiting_bytes(&self) -> usize {
         self.bytes.len() - self.written
     }
@@ -137,6 +138,7 @@ impl Outbox {
     }
 
     /// The position in the stream after everything in the buffer.
+    #[inline]
     pub fn end_position(&self) -> u64 {
         self.acknowledged + self.stream_bytes() as u64
     }

@@ -1,7 +1,7 @@
 //! The link from a client to one process: its send queue and its session, across connections.
 //!
 //! Applications and the load driver share this state machine. It opens no socket, reads no clock and never waits:
-//! [`dial`](super::dial) supplies its connections, and its owner decides when to write.
+//! `dial` supplies its connections, and its owner decides when to write.
 
 use super::session::{self, Session};
 use crate::ClientId;

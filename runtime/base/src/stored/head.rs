@@ -1,6 +1,6 @@
 //! The head of a snapshot or log file: its process, its plan, and the code that wrote it.
 //!
-//! In a log file, the head is [`MARKER`] followed by MessagePack, which does not depend on the codec. The first format has no
+//! In a log file, the head is `MARKER` followed by MessagePack, which does not depend on the codec. The first format has no
 //! marker and no [`Writer`], and is encoded with the codec.
 
 use super::writer::Writer;

@@ -10,19 +10,23 @@ use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 pub enum Tls {}
 
 impl Tls {
-    pub(crate) fn open(_: &Path, _: String) -> Result<Tls, TlsError> {
+    #[doc(hidden)]
+    pub fn open(_: &Path, _: String) -> Result<Tls, TlsError> {
         Err(TlsError::Absent)
     }
 
-    pub(crate) fn refresh(&self) -> Result<bool, TlsError> {
+    #[doc(hidden)]
+    pub fn refresh(&self) -> Result<bool, TlsError> {
         match *self {}
     }
 
-    pub(crate) fn expiry_s(&self) -> u64 {
+    #[doc(hidden)]
+    pub fn expiry_s(&self) -> u64 {
         match *self {}
     }
 
-    pub(crate) fn warning(&self) -> Option<String> {
+    #[doc(hidden)]
+    pub fn warning(&self) -> Option<String> {
         match *self {}
     }
 

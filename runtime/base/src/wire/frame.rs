@@ -71,6 +71,7 @@ pub fn first(bytes: &[u8]) -> Result<Option<Frame<'_>>, WireError> {
 
 /// The length of the frame at the start of `bytes`; none if it is not known yet. At most `HEADER_BYTES +
 /// FRAME_BYTES_MAX`, since [`first`] refuses longer frames.
+#[inline]
 pub fn length(bytes: &[u8]) -> Option<usize> {
     let length = bytes.first_chunk::<4>()?;
     Some(HEADER_BYTES + (u32::from_le_bytes(*length) as usize).min(FRAME_BYTES_MAX))
@@ -112,6 +113,7 @@ pub fn append_encoded(
 }
 
 /// Appends the element that is all `pieces` together, whose length was checked before; returns the length of its frames.
+#[inline]
 pub(crate) fn append_joined(out: &mut Vec<u8>, channel: u16, pieces: &[&[u8]]) -> usize {
     let start = out.len();
     out.extend_from_slice(&[0; HEADER_BYTES]);
@@ -209,6 +211,7 @@ pub fn elements(bytes: &[u8], mut each: impl FnMut(Frame<'_>)) {
 }
 
 /// Appends a frame with these bytes.
+#[inline]
 pub fn append_bytes(out: &mut Vec<u8>, channel: u16, payload: &[u8]) {
     debug_assert!(payload.len() <= FRAME_BYTES_MAX);
     out.extend_from_slice(&(payload.len() as u32).to_le_bytes());

@@ -63,6 +63,7 @@ fn walk<'a>(bytes: &'a [u8], mut piece: impl FnMut(&'a [u8])) -> Result<Option<(
 }
 
 /// Checks whether `bytes` begin with a message that is longer than a frame.
+#[inline]
 pub fn begins_with_piece(bytes: &[u8]) -> bool {
     bytes.get(HEADER_BYTES - 2..HEADER_BYTES) == Some(&PIECE.to_le_bytes())
 }
@@ -88,6 +89,7 @@ pub fn append<T: Serialize + ?Sized>(
 }
 
 /// Appends an encoded message, and returns the length of its frames.
+#[inline]
 pub fn append_payload(out: &mut Vec<u8>, channel: u16, payload: &[u8]) -> usize {
     let start = out.len();
     if payload.len() <= FRAME_BYTES_MAX {

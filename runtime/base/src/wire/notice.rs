@@ -17,6 +17,7 @@ pub enum Kind {
 
 impl Kind {
     /// Returns the channel on which clients receive it.
+    #[inline]
     pub fn channel(self) -> u16 {
         match self {
             Kind::Failed => frame::FAILED,
@@ -26,6 +27,7 @@ impl Kind {
     }
 
     /// Inverts [`Self::channel`].
+    #[inline]
     pub fn of(channel: u16) -> Option<Kind> {
         [Kind::Failed, Kind::Retained, Kind::NotRetained].into_iter().find(|kind| kind.channel() == channel)
     }
