@@ -211,7 +211,7 @@ fn the_plan_becomes_a_workspace_that_builds() {
     // Processes speak postcard as well as bincode, which all other tests speak.
     let runtime = folder.join("runtime/Cargo.toml");
     let manifest = std::fs::read_to_string(&runtime).expect("it is there");
-    let chosen = manifest.replace("\n[features]\n", "\n[features]\ndefault = [\"postcard\"]\n");
+    let chosen = manifest.replace("\ndefault = [", "\ndefault = [\"postcard\", ");
     assert_ne!(chosen, manifest);
     std::fs::write(&runtime, chosen).expect("it can be written");
     let programs = build_with(&folder, &["--locked"]);

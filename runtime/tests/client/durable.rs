@@ -282,6 +282,16 @@ impl Pair {
         turns.fold((0, 0), |(bytes, last), (more, number)| (bytes + more, last.max(number)))
     }
 
+    /// Waits until more requests have passed through both processes. A process that is still starting does not handle signals yet.
+    fn await_requests(&self) {
+        let length = || std::fs::metadata(self.folder.join("data/store-0-0-values.log")).map_or(0, |log| log.len());
+        let (wanted, began) = (length() + (4 << 10), std::time::Instant::now());
+        while length() < wanted {
+            assert!(began.elapsed() < Duration::from_secs(60), "the store gets no requests");
+            std::thread::sleep(Duration::from_millis(10));
+        }
+    }
+
     /// The length of the store's own log.
     fn log_bytes(&self) -> u64 {
         std::fs::metadata(self.folder.join("data/store-0-0-values.log")).expect("it is there").len()
@@ -390,13 +400,13 @@ fn processes_are_upgraded_one_by_one() {
     let folder = pair.folder.clone();
     let client = std::thread::spawn(move || load(&folder, 300_000));
     for process in [0, 1] {
-        std::thread::sleep(Duration::from_millis(200));
+        pair.await_requests();
         pair.stop(process);
         assert!(!client.is_finished(), "requests are under way");
         pair.upgrade(process);
     }
     // After a crash the next version knows its clients still.
-    std::thread::sleep(Duration::from_millis(200));
+    pair.await_requests();
     pair.kill(0);
     pair.upgrade(0);
     let report = client.join().expect("no panic");

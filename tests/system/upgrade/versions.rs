@@ -48,7 +48,7 @@ impl Counters {
     /// Returns `suki-opt run` of a version whose code differs by a sed script.
     fn command(&self, edit: &str, flags: &[&str]) -> Command {
         let script = format!(
-            "#!/bin/sh\nfind */src -name '*.rs' | xargs sed -i \"$CARGO_EDIT\"\nexec {} \"$@\"\n",
+            "#!/bin/sh\nfind . -path '*/src/*.rs' -not -path './target/*' | xargs sed -i \"$CARGO_EDIT\"\nexec {} \"$@\"\n",
             env!("CARGO")
         );
         let (text, cargo) = (scratch(&format!("{}-cargo.txt", self.name), script), self.file.with_extension("cargo"));
