@@ -14,7 +14,7 @@ use suki_ir::Program;
 
 const VERSIONS: [&str; 2] = ["source", "plan"];
 /// The copies of libraries in a workspace.
-const EMBEDDED: [&str; 3] = ["runtime", "simulator", "connectors"];
+const EMBEDDED: [&str; 5] = ["runtime", "runtime/base", "runtime/client", "simulator", "connectors"];
 /// Separates the output of the two type probes of a program.
 const SEPARATOR: &str = "====";
 
