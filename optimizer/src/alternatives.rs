@@ -7,10 +7,12 @@ use crate::goal::Goal;
 use crate::inference::Inference;
 use crate::limits::{GAIN_TOLD_MIN, ORDERS_MAX};
 use crate::optimize::{Failure, Purpose, plan};
+use crate::saturate::Saturated;
 use serde::Serialize;
 use std::cell::RefCell;
-use suki_cost_model::{Flush, Profile, Target, estimate};
+use suki_cost_model::{Estimate, Flush, Profile, Target, estimate};
 use suki_ir::{AffinityKind, Diagnostic, Fact, Kind, LocationKind, Op, Operator, OperatorId, Order, Program, Shape};
+use suki_rewrites::Rejection;
 use suki_rewrites::condition::{Condition, Conditions};
 
 /// A change.
@@ -78,6 +80,11 @@ pub struct Alternative {
 
 /// Changes of the text, the command and the budget that might bring more.
 pub fn changes(program: &Program, goal: &Goal, machines_max: u32) -> Vec<Change> {
+    [settings(goal, machines_max), statements(program), colocations(program)].concat()
+}
+
+/// Lists the [`changes`] of the goal and the budget.
+pub fn settings(goal: &Goal, machines_max: u32) -> Vec<Change> {
     let mut changes = vec![Change::Machines { machines_max: machines_max.saturating_mul(2) }];
     if goal.flush == Flush::Each {
         changes.push(Change::FlushTurn);
@@ -85,7 +92,12 @@ pub fn changes(program: &Program, goal: &Goal, machines_max: u32) -> Vec<Change>
     if goal.latency_ns_max.is_some() {
         changes.push(Change::AnyLatency);
     }
-    changes.extend(statements(program));
+    changes
+}
+
+/// Lists the pairs of locations that the program neither colocates nor separates, as [`changes`].
+pub fn colocations(program: &Program) -> Vec<Change> {
+    let mut changes = Vec::new();
     let own = |kind: &LocationKind| matches!(kind, LocationKind::Process | LocationKind::Cluster { .. });
     let places: Vec<_> = program.location_ids().filter(|id| own(&program.location(*id).kind)).collect();
     let allowed = program.groups(AffinityKind::Colocate);
@@ -104,6 +116,12 @@ pub fn changes(program: &Program, goal: &Goal, machines_max: u32) -> Vec<Change>
 
 /// What the author could state of single streams: facts, and orders that nobody needs. Whether it is true only she can tell.
 pub fn statements(program: &Program) -> Vec<Change> {
+    let orders = orders_in_vain(program).into_iter().map(|operator| Change::Unordered { operator });
+    facts(program).into_iter().chain(orders).collect()
+}
+
+/// Lists the [`statements`] that are facts. Unlike orders, they are found without checking the program again.
+pub fn facts(program: &Program) -> Vec<Change> {
     let mut changes = Vec::new();
     for id in program.operator_ids() {
         let operator = program.operator(id);
@@ -122,7 +140,6 @@ pub fn statements(program: &Program) -> Vec<Change> {
             changes.push(Change::Balanced { operator: id });
         }
     }
-    changes.extend(orders_in_vain(program).into_iter().map(|operator| Change::Unordered { operator }));
     changes
 }
 
@@ -248,6 +265,39 @@ pub fn throughputs_under(
         Purpose::Obstacles { lifted, per_s_min: base_per_s * GAIN_TOLD_MIN, report: &report },
         &mut |_| Ok(()),
     )?;
+    Ok(found.into_inner())
+}
+
+/// Predicts the best plan within each of `budgets`, if there is one. One search serves all, because it passes every smaller budget.
+///
+/// # Errors
+/// As [`optimize`](crate::optimize()).
+pub fn estimates_within<const N: usize>(
+    budgets: [u32; N],
+    (program, profile, target): (&Program, &Profile, &Target),
+    goal: &Goal,
+) -> Result<[Option<Estimate>; N], Failure> {
+    let found = RefCell::new([const { None }; N]);
+    let report = |index: usize, estimate| found.borrow_mut()[index] = Some(estimate);
+    let goal = Goal { machines_max: budgets.into_iter().max(), ..goal.clone() };
+    let target = Target { machines_max: None, ..target.clone() };
+    plan((program, profile, &target), &goal, Purpose::Budgets { budgets: &budgets, report: &report }, &mut |_| Ok(()))?;
+    Ok(found.into_inner())
+}
+
+/// Saturates `program` again, and returns its [rejections](suki_rewrites::Encoded::rejections). `rate` predicts the elements of a stream
+/// per unit of workload.
+///
+/// # Errors
+/// As [`optimize`](crate::optimize()).
+pub fn rejections(
+    given: (&Program, &Profile, &Target),
+    goal: &Goal,
+    rate: &dyn Fn(OperatorId) -> f64,
+) -> Result<Vec<(OperatorId, Rejection)>, Failure> {
+    let found = RefCell::default();
+    let inspect = |Saturated { encoded, space, .. }: &Saturated| *found.borrow_mut() = encoded.rejections(space, rate);
+    plan(given, goal, Purpose::Inspect(&inspect), &mut |_| Ok(()))?;
     Ok(found.into_inner())
 }
 

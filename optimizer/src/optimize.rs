@@ -30,7 +30,7 @@ use candidate::{AsWritten, Candidate};
 use egg::Id;
 use given::{machines_max, well_formed};
 use refused::Forbidden;
-use suki_cost_model::{Flush, Profile, Rates, Target, estimate_by, piggyback, rates_by};
+use suki_cost_model::{Estimate, Flush, Profile, Rates, Target, estimate_by, piggyback, rates_by};
 use suki_ir::{Affinity, AffinityKind, Diagnostic, Fact, LocationId, OperatorId, Program, Span};
 use suki_rewrites::barrier;
 use suki_rewrites::combiner::{Combiners, RATE_MIN, Scope};
@@ -131,6 +131,8 @@ pub(crate) enum Purpose<'a> {
     Advice { conditions: Conditions, per_s_min: f64, fused: &'a [LocationId] },
     /// The throughput under each of `lifted` is passed to `report` with its index, if it reaches `per_s_min`.
     Obstacles { lifted: &'a [Conditions], per_s_min: f64, report: &'a dyn Fn(usize, f64) },
+    /// The estimate of the best plan within each of `budgets` is passed to `report` with its index, if there is such a plan.
+    Budgets { budgets: &'a [u32], report: &'a dyn Fn(usize, Estimate) },
     /// The saturated e-graph is passed to the function, and not searched.
     Inspect(&'a dyn Fn(&Saturated)),
 }

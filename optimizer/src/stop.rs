@@ -35,7 +35,7 @@ impl Stop {
             Stop::Saturated => "saturated",
             Stop::Nodes => "node limit",
             Stop::LocalOptimum => "local optimum",
-            Stop::Optimal => "optimal",
+            Stop::Optimal => "optimal under these rules",
             Stop::GainTooSmall => "helpers would gain too little",
             Stop::MachinesSpared => "more machines would gain too little",
             Stop::Work => "work limit",

@@ -9,7 +9,8 @@ mod scan;
 mod sequencer;
 mod tick;
 
-pub use obstacle::obstacles;
+pub(crate) use obstacle::needs_only_bag;
+pub use obstacle::{obstacles, obstacles_among};
 pub(crate) use scan::SharedScan;
 pub use scan::planned_keys;
 pub(crate) use sequencer::SEQUENCER_PREFIX;
@@ -25,6 +26,8 @@ use crate::space::{Choice, Site};
 use crate::{Distribution, Logical, Role, Sort};
 use egg::Id;
 use obstacle::Obstacle;
+use std::cell::OnceCell;
+use suki_ir::delivery::Delivery;
 use suki_ir::{LocationId, OperatorId, Program, Stream, TickId};
 
 /// The name of the rule.
@@ -62,10 +65,9 @@ impl Barriers {
 
 /// Finds the places for barriers in a program without errors. `rate` predicts the elements of a stream per unit of workload.
 pub fn find(program: &Program, streams: &[Stream], rate: &dyn Fn(OperatorId) -> f64) -> Barriers {
-    let finder = Finder { program, streams, readers: program.consumers(), rate };
-    let lineage = std::cell::LazyCell::new(|| Memo::of(program));
+    let finder = Finder::new(program, streams, rate);
     Barriers {
-        scans: program.operator_ids().filter_map(|id| finder.scan(id, || &*lineage).ok()).collect(),
+        scans: program.operator_ids().filter_map(|id| finder.scan(id).ok()).collect(),
         ticks: (0..program.ticks.len()).filter_map(|tick| finder.tick(TickId::new(tick)).ok()).collect(),
     }
 }
@@ -84,9 +86,24 @@ struct Finder<'a> {
     streams: &'a [Stream],
     readers: Vec<Vec<OperatorId>>,
     rate: &'a dyn Fn(OperatorId) -> f64,
+    lineage: OnceCell<Memo>,
+    delivery: OnceCell<Delivery>,
 }
 
-impl Finder<'_> {
+impl<'a> Finder<'a> {
+    fn new(program: &'a Program, streams: &'a [Stream], rate: &'a dyn Fn(OperatorId) -> f64) -> Self {
+        let (lineage, delivery) = Default::default();
+        Self { program, streams, readers: program.consumers(), rate, lineage, delivery }
+    }
+
+    fn lineage(&self) -> &Memo {
+        self.lineage.get_or_init(|| Memo::of(self.program))
+    }
+
+    fn delivery(&self) -> &Delivery {
+        self.delivery.get_or_init(|| Delivery::of(self.program, self.streams))
+    }
+
     fn op(&self, id: OperatorId) -> &suki_ir::Op {
         &self.program.operator(id).op
     }
@@ -122,7 +139,7 @@ impl Encoded {
         let (program, streams) = (self.program(), self.streams());
         let is_combined = |id| self.combiners().iter().any(|it| it.in_place_of(program, id).is_some());
         let rate = &|id| if is_combined(id) { 0.0 } else { rate(id) };
-        let finder = Finder { program, streams, readers: program.consumers(), rate };
+        let finder = Finder::new(program, streams, rate);
         let unshared = (0..program.ticks.len()).map(TickId::new).filter(|tick| self.shared_tick(*tick).is_none());
         let mut barriers = self.barriers.clone();
         barriers.ticks.extend(unshared.filter_map(|tick| finder.tick(tick).ok()));

@@ -14,6 +14,7 @@ pub(crate) mod live_fields;
 pub(crate) mod logs;
 mod merges;
 mod placement_index;
+mod rejection;
 mod siblings;
 mod state_keys;
 mod structure;
@@ -34,7 +35,9 @@ use egg::Id;
 use encoder::Encoder;
 pub(crate) use logs::reached;
 use placement_index::PlacementIndex;
+pub use rejection::Rejection;
 use rustc_hash::{FxHashMap, FxHashSet};
+use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 pub(crate) use structure::dependences;
@@ -82,6 +85,8 @@ pub struct Encoded {
     unsettled: Option<Program>,
     pub(crate) scopes: Option<crate::epochs::Scopes>,
     asked: FxHashMap<(Role, Id), Vec<PlaceId>>,
+    /// The streams for which a rule has rejected a demand, with the reasons.
+    rejected: RefCell<FxHashSet<(Id, Rejection)>>,
     /// By place and stateless operator: where what comes in must be for its result to be there.
     before: Known<(PlaceId, LogicalId, Id), Option<PlaceId>>,
     /// The unions that each stateless operator has been tried before.
@@ -303,6 +308,7 @@ pub fn encode_with_combiners(
         unsettled,
         scopes: None,
         asked: FxHashMap::default(),
+        rejected: RefCell::default(),
         before: Known::default(),
         passed: FxHashMap::default(),
         recovering: recovering(&encoder.program),

@@ -22,6 +22,7 @@ pub mod language;
 pub mod limits;
 pub mod lineage;
 mod logical;
+mod order;
 mod place;
 mod placement;
 mod planned;
@@ -31,7 +32,7 @@ pub mod spread;
 pub mod ticks;
 
 pub use certificate::{Certificate, FORMAT_VERSION, Instance, Origin, Placement, Term};
-pub use encode::{Encoded, encode};
+pub use encode::{Encoded, Rejection, encode};
 pub use key::Key;
 pub use logical::{HopKind, Logical, Sort, Sorts};
 pub use place::{Distribution, Place, Role};

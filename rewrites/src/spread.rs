@@ -10,7 +10,7 @@ use crate::limits::SHARED_DEPTH_MAX;
 use crate::lineage;
 use crate::placement::keys;
 use crate::rule::Demand;
-use crate::{Distribution, HopKind, Key, Logical};
+use crate::{Distribution, HopKind, Key, Logical, Rejection};
 use egg::Id;
 use indexmap::IndexSet;
 use rustc_hash::{FxBuildHasher, FxHashMap};
@@ -48,7 +48,11 @@ impl Shared {
     /// Whether a stream is wanted by a key that most of its elements share: one part would do all the work.
     pub fn is_useless(&mut self, encoded: &Encoded, demand: &Demand) -> bool {
         let Distribution::Hash(key) = &demand.place.distribution else { return false };
-        Tracer { encoded, known: &mut self.0, depth: 0 }.key(demand.stream, key)
+        let is_shared = Tracer { encoded, known: &mut self.0, depth: 0 }.key(demand.stream, key);
+        if is_shared {
+            encoded.reject(demand, Rejection::FewKeys);
+        }
+        is_shared
     }
 }
 

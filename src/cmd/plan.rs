@@ -5,7 +5,7 @@ use super::request::FileRequest;
 use super::{as_placed, cache, deliver, generate, recheck, terraform, watch};
 use crate::args::{Emit, Form, Product, Search};
 use crate::problem::Problem;
-use crate::report::{Report, Suggestion};
+use crate::report::{Limit, Report, Suggestion};
 use crate::ui::{PlanPage, Ui, html, machines};
 use std::path::{Path, PathBuf};
 use suki_codegen::Files;
@@ -99,11 +99,10 @@ fn product(kind: Product, plan: &CheckedPlan, file: &FileRequest, args: &Args, u
     Ok(Made::Text(match kind {
         Product::Plan => {
             let next = if ui.is_short() { None } else { next(plan, ui) };
-            ui.render(&PlanPage {
-                plan,
-                report: &Report::of(plan, file.name(), file.warnings, next),
-                verbose: args.verbose,
-            })
+            let has_limit = !ui.is_short() && Limit::is_worth_showing(plan);
+            let limits = if has_limit { Limit::all(plan, &|| file.sources()) } else { Vec::new() };
+            let report = Report { obstacle: limits.into_iter().next(), ..Report::of(plan, file.name(), file.warnings, next) };
+            ui.render(&PlanPage { plan, report: &report, verbose: args.verbose })
         }
         Product::Ir if plan.goal().keeps_closures => {
             recheck::stamped(&read::program(&file.source()).program, plan.program())

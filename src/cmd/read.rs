@@ -14,6 +14,9 @@ use suki_ir::{Clause, Program, json};
 pub use crate::problem::reason;
 pub use crate::text::{Text, counted};
 
+/// The environment variable with the name of the program on standard input.
+const STDIN_NAME: &str = "SUKI_STDIN_NAME";
+
 /// The program of `path`; `-` is standard input. A program in JSON is read as the text that it stands for.
 pub fn source(path: &Path) -> Result<Text, Problem> {
     let file = text(path)?;
@@ -58,7 +61,12 @@ pub fn text(path: &Path) -> Result<Text, Problem> {
 
 /// Returns the name of the program on standard input. A Rust program passes its own name when it starts `suki-opt`.
 fn stdin_name() -> String {
-    std::env::var("SUKI_STDIN_NAME").unwrap_or_else(|_| "<stdin>".into())
+    std::env::var(STDIN_NAME).unwrap_or_else(|_| "<stdin>".into())
+}
+
+/// Returns whether a program in Rust has generated `source`, whose lines are then not those of any file.
+pub fn is_generated(source: &Text) -> bool {
+    std::env::var(STDIN_NAME).is_ok_and(|name| source.name.starts_with(&name))
 }
 
 /// The text of `path`; `-` is standard input. `help` is for those who name a file that is not there, nor any like it.

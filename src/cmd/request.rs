@@ -10,7 +10,7 @@ use crate::ui::Ui;
 use std::path::Path;
 use suki_cost_model::Target;
 use suki_driver::{CheckedPlan, Options, PlanError, Request, UnknownMeasurement};
-use suki_ir::Program;
+use suki_ir::{Program, Sources};
 use suki_optimizer::{Failure, Goal};
 
 /// A program that is to be planned, with the text that it was read from.
@@ -58,6 +58,11 @@ impl FileRequest {
         let Text { name, text, .. } = &self.source;
         let text = if self.request.is_replanned() { self.request.program().to_string() } else { text.clone() };
         Text::new(name, text)
+    }
+
+    /// Returns the files to which the spans of the program refer, unless a program in Rust has generated its text.
+    pub fn sources(&self) -> Option<Sources> {
+        (!read::is_generated(&self.source)).then(|| read::program(&self.source).sources)
     }
 
     /// The file's name.

@@ -1,9 +1,10 @@
 //! Why a plan is as it is.
 
-use super::Suggestion;
+use super::{Limit, Suggestion};
 use serde::Serialize;
 use suki_driver::CheckedPlan;
 use suki_driver::explain::{self, Placed, UnknownPlace, Unreadable};
+use suki_ir::Sources;
 use suki_rewrites::rule::{Rule, rules};
 
 /// Why a plan is as it is.
@@ -28,6 +29,8 @@ pub struct Explanation {
     /// The rules that put them there.
     #[serde(serialize_with = "by_name")]
     pub rules: Vec<&'static Rule>,
+    /// The reasons why the bottleneck does not use more machines, the most fundamental first.
+    pub obstacles: Vec<Limit>,
     /// What the author, the budget or the command could allow, best first.
     pub more: Vec<Suggestion>,
     /// What the conditions of the rules hold back, best first.
@@ -61,17 +64,22 @@ fn by_name<S: serde::Serializer>(rules: &[&'static Rule], serializer: S) -> Resu
 }
 
 impl Explanation {
-    /// Explains the plan of `program`, a file: all of it, or one location or stream.
+    /// Explains the plan of `program`, a file: all of it, or one location or stream. `sources` reads its texts.
     ///
     /// # Errors
     /// When the plan has no such place.
-    pub fn of(plan: &CheckedPlan, program: &str, place: Option<&str>) -> Result<Self, UnknownPlace> {
+    pub fn of(
+        plan: &CheckedPlan,
+        program: &str,
+        sources: &dyn Fn() -> Option<Sources>,
+        place: Option<&str>,
+    ) -> Result<Self, UnknownPlace> {
         let operators = explain::placed(plan, place)?;
         let finite = |value: f64| value.is_finite().then_some(value);
-        let runner_up = explain::runner_up(plan).map(|other| RunnerUp {
-            per_s: finite(other.after().throughput_per_s),
-            machines: other.after().machines,
-            bottleneck: other.after().bottleneck.clone(),
+        let runner_up = explain::runner_up_estimate(plan).map(|other| RunnerUp {
+            per_s: finite(other.throughput_per_s),
+            machines: other.machines,
+            bottleneck: other.bottleneck,
         });
         let (mut more, mut laws) = (explain::changes_that_gain(plan), explain::conditions_that_bind(plan));
         let longer = explain::longer_search(plan, [&mut more, &mut laws]);
@@ -86,6 +94,7 @@ impl Explanation {
             runner_up,
             rules: rules().iter().filter(|rule| operators.iter().any(|placed| placed.rule == rule.name)).collect(),
             operators,
+            obstacles: Limit::all(plan, sources),
             more: in_words(explain::best_first(longer.into_iter().chain(more))),
             laws: in_words(laws),
             unreadable: explain::unreadable(plan),

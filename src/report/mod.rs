@@ -4,6 +4,7 @@
 
 mod explanation;
 mod front;
+mod limit;
 mod obstacles;
 mod plan;
 mod suggestion;
@@ -11,5 +12,6 @@ pub mod words;
 
 pub use explanation::{Explanation, RunnerUp};
 pub use front::Front;
+pub use limit::Limit;
 pub use plan::{Figures, Kind, Location, Report};
 pub use suggestion::{Suggestion, statement};

@@ -2,7 +2,7 @@
 //!
 //! Fields are added, never changed or removed, without raising [`FORMAT_VERSION`].
 
-use super::Suggestion;
+use super::{Limit, Suggestion};
 use serde::Serialize;
 use suki_cost_model::{Assumption, Bound, GatewayEstimate, RoleEstimate, role_includes};
 use suki_driver::explain::{Costliest, costliest};
@@ -62,6 +62,8 @@ pub struct Report {
     /// The step that would bring most and was refused, planned again as if it were allowed; none when no step that
     /// was tried gains anything, or the program is too large to try.
     pub refused: Option<Suggestion>,
+    /// The foremost reason why a plan that gains little, or leaves most of its budget unused, is not faster.
+    pub obstacle: Option<Limit>,
 }
 
 /// What a program does, as the cost model predicts it.
@@ -208,6 +210,7 @@ impl Report {
             },
             costliest: costliest(plan, &planned),
             refused: next,
+            obstacle: None,
         }
     }
 }

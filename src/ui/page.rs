@@ -8,15 +8,14 @@ use crate::report::{Figures, Kind, Location, Report, words};
 use comfy_table::{Cell, CellAlignment, ColumnConstraint, Width};
 use std::fmt::Write;
 use suki_cost_model::{Bound, Flush, Gateway, Isolation, role_includes};
-use suki_driver::{CheckedPlan, ChosenRegion, RegionChoice, explain};
+use suki_driver::{CheckedPlan, ChosenRegion, RegionChoice};
 use suki_ir::LocationKind;
 use suki_ir::view::in_short;
-use suki_optimizer::alternatives::Change;
 use suki_optimizer::{Goal, Objective, Stop};
 
 /// Characters of an assumption.
 const ASSUMPTION_CHARACTERS_MAX: usize = 56;
-/// Characters of a reason.
+/// Characters of a reason, or of one line of advice.
 const REASON_CHARACTERS_MAX: usize = 88;
 /// Characters of an operator.
 const OPERATOR_CHARACTERS_MAX: usize = 32;
@@ -24,9 +23,7 @@ const OPERATOR_CHARACTERS_MAX: usize = 32;
 const STATEMENT_CHARACTERS_MAX: usize = 20;
 /// Characters of the list of partitioning keys.
 const KEYS_CHARACTERS_MAX: usize = 24;
-/// The gain below which the page names an obstacle.
-const SMALL_GAIN_MAX: f64 = 1.5;
-/// Lines of the page.
+/// Lines of the page, unless its locations and advice alone need more.
 const LINES_MAX: usize = 25;
 
 /// A plan and the report on it.
@@ -65,7 +62,7 @@ fn page(planned: &CheckedPlan, report: &Report, verbose: bool, paint: Paint) -> 
     });
     // The closing line, and the one before this section.
     let rows_max = LINES_MAX.saturating_sub(page.lines().count() + 2);
-    section(&mut page, &reasons(planned, report, verbose, rows_max), plain);
+    section(&mut page, &reasons(report, verbose, rows_max), plain);
     let _ = writeln!(page, "{}", paint.faint(&closing(planned, report)));
     page
 }
@@ -132,16 +129,17 @@ fn steps(planned: &CheckedPlan, report: &Report) -> Table {
             count(report.warnings, "warning", "warnings")
         ),
     ]);
-    table.add_row([
-        "rewritten".to_string(),
-        format!(
+    let rewritten = match report.egraph.nodes {
+        0 => "not at all: no rule applies to this program".to_string(),
+        _ => format!(
             "{} -> {} in {}: {}",
             count(report.rules_known, "rule", "rules"),
             count(report.egraph.nodes, "e-node", "e-nodes"),
             count(report.egraph.classes, "e-class", "e-classes"),
             report.egraph.stop.as_str()
         ),
-    ]);
+    };
+    table.add_row(["rewritten".to_string(), rewritten]);
     table.add_row(["placed".to_string(), placed(planned, report)]);
     table.add_row([
         "checked".to_string(),
@@ -159,6 +157,7 @@ fn steps(planned: &CheckedPlan, report: &Report) -> Table {
 fn placed(planned: &CheckedPlan, report: &Report) -> String {
     let extraction = &report.extraction;
     let stop = match extraction.stop {
+        _ if report.egraph.nodes == 0 => return "as written, without a search".into(),
         Stop::GainTooSmall if has_limits(planned) => "within the constraints, helpers would gain too little",
         stop => stop.as_str(),
     };
@@ -276,17 +275,16 @@ fn network(figures: &Figures) -> String {
 }
 
 /// Lists assumptions, regions and suggestions in at most `rows_max` rows, after all rule counts if `verbose` is set.
-/// The first assumption and the suggestion are never left out.
-fn reasons(planned: &CheckedPlan, report: &Report, verbose: bool, rows_max: usize) -> Table {
+/// The first assumption and the advice are never left out, and advice is never cut.
+fn reasons(report: &Report, verbose: bool, rows_max: usize) -> Table {
     let mut table = table();
     for (name, times) in words::uses(&report.rules).into_iter().filter(|_| verbose) {
         let times = Cell::new(grouped(times as u64)).set_alignment(CellAlignment::Right);
         table.add_row([Cell::new(name), times, Cell::new(words::of(name).unwrap_or_default())]);
     }
-    let suggestion = suggestion(report).or_else(|| obstacle(planned, report));
-    let rows_max =
-        rows_max.saturating_sub(usize::from(!report.assumptions.is_empty()) + usize::from(suggestion.is_some()));
-    let last = regions(report).into_iter().chain(costliest(report)).take(rows_max).chain(suggestion);
+    let advice = advice(report);
+    let rows_max = rows_max.saturating_sub(usize::from(!report.assumptions.is_empty()) + advice.len());
+    let last = regions(report).into_iter().chain(costliest(report)).take(rows_max);
     if let Some(first) = report.assumptions.first() {
         let more = match report.assumptions.len() - 1 {
             0 => String::new(),
@@ -296,6 +294,9 @@ fn reasons(planned: &CheckedPlan, report: &Report, verbose: bool, rows_max: usiz
     }
     for (name, words) in last {
         table.add_row([name, "", &in_short(&words, REASON_CHARACTERS_MAX)]);
+    }
+    for (name, line) in advice {
+        table.add_row([name, "", &line]);
     }
     flush_left(&mut table);
     if let Some(column) = table.column_mut(0) {
@@ -339,34 +340,41 @@ fn costliest(report: &Report) -> Option<(&'static str, String)> {
     })
 }
 
-/// Returns the row for the best change.
-fn suggestion(report: &Report) -> Option<(&'static str, String)> {
-    report.refused.as_ref().map(|step| {
-        let (gain, words) = (step.alternative.gain, &step.words);
-        let why = match step.alternative.change {
-            // What a condition asks for is more than a line: `explain` has it.
-            Change::Without { .. } => format!("{gain:.2}x blocked by a rule condition: {words}"),
-            _ => format!("{gain:.2}x with {}: {words}", step.how),
-        };
-        ("suggestion", why)
-    })
+/// Returns the rows for the obstacle, its fix and the best planned change. Long texts continue in rows without a name.
+fn advice(report: &Report) -> Vec<(&'static str, String)> {
+    let obstacle =
+        report.obstacle.iter().flat_map(|limit| [("obstacle", limit.to_string()), ("help", limit.fix.clone())]);
+    let suggestion = report
+        .refused
+        .iter()
+        .map(|step| ("suggestion", format!("{:.2}x with {}: {}", step.alternative.gain, step.how, step.words)));
+    let rows =
+        |(name, text): (&'static str, String)| std::iter::once(name).chain(std::iter::repeat("")).zip(wrapped(&text));
+    obstacle.chain(suggestion).flat_map(rows).collect()
 }
 
-/// Returns the row for the first expression that keeps a plan with little gain from partitioning its bottleneck.
-fn obstacle(planned: &CheckedPlan, report: &Report) -> Option<(&'static str, String)> {
-    report.gain.filter(|gain| *gain < SMALL_GAIN_MAX && planned.goal().objective == Objective::Throughput)?;
-    let lists = [explain::barrier_obstacles, explain::unreadable, explain::combiner_obstacles];
-    let first = lists.iter().find_map(|list| list(planned).into_iter().next())?;
-    Some(("obstacle", format!("in `{}`, `{}` {}", first.statement, first.expression, first.reason)))
+/// Breaks a text at spaces into lines of at most [`REASON_CHARACTERS_MAX`] characters. A longer word has its own line.
+fn wrapped(text: &str) -> Vec<String> {
+    let mut lines: Vec<String> = Vec::new();
+    for word in text.split(' ') {
+        match lines.last_mut() {
+            Some(line) if line.chars().count() + word.chars().count() < REASON_CHARACTERS_MAX => {
+                line.extend([" ", word])
+            }
+            _ => lines.push(word.to_string()),
+        }
+    }
+    lines
 }
 
 fn closing(planned: &CheckedPlan, report: &Report) -> String {
     let as_before = |location: &Location| location.kind == Kind::Source && location.name == location.source;
     let is_rewritten = planned.checked().instances > 0;
     let verdict = match !is_rewritten && report.locations.iter().all(as_before) && planned.after().gateways() <= 1 {
+        true if report.obstacle.is_some() => "",
         true if planned.source().has_scopes() || report.extraction.stop == Stop::GainTooSmall => "",
         true if has_limits(planned) => "no plan within the constraints is better; ",
-        true => "no plan is better; ",
+        true => "no plan is better under these rules; ",
         false => "",
     };
     // What came over standard input has no name to give to another command.

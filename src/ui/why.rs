@@ -44,6 +44,12 @@ impl Render for Explanation {
             page.push_str(&format!("\n  {}: {}\n", paint.bold(rule.name), rule.statement));
             page.push_str(&format!("    if       {}\n    because  {}\n", rule.condition, rule.reason));
         }
+        if !self.obstacles.is_empty() {
+            page.push_str(&format!("\n{}\n", paint.bold("obstacles at the bottleneck, the most fundamental first")));
+        }
+        for obstacle in &self.obstacles {
+            page.push_str(&format!("  {obstacle}\n    help: {}\n", obstacle.fix));
+        }
         page.push_str(&format!("\n{}\n", paint.bold("changes that would raise throughput, each planned separately")));
         suggestions(&mut page, &self.more, "none found in the program, the budget or the flags");
         page.push_str(&format!(
@@ -56,11 +62,15 @@ impl Render for Explanation {
             ("conditions that prevent a barrier for shared state", &self.barriers),
             ("aggregates without a combiner", &self.combiners),
         ];
-        for (title, found) in sections.into_iter().filter(|(_, found)| !found.is_empty()) {
-            page.push_str(&format!("\n{}\n", paint.bold(title)));
-            for Unreadable { statement, operator, expression, reason, fix } in found {
-                let subject = if expression == operator { String::new() } else { format!(": `{expression}`") };
-                page.push_str(&format!("  `{operator}` in `{statement}`{subject} {reason}\n    help: {fix}\n"));
+        let described = |Unreadable { statement, operator, expression, reason, fix }: &Unreadable| {
+            let subject = if expression == operator { String::new() } else { format!(": `{expression}`") };
+            let cause = format!("`{operator}` in `{statement}`{subject} {reason}");
+            self.obstacles.iter().all(|shown| shown.cause != cause).then(|| format!("  {cause}\n    help: {fix}\n"))
+        };
+        for (title, found) in sections {
+            let entries: String = found.iter().filter_map(described).collect();
+            if !entries.is_empty() {
+                page.push_str(&format!("\n{}\n{entries}", paint.bold(title)));
             }
         }
         page

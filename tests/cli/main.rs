@@ -3,6 +3,7 @@
 //! The golden files are in `tests/golden` (plans) and `tests/errors` (diagnostics). `SUKI_BLESS=1 cargo test --workspace --test cli`
 //! regenerates them. Review the difference before you commit it.
 
+mod advice;
 mod arguments;
 mod as_placed;
 mod book;

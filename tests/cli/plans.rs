@@ -140,6 +140,10 @@ fn the_pages_are_true() {
     check_block("book/src/measuring.md", "figures", &format!("{head}\n{rows}"));
     let page = plan("examples/paxos.ir", "20", &[]).stdout;
     check_block("book/src/plan.md", "page", &format!("```text\n{page}```\n"));
+    let page = plan("examples/lock_service.ir", "20", &[]).stdout;
+    let advice = page.lines().skip_while(|line| !line.starts_with("  obstacle"));
+    let advice: Vec<&str> = advice.take_while(|line| !line.contains("diagram:")).collect();
+    check_block("book/src/plan.md", "obstacle", &format!("```text\n{}\n```\n", advice.join("\n")));
     let machines = plan("examples/paxos.ir", "20", &["--emit", "machines"]).stdout;
     check_golden("book/src/paxos.svg", &machines);
     let error = suki_opt(&["tests/errors/missing_send.ir"]).stderr;

@@ -2,6 +2,7 @@
 
 use crate::{CheckedPlan, Options};
 use serde::Serialize;
+use std::sync::OnceLock;
 use suki_cost_model::{
     Estimate, Flush, Gateway, OutputLatency, RateSource, Rates, Share, kept_bytes, rate_source, rates, role_includes,
     shares,
@@ -30,22 +31,33 @@ pub struct CostedProgram<'a> {
 impl<'a> CostedProgram<'a> {
     /// Computes the costs of the program as written.
     pub fn source(plan: &'a CheckedPlan) -> Self {
-        Self::of(plan.options(), plan.goal().flush, plan.source(), plan.before())
+        Self::with(plan.options(), plan.goal().flush, (plan.source(), &plan.inferred[0]), plan.before())
     }
 
     /// Computes the costs of the plan.
     pub fn plan(plan: &'a CheckedPlan) -> Self {
-        Self::of(plan.options(), plan.goal().flush, plan.program(), plan.after())
+        Self::with(plan.options(), plan.goal().flush, (plan.program(), &plan.inferred[1]), plan.after())
     }
 
     pub(crate) fn of(options: &Options, flush: Flush, program: &'a Program, estimate: &'a Estimate) -> Self {
+        Self::with(options, flush, (program, &OnceLock::new()), estimate)
+    }
+
+    /// Computes the costs of a program, whose streams and number of warnings may be `inferred` already.
+    fn with(
+        options: &Options,
+        flush: Flush,
+        (program, inferred): (&'a Program, &OnceLock<(Vec<Stream>, usize)>),
+        estimate: &'a Estimate,
+    ) -> Self {
         let Options { profile, target, .. } = options;
-        let (streams, diagnostics) = infer(program);
+        let count_warnings = |(streams, diagnostics): (_, Vec<_>)| (streams, diagnostics.len());
+        let (streams, warnings) = inferred.get_or_init(|| count_warnings(infer(program))).clone();
         let rates = rates(program, &streams, profile);
         let per_s = estimate.throughput_per_s;
         let shares = shares(program, &streams, &rates, target, flush, per_s);
         let says = program.operator_ids().map(|id| rate_source(program, profile, &rates, id)).collect();
-        Self { program, estimate, streams, warnings: diagnostics.len(), rates, shares, says }
+        Self { program, estimate, streams, warnings, rates, shares, says }
     }
 
     /// Returns a diagram of the program, annotated with rates.

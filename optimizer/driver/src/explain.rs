@@ -1,23 +1,28 @@
 //! Explanations of a plan: the rule behind each placement, the main cost, and changes that would raise throughput.
 
+use crate::obstacle::is_at_bottleneck;
+pub use crate::obstacle::{Cause, Obstacle, obstacles, scales};
 pub use crate::unreadable::{Unreadable, barrier_obstacles, combiner_obstacles, unreadable};
 use crate::{CheckedPlan, CostedProgram, Options, parallel};
 use serde::Serialize;
-use suki_cost_model::role_includes;
+use suki_cost_model::{Estimate, role_includes};
 use suki_ir::compare::twins;
 use suki_ir::view::Picture;
-use suki_ir::{LocationId, LocationKind, OperatorId, Program};
-use suki_optimizer::alternatives::{Alternative, Change, alternative, changes, laws, statements, throughputs_under};
+use suki_ir::{Kind, LocationId, LocationKind, OperatorId, Program};
+use suki_optimizer::alternatives::{
+    Alternative, Change, alternative, colocations, facts, laws, settings, statements, throughputs_under,
+};
 use suki_optimizer::{Objective, Stop};
 use suki_rewrites::condition::{Condition, Conditions};
-use suki_rewrites::rule::rules;
 
 /// A change that gains less than this is not worth telling.
 const GAIN_MIN: f64 = 1.02;
 /// Operators of a program beyond which [`next_step`] tries no changes of the program itself.
 const OPERATORS_MAX: usize = 40;
-/// Operators of a program beyond which [`changes_that_gain`] skips unpromising changes.
+/// Operators of a program beyond which [`changes_that_gain`] and [`conditions_that_bind`] skip unpromising changes.
 const EXHAUSTIVE_OPERATORS_MAX: usize = 100;
+/// Elements per unit of workload from which a channel of a large program is worth changing.
+const BUSY_RATE_MIN: f64 = 0.5;
 /// A change that gains less may owe it to the search.
 const GAIN_BY_LUCK_MAX: f64 = 1.6;
 /// Facts and orders that are tried together at most: each is left out once.
@@ -123,6 +128,17 @@ pub struct Costliest {
 ///
 /// `costed` must be [`CostedProgram::plan`] of the same plan.
 pub fn costliest(plan: &CheckedPlan, costed: &CostedProgram<'_>) -> Option<Costliest> {
+    let ((id, share), picture) = (costliest_operator(plan, costed)?, costed.picture());
+    Some(Costliest {
+        operator: picture.calls[id.index()].clone(),
+        statement: picture.cards[picture.card_of[id.index()]].title.clone(),
+        share,
+        rule: rule_of(plan, id),
+    })
+}
+
+/// Returns the operator of the plan that [`costliest`] describes, and its share of the bottleneck's CPU time.
+pub fn costliest_operator(plan: &CheckedPlan, costed: &CostedProgram<'_>) -> Option<(OperatorId, f64)> {
     let binds = |at: LocationId| role_includes(&plan.after().bottleneck, &costed.program.location(at).name);
     let cost_ns = |id: &OperatorId| {
         let (operator, share) = (costed.program.operator(*id), costed.shares[id.index()]);
@@ -132,47 +148,63 @@ pub fn costliest(plan: &CheckedPlan, costed: &CostedProgram<'_>) -> Option<Costl
     };
     let all_ns: f64 = costed.program.operator_ids().map(|id| cost_ns(&id)).sum();
     let id = costed.program.operator_ids().max_by(|a, b| cost_ns(a).total_cmp(&cost_ns(b)).then(b.cmp(a)))?;
-    let picture = costed.picture();
-    (all_ns > 0.0).then(|| Costliest {
-        operator: picture.calls[id.index()].clone(),
-        statement: picture.cards[picture.card_of[id.index()]].title.clone(),
-        share: cost_ns(&id) / all_ns,
-        rule: rule_of(plan, id),
-    })
+    (all_ns > 0.0).then(|| (id, cost_ns(&id) / all_ns))
 }
 
 /// Returns changes to the program, goal or machine budget that would raise throughput, best first.
 ///
 /// Each change is tried alone. Declarations that help only in combination are returned as one change.
-/// In a large program, where each attempt is slow, declarations are tried alone only if they gain together, and only locations
-/// with equally many members are colocated.
+/// In a large program, where each attempt is slow, only changes that could relieve the bottleneck are tried, and declarations are
+/// tried alone only if they gain together.
 pub fn changes_that_gain(plan: &CheckedPlan) -> Vec<Alternative> {
     let source = plan.source();
-    let mut tried = changes(source, plan.goal(), plan.outcome().machines_max);
-    let is_statement =
-        |it: &Change| matches!(it, Change::Routed { .. } | Change::Balanced { .. } | Change::Unordered { .. });
-    let stated: Vec<Change> = tried.iter().filter(|it| is_statement(it)).cloned().collect();
-    let (are_few, together) = (stated.len() <= STATEMENTS_MAX, fewest_that_gain(plan, stated));
-    let members = |name: &String| source.location_named(name).map(|at| source.members(at));
-    tried.retain(|change| match change {
-        _ if source.operators.len() <= EXHAUSTIVE_OPERATORS_MAX => true,
-        Change::Colocate { locations } => locations.iter().all(|name| members(name) == members(&locations[0])),
-        other => !is_statement(other) || !are_few || together.is_some(),
-    });
-    let mut found = gains(plan, tried);
+    let is_large = source.operators.len() > EXHAUSTIVE_OPERATORS_MAX;
+    let (mut stated, colocated) = if is_large { promising(plan) } else { (statements(source), colocations(source)) };
+    let together = fewest_that_gain(plan, stated.clone());
+    if is_large && stated.len() <= STATEMENTS_MAX && together.is_none() {
+        stated.clear();
+    }
+    let mut found = gains(plan, [settings(plan.goal(), plan.outcome().machines_max), stated, colocated].concat());
     add(&mut found, together);
     found
 }
 
-/// Returns the side conditions of rules that limit throughput, best first.
-///
-/// A condition cannot be disabled, but it shows which part of the program prevents a better plan.
-pub fn conditions_that_bind(plan: &CheckedPlan) -> Vec<Alternative> {
-    blocked_gains(plan, |_| true)
+/// Lists the declarations and the colocations that could relieve the bottleneck.
+fn promising(plan: &CheckedPlan) -> (Vec<Change>, Vec<Change>) {
+    let (program, source) = (plan.source(), CostedProgram::source(plan));
+    let name = |id: OperatorId| &program.location(source.streams[id.index()].at).name;
+    let is_busy_hop =
+        |id: &OperatorId| program.operator(*id).op.kind() == Kind::Hop && source.rates.of(*id).total >= BUSY_RATE_MIN;
+    // Without an obstacle, no order and no address keeps work at the bottleneck.
+    let mut stated = if obstacles(plan).is_empty() { facts(program) } else { statements(program) };
+    stated.retain(|change| match change {
+        Change::Balanced { operator } => is_busy_hop(operator) && is_at_bottleneck(plan, name(*operator)),
+        _ => true,
+    });
+    let hops = program.operator_ids().filter(is_busy_hop);
+    let ends: Vec<[&String; 2]> = hops.map(|hop| [name(hop), name(program.operator(hop).inputs[0])]).collect();
+    let members = |name: &String| program.location_named(name).map(|at| program.members(at));
+    let mut colocated = colocations(program);
+    colocated.retain(|change| {
+        let Change::Colocate { locations } = change else { return true };
+        let is_linked = ends.iter().any(|ends| locations.iter().all(|name| ends.contains(&name)));
+        is_linked && locations.iter().all(|name| members(name) == members(&locations[0]))
+    });
+    (stated, colocated)
 }
 
-/// Lifts each condition that `is_tried`, and returns those that gain, best first.
-fn blocked_gains(plan: &CheckedPlan, is_tried: impl Fn(Condition) -> bool) -> Vec<Alternative> {
+/// Returns the side conditions of rules that limit throughput, best first.
+///
+/// A condition cannot be disabled, but it shows which part of the program prevents a better plan. In a large program,
+/// only the conditions behind its [`obstacles`] are tried.
+pub fn conditions_that_bind(plan: &CheckedPlan) -> Vec<Alternative> {
+    let behind = |obstacle: Obstacle| match obstacle.cause {
+        Cause::Rejected(rejection) => rejection.conditions(),
+        Cause::Unsupported | Cause::Cycle | Cause::Skew => Vec::new(),
+    };
+    let is_large = plan.source().operators.len() > EXHAUSTIVE_OPERATORS_MAX;
+    let recorded: Option<Vec<Condition>> = is_large.then(|| obstacles(plan).into_iter().flat_map(behind).collect());
+    let is_tried = |condition| recorded.as_ref().is_none_or(|recorded| recorded.contains(&condition));
     let lift = |change: Change| match change {
         // The author chooses the fault domains, and a state in another one has another price.
         Change::Without { condition } if condition != Condition::StateInFamily && is_tried(condition) => {
@@ -266,43 +298,24 @@ fn fewest_that_gain(plan: &CheckedPlan, mut changes: Vec<Change>) -> Option<Alte
 /// Returns the most promising single change, or `None` if none helps or the program is too large.
 ///
 /// It tries a larger machine budget, if the current one is used up, and declarations about streams. If neither helps, it
-/// tries the side conditions at the bottleneck, and finally one write per turn.
+/// tries one write per turn. Each gain is that of a plan with the change. [`obstacles`] names causes without such a change.
 pub fn next_step(plan: &CheckedPlan) -> Option<Alternative> {
     let operators = plan.source().operators.len();
     if operators > BUDGET_OPERATORS_MAX {
         return None;
     }
     let is_large = operators > OPERATORS_MAX;
-    let machines_max = plan.outcome().machines_max;
-    // A machine or two that are left over do not mean that more would be.
-    let is_used_up = plan.after().machines * 10 >= u64::from(machines_max) * 9;
-    let tried = changes(plan.source(), plan.goal(), machines_max).into_iter().filter(|change| match change {
-        Change::Machines { .. } => is_used_up,
-        Change::FlushTurn | Change::AnyLatency => true,
-        // All that can be stated is tried together.
-        Change::Routed { .. } | Change::Balanced { .. } | Change::Unordered { .. } | Change::Together { .. } => false,
-        Change::Colocate { .. } | Change::Without { .. } | Change::Prove => false,
-    });
+    let tried = settings(plan.goal(), plan.outcome().machines_max).into_iter();
+    let tried = tried.filter(|change| plan.uses_budget() || !matches!(change, Change::Machines { .. }));
     let (last, first): (Vec<_>, Vec<_>) = tried.partition(|change| *change == Change::FlushTurn);
     let mut found = gains(plan, first);
     if !is_large {
         add(&mut found, statements_that_gain(plan));
     }
-    if found.is_empty() && !is_large {
-        found = gains_at_the_bottleneck(plan);
-    }
     if found.is_empty() {
         found = gains(plan, last);
     }
     found.into_iter().next()
-}
-
-/// Lifts the conditions that the rule behind the costliest work at the bottleneck needs.
-fn gains_at_the_bottleneck(plan: &CheckedPlan) -> Vec<Alternative> {
-    let costliest = costliest(plan, &CostedProgram::plan(plan));
-    let rule = costliest.as_ref().map(|it| it.rule.as_str());
-    let needed = rules().iter().find(|known| Some(known.name) == rule).map_or(&[][..], |rule| rule.conditions);
-    blocked_gains(plan, |condition| needed.contains(&condition))
 }
 
 /// The changes that gain something, best first. One with which nothing can be planned is left out. Gains are those of
@@ -313,15 +326,27 @@ fn gains(plan: &CheckedPlan, changes: Vec<Change>) -> Vec<Alternative> {
     }
     let Options { target, profile, .. } = plan.options();
     let per_s = plan.after().throughput_per_s;
-    let tried = parallel::each(&changes, |change| {
-        alternative(plan.source(), profile, target, plan.goal(), (change.clone(), per_s))
+    let tried = parallel::each(&changes, |change| match change {
+        Change::Machines { .. } => plan.other_budgets()[1].as_ref().map(|&Estimate { throughput_per_s, .. }| {
+            Alternative { change: change.clone(), throughput_per_s, gain: throughput_per_s / per_s }
+        }),
+        _ => alternative(plan.source(), profile, target, plan.goal(), (change.clone(), per_s)).ok(),
     });
     best_first(tried.into_iter().flatten().filter(|found| found.gain >= GAIN_MIN))
 }
 
 /// Returns the best plan with one machine fewer, or `None` if the program as written already needs all of them.
 pub fn runner_up(plan: &CheckedPlan) -> Option<CheckedPlan> {
-    let fewer = u32::try_from(plan.after().machines.saturating_sub(1)).ok()?;
-    let is_possible = u64::from(fewer) >= plan.before().machines;
-    if is_possible { plan.request().plan_within(Some(fewer)).ok() } else { None }
+    plan.request().plan_within(Some(one_machine_fewer(plan)?)).ok()
+}
+
+/// Predicts the performance of the [`runner_up`]. This is faster, because it shares the search for a larger budget, and checks no plan.
+pub fn runner_up_estimate(plan: &CheckedPlan) -> Option<Estimate> {
+    one_machine_fewer(plan).and_then(|_| plan.other_budgets()[0].clone())
+}
+
+fn one_machine_fewer(plan: &CheckedPlan) -> Option<u32> {
+    u32::try_from(plan.after().machines.saturating_sub(1))
+        .ok()
+        .filter(|fewer| u64::from(*fewer) >= plan.before().machines)
 }

@@ -1,8 +1,9 @@
 //! Plans with a checked certificate.
 
 use crate::{Options, PlanError, Request};
+use std::sync::OnceLock;
 use suki_cost_model::Estimate;
-use suki_ir::{OperatorId, Program};
+use suki_ir::{OperatorId, Program, Stream};
 use suki_optimizer::{Goal, Outcome, RefusedCandidate};
 use suki_rewrites::Certificate;
 use suki_verification::Checked;
@@ -22,6 +23,9 @@ pub struct CheckedPlan {
     outcome: Outcome,
     checked: Checked,
     refused: Vec<RefusedCandidate>,
+    /// The streams of the source and of the plan, each with the number of warnings. Many analyses need them, and inference is slow.
+    pub(crate) inferred: [OnceLock<(Vec<Stream>, usize)>; 2],
+    other_budgets: OnceLock<[Option<Estimate>; 2]>,
 }
 
 impl CheckedPlan {
@@ -32,7 +36,7 @@ impl CheckedPlan {
         outcome: Outcome,
         (checked, refused): (Checked, Vec<RefusedCandidate>),
     ) -> Self {
-        Self { request, goal, outcome, checked, refused }
+        Self { request, goal, outcome, checked, refused, inferred: Default::default(), other_budgets: OnceLock::new() }
     }
 
     /// Returns the plan, which is a program with helpers.
@@ -86,6 +90,18 @@ impl CheckedPlan {
     /// Returns the predicted throughput of the plan divided by that of the source.
     pub fn gain(&self) -> f64 {
         self.after().throughput_per_s / self.before().throughput_per_s
+    }
+
+    /// Returns whether the plan uses nearly all of its budget. A machine or two that are left over do not mean that more would be.
+    pub(crate) fn uses_budget(&self) -> bool {
+        self.after().machines * 10 >= u64::from(self.outcome.machines_max) * 9
+    }
+
+    /// Returns the predictions for one machine fewer than the plan has, and for twice its budget.
+    pub(crate) fn other_budgets(&self) -> &[Option<Estimate>; 2] {
+        let fewer = u32::try_from(self.after().machines.saturating_sub(1)).unwrap_or(u32::MAX);
+        self.other_budgets
+            .get_or_init(|| self.request.estimates_within([fewer, self.outcome.machines_max.saturating_mul(2)]))
     }
 
     /// Returns the goal for which this plan was optimized.

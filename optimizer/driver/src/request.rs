@@ -3,8 +3,9 @@
 use crate::{CheckedPlan, ChosenRegion, Options, PlanError, UnknownMeasurement, regions};
 use std::sync::Arc;
 use std::time::Duration;
-use suki_cost_model::{Profile, Target, operators_of_lets};
+use suki_cost_model::{Estimate, Profile, Target, operators_of_lets};
 use suki_ir::{Fact, LocationId, LocationKind, Program};
+use suki_optimizer::alternatives::estimates_within;
 use suki_optimizer::{Failure, Goal, Interrupt, Objection, Outcome, are_separated, optimize_checked};
 use suki_verification::{Permissions, Refusal, Side, Site, slice_checked};
 
@@ -114,9 +115,20 @@ impl Request {
         }
     }
 
+    /// Predicts the performance of the best plans for two other machine budgets, without checking these plans.
+    pub(crate) fn estimates_within(&self, budgets: [u32; 2]) -> [Option<Estimate>; 2] {
+        let Options { profile, target, goal, .. } = self.options();
+        estimates_within(budgets, (&self.program, profile, target), &self.timed(goal)).unwrap_or_default()
+    }
+
+    /// Returns `goal` with the time limit of the options, which starts now.
+    fn timed(&self, goal: &Goal) -> Goal {
+        Goal { interrupt: self.options.time_limit.map(alarm).or(goal.interrupt.clone()), ..goal.clone() }
+    }
+
     fn plan_for(&self, goal: &Goal) -> Result<CheckedPlan, PlanError> {
         let Self { program, options, permissions, .. } = self;
-        let timed = Goal { interrupt: options.time_limit.map(alarm).or(goal.interrupt.clone()), ..goal.clone() };
+        let timed = self.timed(goal);
         let mut verdict = Err(Vec::new());
         let mut check = |outcome: &mut Outcome| {
             let (certificate, checked) =

@@ -6,7 +6,7 @@ use serde::Serialize;
 use suki_cost_model::role_includes;
 use suki_ir::compare::twins;
 use suki_ir::view::Picture;
-use suki_ir::{Op, OperatorId, Program};
+use suki_ir::{Op, OperatorId, Program, Shape};
 use suki_rewrites::lineage::{Memo, Unknown};
 use suki_rewrites::{barrier, combiner};
 
@@ -26,7 +26,7 @@ pub struct Unreadable {
 }
 
 /// The load, relative to that of the busiest process, from which a process counts as a bottleneck.
-const BOTTLENECK_LOAD_MIN: f64 = 0.8;
+pub(crate) const BOTTLENECK_LOAD_MIN: f64 = 0.8;
 
 /// Returns for each operator of the source whether the plan runs it on several partitions, or away from every bottleneck.
 fn harmless(plan: &CheckedPlan) -> Vec<bool> {
@@ -51,42 +51,78 @@ fn located(program: &Program, picture: &Picture, id: OperatorId, unknown: Unknow
     Unreadable { statement, operator: program.operator(id).op.name(), expression, reason, fix }
 }
 
+/// Describes the `causes` whose operators the plan leaves whole at a bottleneck.
+fn at_bottleneck(
+    plan: &CheckedPlan,
+    source: &CostedProgram<'_>,
+    causes: Vec<(OperatorId, Unknown)>,
+) -> Vec<Unreadable> {
+    let (picture, is_harmless) = (source.picture(), harmless(plan));
+    let whole = causes.into_iter().filter(|(id, _)| !is_harmless[id.index()]);
+    whole.map(|(id, unknown)| located(plan.source(), &picture, id, unknown)).collect()
+}
+
+/// Lists the conditions that prevent a barrier, for the operators that the plan leaves whole at a bottleneck.
+pub(crate) fn barrier_causes(plan: &CheckedPlan, source: &CostedProgram<'_>) -> Vec<(OperatorId, Unknown)> {
+    let (is_harmless, rate) = (harmless(plan), |id| source.rates.of(id).total);
+    barrier::obstacles_among(plan.source(), &source.streams, &rate, &|id| !is_harmless[id.index()])
+}
+
+pub(crate) fn combiner_causes(plan: &CheckedPlan, source: &CostedProgram<'_>) -> Vec<(OperatorId, Unknown)> {
+    let is_busy = |id: OperatorId| source.rates.of(id).total >= combiner::RATE_MIN;
+    let scope = combiner::Scope { keeps_closures: plan.goal().keeps_closures, with_keys: true, is_busy: &is_busy };
+    combiner::obstacles(plan.source(), &source.streams, scope, plan.certificate())
+}
+
+/// Returns the first expression that keeps the tables of an unkeyed `scan` from being partitioned without a barrier.
+fn table_cause(plan: &CheckedPlan, source: &CostedProgram<'_>, id: OperatorId) -> Option<Unknown> {
+    let operator = plan.source().operator(id);
+    let Op::Scan { init, step } = &operator.op else { return None };
+    let input = Some(&source.streams[operator.inputs[0].index()]).filter(|input| input.shape != Shape::Keyed)?;
+    Memo::of(plan.source()).why_whole(init, step, &input.element, plan.goal().keeps_closures)
+}
+
+/// Returns why the state of a `scan` is not divided. Without a `union`, nothing shows that some of its events are rare, so the
+/// conditions of `barriers` then come second.
+pub(crate) fn state_cause(
+    plan: &CheckedPlan,
+    source: &CostedProgram<'_>,
+    barriers: &[(OperatorId, Unknown)],
+    scan: OperatorId,
+) -> Option<Unknown> {
+    let input = |id: OperatorId| plan.source().operator(id).inputs.first().copied();
+    let has_union = input(scan).and_then(input).is_some_and(|id| plan.source().operator(id).op == Op::Union);
+    let barrier = barriers.iter().find(|(id, _)| *id == scan).map(|(_, cause)| cause.clone());
+    barrier.clone().filter(|_| has_union).or_else(|| table_cause(plan, source, scan)).or(barrier)
+}
+
 /// Lists the condition that prevents a barrier for each `scan` or tick that the plan leaves whole, and whose state might be shared.
 pub fn barrier_obstacles(plan: &CheckedPlan) -> Vec<Unreadable> {
-    let (source, is_harmless) = (CostedProgram::source(plan), harmless(plan));
-    let found = barrier::obstacles(plan.source(), &source.streams, &|id| source.rates.of(id).total);
-    let (picture, whole) = (source.picture(), found.into_iter().filter(|(id, _)| !is_harmless[id.index()]));
-    whole.map(|(id, unknown)| located(plan.source(), &picture, id, unknown)).collect()
+    let source = CostedProgram::source(plan);
+    at_bottleneck(plan, &source, barrier_causes(plan, &source))
 }
 
 /// Lists the reason for each aggregate of a busy stream that the plan neither partitions nor combines.
 pub fn combiner_obstacles(plan: &CheckedPlan) -> Vec<Unreadable> {
-    let (source, is_harmless) = (CostedProgram::source(plan), harmless(plan));
-    let is_busy = |id: OperatorId| source.rates.of(id).total >= combiner::RATE_MIN;
-    let scope = combiner::Scope { keeps_closures: plan.goal().keeps_closures, with_keys: true, is_busy: &is_busy };
-    let found = combiner::obstacles(plan.source(), &source.streams, scope, plan.certificate());
-    let (picture, whole) = (source.picture(), found.into_iter().filter(|(id, _)| !is_harmless[id.index()]));
-    whole.map(|(id, unknown)| located(plan.source(), &picture, id, unknown)).collect()
+    let source = CostedProgram::source(plan);
+    at_bottleneck(plan, &source, combiner_causes(plan, &source))
 }
 
 /// Lists the first such expression of each `scan` with tables that the plan leaves whole, and of each key that cannot route.
 ///
-/// It omits a `scan` whose rare events fail a condition of sweeps. Its first such expression may be a valid sweep, and
-/// [`barrier_obstacles`] names the invalid one.
+/// It omits a `scan` with rare events if [`barrier_obstacles`] has another cause. Its first such expression may be one that a
+/// barrier would allow.
 pub fn unreadable(plan: &CheckedPlan) -> Vec<Unreadable> {
     let (source, is_harmless) = (CostedProgram::source(plan), harmless(plan));
-    let (program, picture, memo) = (plan.source(), source.picture(), Memo::of(plan.source()));
-    let mut swept = barrier::obstacles(program, &source.streams, &|id| source.rates.of(id).total);
-    swept.retain(|(_, unknown)| unknown.is_about_sweep());
-    let found = program.operator_ids().filter(|id| swept.iter().all(|(scan, _)| scan != id)).filter_map(|id| {
+    let (program, picture, barriers) = (plan.source(), source.picture(), barrier_causes(plan, &source));
+    let found = program.operator_ids().filter_map(|id| {
         let operator = program.operator(id);
         let input = &source.streams[operator.inputs.first()?.index()];
         let unknown = match &operator.op {
-            Op::Scan { init, step } if input.shape != suki_ir::Shape::Keyed && !is_harmless[id.index()] => {
-                memo.why_whole(init, step, &input.element, plan.goal().keeps_closures)
-            }
+            Op::Scan { .. } if !is_harmless[id.index()] => table_cause(plan, &source, id)
+                .filter(|cause| state_cause(plan, &source, &barriers, id).as_ref() == Some(cause)),
             // Programs in Rust route by no closure.
-            Op::KeyBy(key) if !plan.goal().keeps_closures => memo.why_not_routed(key, &input.element),
+            Op::KeyBy(key) if !plan.goal().keeps_closures => Memo::of(program).why_not_routed(key, &input.element),
             _ => None,
         }?;
         Some(located(program, &picture, id, unknown))

@@ -1,4 +1,4 @@
-//! Searches that need no plan: those that cannot gain enough, and those under a lifted condition.
+//! Searches that need no plan: those that cannot gain enough, those for other budgets, and those under a lifted condition.
 
 use super::candidate::AsWritten;
 use super::{Choice, Failure, Purpose};
@@ -21,6 +21,13 @@ impl Choice<'_> {
     ) -> Result<Option<Outcome>, Failure> {
         match self.purpose {
             Purpose::Inspect(inspect) => inspect(&self.saturated),
+            Purpose::Budgets { budgets, report } => {
+                let found = self.search(fusions);
+                for (index, budget) in budgets.iter().enumerate() {
+                    let best = |found| self.best_within(found, self.machines_max.min(*budget), written).ok();
+                    found.as_ref().and_then(best).into_iter().for_each(|best| report(index, best.outcome.after));
+                }
+            }
             Purpose::Obstacles { lifted, per_s_min, report } => {
                 let (lawful, mut found) = (saturate(Conditions::all()), Vec::new());
                 for (index, conditions) in lifted.iter().copied().enumerate() {

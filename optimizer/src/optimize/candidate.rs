@@ -128,16 +128,27 @@ impl Choice<'_> {
         fusions: &[Vec<Vec<LocationId>>],
         source: &AsWritten<'_>,
     ) -> Result<Candidate, Failure> {
+        let too_few = Failure::Budget { budget: self.machines_max, needed: source.estimate.machines };
+        self.best_within(&self.search(fusions).ok_or(too_few)?, self.machines_max, source)
+    }
+
+    /// Returns the best plan with at most `machines_max` machines. The search may have had a larger budget.
+    pub(super) fn best_within(
+        &self,
+        found: &Found,
+        machines_max: u32,
+        source: &AsWritten<'_>,
+    ) -> Result<Candidate, Failure> {
         let (goal, before) = (self.goal, source.estimate);
-        let (constraints, budget) = (Constraints::from(goal), u64::from(self.machines_max));
-        let too_few = || Failure::Budget { budget: self.machines_max, needed: before.machines };
-        let Found { steps, bounds, has_withheld, ended } = self.search(fusions).ok_or_else(too_few)?;
-        let is_source_an_option =
-            goal.objective == Objective::Throughput && source.keeps(goal, self.machines_max).is_ok();
+        let (constraints, budget) = (Constraints::from(goal), u64::from(machines_max));
+        let too_few = || Failure::Budget { budget: machines_max, needed: before.machines };
+        let Found { steps, bounds, has_withheld, ended } = found;
+        let steps: Vec<_> = steps.iter().filter(|(step, _)| step.level <= budget).collect();
+        let is_source_an_option = goal.objective == Objective::Throughput && source.keeps(goal, machines_max).is_ok();
         // Moving the operators of an epoch changes its stages, which is not worth a small gain.
         let per_s_min = before.throughput_per_s * if source.program.has_scopes() { GAIN_MIN } else { 1.0 };
         let price = |position: usize| {
-            let (step, fusion) = &steps[position];
+            let (step, fusion) = steps[position];
             let mut written = self.write(step, fusion, source)?;
             if !written.errors.is_empty() {
                 // The caller reports the errors, and searches again without their cause.
@@ -164,7 +175,7 @@ impl Choice<'_> {
             Objective::Latency | Objective::Machines | Objective::Price => bounds.figure(&constraints, budget),
         };
         let is_plain = steps[position].0.found.shape.is_plain;
-        let stop = stop((&score, is_plain), (bound, &constraints), all(), (ended, has_withheld));
+        let stop = stop((&score, is_plain), (bound, &constraints), all(), (*ended, *has_withheld));
         let extraction =
             ExtractionReport { bound_throughput_per_s, bound, gap: gap(&score, bound, goal.objective), stop };
         Ok(self.report(written, extraction, before))

@@ -1,7 +1,6 @@
 //! The conditions that prevent a barrier, for explanations.
 
 use super::Finder;
-use crate::lineage::Memo;
 use suki_ir::{Op, OperatorId, Program, Stream, TickId};
 use suki_subset::Unknown;
 
@@ -70,6 +69,16 @@ impl Obstacle {
     }
 }
 
+/// Returns whether a `scan` has a barrier as soon as nothing observes the order of its results.
+pub(crate) fn needs_only_bag(
+    program: &Program,
+    streams: &[Stream],
+    rate: &dyn Fn(OperatorId) -> f64,
+    scan: OperatorId,
+) -> bool {
+    Finder::new(program, streams, rate).scan_as_bag(scan).is_ok()
+}
+
 /// Lists the scans and ticks with a state that partitions might share, each with the operator and the condition that prevent a
 /// barrier. `rate` is as for [`find`](super::find).
 pub fn obstacles(
@@ -77,7 +86,18 @@ pub fn obstacles(
     streams: &[Stream],
     rate: &dyn Fn(OperatorId) -> f64,
 ) -> Vec<(OperatorId, Unknown)> {
-    let (finder, lineage) = (Finder { program, streams, readers: program.consumers(), rate }, Memo::of(program));
+    obstacles_among(program, streams, rate, &|_| true)
+}
+
+/// Lists the [`obstacles`] of the operators that are `wanted`, without analyzing the closures of other scans.
+pub fn obstacles_among(
+    program: &Program,
+    streams: &[Stream],
+    rate: &dyn Fn(OperatorId) -> f64,
+    wanted: &dyn Fn(OperatorId) -> bool,
+) -> Vec<(OperatorId, Unknown)> {
+    let finder = Finder::new(program, streams, rate);
+    let lineage = finder.lineage();
     let described = |id: OperatorId, obstacle: Obstacle| {
         let id = if let Obstacle::Operator(at) = obstacle { at } else { id };
         let (reason, fix) = obstacle.words()?;
@@ -86,8 +106,13 @@ pub fn obstacles(
     let of_scan = |id: OperatorId| {
         let Op::Scan { init, step } = finder.op(id) else { return None };
         let input = &streams[finder.inputs(id)[0].index()];
-        let obstacle = finder.scan(id, || &lineage).err().filter(|_| input.shape == suki_ir::Shape::Collection)?;
-        let in_step = || Some((id, lineage.subset().over(&input.element).why_not_shared(init.text(), step.text())?));
+        // Discarding the order helps only if the state can be shared.
+        let found = finder.scan_as_bag(id).and_then(|_| finder.scan(id));
+        let obstacle = found.err().filter(|_| input.shape == suki_ir::Shape::Collection)?;
+        let in_step = || {
+            let reader = lineage.subset().over(&input.element);
+            Some((id, reader.why_not_shared_by(init.text(), step.text(), &finder.frequent_forms(id))?))
+        };
         match lineage.shared_keys(init, step, &input.element) {
             Some(_) if matches!(obstacle, Obstacle::Reversed | Obstacle::MixedOperand) => {
                 in_step().or_else(|| described(id, obstacle))
@@ -99,5 +124,10 @@ pub fn obstacles(
     };
     let of_tick = |tick: TickId| described(finder.value_reader(tick)?, finder.tick(tick).err()?);
     let ticks = (0..program.ticks.len()).map(TickId::new).filter_map(of_tick);
-    program.operator_ids().filter_map(of_scan).chain(ticks).collect()
+    program
+        .operator_ids()
+        .filter(|id| wanted(*id))
+        .filter_map(of_scan)
+        .chain(ticks.filter(|(id, _)| wanted(*id)))
+        .collect()
 }

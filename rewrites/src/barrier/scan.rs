@@ -1,10 +1,10 @@
 //! Barriers for a `scan` that reads a union of frequent and rare events, in their order of arrival.
 
 use super::{Finder, Obstacle, require};
-use crate::Distribution;
 use crate::encode::Encoded;
 use crate::lineage::{Entries, Memo};
 use crate::rule::{Demand, Need};
+use crate::{Distribution, Rejection};
 use std::rc::Rc;
 use suki_ir::barrier::is_announcement;
 use suki_ir::{Closure, Kind, Op, OperatorId, Program, Shape, Span, Stream};
@@ -29,7 +29,7 @@ pub(crate) struct SharedScan {
 
 /// Returns the keys and the partitioned tables of a `scan` that `plan` runs behind a barrier.
 pub fn planned_keys(plan: &Program, streams: &[Stream], scan: OperatorId, lineage: &Memo) -> Option<Rc<Entries>> {
-    let finder = Finder { program: plan, streams, readers: plan.consumers(), rate: &|_| 0.0 };
+    let finder = Finder::new(plan, streams, &|_| 0.0);
     let Op::Scan { init, step } = finder.op(scan) else { return None };
     let order = finder.inputs(scan)[0];
     let operands = finder.operands(*finder.inputs(order).first()?, lineage);
@@ -49,7 +49,15 @@ fn fits(sharing: &Sharing<'_>, operands: &[Operand], is_rare: impl Fn(OperatorId
 }
 
 impl Finder<'_> {
-    pub(super) fn scan<'m>(&self, scan: OperatorId, lineage: impl Fn() -> &'m Memo) -> Result<SharedScan, Obstacle> {
+    /// Returns the barrier of a `scan`. The conditions that need no analysis of its closures come first.
+    pub(super) fn scan(&self, scan: OperatorId) -> Result<SharedScan, Obstacle> {
+        require(matches!(self.op(scan), Op::Scan { .. }), Obstacle::NothingShared)?;
+        require(self.is_read_as_bag(scan), Obstacle::OrderObserved)?;
+        self.scan_as_bag(scan)
+    }
+
+    /// Returns the barrier that a `scan` would have if nothing observed the order of its results.
+    pub(super) fn scan_as_bag(&self, scan: OperatorId) -> Result<SharedScan, Obstacle> {
         let (Op::Scan { init, step }, stream) = (self.op(scan), &self.streams[scan.index()]) else {
             return Err(Obstacle::NothingShared);
         };
@@ -61,9 +69,10 @@ impl Finder<'_> {
         require(stream.shape == Shape::Collection, Obstacle::NothingShared)?;
         let order = only(scan, Op::ArrivalOrder)?;
         let union = only(order, Op::Union)?;
-        require(self.is_read_as_bag(scan), Obstacle::OrderObserved)?;
         require(!self.may_restart_apart(stream.at), Obstacle::Restarts)?;
-        let (lineage, element) = (lineage(), &self.streams[order.index()].element);
+        // Nothing is rarer than an idle stream, and the analysis of a large step is slow.
+        require((self.rate)(union) > 0.0, Obstacle::NotRare)?;
+        let (lineage, element) = (self.lineage(), &self.streams[order.index()].element);
         lineage.shared_keys(init, step, element).ok_or(Obstacle::NothingShared)?;
         let (operands, divisions) =
             (self.operands(union, lineage), Vec::from_iter(lineage.divisions(init, step, element)));
@@ -92,6 +101,13 @@ impl Finder<'_> {
         };
         let cost = |found: &Result<SharedScan, Obstacle>| found.as_ref().map_or(f64::INFINITY, |it| rate(&it.rare));
         divisions.iter().map(divided).min_by(|a, b| cost(a).total_cmp(&cost(b))).unwrap_or(Err(Obstacle::NothingShared))
+    }
+
+    /// Returns the forms of the events in the busiest operand of the `union` that a scan reads, if it reads one.
+    pub(super) fn frequent_forms(&self, scan: OperatorId) -> Vec<Value> {
+        let union = self.inputs(self.inputs(scan)[0]).first().filter(|id| *self.op(**id) == Op::Union);
+        let operands = union.into_iter().flat_map(|union| self.operands(*union, self.lineage()));
+        operands.max_by(|one, other| (self.rate)(one.0).total_cmp(&(self.rate)(other.0))).unzip().1.unwrap_or_default()
     }
 
     /// Lists the operands of nested unions.
@@ -135,7 +151,11 @@ impl Finder<'_> {
 impl SharedScan {
     /// Lists the ways to feed the partitions of the scan: the frequent operands by one key, then the rare ones.
     pub(super) fn needs(&self, encoded: &Encoded, demand: &Demand) -> Vec<Vec<Need>> {
-        if demand.place.distribution != Distribution::Any || encoded.keeps_closures && self.unmuted.is_some() {
+        if demand.place.distribution != Distribution::Any {
+            return Vec::new();
+        }
+        if encoded.keeps_closures && self.unmuted.is_some() {
+            encoded.reject(demand, Rejection::NewClosure);
             return Vec::new();
         }
         let class = |id: &OperatorId| encoded.classes[id.index()].map(|class| encoded.graph.find(class));

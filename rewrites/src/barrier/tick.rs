@@ -84,11 +84,11 @@ impl Finder<'_> {
         // One sender's elements must enter the tick in order, by whichever path.
         let is_apart =
             |end: &OperatorId| found.flows.contains_key(end) && (!found.has_keys || found.sources.contains(end));
-        let delivery = Delivery::of(self.program, self.streams);
+        let delivery = self.delivery();
         let is_reordered = delivery.bundles.iter().flat_map(|bundle| &bundle.ends).any(is_apart);
         let is_sequence = |batch: OperatorId| self.streams[batch.index()].order != Order::None;
         let is_reordered = is_reordered || found.requests(self.program).into_iter().any(is_sequence);
-        require(!is_reordered && !self.raises_in_order(&found, &delivery), Obstacle::OrderedInput).map(|()| found)
+        require(!is_reordered && !self.raises_in_order(&found, delivery), Obstacle::OrderedInput).map(|()| found)
     }
 
     /// Lists the entries of a tick from which the values derive that its operators read.

@@ -24,48 +24,55 @@ pub(super) struct Restricted {
     /// `state_keys`, at one part.
     by_sender: FxHashSet<Id>,
     state_keys: FxHashMap<Id, Vec<Key>>,
-    /// Streams that are made at the home of their location only.
-    at_home: FxHashSet<Id>,
+    /// Streams that are made at the home of their location only. This map and the next ones name the promise that requires it.
+    at_home: FxHashMap<Id, Condition>,
     /// Streams that are read where they are made.
-    unmoved: FxHashSet<Id>,
+    unmoved: FxHashMap<Id, Condition>,
     /// Streams that are moved only to partition them by a key.
-    ungathered: FxHashSet<Id>,
+    ungathered: FxHashMap<Id, Condition>,
 }
 
 impl Restricted {
     pub(super) fn of(encoded: &Encoded) -> Self {
+        let because = |condition: Condition| move |class: Id| (class, condition);
+        let [together, committed] = Condition::ATOMICITY.map(because);
         let mut found = Self {
             by_sender: by_sender(encoded),
             state_keys: state_keys(encoded),
-            unmoved: first_items(encoded),
+            unmoved: first_items(encoded).into_iter().map(because(Condition::ItemsFirst)).collect(),
             ..Self::default()
         };
         for bundle in encoded.bundles() {
-            if Condition::of_bundle(encoded.program(), bundle) == Condition::WatermarkBehindData {
+            let condition = Condition::of_bundle(encoded.program(), bundle);
+            if condition == Condition::WatermarkBehindData {
                 let streams = bundle.local.iter().chain(&bundle.ends).flat_map(|id| encoded.classes_of(*id));
-                found.at_home.extend(streams.flat_map(|class| encoded.with_forgotten(class)));
+                found.at_home.extend(streams.flat_map(|class| encoded.with_forgotten(class)).map(because(condition)));
             } else {
-                found.unmoved.extend(bundle.local.difference(&bundle.roots).flat_map(|id| encoded.classes_of(*id)));
+                let streams = bundle.local.difference(&bundle.roots).flat_map(|id| encoded.classes_of(*id));
+                found.unmoved.extend(streams.map(because(condition)));
             }
         }
         let Encoded { siblings, commits, .. } = encoded;
-        found.ungathered = encoded.bags_of(&siblings.streams).collect();
-        found.unmoved.extend(encoded.bags_of(siblings.aggregated.iter().chain(&commits.unmoved)));
+        found.ungathered = encoded.bags_of(&siblings.streams).map(together).collect();
+        found.unmoved.extend(encoded.bags_of(&siblings.aggregated).map(together));
+        found.unmoved.extend(encoded.bags_of(&commits.unmoved).map(committed));
         // A fork that was moved both with and without its order would arrive on two channels.
         for class in siblings.causes.iter().flat_map(|id| encoded.classes_of(*id)) {
-            found.ungathered.extend(encoded.with_forgotten(class).filter(|bag| *bag != class));
+            found.ungathered.extend(encoded.with_forgotten(class).filter(|bag| *bag != class).map(together));
         }
-        found.at_home.extend(encoded.bags_of(&commits.at_root));
+        found.at_home.extend(encoded.bags_of(&commits.at_root).map(committed));
         for combiner in encoded.combiners() {
             let Restricted { at_home, unmoved, ungathered, .. } = &combiner.written.settled.restricted;
             for (own, written) in
                 [(&mut found.at_home, at_home), (&mut found.unmoved, unmoved), (&mut found.ungathered, ungathered)]
             {
-                let is_restricted = |id| combiner.written.classes_of(id).any(|class| written.contains(&class));
-                own.extend(combiner.partials().filter(|(id, _)| is_restricted(*id)).map(|(_, class)| class));
+                let promise = |id| combiner.written.classes_of(id).find_map(|class| written.get(&class).copied());
+                own.extend(combiner.partials().filter_map(|(id, class)| Some((class, promise(id)?))));
             }
         }
-        found.at_home.extend(encoded.bags_of(&encoded.sensitive_feeders()));
+        found
+            .at_home
+            .extend(encoded.bags_of(&encoded.sensitive_feeders()).map(because(Condition::WatermarkBehindData)));
         found
     }
 }
@@ -140,16 +147,16 @@ impl Encoded {
         self.settled.restricted.state_keys.get(&stream).map_or(&[], Vec::as_slice)
     }
 
-    /// Whether the stream is made at home only. Helpers get it from there.
-    pub(crate) fn is_made_at_home(&self, stream: Id) -> bool {
-        self.settled.restricted.at_home.contains(&stream)
+    /// Returns the promise for which only the root process may compute a stream. Helpers get it from there.
+    pub(crate) fn promise_at_home(&self, stream: Id) -> Option<Condition> {
+        self.settled.restricted.at_home.get(&stream).copied()
     }
 
-    /// Returns whether moving the stream to the demanded place could break a promise.
-    pub(crate) fn could_be_overtaken(&self, demand: &Demand) -> bool {
+    /// Returns the promise that moving the stream to the demanded place could break.
+    pub(crate) fn promise_against_move(&self, demand: &Demand) -> Option<Condition> {
         let Restricted { unmoved, ungathered, .. } = &self.settled.restricted;
         let is_by_key = matches!(demand.place.distribution, Distribution::Hash(_));
-        unmoved.contains(&demand.stream) || !is_by_key && ungathered.contains(&demand.stream)
+        unmoved.get(&demand.stream).or_else(|| ungathered.get(&demand.stream).filter(|_| !is_by_key)).copied()
     }
 
     /// Returns whether a plan moves siblings to a helper that got only one partition. That partitions no state, so it is not valid.

@@ -9,6 +9,7 @@ use super::logs::reached;
 use super::structure::variables;
 use crate::Logical;
 use crate::condition::Condition;
+use crate::order::observers;
 use crate::placement::scan::entries;
 use egg::Id;
 use rustc_hash::FxHashSet;
@@ -38,7 +39,8 @@ pub(super) fn unread_orders(encoded: &Encoded) -> Vec<UnreadOrder> {
         return Vec::new();
     }
     let (readers, is_variable) = (encoded.needed_readers(), variables(program, streams));
-    let unread = hops.into_iter().filter(|hop| !is_variable[hop.index()] && is_unread(encoded, &readers, *hop));
+    let unread =
+        hops.into_iter().filter(|hop| !is_variable[hop.index()] && observers(program, &readers, *hop).is_empty());
     match encoded.conditions.hold(Condition::GapsUnobservable) {
         true => unread.filter_map(|hop| with_free_order(encoded, &readers, hop)).collect(),
         false => unread.map(|hop| UnreadOrder { hop, scan: None }).collect(),
@@ -63,22 +65,6 @@ pub(super) fn single_channels(encoded: &Encoded) -> FxHashSet<(LocationId, Locat
         (is_sequence && !is_free()).then_some((sent.at, streams[hop.index()].at))
     };
     program.operator_ids().filter_map(ends).collect()
-}
-
-/// Returns whether all paths from a stream reach an operator on bags through stateless operators only.
-fn is_unread(encoded: &Encoded, readers: &[Vec<OperatorId>], stream: OperatorId) -> bool {
-    let program = encoded.program();
-    let passes_on = |id: OperatorId| {
-        id == stream
-            || matches!(program.operator(id).op, Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::FlatMap(_))
-    };
-    let takes_bags = |op: &Op| match op {
-        Op::Output { .. } => !program.shows_order(op),
-        Op::Join { until } => until.is_none(),
-        other => matches!(other, Op::Unordered | Op::Union | Op::Unique | Op::CrossProduct | Op::Merge),
-    };
-    let behind = reached([stream], |id| if passes_on(id) { readers[id.index()].clone() } else { Vec::new() });
-    behind.into_iter().all(|id| passes_on(id) || takes_bags(&program.operator(id).op))
 }
 
 /// Follows the stream of `hop` back to an `arrival_order` that could have put any of its elements first.
@@ -127,6 +113,15 @@ impl Encoded {
         let class = |id: OperatorId| self.classes[id.index()].map(|class| self.graph.find(class));
         let unread = self.unread_orders.iter().find(|unread| class(unread.hop) == Some(self.graph.find(received)))?;
         class(self.program().operator(unread.hop).inputs[0])
+    }
+
+    /// Returns whether a network operator may deliver the sequence that it reads in any order.
+    pub(super) fn may_reorder(&self, hop: OperatorId) -> bool {
+        let (program, sent) = (self.program(), self.program().operator(hop).inputs[0]);
+        match program.location(self.streams()[sent.index()].at).kind {
+            LocationKind::Process => self.unread_orders.iter().any(|unread| unread.hop == hop),
+            _ => !self.has_sender_order(hop),
+        }
     }
 
     /// Returns whether a stream must reach its `send` in the order in which each partition of a scan has produced it.

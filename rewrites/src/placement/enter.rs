@@ -4,7 +4,7 @@ use crate::condition::Condition;
 use crate::encode::Encoded;
 use crate::placement::{keys, may_send, operators, within_group_key};
 use crate::rule::{Apply, Demand, Means, Need, Offer, Rule, Strength};
-use crate::{Distribution, HopKind, Key, Logical, Role, Sort};
+use crate::{Distribution, HopKind, Key, Logical, Rejection, Role, Sort};
 use egg::Id;
 use smallvec::smallvec;
 use suki_ir::{LocationId, LocationKind, Order};
@@ -60,6 +60,7 @@ pub(crate) fn arrivals(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     for (id, logical, children) in operators(encoded, demand) {
         let Logical::Hop { from, kind, .. } = logical else { continue };
         if leaves_gaps(encoded, *from, children[0], demand) {
+            encoded.reject(demand, Rejection::Gaps);
             continue;
         }
         let external = matches!(encoded.program().location(*from).kind, LocationKind::External);
@@ -68,6 +69,7 @@ pub(crate) fn arrivals(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
             && !encoded.is_routed(demand.stream)
             && encoded.conditions.hold(Condition::ClientsDoNotChange)
         {
+            encoded.reject(demand, Rejection::FixedAddress);
             continue;
         }
         // An application builds the client library with its own profile.

@@ -33,7 +33,7 @@ use crate::encode::Encoded;
 use crate::facts::StreamFacts;
 use crate::language::{Head, LogicalId};
 use crate::rule::{Demand, Means, Need, Offer};
-use crate::{Distribution, Key, Logical, Place, Role, lineage};
+use crate::{Distribution, Key, Logical, Place, Rejection, Role, lineage};
 use egg::Id;
 use smallvec::smallvec;
 use suki_ir::{Op, Order};
@@ -43,8 +43,9 @@ pub(crate) fn operators<'a>(
     encoded: &'a Encoded,
     demand: &Demand,
 ) -> impl Iterator<Item = (LogicalId, &'a Logical, &'a [Id])> + use<'a> {
-    let is_elsewhere = !matches!(demand.place.role, Role::Home(_)) && encoded.is_made_at_home(demand.stream);
-    let nodes = if is_elsewhere { &[] } else { encoded.graph[demand.stream].nodes.as_slice() };
+    let promise = encoded.promise_at_home(demand.stream).filter(|_| !matches!(demand.place.role, Role::Home(_)));
+    let promise = promise.inspect(|promise| encoded.reject(demand, Rejection::Promise(*promise)));
+    let nodes = if promise.is_some() { &[] } else { encoded.graph[demand.stream].nodes.as_slice() };
     nodes.iter().filter_map(|node| match node.head {
         Head::Logical(id) => Some((id, encoded.graph.analysis.payloads.logical(id), node.children.as_slice())),
         _ => None,
@@ -95,8 +96,12 @@ pub(crate) fn beside_replicas(encoded: &Encoded, demand: &Demand, is: fn(&Logica
 pub(crate) fn moved(encoded: &Encoded, demand: &Demand, gives: impl Fn(Role) -> bool) -> impl Iterator<Item = Offer> {
     let stays =
         encoded.graph[demand.stream].data.stream().stays && encoded.conditions.hold(Condition::OneOracleOneMachine);
-    let stays = stays || encoded.stays_with_log(demand.stream) || encoded.could_be_overtaken(demand);
-    let stays = stays || encoded.is_within_scope(demand) || !encoded.is_transparent(demand.stream);
+    let rejection = || {
+        let promise = encoded.promise_against_move(demand).map(Rejection::Promise);
+        promise.or_else(|| (!encoded.is_transparent(demand.stream)).then_some(Rejection::OpaqueType))
+    };
+    let stays = stays || encoded.stays_with_log(demand.stream) || encoded.is_within_scope(demand);
+    let stays = stays || rejection().inspect(|reason| encoded.reject(demand, *reason)).is_some();
     let (is_sent_in_place, to) = (encoded.is_sent_in_place(demand.stream), demand.place.role);
     let may_give = move |role: Role| !(stays || is_sent_in_place && (role.is_split() || to.is_split())) && gives(role);
     let roles = encoded.roles(to.family()).iter().filter(move |(role, _)| may_give(*role));
@@ -117,6 +122,7 @@ pub fn admissible(encoded: &Encoded, demand: &Demand) -> bool {
     }
     let is_away = !matches!(role, Role::Home(_));
     if facts.timed && is_away && encoded.conditions.hold(Condition::TimerStays) {
+        encoded.reject(demand, Rejection::Timer);
         return false;
     }
     // An operator on bags that has moved to the sender would not keep the order of each partition.
@@ -130,10 +136,13 @@ pub fn admissible(encoded: &Encoded, demand: &Demand) -> bool {
     }
     let is_divisible =
         |tick| !encoded.splits(tick).is_empty() || encoded.is_stateless(tick) || encoded.shared_tick(tick).is_some();
-    let whole_tick = facts.clock.is_none_or(is_divisible) || !encoded.conditions.hold(Condition::TickGroupWhole);
+    if !facts.clock.is_none_or(is_divisible) && encoded.conditions.hold(Condition::TickGroupWhole) {
+        encoded.reject(demand, Rejection::Tick);
+        return false;
+    }
     let by_entry = || *distribution == Distribution::Any && scan::may_scatter(encoded, demand.stream);
     let is_in_order = || order_survives(encoded, facts.order, distribution) || by_entry();
-    whole_tick && *distribution != Distribution::One && is_in_order()
+    *distribution != Distribution::One && is_in_order()
 }
 
 /// The order condition: what a distribution leaves of an order must be what the stream promises.

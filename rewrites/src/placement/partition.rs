@@ -5,7 +5,7 @@ use crate::encode::Encoded;
 use crate::placement::enter::arrivals;
 use crate::placement::{keys, leaves_whole, moved};
 use crate::rule::{Apply, Demand, Offer, Rule, Strength};
-use crate::{Distribution, Key};
+use crate::{Distribution, Key, Rejection};
 use suki_ir::Order;
 
 pub(crate) const RULE: Rule = Rule {
@@ -37,6 +37,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     }
     // The sender computes the key before encoding, and the part needs the key of the decoded element.
     if !encoded.is_routable(demand.stream) {
+        encoded.reject(demand, Rejection::OpaqueType);
         return Vec::new();
     }
     let mut offers = arrivals(encoded, demand);

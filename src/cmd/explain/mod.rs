@@ -54,7 +54,7 @@ fn plan(file: &Path, place: Option<&str>, search: &Search, ui: &Ui) -> Result<St
     let plan = file.plan()?;
     let live = ui.live();
     live.say("evaluating alternatives");
-    let explanation = Explanation::of(&plan, file.name(), place).map_err(|unknown| {
+    let explanation = Explanation::of(&plan, file.name(), &|| file.sources(), place).map_err(|unknown| {
         let known: Vec<&str> = unknown.known.iter().map(String::as_str).collect();
         Problem::could_not_run(unknown.to_string()).help(mend(&unknown.name, "available", &known))
     })?;

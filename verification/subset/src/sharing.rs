@@ -114,19 +114,28 @@ impl<'a> Reader<'a> {
     /// Returns why a `scan` over events has no [`sharing`](Self::sharing): the expression that makes a variant neither keyed nor
     /// global, if all tables are partitioned.
     pub fn why_not_shared(&self, init: &str, step: &str) -> Option<Unknown> {
+        self.why_not_shared_by(init, step, &[])
+    }
+
+    /// Returns the reason of [`why_not_shared`](Self::why_not_shared), given the forms of some `frequent` elements. Their variants are
+    /// blamed for not being keyed.
+    pub fn why_not_shared_by(&self, init: &str, step: &str, frequent: &[Value]) -> Option<Unknown> {
         let items = &self.subset.items;
-        let ((_, events), mut state) = (events(items, &self.element)?, self.subset.state(init, step).ok()?);
+        let ((component, events), mut state) = (events(items, &self.element)?, self.subset.state(init, step).ok()?);
+        let event_of = |form: &Value| component.map_or_else(|| form.clone(), |at| form.field(&at.to_string()));
+        let is_frequent = |name: &str| frequent.iter().any(|form| event_of(form).is(name).as_boolean() == Some(true));
         let tables = state.tables();
         state.share_all_but(&tables.iter().map(String::as_str).collect::<Vec<_>>());
         let first = |step: &Function| {
             let ty = self.argument(&Value::Element, Passed::ByValue, step.parameters.get(1)).ty;
-            events.iter().try_for_each(|(_, event)| {
+            events.iter().try_for_each(|(name, event)| {
                 let (event, mut keyed) = (Typed { value: event.clone(), ty: ty.clone() }, Evaluator::new(items));
                 let as_keyed = keyed.step(step, &state, event.clone());
                 match (as_keyed, Evaluator::new(items).global_step(step, &state, event), keyed.accesses.last()) {
                     (_, Ok(_), _) => Ok(()),
                     (Ok(()), ..) if has_key(items, &keyed.accesses) => Ok(()),
                     (Ok(()), _, Some(access)) => Err(unknown::NO_COMMON_KEY.at(&access.text)),
+                    (Err(why), ..) if is_frequent(name) => Err(why),
                     // A variant that accesses single entries is meant to be frequent, unless it fails in a sweep.
                     (Err(why), Err(as_global), Some(_)) if !as_global.is_within_sweep() => Err(why),
                     (_, Err(why), _) => Err(why),

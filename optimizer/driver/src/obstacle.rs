@@ -1,0 +1,147 @@
+//! The operators that keep the bottleneck of a plan from using more machines.
+
+use crate::unreadable::{BOTTLENECK_LOAD_MIN, barrier_causes, combiner_causes, state_cause};
+use crate::{CheckedPlan, CostedProgram, Options};
+use std::collections::BTreeSet;
+use suki_cost_model::{Bound, KeySpread, role_includes};
+use suki_ir::compare::twins;
+use suki_ir::{Fact, LocationId, OperatorId};
+use suki_optimizer::Objective;
+use suki_optimizer::alternatives::rejections;
+use suki_rewrites::Rejection;
+use suki_rewrites::lineage::Unknown;
+
+/// The rate, relative to that of the busiest operator at the bottleneck, from which an operator counts as busy.
+const BUSY_SHARE_MIN: f64 = 0.1;
+/// The least gain of a plan that scales.
+const GAIN_MIN: f64 = 1.5;
+/// The least gain of a plan that scales, relative to the factor by which its budget exceeds the machines of the source.
+const EFFICIENCY_MIN: f64 = 0.25;
+/// The load of the hottest partition, relative to the mean, from which declared keys count as an obstacle.
+const IMBALANCE_MIN: f64 = 1.5;
+
+/// An operator of the source that limits the throughput of a plan.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Obstacle {
+    /// The operator.
+    pub operator: OperatorId,
+    /// The reason why more machines do not help.
+    pub cause: Cause,
+    /// The expression or condition behind the cause, if an analysis names one.
+    pub detail: Option<Unknown>,
+}
+
+/// The reason why an operator limits throughput.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Cause {
+    /// The placement rules have rejected it.
+    Rejected(Rejection),
+    /// No rule supports it, so the program was not rewritten at all.
+    Unsupported,
+    /// Its `#[in_flight]` limits a cycle.
+    Cycle,
+    /// Its `#[keys]` or `#[hot_key]` leaves one partition with too much work.
+    Skew,
+}
+
+/// Returns whether the gain of a plan is in proportion to its budget.
+pub fn scales(plan: &CheckedPlan) -> bool {
+    let growth = f64::from(plan.outcome().machines_max) / plan.before().machines.max(1) as f64;
+    plan.gain() >= GAIN_MIN.max(growth * EFFICIENCY_MIN)
+}
+
+/// Lists the obstacles at the bottleneck of a plan for throughput, the most fundamental first.
+///
+/// The list is empty if only costs limit the plan, or if it [`scales`] to the end of its budget. This saturates the program
+/// again, but does not search.
+pub fn obstacles(plan: &CheckedPlan) -> Vec<Obstacle> {
+    if plan.goal().objective != Objective::Throughput
+        || !plan.after().throughput_per_s.is_finite()
+        || plan.uses_budget() && scales(plan)
+    {
+        return Vec::new();
+    }
+    let (program, source) = (plan.source(), CostedProgram::source(plan));
+    let plain = |cause| move |operator| Obstacle { operator, cause, detail: None };
+    let with_fact =
+        |is: fn(&Fact) -> bool| program.operator_ids().filter(move |id| program.operator(*id).facts.iter().any(is));
+    if let Some(operator) = suki_rewrites::unsupported(program, &source.streams) {
+        return vec![plain(Cause::Unsupported)(operator)];
+    }
+    match plan.after().bound {
+        Bound::Cycle => with_fact(|fact| matches!(fact, Fact::InFlight(_))).map(plain(Cause::Cycle)).collect(),
+        Bound::Cores => Vec::new(),
+        Bound::Instance | Bound::Network => {
+            let spreads = KeySpread::by_location(program);
+            let is_skewed = |id: &OperatorId| {
+                let at = source.streams[id.index()].at;
+                spreads[at.index()].imbalance(plan.outcome().machines_max) >= IMBALANCE_MIN
+                    && is_at_bottleneck(plan, &program.location(at).name)
+            };
+            let skewed = with_fact(|fact| matches!(fact, Fact::Keys(_) | Fact::HotKey(_))).find(is_skewed);
+            rejected(plan, &source).into_iter().chain(skewed.map(plain(Cause::Skew))).collect()
+        }
+    }
+}
+
+/// Returns whether the bottleneck is the source's location `name`, or one of its helpers.
+pub(crate) fn is_at_bottleneck(plan: &CheckedPlan, name: &str) -> bool {
+    let program = plan.program();
+    let mut there =
+        program.location_ids().filter(|at| role_includes(&plan.after().bottleneck, &program.location(*at).name));
+    there.any(|at| program.location(program.family(at)).name == name)
+}
+
+/// Lists the rejections of the operators that the plan leaves at a bottleneck of one partition.
+fn rejected(plan: &CheckedPlan, source: &CostedProgram<'_>) -> Vec<Obstacle> {
+    let rates = rates_at_bottleneck(plan);
+    let Some(busiest) = rates.iter().flatten().copied().reduce(f64::max) else { return Vec::new() };
+    let Options { profile, target, .. } = plan.options();
+    let found = rejections((plan.source(), profile, target), plan.goal(), &|id| source.rates.of(id).total);
+    let mut found: Vec<(OperatorId, Rejection, f64)> =
+        found.into_iter().flatten().filter_map(|(id, reason)| Some((id, reason, rates[id.index()]?))).collect();
+    let is_busy = |rate: f64| rate >= busiest * BUSY_SHARE_MIN;
+    // A rare stream that cannot leave its process holds the busy operators that compute it.
+    let has_busy = found.iter().any(|(.., rate)| is_busy(*rate));
+    found.retain(|(_, reason, rate)| if has_busy { is_busy(*rate) } else { reason.is_about_channel() });
+    found.sort_by(|one, other| one.1.cmp(&other.1).then(other.2.total_cmp(&one.2)));
+    let mut seen = BTreeSet::new();
+    found.retain(|(id, reason, _)| {
+        let tick = source.streams[id.index()].group();
+        seen.insert((*reason, tick, (tick.is_none() && !reason.is_about_channel()).then_some(*id)))
+    });
+    let (combiners, barriers) = (combiner_causes(plan, source), barrier_causes(plan, source));
+    let obstacle = |(id, reason, _): (OperatorId, Rejection, f64)| {
+        let tick = |id: OperatorId| source.streams[id.index()].group();
+        let is_related =
+            |(other, _): &&(OperatorId, Unknown)| *other == id || tick(id).is_some() && tick(*other) == tick(id);
+        let detail = match reason {
+            Rejection::State => state_cause(plan, source, &barriers, id).map(|detail| (id, detail)),
+            Rejection::Aggregate | Rejection::Tick => combiners.iter().chain(&barriers).find(is_related).cloned(),
+            _ => None,
+        };
+        let (operator, detail) = detail.unzip();
+        Obstacle { operator: operator.unwrap_or(id), cause: Cause::Rejected(reason), detail }
+    };
+    found.into_iter().map(obstacle).collect()
+}
+
+/// Returns for each operator of the source the rate of its elements at a bottleneck of one partition, if it is there.
+fn rates_at_bottleneck(plan: &CheckedPlan) -> Vec<Option<f64>> {
+    let (planned, program) = (CostedProgram::plan(plan), plan.program());
+    let busiest = plan.after().roles.iter().map(|role| role.load).fold(0.0, f64::max);
+    let is_bottleneck = |at: LocationId| {
+        let mut roles = plan.after().roles.iter().filter(|role| {
+            role.parts == 1 && (role.load >= busiest * BOTTLENECK_LOAD_MIN || role.name == plan.after().bottleneck)
+        });
+        roles.any(|role| role_includes(&role.name, &program.location(at).name))
+    };
+    let rate = |id: OperatorId| {
+        let streams = program.operator(id).inputs.iter().copied().chain([id]);
+        let there = streams.filter(|id| is_bottleneck(planned.streams[id.index()].at));
+        there.map(|id| planned.rates.of(id).hottest).reduce(f64::max)
+    };
+    twins(plan.source(), program).forth.into_iter().map(|twin| rate(twin?)).collect()
+}

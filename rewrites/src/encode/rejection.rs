@@ -1,0 +1,161 @@
+//! The reasons for which the placement rules have rejected demands.
+//!
+//! A rule that cannot meet a demand records why, and advice is derived from these records. Demands start at the outputs, so one
+//! rejection can hide others further upstream. [`Encoded::rejections`] therefore also asks for each remaining stream at partitions.
+
+use super::Encoded;
+use crate::condition::Condition;
+use crate::order::observers;
+use crate::placement::{admissible, operators};
+use crate::rule::{Apply, Demand, Means, Need, Rule, rules};
+use crate::space::{Site, Space};
+use crate::{Distribution, Logical, Sorts, barrier};
+use egg::Id;
+use rustc_hash::FxHashSet;
+use suki_ir::{Kind, Op, OperatorId, Order, Shape};
+
+/// A reason why an operator cannot run on partitions, or why its results cannot leave their process.
+///
+/// The reasons are ordered. An earlier one must be removed before the removal of a later one can help.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Rejection {
+    /// The rule needs a closure that the program does not have, and the program is already compiled.
+    NewClosure,
+    /// The state of an unkeyed `scan` cannot be divided.
+    State,
+    /// The operator computes one result from all of its input.
+    Aggregate,
+    /// The stream depends on a timer, which stays at the root process.
+    Timer,
+    /// The operators of its tick cannot be partitioned together.
+    Tick,
+    /// Its key cannot be hashed.
+    Key,
+    /// Its key has too few values to spread the work.
+    FewKeys,
+    /// Another operator reads its results as one sequence.
+    Order {
+        /// That operator.
+        observer: OperatorId,
+    },
+    /// It receives a sequence, of which a crash of the sender must leave a prefix.
+    Gaps,
+    /// Its clients send to one address.
+    FixedAddress,
+    /// Its elements may not survive encoding, or their type is not known.
+    OpaqueType,
+    /// Moving the stream could break this guarantee of plans.
+    Promise(Condition),
+}
+
+impl Rejection {
+    /// Returns the conditions of the rules that lead to it.
+    pub fn conditions(self) -> Vec<Condition> {
+        match self {
+            Rejection::NewClosure | Rejection::FewKeys => Vec::new(),
+            Rejection::State => vec![Condition::KeyDetermined],
+            Rejection::Aggregate => vec![Condition::OneOracleOneMachine],
+            Rejection::Timer => vec![Condition::TimerStays],
+            Rejection::Tick => vec![Condition::TickGroupWhole],
+            Rejection::Key => vec![Condition::CanonicalKey],
+            Rejection::Order { .. } => vec![Condition::OrderOnWire],
+            Rejection::Gaps => vec![Condition::GapsUnobservable],
+            Rejection::FixedAddress => vec![Condition::ClientsDoNotChange],
+            Rejection::OpaqueType => vec![Condition::ClosedTypes, Condition::TransparentTypes],
+            Rejection::Promise(condition) => vec![condition],
+        }
+    }
+
+    /// Returns whether it restricts the channels of a stream, wherever that is computed.
+    pub fn is_about_channel(self) -> bool {
+        matches!(self, Rejection::Order { .. } | Rejection::OpaqueType | Rejection::Promise(_))
+    }
+}
+
+impl Encoded {
+    /// Records why a rule does not meet `demand`.
+    pub(crate) fn reject(&self, demand: &Demand, reason: Rejection) {
+        self.rejected.borrow_mut().insert((demand.stream, reason));
+    }
+
+    /// Lists the operators of the source that the rules have restricted, each with its foremost reason.
+    ///
+    /// `space` is the result of saturating this program, and `rate` is as for [`barrier::find`]. The operators of epochs and loops
+    /// have their own rules, and are left out.
+    pub fn rejections(&self, space: &Space, rate: &dyn Fn(OperatorId) -> f64) -> Vec<(OperatorId, Rejection)> {
+        let (program, readers) = (self.program(), self.needed_readers());
+        let outside = || program.operator_ids().filter(|id| !self.is_inside[id.index()] && self.is_needed(*id));
+        outside().flat_map(|id| self.classes_of(id)).for_each(|stream| self.probe(stream));
+        let partitioned: FxHashSet<Id> = space.sites.iter().filter(is_partitioned).map(|site| site.stream).collect();
+        let mut recorded: Vec<(Id, Rejection)> = self.rejected.borrow().iter().copied().collect();
+        // A rule may reject one key, and accept another.
+        recorded.retain(|(stream, reason)| reason.is_about_channel() || !partitioned.contains(stream));
+        recorded.sort_unstable();
+        let recorded_for = |stream: Id| {
+            let first = recorded.partition_point(|(other, _)| *other < stream);
+            recorded[first..].iter().take_while(move |(other, _)| *other == stream).map(|(_, reason)| *reason)
+        };
+        let is_keyed_state = |id: OperatorId| match program.operator(id).op.kind() {
+            Kind::Keyed => true,
+            Kind::Ordered | Kind::Aggregate => {
+                matches!(self.streams()[id.index()].shape, Shape::Keyed | Shape::RunningKeyed)
+            }
+            _ => false,
+        };
+        let foremost = |id: OperatorId| {
+            let order = self.order_observer(&readers, id).map(|observer| Rejection::Order { observer });
+            let applies = |reason: &Rejection| match reason {
+                // A barrier can share this state. Its rare events or its results have the real reason.
+                Rejection::State if self.classes_of(id).any(|stream| self.shared_scan(stream).is_some()) => false,
+                Rejection::State => order.is_none() || !barrier::needs_only_bag(program, self.streams(), rate, id),
+                // Outside ticks, the events of a timer only pass on to some state, which has its own reason.
+                Rejection::Timer => self.streams()[id.index()].group().is_some() || is_keyed_state(id),
+                Rejection::FewKeys => is_keyed_state(id),
+                _ => true,
+            };
+            Some((id, self.classes_of(id).flat_map(recorded_for).filter(applies).chain(order).min()?))
+        };
+        outside().filter_map(foremost).collect()
+    }
+
+    /// Demands a stream at partitions, and records a reason if no rule runs its stateful operator there.
+    fn probe(&self, stream: Id) {
+        let mut roles = self.roles(self.graph[stream].data.stream().family).iter();
+        let Some((_, place)) = roles.find(|(role, _)| role.is_split()) else { return };
+        let demand = self.demand(Need { place: *place, stream });
+        admissible(self, &demand);
+        let reason = operators(self, &demand).find_map(|(_, logical, _)| match logical {
+            Logical::Scan { keyed: false, .. } => Some(Rejection::State),
+            Logical::Scan { .. } | Logical::Keyed(_) => Some(Rejection::Key),
+            Logical::Whole(_) | Logical::Deal { .. } => Some(Rejection::Aggregate),
+            _ => None,
+        });
+        let sorts: Sorts = operators(self, &demand).map(|(_, logical, _)| logical.sort()).collect();
+        let offers = |rule: &Rule| matches!(rule.apply, Apply::Placement(apply) if !apply(self, &demand).is_empty());
+        let mut for_operator = rules().iter().filter(|rule| !rule.armed_by.is_empty() && rule.is_armed_by(sorts));
+        if let Some(reason) = reason.filter(|_| !for_operator.any(offers)) {
+            self.reject(&demand, reason);
+        }
+    }
+
+    /// Returns the first operator that needs the results of `id` from one instance, because it reads their order.
+    fn order_observer(&self, readers: &[Vec<OperatorId>], id: OperatorId) -> Option<OperatorId> {
+        let (stream, op) = (&self.streams()[id.index()], |id: OperatorId| &self.program().operator(id).op);
+        if stream.order != Order::Total || stream.group().is_some() || stream.shape.is_running() {
+            return None;
+        }
+        observers(self.program(), readers, id).into_iter().find(|observer| match op(*observer) {
+            // These need only the order of each key, which every operator but a `scan` can give them at their partitions.
+            Op::Scan { .. } | Op::KeyBy(_) => matches!(op(id), Op::Scan { .. }),
+            other => other.kind() != Kind::Hop || !self.may_reorder(*observer),
+        })
+    }
+}
+
+/// Returns whether some plan can compute or receive the stream of a site in parts.
+fn is_partitioned(site: &&Site) -> bool {
+    site.place.role.is_split()
+        && site.place.distribution != Distribution::Replicated
+        && site.choices.iter().any(|choice| matches!(choice.means, Means::Execute(_) | Means::Enter(_)))
+}

@@ -1,0 +1,223 @@
+//! The obstacles of a plan in words: where each one is, its cause, and a change that removes it.
+
+use super::{obstacles, words};
+use serde::Serialize;
+use std::cell::LazyCell;
+use std::fmt;
+use suki_cost_model::Bound;
+use suki_driver::explain::{self, Cause};
+use suki_driver::{CheckedPlan, CostedProgram};
+use suki_ir::compare::twins;
+use suki_ir::connectors::written_name;
+use suki_ir::view::Picture;
+use suki_ir::{Kind, Op, OperatorId, Sources};
+use suki_optimizer::{Objective, Stop};
+use suki_rewrites::Rejection;
+use suki_rewrites::condition::Condition;
+use suki_rewrites::lineage::Unknown;
+
+/// A reason why a plan does not gain from more machines.
+#[derive(Debug, Serialize)]
+pub struct Limit {
+    /// The file of the operator. Null if no operator is the cause, or if the program is written in Rust.
+    pub file: Option<String>,
+    /// The line of the operator in that file, from 1.
+    pub line: Option<usize>,
+    /// The cause, which names the operator and its statement.
+    pub cause: String,
+    /// A change that the author can make. It has not been planned, so it has no gain.
+    pub fix: String,
+}
+
+impl fmt::Display for Limit {
+    /// Writes the place and the cause.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.file.as_ref().zip(self.line) {
+            Some((file, line)) => write!(f, "{file}:{line}: {}", self.cause),
+            None => f.write_str(&self.cause),
+        }
+    }
+}
+
+impl Limit {
+    /// Returns whether a plan leaves most of its budget unused, or gains little.
+    pub fn is_worth_showing(plan: &CheckedPlan) -> bool {
+        has_spare_budget(plan) || !explain::scales(plan)
+    }
+
+    /// Lists the limits of a plan, the most fundamental first. `sources` reads the files of its program.
+    ///
+    /// A plan for throughput that leaves most of its budget unused has at least one, unless its throughput is unbounded.
+    pub fn all(plan: &CheckedPlan, sources: &dyn Fn() -> Option<Sources>) -> Vec<Limit> {
+        let writer =
+            LazyCell::new(|| Writer { plan, sources: sources(), picture: CostedProgram::source(plan).picture() });
+        let mut found: Vec<Limit> = explain::obstacles(plan).into_iter().map(|it| writer.obstacle(it)).collect();
+        let is_for_throughput = plan.goal().objective == Objective::Throughput;
+        if found.is_empty() && has_spare_budget(plan) && is_for_throughput && plan.after().throughput_per_s.is_finite()
+        {
+            found.push(writer.cost());
+        }
+        found
+    }
+}
+
+fn has_spare_budget(plan: &CheckedPlan) -> bool {
+    plan.after().machines * 2 < u64::from(plan.outcome().machines_max)
+}
+
+struct Writer<'a> {
+    plan: &'a CheckedPlan,
+    sources: Option<Sources>,
+    picture: Picture,
+}
+
+impl Writer<'_> {
+    fn op(&self, id: OperatorId) -> &Op {
+        &self.plan.source().operator(id).op
+    }
+
+    /// Names an operator and its statement.
+    fn named(&self, id: OperatorId) -> String {
+        let title = &self.picture.cards[self.picture.card_of[id.index()]].title;
+        match self.op(id) {
+            Op::Output { .. } => format!("`{title}`"),
+            op => format!("`{}` in `{title}`", written_name(op)),
+        }
+    }
+
+    fn at(&self, id: Option<OperatorId>, cause: String, fix: impl Into<String>) -> Limit {
+        let place = self
+            .sources
+            .as_ref()
+            .zip(id)
+            .and_then(|(sources, id)| sources.locate(self.plan.source().operator(id).span));
+        let line_of = |text: &str, byte: usize| 1 + text.bytes().take(byte).filter(|byte| *byte == b'\n').count();
+        let (file, line) =
+            place.map(|(file, span)| (file.name.clone(), line_of(&file.text, span.start as usize))).unzip();
+        Limit { file, line, cause, fix: fix.into() }
+    }
+
+    fn obstacle(&self, explain::Obstacle { operator, cause, detail, .. }: explain::Obstacle) -> Limit {
+        let (named, id) = (self.named(operator), Some(operator));
+        if let Some(Unknown { expression, reason, fix }) = detail {
+            let subject =
+                if expression == self.op(operator).name() { String::new() } else { format!(": `{expression}`") };
+            return self.at(id, format!("{named}{subject} {reason}"), fix);
+        }
+        let (reason, fix) = match cause {
+            Cause::Rejected(Rejection::Order { observer }) => return self.order(operator, observer),
+            Cause::Rejected(Rejection::OpaqueType) => return self.opaque(operator),
+            Cause::Rejected(Rejection::Promise(condition)) => {
+                let (promise, fix) = words::condition(condition);
+                return self.at(id, format!("{named} stays in one process, so that {promise}"), fix);
+            }
+            Cause::Rejected(Rejection::Aggregate) if matches!(self.op(operator), Op::Deal { .. }) => {
+                ("chooses all members at one instance", "compute the member from the element in a `map` instead")
+            }
+            cause => in_words(cause),
+        };
+        self.at(id, format!("{named} {reason}"), fix)
+    }
+
+    fn order(&self, stream: OperatorId, observer: OperatorId) -> Limit {
+        const BY_KEY: &str = "use `key_by` before `arrival_order` if only the order of each key matters";
+        let op = self.op(observer);
+        let discard = format!("add `.unordered()` before `{}`", written_name(op));
+        let (verb, fix) = match op.kind() {
+            Kind::Sink => ("shows", format!("{discard} if clients do not rely on that order")),
+            Kind::Hop => ("sends", format!("{discard} if neither order nor gaps after a crash matter, or {BY_KEY}")),
+            Kind::Ordered => ("reads", BY_KEY.to_string()),
+            _ => ("reads", format!("{discard} if that order does not matter")),
+        };
+        let cause = format!("{} {verb} the results of {} as one sequence", self.named(observer), self.named(stream));
+        self.at(Some(observer), cause, fix)
+    }
+
+    fn opaque(&self, id: OperatorId) -> Limit {
+        let (program, named) = (self.plan.source(), self.named(id));
+        let (cause, fix) = obstacles::opaque_types(program, self.plan.goal().keeps_closures).unwrap_or_else(|| {
+            let general = || words::condition(Condition::ClosedTypes).1.to_string();
+            ("their type is not known".into(), obstacles::annotations(program).unwrap_or_else(general))
+        });
+        self.at(Some(id), format!("{named} has results that a plan cannot send: {cause}"), fix)
+    }
+
+    /// Describes a bottleneck at which no rule was rejected.
+    fn cost(&self) -> Limit {
+        let (plan, goal) = (self.plan, self.plan.goal());
+        let general = |cause: &str, fix| self.at(None, cause.into(), fix);
+        match plan.outcome().extraction.stop {
+            Stop::Time => return general("the search reached its time limit", "raise `--time-limit`"),
+            Stop::Refused => return general("the checker rejected all other plans", "report this bug in suki-opt"),
+            _ if plan.after().bound == Bound::Cores => {
+                return general("all cores of the target are busy", "plan for several machines with `--target`");
+            }
+            _ if goal.latency_ns_max.is_some() || goal.price_per_hour_max.is_some() => {
+                let cause = "no faster plan was found within the limit on latency or price";
+                return general(cause, "raise `--max-latency` or `--max-price`");
+            }
+            _ => {}
+        }
+        let (costed, back) = (CostedProgram::plan(plan), twins(plan.source(), plan.program()).back);
+        // An operator that the plan has added stands for the stream that it reads.
+        let costliest = explain::costliest_operator(plan, &costed).map(|(id, _)| id);
+        let inputs = std::iter::successors(costliest, |id| plan.program().operator(*id).inputs.first().copied());
+        let written = inputs.take(back.len()).find_map(|id| back[id.index()]);
+        let named = written.map_or_else(|| format!("`{}`", plan.after().bottleneck), |id| self.named(id));
+        let cause = format!("{named} limits throughput, and spreading it further is not predicted to pay");
+        self.at(written, cause, "send fewer or smaller elements through it, and check its `#[rate]` and `#[cost_ns]`")
+    }
+}
+
+/// Returns a cause as a predicate of its operator, and a fix.
+fn in_words(cause: Cause) -> (&'static str, &'static str) {
+    match cause {
+        Cause::Rejected(Rejection::NewClosure) => (
+            "needs a new closure to be partitioned, which a program in Rust cannot get",
+            "let all rare variants emit their results inside sweeps, or all outside them",
+        ),
+        Cause::Rejected(Rejection::State) => (
+            "has one state for all of its elements",
+            "keep one state per key, in a map or with `key_by` before `arrival_order`",
+        ),
+        Cause::Rejected(Rejection::Aggregate) => (
+            "computes one result from all of its input",
+            "keep one result per key, as a keyed aggregate or `scan` does",
+        ),
+        Cause::Rejected(Rejection::Timer) => (
+            "depends on a timer, which stays at the root process",
+            "handle requests in a tick or `scan` that does not read the timer",
+        ),
+        Cause::Rejected(Rejection::Tick) => (
+            "is in a tick whose operators have no common partitioning key",
+            "give all state of the tick one key, and move work that needs no atomicity out of it",
+        ),
+        Cause::Rejected(Rejection::Key) => {
+            ("has a key that is not known to hash consistently", words::condition(Condition::CanonicalKey).1)
+        }
+        Cause::Rejected(Rejection::FewKeys) => {
+            ("has a key with too few values to spread its work", "add a field with many values to the key")
+        }
+        Cause::Rejected(Rejection::Gaps) => (
+            "delivers a sequence to one process, because a crash of the sender must leave no gaps",
+            "use `key_by` before the sequence is ordered, or add `.unordered()` before it is sent",
+        ),
+        Cause::Rejected(Rejection::FixedAddress) => (
+            "receives all requests at one address",
+            "remove `#[fixed_address]` or `--fixed-addresses`, if clients may choose the instance by a key",
+        ),
+        Cause::Unsupported => (
+            "is in a loop that no rule supports, so the program stays as written",
+            "feed its elements back through a `send`, even to the same location",
+        ),
+        Cause::Cycle => (
+            "is on a cycle that `#[in_flight]` limits, so its round trip bounds throughput",
+            "allow more elements in flight, or handle more requests in each round",
+        ),
+        Cause::Skew => (
+            "declares few keys or a hot key, so one partition gets much of the work",
+            "use a finer key, or split the hot key into several",
+        ),
+        _ => ("cannot be partitioned", "move work that does not depend on it to another location"),
+    }
+}

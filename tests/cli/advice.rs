@@ -1,0 +1,172 @@
+//! The advice of the summary: it names the line that limits a plan, and following it removes that limit.
+
+use crate::support::{scratch, suki_opt};
+use serde_json::Value;
+
+/// A table by key. Tests put an obstacle in place of a part of it.
+const TABLE: &str = r#"use std::collections::BTreeMap;
+process server; process archive; external clients;
+let requests = clients.input::<u64>("requests").send(server);
+let replies: (ClientId, u64) = requests.arrival_order()
+    .scan(|| (0u64, BTreeMap::<u64, u64>::new()), |state, (client, key), out| {
+        *state.1.entry(key).or_insert(0) += 1;
+        out.push((client, state.1[&key]));
+    });
+clients.output("replies", replies.unordered());
+"#;
+
+/// A limit that rare events change, which only a barrier can share.
+const QUOTA: &str = include_str!("../../optimizer/tests/programs/quota.ir");
+
+fn summary(name: &str, text: &str, flags: &[&str]) -> String {
+    let file = scratch(&format!("advice_{name}.ir"), text).display().to_string();
+    let run = suki_opt(&[&[file.as_str()], flags].concat());
+    assert_eq!(run.code, 0, "{}", run.stderr);
+    run.stdout
+}
+
+fn report(name: &str, text: &str) -> Value {
+    serde_json::from_str(&summary(name, text, &["--message-format", "json"])).expect("it is JSON")
+}
+
+/// Checks that `text` gains much, and that the summary blames the line with `blamed` once `old` is replaced by `new`.
+#[track_caller]
+fn check(name: &str, text: &str, [old, new]: [&str; 2], blamed: &str, [cause, fix]: [&str; 2]) {
+    let free = report(name, text);
+    assert!(free["gain"].as_f64() > Some(8.0) && free["obstacle"].is_null(), "{free}");
+    let text = text.replace(old, new);
+    let obstacle = &report(name, &text)["obstacle"];
+    let line = text.lines().position(|line| line.contains(blamed)).map(|index| index as u64 + 1);
+    assert_eq!(obstacle["line"].as_u64(), line, "{obstacle}");
+    let has = |field: &str, words: &str| obstacle[field].as_str().is_some_and(|text| text.contains(words));
+    assert!(has("file", name) && has("cause", cause) && has("fix", fix), "{obstacle}");
+}
+
+#[test]
+fn a_shared_counter_is_blamed_on_its_scan() {
+    let change = ["out.push", "state.0 += 1; out.push"];
+    check("counter", TABLE, change, ".scan(", ["`state.0` may change a value", "in each entry"]);
+}
+
+#[test]
+fn a_key_that_differs_between_accesses_is_blamed() {
+    let change = ["state.1[&key]", "state.1[&(key / 2)]"];
+    check("keys", TABLE, change, ".scan(", ["key", "the same field"]);
+}
+
+#[test]
+fn an_order_is_blamed_on_the_operator_that_observes_it() {
+    let sent = "let twice = replies.unordered().flat_map(|reply| [reply, reply]);
+        let archived = twice.send(archive).filter(|(_, count)| *count > 99);";
+    let text = TABLE.replace(r#"clients.output("replies", replies.unordered());"#, sent)
+        + r#"clients.output("busy", archived);"#;
+    let words = ["`send` in `archived` sends the results of", "`.unordered()` before `send`"];
+    check("sent", &text, ["replies.unordered()", "replies"], "let archived", words);
+}
+
+#[test]
+fn a_counter_is_blamed_before_the_table_that_its_variant_uses() {
+    let change = ["let used =", "meter.limit += 1; let used ="];
+    check("first", QUOTA, change, ".scan(", ["`meter.limit` may change a value", "in each entry"]);
+}
+
+#[test]
+fn a_timer_is_not_blamed_where_a_barrier_could_handle_it() {
+    let text = QUOTA.replace(
+        r#"clients.input::<u64>("limits").send(meter).map(|(_, limit)| Event::Limit(limit))"#,
+        "meter.interval(1s).map(|_| Event::Limit(9))",
+    );
+    let text = text.replace(r#"drive("limits", |i, rng| rng.below(9));"#, "");
+    check("timer", &text, [".unordered()", ""], "output(", ["shows the results of `scan`", "`.unordered()`"]);
+}
+
+/// The shared limit is no obstacle, because a barrier handles it.
+#[test]
+fn an_order_is_blamed_in_place_of_shared_state() {
+    check(
+        "quota",
+        QUOTA,
+        [".unordered()", ""],
+        "output(",
+        ["shows the results of `scan`", "`.unordered()` before `output`"],
+    );
+}
+
+#[test]
+fn the_state_is_blamed_before_the_order() {
+    let text = QUOTA.replace(".unordered()", "").replace("*used += 1;", "*used += 1; meter.limit += 1;");
+    let obstacle = &report("both", &text)["obstacle"];
+    assert!(obstacle["cause"].as_str().is_some_and(|cause| cause.contains("meter.limit")), "{obstacle}");
+}
+
+#[test]
+fn a_fixed_address_is_blamed() {
+    let change = ["let requests", "#[fixed_address] let requests"];
+    check("address", TABLE, change, "let requests", ["at one address", "remove `#[fixed_address]`"]);
+}
+
+#[test]
+fn a_hot_key_is_blamed() {
+    let change = ["let requests", "#[hot_key(0.4)] let requests"];
+    check("hot", TABLE, change, "let requests", ["hot key", "finer key"]);
+}
+
+#[test]
+fn a_key_with_two_values_is_blamed() {
+    let keyed = r#"process server; external clients;
+        let requests = clients.input::<(u64, bool)>("requests").send(server).key_by(|(_, request)| request.0).arrival_order()
+            .scan(|| 0u64, |count, (client, _), out| { *count += 1; out.push((client, *count)); });
+        clients.output("replies", requests.values());"#;
+    check("few", keyed, ["request.0", "request.1"], ".scan(", ["too few values", "many values"]);
+}
+
+#[test]
+fn the_page_has_all_words_of_the_advice() {
+    let text = QUOTA.replace(".unordered()", "");
+    let (report, page) = (report("page", &text), summary("page", &text, &[]));
+    let joined = page.split_whitespace().collect::<Vec<_>>().join(" ");
+    let (obstacle, step) = (&report["obstacle"], &report["refused"]);
+    for words in [&obstacle["cause"], &obstacle["fix"], &step["how"], &step["words"]] {
+        assert!(words.as_str().is_some_and(|words| joined.contains(words)), "{words} is missing in\n{page}");
+    }
+}
+
+#[test]
+fn no_gain_is_promised_for_a_lifted_condition() {
+    let text = std::fs::read_to_string(crate::support::root().join("examples/total_order.ir")).expect("it is there");
+    let report = report("total_order", &text);
+    assert!(report["refused"].is_null() && report["obstacle"]["line"].is_u64(), "{report}");
+}
+
+#[test]
+fn optimal_is_qualified() {
+    let page = summary("optimal", TABLE, &["--max-machines", "2"]);
+    assert!(page.contains("optimal under these rules"), "{page}");
+}
+
+#[test]
+fn a_program_without_an_egraph_is_not_called_saturated() {
+    let text = r#"process server; external clients; tick round at server;
+        let largest = clients.input::<u64>("numbers").send(server).batch(round).max().all_ticks();
+        clients.output("again", largest.batch(round).all_ticks());"#;
+    let page = summary("loop", text, &[]);
+    assert!(!page.contains("saturated") && !page.contains("optimal"), "{page}");
+    assert!(page.contains("advice_loop.ir:3:") && page.contains("help"), "{page}");
+}
+
+/// One search predicts both figures, although each belongs to another budget.
+#[test]
+fn other_budgets_are_predicted_as_they_are_planned() {
+    let json = |args: &[&str]| -> Value {
+        serde_json::from_str(&suki_opt(&[args, &["--message-format", "json"]].concat()).stdout).expect("it is JSON")
+    };
+    for file in ["examples/voting.ir", "optimizer/tests/programs/quota.ir"] {
+        let planned = |budget: u64| json(&[file, "--max-machines", &budget.to_string()])["after"].take();
+        let explained = json(&["explain", file, "--max-machines", "10"]);
+        let fewer = planned(planned(10)["machines"].as_u64().expect("it is a number") - 1);
+        assert_eq!(explained["runner_up"]["per_s"], fewer["throughput_per_s"], "{file}");
+        let mut changes = explained["more"].as_array().into_iter().flatten();
+        let more = changes.find(|it| it["change"] == "machines").expect("more machines help");
+        assert_eq!(more["throughput_per_s"], planned(20)["throughput_per_s"], "{file}");
+    }
+}
