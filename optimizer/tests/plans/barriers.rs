@@ -91,6 +91,52 @@ fn senders_filter_the_events_of_a_barrier() {
     crate::composition::forged(text, ["Some(Event::Read(", "Some(Event::Write("], "may change the shared state");
 }
 
+/// Returns a program whose `site` sends rare results of a `scan` with shared state to a console, which applies `reader` to them.
+fn alarms(site: &str, input: &str, reader: &str) -> String {
+    format!(
+        r#"enum Event {{ Reading(u64, u64), Limit(u64) }} {site}; process console; external clients;
+        let readings = clients.input::<(u64, u64)>("readings").{input}(site).map(|(_, (key, n))| Event::Reading(key, n));
+        #[rate(0.00001)] let limits = clients.input::<u64>("limits").{input}(site).map(|(_, n)| Event::Limit(n));
+        #[rate(0.001)] let alarms: u64 = readings.union(limits).arrival_order()
+            .scan(|| (9u64, std::collections::BTreeMap::<u64, u64>::new()), |state, event, out| match event {{
+                Event::Limit(n) => state.0 = n,
+                Event::Reading(key, n) => if state.1.insert(key, n).is_some_and(|old| old > state.0) {{ out.push(key); }},
+            }});
+        clients.output("alarms", alarms.send(console){reader}.map(|alarm| (ClientId::new(0), alarm)).unordered());"#
+    )
+}
+
+const NUMBERED: &str = ".arrival_order().enumerate()";
+
+#[test]
+fn members_send_results_whose_order_is_not_read() {
+    for reader in ["", ".unique()", &format!(".unordered(){NUMBERED}")] {
+        assert_gains(&alarms("cluster site[2]", "broadcast", reader), 6.0);
+    }
+}
+
+#[test]
+fn members_answer_an_output_that_is_observed_as_a_bag() {
+    let text = alarms("cluster site[2]", "broadcast", "").replace(".send(console)", "").replace(".unordered()", "");
+    assert!(!has_barrier(&planned(&text, false).plan));
+    assert_gains(&format!(r#"{text} workload {{ observe("alarms", bag); }}"#), 6.0);
+}
+
+#[test]
+fn results_whose_order_a_receiver_reads_get_no_barrier() {
+    assert!(
+        !is_offered(&alarms("cluster site[2]", "broadcast", NUMBERED)),
+        "each member's alarms are numbered in order"
+    );
+    assert!(!is_offered(&alarms("process site", "send", "")), "a crash of a process must leave a prefix");
+    let text = alarms("cluster site[2]", "broadcast", &format!(".unordered(){NUMBERED}"));
+    crate::composition::forged(
+        &text,
+        [".unordered()", ".filter(|_| true)"],
+        "order of its events or results is observable",
+    );
+}
+
 #[test]
 fn frequent_changes_get_no_barrier() {
     assert!(!has_barrier(&planned(&program("quota").replace("0.0001", "0.9"), false).plan));

@@ -3,11 +3,12 @@
 use super::{Finder, Obstacle, require};
 use crate::encode::Encoded;
 use crate::lineage::{Entries, Memo};
+use crate::order::observers;
 use crate::rule::{Demand, Need};
 use crate::{Distribution, Rejection};
 use std::rc::Rc;
 use suki_ir::barrier::is_announcement;
-use suki_ir::{Closure, Kind, Op, OperatorId, Program, Shape, Span, Stream};
+use suki_ir::{Closure, Kind, LocationKind, Op, OperatorId, Program, Shape, Span, Stream};
 use suki_subset::{Passed, Sharing, Value};
 
 /// A `scan` whose partitions can share a part of its state.
@@ -132,19 +133,14 @@ impl Finder<'_> {
     }
 
     /// Returns whether the order of a stream is discarded before anything can observe it.
+    ///
+    /// A channel from a cluster member discards it too, unless a state behind it depends on the order of each sender. Unlike a
+    /// process, a member promises no prefix of its elements after a crash.
     fn is_read_as_bag(&self, id: OperatorId) -> bool {
-        let mut open = self.readers[id.index()].clone();
-        while let Some(reader) = open.pop() {
-            match self.op(reader) {
-                Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::FlatMap(_) => {
-                    open.extend(&self.readers[reader.index()])
-                }
-                Op::Unordered | Op::Union | Op::Unique | Op::Join { until: None } => {}
-                op @ Op::Output { .. } if !self.program.shows_order(op) => {}
-                _ => return false,
-            }
-        }
-        true
+        let is_member = matches!(self.program.location(self.streams[id.index()].at).kind, LocationKind::Cluster { .. });
+        observers(self.program, &self.readers, id).into_iter().all(|observer| {
+            is_member && self.op(observer).kind() == Kind::Hop && !self.delivery().by_sender[observer.index()]
+        })
     }
 }
 

@@ -158,17 +158,21 @@ pub(super) fn shared(types: &mut FxHashSet<Rc<Ty>>, ty: Ty) -> Rc<Ty> {
     })
 }
 
-/// Whether a scan whose state can be cut makes the stream, with nothing but stateless operators since.
+/// Returns whether a scan whose state may be partitioned or shared makes the stream, with nothing but stateless operators since.
 pub(super) fn is_made_by_entry(context: &Context, mut id: OperatorId) -> bool {
     for _ in 0..context.program.operators.len() {
         let operator = context.program.operator(id);
         match (&operator.op, operator.inputs.first()) {
             (Op::Scan { init, step }, Some(input)) => {
-                return !context
-                    .lineage
-                    .table_keys(init, step, &context.streams[input.index()].element)
-                    .keys
-                    .is_empty();
+                let ordered = context.program.operator(*input);
+                let may_share =
+                    ordered.op == Op::ArrivalOrder && context.program.operator(ordered.inputs[0]).op == Op::Union;
+                return may_share
+                    || !context
+                        .lineage
+                        .table_keys(init, step, &context.streams[input.index()].element)
+                        .keys
+                        .is_empty();
             }
             (op, Some(input)) if op.kind() == Kind::Stateless && *op != Op::Union => id = *input,
             _ => return false,

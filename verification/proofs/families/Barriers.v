@@ -1,5 +1,5 @@
 (** Barriers: every partition has a copy of a shared state, and the entries of its own keys. *)
-From Coq Require Import List Arith Lia.
+From Coq Require Import List Arith Lia Permutation.
 Import ListNotations.
 
 (** A rare event computes the shared state from itself, and changes each entry by itself. A frequent event reads the shared
@@ -81,6 +81,16 @@ Theorem no_stale_read n reached stable first second :
 Proof.
   intros (L & M) (_ & _ & _ & R) (P & B & _) T.
   pose proof (L _ (S (version second)) P). pose proof (M (S (version second)) (version first)). lia.
+Qed.
+
+(** A cluster member sends its results to a receiver that reads a bag, and a crash may lose any of them. Whatever arrives of the
+    partitions' results, in whichever order, can therefore arrive of the source's sequence. *)
+Theorem member_results_as_bag {A} (written planned : list A) (arrives : A -> bool) :
+  Permutation planned written -> Permutation (filter arrives planned) (filter arrives written).
+Proof.
+  induction 1; simpl; eauto using Permutation.
+  - destruct (arrives x); auto.
+  - destruct (arrives x), (arrives y); auto using perm_swap.
 Qed.
 
 (** A fold with an empty step has the same value at every partition, whichever elements it gets. *)

@@ -3,10 +3,12 @@
 mod tick;
 
 use super::Placing;
+use super::delivery::read_in_order;
 use crate::barrier::{Barrier, Emitters, RULE};
 use crate::encode::View;
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
-use suki_ir::{Closure, Kind, Op, OperatorId, Shape};
+use suki_ir::{Closure, Kind, LocationKind, Op, OperatorId, Shape};
 use suki_rewrites::Distribution;
 use suki_subset::{Passed, Sharing, Value};
 
@@ -36,7 +38,7 @@ impl Placing<'_> {
         let mut covered = match barrier.held.first_key_value() {
             Some((scan, emitters)) if self.op(*scan).kind() != Kind::Boundary && barrier.held.len() == 1 => {
                 require(barrier.sources.len() == 1, "a scan has one stream of rare events")?;
-                self.shared_scan(&readers, *scan, barrier.sources[0], (*emitters, barrier.unmuted.as_ref()))?
+                self.shared_scan((logic, &readers), *scan, barrier.sources[0], (*emitters, barrier.unmuted.as_ref()))?
             }
             _ if barrier.unmuted.is_some() => return Err("a tick cannot mute only some events".into()),
             _ => self.shared_tick(logic, &readers, barrier)?,
@@ -55,7 +57,7 @@ impl Placing<'_> {
 
     fn shared_scan(
         &self,
-        readers: &[Vec<OperatorId>],
+        (logic, readers): (&View<'_>, &[Vec<OperatorId>]),
         scan: OperatorId,
         events: OperatorId,
         emitters: (Emitters, Option<&Closure>),
@@ -68,7 +70,7 @@ impl Placing<'_> {
             *self.op(order) == Op::ArrivalOrder && is_private(order) && self.stream(order).shape == Shape::Collection;
         require(is_chosen, "the scan does not choose its own order")?;
         let written = self.view.origins[order.index()].ok_or("the order has no origin")?;
-        self.is_read_as_bag(written)?;
+        self.is_read_as_bag(logic, written)?;
         let (mut covered, mut frequent, mut open) =
             (BTreeSet::from([scan, order]), Vec::new(), vec![self.inputs(order)[0]]);
         while let Some(id) = open.pop() {
@@ -132,17 +134,22 @@ impl Placing<'_> {
     }
 
     /// Checks that the source orders a union only for one scan, and discards the order of its results before anything observes it.
-    fn is_read_as_bag(&self, order: OperatorId) -> Result<(), String> {
+    /// A channel from a cluster member discards it unless the order of each sender is read. One from a process never does, because a
+    /// crash must leave its receiver with a prefix.
+    fn is_read_as_bag(&self, logic: &View<'_>, order: OperatorId) -> Result<(), String> {
         const OBSERVED: &str = "the order of its events or results is observable";
         let (source, readers) = (self.source, self.source.consumers());
         let [scan] = readers[order.index()][..] else { return Err(OBSERVED.into()) };
         require(source.operator(source.operator(order).inputs[0]).op == Op::Union, OBSERVED)?;
         require(matches!(source.operator(scan).op, Op::Scan { .. }), OBSERVED)?;
+        let is_member = matches!(source.location(self.written[scan.index()].at).kind, LocationKind::Cluster { .. });
+        let in_order = LazyCell::new(|| read_in_order(logic));
         let mut open = readers[scan.index()].clone();
         while let Some(id) = open.pop() {
             match &source.operator(id).op {
                 Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::FlatMap(_) => open.extend(&readers[id.index()]),
-                Op::Unordered | Op::Union | Op::Unique | Op::Join { until: None } => {}
+                Op::Unordered | Op::Union | Op::Unique | Op::Join { until: None } | Op::CrossProduct | Op::Merge => {}
+                op if op.kind() == Kind::Hop && is_member && !in_order.contains(&id) => {}
                 op @ Op::Output { .. } if !source.shows_order(op) => {}
                 _ => return Err(OBSERVED.into()),
             }

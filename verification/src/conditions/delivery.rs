@@ -220,6 +220,12 @@ pub fn synchronized_paths(source: &View<'_>) -> Vec<(Vec<OperatorId>, BTreeSet<O
     bundles.into_iter().map(|bundle| (bundle.ends, bundle.streams)).collect()
 }
 
+/// Returns the streams of the source whose order, in total or for each sender, can change a result.
+pub(super) fn read_in_order(source: &View<'_>) -> BTreeSet<OperatorId> {
+    let bundled = synchronized_paths(source).into_iter().flat_map(|(_, streams)| streams);
+    senders::read(&Graph::of(source), bundled)
+}
+
 impl Placing<'_> {
     /// Returns the operators of the plan that break a delivery promise of the source.
     pub(super) fn broken_promises(&self, logic: &View<'_>, classes: &Classes) -> Vec<Broken> {
