@@ -183,6 +183,32 @@ fn ticks_that_show_their_batches_stay_whole() {
     }
 }
 
+/// Returns a program that answers with the lowest change, or else with `default`.
+fn with_default(default: &str) -> String {
+    format!(
+        r#"{TICK} let asked = asks.batch(t);
+        let value = changes.map(|(_, n)| n).min().snapshot(t).unwrap_or({default});
+        clients.output("replies", asked.cross_singleton(value).map(|((client, _), n)| (client, *n)).all_ticks());"#
+    )
+}
+
+#[test]
+fn a_constant_map_of_an_aggregate_is_shared() {
+    let sum = "asked.fold(|| 0u64, #[commutative] |sum, (_, n)| *sum += n).map(|_sum| u64::MAX)";
+    for default in ["asked.count().map(|_| 7u64)", sum] {
+        assert_gains(&with_default(default), 12.0);
+    }
+}
+
+#[test]
+fn a_default_that_shows_the_batch_is_not_shared() {
+    let text = with_default("asked.count().map(|size| 7u64)");
+    for shown in ["|size| 7u64.max(size)", "|size| if size > 1 { 7u64 } else { 8u64 }"] {
+        let outcome = crate::composition::forged(&text, ["|size| 7u64", shown], "depends on batching or partitioning");
+        assert!(!has_barrier(&outcome.plan), "{}", outcome.plan);
+    }
+}
+
 /// Returns a program whose `asks`, after the operators `order`, contribute to the maximum `highest`.
 fn raising(order: &str, statements: &str) -> String {
     format!(

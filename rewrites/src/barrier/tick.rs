@@ -97,9 +97,20 @@ impl Finder<'_> {
             |id: &&OperatorId| matches!(self.op(**id), Op::CrossSingleton | Op::FilterIfSome | Op::FilterIfNone);
         let is_entry = |id: OperatorId| matches!(self.op(id), Op::Batch(_) | Op::Snapshot(_));
         let before = reached(group.iter().filter(reads_value).map(|id| self.inputs(*id)[1]), |id| {
-            if is_entry(id) || self.op(id).is_constant_fold() { Vec::new() } else { self.inputs(id).to_vec() }
+            if is_entry(id) || self.acts_as_constant(id) { Vec::new() } else { self.inputs(id).to_vec() }
         });
         group.iter().copied().filter(|id| is_entry(*id) && before.contains(id)).collect()
+    }
+
+    /// Returns whether the readers of an aggregate cannot tell its elements: its step is empty, or it is a singleton that only
+    /// constant maps read.
+    fn acts_as_constant(&self, id: OperatorId) -> bool {
+        let stream = &self.streams[id.index()];
+        let is_constant = |reader: &OperatorId| matches!(self.op(*reader), Op::Map(f) if self.lineage().subset().over(&stream.element).is_constant(f.text()));
+        self.op(id).is_constant_fold()
+            || self.op(id).kind() == Kind::Aggregate
+                && stream.shape == Shape::Singleton
+                && self.readers[id.index()].iter().all(is_constant)
     }
 
     /// Returns whether requests that have an order, in total or for each sender, contribute to the shared maximum. A later one could
@@ -243,7 +254,7 @@ impl Finder<'_> {
                 Some(Flow::Value)
             }
             [Flow::Value, Flow::Value] if reads_value || *op == Op::UnwrapOr => Some(Flow::Value),
-            [Flow::Fresh | Flow::Events] if shape == Shape::Singleton && op.is_constant_fold() => Some(Flow::Value),
+            [Flow::Fresh | Flow::Events] if shape == Shape::Singleton && self.acts_as_constant(id) => Some(Flow::Value),
             [Flow::Fresh, Flow::Value] if reads_value => Some(Flow::Fresh),
             _ if inputs.iter().any(|flow| flow.is_shared()) || !matches!(shape, Shape::Collection | Shape::Keyed) => {
                 None

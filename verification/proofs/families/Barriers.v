@@ -97,6 +97,15 @@ Qed.
 Theorem constant_fold {T A} (start : T) (x : list A) : fold_left (fun s _ => s) x start = start.
 Proof. induction x; auto. Qed.
 
+(** So has a constant function of any fold. Partitions can therefore disagree on a fold that only such functions read. *)
+Theorem constant_map {T A B} (step : T -> A -> T) (start : T) (f : T -> B) (share whole : list A) :
+  (forall s t, f s = f t) -> f (fold_left step share start) = f (fold_left step whole start).
+Proof. auto. Qed.
+
+(** A function that is not constant shows which elements a partition has. *)
+Theorem counter_constant_map : exists share whole : list nat, incl share whole /\ length share <> length whole.
+Proof. exists [0], [0; 1]. split; [intros a [<-|[]]; now left|discriminate]. Qed.
+
 (** A sequencer sends the new events of two streams as one rare event. After any number of them, each half of the shared state is
     the fold of its own stream, in order. More streams nest in the second half. *)
 Theorem sequenced_sources {S T A B} (f : S -> A -> S) (g : T -> B -> T) (packed : list (list A * list B)) : forall s t,

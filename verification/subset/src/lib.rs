@@ -223,6 +223,18 @@ impl<'a> Reader<'a> {
         self.evaluate(closure, passed, argument).map_or_else(Value::from, |(value, _)| value)
     }
 
+    /// Returns whether a closure of one parameter has the same result for all elements, wherever it does not panic.
+    pub fn is_constant(&self, closure: &str) -> bool {
+        fn binds_nothing(pattern: &Pattern) -> bool {
+            if let Pattern::Typed(inner, _) = pattern { binds_nothing(inner) } else { matches!(pattern, Pattern::Any) }
+        }
+        let ignores = self.subset.with(closure, |closure| Ok(closure.parameters.iter().all(binds_nothing)));
+        ignores.unwrap_or(false) || {
+            let result = self.result(closure, Passed::ByValue, &Value::Element);
+            result.is_known() && !result.reads_element()
+        }
+    }
+
     /// Checks that a closure of one parameter returns a result for every element, if overflow checks are off.
     ///
     /// # Errors

@@ -57,7 +57,7 @@ impl Placing<'_> {
             sources.iter().all(|id| self.stream(*id).group() == Some(tick)),
             "the rare events enter several ticks",
         )?;
-        let flows = self.flows(tick, &sources)?;
+        let flows = self.flows(readers, tick, &sources)?;
         if *self.op(source) == Op::Max {
             self.raises_without_order(logic, &flows, source)?;
         }
@@ -196,7 +196,12 @@ impl Placing<'_> {
     }
 
     /// Classifies the operators of a tick group, and its exits. All shared streams derive from `sources`.
-    fn flows(&self, tick: TickId, sources: &[OperatorId]) -> Result<BTreeMap<OperatorId, Flow>, String> {
+    fn flows(
+        &self,
+        readers: &[Vec<OperatorId>],
+        tick: TickId,
+        sources: &[OperatorId],
+    ) -> Result<BTreeMap<OperatorId, Flow>, String> {
         const MIXED: &str = "the tick uses its shared state in a way that depends on batching or partitioning";
         let is_inside = |id: &OperatorId| self.stream(*id).group() == Some(tick);
         let inside = |id: OperatorId| self.inputs(id).iter().copied().filter(is_inside);
@@ -216,7 +221,7 @@ impl Placing<'_> {
                     (inputs == [Flow::Fresh]).then_some(Flow::Candidates)
                 }
                 Op::DeferTick { init: None } => Some(Flow::Kept),
-                _ => self.flow(id, &inputs),
+                _ => self.flow(id, &inputs, &readers[id.index()]),
             };
             flows.insert(id, flow.ok_or(MIXED)?);
         }
@@ -226,7 +231,7 @@ impl Placing<'_> {
     }
 
     /// Returns the flow of an operator whose inputs within the tick have the flows `inputs`, if that use is allowed.
-    fn flow(&self, id: OperatorId, inputs: &[Flow]) -> Option<Flow> {
+    fn flow(&self, id: OperatorId, inputs: &[Flow], readers: &[OperatorId]) -> Option<Flow> {
         use Flow::{Events, Fresh, History, Kept, Value};
         let (op, stream) = (self.op(id), self.stream(id));
         let keeps_value = matches!(op, Op::Map(_) | Op::Filter(_) | Op::FilterMap(_));
@@ -234,6 +239,9 @@ impl Placing<'_> {
         let is_partitioned = inputs.iter().all(|flow| matches!(flow, Fresh | Kept))
             && matches!(stream.shape, Shape::Collection | Shape::Keyed)
             && stream.atomic.is_none();
+        // Each partition has another value of such an aggregate, but no reader can tell.
+        let is_constant = |reader: &OperatorId| matches!(self.op(*reader), Op::Map(f) if self.keys.subset.over(&stream.element).is_constant(f.text()));
+        let is_unread = || op.kind() == Kind::Aggregate && readers.iter().all(is_constant);
         match (op, inputs) {
             (_, [flow @ (Events | History)]) if is_stage => Some(*flow),
             (Op::AllTicks | Op::AllTicksAtomic | Op::EndAtomic, [Events]) | (Op::Union, [Events, Events]) => {
@@ -245,7 +253,9 @@ impl Placing<'_> {
             (_, [History]) if op.kind() == Kind::Aggregate || matches!(op, Op::First | Op::Last) => Some(Value),
             (_, [Value]) if keeps_value || matches!(op, Op::Snapshot(_)) => Some(Value),
             (_, [Value, Value]) if reads_value(op) || *op == Op::UnwrapOr => Some(Value),
-            (_, [Fresh | Events]) if stream.shape == Shape::Singleton && op.is_constant_fold() => Some(Value),
+            (_, [Fresh | Events]) if stream.shape == Shape::Singleton && (op.is_constant_fold() || is_unread()) => {
+                Some(Value)
+            }
             (_, [Fresh, Value]) if reads_value(op) => Some(Fresh),
             _ if !is_partitioned => None,
             (Op::Batch(_), []) | (Op::Union, [Fresh, Fresh]) | (Op::AntiJoin, [Fresh, _]) => Some(Fresh),
