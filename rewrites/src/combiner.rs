@@ -14,6 +14,7 @@ mod alternatives;
 mod build;
 mod hoist;
 mod obstacle;
+mod operand;
 
 pub use alternatives::{Alternative, Combiners, Rewriting};
 pub use build::{PartialRates, Rewritten, insert};
@@ -78,11 +79,14 @@ pub struct Scope<'a> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Combiner {
     root: OperatorId,
-    /// The readers of the root that get partial results instead, ascending; or the one operator whose watermark it is.
+    /// The readers of the root that get partial results instead, ascending; or the one operator whose watermark it is; or the
+    /// `batch` of an [`operand`].
     readers: Vec<OperatorId>,
-    /// The operators from the readers to the aggregates, inclusive. Empty for a watermark.
+    /// The operators from the readers to the aggregates, inclusive. Empty for a watermark or an operand.
     tree: BTreeSet<OperatorId>,
     aggregates: BTreeMap<OperatorId, Merge>,
+    /// The aggregate that the combiner of an operand copies.
+    copied: Option<OperatorId>,
     is_packed: bool,
     hoist: Hoist,
 }
@@ -104,7 +108,7 @@ impl Combiner {
         self.root
     }
 
-    /// Lists the operators that merge its partial results: the aggregates, or the reader of the watermark.
+    /// Lists the operators that merge its partial results: the aggregates, or else its one reader.
     pub(crate) fn merging(&self) -> impl Iterator<Item = OperatorId> + '_ {
         self.aggregates.keys().chain(self.readers.iter().filter(|_| self.aggregates.is_empty())).copied()
     }
@@ -228,6 +232,10 @@ impl<'a> Finder<'a> {
         let trees = program.operator_ids().filter_map(|root| self.tree(root, &combinable, &merges).ok());
         let mut found: Vec<Combiner> =
             trees.chain(program.operator_ids().filter_map(|id| self.watermark(id))).collect();
+        let is_free = |batch: &OperatorId| found.iter().all(|combiner| !combiner.hoist.batches().contains(batch));
+        let operands: Vec<_> =
+            program.operator_ids().filter(is_free).filter_map(|id| self.operand(id, &merges)).collect();
+        found.extend(operands);
         let (mut delivery, first) = (Delivery::of(program, self.streams), self.first_elements());
         delivery.bundles.retain(|bundle| conditions.hold(Condition::of_bundle(program, bundle)));
         found.retain(|combiner| !first.contains(&combiner.root) && self.keeps_bundles(combiner, &delivery));
@@ -337,7 +345,7 @@ impl<'a> Finder<'a> {
         require(aggregates.len() <= AGGREGATES_MAX, Obstacle::TooMany)?;
         require(!is_packed || !self.scope.keeps_closures, Obstacle::Compiled)?;
         require(!is_packed || self.subset.has_standard_vec(), Obstacle::Names)?;
-        Ok(Combiner { root, readers, tree, aggregates, is_packed, hoist })
+        Ok(Combiner { root, readers, tree, aggregates, copied: None, is_packed, hoist })
     }
 
     /// Returns a combiner for the watermark of an operator, which reads only its maximum.
@@ -350,6 +358,7 @@ impl<'a> Finder<'a> {
             readers: vec![reader],
             tree,
             aggregates,
+            copied: None,
             is_packed: false,
             hoist: Hoist::None,
         })

@@ -115,6 +115,7 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
             "verification/src/promises/panics.rs::result",
             "verification/src/algebra/function.rs::unfolded",
             "verification/src/algebra/unique.rs::keys",
+            "verification/src/combiner/operand.rs::behind_union",
             "verification/src/conditions/barrier.rs::barrier",
             "verification/src/conditions/barrier.rs::is_read_as_bag",
             "verification/src/conditions/barrier.rs::shared_scan",

@@ -5,6 +5,7 @@
 
 mod build;
 mod hoist;
+mod operand;
 
 pub(crate) use build::closure;
 
@@ -55,7 +56,7 @@ struct Aggregate<'a> {
     fields: Option<(Option<&'a Closure>, BTreeMap<FieldPath, Combine>)>,
 }
 
-/// The validated operators behind one root. For a watermark, only `root` and `reader` are set.
+/// The validated operators behind one root. A watermark, or an operand of a `union`, has no parts and no aggregates.
 struct Tree<'a> {
     root: OperatorId,
     reader: OperatorId,
@@ -63,6 +64,8 @@ struct Tree<'a> {
     aggregates: Vec<Aggregate<'a>>,
     /// The batches that enter the combiner instead of their tick, if the root is their union.
     batches: Vec<OperatorId>,
+    /// The aggregate that the combiner copies, if the reader is the `batch` of an operand.
+    copied: Option<OperatorId>,
     /// Whether the root is a `send`, before which the combiner runs.
     is_at_sender: bool,
 }
@@ -307,6 +310,7 @@ impl<'a> Conditions<'a> {
             parts: BTreeMap::new(),
             aggregates: Vec::new(),
             batches,
+            copied: None,
             is_at_sender: false,
         };
         if open.len() == 1 && self.has_watermark(tree.reader).is_ok() {
@@ -314,6 +318,13 @@ impl<'a> Conditions<'a> {
             return self.keeps_paths_in_step(&tree).map(|()| tree);
         }
         require(stream.order == Order::None, "the stream is ordered")?;
+        if let ([batch], None) = (&open[..], stream.clock)
+            && let Some(aggregate) = self.behind_union(*batch)
+        {
+            self.operand(*batch, aggregate)?;
+            tree.copied = Some(aggregate);
+            return self.keeps_paths_in_step(&tree).map(|()| tree);
+        }
         while let Some(id) = open.pop() {
             let part = self.part(id)?;
             require(id != root && tree.parts.insert(id, part).is_none(), "an operator is named twice")?;
@@ -348,8 +359,7 @@ impl<'a> Conditions<'a> {
         let is_covered = |end: &OperatorId| {
             let operator = self.source.operator(*end);
             let reads_aggregate = tree.parts.get(&operator.inputs[0]) == Some(&Part::Aggregate);
-            operator.op.kind() == Kind::Boundary
-                && (tree.parts.contains_key(end) || tree.batches.contains(end) || reads_aggregate)
+            operator.op.kind() == Kind::Boundary && (is_delayed(end) || reads_aggregate)
         };
         let mut touched = self.synchronized.iter().filter(|(ends, streams)| ends.iter().chain(streams).any(is_delayed));
         require(

@@ -129,6 +129,39 @@ fn a_union_of_batches_is_combined() {
     assert_gains(&reporting(&UNITED.replace(".persist()", ".filter(|n| *n > 9).persist()")), 10.0);
 }
 
+/// A maximum that `defer_tick` carries from tick to tick.
+const CARRIED: &str = r#"
+    let readings: u64 = clients.input::<u64>("readings").send(p).map(|(_, n)| n).unordered();
+    let batch = readings.batch(t);
+    let earlier: u64 = value.flat_map(|n| [n]).defer_tick();
+    let value = batch.union(earlier).reduce(#[commutative] |all, n| *all = (*all).max(n));"#;
+
+#[test]
+fn an_operand_of_a_union_is_combined() {
+    let reduce = "reduce(#[commutative] |all, n| *all = (*all).max(n))";
+    for [old, new] in [[reduce; 2], [reduce, "min()"], ["batch.union(earlier)", "earlier.union(batch).persist()"]] {
+        assert!(uses(&assert_gains(&reporting(&CARRIED.replace(old, new)), 10.0), "combine-before-send"));
+    }
+}
+
+#[test]
+fn an_operand_whose_partial_results_would_show_is_not_combined() {
+    let Outcome { plan, certificate, .. } = planned(&reporting(CARRIED), false);
+    let check_source = |text: String, reason: &str| {
+        let refusals = check(&read(&text).0, &plan, &certificate).expect_err(reason);
+        assert!(refusals.iter().any(|it| it.to_string().contains(reason)), "{refusals:#?}");
+        assert!(!uses(&planned(&text, false), "combine-before-send"), "{text}");
+    };
+    let reduce = "reduce(#[commutative] |all, n| *all = (*all).max(n))";
+    check_source(reporting(&CARRIED.replace(reduce, "count()")), "not one of its elements");
+    check_source(reporting(&CARRIED.replace("(*all).max(n)", "*all + n + 1")), "same result for partial results");
+    let output = |stream: &str| {
+        reporting(CARRIED) + &format!(r#"clients.output("seen", {stream}.all_ticks().map(|n| (ClientId::new(0), n)));"#)
+    };
+    check_source(output("batch"), "no aggregate");
+    check_source(output("readings.filter(|n| *n > 9).batch(t).filter_if_some(value)"), "without the delay");
+}
+
 #[test]
 fn a_united_batch_with_another_reader_is_not_combined() {
     let Outcome { plan, certificate, .. } = planned(&reporting(UNITED), false);

@@ -231,7 +231,14 @@ needs.any(|need| self.carries(need.stream) && need.place.distribution != Distrib
 
     fn add_to(&mut self, encoded: &mut Encoded) {
         let (source, streams) = (encoded.program(), encoded.streams());
-        let entries = self.combiner.tree.iter().copied().filter(|id| matches!(source.operator(*id).op, Op::Batch(_)));
+        let operand = self.combiner.readers.iter().filter(|_| self.combiner.copied.is_some());
+        let entries = self
+            .combiner
+            .tree
+            .iter()
+            .chain(operand)
+            .copied()
+            .filter(|id| matches!(source.operator(*id).op, Op::Batch(_)));
         let running = self.combiner.merging().filter(|id| streams[id.index()].clock.is_none());
         // One new entry, which comes last, replaces all batches that enter the combiner instead.
         let last = OperatorId::new(self.written.streams().len() - 1);

@@ -111,7 +111,8 @@ impl Builder<'_> {
             }
             results = Some(results.map_or(partials, |earlier| self.push(Op::Union, &[earlier, partials])));
         }
-        let mut results = results.unwrap_or_else(|| self.push(Op::Max, &[entry]));
+        let copied = combiner.copied.map_or(Op::Max, |id| source.operator(id).op.clone());
+        let mut results = results.unwrap_or_else(|| self.push(copied, &[entry]));
         if combiner.is_packed {
             let extend = |index| format!("packed.{index}.extend(partial.{index});");
             let init = closure(&format!("|| ({})", empty.concat()));

@@ -53,6 +53,24 @@ Proof.
   - intros x. now destruct (fold_left _ x None).
 Qed.
 
+Lemma lifted_fold {A} (f : A -> A -> A) : (forall a b c, f a (f b c) = f (f a b) c) -> forall x a s,
+  fold_left (fun s a => lifted f s (Some a)) (a :: x) s = lifted f s (Some (fold_left f x a)).
+Proof.
+  intros H. induction x as [|b x IH]; intros a s; [reflexivity|]. change (fold_left f (b :: x) a) with (fold_left f x (f a b)).
+  rewrite <- IH. destruct s; simpl; [now rewrite H|reflexivity].
+Qed.
+
+(** The partial result of a batch [a :: x] may take its place in a union, whatever the other operands are. *)
+Theorem combine_operand {A} (f : A -> A -> A) (before after x : list A) (a : A) :
+  (forall a b c, f a (f b c) = f (f a b) c) ->
+  let reduce := fun y => fold_left (fun s a => lifted f s (Some a)) y None in
+  reduce (before ++ [fold_left f x a] ++ after) = reduce (before ++ (a :: x) ++ after).
+Proof. intros H reduce. unfold reduce. rewrite !fold_left_app. now rewrite (lifted_fold f H x a). Qed.
+
+(** A count would count the partial result as one element. *)
+Theorem counter_combine_operand : length ([length [0; 0]] ++ [0]) <> length ([0; 0] ++ [0]).
+Proof. discriminate. Qed.
+
 (** [count], and a field that is combined with a function [g] of each element. It starts at a unit, or at a value that
     merging again does not change, as with [max]. An element that a condition skips contributes the unit. *)
 Theorem field_mergeable {S A} (f : S -> S -> S) (g : A -> S) init :

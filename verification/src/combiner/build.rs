@@ -43,7 +43,8 @@ impl<'a> Builder<'a> {
         self.program.ticks.push(Tick::new(name, self.streams[tree.root.index()].at));
         let entry = self.push(Op::Batch(tick), &[tree.root]);
         if tree.aggregates.is_empty() {
-            let exit = self.chain(entry, [Op::Max, Op::FlatMap(closure(LIFT)), Op::Unordered, Op::AllTicks]);
+            let copied = tree.copied.map_or(Op::Max, |id| source.operator(id).op.clone());
+            let exit = self.chain(entry, [copied, Op::FlatMap(closure(LIFT)), Op::Unordered, Op::AllTicks]);
             self.exits.insert(exit);
             let inputs = &mut self.program.operators[tree.reader.index()].inputs;
             inputs.pop();

@@ -195,7 +195,7 @@ impl<'a> Graph<'a> {
 }
 
 /// Returns `from` and all operators that `next` leads to.
-pub(super) fn reached<I: IntoIterator<Item = OperatorId>>(
+pub fn reached<I: IntoIterator<Item = OperatorId>>(
     from: impl IntoIterator<Item = OperatorId>,
     next: impl Fn(OperatorId) -> I,
 ) -> BTreeSet<OperatorId> {

@@ -20,7 +20,7 @@ use crate::encode::View;
 use crate::operators::{TermKind, any_aggregate, properties};
 use crate::refusal::{Refusal, Side, Site};
 use crate::ticks::idle_ticks;
-pub use delivery::{Classes, first_elements, synchronized_paths};
+pub use delivery::{Classes, first_elements, reached, synchronized_paths};
 use dependency::Dependencies;
 pub use dependency::{Votes, votes};
 pub use keys::Keys;
