@@ -4,11 +4,12 @@ use crate::choices::Choices;
 use crate::clients::allows_churn;
 use crate::faults::{FaultCounts, FaultKind};
 use crate::flags::{Flags, Level, USAGE};
-use crate::limits::{PROCESS_STEP_COST, SEEDS_PER_PROCESS_SEED, SEEDS_PER_TURN, TRACE_LINES_MAX};
+use crate::limits::{PROCESS_STEP_COST, SEEDS_PER_PROCESS_SEED, SEEDS_PER_TURN};
 use crate::oracle::{Oracle, Violation};
 use crate::processes::{self, Companions, Deployment, Requests};
 use crate::program::SimulatedProgram;
 use crate::report::{FailedSeed, Report};
+use crate::script::{self, Ending, Replay, Script};
 use crate::shrink::{FailingRun, shrink};
 use crate::simulation::{RunRecord, Setting, simulate};
 
@@ -211,7 +212,8 @@ fn run_campaign(flags: &Flags, step_cost: u64, can_occur: impl Fn(FaultKind) -> 
     let explain = || {
         report.violations.extend(failed.map(|failed| minimized(run, failed, flags.shrinks, step_cost)));
         if flags.trace {
-            report.trace = attempt(run, Choices::of_seed(flags.first_seed), Trace::full()).lines(usize::MAX);
+            report.trace = attempt(run, RunRecord::new(Choices::of_seed(flags.first_seed), Trace::full()))
+                .lines(Trace::into_lines);
         }
     };
     // The caller's thread may have an async runtime, within which no other can run.
@@ -268,7 +270,7 @@ fn run_seeds(run: Run<'_>, first_seed: u64, shared: &Mutex<Progress>, fault_coun
             break;
         }
         for seed in (from..to).map(|seed| first_seed.wrapping_add(seed)) {
-            let done = attempt(run, Choices::of_seed(seed), Trace::default());
+            let done = attempt(run, RunRecord::new(Choices::of_seed(seed), Trace::default()));
             (seeds, steps) = (seeds + 1, steps + done.record.steps);
             all.add(&done.record.fault_counts);
             if let Err(violation) = done.ended {
@@ -300,42 +302,60 @@ struct Attempt {
 }
 
 impl Attempt {
-    fn lines(self, lines_max: usize) -> Vec<String> {
-        let mut lines = self.record.trace.into_lines();
+    /// Formats the trace, and appends the violation.
+    fn lines(self, format: fn(Trace) -> Vec<String>) -> Vec<String> {
+        let mut lines = format(self.record.trace);
         lines.extend(self.ended.err().map(|violation| violation.to_string()));
-        let above = lines.len().saturating_sub(lines_max);
-        lines.splice(..above, (above > 0).then(|| format!("  .. {above} earlier lines")));
         lines
+    }
+
+    fn violates(&self, oracle: Oracle) -> bool {
+        self.ended.as_ref().is_err_and(|found| found.oracle == oracle)
     }
 }
 
-fn attempt(run: Run<'_>, choices: Choices, trace: Trace) -> Attempt {
-    let mut record = RunRecord { choices, trace, steps: 0, fault_counts: FaultCounts::default() };
-
+fn attempt(run: Run<'_>, mut record: RunRecord) -> Attempt {
     let ended = crate::probe::scope(|| catch_unwind(AssertUnwindSafe(|| run(&mut record))));
-
     let ended = ended.unwrap_or_else(|_| Err(Violation::new(Oracle::Panic, PANIC_MESSAGE.take())));
     Attempt { ended, record }
 }
 
-/// The smallest simulation found that fails with the same oracle. Without `shrinks`, that is the failed one itself.
+/// Returns the smallest simulation found that fails with the same oracle. Without `shrinks`, that is the failed one itself.
 fn minimized(run: Run<'_>, failed: FirstFailure, shrinks: bool, step_cost: u64) -> FailedSeed {
-    let FirstFailure { seed, violation, failing } = failed;
+    let FirstFailure { seed, violation: Violation { oracle, why }, failing } = failed;
     let steps = failing.steps;
     let retry = |candidate| {
-        let done = attempt(run, Choices::replay(candidate), Trace::default());
-        let steps = done.record.steps;
-        let alike = done.ended.is_err_and(|found| found.oracle == violation.oracle);
-        (steps * step_cost, alike.then(|| FailingRun { choices: done.record.choices.into_taken(), steps }))
+        let done = attempt(run, RunRecord::new(Choices::replay(candidate), Trace::default()));
+        let (steps, is_alike) = (done.record.steps, done.violates(oracle));
+        (steps * step_cost, is_alike.then(|| FailingRun { choices: done.record.choices.into_taken(), steps }))
     };
-    let smallest = if shrinks { shrink(failing, retry) } else { failing };
-    let done = attempt(run, Choices::replay(smallest.choices), Trace::kept());
-    let why = done.ended.as_ref().err().map_or_else(|| violation.why.clone(), |found| found.why.clone());
+    let choices = if shrinks { shrink(failing, retry) } else { failing }.choices;
+    let record = match shrinks.then(|| shortest_replay(run, &choices, oracle)).flatten() {
+        Some(replay) => RunRecord::replaying(replay, Trace::kept()),
+        None => RunRecord::new(Choices::replay(choices), Trace::kept()),
+    };
+    let done = attempt(run, record);
     FailedSeed {
         seed,
-        oracle: violation.oracle.as_str(),
-        why,
-        steps: [steps, smallest.steps],
-        trace: done.lines(TRACE_LINES_MAX),
+        oracle: oracle.as_str(),
+        why: done.ended.as_ref().err().map_or(why, |found| found.why.clone()),
+        steps: [steps, done.record.steps],
+        trace: done.lines(Trace::into_counterexample),
     }
+}
+
+/// Records the failing run of `choices` as a script, and shrinks that. Returns `None` if no script shows the violation.
+fn shortest_replay(run: Run<'_>, choices: &[u32], oracle: Oracle) -> Option<Replay> {
+    let ending = Ending::of(oracle)?;
+    let record = |record: RunRecord| {
+        let done = attempt(run, record.with_recording());
+        (done.record.steps, done.violates(oracle).then(|| done.record.into_recording()))
+    };
+    let (_, first) = record(RunRecord::new(Choices::replay(choices.to_vec()), Trace::default()));
+    // Whole processes and programs without clients record no actions.
+    let (recording, choices) = first.filter(|(recording, _)| !recording.is_empty())?;
+    script::shrink(Script::new(&recording, &choices, ending), |replay| {
+        let (steps, failing) = record(RunRecord::replaying(replay, Trace::default()));
+        (steps, failing.map(|(recording, choices)| Script::new(&recording, &choices, ending)))
+    })
 }

@@ -55,6 +55,19 @@ impl Choices {
         values[self.below(values.len() as u32) as usize]
     }
 
+    /// Makes a replay continue with `choices`, and then with zeros.
+    pub fn continue_with(&mut self, choices: &[u32]) {
+        if let Source::Replay(record) = &mut self.source {
+            record.resize(self.taken.len(), 0);
+            record.extend(choices);
+        }
+    }
+
+    /// Returns the number of choices made so far.
+    pub fn count(&self) -> usize {
+        self.taken.len()
+    }
+
     /// All choices made so far.
     pub fn into_taken(self) -> Vec<u32> {
         self.taken

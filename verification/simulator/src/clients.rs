@@ -1,12 +1,14 @@
 //! The simulated clients: they send requests and check replies, with the code of the load driver but without
 //! connections.
 
+use crate::history::History;
 use crate::limits::ABANDONED_MAX;
 use crate::oracle::{Oracle, Violation};
 use crate::scenario::Scenario;
 use crate::topology::client_id;
+use crate::trace::Trace;
 use suki_runtime::ClientId;
-use suki_runtime::client::check::{Linearizability, Operation, Shared, Spec, Verdict, View};
+use suki_runtime::client::check::{Shared, Spec, Verdict, View};
 use suki_runtime::client::program::{Collected, Program};
 use suki_runtime::client::releases::Releases;
 use suki_runtime::client::requests::{Outcome, Requests};
@@ -38,11 +40,9 @@ pub struct Clients<'a, P: Program, S: Spec> {
     /// Requests that departed clients have left unanswered.
     abandoned: usize,
     outstanding: usize,
-    check: Linearizability<S>,
+    history: History<'a, P, S>,
     /// What is checked of all clients together.
     shared: Shared<P::Request, P::Reply>,
-    /// Requests and answers so far: the logical time of histories.
-    events: u64,
     waiting: usize,
     /// Requests made by all clients: each gets its number from here, so that numbers are unique.
     issued: u64,
@@ -82,9 +82,8 @@ where
             next: scenario.clients,
             abandoned: 0,
             outstanding: scenario.outstanding as usize,
-            check: Linearizability::new(spec),
+            history: History::new(program, spec),
             shared: Shared::new(program.invariants(), program.deliveries()),
-            events: 0,
             waiting: 0,
             issued: 0,
         }
@@ -98,6 +97,26 @@ where
     /// Gives a client more requests to make.
     pub fn add_requests(&mut self, client: u32, count: u32) {
         self.all[client as usize].left += count;
+    }
+
+    /// Cancels the requests that clients have still to make.
+    pub fn cancel_requests(&mut self) {
+        self.all.iter_mut().for_each(|client| client.left = 0);
+    }
+
+    /// Returns the number of the next request.
+    pub fn next_number(&self) -> u64 {
+        self.issued
+    }
+
+    /// Leaves out the request numbers below `number`.
+    pub fn skip_to(&mut self, number: u64) {
+        self.issued = self.issued.max(number);
+    }
+
+    /// Returns the number of requests for which any client awaits an answer.
+    pub fn all_waiting(&self) -> usize {
+        self.waiting
     }
 
     /// Returns the number of requests for which a client awaits an answer.
@@ -150,13 +169,13 @@ where
         if *left == 0 {
             return Ok(false);
         }
-        self.events += 1;
-        let (now_ns, waiting) = (now_us * 1_000, requests.waiting());
-        let Some(request) = requests.issue(self.program, self.issued, self.events, now_ns, now_ns) else {
+        let (now_ns, waiting, position) = (now_us * 1_000, requests.waiting(), self.history.next_position());
+        let Some(request) = requests.issue(self.program, self.issued, position, now_ns, now_ns) else {
             return Ok(false);
         };
         self.issued += 1;
         *left -= 1;
+        self.history.ask(client, request.clone(), now_us);
         self.shared.asked(request)?;
         self.program.send(*id, request, outbox);
         self.waiting += requests.waiting() - waiting;
@@ -188,20 +207,21 @@ where
     ) -> Result<ReplyEffect, Violation> {
         let read = self.program.receive(channel, payload);
         let reply = read.map_err(|error| Violation::new(Oracle::Failed, format!("cannot decode a reply: {error}")))?;
-        self.shared.told(&reply)?;
         let Client { id, requests, releases, .. } = &mut self.all[client as usize];
-        match requests.reply(self.program, &reply, payload, now_us * 1_000) {
+        let outcome = requests.reply(self.program, &reply, payload, now_us * 1_000);
+        if let Outcome::Answered(waiting) = &outcome {
+            self.history.answer(waiting.invoked, waiting.request.clone(), channel, payload, now_us);
+        }
+        self.shared.told(&reply)?;
+        match outcome {
             Outcome::Answered(waiting) => {
                 self.shared.answered(&waiting.request, &reply)?;
-                releases.answered(self.program, waiting.i, waiting.request.clone(), payload.len());
+                releases.answered(self.program, waiting.i, waiting.request, payload.len());
                 releases
                     .take_due(self.program, requests)
                     .iter()
                     .for_each(|release| self.program.send(*id, release, outbox));
-                self.events += 1;
                 self.waiting -= usize::from(!waiting.is_optional);
-                let answer = Some((self.events, reply));
-                self.check.over(Operation { invoked: waiting.invoked, request: waiting.request, answer });
                 Ok(ReplyEffect::Answered)
             }
             Outcome::Redirected(slot) => {
@@ -281,18 +301,18 @@ where
         self.all.iter().enumerate().filter(|(_, client)| !client.is_gone).find_map(waiting).or_else(undelivered)
     }
 
+    /// Adds the operations that explain `violation` to `trace`, and returns the violation.
+    pub fn explain(&self, violation: Violation, trace: &mut Trace) -> Violation {
+        self.history.explain(violation, trace)
+    }
+
     /// Checks the history of all operations.
     ///
     /// # Errors
     /// The history is not linearizable, or that could not be decided. The latter is accepted if it `has_burst`: the check is exponential in
     /// the number of concurrent operations on a key.
-    pub fn finish(mut self, has_burst: bool) -> Result<(), Violation> {
-        for client in &mut self.all {
-            for (invoked, request) in client.requests.give_up(u64::MAX) {
-                self.check.over(Operation { invoked, request, answer: None });
-            }
-        }
-        match self.check.finish().verdict {
+    pub fn finish(&self, has_burst: bool) -> Result<(), Violation> {
+        match self.history.verdict() {
             Verdict::Holds => Ok(()),
             Verdict::Violated(why) => Err(Violation::new(Oracle::Linearizable, why)),
             Verdict::Unknown(_) if has_burst => Ok(()),

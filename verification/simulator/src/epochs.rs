@@ -10,7 +10,7 @@ mod tests;
 
 use crate::campaign::{finish, run_levels};
 use crate::choices::Choices;
-use crate::faults::{FaultCounts, FaultKind, FaultKinds};
+use crate::faults::{FaultKind, FaultKinds};
 use crate::flags::{Flags, USAGE};
 use crate::limits::{FAULTS_MAX, STEPS_MAX};
 use crate::oracle::{Oracle, Violation};
@@ -84,8 +84,7 @@ pub fn files(simulated: &SimulatedProgram) -> Result<Files, String> {
 }
 
 fn without_faults(simulated: &SimulatedProgram) -> Result<Files, Violation> {
-    let (choices, trace) = (Choices::replay(Vec::new()), Trace::default());
-    let mut record = RunRecord { choices, trace, steps: 0, fault_counts: FaultCounts::default() };
+    let mut record = RunRecord::new(Choices::replay(Vec::new()), Trace::default());
     Run::start(simulated, &FaultKinds::NONE, None, &mut record)?.complete()
 }
 
@@ -233,7 +232,7 @@ impl<'a> Run<'a> {
     }
 
     fn fault(&mut self) {
-        let RunRecord { choices, trace, steps, fault_counts } = &mut *self.record;
+        let RunRecord { choices, trace, steps, fault_counts, .. } = &mut *self.record;
         let (kind, at) =
             (choices.pick(&[FaultKind::Pause, FaultKind::Delay]), choices.below(self.processes.len() as u32));
         let links = Vec::from_iter(self.links.keys().copied().filter(|link| link.to == at as usize));

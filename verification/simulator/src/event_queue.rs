@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 use std::collections::BinaryHeap;
 
 /// An event.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Event {
     /// An unordered message arrives.
     Arrival(u32),
@@ -40,6 +40,20 @@ pub enum Event {
     Poll,
     /// A period of waiting ends.
     Wake,
+}
+
+impl Event {
+    /// Returns whether the event recurs by itself.
+    pub fn is_timer(self) -> bool {
+        matches!(self, Event::Fire { .. } | Event::RetryCheck(_))
+    }
+
+    /// Returns whether the event follows from an earlier one after a time that a [script](crate::script) may not change.
+    #[inline]
+    pub fn is_consequence(self) -> bool {
+        use Event::{Arrival, Fault, OrderedArrival, Request, Turn};
+        !self.is_timer() && !matches!(self, Arrival(_) | OrderedArrival(_) | Turn { .. } | Request(_) | Fault(_))
+    }
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -79,6 +93,11 @@ impl EventQueue {
     pub fn push(&mut self, at_us: u64, event: Event) {
         self.pushed += 1;
         self.entries.push(Entry { at_us, number: self.pushed, event });
+    }
+
+    /// Returns the time of the earliest event.
+    pub fn next_us(&self) -> Option<u64> {
+        self.entries.peek().map(|entry| entry.at_us)
     }
 
     /// Removes the earliest event, and returns its time.

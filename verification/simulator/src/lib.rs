@@ -5,7 +5,8 @@
 //! first; `simulation` processes, messages, clients and changes of members, event by event;
 //! `processes` whole processes of the runtime under faults of disks, connections and clocks; `facts` checks of what the program claims of
 //! its streams; `faults` kinds of faults; `links` partial partitions; `oracle` kinds of violations; `convergence` values
-//! that must become equal; [`epochs`] programs that end by themselves; `probe` the clock and checks of closures; `shrink` smaller failing runs; `campaign` many seeds; `limits`.
+//! that must become equal; [`epochs`] programs that end by themselves; `probe` the clock and checks of closures; `history` the operations of clients;
+//! `shrink` and `script` smaller failing runs; `campaign` many seeds; `limits`.
 //! **Out of scope**: the simulated disk, network and scheduler (`suki_runtime::simulation`); programs and plans (generated code passes a
 //! [`SimulatedProgram`] with the same nodes as in real processes); the check of replies (`suki-runtime`'s client).
 //!
@@ -20,6 +21,7 @@ mod event_queue;
 mod facts;
 mod faults;
 mod flags;
+mod history;
 mod limits;
 mod links;
 mod network;
@@ -30,6 +32,7 @@ mod program;
 mod random;
 mod report;
 mod scenario;
+mod script;
 mod shrink;
 mod simulation;
 #[cfg(test)]

@@ -36,10 +36,20 @@ pub const REPLACED_CLIENTS_MAX: u32 = 8;
 pub const ABANDONED_MAX: u32 = OUTSTANDING_MAX - CLIENTS_MAX;
 /// Short-lived clients before each of the two measurements of retained state.
 pub const VISITORS: u32 = 32;
-/// Simulations for shrinking one failure.
+/// Simulations for shrinking the choices of one failure.
 pub const SHRINK_RUNS_MAX: usize = 400;
 /// Steps of these simulations together.
 pub const SHRINK_STEPS_MAX: u64 = 20_000_000;
+/// Replays for shrinking the script of one failure.
+pub const SCRIPT_RUNS_MAX: usize = 5_000;
+/// Steps of these replays together.
+pub const SCRIPT_STEPS_MAX: u64 = 5_000_000;
+/// Unanswered requests at the end of a replay, above which its history is not checked.
+pub const REPLAY_WAITING_MAX: usize = 2 * OUTSTANDING_MAX as usize;
+/// Operations that a counterexample begins with: the most recent ones are kept.
+pub const OPERATIONS_SHOWN_MAX: usize = 10;
+/// Lines of a counterexample after its last fault or delay.
+pub const CALM_LINES_MAX: usize = 80;
 /// Characters of a message in a trace.
 pub const SHOWN_CHARS_MAX: usize = 160;
 /// Characters of the description of a violation, which may quote a large value.

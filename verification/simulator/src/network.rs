@@ -1,6 +1,7 @@
 //! Messages under way. Those of ordered channels are queued by link, from a sender to a receiver; all others are
 //! independent.
 
+use crate::event_queue::Event;
 use std::collections::VecDeque;
 
 /// One message.
@@ -14,6 +15,8 @@ pub struct Message {
     pub to: u32,
     /// The incarnation of the receiver.
     pub epoch: u32,
+    /// The time at which it entered the network.
+    pub sent_us: u64,
     /// The element, encoded.
     pub payload: Vec<u8>,
 }
@@ -85,7 +88,7 @@ impl Network {
     /// message.
     pub fn insert_ordered(&mut self, message: Message, at_us: u64) -> (u32, u64) {
         let (from, to) = (message.from, message.to);
-        let place = (message.channel as usize * self.endpoints + from as usize) * self.endpoints + to as usize;
+        let place = self.place(message.channel, from, to);
         if self.index[place] == 0 {
             self.links.push(Link { from, to, ..Link::default() });
             self.index[place] = self.links.len() as u32;
@@ -95,6 +98,36 @@ impl Network {
         link.last_us = link.last_us.max(at_us);
         link.messages.push_back(message);
         (number, link.last_us)
+    }
+
+    /// Returns the position of a link in `index`.
+    fn place(&self, channel: u16, from: u32, to: u32) -> usize {
+        (channel as usize * self.endpoints + from as usize) * self.endpoints + to as usize
+    }
+
+    /// Lists the messages of one channel between two endpoints, each with its event. Those of an ordered link are in order.
+    pub fn in_flight(&self, channel: u16, from: u32, to: u32) -> Vec<(Event, &Message)> {
+        match self.index[self.place(channel, from, to)].checked_sub(1) {
+            Some(link) => {
+                self.links[link as usize].messages.iter().map(|it| (Event::OrderedArrival(link), it)).collect()
+            }
+            None => {
+                self.all_unordered().filter(|(_, it)| (it.channel, it.from, it.to) == (channel, from, to)).collect()
+            }
+        }
+    }
+
+    /// Returns an event for each message in flight, the oldest first.
+    pub fn arrivals(&self) -> Vec<Event> {
+        let links = (0..).zip(&self.links);
+        let ordered = links.flat_map(|(link, it)| it.messages.iter().map(move |it| (Event::OrderedArrival(link), it)));
+        let mut all: Vec<_> = ordered.chain(self.all_unordered()).collect();
+        all.sort_by_key(|(_, message)| message.sent_us);
+        all.into_iter().map(|(arrival, _)| arrival).collect()
+    }
+
+    fn all_unordered(&self) -> impl Iterator<Item = (Event, &Message)> {
+        (0..).zip(&self.unordered).filter_map(|(number, message)| Some((Event::Arrival(number), message.as_ref()?)))
     }
 
     /// Sender and receiver of a message; none if it was dropped.

@@ -22,6 +22,7 @@ use crate::probe;
 use crate::program::SimulatedProgram;
 use crate::simulation::RunRecord;
 use crate::topology::Topology;
+use crate::trace::Trace;
 use faults::Schedule;
 use std::rc::Rc;
 use suki_runtime::Place;
@@ -150,7 +151,12 @@ pub trait Load {
     fn extend(&mut self) {}
 
     /// Runs the checks that need the whole history.
-    fn finish(self: Box<Self>, hosts: &[Host<'_>]) -> Result<(), Violation>;
+    fn finish(&mut self, hosts: &[Host<'_>]) -> Result<(), Violation>;
+
+    /// Adds the operations that explain `violation` to the trace, and returns the violation.
+    fn explain(&self, violation: Violation, _: &mut Trace) -> Violation {
+        violation
+    }
 }
 
 /// The arguments from which a [`Load`] is created.
@@ -212,7 +218,8 @@ pub fn simulate<'a>(
         for (at_ms, who, event, details) in world.lines.take() {
             run.record.trace.push(at_ms * 1_000, || (who, event, details));
         }
-        result.and_then(|()| run.load.finish(&run.hosts))
+        let result = result.and_then(|()| run.load.finish(&run.hosts));
+        result.map_err(|violation| run.load.explain(violation, &mut run.record.trace))
     })
 }
 

@@ -30,6 +30,6 @@ pub struct FailedSeed {
     pub why: String,
     /// Steps of this seed, and of the smallest simulation found that fails in the same way.
     pub steps: [u64; 2],
-    /// The trace of the smallest simulation.
+    /// The smallest simulation as text: the requests and replies that matter, the run, and the violation.
     pub trace: Vec<String>,
 }

@@ -6,7 +6,9 @@ mod fault_injection;
 mod lazy;
 mod logs;
 mod members;
+mod messages;
 mod progress;
+mod replay;
 mod requests;
 mod retention;
 mod sessions;
@@ -23,7 +25,8 @@ use crate::links::Cut;
 use crate::network::{Message, Network};
 use crate::oracle::{Oracle, Violation};
 use crate::program::SimulatedProgram;
-use crate::scenario::{BASE_JITTER_US, LATENCY_MIN_US, Repertoire, Scenario};
+use crate::scenario::{BASE_JITTER_US, Repertoire, Scenario};
+use crate::script::{Action, Recording, Replay};
 use crate::topology::{Topology, client_id};
 use crate::trace::Trace;
 
@@ -96,6 +99,48 @@ pub struct RunRecord {
     pub steps: u64,
     /// How often each kind of fault occurred.
     pub fault_counts: FaultCounts,
+    /// The script that the run follows. Only the level of elements has scripts.
+    pub replay: Option<Replay>,
+    /// The actions so far, while they are recorded.
+    recording: Option<Recording>,
+    /// The actions of a recording that has ended.
+    recorded: Recording,
+}
+
+impl RunRecord {
+    /// Creates the record of a run that has not begun.
+    pub fn new(choices: Choices, trace: Trace) -> Self {
+        let (steps, fault_counts, replay, recording, recorded) = Default::default();
+        RunRecord { choices, trace, steps, fault_counts, replay, recording, recorded }
+    }
+
+    /// Creates the record of a run that follows a script.
+    pub fn replaying(replay: Replay, trace: Trace) -> Self {
+        let choices = Choices::replay(replay.script.setup.clone());
+        RunRecord { replay: Some(replay), ..RunRecord::new(choices, trace) }
+    }
+
+    /// Makes the run record its actions.
+    pub fn with_recording(self) -> Self {
+        RunRecord { recording: Some(Vec::new()), ..self }
+    }
+
+    /// Returns the recorded actions, and all choices.
+    pub fn into_recording(self) -> (Recording, Vec<u32>) {
+        (self.recording.unwrap_or(self.recorded), self.choices.into_taken())
+    }
+
+    /// Records an action, before any of its choices are made.
+    #[inline]
+    fn note(&mut self, now_us: u64, action: impl FnOnce() -> Action) {
+        if let Some(recording) = &mut self.recording {
+            recording.push((now_us, self.choices.count(), action()));
+        }
+    }
+
+    fn end_recording(&mut self) {
+        self.recorded = self.recording.take().unwrap_or_default();
+    }
 }
 
 /// One process.
@@ -193,10 +238,11 @@ where
         outbox: Collected::default(),
         outgoing: Vec::new(),
     };
-    simulation.begin()?;
-    simulation.run()?;
-    simulation.logs_agree()?;
-    simulation.clients.finish(simulation.record.fault_counts.of(FaultKind::Burst) > 0)
+    let result = simulation.begin().and_then(|()| match simulation.record.replay.clone() {
+        Some(replay) => simulation.replay(&replay),
+        None => simulation.complete(),
+    });
+    result.map_err(|violation| simulation.clients.explain(violation, &mut simulation.record.trace))
 }
 
 impl<P, S> Simulation<'_, P, S>
@@ -279,6 +325,13 @@ where
         period_us * u64::from(clock_permille) / 1_000
     }
 
+    /// Runs to the end, and makes the final checks.
+    fn complete(&mut self) -> Result<(), Violation> {
+        self.run()?;
+        self.logs_agree()?;
+        self.clients.finish(self.record.fault_counts.of(FaultKind::Burst) > 0)
+    }
+
     /// Runs until all requests are answered and the system is quiet.
     fn run(&mut self) -> Result<(), Violation> {
         self.await_answers(Oracle::Lost)?;
@@ -331,7 +384,15 @@ where
     /// Handles the next event. Returns false if there is none.
     fn step(&mut self) -> Result<bool, Violation> {
         let Some((at_us, event)) = self.event_queue.pop() else { return Ok(false) };
+        self.handle(at_us, event).map(|()| true)
+    }
+
+    #[inline]
+    fn handle(&mut self, at_us: u64, event: Event) -> Result<(), Violation> {
         self.now_us = self.now_us.max(at_us);
+        if event.is_consequence() {
+            self.record.note(self.now_us, || Action::Consequence(event));
+        }
         self.record.steps += 1;
         if self.record.steps > STEPS_MAX {
             return Err(Violation::new(Oracle::Unknown, format!("no verdict after {STEPS_MAX} steps")));
@@ -355,122 +416,6 @@ where
             Event::Poll => self.poll(),
             Event::Wake => {}
         }
-        Ok(true)
-    }
-
-    fn deliver_unordered(&mut self, number: u32) -> Result<(), Violation> {
-        if let Some((from, to)) = self.network.ends_of_unordered(number)
-            && let Some(until_us) = self.blocked_until_us(from, to)
-        {
-            self.postpone(Event::Arrival(number), until_us);
-            return Ok(());
-        }
-        match self.network.take_unordered(number) {
-            Some(message) => self.deliver(message),
-            None => Ok(()),
-        }
-    }
-
-    fn deliver_ordered(&mut self, number: u32) -> Result<(), Violation> {
-        let Some((from, to)) = self.network.ends_of_link(number) else { return Ok(()) };
-        if let Some(until_us) = self.blocked_until_us(from, to) {
-            self.postpone(Event::OrderedArrival(number), until_us);
-            return Ok(());
-        }
-        match self.network.take_ordered(number) {
-            Some(message) => self.deliver(message),
-            None => Ok(()),
-        }
-    }
-
-    /// Holds back an arrival until its link works again.
-    fn postpone(&mut self, arrival: Event, until_us: u64) {
-        if until_us == FOREVER {
-            return self.parked.push(arrival);
-        }
-        self.event_queue.push(until_us + u64::from(self.record.choices.below(BASE_JITTER_US)), arrival);
-    }
-
-    /// Until when messages between two endpoints are blocked; none if they are not.
-    fn blocked_until_us(&self, from: u32, to: u32) -> Option<u64> {
-        let paused_us = self.processes.get(to as usize).map_or(0, |process| process.paused_until_us);
-        let blocking = self.partitions.iter().filter(|partition| partition.blocks(from, to));
-        let cuts = self.cuts.iter().filter(|(cut, _)| cut.blocks(self.setting.topology, from, to));
-        let ends_us = blocking.map(|partition| partition.until_us).chain(cuts.map(|(_, until_us)| *until_us));
-        let until_us = ends_us.fold(paused_us, u64::max);
-        (until_us > self.now_us).then_some(until_us)
-    }
-
-    fn deliver(&mut self, message: Message) -> Result<(), Violation> {
-        let (setting, now_us) = (self.setting, self.now_us);
-        let topology = setting.topology;
-        let client = topology.as_client(message.to);
-        if client.is_some_and(|client| self.clients.is_gone(client)) {
-            return Ok(());
-        }
-        self.record.trace.push(now_us, || {
-            let (name, from) = (topology.plan.channels[message.channel as usize].name, topology.name(message.from));
-            let shown = setting.simulated.shown(message.channel, &message.payload);
-            (topology.name(message.to), "receives", format!("{name} from {from}: {shown}"))
-        });
-        if let Some(client) = client {
-            return self.reply(client, message);
-        }
-        let process = &mut self.processes[message.to as usize];
-        let Some(host) = process.host.as_mut().filter(|_| process.epoch == message.epoch) else { return Ok(()) };
-        let sender = topology.sender(message.channel, message.from);
-        host.receive(message.channel, sender, &message.payload)
-            .map_err(|error| Violation::new(Oracle::Failed, format!("{}: {error}", topology.name(message.to))))?;
-        let to = message.to;
-        if process.storage == Storage::Lazy && topology.layout.logged.contains(&message.channel) {
-            process.lazy.received.push((message.channel, sender, message.payload.clone()));
-        }
-        self.network.recycle(message);
-        self.schedule_turn(to);
         Ok(())
-    }
-
-    /// Sends a message: checks its claims, and draws its delay or loss.
-    #[inline]
-    fn send(&mut self, message: Message) -> Result<(), Violation> {
-        let channel = message.channel as usize;
-        if self.setting.simulated.claimed[channel] {
-            // Claims of one sender apply to all clients together.
-            let domain = self.setting.topology.domain_of.get(message.from as usize).copied();
-            for claim in (self.setting.simulated.claims)(message.channel, &message.payload) {
-                self.facts.check(message.channel, domain, message.to, claim)?;
-            }
-        }
-        let is_lossy = self.setting.topology.plan.channels[channel].lossy;
-        if is_lossy && !self.faults_have_ended() && self.record.choices.chance(self.scenario.loss_permille) {
-            self.record.fault_counts.count(FaultKind::Loss);
-            return Ok(());
-        }
-        let lag_us = self.scenario.channel_lag_us.get(channel).filter(|_| !self.faults_have_ended());
-        let lag_us = lag_us.map_or(0, |lag_us| u64::from(self.record.choices.below(*lag_us)));
-        let at_us = self.now_us + self.delay_us(message.to) + lag_us;
-        if self.setting.simulated.ordered[channel] {
-            let (stream, at_us) = self.network.insert_ordered(message, at_us);
-            self.event_queue.push(at_us, Event::OrderedArrival(stream));
-        } else {
-            let number = self.network.insert_unordered(message);
-            self.event_queue.push(at_us, Event::Arrival(number));
-        }
-        Ok(())
-    }
-
-    #[inline]
-    fn delay_us(&mut self, to: u32) -> u64 {
-        if self.faults_have_ended() {
-            return LATENCY_MIN_US + u64::from(self.record.choices.below(BASE_JITTER_US));
-        }
-        let mut delay_us = self.record.choices.below(self.scenario.jitter_us);
-        if self.record.choices.chance(self.scenario.tail_permille) {
-            self.record.fault_counts.count(FaultKind::Delay);
-            delay_us += self.record.choices.below(self.scenario.tail_us);
-        }
-        let lag_us = self.scenario.lag_us.get(to as usize).copied().unwrap_or(0);
-        delay_us += self.record.choices.below(lag_us);
-        LATENCY_MIN_US + u64::from(delay_us)
     }
 }

@@ -5,7 +5,7 @@ mod members;
 use crate::campaign::campaign;
 use crate::faults::FaultKind;
 use crate::flags::Flags;
-use crate::{Claim, Report, SimulatedProgram, encoded, text};
+use crate::{Claim, FailedSeed, Report, SimulatedProgram, encoded, text};
 use std::sync::atomic::{AtomicU64, Ordering};
 use suki_runtime::client::check::{Invariant, Seen, Sequential, Spec, View};
 use suki_runtime::client::program::{Outbox, Program};
@@ -260,14 +260,52 @@ fn turns_over_many_messages_find_a_stale_read() {
     let [violated] = report.violations.as_slice() else { panic!("{report:?}") };
     assert_eq!(violated.oracle, "linearizable", "{violated:?}");
     assert!(violated.steps[1] <= violated.steps[0]);
-    // Two requests in one turn: each is sent, received, handled and answered.
-    let asked = violated.trace.iter().filter(|line| line.contains(" asks ")).count();
-    assert!((2..=6).contains(&asked), "{:#?}", violated.trace);
+    // Two requests in one turn: each is sent, received and answered.
+    let count = |words: &str| violated.trace.iter().filter(|line| line.contains(words)).count();
+    assert_eq!([" asks ", " receives ", " -> store", "(same turn)"].map(count), [2, 2, 2, 1], "{:#?}", violated.trace);
+    assert_eq!((violated.trace[0].as_str(), violated.trace.len()), ("the operations that conflict:", 11));
     assert_eq!(
         report.violations,
         run(Bug::Stale, "--seeds 1000 --jobs 1").violations,
         "whatever the number of threads"
     );
+}
+
+/// Shrinking must not depend on a seed that happens to be small.
+#[test]
+fn every_failing_seed_shrinks_to_the_requests_that_its_bug_needs() {
+    for (bug, requests) in [(Bug::Stale, 2), (Bug::Inventive, 2), (Bug::Talkative, 2), (Bug::Fragile, 1)] {
+        let failed = (0..100).flat_map(|seed| run(bug, &format!("--seed {seed}")).violations).take(5);
+        let traces: Vec<Vec<String>> = failed.map(|failed| failed.trace).collect();
+        assert!(!traces.is_empty());
+        for trace in traces {
+            let delivered = trace.iter().filter(|line| line.contains(" -> store")).count();
+            assert!(delivered == requests && trace.len() <= 12, "{trace:#?}");
+        }
+    }
+}
+
+#[test]
+fn a_run_that_is_not_shrunk_ends_at_the_reply_that_conflicts() {
+    let failed = (0..50).flat_map(|seed| run(Bug::Stale, &format!("--seed {seed} --shrink no")).violations);
+    let mut count = 0;
+    for FailedSeed { trace, .. } in failed {
+        let start = trace.iter().position(|line| line == "the run:").expect("it has a run");
+        let time = |line: &str| line.split_whitespace().next().map(str::to_string);
+        assert!(trace[start - 1].contains(" receives "), "{trace:#?}");
+        assert_eq!(time(&trace[start - 1]), time(&trace[trace.len() - 2]), "{trace:#?}");
+        count += 1;
+    }
+    assert!(count >= 5, "{count}");
+}
+
+/// The store drops what exceeds 64 requests in a turn, so the burst shrinks to 65.
+#[test]
+fn a_lost_request_is_shown_without_the_rest_of_its_burst() {
+    let report = run(Bug::Overflowing, "--seeds 400");
+    let [FailedSeed { trace, .. }] = report.violations.as_slice() else { panic!("{report:?}") };
+    let count = |words: &str| trace.iter().filter(|line| line.contains(words)).count();
+    assert_eq!((trace[0].as_str(), count(" asks "), count(" -> store")), ("the requests without a reply:", 1, 65));
 }
 
 #[test]
@@ -334,7 +372,7 @@ fn load_faults_find_their_bugs() {
             .map(FaultKind::as_str)
             .collect();
         assert_eq!(run(bug, &format!("--seeds 400 --faults {}", others.join(","))).violations, [], "{kind:?}");
-        let report = run(bug, "--seeds 400");
+        let report = run(bug, "--seeds 400 --shrink no");
         let [failed] = report.violations.as_slice() else { panic!("{kind:?}: {report:?}") };
         assert!(failed.oracle == oracle && failed.trace.iter().any(|line| line.contains(traced)), "{failed:#?}");
     };

@@ -89,7 +89,7 @@ impl Load for Consumer<'_> {
     }
 
     /// Reads the files after a last power cut. A process may also have crashed between a rename and its record.
-    fn finish(mut self: Box<Self>, hosts: &[Host<'_>]) -> Result<(), Violation> {
+    fn finish(&mut self, hosts: &[Host<'_>]) -> Result<(), Violation> {
         let recorded = std::mem::take(&mut self.output.published);
         let expected = self.output.expected.unwrap_or(&recorded);
         let mut stored = Output::new(Some(expected));

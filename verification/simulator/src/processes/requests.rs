@@ -7,6 +7,7 @@ use crate::limits::SETTLE_CRASHED_US_MAX;
 use crate::oracle::Violation;
 use crate::scenario::{Repertoire, Scenario};
 use crate::topology::client_id;
+use crate::trace::Trace;
 use std::path::Path;
 use std::rc::Rc;
 use suki_runtime::client::check::Spec;
@@ -148,7 +149,11 @@ impl<P: Program, S: Spec<Request = P::Request, Reply = P::Reply>> Load for Reque
             .for_each(|client| self.clients.add_requests(client, FINAL_REQUESTS));
     }
 
-    fn finish(self: Box<Self>, _: &[Host<'_>]) -> Result<(), Violation> {
+    fn finish(&mut self, _: &[Host<'_>]) -> Result<(), Violation> {
         self.clients.finish(false)
+    }
+
+    fn explain(&self, violation: Violation, trace: &mut Trace) -> Violation {
+        self.clients.explain(violation, trace)
     }
 }

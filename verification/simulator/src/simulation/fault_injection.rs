@@ -6,6 +6,7 @@ use crate::faults::FaultKind;
 use crate::links::Cut;
 use crate::oracle::Violation;
 use crate::scenario::Fault;
+use crate::script::Action;
 use suki_runtime::client::check::Spec;
 use suki_runtime::client::program::Program;
 
@@ -50,6 +51,7 @@ where
         if self.faults_have_ended() {
             return Ok(());
         }
+        self.record.note(self.now_us, || Action::Fault(number as u32));
         let fault = self.scenario.faults[number];
         let fault = Fault { domain: self.occupant(fault.domain), ..fault };
         let rejoins = self.setting.topology.domains[fault.domain as usize].cluster.is_some();

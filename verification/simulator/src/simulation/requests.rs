@@ -8,6 +8,8 @@ use crate::limits::BURST_REQUESTS;
 use crate::network::Message;
 use crate::oracle::Violation;
 use crate::scenario::Fault;
+use crate::script::Action;
+use crate::trace::Transfer;
 use suki_runtime::client::check::Spec;
 use suki_runtime::client::program::Program;
 
@@ -45,7 +47,8 @@ where
     }
 
     /// Sends the next request of a client. Returns false if it has none.
-    fn issue(&mut self, client: u32) -> Result<bool, Violation> {
+    pub(super) fn issue(&mut self, client: u32) -> Result<bool, Violation> {
+        self.record.note(self.now_us, || Action::Request { client, number: self.clients.next_number() });
         let is_issued = self.clients.issue(client, self.now_us, &mut self.outbox)?;
         if let Some(retry_us) = self.retry_us()
             && !std::mem::replace(&mut self.checks_retries[client as usize], true)
@@ -61,8 +64,17 @@ where
             self.checks_retries[client as usize] = false;
             return Ok(());
         };
-        self.clients.retry(client, retry_us, self.now_us, &mut self.outbox);
         self.event_queue.push(self.now_us + retry_us / 4 + 1, Event::RetryCheck(client));
+        self.retry(client)
+    }
+
+    /// Sends the overdue requests of a client again.
+    pub(super) fn retry(&mut self, client: u32) -> Result<(), Violation> {
+        let Some(retry_us) = self.retry_us() else { return Ok(()) };
+        self.clients.retry(client, retry_us, self.now_us, &mut self.outbox);
+        if !self.outbox.messages.is_empty() {
+            self.record.note(self.now_us, || Action::Retry(client));
+        }
         self.send_requests(client)
     }
 
@@ -96,6 +108,8 @@ where
         let details = format!("{count} requests, and reads nothing {}", Self::duration(fault));
         self.trace(format!("client {client}"), "bursts", details);
         self.block_inbound(self.setting.topology.places.len() + client as usize, fault.duration_us);
+        // A script has a step for each of these requests.
+        let count = if self.record.replay.is_some() { 0 } else { count };
         self.clients.add_requests(client, count);
         (0..count).try_for_each(|_| self.issue(client).map(drop))
     }
@@ -146,13 +160,10 @@ where
         for (to, channel, payload) in std::mem::take(&mut self.outbox).messages {
             let Some(to) = setting.topology.endpoint(to) else { continue };
             let to = self.connected(to);
-            self.record.trace.push(self.now_us, || {
-                let (name, to) = (setting.topology.plan.channels[channel as usize].name, setting.topology.name(to));
-                let shown = setting.simulated.shown(channel, &payload);
-                (format!("client {client}"), "asks", format!("{name} to {to}: {shown}"))
-            });
             let epoch = self.processes[to as usize].epoch;
-            self.send(Message { channel, from, to, epoch, payload })?;
+            let message = Message { channel, from, to, epoch, sent_us: 0, payload };
+            self.trace_message(Transfer::Asked, &message);
+            self.send(message)?;
         }
         Ok(())
     }

@@ -7,6 +7,8 @@ use crate::event_queue::Event;
 use crate::network::Message;
 use crate::oracle::{Oracle, Violation};
 use crate::probe;
+use crate::script::Action;
+use crate::trace::Transfer;
 use suki_runtime::client::check::Spec;
 use suki_runtime::client::program::Program;
 use suki_runtime::host::Receiver;
@@ -43,7 +45,8 @@ where
             return Ok(());
         }
 
-        self.record.trace.push(self.now_us, || (topology.name(place), "steps", String::new()));
+        self.record.note(self.now_us, || Action::Turn(place));
+        self.record.trace.push_turn(self.now_us, || topology.name(place));
         probe::set_clock(self.now_us, self.scenario.clock_permille[place as usize]);
         let incarnation = self.incarnation(place);
         let (network, outgoing) = (&mut self.network, &mut self.outgoing);
@@ -58,7 +61,7 @@ where
             };
 
             let payload = network.copy(frame.payload);
-            outgoing.push(Message { channel: frame.channel, from: place, to, epoch: 0, payload });
+            outgoing.push(Message { channel: frame.channel, from: place, to, epoch: 0, sent_us: 0, payload });
         });
         if let Some(ended) = host.ended() {
             return Err(Violation::new(Oracle::Failed, format!("{}: {ended}", topology.name(place))));
@@ -109,17 +112,12 @@ where
     /// Sends a message of a process.
     #[inline]
     pub(super) fn emit(&mut self, message: Message) -> Result<(), Violation> {
-        let (setting, place) = (self.setting, message.from);
-        let topology = setting.topology;
+        let (topology, place) = (self.setting.topology, message.from);
         if let Some(client) = topology.as_client(message.to) {
             let (channel, payload) = (message.channel, message.payload.as_slice());
             self.latest_values.record(channel, place, client, payload, || self.clients.joins(channel, payload));
         }
-        self.record.trace.push(self.now_us, || {
-            let (name, to) = (topology.plan.channels[message.channel as usize].name, topology.name(message.to));
-            let shown = setting.simulated.shown(message.channel, &message.payload);
-            (topology.name(place), "sends", format!("{name} to {to}: {shown}"))
-        });
+        self.trace_message(Transfer::Sent, &message);
         self.send(message)
     }
 
@@ -162,6 +160,7 @@ where
             self.event_queue.push(process.paused_until_us, Event::Fire { place, epoch, timer });
             return;
         }
+        self.record.note(self.now_us, || Action::Fire { place, timer });
         let period_us = self.period_us(place, timer);
         let late_us = u64::from(self.record.choices.below((period_us / 8) as u32));
         self.event_queue.push(self.now_us + period_us + late_us, Event::Fire { place, epoch, timer });
