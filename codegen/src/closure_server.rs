@@ -1,5 +1,5 @@
-//! The `closure_server` crate: a program that calls closures, draws elements of the workload and runs processes on
-//! request, for an interpreter in another process.
+//! The `closure_server` crate: a program that calls closures, draws elements of the workload, judges histories and runs
+//! processes on request, for an interpreter in another process.
 
 use crate::client::input_variants;
 use crate::closures::function_names;
@@ -18,6 +18,9 @@ const DEPENDENCIES: &str = "messages = { path = \"../messages\" }\n\
 /// closures.
 pub(crate) const PROFILE: &str = "\n[profile.dev.package.closures]\nopt-level = 2\n";
 
+/// The module that draws requests and checks the clauses of the workload.
+const CLAUSES: &str = include_str!("../templates/clauses.rs");
+
 /// The files of the crate; `workload`: it can draw elements.
 pub(crate) fn files(plan: &Plan, workload: bool) -> Files {
     let client = if workload { "client = { path = \"../client\" }\n" } else { "" };
@@ -25,6 +28,7 @@ pub(crate) fn files(plan: &Plan, workload: bool) -> Files {
     let mut files = embedded_processes::files(plan, NAME, process_main::Use::Interpreter);
     files.insert(format!("{NAME}/Cargo.toml"), package(NAME, &format!("{DEPENDENCIES}{client}{locations}")));
     files.insert(format!("{NAME}/src/main.rs"), main(plan, workload));
+    files.extend(workload.then(|| (format!("{NAME}/src/clauses.rs"), CLAUSES.into())));
     files
 }
 
@@ -34,17 +38,16 @@ fn main(plan: &Plan, workload: bool) -> String {
         let element = plan.forms.written(&ty, &quote!(element));
         quote!(::client::ClientInput::#variant(element) => Ok((#port, to_value(#element)?)))
     });
-    let element = if workload {
-        quote! {
-            use suki_runtime::client::rng::Rng;
-            use suki_runtime::client::workload::{Call, Workload};
-            let call = Call { i, acked: 0, attempt: 0, target: 0 };
-            // Few keys, so that requests conflict.
-            let mut rng = Rng::new(seed, 0, i).within(2);
-            match ::client::Clients.request(&call, &mut rng) { #(#arms,)* }
-        }
+    let (module, element, functions) = if workload {
+        (
+            quote!(
+                mod clauses;
+            ),
+            quote!(match clauses::request(i, seed) { #(#arms,)* }),
+            quote!(clauses::FUNCTIONS),
+        )
     } else {
-        quote!(Err(ValueError::new("the program has no workload")))
+        (quote!(), quote!(Err(ValueError::new("the program has no workload"))), quote!(&[]))
     };
     let nodes = embedded_processes::nodes(plan);
     let (read, write) = elements(plan);
@@ -57,6 +60,7 @@ fn main(plan: &Plan, workload: bool) -> String {
             #imports
             use suki_runtime::value::{Processes, Value, ValueError, received, sent, to_value};
 
+            #module
             #nodes
 
             fn element(i: u64, seed: u64) -> Result<(&'static str, Value), ValueError> { #element }
@@ -71,7 +75,8 @@ fn main(plan: &Plan, workload: bool) -> String {
 
             fn main() -> std::process::ExitCode {
                 let processes = Processes { plan: &PLAN, node, read, write };
-                suki_runtime::value::serve_pipes(closures::dynamic::CLOSURES, element, processes)
+                let functions = [closures::dynamic::CLOSURES, #functions].concat();
+                suki_runtime::value::serve_pipes(&functions, element, processes)
             }
         },
         &[],

@@ -183,10 +183,10 @@ fn move_values(tokens: &[Token], values: &mut Vec<String>, edits: &mut Vec<Edit>
 }
 
 /// A token or a delimiter.
-struct Token<'a> {
-    text: &'a str,
+pub(crate) struct Token<'a> {
+    pub text: &'a str,
     /// The bytes of the token; for an opening delimiter, those of its whole group.
-    range: Range<usize>,
+    pub range: Range<usize>,
     start: LineColumn,
 }
 
@@ -208,7 +208,7 @@ fn field<'t, 'a>(tokens: &'t [Token<'a>], name: &str) -> Option<&'t Token<'a>> {
 }
 
 /// Returns the tokens of a file, and the ranges of its doc comments.
-fn lex(text: &str) -> Option<(Vec<Token<'_>>, Vec<Range<usize>>)> {
+pub(crate) fn lex(text: &str) -> Option<(Vec<Token<'_>>, Vec<Range<usize>>)> {
     fn flatten<'a>(stream: TokenStream, text: &'a str, tokens: &mut Vec<Token<'a>>, docs: &mut Vec<Range<usize>>) {
         let token = |span: Span, range| Token { text: &text[span.byte_range()], range, start: span.start() };
         for tree in stream {

@@ -211,12 +211,12 @@ fn compiled(probe: &TypeProbe, crates: &[String], source: &Text, cache: &Path, u
     };
     let folder = cache.join(format!("probe-{}", std::process::id()));
     std::fs::create_dir_all(&folder).map_err(io)?;
-    let printed = run(probe, &folder);
+    let printed = run(probe, source, &folder);
     std::fs::remove_dir_all(&folder).map_err(io)?;
     printed
 }
 
-fn run(probe: &TypeProbe, folder: &Path) -> Result<String, Untyped> {
+fn run(probe: &TypeProbe, source: &Text, folder: &Path) -> Result<String, Untyped> {
     let (file, program) = (folder.join("probe.rs"), folder.join("probe"));
     std::fs::write(&file, &probe.text).map_err(|error| Problem::could_not_run(reason(&error)))?;
     let mut rustc = Command::new(std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
@@ -227,7 +227,7 @@ fn run(probe: &TypeProbe, folder: &Path) -> Result<String, Untyped> {
     })?;
     if !ended.status.success() {
         let messages = String::from_utf8_lossy(&ended.stderr);
-        return Err(Untyped::Wrong(probe.diagnostics(&messages)));
+        return Err(Untyped::Wrong(probe.diagnostics_in(&messages, &super::read::program(source).sources)));
     }
     printed(&program)
 }
@@ -272,7 +272,7 @@ fn run_with_crates(
     }
     let messages: Vec<String> =
         messages.filter(|line| line["reason"] == "compiler-message").map(|line| line["message"].to_string()).collect();
-    let wrong = probe.diagnostics(&messages.join("\n"));
+    let wrong = probe.diagnostics_in(&messages.join("\n"), &super::read::program(source).sources);
     if !wrong.is_empty() {
         return Err(Untyped::Wrong(wrong));
     }

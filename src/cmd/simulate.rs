@@ -2,6 +2,7 @@
 
 mod checks;
 mod constants;
+pub mod diagram;
 mod flags;
 mod page;
 
@@ -61,6 +62,10 @@ pub struct Args {
     /// Print every event of the first seed
     #[arg(long)]
     trace: bool,
+
+    /// Write the first counterexample, if one is found, to this file as an SVG diagram
+    #[arg(long, value_name = "FILE.svg")]
+    diagram: Option<PathBuf>,
 
     /// Faults to inject: none, or any of crash, restart, pause, partition, drift, delay, loss, reset, link, burst, churn,
     /// extreme, wipe, zombie, resize, blackout, power, full, stall, clock [default: all]
@@ -122,6 +127,9 @@ pub struct Report {
     /// All that the simulation says.
     #[serde(flatten)]
     pub shown: Shown,
+    /// Whether the source of this plan has failed the same check, so that people need no second counterexample.
+    #[serde(skip)]
+    pub fails_like_source: bool,
 }
 
 /// What the simulation says.
@@ -151,21 +159,23 @@ pub struct Violated {
     pub why: String,
     /// Steps of the seed, and of the smallest simulation found that fails alike.
     pub steps: [u64; 2],
-    /// What happens in that simulation.
+    /// The counterexample: the requests and replies that matter, the run, and a last line with the violation.
     pub trace: Vec<String>,
 }
 
 /// Builds and runs the simulation of each plan asked for.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let (mut names, mut wrong): (Vec<String>, Vec<String>) = (Vec::new(), Vec::new());
+    args.diagram.as_deref().map_or(Ok(()), diagram::check_path)?;
     let asked = StopSignal::listen()?;
     each(args, &plans(args, &asked, ui)?, &asked, ui, |report| {
         ui.show(report)?;
         let Report { program, plan, shown, .. } = report;
         let which = if args.files.len() == 1 { plan.to_string() } else { format!("{program}, {plan}") };
-        wrong.extend(
-            shown.violations.iter().map(|violated| format!("{which}, seed {}: {}", violated.seed, violated.why)),
-        );
+        if let Some(first) = shown.violations.first().filter(|_| wrong.is_empty()) {
+            diagram::write(args.diagram.as_deref(), || first.diagram())?;
+        }
+        wrong.extend(shown.violations.iter().map(|it| format!("{which}, seed {}: {}", it.seed, it.oracle)));
         if !shown.violations.is_empty() && !names.contains(program) {
             names.push(program.clone());
         }
@@ -176,7 +186,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         [name] => format!("{name} failed the simulation"),
         _ => format!("{} failed the simulation", names.join(", ")),
     };
-    Err(Problem::failed(what).notes(wrong).help("`--seed S --trace` prints every event of a seed"))
+    Err(Problem::failed(what).notes(wrong).help("`--seed S` repeats a seed, and `--trace` prints all of its events"))
 }
 
 /// A program that has been read and has passed [`check_program`], with the plan that was found for it.
@@ -225,6 +235,7 @@ pub fn of_both(
         first_seed,
         seed,
         trace,
+        diagram: None,
         faults,
         level: None,
         survives,
@@ -312,11 +323,16 @@ fn each(
 ) -> Result<(), Problem> {
     let folder = RunDirectory::new()?;
     compile(args, plans, &folder, asked, ui)?;
+    // The check that the previous plan has failed. A plan follows its source.
+    let mut previous = None;
     for plan in plans {
         let program = read::stem(plan.file);
         let what = format!("simulating {program}, {}", plan.name);
         let shown = ui.during(&what, || simulate(args, plan, &claims(args, plan), &folder, asked))?;
-        then(&Report { program, plan: plan.name, checks: plan.checks.clone(), shown })?;
+        let failed = shown.violations.first().map(|violated| (plan.file, violated.oracle.clone()));
+        let fails_like_source = failed.is_some() && failed == previous;
+        previous = failed;
+        then(&Report { program, plan: plan.name, checks: plan.checks.clone(), shown, fails_like_source })?;
     }
     Ok(())
 }

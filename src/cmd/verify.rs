@@ -1,7 +1,8 @@
-//! `suki-opt verify`: the certificate of a plan, its refinement of the source, and simulations of both; or a certificate
-//! that was kept, against the programs that it speaks of.
+//! `suki-opt verify`: checks the certificate of a plan, the clauses of the workload, that the plan refines its source, and simulations
+//! of both. With `--source`, it checks only a stored certificate.
 
 mod certificate;
+mod clauses;
 mod closures;
 mod page;
 mod processes;
@@ -12,17 +13,21 @@ mod verdict;
 use super::read::{self, Text};
 use super::request::FileRequest;
 use super::run::build::Profile;
-use super::simulate;
+use super::simulate::{self, diagram};
+use super::{cache, generate};
 use crate::args::Search;
 use crate::problem::Problem;
 use crate::ui::Ui;
+use clauses::Clauses;
 use closures::OnRequest;
 pub use processes::Generated;
+use report::SOURCE_IS_WRONG;
 pub use report::{Certificate, Refinement, Report};
 use server::Shared;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use suki_ir::dataflow::Dataflow;
 use suki_ir::{Clause, Kind, LocationKind, Op, OperatorId, Program};
+use suki_meaning::refine::run_diagram;
 use suki_meaning::{Bounds, Budget, EvalContext, InterpretError, Verdict, refines};
 use suki_supervisor::Ending;
 use suki_verification::Checked;
@@ -31,8 +36,13 @@ use suki_verification::Checked;
 const CLIENTS: usize = 3;
 const REQUESTS: usize = 24;
 const BEATS: u32 = 8;
+/// The default of `--states`.
+const STATES: usize = 20_000;
+/// The number of operators above which the clauses get proportionally fewer states by default, because each state takes longer.
+const SMALL_PROGRAM: usize = 32;
 
-/// Plan a program and check that the plan refines it: by its certificate, by bounded model checking, and by simulation under faults
+/// Check that a program satisfies its workload and that its plan refines it: by the certificate, by bounded model checking, and by
+/// simulation under faults
 #[derive(Debug, clap::Args)]
 #[group(id = "verify")]
 pub struct Args {
@@ -52,11 +62,11 @@ pub struct Args {
     #[command(flatten)]
     search: Search,
 
-    /// Number of requests in the model check, each from a different client
+    /// Number of requests in the model checks, each from a different client
     #[arg(long, value_name = "N", default_value_t = 2)]
     requests: u32,
 
-    /// Number of times that each timer fires in the model check
+    /// Number of times that each timer fires in the model checks
     #[arg(long, value_name = "N", default_value_t = 1)]
     beats: u32,
 
@@ -64,9 +74,10 @@ pub struct Args {
     #[arg(long, value_name = "NAME|NAME[MEMBER]")]
     crash: Vec<String>,
 
-    /// Number of (plan, source) state pairs to explore before switching to random schedules
-    #[arg(long, value_name = "N", default_value_t = 20_000)]
-    states: usize,
+    /// Number of states that each model check explores; refinement then switches to random schedules [default: 20000, and fewer
+    /// for the clauses of a large program]
+    #[arg(long, value_name = "N")]
+    states: Option<usize>,
 
     /// The former name of --states
     #[arg(long, value_name = "N", hide = true, conflicts_with = "states")]
@@ -103,12 +114,17 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         let help = format!("use `--states {states}`, or `--max-machines` to limit the machines of the plan");
         ui.warning("--budget is the former name of --states: it counts states, not machines", &help);
     }
-    args.diagram.as_deref().map_or(Ok(()), check_diagram_path)?;
+    args.diagram.as_deref().map_or(Ok(()), diagram::check_path)?;
     let name = read::stem(&args.file);
     let text = Text::new(&source.name, &source.text);
     let written = read::usable(&text, "verify", ui)?;
     let help = "its replies are not known here; `verify CERTIFICATE --source FILE --plan PLAN` checks a plan";
     super::connectors::refuse_ask(&written, "verify", help)?;
+    // A job that ends by itself needs no workload, because its simulation reads its files.
+    let has_input = written.operators.iter().any(|it| matches!(it.op, Op::Input { .. } | Op::Read { .. }));
+    if has_input && !read::is_driven(&written) && Ending::of(&written) != Some(Ending::ByItself) {
+        return Err(Problem::failed(format!("cannot verify {name}: it has no workload")).help(read::WORKLOAD_HELP));
+    }
     let request = FileRequest::of(source, &written, &args.search, ui)?;
     let program = if written.is_placed() { written.without_placement() } else { written.clone() };
     let crashes = args.crash.iter().map(|who| crash(&program, who)).collect::<Result<Vec<_>, Problem>>()?;
@@ -121,13 +137,6 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         }
     };
 
-    // A job that ends by itself needs no workload, because its simulation reads its files.
-    let lacks_workload = !read::is_driven(&written) && Ending::of(&written) != Some(Ending::ByItself);
-    let has_input = written.operators.iter().any(|it| matches!(it.op, Op::Input { .. } | Op::Read { .. }));
-    if lacks_workload && has_input {
-        ui.show(&Report::without_workload(name.clone(), certificate, args.beats))?;
-        return Err(no_workload(&name));
-    }
     warn_of_undriven_inputs(&written, ui);
     let to_simulate = match &found {
         None => Err("a plan from --plan is not simulated; pass its file to `suki-opt simulate --plan source`"),
@@ -138,17 +147,22 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         }
     };
 
-    let (refinement, generated) = interpret(args, &without_unused(program), &without_unused(plan), &text, crashes, ui)?;
+    let (clauses, refinement, generated) =
+        interpret(args, &without_unused(program), &without_unused(plan), &text, crashes, ui)?;
     let (simulation, simulation_skipped) = match to_simulate {
         Err(why) => (None, Some(why)),
+        Ok(_) if clauses.violation.is_some() => (None, Some(SOURCE_IS_WRONG)),
         Ok(_) if refinement.violation.is_some() => (None, Some("the plan does not refine the source")),
         Ok(planned) => (Some(simulate::of_both(&planned, &args.search, args.seeds, args.build, ui)?), None),
     };
-    let report = Report { program: name.clone(), certificate, refinement, generated, simulation, simulation_skipped };
+    let report =
+        Report { program: name.clone(), certificate, clauses, refinement, generated, simulation, simulation_skipped };
     ui.show(&report)?;
+    if let Some(failed) = report.failed_seed() {
+        diagram::write(args.diagram.as_deref(), || failed.diagram())?;
+    }
     match report.wrong() {
         Some(why) => Err(Problem::failed(format!("{name}: {why}"))),
-        None if lacks_workload && report.refinement.skipped.is_some() => Err(no_workload(&name)),
         None if !report.has_checked_behavior() => {
             Err(Problem::failed(format!("cannot verify {name}: every check of its behavior was skipped"))
                 .help("the report gives the reasons; use `--requests`, `--compare` or `--seeds` above 0"))
@@ -170,12 +184,7 @@ fn warn_of_undriven_inputs(program: &Program, ui: &Ui) {
     }
 }
 
-fn no_workload(name: &str) -> Problem {
-    Problem::failed(format!("cannot verify {name}: it has no workload, so none of its behavior was checked"))
-        .help(read::WORKLOAD_HELP)
-}
-
-/// Runs the two checks that use the reference interpreter: refinement, and the comparison with generated code.
+/// Runs the checks that use the reference interpreter: the clauses, refinement, and the comparison with generated code.
 fn interpret(
     args: &Args,
     program: &Program,
@@ -183,32 +192,47 @@ fn interpret(
     text: &Text,
     crashes: Vec<(String, u32)>,
     ui: &Ui,
-) -> Result<(Refinement, Generated), Problem> {
+) -> Result<(Clauses, Refinement, Generated), Problem> {
     let server = Shared::start(&args.file, "closures", program, text, args.build, ui)?;
     let mut closures = OnRequest::of(server.clone(), program, text, ui)?;
+    let bounds = bounds(args, program, crashes, &closures)?;
+    let (requests, states) = (bounds.inputs.len() as u32, args.budget.or(args.states));
+    let states_max = states.unwrap_or(STATES * SMALL_PROGRAM / program.operators.len().max(SMALL_PROGRAM));
+    let numbers = generate::numbers(program, text, &cache::root(), ui)?;
+    let failed = |trouble| troubled(&read::stem(&args.file), &trouble);
+    let clauses = ui
+        .during("checking the clauses of the workload", || {
+            clauses::check(program, &bounds, states_max, &numbers.0, &mut closures)
+        })
+        .map_err(failed)?;
+    if let Some(found) = &clauses.counterexample {
+        diagram::write(args.diagram.as_deref(), || run_diagram(&found.why, &found.run))?;
+        let refinement = Refinement::skipped(SOURCE_IS_WRONG.into(), requests, args.beats);
+        let generated = Generated::skipped(SOURCE_IS_WRONG.into());
+        return Ok((clauses, Refinement { crashes: args.crash.clone(), ..refinement }, generated));
+    }
     if closures.lacks_any(plan) {
         let (plan, text) = super::plan::plan_text(plan, text.clone(), "verify", ui)?;
         let server = Shared::start(&args.file, "plan-closures", &plan, &text, args.build, ui)?;
         closures.add_plan(server, &plan, &text, ui)?;
     }
-    let bounds = bounds(args, program, crashes, &mut closures)?;
-    let pairs_max = args.budget.unwrap_or(args.states);
-    let budget = Budget { pairs_max, schedules: args.schedules, ..Budget::default() };
+    let budget = Budget { pairs_max: states.unwrap_or(STATES), schedules: args.schedules, ..Budget::default() };
     let verdict = ui.during("checking that the plan refines the source", || {
         refines(program, plan, &bounds, &budget, &mut EvalContext::new(&mut closures))
     });
-    let requests = bounds.inputs.len() as u32;
     let refinement = match &verdict {
         Ok(verdict) => Refinement::of(verdict, requests, args.beats),
         // What a program defines in Rust may be beyond the interpreter, and simulations run it all the same.
         Err(trouble) if trouble.needs_compiled_code() => Refinement::skipped(trouble.to_string(), requests, args.beats),
         Err(trouble) => return Err(troubled(&read::stem(&args.file), trouble)),
     };
-    if let (Some(path), Ok(Verdict::Violated(violation))) = (&args.diagram, &verdict) {
-        std::fs::write(path, violation.diagram()).map_err(|error| Problem::cannot_write(path, &error))?;
+    if let Ok(Verdict::Violated(violation)) = &verdict {
+        diagram::write(args.diagram.as_deref(), || violation.diagram())?;
     }
-    let generated = generated(args, program, text, &server, &mut closures, ui)?;
-    Ok((Refinement { crashes: args.crash.clone(), ..refinement }, generated))
+    let bounds = comparison_bounds(program, &closures);
+    let generated =
+        processes::check(&server, program, numbers, &bounds, args.compare, &mut closures, ui).map_err(failed)?;
+    Ok((clauses, Refinement { crashes: args.crash.clone(), ..refinement }, generated))
 }
 
 /// Removes the streams on which no output or effect depends, because their closures are not compiled. Inputs stay, and so do the
@@ -232,15 +256,8 @@ fn without_unused(mut program: Program) -> Program {
     suki_ir::canonicalize(program)
 }
 
-/// Generated code of the source beside its meaning, under schedules with many requests and a crash.
-fn generated(
-    args: &Args,
-    program: &Program,
-    text: &Text,
-    server: &Shared,
-    closures: &mut OnRequest,
-    ui: &Ui,
-) -> Result<Generated, Problem> {
+/// Returns the bounds under which generated code is compared with the interpreter: many requests, and a crash.
+fn comparison_bounds(program: &Program, closures: &OnRequest) -> Bounds {
     let mut inputs = vec![Vec::new(); CLIENTS];
     for i in 0..REQUESTS {
         match closures.element(i as u64) {
@@ -256,9 +273,7 @@ fn generated(
         .flat_map(|(location, at)| (0..program.members(at)).map(|member| (location.name.clone(), member)))
         .collect();
     let randoms = vec![0, 1, 2, 3];
-    let bounds = Bounds { inputs, beats_max: BEATS, randoms, crashes, crashes_max: 1, ..Bounds::default() };
-    processes::check(server, program, text, &bounds, args.compare, closures, ui)?
-        .map_err(|trouble| troubled(&read::stem(&args.file), &trouble))
+    Bounds { inputs, beats_max: BEATS, randoms, crashes, crashes_max: 1, ..Bounds::default() }
 }
 
 /// What may happen from outside.
@@ -266,7 +281,7 @@ fn bounds(
     args: &Args,
     program: &Program,
     crashes: Vec<(String, u32)>,
-    closures: &mut OnRequest,
+    closures: &OnRequest,
 ) -> Result<Bounds, Problem> {
     let mut inputs = Vec::new();
     for i in 0..u64::from(args.requests) {
@@ -298,14 +313,4 @@ fn crash(program: &Program, who: &str) -> Result<(String, u32), Problem> {
 
 fn troubled(name: &str, trouble: &InterpretError) -> Problem {
     Problem::failed(format!("{name} could not be interpreted: {trouble}"))
-}
-
-/// Checks that the directory of `--diagram` exists. The file is written only if there is a counterexample.
-fn check_diagram_path(path: &Path) -> Result<(), Problem> {
-    match path.parent().filter(|directory| !directory.as_os_str().is_empty() && !directory.is_dir()) {
-        Some(missing) => {
-            Err(Problem::could_not_run(format!("--diagram: directory {} does not exist", missing.display())))
-        }
-        None => Ok(()),
-    }
 }

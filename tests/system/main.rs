@@ -7,6 +7,7 @@ mod backup;
 mod bench;
 mod cache;
 mod campaign;
+mod counterexamples;
 mod datalog;
 mod delegation;
 mod dependencies;

@@ -38,7 +38,8 @@ fn the_report_names_the_property_and_the_program_of_each_check() {
         "refinement   of the source by the plan, without crashes,\n               proven for 2 requests",
         "code         of the source, not the plan, matches",
         "simulation   skipped: a plan from --plan is not simulated",
-        "Linearizability and the workload's other checks are never proven",
+        "clauses      skipped: the workload has no `linearizable` or `invariant` clause",
+        "`proven` holds only within the bounds above",
     ] {
         assert!(run.stdout.contains(words), "`{words}`: {}", run.stdout);
     }
@@ -46,8 +47,13 @@ fn the_report_names_the_property_and_the_program_of_each_check() {
 
 #[test]
 fn skipping_every_check_of_behavior_fails() {
-    let run = verify(&["--requests", "0", "--compare", "0", "examples/voting.ir"]);
+    let run = verify(&["--message-format", "json", "--requests", "0", "--compare", "0", "examples/voting.ir"]);
     assert!(run.code == 1 && run.stderr.contains("every check of its behavior was skipped"), "{run:?}");
+    let report: Value = serde_json::from_str(&run.stdout).expect("one object");
+    assert_eq!(
+        ["clauses", "refinement", "generated"].map(|check| report[check]["verdict"].as_str()),
+        [Some("skipped"); 3]
+    );
 }
 
 #[test]
@@ -79,19 +85,16 @@ fn without_compiler(name: &str, args: &[&str]) -> Command {
     command
 }
 
-/// The timer gives the program more than one state, although no request arrives.
+/// The timer gives the program more than one state, although no request arrives. No plan fits into the budget of one machine.
 #[test]
-fn a_program_without_requests_fails_before_it_is_compiled() {
-    let program = "process p; external clients;
-        let beats = p.interval(100ms).map(|_| (ClientId::new(0), 0u64));
+fn a_program_without_requests_fails_before_it_is_planned() {
+    let program = "process p; process q; external clients;
+        let beats = q.interval(100ms).map(|_| (ClientId::new(0), 0u64)).send(p);
         clients.output(\"out\", clients.input::<u64>(\"in\").send(p).union(beats));";
     for workload in ["", "workload { observe(\"out\", bag); }"] {
         let file = scratch("undriven.ir", format!("{program} {workload}")).display().to_string();
-        let run = run(&mut without_compiler("undriven", &["verify", "--message-format", "json", &file]));
-        assert!(run.code == 1 && run.stderr.contains("it has no workload"), "{run:?}");
-        let report: Value = serde_json::from_str(&run.stdout).expect("one object");
-        let verdicts = ["certificate", "refinement", "generated"].map(|check| report[check]["verdict"].as_str());
-        assert_eq!(verdicts, ["accepted", "skipped", "skipped"].map(Some));
+        let run = run(&mut without_compiler("undriven", &["verify", "--max-machines", "1", &file]));
+        assert!(run.code == 1 && run.stderr.contains("it has no workload") && run.stdout.is_empty(), "{run:?}");
     }
 }
 
@@ -105,6 +108,7 @@ fn wrong_flags_are_reported_before_anything_is_compiled() {
         ("simulate --bounded leader --faults none", "add `churn`"),
         ("simulate --bounded leader --level processes", "remove `--level processes`"),
         ("verify --diagram nowhere/x.svg", "directory nowhere does not exist"),
+        ("simulate --diagram nowhere/x.svg", "directory nowhere does not exist"),
         ("verify --states 1 --budget 2", "cannot be used with"),
     ] {
         let args: Vec<&str> = args.split(' ').chain(["examples/voting.ir"]).collect();
@@ -151,13 +155,6 @@ fn a_warning_is_printed_once_and_standard_input_is_read_once() {
     let run = run(command.env("SUKI_CACHE", cache()).stdin(std::fs::File::open(majority).expect("it is written")));
     assert_eq!((run.code, run.stderr.matches("warning[S0020]").count()), (0, 1), "{run:?}");
     assert!(run.stdout.contains("stdin, optimised: 2 seeds") && run.stdout.contains("checked: answers"), "{run:?}");
-}
-
-#[test]
-fn a_check_of_nothing_is_reported_as_skipped() {
-    let run = verify(&["--message-format", "json", "--requests", "0", "--compare", "0", "examples/voting.ir"]);
-    let report: Value = serde_json::from_str(&run.stdout).expect("one object");
-    assert_eq!(["refinement", "generated"].map(|check| report[check]["verdict"].as_str()), [Some("skipped"); 2]);
 }
 
 /// The three main jobs on the main example. Paxos has too many states to enumerate, so `verify` samples them.

@@ -3,9 +3,10 @@
 use super::TypeProbe;
 use crate::program_items::Declared;
 use crate::shadow::is_shadowed;
+use crate::stamp::lex;
 use crate::types::Types;
 use std::collections::BTreeSet;
-use suki_ir::{Code, Diagnostic, OperatorId, Program, Span};
+use suki_ir::{Code, Diagnostic, OperatorId, Program, Sources, Span};
 use syn::visit_mut::VisitMut;
 
 impl TypeProbe {
@@ -36,13 +37,20 @@ impl TypeProbe {
     }
 
     /// Converts rustc's errors (one JSON object on each line, `--error-format=json`) to diagnostics of the program.
+    ///
+    /// Each covers a whole closure or item. [`TypeProbe::diagnostics_in`] is more precise.
     pub fn diagnostics(&self, messages: &str) -> Vec<Diagnostic> {
-        let mut found: Vec<Diagnostic> = messages.lines().filter_map(|line| self.diagnostic(line)).collect();
+        self.diagnostics_in(messages, &Sources::default())
+    }
+
+    /// Converts rustc's errors to diagnostics that point at the same tokens in `sources`, from which the program was read.
+    pub fn diagnostics_in(&self, messages: &str, sources: &Sources) -> Vec<Diagnostic> {
+        let mut found: Vec<Diagnostic> = messages.lines().filter_map(|line| self.diagnostic(line, sources)).collect();
         found.dedup();
         found
     }
 
-    fn diagnostic(&self, line: &str) -> Option<Diagnostic> {
+    fn diagnostic(&self, line: &str, sources: &Sources) -> Option<Diagnostic> {
         let message: serde_json::Value = serde_json::from_str(line).ok()?;
         let text = message["message"].as_str()?;
         if message["level"] != "error" || text.starts_with("aborting due to") {
@@ -50,7 +58,10 @@ impl TypeProbe {
         }
         let spans = message["spans"].as_array()?;
         let primary = spans.iter().find(|span| span["is_primary"] == true);
-        let place = |span: &serde_json::Value| self.origin(span["line_start"].as_u64().unwrap_or(0));
+        let place = |span: &serde_json::Value| {
+            let origin = self.origin(span["line_start"].as_u64().unwrap_or(0));
+            narrowed(origin, span, sources).unwrap_or(origin)
+        };
         let mut diagnostic = Diagnostic::new(Code::TypeMismatch, primary.map_or(Span::NONE, place), text.to_string());
         let notes = message["children"].as_array().into_iter().flatten().filter(|child| child["level"] == "note");
         // Of functions, the label says only that they differ.
@@ -84,6 +95,29 @@ impl TypeProbe {
         let index = usize::try_from(line).ok().and_then(|line| line.checked_sub(1));
         index.and_then(|index| self.lines.get(index)).copied().unwrap_or(Span::NONE)
     }
+}
+
+/// Finds the tokens that rustc highlights within `origin`, the closure that a line of the probe was printed from.
+fn narrowed(origin: Span, span: &serde_json::Value, sources: &Sources) -> Option<Span> {
+    let [line] = span["text"].as_array()?.as_slice() else { return None };
+    let text = line["text"].as_str()?;
+    let byte =
+        |field: &str| Some(text.char_indices().nth(usize::try_from(line[field].as_u64()?).ok()?.checked_sub(1)?)?.0);
+    let highlighted = byte("highlight_start")?..byte("highlight_end")?;
+    let (file, local) = sources.locate(origin)?;
+    let (printed, _) = lex(text.strip_suffix(',')?)?;
+    let (written, _) = lex(file.text.get(local.start as usize..local.end as usize)?)?;
+    // The probe omits the attributes before a closure.
+    let written = &written[written.len().checked_sub(printed.len())?..];
+    let pairs = || printed.iter().zip(written);
+    if pairs().any(|(printed, written)| printed.text != written.text) {
+        return None;
+    }
+    let tokens = pairs().filter(|(printed, _)| highlighted.contains(&printed.range.start)).map(|(_, written)| {
+        let start = origin.start + written.range.start as u32;
+        Span { start, end: start + written.text.len() as u32 }
+    });
+    tokens.reduce(Span::to)
 }
 
 /// Whether rustc asks for a type that it cannot infer.

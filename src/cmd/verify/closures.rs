@@ -92,9 +92,28 @@ impl OnRequest {
         Ok(())
     }
 
-    /// An element of the workload, with the input that it goes to.
-    pub fn element(&mut self, i: u64) -> Result<(String, Value), InterpretError> {
-        match self.server.ask(ELEMENT, &[Value::number(i), Value::number(SEED)])?.items() {
+    /// Returns a function that the source's server offers beside the closures.
+    pub fn server_function(
+        &self,
+        name: &str,
+    ) -> Result<impl Fn(&[Value]) -> Result<Value, InterpretError> + use<>, InterpretError> {
+        let (server, wanted) = (self.server.clone(), Value::Text(name.into()));
+        let number = server.ask(NAMES, &[])?.items().iter().position(|it| *it == wanted);
+        let number = number.ok_or_else(|| InterpretError::new(format!("closures: `{name}` is missing")))?;
+        Ok(move |arguments: &[Value]| {
+            let result = server.ask(number as u32, arguments)?.items().first().cloned();
+            result.ok_or_else(|| InterpretError::new("closures: no result"))
+        })
+    }
+
+    /// Draws element `i` of the workload, and returns it with the input that it goes to.
+    pub fn element(&self, i: u64) -> Result<(String, Value), InterpretError> {
+        self.drawn(i, SEED)
+    }
+
+    /// Draws element `i` of the workload from `seed`.
+    pub fn drawn(&self, i: u64, seed: u64) -> Result<(String, Value), InterpretError> {
+        match self.server.ask(ELEMENT, &[Value::number(i), Value::number(seed)])?.items() {
             [Value::Text(port), element] => Ok((port.clone(), element.clone())),
             _ => Err(InterpretError::new("expected a port and a value")),
         }

@@ -1,6 +1,8 @@
 //! What verifying has shown, on one screen.
 
+use super::clauses::Clauses;
 use super::{Certificate, Generated, Refinement, Report};
+use crate::cmd::simulate::Violated;
 use crate::ui::number::{count, grouped};
 use crate::ui::{Paint, Render, json};
 use std::fmt::Write;
@@ -8,17 +10,19 @@ use std::fmt::Write;
 /// The note that keeps a reader from taking refinement for the correctness of the protocol.
 const SCOPE: &str = "\
 note: refinement means that the plan does only what the source may do, including the source's bugs.
-      Linearizability and the workload's other checks are never proven: only simulation tests them.
+      `proven` holds only within the bounds above. A bug may need more --requests or --beats, or a --crash.
 ";
 
 impl Render for Report {
     fn page(&self, _: Paint) -> String {
         let mut page = String::new();
-        if let Some(violation) = &self.refinement.violation {
+        let simulated = self.failed_seed().map(Violated::page);
+        for violation in [&self.clauses.violation, &self.refinement.violation, &simulated].into_iter().flatten() {
             let _ = writeln!(page, "{violation}");
         }
         let _ = writeln!(page, "{}", self.program);
         let _ = writeln!(page, "  certificate  {}", certificate(&self.certificate));
+        let _ = writeln!(page, "  clauses      {}", clauses(&self.clauses, &self.refinement));
         let _ = writeln!(page, "  refinement   {}", refinement(&self.refinement));
         let _ = writeln!(page, "  code         {}", generated(&self.generated));
         match &self.simulation {
@@ -28,7 +32,7 @@ impl Render for Report {
             Some(reports) => {
                 for (number, simulated) in reports.iter().enumerate() {
                     let head = if number == 0 { "  simulation   " } else { "               " };
-                    let _ = write!(page, "{head}{}", simulated.lines());
+                    let _ = write!(page, "{head}{}", simulated.summary());
                 }
                 if let Some(first) = reports.first() {
                     let _ = writeln!(page, "               {}", first.checks.line());
@@ -51,9 +55,10 @@ impl Render for Report {
             }
         };
         format!(
-            "{}: certificate {}; refinement of the source by the plan {}; code of the source {}; {simulated}\n",
+            "{}: certificate {}; clauses of the source {}; refinement of the source by the plan {}; code of the source {}; {simulated}\n",
             self.program,
             word(&self.certificate),
+            self.clauses.verdict,
             self.refinement.verdict,
             self.generated.verdict
         )
@@ -97,19 +102,27 @@ fn generated(found: &Generated) -> String {
     }
 }
 
+fn clauses(found: &Clauses, limits: &Refinement) -> String {
+    if let Some(why) = &found.skipped {
+        return format!("skipped: {why}");
+    }
+    let bounds = format!("{} of {}", count(found.sets, "set", "sets"), bounds(found.requests, limits.beats));
+    let (states, histories) = (count(found.states, "state", "states"), count(found.histories, "history", "histories"));
+    let verdict = match found.verdict {
+        "proven" => format!("proven for {bounds}: all {states} explored, with {histories}"),
+        "sampled" => format!("sampled for {bounds}: the first {states}, with {histories}; no violations"),
+        _ => format!("violated for {bounds}, after {states}: see above"),
+    };
+    let checked: Vec<String> = found.checked.iter().map(|clause| format!("`{clause}`")).collect();
+    format!("{} of the source, {},\n               {verdict}", checked.join(" and "), crashes(&limits.crashes))
+}
+
 fn refinement(found: &Refinement) -> String {
     if let Some(why) = &found.skipped {
         return format!("skipped: {why}");
     }
     let Refinement { requests, beats, states, schedules, undecided, .. } = found;
-    let (requests, beats) =
-        (count(*requests as usize, "request", "requests"), count(*beats as usize, "event", "events"));
-    let bounds = format!("{requests}, {beats} per timer");
-    let states = count(*states, "state", "states");
-    let crashes = match found.crashes.as_slice() {
-        [] => "without crashes".to_string(),
-        crashes => format!("with crashes of {}", crashes.join(", ")),
-    };
+    let (bounds, states) = (bounds(*requests, *beats), count(*states, "state", "states"));
     let verdict = match found.verdict {
         "proven" => format!("proven for {bounds}: all {states} explored"),
         "sampled" => format!(
@@ -119,5 +132,17 @@ fn refinement(found: &Refinement) -> String {
         ),
         _ => format!("violated for {bounds}: see above"),
     };
-    format!("of the source by the plan, {crashes},\n               {verdict}")
+    format!("of the source by the plan, {},\n               {verdict}", crashes(&found.crashes))
+}
+
+fn bounds(requests: u32, beats: u32) -> String {
+    format!(
+        "{}, {} per timer",
+        count(requests as usize, "request", "requests"),
+        count(beats as usize, "event", "events")
+    )
+}
+
+fn crashes(members: &[String]) -> String {
+    if members.is_empty() { "without crashes".into() } else { format!("with crashes of {}", members.join(", ")) }
 }

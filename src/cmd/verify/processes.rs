@@ -2,9 +2,6 @@
 
 use super::closures::OnRequest;
 use super::server::Shared;
-use crate::cmd::read::Text;
-use crate::cmd::{cache, generate};
-use crate::problem::Problem;
 use crate::ui::Ui;
 use serde::Serialize;
 use suki_ir::{OperatorId, Program};
@@ -66,21 +63,20 @@ struct Processes {
     timers: Vec<OperatorId>,
 }
 
-/// Runs both under the schedules of so many seeds.
+/// Runs both under the schedules of so many seeds. `channels` and `timers` are the operators by their numbers in generated code.
 pub fn check(
     server: &Shared,
     program: &Program,
-    source: &Text,
+    (channels, timers): (Vec<OperatorId>, Vec<OperatorId>),
     bounds: &Bounds,
     seeds: u64,
     closures: &mut OnRequest,
     ui: &Ui,
-) -> Result<Result<Generated, Trouble>, Problem> {
-    let skipped = |why| Ok(Ok(Generated::skipped(why)));
+) -> Result<Generated, Trouble> {
+    let skipped = |why| Ok(Generated::skipped(why));
     if seeds == 0 {
         return skipped("--compare is 0".into());
     }
-    let (channels, timers) = generate::numbers(program, source, &cache::root(), ui)?;
     let mut processes = Processes { server: server.clone(), channels, timers };
     let mut world = World::new(closures);
     let mut shown = Generated::empty();
@@ -91,7 +87,7 @@ pub fn check(
         let Compared { turns, letters, difference } = match compared {
             Ok(compared) => compared,
             Err(trouble) if trouble.needs_compiled_code() => return skipped(trouble.to_string()),
-            Err(trouble) => return Ok(Err(trouble)),
+            Err(trouble) => return Err(trouble),
         };
         shown.schedules += 1;
         shown.turns += turns;
@@ -106,7 +102,7 @@ pub fn check(
             break;
         }
     }
-    Ok(Ok(shown))
+    Ok(shown)
 }
 
 fn number(n: impl Into<u64>) -> Value {

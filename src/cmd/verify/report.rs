@@ -1,9 +1,13 @@
 //! What verifying has shown; tools rely on its fields.
 
+use super::clauses::Clauses;
 use super::processes::Generated;
 use crate::cmd::simulate;
 use serde::Serialize;
 use suki_meaning::Verdict;
+
+/// The error for a violated clause, and the reason why the later checks are skipped.
+pub const SOURCE_IS_WRONG: &str = "the source violates its workload";
 
 /// What was shown.
 #[derive(Clone, Debug, Serialize)]
@@ -12,6 +16,9 @@ pub struct Report {
     pub program: String,
     /// What the independent checker says of the plan.
     pub certificate: Certificate,
+    /// Whether the source satisfies the `linearizable` and `invariant` clauses of its workload. The timer events and crashes are those
+    /// of `refinement`.
+    pub clauses: Clauses,
     /// Whether what the plan does is something that the source does.
     pub refinement: Refinement,
     /// Whether generated code does what the program means.
@@ -104,27 +111,28 @@ impl Refinement {
 }
 
 impl Report {
-    /// Returns the report for a program whose inputs no workload drives. Only its certificate can be checked.
-    pub fn without_workload(program: String, certificate: Certificate, beats: u32) -> Self {
-        let why = "the program has no workload";
-        let (refinement, generated) = (Refinement::skipped(why.into(), 0, beats), Generated::skipped(why.into()));
-        Report { program, certificate, refinement, generated, simulation: None, simulation_skipped: Some(why) }
-    }
-
     /// Returns whether any check has run the program or its plan.
     pub fn has_checked_behavior(&self) -> bool {
-        self.refinement.skipped.is_none() || self.generated.skipped.is_none() || self.simulation.is_some()
+        [&self.clauses.skipped, &self.refinement.skipped, &self.generated.skipped].contains(&&None)
+            || self.simulation.is_some()
     }
 
     /// What is wrong, if anything is.
     pub fn wrong(&self) -> Option<&'static str> {
-        let violated = |report: &simulate::Report| !report.shown.violations.is_empty();
+        if self.clauses.violation.is_some() {
+            return Some(SOURCE_IS_WRONG);
+        }
         if self.refinement.violation.is_some() {
             return Some("the plan has a behavior that the source does not have");
         }
         if self.generated.difference.is_some() {
             return Some("the generated code differs from the reference interpreter");
         }
-        self.simulation.iter().flatten().any(violated).then_some("a simulation found a violation")
+        self.failed_seed().map(|_| "a simulation found a violation")
+    }
+
+    /// Returns the first seed that has failed in a simulation.
+    pub fn failed_seed(&self) -> Option<&simulate::Violated> {
+        self.simulation.iter().flatten().find_map(|report| report.shown.violations.first())
     }
 }

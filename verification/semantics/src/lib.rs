@@ -2,7 +2,8 @@
 //! programs.
 //!
 //! **Scope**: untyped values ([`Value`]), closures as functions on them ([`Closures`]), one file for each
-//! operator (`op`), a program or plan as a state machine ([`Machine`]), epochs and loops ([`Epochs`]), refinement (`refine`), generated code compared
+//! operator (`op`), a program or plan as a state machine ([`Machine`]), epochs and loops ([`Epochs`]), refinement (`refine`), the
+//! histories that clients can observe ([`check_histories`]), generated code compared
 //! with the interpreter (`conformance`).
 //! **Out of scope**: rewrite rules, plans, code generation. The crate depends on `suki-ir` alone, so that it
 //! repeats no mistake of the optimizer. Nothing here does I/O.
@@ -15,6 +16,7 @@ mod collapse;
 mod conformance;
 mod error;
 mod explore;
+mod histories;
 mod layout;
 pub mod limits;
 mod machine;
@@ -36,6 +38,7 @@ pub use closures::{CallResult, Closures, EvalContext, FunctionId};
 pub use conformance::{Arrivals, Comparison, Difference, Message, ProcessId, Transducers, compare};
 pub use error::InterpretError;
 pub use explore::{Explored, explore};
+pub use histories::{Counterexample, HistoryCheck, Specification, check_histories};
 pub use machine::{Machine, Outputs, State, Step};
 pub use native_closures::{Cast, Native, NativeClosures};
 pub use refine::{Budget, Verdict, refines};

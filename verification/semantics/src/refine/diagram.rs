@@ -1,4 +1,4 @@
-//! Draws a violation as two sequence diagrams in one SVG. Rows with equal observations are side by side.
+//! Draws runs as sequence diagrams in SVG: one run alone, or those of a source and its plan with equal observations side by side.
 
 use super::side_by_side::LEGEND;
 use super::{Line, Segment, Violation};
@@ -12,6 +12,8 @@ const MARGIN: usize = 24;
 /// Pixels between two lifelines.
 const GAP_MIN: usize = 110;
 const GAP_MAX: usize = 210;
+/// The largest gap if a run has the whole width.
+const GAP_ALONE_MAX: usize = 520;
 /// Pixels of one character.
 const LETTER: usize = 7;
 
@@ -36,8 +38,8 @@ impl Violation {
     /// the violation another.
     pub fn diagram(&self) -> String {
         let groups = groups(self.source.iter().chain(&self.plan));
-        let source = RunDiagram::new("source", &self.source, &groups, MARGIN);
-        let plan = RunDiagram::new("plan", &self.plan, &groups, source.right + MARGIN);
+        let source = RunDiagram::new("source", &self.source, &groups, MARGIN, GAP_MAX);
+        let plan = RunDiagram::new("plan", &self.plan, &groups, source.right + MARGIN, GAP_MAX);
         let mut body = String::new();
         let mut y = MARGIN + 4;
         text(&mut body, (MARGIN, y), "head", &self.headline(), usize::MAX);
@@ -57,15 +59,10 @@ impl Violation {
             }
             let (mark, classes) = if number < self.trace.len() { ("=", ["both"; 2]) } else { ("≠", ["good", "bad"]) };
             for ((side, segment), class) in [(&source, in_source), (&plan, in_plan)].into_iter().zip(classes) {
-                let (x, top, width) = (side.left, y + 8 - ROW, side.right - side.left);
-                let _ = writeln!(
-                    body,
-                    "<rect class=\"{class}\" x=\"{x}\" y=\"{top}\" width=\"{width}\" height=\"{}\" rx=\"4\"/>",
-                    ROW - 2
-                );
+                side.highlight(&mut body, y, class);
                 match &segment.seen {
                     Some(line) => side.step(&mut body, y, line, "seen"),
-                    None => text(&mut body, (x + 8, y), "seen", "(nothing more)", width),
+                    None => text(&mut body, (side.left + 8, y), "seen", "(nothing more)", side.right - side.left),
                 }
             }
             text(&mut body, (source.right + MARGIN / 2 - 4, y), "head", mark, usize::MAX);
@@ -76,22 +73,52 @@ impl Violation {
             text(&mut body, (source.left + 8, y), "seen", &other, source.right - source.left);
             y += ROW / 2;
         }
-        let (width, height) =
-            ((plan.right + MARGIN).max(MARGIN * 2 + pixels(&self.headline()) * 14 / 11), y + MARGIN / 2);
-        let mut svg = format!(
-            "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width} {height}\" width=\"{width}\" height=\"{height}\">\n\
-             <style>{STYLE}</style>\n"
-        );
-        for (name, x) in source.lifelines.iter().chain(&plan.lifelines) {
-            let _ = writeln!(svg, "<path class=\"life\" d=\"M{x} {}V{end}\"/>", names + 6);
-            text(&mut svg, (*x, names), "who middle", name, usize::MAX);
-        }
-        svg + &body + "</svg>\n"
+        let width = (plan.right + MARGIN).max(MARGIN * 2 + pixels(&self.headline()) * 14 / 11);
+        document((width, y + MARGIN / 2), &[source, plan], (names, end), &body)
     }
 }
 
+/// Draws one run below a `headline`. Observable events are highlighted, and the last one as the violation if it ends the run.
+pub fn run_diagram(headline: &str, segments: &[Segment]) -> String {
+    let run = RunDiagram::new("run", segments, &groups(segments.iter()), MARGIN, GAP_ALONE_MAX);
+    let (mut body, mut y) = (String::new(), MARGIN + 4);
+    for (number, part) in headline.split("; ").enumerate() {
+        let (class, room) =
+            if number == 0 { ("head", (run.right - MARGIN) * 11 / 14) } else { ("", run.right - MARGIN) };
+        text(&mut body, (MARGIN, y), class, part, room);
+        y += ROW / 2 + 2;
+    }
+    let names = y + ROW / 2;
+    y = names + ROW;
+    for (number, segment) in segments.iter().enumerate() {
+        for line in &segment.before {
+            run.step(&mut body, y, line, "");
+            y += ROW;
+        }
+        if let Some(line) = &segment.seen {
+            run.highlight(&mut body, y, if number + 1 == segments.len() { "bad" } else { "both" });
+            run.step(&mut body, y, line, "seen");
+            y += ROW;
+        }
+    }
+    document((run.right + MARGIN, y), &[run], (names, y - ROW + 8), &body)
+}
+
+/// Wraps `body` in an SVG document, on top of lifelines that lead from their names down to `end`.
+fn document((width, height): (usize, usize), runs: &[RunDiagram], (names, end): (usize, usize), body: &str) -> String {
+    let mut svg = format!(
+        "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width} {height}\" width=\"{width}\" height=\"{height}\">\n\
+         <style>{STYLE}</style>\n"
+    );
+    for (name, x) in runs.iter().flat_map(|run| &run.lifelines) {
+        let _ = writeln!(svg, "<path class=\"life\" d=\"M{x} {}V{end}\"/>", names + 6);
+        text(&mut svg, (*x, names), "who middle", name, usize::MAX);
+    }
+    svg + body + "</svg>\n"
+}
+
 impl<'a> RunDiagram<'a> {
-    fn new(name: &'static str, segments: &'a [Segment], groups: &[&str], left: usize) -> Self {
+    fn new(name: &'static str, segments: &'a [Segment], groups: &[&str], left: usize, gap_max: usize) -> Self {
         let lines = || lines(segments.iter());
         let mut names: Vec<&str> = Vec::new();
         for name in lines().flat_map(|line| [line.from.as_str(), line.to.as_str()]) {
@@ -109,7 +136,7 @@ impl<'a> RunDiagram<'a> {
             let (from, to) = (at(&line.from), at(&line.to));
             if from.abs_diff(to) < 2 {
                 let gap = &mut gaps[from.min(to)];
-                *gap = (*gap).max(pixels(&line.what) + 28).min(GAP_MAX);
+                *gap = (*gap).max(pixels(&line.what) + 28).min(gap_max);
             }
         }
         let mut x = left + names.first().map_or(0, |name| pixels(name) / 2 + 8);
@@ -119,6 +146,15 @@ impl<'a> RunDiagram<'a> {
             x += gap;
         }
         RunDiagram { name, lifelines, left, right: x.max(left + GAP_MIN) }
+    }
+
+    /// Colors the background of a row.
+    fn highlight(&self, svg: &mut String, y: usize, class: &str) {
+        let (x, top, width, height) = (self.left, y + 8 - ROW, self.right - self.left, ROW - 2);
+        let _ = writeln!(
+            svg,
+            "<rect class=\"{class}\" x=\"{x}\" y=\"{top}\" width=\"{width}\" height=\"{height}\" rx=\"4\"/>"
+        );
     }
 
     /// Draws a row: an arrow between two lifelines, or a dot on one.
@@ -145,7 +181,7 @@ fn lines<'a>(segments: impl Iterator<Item = &'a Segment>) -> impl Iterator<Item 
 
 /// The location of an instance.
 fn group(name: &str) -> &str {
-    name.split(['[', '.', ' ']).next().unwrap_or(name)
+    name.split(['[', '.', ' ', '/']).next().unwrap_or(name)
 }
 
 /// All locations: clients first, then in the order in which messages reach them.

@@ -14,6 +14,9 @@ mod trace_recorder;
 mod violation;
 mod witness;
 
+pub use diagram::run_diagram;
+pub(crate) use side_by_side::LEGEND;
+pub(crate) use trace_recorder::TraceRecorder;
 pub use trace_recorder::{Line, Segment};
 pub use violation::{Violation, ViolationKind};
 pub use witness::RunStep;

@@ -11,7 +11,7 @@ const UNSEEN_LINES_MAX: usize = 2;
 const INSTEAD_MAX: usize = 6;
 
 /// Explains the notation.
-pub(super) const LEGEND: &str = "c0 > p: client 0 sends to port p; c0 < p: it receives from port p";
+pub(crate) const LEGEND: &str = "c0 > p: client 0 sends to port p; c0 < p: it receives from port p";
 
 impl Violation {
     /// The violation in one sentence.
@@ -73,8 +73,7 @@ struct WrappedSegment {
 
 fn wrapped_segment(segment: &Segment) -> WrappedSegment {
     let internal = |line: &Line| {
-        let path = if line.from == line.to { line.from.clone() } else { format!("{} -> {}", line.from, line.to) };
-        let mut lines = wrapped(&format!("  {path}  {}", line.what), "      ");
+        let mut lines = wrapped(&format!("  {}  {}", line.path(), line.what), "      ");
         if lines.len() > UNSEEN_LINES_MAX {
             lines.truncate(UNSEEN_LINES_MAX);
             lines.iter_mut().skip(UNSEEN_LINES_MAX - 1).for_each(|line| line.push('…'));

@@ -15,6 +15,13 @@ pub struct Line {
     pub what: String,
 }
 
+impl Line {
+    /// Names the instance, or the sender and the receiver.
+    pub(crate) fn path(&self) -> String {
+        if self.from == self.to { self.from.clone() } else { format!("{} -> {}", self.from, self.to) }
+    }
+}
+
 /// A part of a run up to an observable event.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Segment {
@@ -35,7 +42,7 @@ struct PendingOutput {
 }
 
 /// Records a run of a machine while its steps are repeated.
-pub(super) struct TraceRecorder<'m, 'p> {
+pub(crate) struct TraceRecorder<'m, 'p> {
     machine: &'m Machine<'p>,
     pub state: State,
     pub segments: Vec<Segment>,
