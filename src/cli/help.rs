@@ -19,18 +19,20 @@ const TASKS: &[(&str, &[Entry])] = &[
             "app.ir --max-machines 8 --emit plan,ir=plan.ir,html=plan.html",
             "app.ir --flush turn --routed --emit rust=code",
         ]),
-        ("explain", "Explain a plan, an error code or a rewrite rule", &["app.ir", "S0010", "rule:partition"]),
+        ("explain", "Explain a plan, an error code or a rewrite rule", &["app.ir", "S0010", "partition", "join"]),
         ("pareto", "List the trade-offs between throughput, latency and machines", &["app.ir --svg front.svg"]),
         ("diff", "Compare two programs or plans", &["app.ir plan.ir"]),
     ]),
     ("Verify", &[
-        ("verify", "Test that a plan behaves as its program may", &[
+        ("verify", "Check a program against its workload, and its plan against it", &[
             "examples/paxos.ir",
+            "app.ir --requests 3 --diagram bug.svg",
             "certificate.json --source app.ir --plan plan.ir",
         ]),
         ("simulate", "Simulate a program and its plan under faults", &[
             "examples/paxos.ir --survives acceptors=1",
             "app.ir --seed 17 --trace",
+            "app.ir --plan source --diagram bug.svg",
         ]),
         ("rules", "List the rewrite rules and their theorems", &["--message-format short"]),
     ]),
@@ -137,6 +139,7 @@ pub fn with_overview(root: Command) -> Command {
     parts.push(section(&root, "Options", []) + "\n{options}");
     parts.push(section(&root, "Examples", FIRST_STEPS.map(|step| format!("suki-opt {step}"))));
     parts.push("`suki-opt help COMMAND` describes a command. `suki-opt help plan` lists all planning options.".into());
+    parts.push("The manual is in book/src of the source repository. Start with book/src/tutorial.md.".into());
     root.help_template(parts.join("\n\n") + "{after-help}").mut_args(|arg| {
         let is_shown = arg.is_global_set() || arg.get_long().is_none_or(|flag| MAIN_FLAGS.contains(&flag));
         arg.hide(!is_shown)

@@ -36,8 +36,10 @@ impl Comparison {
             assumed.push("--fixed-addresses");
             better.push("--routed");
         }
-        let advice =
-            format!("add `{}` for the better plan, or `{}` to keep this one", better.join(" "), assumed.join(" "));
+        let (better, assumed) = (better.join(" "), assumed.join(" "));
+        let advice = format!(
+            "add `{better}` for the better plan, or `{assumed}` to keep this one, whose summary assumes these flags"
+        );
         Some(Self { request: Request::new(program, &options).ok()?, advice })
     }
 
@@ -64,8 +66,11 @@ impl Comparison {
             }
             _ => return,
         };
+        let flush = options.goal.flush;
         ui.warning(
-            &format!("this command's defaults give a worse plan than `suki-opt plan` shows: {loss}"),
+            &format!(
+                "this command's defaults give a worse plan than `suki-opt plan` shows: {loss} with `--flush {flush}`"
+            ),
             &self.advice,
         );
     }

@@ -4,6 +4,7 @@
 
 mod explanation;
 mod front;
+mod key_names;
 mod limit;
 mod obstacles;
 mod plan;

@@ -2,12 +2,12 @@
 //!
 //! Fields are added, never changed or removed, without raising [`FORMAT_VERSION`].
 
-use super::{Limit, Suggestion};
+use super::{Limit, Suggestion, key_names};
 use serde::Serialize;
 use suki_cost_model::{Assumption, Bound, GatewayEstimate, RoleEstimate, role_includes};
 use suki_driver::explain::{Costliest, costliest};
 use suki_driver::{CheckedPlan, ChosenRegion, CostedProgram};
-use suki_ir::view::{self, field_name};
+use suki_ir::view;
 use suki_ir::{LocationId, LocationKind, OperatorId, Program};
 use suki_optimizer::RuleUse;
 use suki_optimizer::saturate::Coverage;
@@ -240,7 +240,7 @@ fn locations(planned: &CostedProgram<'_>, certificate: &Certificate) -> Vec<Loca
     let (plan, after) = (planned.program, planned.estimate);
     let key_name = |operator, key: &Key| match key {
         Key::Closure(closure) => view::key_name(closure),
-        _ => in_short(key, &|path| field_name(plan, &planned.streams, operator, path)),
+        _ => in_short(key, &|path| key_names::key_name(plan, &planned.streams, operator, path)),
     };
     let alive = |family: LocationId| {
         let name = &plan.location(family).name;

@@ -38,10 +38,18 @@ async function use(page, scheme) {
   assert.ok(ready > 0, "the script came to its end");
   assert.equal(await evaluate("document.documentElement.dataset.theme"), scheme);
 
+  // The page opens on all machines, and says that the gain is a prediction.
+  const isWhole = await evaluate(`(() => { const image = document.getElementById("machines"), { bottom, right, height } = image.getBoundingClientRect();
+    return image.naturalWidth > 0 && height > 600 && bottom <= innerHeight && right <= innerWidth; })()`);
+  assert.ok(isWhole, "the diagram of machines fills the window");
+  assert.match(await text("#figures"), /predicted throughput.*\d×/);
+  await picture("machines");
+  await click("#shown [data-show=both]");
+
   // Both graphs are there, with figures; however many operators there are, few elements are.
   const data = "JSON.parse(document.getElementById('data').textContent)";
   const [operators, cards] = await evaluate(`["operators", "cards"].map((what) => ${data}.sides.map((side) => side[what].length))`);
-  assert.match(await text(".pane[data-side=plan] h2"), /plan.*\/s on \d+ machine/);
+  assert.match(await text(".pane[data-side=plan] h2"), /plan.*predicted.*\/s on \d+ machine/);
   const elements = await count("*");
   assert.ok(elements < ELEMENTS_MAX, `${elements} elements`);
   await picture("open");

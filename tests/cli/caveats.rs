@@ -16,7 +16,10 @@ fn emit(test: &str, example: &str, flags: &[&str]) -> String {
 fn a_worse_default_plan_is_reported_with_both_gains_and_the_missing_flags() {
     for (flags, advice) in [(&[][..], "add `--flush turn --routed`"), (&["--flush", "turn"], "add `--routed`")] {
         let warning = emit("worse", "echo", flags);
-        assert!(warning.contains("gain of 1.0") && warning.contains("x instead of 20.00x"), "{warning}");
+        assert!(
+            warning.contains("gain of 1.0") && warning.contains("x instead of 20.00x with `--flush turn`"),
+            "{warning}"
+        );
         assert!(warning.contains(advice), "{warning}");
     }
 }

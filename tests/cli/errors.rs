@@ -56,8 +56,24 @@ fn unknown_codes_get_the_nearest() {
     let run = suki_opt(&["explain", "S010"]);
     assert_eq!((run.code, run.stdout.as_str()), (2, ""));
     assert!(run.stderr.contains("unknown error code `S010`") && run.stderr.contains("did you mean `S0010`?"));
-    let run = suki_opt(&["explain", "borrow"]);
-    assert!(run.stderr.contains("the codes are: S0001, S0002"), "{}", run.stderr);
+}
+
+#[test]
+fn explain_takes_the_name_of_a_rule_or_an_operator() {
+    let explain = |word| suki_opt(&["explain", word]);
+    let (bare, prefixed) = (explain("partition"), explain("rule:partition"));
+    assert_eq!((bare.code, bare.stdout), (0, prefixed.stdout));
+    for (operator, rule, other) in
+        [("join", "implement-join:", "implement-scan:"), ("send", "push-down:", "fuse-stateless:")]
+    {
+        let run = explain(operator);
+        assert!(run.code == 0 && run.stdout.contains(rule) && !run.stdout.contains(other), "{run:?}");
+    }
+    let run = explain("partiton");
+    assert!(
+        run.code == 2 && run.stderr.contains("did you mean `partition`?") && run.stderr.contains("the manual"),
+        "{run:?}"
+    );
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! The help of `suki-opt`.
 
-use crate::support::{command, run, suki_opt};
+use crate::support::{command, root, run, suki_opt};
 
 /// Returns the help as it is printed on a wide terminal.
 #[track_caller]
@@ -22,6 +22,7 @@ fn planning_comes_first_and_every_command_has_an_example() {
     let commands = commands();
     assert_eq!(commands[0], "plan");
     assert_eq!(help(&["help"]), help(&["--help"]));
+    assert!(help(&["help"]).contains("book/src/tutorial.md") && root().join("book/src/tutorial.md").exists());
     for name in &commands {
         let text = help(&["help", name]);
         assert_eq!(text, help(&[name, "--help"]));

@@ -96,6 +96,13 @@ fn the_summary_counts_only_the_warnings_that_are_printed() {
     assert_eq!(report["warnings"], printed, "{}", run.stderr);
 }
 
+/// A `filter_map` computes both keys, so their names come from the closures that read them.
+#[test]
+fn a_key_in_a_tuple_is_named_by_its_variable() {
+    let page = suki_opt(&["tests/system/counterexamples/abd_stale_read.ir"]).stdout;
+    assert!(page.contains("partitioned by `id`") && page.contains("partitioned by `key`"), "{page}");
+}
+
 #[test]
 fn the_page_names_the_key_and_lists_rules_only_with_verbose() {
     let [page, verbose] = [&[][..], &["--verbose"]].map(|flags| plan("examples/echo.ir", "20", flags).stdout);

@@ -16,16 +16,16 @@ use suki_rewrites::rules;
 ///
 /// `suki-opt explain S0010` shows the cause of an error, an example and the fix.
 ///
-/// `suki-opt explain rule:partition` shows a rule, its conditions, why it holds, and a counterexample without the
-/// conditions.
+/// `suki-opt explain partition` shows a rule, its conditions, why it holds, and a counterexample without the
+/// conditions. `suki-opt explain join` shows all rules about an operator.
 ///
 /// `suki-opt explain FILE [LOCATION|OPERATOR]` shows the rule behind each placement. It also predicts the gain of changes
 /// such as adding a fact, removing a constraint or using more machines.
 #[derive(Debug, clap::Args)]
 #[group(id = "explain")]
 pub struct Args {
-    /// An error code such as S0010, a rule such as rule:partition, or a program (.ir)
-    #[arg(value_name = "CODE|rule:NAME|FILE")]
+    /// An error code such as S0010, a rule such as partition, an operator such as join, or a program (.ir)
+    #[arg(value_name = "CODE|NAME|FILE")]
     what: String,
 
     /// With a program: explain only this stream, or this location of the program or its plan
@@ -43,7 +43,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         (None, None) if args.what.starts_with(RULE) => rule(&args.what[RULE.len()..], ui)?,
         (Some(found), None) => code::page(found, ui).ok_or_else(|| unknown(&args.what))?,
         _ if is_file(&args.what) => plan(Path::new(&args.what), args.place.as_deref(), &args.search, ui)?,
-        _ => return Err(unknown(&args.what)),
+        _ => rules_about(&args.what, ui).ok_or_else(|| unknown(&args.what))?,
     };
     ui.write(&text)
 }
@@ -78,8 +78,24 @@ fn is_file(word: &str) -> bool {
     word == "-" || word.contains(['.', '/']) || Path::new(word).exists()
 }
 
+/// Formats the rule called `name`, or else the rules whose statements apply an operator of that name.
+fn rules_about(name: &str, ui: &Ui) -> Option<String> {
+    let call = format!("{}(", if ["send", "broadcast", "demux"].contains(&name) { "hop" } else { name });
+    let applies = |statement: &str| statement.split_inclusive(['(', ' ']).any(|word| word == call);
+    let named = rules().iter().find(|rule| rule.name == name).map(|rule| ui.rule(rule));
+    let about = || rules().iter().filter(|rule| applies(rule.statement)).map(|rule| ui.rule(rule)).collect();
+    Some(named.unwrap_or_else(about)).filter(|text| !text.is_empty())
+}
+
 fn unknown(word: &str) -> Problem {
-    let codes: Vec<&str> = Code::ALL.iter().map(|code| code.as_str()).collect();
-    let problem = Problem::could_not_run(format!("unknown error code `{word}`"));
-    problem.help(mend(&word.to_uppercase(), "the codes are", &codes))
+    if word.contains(|letter: char| letter.is_ascii_digit()) {
+        let codes: Vec<&str> = Code::ALL.iter().map(|code| code.as_str()).collect();
+        let problem = Problem::could_not_run(format!("unknown error code `{word}`"));
+        return problem.help(mend(&word.to_uppercase(), "the codes are", &codes));
+    }
+    let near = suki_ir::closest(word, rules().iter().map(|rule| rule.name));
+    let near = near.map_or(String::new(), |name| format!("did you mean `{name}`? "));
+    Problem::could_not_run(format!("`{word}` is not an error code, a rule, an operator with rules, or a file")).help(
+        format!("{near}`suki-opt rules` lists the rules, and the manual describes every operator in book/src/language"),
+    )
 }

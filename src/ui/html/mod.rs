@@ -38,6 +38,8 @@ struct Data<'a> {
     report: &'a Report,
     /// What other budgets bring, by machines.
     front: &'a [Point],
+    /// The diagram of machines as SVG, which the page opens on.
+    machines: String,
     sides: [Graph; 2],
     /// How program became plan.
     steps: Vec<Step>,
@@ -54,6 +56,7 @@ pub fn page(planned: &CheckedPlan, report: &Report, front: &[Point]) -> String {
     let data = Data {
         report,
         front,
+        machines: super::machines::svg(planned),
         sides: [
             Graph::of("program", &source, &twins.forth, |_| None),
             Graph::of("plan", &plan, &twins.back, |id| planned.certificate().placements.get(id.index())),

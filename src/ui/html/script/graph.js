@@ -20,7 +20,7 @@ const panes = data.sides.map((side, index) => {
     const words = lane.load == null ? lane.what : `${lane.what}, ${Math.round(lane.load * 100)} % load`;
     return `<div title="${escaped(`${lane.name}: ${words}`)}"><b>${escaped(lane.name)}</b><span>${escaped(words)}</span>${load}</div>`;
   });
-  section.innerHTML = `<h2>${index ? "plan" : "program as written"}<span>${perS(figures.throughput_per_s)} on ${many(figures.machines, "machine")}${gain}</span></h2>
+  section.innerHTML = `<h2>${index ? "plan" : "program as written"}<span>predicted: ${perS(figures.throughput_per_s)} on ${many(figures.machines, "machine")}${gain}</span></h2>
     <div class="graph"><div class="heads">${heads.join("")}</div>
     <svg tabindex="0" role="application" aria-label="the ${side.name}: arrow keys move between operators"></svg><canvas hidden></canvas></div>`;
   byId("panes").append(section);

@@ -1,6 +1,7 @@
 // ---- Finding, showing, colours, keys.
 byId("search").addEventListener("input", (event) => {
   const word = event.target.value.trim().toLowerCase();
+  showOperators();
   panes.forEach((pane) => {
     const { operators, cards } = pane.side;
     const fits = (it) => it.call.toLowerCase().includes(word) || cards[it.card].title.toLowerCase().includes(word);
@@ -18,9 +19,17 @@ byId("search").addEventListener("keydown", (event) => {
 function show(what) {
   panes.forEach((pane) => (pane.section.hidden = what !== "both" && what !== pane.side.name));
   byId("panes").dataset.show = what;
+  byId("machines").hidden = what !== "machines";
+  ["fit", "all"].forEach((id) => (byId(id).disabled = what === "machines"));
   document.querySelectorAll("#shown button").forEach((it) => it.setAttribute("aria-pressed", String(it.dataset.show === what)));
   each(fit);
 }
+/** Leaves the diagram of machines, for an action that concerns operators. */
+const showOperators = () => byId("panes").dataset.show === "machines" && show("both");
+const step = (by) => {
+  showOperators();
+  move(by);
+};
 const each = (what) => panes.forEach((pane) => !pane.section.hidden && what(pane));
 byId("shown").addEventListener("click", (event) => event.target.dataset.show && show(event.target.dataset.show));
 byId("fit").addEventListener("click", () => each(fit));
@@ -33,14 +42,14 @@ const paint = (isDark) => {
 dark.addEventListener("change", (event) => paint(event.matches));
 byId("theme").addEventListener("click", () => paint(!isDark()));
 const KEYS = [["Tab", "next graph, button, plan or slider"], ["↑ ↓", "go to an operator's input or consumer"], ["← →", "go to its neighbors"],
-  ["[ ]", "previous or next step of the certificate"], ["/", "search; Enter goes to the next match"], ["1 2 3", "both, program, plan"],
+  ["[ ]", "previous or next step of the certificate"], ["/", "search; Enter goes to the next match"], ["m 1 2 3", "machines, both, program, plan"],
   ["+ − 0 o", "zoom in, zoom out, reset, show everything"], ["t", "light or dark"], ["Esc", "clear the selection"], ["wheel, drag", "pan; Ctrl + wheel zooms"]];
 byId("keys").innerHTML = `<table>${KEYS.map(([key, what]) => `<tr><td><kbd>${key}</kbd></td><td>${what}</td></tr>`).join("")}</table>
   <form method="dialog"><button>close</button></form>`;
 byId("help").addEventListener("click", () => byId("keys").showModal());
 const zoomAll = (factor) => each((pane) => zoom(pane, factor));
 const ACTIONS = {
-  "[": () => move(-1), "]": () => move(1), "/": () => byId("search").focus(), "1": () => show("both"), "2": () => show("program"),
+  "[": () => step(-1), "]": () => step(1), "m": () => show("machines"), "/": () => byId("search").focus(), "1": () => show("both"), "2": () => show("program"),
   "3": () => show("plan"), "0": () => each(fit), "o": () => each(overview), "+": () => zoomAll(0.8), "=": () => zoomAll(0.8), "-": () => zoomAll(1.25),
   "t": () => paint(!isDark()), "?": () => byId("keys").showModal(), "Escape": () => pick(null),
 };
@@ -63,11 +72,13 @@ addEventListener("resize", () => each((pane) => {
 // ---- The figures above, and the beginning.
 const { before, after } = data.report, both = (name, words) => (before[name] === after[name] ? words(after[name]) : `${words(before[name])} → ${words(after[name])}`);
 document.querySelector("h1").textContent = data.report.program;
-const figures = [["median latency", both("latency_ns_p50", time)], ["network", both("network_bytes_per_s", (it) => (it == null ? "–" : bytes(it) + "/s"))],
+const throughput = `${both("throughput_per_s", perS)} (${data.report.gain.toFixed(2)}×)`;
+const figures = [["predicted throughput", throughput], ["median latency", both("latency_ns_p50", time)], ["network", both("network_bytes_per_s", (it) => (it == null ? "–" : bytes(it) + "/s"))],
   ["bottleneck", both("bottleneck", String)], ["price", after.price_per_hour == null ? null : both("price_per_hour", (it) => `$${digits(it, 2)}/h`)], ["on", data.report.target]];
 byId("figures").innerHTML = figures.filter(([, words]) => words).map(([name, words]) => `<div><dt>${name}</dt><dd>${escaped(words)}</dd></div>`).join("");
 paint(dark.matches);
 drawFront();
 goTo(last);
-panes.forEach(fit);
+byId("machines").src = `data:image/svg+xml,${encodeURIComponent(data.machines)}`;
+show("machines");
 document.documentElement.dataset.ready = String(Math.round(performance.now()));
