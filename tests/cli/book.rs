@@ -95,9 +95,13 @@ fn the_summary_lists_every_page() {
     }
 }
 
-/// A block of commands.
+/// A block of commands, or an edit.
 struct Commands {
     lines: Vec<String>,
+    /// The file that the lines change, in a block marked `diff,FILE`.
+    edits: Option<String>,
+    /// Their exit code, which is 1 in a block marked `sh,build,fails`.
+    code: i32,
     /// What they print, among other things: the `text` behind the block. If the output varies, a comment
     /// `<!-- prints: TEXT -->` names a part that does not.
     expected: Vec<String>,
@@ -113,22 +117,35 @@ fn commands(page: &str) -> Vec<Commands> {
         if let (Some(printed), Some(commands)) = (printed, found.last_mut()) {
             commands.expected.push(printed.to_string());
         }
-        let build = line == "```sh,build";
-        if !build && line != "```sh" && line != "```text" {
+        let (build, edits) = (line.starts_with("```sh,build"), line.strip_prefix("```diff,").map(str::to_string));
+        if !build && edits.is_none() && line != "```sh" && line != "```text" {
             continue;
         }
         let block: Vec<String> = lines.by_ref().take_while(|line| *line != "```").map(str::to_string).collect();
         match (line, found.last_mut()) {
             ("```text", Some(commands)) if commands.expected.is_empty() => commands.expected = block,
             ("```text", _) => {}
-            _ => found.push(Commands { lines: block, expected: Vec::new(), build }),
+            _ => {
+                let code = i32::from(line.ends_with(",fails"));
+                found.push(Commands { lines: block, edits, code, expected: Vec::new(), build });
+            }
         }
     }
     found
 }
 
+/// Replaces the lines of `diff` that begin with `-` by those with `+`.
+fn edit(file: &Path, diff: &[String]) {
+    let [old, new] = ['-', '+'].map(|mark| -> String {
+        diff.iter().filter_map(|line| line.strip_prefix([mark, ' '])).map(|line| format!("{line}\n")).collect()
+    });
+    let text = std::fs::read_to_string(file).expect("the page has saved it");
+    assert_eq!(text.matches(&old).count(), 1, "{} must have these lines once:\n{old}", file.display());
+    std::fs::write(file, text.replace(&old, &new)).expect("it can be written");
+}
+
 /// Runs a command in a folder, with its output in a file where it says so; what it printed.
-fn execute(line: &str, folder: &Path) -> String {
+fn execute(line: &str, code: i32, folder: &Path) -> String {
     let (line, redirected) = line.split_once(" > ").map_or((line, None), |(line, file)| (line, Some(file)));
     let mut words: Vec<&str> = line.split_whitespace().collect();
     // Tests run beside one another: nothing is said of speed, so nothing is compiled for it.
@@ -141,12 +158,12 @@ fn execute(line: &str, folder: &Path) -> String {
                 value.into_iter().for_each(|value| *value = "1");
             }
         }
-        Some(&"run") => words.extend(["--build", "dev"]),
+        Some(&"run" | &"simulate") => words.extend(["--build", "dev"]),
         _ => {}
     }
     let ["suki-opt", args @ ..] = words.as_slice() else { panic!("{line:?} is no command of ours") };
     let run = run(command(args).current_dir(folder).env("SUKI_CACHE", cache()));
-    assert_eq!(run.code, 0, "{line}\n{}{}", run.stdout, run.stderr);
+    assert_eq!(run.code, code, "{line}\n{}{}", run.stdout, run.stderr);
     if let Some(file) = redirected {
         std::fs::write(folder.join(file), &run.stdout).expect("the folder can be written");
     }
@@ -158,14 +175,19 @@ fn follow(build: bool) -> usize {
     let mut count = 0;
     for page in documents() {
         let text = std::fs::read_to_string(&page).expect("pages are UTF-8");
-        let blocks: Vec<Commands> = commands(&text).into_iter().filter(|block| block.build == build).collect();
+        let blocks: Vec<Commands> =
+            commands(&text).into_iter().filter(|block| block.build == build || block.edits.is_some()).collect();
         if blocks.is_empty() {
             continue;
         }
         let name = page.file_stem().map(|stem| stem.to_string_lossy().into_owned()).unwrap_or_default();
         let folder = reader(&format!("book-{name}-{build}"), &text);
-        for Commands { lines, expected, .. } in blocks {
-            let printed: String = lines.iter().map(|line| execute(line, &folder)).collect();
+        for Commands { lines, edits, code, expected, .. } in blocks {
+            if let Some(name) = edits {
+                edit(&folder.join(name), &lines);
+                continue;
+            }
+            let printed: String = lines.iter().map(|line| execute(line, code, &folder)).collect();
             count += lines.len();
             for words in expected {
                 assert!(

@@ -96,8 +96,8 @@ pub fn files(page: &str) -> Vec<(&str, String)> {
     let mut found = Vec::new();
     let mut lines = page.lines();
     while let Some(line) = lines.next() {
-        let name = line.strip_prefix("```").and_then(|mark| mark.split_once(',')).map(|(_, name)| name);
-        if let Some(name) = name.filter(|name| name.contains('.')) {
+        let name = line.strip_prefix("```").and_then(|mark| mark.split_once(','));
+        if let Some((_, name)) = name.filter(|(language, name)| *language != "diff" && name.contains('.')) {
             let text: Vec<&str> = lines.by_ref().take_while(|line| *line != "```").collect();
             found.push((name, text.join("\n") + "\n"));
         }
