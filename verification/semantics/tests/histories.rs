@@ -58,3 +58,22 @@ fn a_counterexample_ends_at_the_rejected_event() {
         assert_eq!((check.is_complete, found.why.as_str(), found.run.len()), (false, wrong, wrong.split(' ').count()));
     }
 }
+
+#[test]
+fn a_client_sees_the_joins_of_a_lattice() {
+    let program = support::program(
+        r#"process a; external clients;
+        let most = clients.input::<u64>("in").send(a).map(|x| x.1).map(|x| Max::new(x)).merge();
+        clients.output("out", most.map(#[monotone] |x| (0, x)));
+        workload { observe("out", lattice); }"#,
+    );
+    let mut seen = BTreeSet::new();
+    let mut specification = |_: usize, history: &[Event], store: &Store| {
+        seen.extend(history.iter().filter(|it| matches!(it, Event::Out { .. })).map(|it| it.line(store)));
+        Ok(None)
+    };
+    let (cases, mut closures) = ([support::numbers("in", &[3, 5])], support::native_closures());
+    check_histories(&program, &cases, Outputs::Later, 1_000, &mut specification, &mut EvalContext::new(&mut closures))
+        .expect("no closure fails");
+    assert_eq!(Vec::from_iter(seen), ["c0 < out: 3", "c0 < out: 5"]);
+}

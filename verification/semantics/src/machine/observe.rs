@@ -131,8 +131,13 @@ impl Machine<'_> {
     /// The join of a lattice is not known.
     pub fn showable(&self, state: &State, context: &mut EvalContext) -> Result<Vec<Event>, InterpretError> {
         let mut events = Vec::new();
-        for Port { name, .. } in &self.layout.outputs {
-            for element in self.due(state, name, context) {
+        for Port { name, view, .. } in &self.layout.outputs {
+            for mut element in self.due(state, name, context) {
+                if *view == View::Lattice {
+                    // The join of a client is stored as a list of one value.
+                    let store = &mut context.store;
+                    element = store.pair(store.component(element, 0), store.component(store.component(element, 1), 0));
+                }
                 if self.observed(state, name, element, context)?.is_some_and(|after| after != *state) {
                     events.push(Event::Out { port: name.clone(), element });
                 }
