@@ -119,11 +119,7 @@ pub fn check_histories<'a>(
     let mut search = Search { machines, outputs, specification, states, nodes, seen, histories, history_ids, rejected };
     let is_complete = search.explore(states_max, context)?;
     let counterexample = search.rejected.take().map(|(why, events)| search.counterexample(why, events, context));
-    Ok(HistoryCheck {
-        states: search.nodes.len(),
-        is_complete,
-        counterexample: counterexample.transpose()?,
-    })
+    Ok(HistoryCheck { states: search.nodes.len(), is_complete, counterexample: counterexample.transpose()? })
 }
 
 impl Search<'_, '_> {
