@@ -40,6 +40,12 @@ pub struct Link {
     message_bytes: Option<usize>,
 }
 
+impl Default for Link {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
 impl Link {
     /// Creates a link to a process that may be durable.
     pub fn new() -> Self {
