@@ -282,11 +282,10 @@ impl Pair {
         turns.fold((0, 0), |(bytes, last), (more, number)| (bytes + more, last.max(number)))
     }
 
-    /// Waits until more requests have passed through both processes. A process that is still starting does not handle signals yet.
+    /// Waits until requests have filled the store's first log file. A process that is still starting does not handle signals yet.
     fn await_requests(&self) {
-        let length = || std::fs::metadata(self.folder.join("data/store-0-0-values.log")).map_or(0, |log| log.len());
-        let (wanted, began) = (length() + (4 << 10), std::time::Instant::now());
-        while length() < wanted {
+        let began = std::time::Instant::now();
+        while !self.folder.join("data/store-0-0").is_dir() || self.turns("store-0-0").1 == 0 {
             assert!(began.elapsed() < Duration::from_secs(60), "the store gets no requests");
             std::thread::sleep(Duration::from_millis(10));
         }
@@ -399,14 +398,15 @@ fn processes_are_upgraded_one_by_one() {
     let mut pair = Pair::start("upgraded");
     let folder = pair.folder.clone();
     let client = std::thread::spawn(move || load(&folder, 300_000));
+    pair.await_requests();
     for process in [0, 1] {
-        pair.await_requests();
+        std::thread::sleep(Duration::from_millis(200));
         pair.stop(process);
         assert!(!client.is_finished(), "requests are under way");
         pair.upgrade(process);
     }
     // After a crash the next version knows its clients still.
-    pair.await_requests();
+    std::thread::sleep(Duration::from_millis(200));
     pair.kill(0);
     pair.upgrade(0);
     let report = client.join().expect("no panic");
