@@ -101,7 +101,8 @@ fn product(kind: Product, plan: &CheckedPlan, file: &FileRequest, args: &Args, u
             let next = if ui.is_short() { None } else { next(plan, ui) };
             let has_limit = !ui.is_short() && Limit::is_worth_showing(plan);
             let limits = if has_limit { Limit::all(plan, &|| file.sources()) } else { Vec::new() };
-            let report = Report { obstacle: limits.into_iter().next(), ..Report::of(plan, file.name(), file.warnings, next) };
+            let report =
+                Report { obstacle: limits.into_iter().next(), ..Report::of(plan, file.name(), file.warnings, next) };
             ui.render(&PlanPage { plan, report: &report, verbose: args.verbose })
         }
         Product::Ir if plan.goal().keeps_closures => {
