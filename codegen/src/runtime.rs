@@ -35,7 +35,8 @@ pub(crate) fn files() -> Files {
 
 /// Enables the optional modules of the runtime for each generated crate that names them, so that a build compiles no others.
 pub(crate) fn enable_used_modules(files: &mut Files) {
-    let crates: Vec<String> = files.keys().filter_map(|path| Some(path.strip_suffix("Cargo.toml")?.into())).collect();
+    let generated = files.iter().filter(|(path, text)| path.ends_with("Cargo.toml") && text.contains(NO_FEATURES));
+    let crates: Vec<String> = generated.map(|(path, _)| path.trim_end_matches("Cargo.toml").into()).collect();
     for directory in crates {
         let names = |path: &str| {
             files

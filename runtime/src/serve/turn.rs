@@ -108,7 +108,8 @@ fn timed(core: &Core, turn: impl FnOnce()) {
     let start = std::time::Instant::now();
     turn();
     // A process that throttles itself sleeps after the turn, and cannot respond during that time either.
-    let taken = core.options.slow_cpu.into_iter().fold(start.elapsed(), slowed);
+    let taken = start.elapsed();
+    let taken = core.options.slow_cpu.map_or(taken, |share| slowed(taken, share));
     core.turn_bytes.set(next_turn_bytes(core.turn_bytes.get(), taken));
 }
 

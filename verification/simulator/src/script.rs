@@ -61,7 +61,7 @@ pub struct Step {
     pub choices: Vec<u32>,
 }
 
-/// What happens after the last step of a script.
+/// The behavior of a run after the last step of its script.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ending {
     /// The run stops, because the violation has happened by then.

@@ -22,7 +22,7 @@ enum Entry {
     Turn(String),
 }
 
-/// What happens to a message.
+/// An event in the delivery of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Transfer {
     /// A client sends it.

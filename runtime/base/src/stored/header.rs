@@ -15,7 +15,7 @@ impl KeepError {
     }
 }
 
-/// What a state belongs to, in words that another version of the program has as well.
+/// The identity of an operator's state, by which another version of the program finds it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Stream {
     /// The stream that the operator defines, or leads to.
@@ -30,7 +30,7 @@ pub struct Stream {
     pub location: &'static str,
     /// The hash of what the stream is, whatever it is called and wherever it is computed.
     pub meaning: u64,
-    /// What its keys are: a closure, or how many votes are a quorum.
+    /// The definition of its keys: a closure, or the size of a quorum.
     pub key: &'static str,
     /// The type of its entries.
     pub entry: &'static str,

@@ -20,7 +20,6 @@ pub struct Links {
     pub logs: Vec<u64>,
 }
 
-/// What others ask of the links of a process that is at rest.
 impl Links {
     /// Whether it has messages for itself.
     pub fn has_own(&self) -> bool {

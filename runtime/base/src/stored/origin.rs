@@ -13,21 +13,21 @@ pub struct Origin {
     pub renamed: Vec<(String, String)>,
     /// Streams that start empty, although there is a saved state for them.
     pub dropped: Vec<String>,
-    /// The processes of one family, while the others go on; empty for all.
+    /// The processes of one fault domain, while the others keep running; empty for all processes.
     pub family: Vec<String>,
-    /// The plan file of the program that takes over, if that is one in Rust.
+    /// The plan file of the new program, if it is written in Rust.
     pub text: Option<String>,
 }
 
-/// The first argument where this program says what is in a folder, which follows.
+/// The first argument of an inspection. The directory follows.
 pub const INSPECT: &str = "--inspect";
-/// The same where it takes over the state in a folder; other flags follow.
+/// The first argument of a migration. The directory and the flags of the process follow.
 pub const TAKE_OVER: &str = "--take-over";
-/// After the folder: `OLD=NEW` for a stream that is called otherwise now.
+/// The flag with `OLD=NEW` for a renamed stream.
 const RENAMED: &str = "--renamed";
-/// After the folder: the name of a stream that starts empty.
+/// The flag with the name of a stream that starts empty.
 const DROPPED: &str = "--dropped";
-/// After the folder: the name of a process of the one family that is meant.
+/// The flag with the name of a process in the selected fault domain.
 const FAMILY: &str = "--family";
 
 /// Reads what follows [`INSPECT`] and [`TAKE_OVER`]. `text` is the plan file of a program in Rust.
