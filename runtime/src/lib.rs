@@ -67,6 +67,9 @@ pub use durable::settle;
 pub use net::Net;
 pub use node::Node;
 pub use serve::{install_panic_hook, run, run_embedded, serve, serve_compiled};
+#[cfg(feature = "simulation")]
+#[doc(hidden)]
+pub use suki_runtime_base::faults;
 pub use suki_runtime_base::{
     Address, AddressError, Change, Channel, ClientId, CpuAccount, ExitReason, Flush, Hop, Incarnation, Instance,
     JournalError, Log, LogKey, MemberId, Membership, MembershipError, Options, Place, Plan, Process, ProcessArgs,

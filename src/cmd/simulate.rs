@@ -416,7 +416,7 @@ fn simulate(
     command.args(["--plan", &plan.key, "--first-seed", &first_seed.to_string(), "--seeds", &seeds.to_string()]);
     command.args(["--jobs", &args.jobs.unwrap_or(cores).to_string()]);
     command.args(["--trace", if args.trace { "yes" } else { "no" }]);
-    if let Some(level) = args.level.as_deref().or(plan.program.declares_all_durable().then_some("both")) {
+    if let Some(level) = flags::level(args, &plan.program) {
         command.args(["--level", level]);
     }
     command.args(["--mutant", &args.mutant.to_string()]);

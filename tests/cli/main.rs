@@ -25,6 +25,7 @@ mod new;
 mod pareto;
 mod pictures;
 mod plans;
+mod simulate;
 #[path = "../support/mod.rs"]
 mod support;
 mod terraform;

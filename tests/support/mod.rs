@@ -43,6 +43,14 @@ pub fn command(args: &[&str]) -> Command {
     command
 }
 
+/// Returns a command that has its own cache and neither cargo nor rustc, so that any attempt to compile fails.
+pub fn without_compiler(name: &str, args: &[&str]) -> Command {
+    let mut command = command(args);
+    command.env("SUKI_CACHE", Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}-cache")));
+    command.env("CARGO", "/bin/false").env("RUSTC", "/bin/false");
+    command
+}
+
 /// Runs `command` to its end.
 pub fn run(command: &mut Command) -> Run {
     finished(&command.output().expect("the binary is built"))

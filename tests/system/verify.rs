@@ -1,7 +1,7 @@
 //! `suki-opt verify`: what it says of a plan that is right, and of one that is wrong.
 
 use crate::support::runs::cache;
-use crate::support::{Run, check_golden, command, copy_executable, progress, root, run, scratch};
+use crate::support::{Run, check_golden, command, copy_executable, progress, root, run, scratch, without_compiler};
 use serde_json::Value;
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
@@ -77,14 +77,6 @@ fn budget_is_the_former_name_of_states() {
     assert!(old.stdout == new.stdout && old.stderr.contains("use `--states 3`"), "{old:?}");
 }
 
-/// Returns a command that has its own cache and neither cargo nor rustc, so that any attempt to compile fails.
-fn without_compiler(name: &str, args: &[&str]) -> Command {
-    let mut command = command(args);
-    command.env("SUKI_CACHE", std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}-cache")));
-    command.env("CARGO", "/bin/false").env("RUSTC", "/bin/false");
-    command
-}
-
 /// The timer gives the program more than one state, although no request arrives. No plan fits into the budget of one machine.
 #[test]
 fn a_program_without_requests_fails_before_it_is_planned() {
@@ -115,15 +107,6 @@ fn wrong_flags_are_reported_before_anything_is_compiled() {
         let run = run(&mut without_compiler("flags", &args));
         assert!(run.code == 2 && run.stderr.contains(words), "{args:?}: {run:?}");
     }
-}
-
-#[test]
-fn the_command_line_knows_the_faults_of_the_simulator() {
-    let simulator = std::fs::read_to_string(root().join("verification/simulator/src/faults.rs")).expect("it is there");
-    let names: Vec<&str> =
-        simulator.lines().filter_map(|line| line.split_once(" => \"")?.1.strip_suffix("\",")).collect();
-    let run = run(&mut without_compiler("faults", &["simulate", "--faults", "?", "examples/voting.ir"]));
-    assert!(run.stderr.contains(&format!("any of: {}\n", names.join(", "))), "{names:?}: {}", run.stderr);
 }
 
 /// A stand-in for cargo takes three seconds and fails. People see a line meanwhile, and tools only the error.

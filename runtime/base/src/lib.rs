@@ -5,7 +5,7 @@
 //!
 //! **Scope**:
 //!
-//! - Names and settings: `ids`, `plan`, `membership`, `flags`, `options`, [`load`], [`limits`].
+//! - Names and settings: `ids`, `plan`, `membership`, `flags`, `options`, [`load`], [`limits`], and the `faults` of simulations.
 //! - Formats: [`wire`] frames and codecs, [`route`] the partition hash, `msgpack`, `block_file`, `journal` the logs of `persist_to`, and
 //!   `stored` snapshots. [`control`] is the interface between a process and its supervisor.
 //! - Connections: `transport`, [`tls`], `handshake`, and `session`, which delivers exactly once across reconnections.
@@ -28,6 +28,8 @@ pub mod data_directory;
 pub mod disk;
 #[doc(hidden)]
 pub mod exit;
+#[doc(hidden)]
+pub mod faults;
 pub mod file_lock;
 #[doc(hidden)]
 pub mod flags;

@@ -1,28 +1,16 @@
 //! Checks the flags that are passed on to a simulation, so that a mistake is reported before anything is compiled.
 
 use super::Args;
+use crate::cmd::read;
 use crate::cmd::suggest::mend;
 use crate::problem::Problem;
 use suki_ir::{LocationKind, Program};
+use suki_runtime_base::faults::{FaultKind, FaultKinds, Features, Level};
+use suki_supervisor::Ending;
 
-/// The names of the simulator's faults. This executable does not link the simulator, so a test compares the two lists.
-#[rustfmt::skip]
-const FAULTS: [&str; 21] = [
-    "crash", "restart", "pause", "partition", "drift", "delay", "loss", "reset", "link", "burst", "churn", "extreme", "wipe",
-    "zombie", "resize", "blackout", "power", "full", "stall", "clock", "upgrade",
-];
-
-/// Checks `--faults`, `--survives` and `--bounded` against each other and against the locations of `programs`.
+/// Checks `--faults`, `--level`, `--survives` and `--bounded` against each other and against `programs`, which are those of the files.
 pub fn check(args: &Args, programs: &[Program]) -> Result<(), Problem> {
-    let faults: Vec<&str> = match args.faults.as_deref() {
-        None => FAULTS.to_vec(),
-        Some("none") => Vec::new(),
-        Some(list) => list.split(',').map(str::trim).collect(),
-    };
-    if let Some(unknown) = faults.iter().find(|fault| !FAULTS.contains(fault)) {
-        let help = mend(unknown, "use `none`, or any of", &FAULTS);
-        return Err(Problem::could_not_run(format!("--faults: unknown fault `{unknown}`")).help(help));
-    }
+    let faults = args.faults.as_deref().map(parse_faults).transpose()?.unwrap_or_default();
     for value in &args.survives {
         let (name, count) = value.split_once('=').unwrap_or((value, "1"));
         if count.parse::<u32>().is_err() {
@@ -32,7 +20,7 @@ pub fn check(args: &Args, programs: &[Program]) -> Result<(), Problem> {
     }
     for name in &args.bounded {
         check_location("--bounded", name, programs)?;
-        if !faults.contains(&"churn") {
+        if !faults.has(FaultKind::Churn) {
             return Err(
                 Problem::could_not_run("--bounded is checked under client churn").help("add `churn` to --faults")
             );
@@ -42,7 +30,42 @@ pub fn check(args: &Args, programs: &[Program]) -> Result<(), Problem> {
             return Err(problem.help("remove `--level processes`"));
         }
     }
+    for (file, program) in args.files.iter().zip(programs) {
+        let requested = level(args, program).map(|name| match name {
+            "elements" => Level::Elements,
+            "processes" => Level::Processes,
+            _ => Level::Both,
+        });
+        let refused = |why: String| Problem::could_not_run(format!("cannot simulate {}: {why}", read::stem(file)));
+        features(args, program).level(requested, &faults).map_err(refused)?;
+    }
     Ok(())
+}
+
+/// Returns the value of `--level` that the simulation of `program` gets.
+pub fn level<'a>(args: &'a Args, program: &Program) -> Option<&'a str> {
+    args.level.as_deref().or(program.declares_all_durable().then_some("both"))
+}
+
+fn parse_faults(list: &str) -> Result<FaultKinds, Problem> {
+    list.parse().map_err(|_| {
+        let known = FaultKind::ALL.map(FaultKind::as_str);
+        let unknown = list.split(',').map(str::trim).find(|name| !known.contains(name)).unwrap_or(list);
+        let help = mend(unknown, "use `none`, or any of", &known);
+        Problem::could_not_run(format!("--faults: unknown fault `{unknown}`")).help(help)
+    })
+}
+
+fn features(args: &Args, program: &Program) -> Features {
+    Features {
+        has_rejoin: program.has_rejoin(),
+        has_disks: args.search.durable
+            || program.location_ids().any(|id| program.rejoins(id) && program.is_durable(id)),
+        is_finite: Ending::of(program) == Some(Ending::ByItself),
+        asks: suki_ir::ask::first_callee(program).is_some(),
+        has_successor: false,
+        is_bounded: program.locations.iter().any(|location| args.bounded.contains(&location.name)),
+    }
 }
 
 fn check_location(flag: &str, name: &str, programs: &[Program]) -> Result<(), Problem> {

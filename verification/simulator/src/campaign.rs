@@ -3,7 +3,7 @@
 use crate::choices::Choices;
 use crate::clients::allows_churn;
 use crate::faults::{FaultCounts, FaultKind};
-use crate::flags::{Flags, Level, USAGE};
+use crate::flags::{Flags, USAGE};
 use crate::limits::{PROCESS_STEP_COST, SEEDS_PER_PROCESS_SEED, SEEDS_PER_TURN};
 use crate::oracle::{Oracle, Violation};
 use crate::processes::{self, Companions, Deployment, Requests};
@@ -21,6 +21,7 @@ use std::sync::{Mutex, Once};
 use suki_runtime::client::check::Spec;
 use suki_runtime::client::erased::{self, ErasedProgram, ErasedSpec, ProgramObject};
 use suki_runtime::client::program::Program;
+use suki_runtime::faults::Level;
 use suki_runtime::host;
 
 thread_local! {
@@ -153,43 +154,34 @@ where
     S: Spec<Request = P::Request, Reply = P::Reply>,
 {
     host::choose_mutant(flags.mutant);
-    let deployment = Deployment::new(simulated, companions, &flags)?;
+    let deployment = Deployment::new(simulated, companions, &flags, false)?;
     let topology = &deployment.main.topology;
     let Flags { kinds, survives, bounded, durable, .. } = flags.clone();
     let setting = Setting { simulated, topology, program, kinds, survives, bounded, durable };
-    let can_occur = |kind: FaultKind| !kind.needs_processes() && (topology.has_rejoin() || !kind.needs_rejoin());
     let whole = |record: &mut RunRecord| {
         processes::simulate(&deployment, processes::SPANS_MS, record, &mut |start| {
             Box::new(Requests::new(program, spec(), start))
         })
     };
-    run_levels(&flags, &deployment, can_occur, [&|record| simulate(&setting, spec(), record), &whole])
+    Ok(run_levels(&flags, &deployment, [&|record| simulate(&setting, spec(), record), &whole]))
 }
 
-/// Runs the campaign of each level that applies, until one fails. `can_occur` selects the faults at the level of elements.
-pub(crate) fn run_levels(
-    flags: &Flags,
-    deployment: &Deployment<'_>,
-    can_occur: impl Fn(FaultKind) -> bool,
-    [elements, processes]: [Run<'_>; 2],
-) -> Result<Report, String> {
-    flags.kinds.check(|kind| match deployment.level {
-        Level::Elements => can_occur(kind),
-        Level::Processes => deployment.can_occur(kind),
-        Level::Both => can_occur(kind) || deployment.can_occur(kind),
-    })?;
-    let whole = |flags: &Flags| run_campaign(flags, PROCESS_STEP_COST, |kind| deployment.can_occur(kind), processes);
+/// Runs the campaign of each level that applies, until one fails.
+pub(crate) fn run_levels(flags: &Flags, deployment: &Deployment<'_>, [elements, processes]: [Run<'_>; 2]) -> Report {
+    let can_occur = |kind, level| deployment.features.can_occur(kind, level);
+    let whole =
+        |flags: &Flags| run_campaign(flags, PROCESS_STEP_COST, |kind| can_occur(kind, Level::Processes), processes);
     if deployment.level == Level::Processes {
-        return Ok(whole(flags));
+        return whole(flags);
     }
-    let mut report = run_campaign(flags, 1, can_occur, elements);
+    let mut report = run_campaign(flags, 1, |kind| can_occur(kind, Level::Elements), elements);
     if deployment.level == Level::Both && report.violations.is_empty() {
         let more = whole(&Flags { seeds: flags.seeds.div_ceil(SEEDS_PER_PROCESS_SEED), trace: false, ..flags.clone() });
         more.faults.into_iter().for_each(|(kind, count)| *report.faults.entry(kind).or_default() += count);
         (report.steps, report.violations) = (report.steps + more.steps, more.violations);
         report.violations.iter_mut().for_each(|failed| failed.why.push_str(" (at the level of processes)"));
     }
-    Ok(report)
+    report
 }
 
 /// Simulates one seed.

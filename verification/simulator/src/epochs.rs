@@ -59,7 +59,7 @@ pub fn simulate(simulated: &SimulatedProgram, arguments: impl Iterator<Item = St
         return Err("cannot simulate a program that ends by itself and asks another: test both with `run`".into());
     }
     let flags = Flags { durable: true, ..flags };
-    let (deployment, files) = (Deployment::new(simulated, Companions::default(), &flags)?, OnceLock::new());
+    let (deployment, files) = (Deployment::new(simulated, Companions::default(), &flags, true)?, OnceLock::new());
     let expected = || files.get_or_init(|| without_faults(simulated)).as_ref().map_err(Clone::clone);
     let elements =
         |record: &mut RunRecord| Run::start(simulated, &flags.kinds, Some(expected()?), record)?.complete().map(drop);
@@ -72,7 +72,7 @@ pub fn simulate(simulated: &SimulatedProgram, arguments: impl Iterator<Item = St
             Box::new(Consumer { output: Output::new(expected), machine: start.outside.clone(), published_ms: 0 })
         })
     };
-    run_levels(&flags, &deployment, |kind| matches!(kind, FaultKind::Pause | FaultKind::Delay), [&elements, &whole])
+    Ok(run_levels(&flags, &deployment, [&elements, &whole]))
 }
 
 /// Runs the program without faults, and returns the files that it publishes.

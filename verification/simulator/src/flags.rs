@@ -3,6 +3,7 @@
 use crate::faults::{FaultKind, FaultKinds};
 use std::collections::BTreeMap;
 use suki_runtime::Plan;
+use suki_runtime::faults::Level;
 
 /// The help text that lists the flags of a simulation.
 pub const USAGE: &str = "\
@@ -20,17 +21,6 @@ pub const USAGE: &str = "\
 --shrink yes|no     shrink the first failing run (yes)
 --plan NAME         the plan to simulate, if the executable contains several
 --mutant K          enable this seeded bug, in programs that have some (0: none)";
-
-/// The part of the runtime that a simulation includes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Level {
-    /// Only operators and codecs. Elements pass directly between nodes.
-    Elements,
-    /// Whole processes, with their connections, logs and snapshots.
-    Processes,
-    /// Elements, and then processes.
-    Both,
-}
 
 /// The parsed flags.
 #[derive(Clone, Debug, PartialEq, Eq)]

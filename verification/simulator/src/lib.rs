@@ -4,7 +4,7 @@
 //! **Scope**: `choices` the stream of choices, drawn or replayed; `scenario` the parameters that a seed draws
 //! first; `simulation` processes, messages, clients and changes of members, event by event;
 //! `processes` whole processes of the runtime under faults of disks, connections and clocks; `facts` checks of what the program claims of
-//! its streams; `faults` kinds of faults; `links` partial partitions; `oracle` kinds of violations; `convergence` values
+//! its streams; `faults` counts of faults; `links` partial partitions; `oracle` kinds of violations; `convergence` values
 //! that must become equal; [`epochs`] programs that end by themselves; `probe` the clock and checks of closures; `history` the operations of clients;
 //! `shrink` and `script` smaller failing runs; `campaign` many seeds; `limits`.
 //! **Out of scope**: the simulated disk, network and scheduler (`suki_runtime::simulation`); programs and plans (generated code passes a

@@ -15,7 +15,7 @@ pub use requests::Requests;
 
 use crate::choices::Choices;
 use crate::faults::{FaultKind, FaultKinds};
-use crate::flags::{Flags, Level};
+use crate::flags::Flags;
 use crate::limits::{PATIENCE_MS, POLL_MS, STEPS_MAX};
 use crate::oracle::{Oracle, Violation};
 use crate::probe;
@@ -26,6 +26,7 @@ use crate::trace::Trace;
 use faults::Schedule;
 use std::rc::Rc;
 use suki_runtime::Place;
+use suki_runtime::faults::{Features, Level};
 use suki_runtime::rejoin::{Layout, Storage};
 use suki_runtime::simulation::{self, Conditions, Machine, Scheduler, World};
 
@@ -85,14 +86,20 @@ pub struct Deployment<'a> {
     pub main: Version<'a>,
     /// The levels that apply.
     pub level: Level,
+    pub features: Features,
     callees: Vec<Version<'a>>,
     successor: Option<Version<'a>>,
     kinds: FaultKinds,
 }
 
 impl<'a> Deployment<'a> {
-    /// Finds the programs that `simulated` asks, directly or through others.
-    pub fn new(simulated: &'a SimulatedProgram, companions: Companions<'a>, flags: &Flags) -> Result<Self, String> {
+    /// Finds the programs that `simulated` asks, directly or through others, and checks the level and the faults.
+    pub fn new(
+        simulated: &'a SimulatedProgram,
+        companions: Companions<'a>,
+        flags: &Flags,
+        is_finite: bool,
+    ) -> Result<Self, String> {
         let (main, mut callees) = (Version::new(simulated, 0), Vec::<Version<'_>>::new());
         let (own, mut asked) = (simulated.plan.program, main.callees.clone());
         while let Some(name) = asked.pop() {
@@ -107,32 +114,21 @@ impl<'a> Deployment<'a> {
                 callees.push(callee);
             }
         }
-        let has_companions = !main.callees.is_empty() || companions.successor.is_some();
-        let has_disks = flags.durable || main.topology.layout.clusters.iter().any(|it| it.storage != Storage::None);
-        let needs_processes = has_disks || flags.kinds.selected().iter().any(|kind| kind.needs_processes());
-        let level = match flags.level {
-            level if has_companions && (level == Some(Level::Elements) || !flags.bounded.is_empty()) => {
-                return Err("`ask` and upgrades need whole processes: remove `--level elements` and `--bounded`".into());
-            }
-            _ if has_companions => Level::Processes,
-            None if needs_processes => Level::Both,
-            level => level.unwrap_or(Level::Elements),
+        let features = Features {
+            has_rejoin: main.topology.has_rejoin(),
+            has_disks: flags.durable || main.topology.layout.clusters.iter().any(|it| it.storage != Storage::None),
+            is_finite,
+            asks: !main.callees.is_empty(),
+            has_successor: companions.successor.is_some(),
+            is_bounded: !flags.bounded.is_empty(),
         };
+        let level = features.level(flags.level, &flags.kinds)?;
         let successor = companions.successor.map(|program| Version::new(program, 1));
-        Ok(Deployment { main, level, callees, successor, kinds: flags.kinds.clone() })
-    }
-
-    /// Returns whether its processes can have this kind of fault.
-    pub fn can_occur(&self, kind: FaultKind) -> bool {
-        match kind {
-            FaultKind::Wipe | FaultKind::Clock => self.main.topology.has_rejoin(),
-            FaultKind::Upgrade => self.successor.is_some(),
-            _ => kind == FaultKind::Delay || faults::EVENTS.contains(&kind),
-        }
+        Ok(Deployment { main, level, features, callees, successor, kinds: flags.kinds.clone() })
     }
 
     fn has(&self, kind: FaultKind) -> bool {
-        (self.kinds.has(kind) || kind == FaultKind::Upgrade) && self.can_occur(kind)
+        (self.kinds.has(kind) || kind == FaultKind::Upgrade) && self.features.can_occur(kind, Level::Processes)
     }
 }
 

@@ -6,13 +6,8 @@ use crate::faults::FaultKind;
 use crate::simulation::RunRecord;
 use std::cell::Cell;
 use std::cmp::Reverse;
+use suki_runtime::faults::PROCESS_EVENTS;
 use suki_runtime::simulation::{Conditions, reset};
-
-/// The kinds of faults that happen at some time. Those that are listed twice are more frequent.
-pub const EVENTS: [FaultKind; 12] = {
-    use FaultKind::{Blackout, Clock, Full, Link, Partition, Pause, Power, Reset, Restart, Stall};
-    [Restart, Power, Power, Blackout, Full, Stall, Pause, Partition, Link, Reset, Reset, Clock]
-};
 
 const HOUR_MS: i64 = 3_600_000;
 /// The errors of a wrong clock: within the tolerance, within the spread at which clocks confirm each other, and far beyond.
@@ -65,8 +60,9 @@ impl Schedule {
         operations.sort();
         // Half of the seeds leave out some kinds, so that the others meet more often.
         let omitted = choices.pick(&[0, u32::MAX]) & choices.below(1 << FaultKind::ALL.len());
-        let kinds =
-            Vec::from_iter(EVENTS.into_iter().filter(|kind| deployment.has(*kind) && omitted >> *kind as u32 & 1 == 0));
+        let kinds = Vec::from_iter(
+            PROCESS_EVENTS.into_iter().filter(|kind| deployment.has(*kind) && omitted >> *kind as u32 & 1 == 0),
+        );
         let mut faults = Vec::new();
         for _ in (0..count).filter(|_| !kinds.is_empty()) {
             let (kind, duration_ms) =
