@@ -53,10 +53,16 @@ check() {
     cargo check --quiet --workspace --features suki/tls
 }
 
-# Plans and runs Paxos with the installation in the directory $1.
-run_paxos() {
-    "$1/bin/suki-opt" paxos.ir | grep 'certificate'
-    "$1/bin/suki-opt" run paxos.ir --build dev --requests 200 | grep '0 lost, 0 duplicated, 0 wrong'
+# Plans and runs Paxos with the installation in the directory $1, and verifies and measures a small program.
+run_main_jobs() {
+    local suki_opt=$1/bin/suki-opt
+    "$suki_opt" plan paxos.ir | grep 'certificate'
+    "$suki_opt" run paxos.ir --build dev --requests 200 | grep '0 lost, 0 duplicated, 0 wrong'
+    "$suki_opt" verify voting.ir --build dev --max-machines 6 --compare 1 --seeds 5 --message-format short |
+        grep 'certificate accepted.*simulated with 10 seeds, 0 failed'
+    # Only the replies are checked, not the speed, so the machine may be busy.
+    "$suki_opt" bench voting.ir --build dev --target emulated-cluster --budget 6 --share 0 --keep-unsound \
+        --clients 2x2 --pairs 1 --seconds 1 --warm-up 0.2 --message-format short | grep -E '6 machines, flush turn: [0-9]+\.[0-9]+ \['
 }
 
 # Creates a crate with the installation in the directory $1. Its dependency on `suki` must be $2.
@@ -82,7 +88,7 @@ install_and_use() {
     version=$(cd vendor && echo suki-opt-*)
     git clone --quiet --bare "$repository" repository.git
     commit=$(git --git-dir repository.git rev-parse HEAD)
-    cp "$repository/examples/paxos.ir" .
+    cp "$repository"/examples/{paxos,voting}.ir .
 
     # From here on, the vendored directory stands for crates.io.
     mkdir home registry
@@ -98,7 +104,7 @@ install_and_use() {
     cargo install --quiet --locked --debug "${unoptimized[@]}" --root from-packages suki-opt
     say "using it without the packages"
     mv vendor/suki-* registry/
-    run_paxos from-packages
+    run_main_jobs from-packages
     create_crate from-packages "version = \"${version#suki-opt-}\""
     say "building a copy of the new crate"
     mv registry/* vendor/
@@ -110,7 +116,7 @@ install_and_use() {
     say "using it without the repository"
     rm -rf home/git
     mv repository.git registry/
-    run_paxos from-git
+    run_main_jobs from-git
     create_crate from-git "git = \"file://$work/repository.git\", rev = \"$commit\""
     say "building a copy of the new crate"
     mv registry/repository.git .
