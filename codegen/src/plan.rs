@@ -25,6 +25,8 @@ pub(crate) struct Plan<'a> {
     pub declared: BTreeSet<String>,
     /// The names of the program's functions.
     pub functions: BTreeSet<String>,
+    /// The program's enums, by name.
+    pub enums: BTreeMap<String, syn::ItemEnum>,
     /// Forms for the serialization of elements.
     pub forms: Forms,
     /// By operator: how many unions and the like follow it in a row.
@@ -67,6 +69,11 @@ impl<'a> Plan<'a> {
         topology.channels.iter_mut().for_each(|channel| channel.name = channel_name(program, &names, channel.id));
         topology.timers.iter_mut().for_each(|timer| timer.name = names.get(timer.id).to_string());
         let Declared { own: declared, functions, .. } = Declared::of(program);
+        let items = items(program);
+        let enums = items.iter().filter_map(|item| match item {
+            syn::Item::Enum(definition) => Some((definition.ident.to_string(), definition.clone())),
+            _ => None,
+        });
         Self {
             unions_after: unions_after(&physical),
             physical,
@@ -76,7 +83,8 @@ impl<'a> Plan<'a> {
             names,
             declared,
             functions,
-            forms: Forms::of(&items(program)),
+            enums: enums.collect(),
+            forms: Forms::of(&items),
             counts: false,
             layout: OnceCell::new(),
             fingerprints: OnceCell::new(),

@@ -56,6 +56,35 @@ fn what_enters_a_tick_is_counted_once() {
 }
 
 #[test]
+fn readers_of_different_variants_need_no_copies() {
+    let copies = |other_reader: &str| {
+        let text = format!(
+            "process server; external clients;
+            enum Edit {{ Put(String), Delete {{ key: String }}, Clear }}
+            let edits: Edit = clients.input::<Edit>(\"edits\").send(server).map(|(_, edit)| edit);
+            let _first = edits.filter(|edit| matches!(edit, Edit::Put(_) | Edit::Clear)).persist_to(\"first\");
+            let other: Edit = edits.{other_reader};
+            let _second = other.persist_to(\"second\");"
+        );
+        generated(&text, true)["server/src/lib.rs"].matches("edits.clone()").count()
+    };
+    assert_eq!(copies("filter(|edit| matches!(edit, Edit::Delete { .. }))"), 0);
+    assert_eq!(
+        copies("filter_map(|edit| if let Edit::Delete { key } = edit { Some(Edit::Put(key)) } else { None })"),
+        0
+    );
+    for overlapping in [
+        "filter(|edit| matches!(edit, Edit::Delete { .. } | Edit::Clear))",
+        "filter(|edit| matches!(edit, Edit::Delete { .. } | _))",
+        "filter(|edit| !matches!(edit, Edit::Delete { .. }))",
+        "filter(|edit| matches!(Edit::Delete { key: String::new() }, Edit::Delete { .. }))",
+        "filter_map(|edit| if let Edit::Delete { .. } = edit { None } else { Some(edit) })",
+    ] {
+        assert_eq!(copies(overlapping), 1, "{overlapping}");
+    }
+}
+
+#[test]
 fn a_log_is_not_called_like_a_port() {
     let text = "process leader; external clients;
         let replies = clients.input::<u64>(\"requests\").send(leader).persist_to(\"log\");

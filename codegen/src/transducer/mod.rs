@@ -22,6 +22,7 @@ mod step;
 mod tick;
 mod tick_join;
 mod value;
+mod variants;
 
 pub(crate) use keep::descriptor;
 

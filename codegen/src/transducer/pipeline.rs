@@ -41,6 +41,9 @@ impl Transducer<'_> {
 
     /// Code that passes an element of stream `id` to these readers; the last one owns it.
     pub(super) fn give(&self, id: OperatorId, edges: &[Edge], element: &Element) -> TokenStream {
+        if let Some(code) = self.route_by_variant(id, edges, element) {
+            return code;
+        }
         let Some((last, others)) = edges.split_last() else { return TokenStream::new() };
         let mut code = TokenStream::new();
         for edge in others {
@@ -102,7 +105,7 @@ impl Transducer<'_> {
     }
 
     /// Code for one reader of an element of stream `id`.
-    fn consume(&self, edge: Edge, id: OperatorId, element: &Element) -> TokenStream {
+    pub(super) fn consume(&self, edge: Edge, id: OperatorId, element: &Element) -> TokenStream {
         let code = self.consumed(edge, id, element);
         let (note, begin) = (self.note(edge.reader), self.begin(edge.reader));
         quote!(#note #begin #code)

@@ -67,6 +67,12 @@ impl<T: Data, P: Place> Stream<T, P> {
         self.scan(init, step_with(step, arguments))
     }
 
+    /// Builds a `filter` whose closure can look up `arguments` with [`given`].
+    #[track_caller]
+    pub(super) fn filter_with(self, f: impl Fn(&T) -> bool + Send + Sync + 'static, arguments: Arguments) -> Self {
+        self.filter(move |element| with(&arguments, || f(element)))
+    }
+
     /// Builds a `map` whose closure can look up `arguments` with [`given`].
     #[track_caller]
     pub(super) fn map_with<U: Data>(

@@ -76,6 +76,11 @@ fn orders() -> u64 {
     of(SHARDS)
 }
 
+/// Checks whether an order spans several shards. Its sequencer then leaves offers and votes to their proxies.
+fn has_proxies() -> bool {
+    orders() < SHARDS
+}
+
 /// The argument `key` of `multi_paxos`.
 struct MultiPaxosKey<Request>(Box<dyn Fn(&Request) -> u64 + Send + Sync>);
 
@@ -810,13 +815,14 @@ enum Task<P, A, Request> {
 }
 
 #[suki::data]
-enum Step<P, R, Request> {
+enum Step<P, A, R, Request> {
     Offer(Accept<P, Request>),
     Chosen(u32, u64, Option<Command<Request>>),
     Probe(Probe<P>),
     Query(MemberId<R>, u32, Query<Request>),
     Redirect(ClientId, Redirect<P>),
     Complaint,
+    Delegate(u32, Task<P, A, Request>),                             // to the proxy of this shard
 }
 
 /// The leadership of one order. Every slot that this ballot or an earlier one has chosen is below `horizon`.
@@ -838,6 +844,8 @@ struct Sequencer<P, Request> {
     held: Vec<(ClientId, Request)>,                  // until the campaign is decided
     fence: Option<Fence>,                            // it has overtaken its `Lead`
     answerers: (u64, Vec<Answerer>),
+    #[default(false)] is_proxy: bool,
+    #[default(false)] has_shared_term: bool,         // with the proxies; a migrated term has not been shared
 }
 
 impl<P: AnyMembers, Request: Data + Repeated> Sequencer<P, Request> {
@@ -852,10 +860,29 @@ impl<P: AnyMembers, Request: Data + Repeated> Sequencer<P, Request> {
             held: Vec::new(),
             fence: None,
             answerers: (0, Vec::new()),
+            is_proxy: false,
+            has_shared_term: false,
         }
     }
 
-    fn step<A: AnyMembers, R: AnyMembers>(&mut self, shard: u32, task: Task<P, A, Request>, out: &mut Vec<Step<P, R, Request>>) {
+    fn proxy(me: MemberId<P>) -> Self {
+        Sequencer { is_proxy: true, ..Sequencer::new(me) }
+    }
+
+    fn delegates(&self) -> bool {
+        !self.is_proxy && has_proxies()
+    }
+
+    /// Passes a task to the proxies of all shards of this order.
+    fn tell_proxies<A: AnyMembers, R: AnyMembers>(shard: u32, task: Task<P, A, Request>, out: &mut Vec<Step<P, A, R, Request>>) {
+        let shards = (u64::from(shard) % orders()..SHARDS).step_by(orders() as usize);
+        out.extend(shards.map(|shard| Step::Delegate(shard as u32, task.clone())));
+    }
+
+    fn step<A: AnyMembers, R: AnyMembers>(&mut self, shard: u32, task: Task<P, A, Request>, out: &mut Vec<Step<P, A, R, Request>>) {
+        if !self.has_shared_term {
+            self.resend(shard, out);
+        }
         match task {
             Task::Request(client, request) => self.admit(shard, client, request, out),
             Task::Vote(from, vote) if vote.num == self.ballot.num => self.count_vote(from.index(), vote, out),
@@ -863,6 +890,7 @@ impl<P: AnyMembers, Request: Data + Repeated> Sequencer<P, Request> {
                 self.count_confirmation(from.index(), vote, out);
             }
             // These slots get no votes any more, and enough replicas have applied them.
+            Task::Receipt(_, Receipt::Checkpoint(_)) if self.delegates() => out.push(Step::Delegate(shard, task)),
             Task::Receipt(_, Receipt::Checkpoint(stable)) => self.proposed.remove_below(stable),
             Task::Follow(ballot) => {
                 self.enter(ballot, shard, out);
@@ -899,10 +927,13 @@ impl<P: AnyMembers, Request: Data + Repeated> Sequencer<P, Request> {
     }
 
     /// Leaves the present ballot if `ballot` is higher. Returns whether `ballot` is the present one then.
-    fn enter<R: AnyMembers>(&mut self, ballot: Ballot<P>, shard: u32, out: &mut Vec<Step<P, R, Request>>) -> bool {
+    fn enter<A: AnyMembers, R: AnyMembers>(&mut self, ballot: Ballot<P>, shard: u32, out: &mut Vec<Step<P, A, R, Request>>) -> bool {
         if ballot > self.ballot {
             (self.ballot, self.term, self.fence) = (ballot, None, None);
             self.proposed = SequenceMap::new();
+            if self.delegates() {
+                Self::tell_proxies(shard, Task::Follow(ballot), out);
+            }
             let unconfirmed = std::mem::take(&mut self.queries).into_values();
             self.held.extend(unconfirmed.map(|(_, query)| (query.client, query.request)));
             self.readmit(shard, out);
@@ -910,13 +941,13 @@ impl<P: AnyMembers, Request: Data + Repeated> Sequencer<P, Request> {
         ballot == self.ballot
     }
 
-    fn readmit<R: AnyMembers>(&mut self, shard: u32, out: &mut Vec<Step<P, R, Request>>) {
+    fn readmit<A: AnyMembers, R: AnyMembers>(&mut self, shard: u32, out: &mut Vec<Step<P, A, R, Request>>) {
         for (client, request) in std::mem::take(&mut self.held) {
             self.admit(shard, client, request, out);
         }
     }
 
-    fn admit<R: AnyMembers>(&mut self, shard: u32, client: ClientId, request: Request, out: &mut Vec<Step<P, R, Request>>) {
+    fn admit<A: AnyMembers, R: AnyMembers>(&mut self, shard: u32, client: ClientId, request: Request, out: &mut Vec<Step<P, A, R, Request>>) {
         let Some(term) = &self.term else { return self.defer(client, request, out) };
         if !only_reads::<Request>(&request) {
             self.propose(client, Some(request), None, out);
@@ -929,7 +960,7 @@ impl<P: AnyMembers, Request: Data + Repeated> Sequencer<P, Request> {
     }
 
     /// Redirects a request to the leader, or holds it while there is none.
-    fn defer<R: AnyMembers>(&mut self, client: ClientId, request: Request, out: &mut Vec<Step<P, R, Request>>) {
+    fn defer<A: AnyMembers, R: AnyMembers>(&mut self, client: ClientId, request: Request, out: &mut Vec<Step<P, A, R, Request>>) {
         if self.ballot.num > 0 && self.ballot.owner != self.me {
             out.push(Step::Redirect(client, Redirect { seq: request.seq(), leader: self.ballot.owner }));
             // The leader may hear the acceptors, and yet be cut off from this client or from the replicas.
@@ -941,39 +972,53 @@ impl<P: AnyMembers, Request: Data + Repeated> Sequencer<P, Request> {
         }
     }
 
-    fn propose_fence<R: AnyMembers>(&mut self, out: &mut Vec<Step<P, R, Request>>) {
+    fn propose_fence<A: AnyMembers, R: AnyMembers>(&mut self, out: &mut Vec<Step<P, A, R, Request>>) {
         if let Some(fence) = self.fence.take_if(|_| self.term.is_some()) {
             self.propose(Default::default(), None, Some(fence), out);
         }
     }
 
     /// Proposes a command for the next slot, if we lead.
-    fn propose<R: AnyMembers>(&mut self, client: ClientId, request: Option<Request>, fence: Option<Fence>, out: &mut Vec<Step<P, R, Request>>) {
+    fn propose<A: AnyMembers, R: AnyMembers>(&mut self, client: ClientId, request: Option<Request>, fence: Option<Fence>, out: &mut Vec<Step<P, A, R, Request>>) {
         let Some(term) = &mut self.term else { return };
-        let slot = term.next;
-        term.next += orders();
+        let (slot, stride) = (term.next, orders());
+        term.next += stride;
+        if stride < SHARDS {
+            term.horizon = term.next;                // only the proxies learn which slots are chosen
+        }
         let answerer = self.answerer(slot, proposers_are_replicas::<P, R>());
         let note = fence.map(Note::Fence).or(answerer.map(Note::Answerer)).unwrap_or(Note::Empty);
         self.offer(slot, Some(Command { client, request, era: self.ballot.rank(), note }), out);
     }
 
-    fn offer<R: AnyMembers>(&mut self, slot: u64, command: Option<Command<Request>>, out: &mut Vec<Step<P, R, Request>>) {
+    fn offer<A: AnyMembers, R: AnyMembers>(&mut self, slot: u64, command: Option<Command<Request>>, out: &mut Vec<Step<P, A, R, Request>>) {
+        let shard = (slot % SHARDS) as u32;
+        if self.delegates() {
+            return out.push(Step::Delegate(shard, Task::Refill(self.ballot, slot, command)));
+        }
         if self.term.is_some() {
-            let shard = (slot % SHARDS) as u32;
             out.push(Step::Offer(Accept { ballot: self.ballot, shard, slot, command: command.clone() }));
         }
         self.proposed.insert(slot, (0, command));
     }
 
-    fn resend<R: AnyMembers>(&self, shard: u32, out: &mut Vec<Step<P, R, Request>>) {
-        if self.term.is_some() {
-            let ballot = self.ballot;
-            for (slot, (_, command)) in self.proposed.keys().zip(self.proposed.values()) {
-                let shard = (slot % SHARDS) as u32;
-                out.push(Step::Offer(Accept { ballot, shard, slot: *slot, command: command.clone() }));
+    /// Repeats all offers and probes, if we lead. A proxy repeats its offers whenever it gets the term.
+    fn resend<A: AnyMembers, R: AnyMembers>(&mut self, shard: u32, out: &mut Vec<Step<P, A, R, Request>>) {
+        let (ballot, Some(term)) = (self.ballot, self.term.clone()) else { return };
+        self.has_shared_term = true;
+        if self.delegates() {
+            Self::tell_proxies(shard, Task::Lead(ballot, Box::new(term)), out);
+            // Only a migrated sequencer has proposals of its own.
+            let proposed = std::mem::take(&mut self.proposed);
+            for (slot, (_, command)) in proposed.keys().zip(proposed.values()) {
+                self.offer(*slot, command.clone(), out);
             }
-            out.extend(self.queries.keys().map(|number| Step::Probe(Probe { ballot, shard, number: *number })));
         }
+        for (slot, (_, command)) in self.proposed.keys().zip(self.proposed.values()) {
+            let shard = (slot % SHARDS) as u32;
+            out.push(Step::Offer(Accept { ballot, shard, slot: *slot, command: command.clone() }));
+        }
+        out.extend(self.queries.keys().map(|number| Step::Probe(Probe { ballot, shard, number: *number })));
     }
 
     fn answerer(&self, turn: u64, is_replica: bool) -> Option<Answerer> {
@@ -984,7 +1029,7 @@ impl<P: AnyMembers, Request: Data + Repeated> Sequencer<P, Request> {
         }
     }
 
-    fn count_vote<R: AnyMembers>(&mut self, from: u32, vote: Vote, out: &mut Vec<Step<P, R, Request>>) {
+    fn count_vote<A: AnyMembers, R: AnyMembers>(&mut self, from: u32, vote: Vote, out: &mut Vec<Step<P, A, R, Request>>) {
         let (Some(term), Some((votes, _))) = (&mut self.term, self.proposed.get_mut(&vote.slot)) else { return };
         *votes |= term.roster.bits(from, vote.id);
         if term.roster.is_quorum(*votes) {
@@ -994,7 +1039,7 @@ impl<P: AnyMembers, Request: Data + Repeated> Sequencer<P, Request> {
         }
     }
 
-    fn count_confirmation<R: AnyMembers>(&mut self, from: u32, vote: Vote, out: &mut Vec<Step<P, R, Request>>) {
+    fn count_confirmation<A: AnyMembers, R: AnyMembers>(&mut self, from: u32, vote: Vote, out: &mut Vec<Step<P, A, R, Request>>) {
         let (Some(term), Some((votes, _))) = (&self.term, self.queries.get_mut(&vote.slot)) else { return };
         *votes |= term.roster.bits(from, vote.id);
         if !term.roster.is_quorum(*votes) {

@@ -2,7 +2,7 @@
 
 use super::{
     Answer, Call, Control, Effect, Event, Hint, Log, Mark, News, Piece, Receipt, Redirect, Reign, Replica, Reply,
-    Sequencer, Shift, Step, Task, Vote, shard_of,
+    Sequencer, Shift, Step, Task, Vote, has_proxies, shard_of,
 };
 use crate::Key;
 use crate::prelude::*;
@@ -13,7 +13,8 @@ use crate::protocols::{AnyMembers, Repeated};
 pub(super) enum Intake<Request, P, A, R> {
     /// The requests of clients, as in the language's library.
     Requests(Stream<(ClientId, Request), P>),
-    /// Requests whose shards are known, and reads that go straight to the local replica.
+    /// Requests whose shards are known, and reads that go straight to the local replica. Each shard has its own order, so there
+    /// are no proxies.
     Sharded { tasks: Stream<(u32, Task<P, A, Request>), P>, local_reads: Stream<(u32, News<R, Request>), R> },
 }
 
@@ -27,6 +28,7 @@ pub(super) fn multi_paxos<Request, State, Value, P, A, R, K>(
     acceptors: A,
     replicas: R,
     READ_SHARE: f64,
+    PROXY_SHARE: f64,
     arguments: Arguments,
     task_part: impl Fn(&(u32, Task<P, A, Request>)) -> K + Send + Sync + 'static,
     news_part: impl Fn(&(u32, News<R, Request>)) -> K + Send + Sync + 'static,
@@ -45,6 +47,7 @@ where
     let (reported, define_reported) = later::<Stream<(MemberId<A>, Control<P, Request>), P>>();
     let (fenced, define_fenced) = later::<Stream<(MemberId<R>, Control<P, Request>), P>>();
     let (complaints, define_complaints) = later::<Stream<Control<P, Request>, P>>();
+    let (voted, define_voted) = later::<Stream<(MemberId<P>, Vote), A>>();
     let (votes, define_votes) = later::<Stream<(MemberId<A>, Vote), P>>();
     let (receipts, define_receipts) = later::<Stream<(MemberId<A>, (u32, Receipt)), P>>();
     let (marks, define_marks) = later::<Stream<(u32, Mark), R>>();
@@ -107,10 +110,10 @@ where
     let tasks = asked.union(votes.map(|(from, vote)| (vote.shard, Task::Vote(from, vote))))
         .union(receipts.map(|(from, (shard, receipt))| (shard, Task::Receipt(from, receipt))))
         .union(directives);
-    #[rate(2.0)] #[keys(32)]
+    #[rate(2.0 - PROXY_SHARE)] #[keys(32)]
     let steps = tasks.key_by(task_part)
         .arrival_order()
-        .scan_with::<Sequencer<P, Request>, Step<P, R, Request>>(
+        .scan_with::<Sequencer<P, Request>, Step<P, A, R, Request>>(
             || Sequencer::new(self_id()),
             #[cost_ns(80)] |sequencer, (shard, task), out| sequencer.step(shard, task, out),
             arguments.clone(),
@@ -133,14 +136,44 @@ where
     let confirmed = reading.filter_map(|step| {
         if let Step::Query(to, shard, query) = step { Some((to, (shard, query))) } else { None }
     });
+
+    let writes = match intake {
+        Intake::Sharded { .. } => steps,
+        Intake::Requests(_) => {
+            #[rate(PROXY_SHARE)]
+            let delegating = steps.filter(|step| matches!(step, Step::Delegate(..)));
+            #[rate(PROXY_SHARE)]
+            let delegated = delegating.filter_map(|step| {
+                if let Step::Delegate(shard, task) = step { Some((shard, task)) } else { None }
+            });
+            #[rate(3.0 * PROXY_SHARE)]
+            let for_proxies = voted.filter_with(|_| has_proxies(), arguments.clone());
+            #[synced]
+            let proxy_votes = for_proxies.demux(proposers);
+            #[volatile]
+            let proxy_tasks = delegated.union(proxy_votes.map(|(from, vote)| (vote.shard, Task::Vote(from, vote))));
+            #[rate(2.0 * PROXY_SHARE)] #[keys(32)]
+            let proxy_steps = proxy_tasks.key_by(|(shard, _)| *shard)
+                .arrival_order()
+                .scan_with::<Sequencer<P, Request>, Step<P, A, R, Request>>(
+                    || Sequencer::proxy(self_id()),
+                    #[cost_ns(80)] |proxy, (shard, task), out| proxy.step(shard, task, out),
+                    arguments.clone(),
+                )
+                .values();
+            #[rate(2.0 * (1.0 - READ_SHARE - PROXY_SHARE))]
+            let own_writes = steps.filter(|step| matches!(step, Step::Offer(_) | Step::Chosen(..)));
+            own_writes.union(proxy_steps)
+        }
+    };
     #[rate(1.0 - READ_SHARE)]
-    let offering = steps.filter(|step| matches!(step, Step::Offer(_)));
+    let offering = writes.filter(|step| matches!(step, Step::Offer(_)));
     #[rate(1.0 - READ_SHARE)] #[fd((ballot, slot) -> command)]
-    let accepts = offering.filter_map(#[cost_ns(80)] |step| {
+    let accepts = offering.filter_map(|step| {
         if let Step::Offer(accept) = step { Some(accept) } else { None }
     });
     #[rate(1.0 - READ_SHARE)]
-    let chosen = steps.filter_map(#[cost_ns(40)] |step| {
+    let chosen = writes.filter_map(|step| {
         if let Step::Chosen(shard, slot, command) = step { Some((shard, slot, command)) } else { None }
     });
     let committed = chosen.broadcast(replicas);
@@ -185,11 +218,19 @@ where
     });
     let receipts = define_receipts.is(confirming.demux(proposers));
     #[rate(3.0 - 3.0 * READ_SHARE)]
-    let voted = answers.filter_map(|answer| {
+    let voted = define_voted.is(answers.filter_map(|answer| {
         if let Answer::Vote(to, vote) = answer { Some((to, vote)) } else { None }
-    });
+    }));
+    let for_sequencers = match intake {
+        Intake::Sharded { .. } => voted,
+        Intake::Requests(_) => {
+            #[rate(3.0 * (1.0 - READ_SHARE - PROXY_SHARE))]
+            let for_sequencers = voted.filter_with(|_| !has_proxies(), arguments.clone());
+            for_sequencers
+        }
+    };
     #[synced]
-    let votes = define_votes.is(voted.demux(proposers));
+    let votes = define_votes.is(for_sequencers.demux(proposers));
 
     #[volatile]
     let queries = confirmed.demux(replicas);

@@ -44,6 +44,7 @@ pub(crate) fn services(nodes: Nodes, clients: Callers) {
         nodes,
         nodes,
         0.5,
+        0.0,
         state_machine(),
         |(shard, _)| *shard,
         |(shard, _)| *shard,
