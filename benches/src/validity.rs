@@ -13,7 +13,10 @@ const SLOW_CPU_UTILISATION_MIN: f64 = 0.9;
 const SLOW_CPU_UTILISATION_MAX: f64 = 1.1;
 
 /// A busier client may be the bottleneck itself.
-const CLIENT_CORES_MAX: f64 = 0.9;
+pub const CLIENT_CORES_MAX: f64 = 0.9;
+
+/// The end of the description of a run whose client was too busy.
+pub const CLIENT_IS_BUSY: &str = "it may be the bottleneck";
 
 /// Largest share of retried requests. Retries add to an overload, and most of the work would then be repeated.
 const RETRIED_MAX: f64 = 0.1;
@@ -97,7 +100,7 @@ fn faults(run: &Run, cores: usize, paced: bool) -> Vec<String> {
         ));
     }
     if run.client_cores > CLIENT_CORES_MAX {
-        faults.push(format!("the client used {:.2} cores: it may be the bottleneck", run.client_cores));
+        faults.push(format!("the client used {:.2} cores: {CLIENT_IS_BUSY}", run.client_cores));
     }
     let wanted = run.quotas_cores() + if cores > 1 { 0.0 } else { run.client_cores };
     if wanted > QUOTAS_CORES_MAX {

@@ -4,8 +4,8 @@ use crate::alignment::aligned;
 use crate::op_cost::{has_whole_key, whole_key_ns};
 use crate::role::{Role, Roles, lives_at};
 use crate::{
-    Calls, Flush, KeySpread, LogCost, MessageCalls, MessageCost, Peer, Rate, Rates, RoleLoad, Target, connections,
-    message_calls, op_ns, scopes,
+    Calls, Flush, IdleRoot, KeySpread, LogCost, MessageCalls, MessageCost, Peer, Rate, Rates, RoleLoad, Target,
+    connections, message_calls, op_ns, scopes,
 };
 use std::collections::BTreeMap;
 use suki_ir::durability::Durability;
@@ -102,8 +102,11 @@ impl Costs<'_> {
         }
         for (root, host) in self.roles.sharing(self.target) {
             let (root_ns, calls) = (loads[root].instance_ns(), loads[root].calls);
-            loads[host].fixed_ns += root_ns;
-            loads[host].calls += calls;
+            let idle = IdleRoot::of(self.program, self.target, |at| self.roles.role(at) == Some(root));
+            let (load, slowdown) = (&mut loads[host], idle.slowdown(self.roles.roles[host].parts));
+            load.fixed_ns = (load.fixed_ns + root_ns) * slowdown;
+            load.divisible_ns *= slowdown;
+            load.calls = (load.calls + calls) * slowdown;
         }
         loads
     }
@@ -245,8 +248,13 @@ impl Costs<'_> {
             average_ns: cost(local.average),
         };
         let key_ns = if has_whole_key(&operator.op) { whole_key_ns(target, flush, cost.bytes) } else { 0.0 };
+        // The search prices the copies for partitions one by one, because it chooses their number last.
+        let send_ns = |local| match operator.op {
+            Op::Replicate { .. } => copies * MessageCost { copies: 1.0, ..cost }.send_ns(local),
+            _ => cost.send_ns(local),
+        };
         Some(Message {
-            send: each(local.sent, &|local| cost.send_ns(local) + key_ns),
+            send: each(local.sent, &|local| send_ns(local) + key_ns),
             receive: each(local.received, &|local| cost.receive_ns(local)),
             send_calls: each(local.sent, &|local| cost.send_calls_ns(local)),
             receive_calls: each(local.received, &|local| cost.receive_calls_ns(local)),

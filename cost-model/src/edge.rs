@@ -66,9 +66,10 @@ pub fn edge(target: &Target, flush: Flush, calls: Calls, bytes: f64, copies: f64
     let copy_ns = bytes * codec_ns_per_byte;
     // The receiver allocates a large value, moves it through its operators and frees it, mostly outside of the cache.
     let payload_ns = (bytes - SMALL_MESSAGE_BYTES).max(0.0) * target.runtime.payload_ns_per_byte;
+    // An element is encoded once, and its further copies only enter the buffers of their peers.
+    let encodings = copies.min(1.0) + (copies - 1.0).max(0.0) * target.runtime.copy_share;
     Edge {
-        // It is encoded once, but that is little beside its way into the buffer of each peer.
-        send_ns: copies * (calls.write_ns + codec_ns + copy_ns),
+        send_ns: copies * calls.write_ns + encodings * (codec_ns + copy_ns),
         receive_ns: calls.read_ns + codec_ns + copy_ns + payload_ns,
         bytes: bytes * copies,
     }
@@ -166,6 +167,16 @@ mod tests {
         assert_eq!(send_ns(&target, Flush::Turn), send_ns(&target, Flush::Each));
         (target.link.turn.codec_ns, target.link.turn.codec_ns_per_byte) = (Some(20.0), Some(2.0));
         assert_eq!([Flush::Turn, Flush::Each].map(|flush| send_ns(&target, flush)), [120.0, 108.0]);
+    }
+
+    #[test]
+    fn further_copies_cost_a_share_of_the_first() {
+        let mut target = target();
+        target.runtime.copy_share = 0.25;
+        assert_eq!(
+            [0.5, 1.0, 3.0].map(|copies| edge(&target, Flush::Each, NONE, 10.0, copies).send_ns),
+            [18.0, 36.0, 54.0]
+        );
     }
 
     #[test]

@@ -56,7 +56,7 @@ impl Target {
         let (turn, earlier) = (&mut link.turn, runtime.factors.replace(factors).unwrap_or_default());
         scale(
             factors.calls / earlier.calls,
-            [&mut link.write_ns, &mut link.read_ns, &mut link.tls_ns_per_call],
+            [&mut link.write_ns, &mut link.read_ns, &mut link.tls_ns_per_call, &mut runtime.wake_ns],
             [&mut turn.call_ns, &mut turn.client_write_ns],
         );
         scale(factors.messages / earlier.messages, [&mut link.codec_ns, &mut link.queue_ns], [&mut turn.codec_ns]);

@@ -23,6 +23,7 @@ mod factors;
 mod fit;
 mod gateway;
 mod graph;
+mod idle;
 mod key_origins;
 mod keys;
 mod latency;
@@ -62,6 +63,7 @@ pub use estimate::{Estimate, RoleEstimate, estimate, estimate_by, estimate_withi
 pub use factors::{PriceFactors, TunedProfile};
 pub use fit::{Observation, fit};
 pub use gateway::{Gateway, GatewayEstimate};
+pub use idle::IdleRoot;
 pub use keys::{KeySpread, partitions_by_client};
 pub use latency::{OutputLatency, gateway_delay_ns, link_delay_ns};
 pub use load::{Bound, RoleLoad, Throughput, throughput};

@@ -30,6 +30,8 @@ pub const PACE_ROUNDS_MAX: usize = 16;
 pub const CLOSURE_NS_MIN: f64 = 20.0;
 /// Time for a program's answer to an element, where nobody says or has measured it: a line to it and one back, with little work.
 pub const PROGRAM_ANSWER_NS: f64 = 50_000.0;
+/// The pings that each process sends to each other process of its fault domain in a second.
+pub const PINGS_PER_S: f64 = 4.0;
 /// Bytes of a message that the codec prices cover: they were measured with messages of at most this size.
 pub const SMALL_MESSAGE_BYTES: f64 = 128.0;
 /// Assumed elements per unit of workload at an input that the workload does not drive.

@@ -1,7 +1,7 @@
 //! What messages cost at their two ends, when some of their copies stay in their process: estimates of whole plans and the
 //! search for them charge the same.
 
-use crate::{Calls, Edge, Flush, MessageCalls, Rate, Target, edge, local_edge};
+use crate::{Calls, Flush, MessageCalls, Rate, Target, edge, local_edge};
 
 /// Which share of messages stays in its process. Member `i` of every location of a process is in process `i`, and the
 /// hottest member of all of them is taken to be the same.
@@ -70,20 +70,18 @@ pub struct MessageCost<'a> {
 impl MessageCost<'_> {
     /// CPU for sending an element with all its copies, of which the share `local` stays in its process.
     pub fn send_ns(&self, local: f64) -> f64 {
-        let [apart, own] = self.edges().map(|edge| edge.send_ns);
-        self.copies * (apart - local * (apart - own))
+        let (apart, own) = (self.copies * (1.0 - local), self.copies * local);
+        let (encoded, handed_over) = if self.is_handed_over { (apart, own) } else { (self.copies, 0.0) };
+        let codec_ns = edge(self.target, self.flush, Calls::default(), self.bytes, encoded).send_ns;
+        codec_ns + apart * self.calls.own.write_ns + handed_over * local_edge(self.target).send_ns
     }
 
     /// CPU for receiving one copy.
     pub fn receive_ns(&self, local: f64) -> f64 {
-        let [apart, own] = self.edges().map(|edge| edge.receive_ns);
+        let decoded = |calls| edge(self.target, self.flush, calls, self.bytes, 1.0);
+        let apart = decoded(self.calls.own).receive_ns;
+        let own = if self.is_handed_over { local_edge(self.target) } else { decoded(Calls::default()) }.receive_ns;
         apart - local * (apart - own)
-    }
-
-    /// Returns the cost of one copy that leaves its process, and of one that stays.
-    fn edges(&self) -> [Edge; 2] {
-        let encoded = |calls| edge(self.target, self.flush, calls, self.bytes, 1.0);
-        [encoded(self.calls.own), if self.is_handed_over { local_edge(self.target) } else { encoded(Calls::default()) }]
     }
 
     /// The sender's part of the calls that messages share.

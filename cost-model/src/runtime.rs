@@ -1,4 +1,4 @@
-//! Runtime costs that depend on how a program is deployed: logs, syncs, snapshots, large payloads and the HTTP gateway.
+//! Runtime costs that depend on how a program is deployed: logs, syncs, snapshots, payloads, wake-ups and the HTTP gateway.
 //!
 //! `TARGETS.md` gives the measurement behind each default.
 
@@ -7,7 +7,7 @@ use crate::{Isolation, PriceFactors, Target};
 use serde::{Deserialize, Serialize};
 use suki_ir::{AffinityKind, LocationId, LocationKind, Program};
 
-/// The `[runtime]` table of a target. All fields are optional, and all figures are CPU nanoseconds.
+/// The `[runtime]` table of a target. All fields are optional, and all times are CPU nanoseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Runtime {
@@ -26,6 +26,12 @@ pub struct Runtime {
     /// The receiver's additional cost of each byte beyond [`SMALL_MESSAGE_BYTES`](crate::limits::SMALL_MESSAGE_BYTES).
     #[serde(deserialize_with = "not_negative")]
     pub payload_ns_per_byte: f64,
+    /// The cost of each further copy of a broadcast, as a share of the codec's cost for the first one.
+    #[serde(deserialize_with = "not_negative")]
+    pub copy_share: f64,
+    /// The cost of waking an idle process for a timer or a ping, with the turn that follows.
+    #[serde(deserialize_with = "not_negative")]
+    pub wake_ns: f64,
     /// The cost of one request and its response at the HTTP gateway.
     #[serde(deserialize_with = "not_negative")]
     pub gateway_ns: f64,
@@ -48,6 +54,8 @@ impl Default for Runtime {
             snapshot_ns_per_byte: 7.5,
             sync_cpu_ns: 132_000.0,
             payload_ns_per_byte: 1.2,
+            copy_share: 1.0,
+            wake_ns: 0.0,
             gateway_ns: 26_000.0,
             is_durable: false,
             has_gateway: false,

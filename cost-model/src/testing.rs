@@ -42,6 +42,7 @@ pub(crate) fn demux(to: LocationId) -> Op {
 pub(crate) fn cluster() -> Target {
     let mut target = Target::shipped("emulated-cluster").expect("it is shipped");
     (target.link.write_ns, target.link.read_ns, target.link.idle) = (1_900.0, 350.0, None);
+    target.runtime = crate::Runtime::default();
     target.operators = Operators {
         stateless_ns: 5.0,
         hash_ns: 40.0,

@@ -34,6 +34,8 @@ pub struct Problem {
     /// For each partitioned helper, the root process that may share the machine of its first partition, or [`HostId::NONE`]. If it is
     /// empty, none may.
     pub(crate) root_of: IdVec<HostId, HostId>,
+    /// The wake-ups of each root process in `root_of`, by its helper.
+    pub(crate) idle_roots: IdVec<HostId, suki_cost_model::IdleRoot>,
     /// The number of clients that a slot of calls with clients pays for.
     pub(crate) clients: f64,
     /// For each host that may have a barrier, the slot that pays for its signals.

@@ -109,6 +109,14 @@ fn fused_helpers_answer_every_request() {
     built_as("optimised", &["--max-machines", "6"], &files, "colocated").iter().for_each(|plan| check(plan, seeds()));
 }
 
+#[test]
+#[ignore = "slow: builds its own program"]
+fn the_proxies_of_one_log_lose_no_request() {
+    let files = [root().join("tests/simulation/programs/rosters_one_log.ir")];
+    let planned = built_as("optimised", &["--target", "emulated-cluster", "--flush", "each"], &files, "one-log-plan");
+    built(&files, "one-log").iter().chain(&planned).for_each(|simulation| check(simulation, seeds()));
+}
+
 /// The workers start as 2, and are resized up to 16, killed, wiped and duplicated.
 #[test]
 fn a_pool_has_one_result_for_each_job() {

@@ -46,8 +46,9 @@ const FREE_IN_SCOPES: f64 = 0.000_01;
 /// The share by which a placement must promise to exceed the fastest plan to count for a tightened bound.
 const MARGIN: f64 = 0.03;
 
-/// The predicted gain that helpers need where machines must earn their place. Their hops tend to cost more than a smaller gain.
-const HELPER_GAIN_MIN: f64 = 1.1;
+/// The predicted gain that helpers need where machines must earn their place. Predictions are often a quarter too high, so a
+/// smaller gain may be a loss.
+const HELPER_GAIN_MIN: f64 = 1.25;
 
 struct Sweep<'a> {
     context: Context<'a>,

@@ -10,7 +10,7 @@ use crate::lists::Lists;
 use egg::Id;
 use rustc_hash::{FxHashMap, FxHashSet};
 use suki_cost_model::limits::LATENCY_RATE_MIN;
-use suki_cost_model::{Flush, Gateway, Isolation, KeySpread, Target};
+use suki_cost_model::{Flush, Gateway, IdleRoot, Isolation, KeySpread, Target};
 use suki_ir::{Kind, Op, Program};
 use suki_rewrites::encode::Encoded;
 use suki_rewrites::space::{Choice, Site, Space};
@@ -67,6 +67,12 @@ impl Problem {
         if !machines.is_one_box {
             problem.root_of =
                 charges.roles.iter().map(|role| movable_root(encoded.program(), charges, *role)).collect();
+            let process = |at| charges.role(Role::Home(at)).map(|home| HostId::new(charges.process[home]));
+            let idle = |root: &HostId| match *root {
+                HostId::NONE => IdleRoot::default(),
+                root => IdleRoot::of(encoded.program(), target, |at| process(at) == Some(root)),
+            };
+            problem.idle_roots = problem.root_of.iter().map(idle).collect();
         }
         let mut streams: FxHashMap<Id, StreamId> = FxHashMap::default();
         let mut number = |site: &Site| {

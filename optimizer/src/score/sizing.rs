@@ -30,7 +30,8 @@ impl Sizing {
     ) -> Self {
         let mut with_root: Vec<HostId> = Vec::new();
         for (helper, root) in candidates(problem, members).filter(|(helper, _)| parts[*helper] > 1) {
-            let fits = loads[helper].instance_ns(parts[helper]) + loads[root].instance_ns(1) <= limit_ns;
+            let both_ns = loads[helper].instance_ns(parts[helper]) + loads[root].instance_ns(1);
+            let fits = both_ns * problem.idle_roots[helper].slowdown(parts[helper]) <= limit_ns;
             if fits && with_root.iter().all(|other| problem.root_of[*other] != root) {
                 with_root.push(helper);
             }
@@ -52,8 +53,8 @@ impl Sizing {
     pub fn hottest_ns(&self, problem: &Problem, loads: &[Load]) -> IdVec<HostId, f64> {
         let mut hottest_ns: IdVec<HostId, f64> = super::hottest_ns(loads, &self.parts).collect();
         for helper in &self.with_root {
-            let root_ns = hottest_ns[problem.root_of[*helper]];
-            hottest_ns[*helper] += root_ns;
+            let both_ns = hottest_ns[*helper] + hottest_ns[problem.root_of[*helper]];
+            hottest_ns[*helper] = both_ns * problem.idle_roots[*helper].slowdown(self.parts[*helper]);
         }
         hottest_ns
     }

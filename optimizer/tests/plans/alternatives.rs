@@ -2,7 +2,7 @@
 
 use crate::support::plan::Ask;
 use crate::support::read;
-use suki_cost_model::{Flush, Profile, Target};
+use suki_cost_model::{Flush, Profile};
 use suki_ir::{OperatorId, Program};
 use suki_optimizer::Goal;
 use suki_optimizer::alternatives::{Alternative, Change, alternative, changes, laws};
@@ -18,7 +18,7 @@ const COUNTER: &str = r#"
 "#;
 
 fn gains(program: &Program, changes: Vec<Change>) -> Vec<Alternative> {
-    let (profile, target) = (Profile::default(), Target::shipped("emulated-cluster").unwrap());
+    let (profile, target) = (Profile::default(), crate::support::target("emulated-cluster"));
     let goal = Goal { machines_max: Some(8), ..Goal::default() };
     let with = |change, base| alternative(program, &profile, &target, &goal, (change, base)).unwrap();
     // The same budget is no change.

@@ -9,7 +9,7 @@ use suki_optimizer::limits::MACHINE_GAIN_MIN;
 use suki_optimizer::{Failure, Goal, Interrupt, Objective, Outcome, optimize};
 
 fn cluster() -> Target {
-    Target::shipped("emulated-cluster").expect("it is shipped")
+    crate::support::target("emulated-cluster")
 }
 
 fn goal(machines: u32) -> Goal {

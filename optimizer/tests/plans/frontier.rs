@@ -2,7 +2,7 @@
 
 use crate::support::search::Search;
 use crate::support::{EXAMPLES, example, read};
-use suki_cost_model::{Flush, Profile, Target};
+use suki_cost_model::{Flush, Profile};
 use suki_optimizer::extract::{Task, extract};
 use suki_optimizer::limits::MACHINE_GAIN_MIN;
 use suki_optimizer::{Failure, Goal, Outcome, optimize};
@@ -31,7 +31,7 @@ fn plan(name: &str, goal: Goal) -> Outcome {
 }
 
 fn plan_text(text: &str, goal: Goal) -> Outcome {
-    let target = Target::shipped("emulated-cluster").expect("a shipped target");
+    let target = crate::support::target("emulated-cluster");
     optimize(&read(text).0, &Profile::default(), &target, &goal).expect("a plan")
 }
 
@@ -84,7 +84,7 @@ fn colocated_paxos_is_faster_than_separate() {
 
 /// Plans an example with every budget, and checks that throughput never falls and never exceeds its bound.
 fn check_monotone(name: &str, budget_max: u32) {
-    let (program, target) = (read(&example(name)).0, Target::shipped("emulated-cluster").expect("a shipped target"));
+    let (program, target) = (read(&example(name)).0, crate::support::target("emulated-cluster"));
     let mut last = 0.0;
     for budget in 1..=budget_max {
         let Outcome { after, extraction, .. } = match optimize(&program, &Profile::default(), &target, &within(budget))

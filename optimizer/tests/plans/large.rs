@@ -3,7 +3,7 @@
 use crate::support::plan::{Ask, gain};
 use crate::support::random::Random;
 use crate::support::{large, read};
-use suki_cost_model::{Flush, Profile, Target};
+use suki_cost_model::{Flush, Profile};
 use suki_ir::{Closure, Op, Span};
 use suki_optimizer::limits::ALGEBRA_NODES_MIN;
 use suki_optimizer::saturate::{Saturated, saturate, saturate_by, saturate_within};
@@ -132,7 +132,7 @@ fn large_programs_come_near_to_their_bound() {
 fn large_programs_that_write_once_a_turn_stay_below_their_bound() {
     let text = large::tree(3_000, 30, 1);
     let goal = Goal { machines_max: Some(60), flush: Flush::Turn, ..Goal::default() };
-    let target = Target::shipped("emulated-cluster").expect("it is shipped");
+    let target = crate::support::target("emulated-cluster");
     let found = optimize(&read(&text).0, &Profile::default(), &target, &goal).expect("there is a plan");
     assert!(gain(&found) > 1.6, "{}", gain(&found));
     assert!(found.after.throughput_per_s <= found.extraction.bound_throughput_per_s, "{:?}", found.extraction);

@@ -26,7 +26,7 @@ const STORE: &str = r#"
     let _ready = versions.ready();"#;
 
 fn durable() -> Target {
-    Target::shipped("emulated-cluster").unwrap().durable()
+    crate::support::target("emulated-cluster").durable()
 }
 
 fn predict(text: &str, target: &Target) -> Estimate {
@@ -90,7 +90,7 @@ fn a_lazy_location_waits_only_on_synced_channels() {
     let target = durable();
     let syncs = |text: &str| {
         let waiting_ns = predict(text, &target).latency_ns_p50;
-        let plain_ns = predict(text, &Target::shipped("emulated-cluster").unwrap()).latency_ns_p50;
+        let plain_ns = predict(text, &crate::support::target("emulated-cluster")).latency_ns_p50;
         ((waiting_ns - plain_ns) / target.link.sync_ns).round()
     };
     assert_eq!([syncs(STORE), syncs(&STORE.replace("#[synced]", ""))], [1.0, 0.0]);

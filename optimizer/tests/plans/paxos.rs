@@ -77,7 +77,7 @@ fn sources_keep_their_number_of_members() {
 #[test]
 fn the_store_without_a_disk_is_partitioned_by_shard() {
     let text = crate::support::example("store").replace("#[durable(lazy)]", "");
-    let target = suki_cost_model::Target::shipped("emulated-cluster").expect("a shipped target");
+    let target = crate::support::target("emulated-cluster");
     let goal =
         suki_optimizer::Goal { flush: suki_cost_model::Flush::Turn, machines_max: Some(12), ..Default::default() };
     let outcome =

@@ -17,7 +17,7 @@ const STORE: &str = r#"
     clients.output("redirects", redirects);"#;
 
 fn cluster() -> Target {
-    Target::shipped("emulated-cluster").unwrap()
+    crate::support::target("emulated-cluster")
 }
 
 fn predict(text: &str, target: &Target) -> Estimate {

@@ -3,7 +3,7 @@
 use crate::sequences::checked;
 use crate::support::plan::{Ask, gain};
 use crate::support::read;
-use suki_cost_model::{Estimate, Flush, Profile, Target, estimate};
+use suki_cost_model::{Estimate, Flush, Profile, estimate};
 use suki_ir::Op;
 use suki_optimizer::Outcome;
 
@@ -15,7 +15,7 @@ fn planned(text: &str, machines: u32) -> Outcome {
 
 fn predict(text: &str, target: &str) -> Estimate {
     let (program, streams) = read(text);
-    estimate(&program, &streams, &Profile::default(), &Target::shipped(target).unwrap(), Flush::Turn)
+    estimate(&program, &streams, &Profile::default(), &crate::support::target(target), Flush::Turn)
 }
 
 fn shares(outcome: &Outcome) -> bool {
@@ -78,4 +78,37 @@ fn sharing_is_monotone_and_within_the_bound() {
         assert!(after.machines <= budget.into() && extraction.gap < 0.05, "{budget}: {after:?} {extraction:?}");
         last = after.throughput_per_s;
     }
+}
+
+#[test]
+fn a_root_process_that_wakes_often_gets_its_own_machine() {
+    let target = suki_cost_model::Target::shipped("emulated-cluster").unwrap();
+    let goal = Ask { flush: Flush::Turn, ..Ask::machines(6) }.goal();
+    let shares_with = |period: &str| {
+        let text = format!(
+            r#"process server; external clients;
+            let _beats = server.interval({period}).map(|_| 0u64).persist_to("beats");
+            clients.output("out", clients.input::<u64>("in").send(server).map(#[cost_ns(200)] |x| x));
+            workload {{ observe("out", bag); }}"#
+        );
+        let outcome = suki_optimizer::optimize(&read(&text).0, &Profile::default(), &target, &goal).unwrap();
+        assert!(outcome.after.throughput_per_s <= outcome.extraction.bound, "{}", outcome.plan);
+        shares(&outcome)
+    };
+    assert_eq!(["1s", "5ms"].map(shares_with), [true, false]);
+}
+
+#[test]
+fn helpers_must_gain_more_than_the_error_of_the_model() {
+    let machines = |other_ns: u32| {
+        let text = format!(
+            r#"process server; external clients;
+            let asked = clients.input::<u64>("in").send(server).arrival_order();
+            let counted = asked.scan(|| 0, #[cost_ns(10_000)] |seen, next, out| {{ *seen += 1; out.push(next) }});
+            clients.output("out", counted.unordered().map(#[cost_ns({other_ns})] |x| x));
+            workload {{ observe("out", bag); }}"#
+        );
+        planned(&text, 20).after.machines
+    };
+    assert_eq!([500, 3_000].map(machines), [1, 2]);
 }

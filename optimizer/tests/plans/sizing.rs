@@ -26,7 +26,7 @@ pub fn pipeline(declarations: &str, stages: &[(&str, u64)]) -> String {
 const COLOCATED: &str = "process front; process back; colocate(front, back);";
 
 fn target(program: &Program) -> Target {
-    let target = Target::shipped("emulated-cluster").expect("a shipped target");
+    let target = crate::support::target("emulated-cluster");
     if program.names_durable() { target.durable() } else { target }
 }
 

@@ -11,6 +11,7 @@ pub mod search;
 pub mod world;
 pub mod written;
 
+use suki_cost_model::Target;
 use suki_ir::{Code, Diagnostic, Program, Stream, infer, parse};
 
 pub const EXAMPLES: [&str; 14] = [
@@ -29,6 +30,16 @@ pub const EXAMPLES: [&str; 14] = [
     "cart",
     "gossip_membership",
 ];
+
+/// Returns a built-in target. `emulated-cluster` gets fixed prices, so that tests of the search do not depend on its calibration.
+pub fn target(name: &str) -> Target {
+    let mut target = Target::shipped(name).expect("it is built in");
+    if name == "emulated-cluster" {
+        (target.link.turn.codec_ns, target.link.turn.codec_ns_per_byte) = (Some(18.0), Some(0.55));
+        target.runtime = Default::default();
+    }
+    target
+}
 
 /// The text of a program of the folder of examples.
 pub fn example(name: &str) -> String {

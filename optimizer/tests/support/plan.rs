@@ -43,7 +43,7 @@ impl Ask {
     }
 
     pub fn target(&self) -> Target {
-        Target::shipped(self.target).expect("a shipped target")
+        super::target(self.target)
     }
 
     pub fn goal(&self) -> Goal {

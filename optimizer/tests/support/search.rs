@@ -39,7 +39,7 @@ impl Search {
         Search {
             rates: rates(&program, &streams, &Profile::default()),
             saturated: saturate(encode(&program, &streams)),
-            target: Target::shipped(target).expect("a shipped target"),
+            target: super::target(target),
             machines_max,
             flush: Flush::Each,
             most_per_s: 1e8,

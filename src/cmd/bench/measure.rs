@@ -95,17 +95,17 @@ const SIDES: [&str; 2] = ["source", "plan"];
 impl<'a> One<'a, '_> {
     fn measure(&self, sides: [&Generated; 2]) -> Result<Measured<'a>, Problem> {
         let Self { args, cell, rate_per_s, .. } = *self;
-        let quota = self.quota(sides[0].locations().max(sides[1].locations()))?;
+        let mut quota = self.quota(sides[0].locations().max(sides[1].locations()))?;
         let cores = pin::cores().map_err(problem)?.len();
         let faults = |pair: &Pair| validity::faults_of_pair(pair, cores, rate_per_s.is_some());
         let (pairs, run_s) = (args.pairs as usize, args.warm_up + args.seconds());
         let mut later = Runs::default().and(2 * pairs * self.remaining, run_s);
         let mut clients = self.clients(quota);
         let chooses_load = self.clients.is_none() && rate_per_s.is_none() && quota.is_some();
-        if let Some(quota) = quota.filter(|_| chooses_load) {
+        if let Some(quota) = quota.as_mut().filter(|_| chooses_load) {
             let (trials, trial_s) = self.trials();
             later = later.and(2 * trials * self.remaining, args.warm_up + trial_s);
-            self.saturate(sides, &mut clients, quota, later.and(2 * pairs, run_s)).map_err(problem)?;
+            clients = self.saturate(sides, quota, later.and(2 * pairs, run_s)).map_err(problem)?;
         }
         let (runs, clients) = (std::cell::Cell::new(0), clients.map(std::cell::Cell::new));
         let run = |side: usize| {
@@ -142,36 +142,56 @@ impl<'a> One<'a, '_> {
         }
     }
 
-    /// Replaces the predicted load of each side by one that saturates it.
-    fn saturate(
+    /// Returns the load that saturates each side. Lowers a default `quota` while the load driver cannot saturate the plan.
+    fn saturate(&self, sides: [&Generated; 2], quota: &mut Quota, later: Runs) -> Result<[Clients; 2], Error> {
+        let (trials, seconds) = self.trials();
+        let plan_clients = loop {
+            let (clients, run) =
+                self.saturate_side(sides, 1, *quota, later.and(trials, self.args.warm_up + seconds))?;
+            let Some(lower) = saturation::drivable(*quota, &run).filter(|_| self.args.share.is_none()) else {
+                break clients;
+            };
+            *quota = lower;
+            let share = lower.share();
+            self.progress
+                .print(&format!("{}: the load driver is too busy, so the share is now {share:.3}", self.name()));
+        };
+        Ok([self.saturate_side(sides, 0, *quota, later)?.0, plan_clients])
+    }
+
+    /// Returns the load that saturates one side, and the trial run in which the load driver was busiest.
+    fn saturate_side(
         &self,
         sides: [&Generated; 2],
-        clients: &mut [Clients; 2],
+        side: usize,
         quota: Quota,
         later: Runs,
-    ) -> Result<(), Error> {
-        let (trials, seconds) = self.trials();
+    ) -> Result<(Clients, Run), Error> {
+        let (mut trials_left, seconds) = self.trials();
         let run_s = self.args.warm_up + seconds;
-        for (side, clients) in clients.iter_mut().enumerate() {
-            let what = format!("{}: finding the load that saturates the {}", self.name(), SIDES[side]);
-            let mut trials_left = trials;
-            let trial = |clients| {
-                trials_left = trials_left.saturating_sub(1);
-                self.progress.start_run(&what, run_s, later.and(trials_left + (1 - side) * trials, run_s));
-                let run = self.run(sides[side], Some(quota), clients, seconds);
-                run.map(|run| Trial {
-                    per_s: run.outcome.throughput_per_s,
-                    core_speed: run.core_speed.unwrap_or(1.0),
-                    is_idle: run.bottleneck.utilisation < saturation::IDLE_BELOW && !validity::is_overloaded(&run),
-                })
+        let what = format!("{}: finding the load that saturates the {}", self.name(), SIDES[side]);
+        let mut busiest = Run::default();
+        let trial = |clients| {
+            trials_left = trials_left.saturating_sub(1);
+            self.progress.start_run(&what, run_s, later.and(trials_left, run_s));
+            let run = self.run(sides[side], Some(quota), clients, seconds)?;
+            let trial = Trial {
+                per_s: run.outcome.throughput_per_s,
+                core_speed: run.core_speed.unwrap_or(1.0),
+                is_idle: run.bottleneck.utilisation < saturation::IDLE_BELOW && !validity::is_overloaded(&run),
             };
-            *clients = if self.args.is_deployed() {
-                saturation::climb(*clients, trial)?
-            } else {
-                saturation::settle(*clients, self.cell.flush, quota, trial)?
-            };
-        }
-        Ok(())
+            if run.client_cores > busiest.client_cores {
+                busiest = run;
+            }
+            Ok(trial)
+        };
+        let predicted = self.clients(Some(quota))[side];
+        let clients = if self.args.is_deployed() {
+            saturation::climb(predicted, trial)?
+        } else {
+            saturation::settle(predicted, self.cell.flush, quota, trial)?
+        };
+        Ok((clients, busiest))
     }
 
     fn run(&self, side: &Generated, quota: Option<Quota>, clients: Clients, seconds: f64) -> Result<Run, Error> {

@@ -152,9 +152,15 @@ impl Report {
             notes.push(format!("{budget} machines, flush {flush}: {pairs} of {wanted} pairs were valid"));
             notes.extend(cell.rejected.first().cloned());
         }
-        Err(Problem::failed(format!("{} could not be measured reliably", self.program))
-            .notes(notes)
-            .help("measure on an idle machine, lower --budget if the client is the bottleneck, or pass --keep-unsound to include such runs"))
+        let is_driver_busy =
+            lacking.iter().flat_map(|cell| &cell.rejected).any(|why| why.ends_with(validity::CLIENT_IS_BUSY));
+        Err(Problem::failed(format!("{} could not be measured reliably", self.program)).notes(notes).help(
+            if is_driver_busy {
+                "the load driver cannot keep up with this plan; lower --budget or --share"
+            } else {
+                "measure on an idle machine, or pass --keep-unsound to include such runs"
+            },
+        ))
     }
 }
 

@@ -31,6 +31,12 @@ const IN_FLIGHT_S_MAX: f64 = 1.5;
 /// That limit without a gateway, where workloads commonly retry after half a second.
 const DIRECT_IN_FLIGHT_S_MAX: f64 = 0.4;
 
+/// The share of its core that the load driver should use. The rest is a margin for runs on a slower core.
+const DRIVER_CORES: f64 = 0.75;
+
+/// The smallest quota to which [`drivable`] lowers a share. Its period is 100 ms, and a longer one makes clients retry.
+const SHARE_MIN: f64 = 0.01;
+
 /// The result of a trial run.
 #[derive(Clone, Copy)]
 pub struct Trial {
@@ -142,6 +148,14 @@ pub fn corrected(clients: Clients, run: &Run) -> Clients {
     clients.with_outstanding(outstanding)
 }
 
+/// Returns a smaller quota if the load driver has limited `run`, or nearly so. Both sides then get that quota.
+pub fn drivable(quota: Quota, run: &Run) -> Option<Quota> {
+    let is_limit = run.client_cores > f64::midpoint(DRIVER_CORES, validity::CLIENT_CORES_MAX);
+    // A plan that the driver cannot saturate uses only the part of the quota that is needed at this rate.
+    let share = (quota.share() * run.bottleneck.utilisation.min(1.0) * DRIVER_CORES / run.client_cores).max(SHARE_MIN);
+    (is_limit && share < 0.99 * quota.share()).then(|| Quota::of_core(share).ok())?
+}
+
 fn quarter_of(clients: Clients) -> Clients {
     Clients { outstanding: clients.outstanding.div_ceil(4), ..clients }
 }
@@ -173,6 +187,17 @@ mod tests {
             corrected(Clients { connections: 10, outstanding: 40, think_ms: 0 }, &run).outstanding
         };
         assert_eq!([(0, 1.0), (30, 1.0), (30, 0.5), (0, 0.5)].map(next), [40, 30, 30, 50]);
+    }
+
+    #[test]
+    fn the_quota_is_lowered_until_the_driver_has_time_to_spare() {
+        let next = |(share, client_cores, utilisation)| {
+            let mut run = Run { client_cores, ..Run::default() };
+            run.bottleneck.utilisation = utilisation;
+            drivable(Quota::of_core(share).expect("it is a share"), &run).map(|quota| (quota.share() * 1e3).round())
+        };
+        let runs = [(0.04, 0.5, 1.0), (0.04, 1.0, 1.0), (0.04, 1.0, 0.5), (0.04, 1.0, 0.1), (0.01, 1.0, 0.5)];
+        assert_eq!(runs.map(next), [None, Some(30.0), Some(15.0), Some(10.0), None]);
     }
 
     #[test]

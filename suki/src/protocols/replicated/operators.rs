@@ -195,7 +195,7 @@ where
         .arrival_order()
         .scan::<Log<P, A, R, Request>, Answer<P, Request>>(
             || Log::new(self_id()),
-            #[cost_ns(120)] |log, (shard, call), out| log.step(shard, call, out),
+            #[cost_ns(80)] |log, (shard, call), out| log.step(shard, call, out),
         )
         .values();
 
@@ -253,7 +253,7 @@ where
         .arrival_order()
         .scan_with::<Replica<R, Request, State, Value>, Effect<R, Value>>(
             || Replica::new(self_id()),
-            #[cost_ns(290)] |replica, (shard, news), out| replica.step(shard, news, out),
+            #[cost_ns(200)] |replica, (shard, news), out| replica.step(shard, news, out),
             arguments,
         )
         .values();

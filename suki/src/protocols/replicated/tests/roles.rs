@@ -175,7 +175,7 @@ fn a_node_is_ready_only_after_it_has_passed_the_fence_of_every_order() {
 fn a_read_takes_no_slot_and_waits_for_a_quorum() {
     let mut sequencer = Sequencer::<Nodes, Add>::new(MemberId::new(0));
     let mut run = |task: Task<Nodes, Nodes, Add>| -> Vec<String> {
-        let describe = |step: Step<Nodes, Nodes, Add>| match step {
+        let describe = |step: Step<Nodes, Nodes, Nodes, Add>| match step {
             Step::Offer(accept) => format!("offer {}", accept.slot),
             Step::Probe(probe) => format!("probe {}", probe.number),
             Step::Query(_, _, query) => format!("read at {}", query.horizon),
@@ -193,6 +193,62 @@ fn a_read_takes_no_slot_and_waits_for_a_quorum() {
     assert!([run(confirm(0, 0)), run(confirm(0, 0)), run(confirm(1, 7))].concat().is_empty());
     assert_eq!(run(Task::Resend), ["offer 64", "probe 1"]);
     assert_eq!(run(confirm(2, 0)), ["read at 64"]);
+}
+
+/// The sequencer of a single log, with its proxies.
+struct SingleLog(Sequencer<Nodes, Add>, BTreeMap<u32, Sequencer<Nodes, Add>>);
+
+impl SingleLog {
+    /// Gives a task to the proxy of `shard`, or else to the sequencer, and then delivers the delegated tasks in reverse order.
+    fn run(&mut self, shard: Option<u32>, task: Task<Nodes, Nodes, Add>) -> Vec<String> {
+        let receiver = match shard {
+            Some(shard) => self.1.entry(shard).or_insert_with(|| Sequencer::proxy(MemberId::new(0))),
+            None => &mut self.0,
+        };
+        let mut steps = Vec::<Step<Nodes, Nodes, Nodes, Add>>::new();
+        let arguments = unkeyed(|_: &mut u64, _: Add| 0_u64);
+        crate::protocols::machine::with(&arguments, || receiver.step(shard.unwrap_or(0), task, &mut steps));
+        let describe = |step| match step {
+            Step::Delegate(shard, task) => self.run(Some(shard), task),
+            Step::Offer(accept) => vec![format!("offer {}", accept.slot)],
+            Step::Chosen(_, slot, _) => vec![format!("chosen {slot}")],
+            other => vec![format!("{other:?}")],
+        };
+        steps.into_iter().rev().flat_map(describe).collect()
+    }
+
+    fn request(&mut self, seq: u64) -> Vec<String> {
+        self.run(None, Task::Request(ClientId::new(1), add(seq, 1)))
+    }
+
+    fn vote(&mut self, from: u32, slot: u64) -> Vec<String> {
+        let shard = (slot % SHARDS) as u32;
+        self.run(Some(shard), Task::Vote(MemberId::new(from), Vote { num: 1, shard, slot, id: 0 }))
+    }
+}
+
+#[test]
+fn proxies_offer_and_count_the_slots_of_a_single_log() {
+    let mut log = SingleLog(Sequencer::new(MemberId::new(0)), BTreeMap::new());
+    assert!([log.run(None, Task::Follow(ballot(1))), log.request(0)].concat().is_empty());
+    let term = Term { roster: Roster::founders(3), next: 33, horizon: 33 };
+    assert_eq!(log.run(None, Task::Lead(ballot(1), Box::new(term))), ["offer 33"]);
+    assert_eq!(log.request(1), ["offer 34"]);
+    assert_eq!([log.vote(0, 34), log.vote(0, 34), log.vote(2, 34)].concat(), ["chosen 34"]);
+    assert_eq!(log.run(None, Task::Resend), ["offer 33"]);
+    log.run(None, Task::Follow(ballot(2)));
+    assert!([log.vote(0, 33), log.vote(1, 33)].concat().is_empty() && log.1.values().all(|it| it.proposed.is_empty()));
+}
+
+/// Earlier releases had no proxies, so their state has a term and proposals that no proxy knows.
+#[test]
+fn a_migrated_sequencer_hands_its_term_and_proposals_to_the_proxies() {
+    let term = Some(Term { roster: Roster::founders(3), next: 8, horizon: 7 });
+    let mut migrated = Sequencer { ballot: ballot(1), term, ..Sequencer::new(MemberId::new(0)) };
+    migrated.proposed.insert(7, (1, command(0, 1, Note::Empty)));
+    let mut log = SingleLog(migrated, BTreeMap::new());
+    assert_eq!(log.request(1), ["offer 8", "offer 7"]);
+    assert_eq!([log.vote(0, 7), log.vote(1, 7)].concat(), ["chosen 7"]);
 }
 
 type TextReplica = Replica<Nodes, Add, Texts, usize>;
