@@ -374,6 +374,7 @@ mod tests {
     fn encryption_adds_to_calls_and_bytes() {
         let mut target = Target::shipped("emulated-cluster").unwrap();
         (target.link.tls_ns_per_call, target.link.tls_ns_per_byte) = (500.0, 0.25);
+        target.link.turn.codec_ns_per_byte = Some(0.55);
         let link = target.clone().encrypted().link;
         let (idle, turn) = (link.idle.unwrap(), link.turn);
         let calls = [link.write_ns, link.read_ns, idle.write_ns, idle.read_ns, turn.call_ns.unwrap()];
