@@ -142,6 +142,16 @@ impl<'a> Plan<'a> {
         self.order().any(|id| self.at(id) == at && matches!(self.op(id), suki_ir::Op::Barrier(_)))
     }
 
+    /// Returns whether an operator is a step of a barrier, or one of its scans. Their state is idle whenever a migration begins.
+    pub fn belongs_to_barrier(&self, id: OperatorId) -> bool {
+        match self.op(id) {
+            suki_ir::Op::Scan { .. } => {
+                suki_ir::barrier::roles(self.program)[id.index()] != suki_ir::barrier::Role::Ordinary
+            }
+            op => matches!(op, suki_ir::Op::Barrier(_)),
+        }
+    }
+
     pub fn operator(&self, id: OperatorId) -> &'a Operator {
         self.program.operator(id)
     }

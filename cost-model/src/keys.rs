@@ -3,6 +3,7 @@
 use crate::key_origins::KeyOrigins;
 use crate::{Rates, Target};
 use std::collections::BTreeSet;
+use suki_ir::barrier::{Role, is_behind_barrier, roles};
 use suki_ir::{Fact, Kind, LocationId, LocationKind, Op, OperatorId, Program, Shape, Stream, Ty};
 
 /// The distribution of the key by which a fault domain partitions its work. The default is many equally frequent values.
@@ -73,8 +74,16 @@ impl KeySpread {
 
     /// Returns the distribution for each location of a plan. Behind a gateway, which is one client, a location that is
     /// partitioned by `ClientId` does all its work in one partition. The search avoids that, but a stored plan may have it.
+    /// Declared keys do not apply to a helper that copies its tables instead of partitioning them.
     pub(crate) fn of_plan(program: &Program, streams: &[Stream], rates: &Rates, target: &Target) -> Vec<Self> {
         let mut spreads = Self::with_types(program, streams);
+        for (id, stream) in program.operator_ids().zip(streams) {
+            if spreads[stream.at.index()].imbalance(program.parts(stream.at)) > 1.0
+                && needs_no_key(program, streams, id)
+            {
+                spreads[stream.at.index()] = Self::default();
+            }
+        }
         let is_busy = |id: &OperatorId| target.has_gateway() && rates.of(*id).total > 0.0;
         for id in program.operator_ids().filter(is_busy) {
             if is_routed_by_client(&program.operator(id).op, &streams[id.index()].element) {
@@ -203,8 +212,38 @@ fn has_compound_key(element: &Ty) -> bool {
 
 /// Returns whether `op` picks the partition by the client in an element `(ClientId, ..)`, with the key that plans use for it.
 fn is_routed_by_client(op: &Op, element: &Ty) -> bool {
-    let is_of_client = matches!(element.peeled(), Ty::Tuple(fields) if fields.first() == Some(&Ty::path("ClientId")));
-    is_of_client && op.target().is_some() && op.closures().iter().any(|key| key.text() == "|x| x.0.clone()")
+    is_of_client(element) && op.target().is_some() && op.closures().iter().any(|key| key.text() == "|x| x.0.clone()")
+}
+
+/// Returns whether a channel that routes by the closure `key` spreads elements evenly, whatever keys they contain. It must route by
+/// the client, or else by all of an element that `enters` the fault domain: within it, an element may be nothing but a key.
+pub fn ignores_keys(key: &str, element: &Ty, enters: bool) -> bool {
+    is_of_client(element) && key == "|x| x.0.clone()" || enters && key == "|x| x.clone()"
+}
+
+fn is_of_client(element: &Ty) -> bool {
+    matches!(element.peeled(), Ty::Tuple(fields) if fields.first() == Some(&Ty::path("ClientId")))
+}
+
+/// Returns whether `scan` has a copy of all its tables at each partition of a helper, and all channels to that [ignore keys](ignores_keys).
+fn needs_no_key(plan: &Program, streams: &[Stream], scan: OperatorId) -> bool {
+    let Op::Scan { init, step } = &plan.operator(scan).op else { return false };
+    if !is_behind_barrier(plan, scan) {
+        return false;
+    }
+    let (roles, subset) = (roles(plan), suki_subset::Subset::of(plan));
+    let is_even = |id: OperatorId| {
+        let (op, element) = (&plan.operator(id).op, &streams[id.index()].element);
+        op.target() != Some(streams[scan.index()].at)
+            || roles[id.index()] != Role::Ordinary
+            || op.closures().iter().all(|key| ignores_keys(key.text(), element, op.kind() == Kind::Hop))
+    };
+    plan.operator_ids().all(is_even) && {
+        let [frequent, rare] = subset.planned_events(plan, streams, scan);
+        let reader = subset.over(&streams[plan.operator(scan).inputs[0].index()].element);
+        let sharing = reader.sharings_for(init.text(), step.text(), &frequent).find(|it| it.fits(&frequent, &rare));
+        sharing.is_some_and(|it| it.copies_all_tables())
+    }
 }
 
 /// Returns the most partitions of a location that is partitioned only by `ClientId`, or 1. Predictions assume enough clients for all.

@@ -64,7 +64,7 @@ pub use factors::{PriceFactors, TunedProfile};
 pub use fit::{Observation, fit};
 pub use gateway::{Gateway, GatewayEstimate};
 pub use idle::IdleRoot;
-pub use keys::{KeySpread, partitions_by_client};
+pub use keys::{KeySpread, ignores_keys, partitions_by_client};
 pub use latency::{OutputLatency, gateway_delay_ns, link_delay_ns};
 pub use load::{Bound, RoleLoad, Throughput, throughput};
 pub use memory::kept_bytes;

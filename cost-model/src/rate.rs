@@ -179,9 +179,10 @@ fn assumptions(rules: &Rules, found: &[Rate], sizes: &[Size], cut: &BTreeSet<Ope
     for operator in program.operators.iter().filter(|operator| crosses(operator.op.kind())) {
         unsized_streams.extend(operator.inputs.first().filter(|id| !sizes[id.index()].known && of(**id).total > 0.0));
     }
-    let consumers = program.consumers();
+    let (consumers, roles) = (program.consumers(), suki_ir::barrier::roles(program));
     let mut assumptions = Vec::new();
-    for id in program.operator_ids() {
+    // The author can declare nothing about the operators of a barrier.
+    for id in program.operator_ids().filter(|id| roles[id.index()] == suki_ir::barrier::Role::Ordinary) {
         let size = sizes[id.index()].bytes;
         let said = [
             rules.assumed(id, &of).map(str::to_string),

@@ -6,6 +6,9 @@
 //!
 //! A version either counts the rare events that one instance has put in order ([`Step::Begin`]), or is the shared state itself, a
 //! maximum ([`Step::Raise`]). Barriers stand only in plans.
+//!
+//! If a rare event reads the state of all partitions, each one computes a partial result. Ordinary operators between the `scan` and its
+//! [`Step::Hold`] then *gather* and merge the partial results of each version. See [`Gathered`].
 
 use crate::{Op, Operator, OperatorId, Program, Ty};
 use serde::{Deserialize, Serialize};
@@ -56,7 +59,7 @@ pub enum Role {
     Ordinary,
     /// It belongs to a barrier, and stands for its first input.
     Inline,
-    /// It only computes or carries signals.
+    /// It only computes or carries signals or partial results.
     Signal,
 }
 
@@ -65,12 +68,60 @@ pub fn has_barrier(program: &Program) -> bool {
     program.operators.iter().any(|operator| matches!(operator.op, Op::Barrier(_)))
 }
 
+/// The operators between a `scan` and the [`Step::Hold`] of a barrier that gathers partial results.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Gathered([OperatorId; 7]);
+
+impl Gathered {
+    /// Finds these operators before `hold`. Only the certificate checker validates their closures and their other inputs.
+    pub fn before(plan: &Program, hold: OperatorId) -> Option<Self> {
+        let mut id = Some(hold).filter(|id| plan.operator(*id).op == Op::Barrier(Step::Hold))?;
+        let mut path = [hold; 7];
+        let names = ["union", "filter_map", "scan", "arrival_order", "union", "map", "scan"];
+        for (slot, name) in path.iter_mut().zip(names) {
+            id = plan.operator(id).inputs.first().copied().filter(|input| plan.operator(*input).op.name() == name)?;
+            *slot = id;
+        }
+        Some(Gathered(path))
+    }
+
+    /// Lists the gathering barriers of a plan.
+    pub fn all(plan: &Program) -> impl Iterator<Item = Self> {
+        plan.operator_ids().filter_map(|id| Self::before(plan, id))
+    }
+
+    /// Returns the `scan` of the program.
+    pub fn scan(self) -> OperatorId {
+        self.0[6]
+    }
+
+    /// Returns the `arrival_order` of the results and the marks around each rare event. It chooses nothing, because one step of a
+    /// partition makes all of them.
+    pub fn order(self) -> OperatorId {
+        self.0[3]
+    }
+
+    fn assign_roles(self, plan: &Program, roles: &mut [Role]) {
+        let inline = &self.0[..6];
+        inline.iter().for_each(|id| roles[id.index()] = Role::Inline);
+        let mut open = Vec::from_iter(inline.iter().flat_map(|id| plan.operator(*id).inputs.iter().skip(1)));
+        while let Some(id) = open.pop() {
+            let Operator { op, inputs, .. } = plan.operator(*id);
+            if roles[id.index()] == Role::Ordinary && !matches!(op, Op::Replicate { .. }) {
+                roles[id.index()] = Role::Signal;
+                open.extend(inputs);
+            }
+        }
+    }
+}
+
 /// Returns the role of each operator.
 pub fn roles(plan: &Program) -> Vec<Role> {
     let mut roles = vec![Role::Ordinary; plan.operators.len()];
     let input = |id: OperatorId, op: fn(&Op) -> bool| {
         plan.operator(id).inputs.first().copied().filter(|input| op(&plan.operator(*input).op))
     };
+    Gathered::all(plan).for_each(|gathered| gathered.assign_roles(plan, &mut roles));
     let mut open = Vec::new();
     for id in plan.operator_ids() {
         let Op::Barrier(step) = plan.operator(id).op else { continue };
@@ -156,5 +207,5 @@ pub fn is_shared_maximum(program: &Program, id: OperatorId) -> bool {
 
 /// Returns whether a `scan` runs behind a barrier, so that its steps may change values that all partitions share.
 pub fn is_behind_barrier(program: &Program, scan: OperatorId) -> bool {
-    is_read_by(program, scan, Step::passes_elements)
+    is_read_by(program, scan, Step::passes_elements) || Gathered::all(program).any(|it| it.scan() == scan)
 }

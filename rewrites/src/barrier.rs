@@ -11,8 +11,8 @@ mod tick;
 
 pub(crate) use obstacle::needs_only_bag;
 pub use obstacle::{obstacles, obstacles_among};
-pub(crate) use scan::SharedScan;
-pub use scan::planned_keys;
+pub(crate) use scan::{Results, SharedScan};
+pub use scan::{may_copy_tables, planned_accumulators, planned_keys};
 pub(crate) use sequencer::SEQUENCER_PREFIX;
 pub use sequencer::is_sequencer;
 pub(crate) use tick::{Flow, SharedTick};
@@ -37,8 +37,9 @@ pub(crate) const RULE: Rule = Rule {
     name: NAME,
     strength: Strength::Refines,
     statement: "hold(step at each partition of (at(L, d, frequent), at(L, replicated, rare))) refines step(frequent, rare)",
-    condition: "frequent events only read the shared state, and access the entries of one key; rare events have one order, compute \
-                the shared state from itself, and change each entry by itself; or the shared state is a maximum; each result is \
+    condition: "frequent events only read the shared state, access the entries of one key, and add to accumulators; rare events have \
+                one order, compute the shared state from itself, change each entry by itself, and only emit accumulators and \
+                aggregates of entries, whose parts are merged for each version; or the shared state is a maximum; each result is \
                 held until all partitions have the state that it depends on; outside the theorem: no order is promised between \
                 rare and frequent events or among the results of different partitions, and the location does not recover",
     reason: "Each event can be placed at a moment between its arrival and its result at which the source has the state that it read.",
@@ -52,6 +53,7 @@ pub(crate) const RULE: Rule = Rule {
 /// The places for barriers in one program.
 #[derive(Clone, Debug, Default)]
 pub struct Barriers {
+    /// The barriers of one `scan` are adjacent, the cheapest first.
     pub(crate) scans: Vec<SharedScan>,
     pub(crate) ticks: Vec<SharedTick>,
 }
@@ -67,7 +69,7 @@ impl Barriers {
 pub fn find(program: &Program, streams: &[Stream], rate: &dyn Fn(OperatorId) -> f64) -> Barriers {
     let finder = Finder::new(program, streams, rate);
     Barriers {
-        scans: program.operator_ids().filter_map(|id| finder.scan(id).ok()).collect(),
+        scans: program.operator_ids().flat_map(|id| finder.scan(id).unwrap_or_default()).collect(),
         ticks: (0..program.ticks.len()).filter_map(|tick| finder.tick(TickId::new(tick)).ok()).collect(),
     }
 }
@@ -128,7 +130,12 @@ impl Encoded {
     /// Lets plans use `barriers`, which were found in this program.
     pub fn use_barriers(&mut self, barriers: &Barriers) {
         let ticks = barriers.ticks.iter().filter(|tick| tick.rare.len() < 2 || self.can_sequence(&tick.rare));
-        self.barriers = Barriers { scans: barriers.scans.clone(), ticks: ticks.cloned().collect() };
+        // A barrier that needs new code remains if there is no other, so that the rule reports the reason.
+        let scans = barriers.scans.chunk_by(|one, other| one.scan == other.scan).filter_map(|all| {
+            let safe = all.iter().filter(|it| !(self.checks_overflow && it.may_overflow) || self.keeps_closures);
+            safe.min_by_key(|it| self.keeps_closures && it.needs_new_code()).cloned()
+        });
+        self.barriers = Barriers { scans: scans.collect(), ticks: ticks.cloned().collect() };
     }
 
     /// Adds the barriers of ticks whose shared values change seldom only behind a combiner. `rate` is that of [`find`].
@@ -169,6 +176,16 @@ impl Encoded {
             _ => return None,
         };
         Some(self.shared_tick(tick)?.rare.as_slice())
+    }
+
+    /// Returns whether the barrier of the `scan` that yields `stream` gathers partial results.
+    pub fn is_gathered(&self, stream: Id) -> bool {
+        self.shared_scan(stream).is_some_and(SharedScan::gathers)
+    }
+
+    /// Lists the locations at which a barrier may copy all tables of a `scan`, whose elements then need no key.
+    pub fn copying_locations(&self) -> impl Iterator<Item = LocationId> {
+        self.barriers.scans.iter().filter(|it| it.copies_all_tables()).map(|it| self.streams()[it.scan.index()].at)
     }
 
     /// Returns whether each partition of a tick computes all of the stream `id`, because it depends only on rare events.

@@ -72,3 +72,9 @@ pub const COPIED_DEPTH_MAX: usize = 4;
 
 /// The streams of rare events that one tick may share. They travel as a tuple, and much longer ones lack the standard traits.
 pub const SHARED_SOURCES_MAX: usize = 8;
+/// The share of the events of a `scan` from which an input that only updates numbers is tried as a frequent one, with accumulators.
+pub(crate) const ACCUMULATING_SHARE_MIN: f64 = 0.001;
+/// The share of rare events whose signals cost about as much, at 20 partitions, as the operators that gather partial results.
+pub(crate) const GATHERING_SHARE: f64 = 0.000_25;
+/// The number of declared keys up to which a plan may copy a table that it could partition.
+pub(crate) const FEW_KEYS_MAX: u64 = 1_000;

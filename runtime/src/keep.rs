@@ -5,6 +5,8 @@
 //! when the process starts.
 
 #[cfg(feature = "durable")]
+mod accumulators;
+#[cfg(feature = "durable")]
 pub(crate) mod epochs;
 mod fields;
 #[cfg(feature = "durable")]
@@ -73,6 +75,9 @@ pub struct Parts<'a> {
     /// See [`Parts::copies_outside`].
     #[cfg(feature = "durable")]
     partitioned: Option<Vec<String>>,
+    /// See [`Parts::accumulators`].
+    #[cfg(feature = "durable")]
+    accumulators: Vec<accumulators::Accumulator>,
     /// The streams that were passed to [`Parts::per_epoch`].
     #[cfg(feature = "durable")]
     per_epoch: Vec<&'static str>,
@@ -103,6 +108,8 @@ impl<'a> Parts<'a> {
             omissions: None,
             #[cfg(feature = "durable")]
             partitioned: None,
+            #[cfg(feature = "durable")]
+            accumulators: Vec::new(),
             #[cfg(feature = "durable")]
             per_epoch: Vec::new(),
             #[cfg(feature = "durable")]
@@ -254,7 +261,8 @@ impl<'a> Parts<'a> {
     }
 
     /// The same for a state that has several tables, saved as a whole. `take` moves the entries of a saved one into it for which it
-    /// is told that they belong to this part. Numbers outside the tables keep their saved values.
+    /// is told that they belong to this part. Numbers outside the tables keep their saved values, except for
+    /// [accumulators](Parts::accumulators).
     ///
     /// # Errors
     /// It cannot be written, or what was saved is no `T`.
@@ -265,15 +273,23 @@ impl<'a> Parts<'a> {
         state: &mut T,
         take: impl Fn(&mut T, T, &mut dyn FnMut(Share) -> bool),
     ) -> Result<(), KeepError> {
-        let partitioned = self.partitioned.take();
+        let (partitioned, declared) = (self.partitioned.take(), std::mem::take(&mut self.accumulators));
         if !self.is_migration() {
+            if let (Mode::Load(from), Some(title)) = (&mut self.mode, self.stream.map(SectionHeader::from))
+                && from.is_take_over()
+                && from.is_saved(&title)
+                && from.accumulators(&title)? != declared
+            {
+                from.refuse_state(&title, "its partitions now accumulate other numbers: run `suki-opt upgrade`".into());
+            }
             return self.part(name, state);
         }
         let title = self.title(name);
         let Mode::Load(from) = &mut self.mode else { return Ok(()) };
         let (own, mut merge) = (from.part, merge::Merge::new(state, from.was_split(&title), partitioned.clone()));
-        let mut routed = 0;
+        let (mut routed, mut totals) = (0, accumulators::Totals::new(from.accumulators(&title)?));
         from.each(&title, true, &mut |saved: T, _| {
+            totals.add(&saved);
             let mut is_known = merge.add(state, &saved) || partitioned.is_some();
             take(state, saved, &mut |share| {
                 routed += 1;
@@ -289,6 +305,12 @@ impl<'a> Parts<'a> {
             is_known
         })?;
         merge.reconcile_copies(state, routed);
+        merge.ignore_numbers(|path| totals.has(path));
+        if from.is_saved(&title)
+            && let Err(why) = totals.distribute(state, &declared, own == Some(0))
+        {
+            from.refuse_state(&title, why);
+        }
         let expects_initial = partitioned.is_none() && from.expects_initial_numbers(&title);
         from.refuse_merge(&title, &merge.conflicts(state, expects_initial));
         Ok(())

@@ -174,7 +174,7 @@ fn in_words(cause: Cause) -> (&'static str, &'static str) {
     match cause {
         Cause::Rejected(Rejection::NewClosure) => (
             "needs a new closure to be partitioned, which a program in Rust cannot get",
-            "let all rare variants emit their results inside sweeps, or all outside them",
+            "keep totals in a separate `fold` or `count`; let all rare variants emit their results inside sweeps, or all outside them",
         ),
         Cause::Rejected(Rejection::State) => (
             "has one state for all of its elements",

@@ -70,6 +70,20 @@ fn a_counter_is_blamed_before_the_table_that_its_variant_uses() {
     check("first", QUOTA, change, ".scan(", ["`meter.limit` may change a value", "in each entry"]);
 }
 
+const TOTALS: &str = include_str!("../../optimizer/tests/cases/totals.ir");
+
+#[test]
+fn an_average_of_totals_is_blamed() {
+    let change = ["visits: site.visits,", "visits: site.visits / pages,"];
+    check("average", TOTALS, change, ".scan(", ["is computed from all partitions", "in a later `map`"]);
+}
+
+#[test]
+fn totals_in_rust_are_blamed_on_the_new_closure() {
+    let report = summary("totals", TOTALS, &["--for-rust", "--message-format", "json"]);
+    assert!(report.contains("needs a new closure") && report.contains("keep totals in a separate"), "{report}");
+}
+
 #[test]
 fn a_timer_is_not_blamed_where_a_barrier_could_handle_it() {
     let text = QUOTA.replace(

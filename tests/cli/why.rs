@@ -148,7 +148,8 @@ fn the_condition_that_a_sweep_fails_is_named() {
     check(&format!("{keys} for _key in keys {{ ages.clear(); }}"), "inside another sweep");
     // These only read the table, so they would be valid as frequent events if the table were shared.
     check("for key in ages.keys() { out.push((ClientId::new(0), (*key, true))); break; }", "before its last entry");
-    check("out.push((ClientId::new(0), (ages.len() as u64, true)));", "nor in a sweep");
+    check("out.push((ClientId::new(0), (ages.iter().skip(1).count() as u64, true)));", "nor in a sweep");
+    check("out.push((ClientId::new(0), (ages.len() as u64 / 2, true)));", "computed from all partitions");
     check(
         "for key in ages.keys() { out.push((ClientId::new(0), (ages.range(key..).count() as u64, true))); }",
         "another entry",

@@ -278,3 +278,35 @@ fn who_may_crash_is_a_member() {
         assert_eq!((run.code, run.stderr.contains(&format!("`{who}` is not a process"))), (2, true), "{}", run.stderr);
     }
 }
+
+/// Each visit adds a factor that each audit raises, so a total shows the versions of its parts.
+const AUDITS: &str = r#"
+use std::collections::BTreeMap;
+enum Event { Visit(ClientId, u64), Audit(ClientId) }
+process server;
+external clients;
+let visits = clients.input::<u64>("visits").send(server).map(|(client, page)| Event::Visit(client, page));
+let audits = server.interval(1s).map(|_| Event::Audit(ClientId::new(0)));
+let results: (ClientId, (u64, u64)) = visits.union(audits).arrival_order()
+    .scan(|| (BTreeMap::<u64, u64>::new(), 0u64, 1u64), |s, event, out| match event {
+        Event::Visit(client, page) => { s.1 += s.2; s.0.insert(page, 1); out.push((client, (9, s.2))); }
+        Event::Audit(client) => { out.push((client, (s.1, s.0.len() as u64))); s.2 *= 10; }
+    });
+clients.output("results", results.unordered());
+workload { drive("visits", |i, rng| i); observe("results", bag); }
+"#;
+
+#[test]
+#[ignore = "slow: builds its own programs"]
+fn partial_results_refine_the_source_only_if_merged_by_version() {
+    let source = scratch("audits.ir", AUDITS).display().to_string();
+    let plan = run(&mut command(&[&source, "--emit", "ir", "--max-machines", "2"])).stdout;
+    let verdict = |name: &str, plan: &str| {
+        let plan = scratch(name, plan).display().to_string();
+        let run = verify(&["--message-format", "json", "--beats", "2", "--compare", "0", "--plan", &plan, &source]);
+        serde_json::from_str::<Value>(&run.stdout).expect("one object")["refinement"]["verdict"].take()
+    };
+    assert_eq!(verdict("audits_by_version.ir", &plan), "proven");
+    let by_arrival = plan.replace("remove(&version)", "pop_first().map(|x| x.1)").replace("x.0.clone()", "x.1.clone()");
+    assert_eq!(verdict("audits_by_arrival.ir", &by_arrival), "violated");
+}

@@ -3,14 +3,15 @@
 //! A barrier changes no stream. The checker validates that its operators are connected in one of the known ways, removes them, and
 //! checks the remaining plan as usual. `conditions::barrier` then decides whether each barrier protects what it must.
 
+mod gather;
 mod sequencer;
 
 use crate::refusal::{Refusal, Side, Site};
 use crate::well_formed;
 use std::collections::{BTreeMap, BTreeSet};
-use suki_ir::barrier::{Step, has_barrier};
+use suki_ir::barrier::{Gathered, Step, has_barrier};
 use suki_ir::check::{Memo, Vocabulary, operators_that_free};
-use suki_ir::{Closure, Fact, Op, OperatorId, Program, Stream, Ty};
+use suki_ir::{Closure, Fact, Op, Operator, OperatorId, Program, Stream, Ty};
 use suki_rewrites::{Certificate, Distribution, Origin};
 
 pub const RULE: &str = "split-behind-barrier";
@@ -23,6 +24,8 @@ pub enum Emitters {
     First,
     /// Only the first one while a rare event is handled, and all otherwise.
     FirstForEvents,
+    /// All, but the results of some rare events are merged first. See [`Barrier::gathering`].
+    Merged,
 }
 
 /// A correctly wired barrier, in the IDs of the plan without barriers.
@@ -35,6 +38,8 @@ pub struct Barrier {
     pub held: BTreeMap<OperatorId, Emitters>,
     /// The filter for the rare events whose results all partitions emit, despite [`Emitters::FirstForEvents`].
     pub unmuted: Option<Closure>,
+    /// The operators for [`Emitters::Merged`], numbered as by [`suki_subset::Gathering::operators`].
+    pub gathering: Vec<Operator>,
 }
 
 /// A plan and its certificate without their barriers.
@@ -54,14 +59,15 @@ pub fn unwire(plan: &Program, certificate: &Certificate) -> Result<Option<Unwire
     let streams = well_formed::streams(Side::Plan, plan, &Vocabulary::of(plan).open(), &mut Memo::default())?;
     let refuse =
         |id, reason: &str| vec![Refusal::Operator { site: Site::of(Side::Plan, plan, id), reason: reason.into() }];
-    let mut wiring =
-        Wiring { plan, streams: &streams, readers: plan.consumers(), used: BTreeSet::new(), unmuted: None };
+    let (used, annotated, unmuted, gathering) = Default::default();
+    let mut wiring = Wiring { plan, streams: &streams, readers: plan.consumers(), used, annotated, unmuted, gathering };
     let mut found: BTreeMap<OperatorId, Barrier> = BTreeMap::new();
     for hold in plan.operator_ids().filter(|id| plan.operator(*id).op == Op::Barrier(Step::Hold)) {
         let (own, source, held, emitters) =
             wiring.hold(hold).ok_or_else(|| refuse(hold, "its barrier is not wired correctly"))?;
-        let barrier =
-            found.entry(own).or_insert(Barrier { sources: vec![source], held: BTreeMap::new(), unmuted: None });
+        let new = Barrier { sources: vec![source], held: BTreeMap::new(), unmuted: None, gathering: Vec::new() };
+        let barrier = found.entry(own).or_insert(new);
+        barrier.gathering.append(&mut wiring.gathering);
         barrier.held.insert(held, emitters);
         barrier.unmuted = wiring.unmuted.take().or(barrier.unmuted.take());
     }
@@ -86,7 +92,9 @@ pub fn unwire(plan: &Program, certificate: &Certificate) -> Result<Option<Unwire
     }
     for (id, placement) in plan.operator_ids().zip(&certificate.placements) {
         let operator = plan.operator(id);
-        let is_bare = operator.annotation.is_none() && operator.facts.iter().all(|fact| matches!(fact, Fact::Rate(_)));
+        let is_estimate = |fact: &Fact| matches!(fact, Fact::Rate(_) | Fact::Selectivity(_) | Fact::Bytes(_));
+        let is_bare =
+            (operator.annotation.is_none() || wiring.annotated.contains(&id)) && operator.facts.iter().all(is_estimate);
         match (renumbered(id), wiring.used.contains(&id)) {
             (Some(kept), false) if frees[id.index()] == frees_without[kept.index()] => {}
             (Some(_), false) => return Err(refuse(id, "a barrier changes whether it frees its state")),
@@ -99,9 +107,9 @@ pub fn unwire(plan: &Program, certificate: &Certificate) -> Result<Option<Unwire
         vec![Refusal::Entry { list: "origins", index: 0, reason: "an operator of a barrier has an origin".into() }]
     })?;
     let placements = ids.iter().map(|id| certificate.placements[id.index()].clone()).collect();
-    let barrier = |Barrier { sources, held, unmuted }: Barrier| {
+    let barrier = |Barrier { sources, held, unmuted, gathering }: Barrier| {
         let held = held.into_iter().map(|(id, emitters)| Some((renumbered(id)?, emitters))).collect::<Option<_>>()?;
-        Some(Barrier { sources: sources.into_iter().map(renumbered).collect::<Option<_>>()?, held, unmuted })
+        Some(Barrier { sources: sources.into_iter().map(renumbered).collect::<Option<_>>()?, held, unmuted, gathering })
     };
     let barriers = found.into_values().map(barrier).collect::<Option<_>>().ok_or_else(malformed)?;
     let certificate = Certificate { origins, placements, ..certificate.clone() };
@@ -114,8 +122,11 @@ struct Wiring<'a> {
     readers: Vec<Vec<OperatorId>>,
     /// The operators that have been recognized as parts of a barrier.
     used: BTreeSet<OperatorId>,
-    /// [`Barrier::unmuted`] for the last `barrier_hold`.
+    /// Those among them whose annotations are checked later.
+    annotated: BTreeSet<OperatorId>,
+    /// [`Barrier::unmuted`] and [`Barrier::gathering`] for the last `barrier_hold`.
     unmuted: Option<Closure>,
+    gathering: Vec<Operator>,
 }
 
 impl Wiring<'_> {
@@ -140,7 +151,10 @@ impl Wiring<'_> {
             Some([events]) => self.in_one_order(events, &to_all)?,
             None => self.maximum(own, received)?,
         };
-        let (held, emitters) = if let Some([held]) = self.take(self.private(input)?, &Op::Barrier(Step::Once)) {
+        let (held, emitters) = if let Some(gathered) = Gathered::before(self.plan, hold) {
+            self.gathering = self.gathering([gathered.scan(), source, own], input)?;
+            (gathered.scan(), Emitters::Merged)
+        } else if let Some([held]) = self.take(self.private(input)?, &Op::Barrier(Step::Once)) {
             (held, Emitters::First)
         } else if let Some([held, marks]) = self.take(input, &Op::Barrier(Step::Mute)) {
             let [_, mut end] = self.take(marks, &Op::Union).filter(|[begin, _]| *begin == own)?;

@@ -41,6 +41,6 @@ pub(crate) fn guards(plan: &Plan) -> BTreeMap<OperatorId, Guarded> {
         };
         keys.iter().any(Option::is_some).then_some(Guarded { keys, tables: Vec::new() })
     };
-    let split = plan.order().filter(|id| is_spread(plan.program, &plan.streams, *id));
+    let split = plan.order().filter(|id| is_spread(plan.program, &plan.streams, *id) && !plan.belongs_to_barrier(*id));
     split.filter_map(|id| Some((id, guarded(id)?))).collect()
 }

@@ -13,6 +13,7 @@ use suki_ir::state::copied_side;
 use suki_ir::{Closure, Op, OperatorId};
 use suki_physical::Partitions;
 use suki_rewrites::Key;
+use suki_rewrites::barrier::{may_copy_tables, planned_accumulators, planned_keys};
 use suki_rewrites::lineage::{Absent, EntryKey, Memo, TABLES, Value, call, fields, key_of, result, substitute};
 
 /// Finds routes.
@@ -101,7 +102,7 @@ impl<'a> Routes<'a> {
         let is_own = TABLES.iter().any(|name| self.structs.contains(*name));
         let element = &self.plan.streams[self.plan.input(id, 0).index()].element;
         let entries = match is_behind_barrier(self.plan.program, id) && !self.plan.is_keyed(id) {
-            true => suki_rewrites::barrier::planned_keys(self.plan.program, &self.plan.streams, id, &self.memo),
+            true => planned_keys(self.plan.program, &self.plan.streams, id, &self.memo),
             false => None,
         };
         let entries = entries.unwrap_or_else(|| self.memo.state_keys(init, step, element));
@@ -120,7 +121,26 @@ impl<'a> Routes<'a> {
         !self.plan.is_keyed(id)
             && (is_behind_barrier(self.plan.program, id)
                 || self.memo.shared_keys(init, step, element).is_some()
+                || may_copy_tables(self.plan.program, &self.plan.streams, id, &self.memo)
                 || reads_constants())
+    }
+
+    /// Returns whether each partition has a copy of the single map of a scan, which other plans partition and save entry by entry.
+    pub fn has_copied_entries(&self, id: OperatorId) -> bool {
+        let Op::Scan { init, step } = self.plan.op(id) else { return false };
+        let element = &self.plan.streams[self.plan.input(id, 0).index()].element;
+        is_behind_barrier(self.plan.program, id)
+            && self.memo.shared_keys(init, step, element).is_none()
+            && self.is_saved_by_entry(init, step)
+    }
+
+    /// Lists the numbers of a scan's state of which each partition has a partial value, each with its merge and its type.
+    pub fn accumulators(&self, id: OperatorId) -> Vec<[String; 3]> {
+        if !is_behind_barrier(self.plan.program, id) {
+            return Vec::new();
+        }
+        let found = planned_accumulators(self.plan.program, &self.plan.streams, id, &self.memo);
+        found.into_iter().map(|it| [it.field, it.monoid.name().into(), it.ty.to_string()]).collect()
     }
 
     /// Returns whether snapshots hold the single map of a scan entry by entry. Stored snapshots depend on the answer, so it

@@ -4,8 +4,8 @@ use super::Transducer;
 use super::element::Element;
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
+use suki_ir::OperatorId;
 use suki_ir::barrier::Step;
-use suki_ir::{Op, OperatorId};
 use syn::Type;
 
 impl Transducer<'_> {
@@ -68,6 +68,6 @@ impl Transducer<'_> {
 
     /// Returns whether a field of `State` belongs to a barrier.
     pub(super) fn is_barrier_field(&self, field: &Ident) -> bool {
-        self.plan.order().any(|id| matches!(self.plan.op(id), Op::Barrier(_)) && self.ident(id) == *field)
+        self.plan.order().any(|id| self.ident(id) == *field && self.plan.belongs_to_barrier(id))
     }
 }

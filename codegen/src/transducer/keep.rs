@@ -15,7 +15,11 @@ const SECTIONS: [&str; 3] = [WATERMARK, "all", "is_over"];
 
 /// Returns the statement that begins a `section` of an operator's state in a snapshot. Its entries have the type `entry`.
 pub(crate) fn descriptor(plan: &Plan, id: OperatorId, section: &str, entry: TokenStream) -> TokenStream {
-    let State { op, location, meaning, key, copied } = plan.layout().state(plan, id, section);
+    describe(plan, (id, section), plan.layout().state(plan, id, section), entry)
+}
+
+fn describe(plan: &Plan, (id, section): (OperatorId, &str), state: State<'_>, entry: TokenStream) -> TokenStream {
+    let State { op, location, meaning, key, copied } = state;
     let (name, place) = (plan.names.get(plan.saved_as(id)), plan.source.place(plan.operator(id).span));
     let (meaning, entry) = (Literal::u64_unsuffixed(meaning), suki_ir::text::tokens(entry));
     let copied = copied.map(Literal::u8_unsuffixed).map_or_else(|| quote!(None), |side| quote!(Some(#side)));
@@ -78,7 +82,7 @@ impl Transducer<'_> {
     /// The operator of each field that has a state, and which of its states that is.
     pub(super) fn owners(&self) -> BTreeMap<Ident, (OperatorId, &'static str)> {
         let here = self.plan.order().filter(|id| self.plan.at(*id) == self.at);
-        let states = here.filter(|id| self.plan.storage(*id) != Storage::None);
+        let states = here.filter(|id| self.plan.storage(*id) != Storage::None && !self.plan.belongs_to_barrier(*id));
         let names = states.flat_map(|id| {
             let own = (crate::print::ident(self.plan.names.get(id)), (id, ""));
             let parts = SECTIONS.map(|part| (crate::print::ident(&self.plan.names.part(id, part)), (id, part)));
@@ -125,7 +129,9 @@ impl Transducer<'_> {
             _ if is_list && self.plan.storage(id) != Storage::Elements => return keep_plain(field),
             _ => self.saved_entries(field, id, section, routes),
         };
-        let descriptor = descriptor(self.plan, id, section, entry);
+        let mut state = self.plan.layout().state(self.plan, id, section);
+        state.copied = state.copied.or((map_of(ty).is_some() && routes.has_copied_entries(id)).then_some(0));
+        let descriptor = describe(self.plan, (id, section), state, entry);
         let saved = if self.plan.is_per_epoch(id) { quote!(if parts.per_epoch() { #saved }) } else { saved };
         let omitted = omission::report(self.plan.program, ty);
         if self.plan.is_transient(id) { quote!(#descriptor parts.skip();) } else { quote!(#descriptor #omitted #saved) }
@@ -174,6 +180,11 @@ impl Transducer<'_> {
     ) -> Option<(TokenStream, TokenStream)> {
         let Op::Scan { init, step } = self.plan.op(id) else { return None };
         let (entry, share) = routes.entries(id, init, step).filter(|_| !self.plan.is_keyed(id))?;
+        if let Some((key, value)) = map_of(ty).filter(|_| routes.has_copied_entries(id)) {
+            let kept =
+                quote!(suki_runtime::keep_table!(parts, self, #name, |_: &#key| suki_runtime::keep::Share::All););
+            return Some((quote!(#key: (#value)), kept));
+        }
         let reads_key = share.reads_key();
         let variable = if reads_key { quote!(key) } else { quote!(_) };
         // The key that tells them apart is a part of the table's own.
@@ -212,8 +223,11 @@ impl Transducer<'_> {
             (true, false) => quote!(let mut from = std::mem::replace(into, from);),
             (false, _) => TokenStream::new(),
         };
+        let accumulators = Vec::from_iter(routes.accumulators(id).iter().map(|words| quote!([#(#words),*])));
+        let accumulators = (!accumulators.is_empty()).then(|| quote!(parts.accumulators(&[#(#accumulators),*])?;));
         let kept = quote! {
             #declared
+            #accumulators
             suki_runtime::keep_tables!(
                 parts, self, #name,
                 |into: &mut #ty, from: #ty, is_own: &mut dyn FnMut(suki_runtime::keep::Share) -> bool| { #replaced #(#taken)* }

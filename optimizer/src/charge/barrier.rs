@@ -44,6 +44,13 @@ impl Charges {
         if !matches!(logical, Logical::Region { .. }) {
             charges.extend(passes(site, Op::Barrier(Step::Hold)));
         }
+        if let Logical::Scan { op: Op::Scan { init, .. }, .. } = logical
+            && prices.encoded.is_gathered(site.stream)
+        {
+            // Each result passes the `scan` that packs partial results, and seven stateless operators around it.
+            let packs = Op::Scan { init: init.clone(), step: init.clone() };
+            charges.extend(std::iter::repeat_n(Op::Union, 7).chain([packs]).filter_map(|op| passes(site, op)));
+        }
         if !matches!(logical, Logical::Project { .. }) {
             charges.extend(self.signals(prices, site, rare));
         }

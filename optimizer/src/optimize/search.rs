@@ -20,7 +20,7 @@ use crate::score::Score;
 use crate::stop::Stop;
 use egg::Id;
 use std::rc::Rc;
-use suki_cost_model::{Calls, Flush, edge, estimate_by};
+use suki_cost_model::{Calls, Flush, KeySpread, edge, estimate_by};
 use suki_ir::LocationId;
 use suki_rewrites::decode::{Decoded, Layout, decode_around};
 use suki_rewrites::epochs::Draft;
@@ -161,7 +161,11 @@ impl Choice<'_> {
         let needs_latency = Constraints::from(self.goal).needs_latency() || self.has_slow_cycles();
         let source =
             Source { prices: &prices, space, charges: &charges, machines_max, sends_once: true, needs_latency };
-        let problem = Problem::restricted(&source, &|site, choice| traffic.admits(&self.saturated, site, choice));
+        let mut problem = Problem::restricted(&source, &|site, choice| traffic.admits(&self.saturated, site, choice));
+        for (host, _) in charges.roles.iter().enumerate().filter(|(_, role)| traffic.unskewed.contains(&role.family()))
+        {
+            problem.keys[HostId::new(host)] = KeySpread::default();
+        }
         Fusion { fused: fused.to_vec(), piggyback, traffic: traffic.clone(), problem, charges }
     }
 

@@ -2,18 +2,21 @@
 //!
 //! Partial results have their own classes and rates, so a combiner is normally one more choice at a site. But it may also thin out
 //! the streams behind its aggregate, or have consumers that must all use it. Like fusion, such a combiner changes the prices of many
-//! sites, so the same e-graph is priced for each set of them.
+//! sites, so the same e-graph is priced for each set of them. So does a table that is copied to all partitions: if no channel
+//! routes by its keys, their skew does not apply.
 
 use super::Choice;
 
 use crate::saturate::Saturated;
 use crate::volume::{Volume, Volumes};
 use suki_cost_model::limits::{RESTATED_MAX, RESTATED_STEPS};
-use suki_cost_model::{Estimate, Rate, Rates, Target, op_ns, rates_by};
-use suki_ir::{Kind, OperatorId, Program, Shape, Stream};
+use suki_cost_model::{Estimate, KeySpread, Rate, Rates, Target, ignores_keys, op_ns, rates_by};
+use suki_ir::{Kind, LocationId, OperatorId, Program, Shape, Stream};
+use suki_rewrites::Distribution;
 use suki_rewrites::combiner::{Combiner, PartialRates};
 use suki_rewrites::epochs::Draft;
 use suki_rewrites::limits::RATE_STEPS;
+use suki_rewrites::rule::Means;
 use suki_rewrites::space::{self, Site};
 
 /// The assumed number of distinct keys in a full batch.
@@ -27,6 +30,8 @@ const TOLERANCE: f64 = 0.001;
 pub(super) struct Traffic {
     /// The positions of these combiners, each with whether the plans have it.
     decided: Vec<(usize, bool)>,
+    /// The locations whose partitions get equal shares in these plans, although their keys are skewed.
+    pub unskewed: Vec<LocationId>,
     pub rates: Rates,
     pub volumes: Volumes,
 }
@@ -34,6 +39,14 @@ pub(super) struct Traffic {
 impl Traffic {
     /// Returns whether these plans may fill `site` by `choice`.
     pub fn admits(&self, Saturated { encoded, space, .. }: &Saturated, site: &Site, choice: &space::Choice) -> bool {
+        if let (Distribution::Hash(key), Means::Enter(_) | Means::Move) = (&site.place.distribution, &choice.means)
+            && self.unskewed.contains(&site.place.role.family())
+        {
+            let element = &encoded.graph[site.stream].data.stream().element;
+            if !ignores_keys(&key.to_closure_text(), element, choice.means != Means::Move) {
+                return false;
+            }
+        }
         self.decided.iter().all(|(number, is_used)| {
             let combiner = &encoded.combiners()[*number];
             if *is_used { combiner.admits(encoded, space, site, choice) } else { site.stream != combiner.results() }
@@ -73,7 +86,14 @@ impl Choice<'_> {
             sets.sort_by_key(Vec::len);
             sets.drain(1..=sets.len().saturating_sub(COMBINER_SETS_MAX));
         }
-        sets.iter().map(|set| self.traffic(set, &global, &alone)).collect()
+        let is_skewed = |at: &LocationId| KeySpread::by_location(encoded.program())[at.index()] != KeySpread::default();
+        let unskewed: Vec<LocationId> = encoded.copying_locations().filter(is_skewed).collect();
+        let traffic = |set: &Vec<usize>| self.traffic(set, &global, &alone);
+        let copying = sets.iter().filter(|_| !unskewed.is_empty());
+        sets.iter()
+            .map(traffic)
+            .chain(copying.map(|set| Traffic { unskewed: unskewed.clone(), ..traffic(set) }))
+            .collect()
     }
 
     /// Declares the rates that the cost model would not derive from the scopes of a plan.
@@ -142,6 +162,7 @@ impl Choice<'_> {
                 rates.by_operator[id.index()] = Rate::ZERO;
             }
         }
-        Traffic { decided: global.iter().map(|number| (*number, set.contains(number))).collect(), rates, volumes }
+        let decided = global.iter().map(|number| (*number, set.contains(number))).collect();
+        Traffic { decided, unskewed: Vec::new(), rates, volumes }
     }
 }

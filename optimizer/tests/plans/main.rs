@@ -16,6 +16,7 @@ mod every_program;
 mod frontier;
 mod fusing;
 mod gains;
+mod gathering;
 mod grounded;
 mod large;
 mod less;

@@ -14,6 +14,8 @@ pub(super) enum Obstacle {
     Restarts,
     MixedOperand,
     MixedResults,
+    OpaqueResults,
+    TakenName,
     NotRare,
     /// The events that change the shared state are the more frequent ones. The analysis ends up there if a sweep is not valid: it then
     /// shares the swept table instead of partitioning it.
@@ -48,6 +50,14 @@ impl Obstacle {
             Obstacle::MixedResults => (
                 "has a rare variant that emits results both inside and outside sweeps",
                 "emit them in only one of these places",
+            ),
+            Obstacle::OpaqueResults => (
+                "has partial results to merge, whose type is not known or may not survive encoding",
+                "annotate its `let`, and use only transparent types in its results",
+            ),
+            Obstacle::TakenName => (
+                "has partial results to merge, but an item of the program changes the meaning of the code for that",
+                "declare no item named like `Result` or `version`, and no method named `clone`",
             ),
             Obstacle::NotRare | Obstacle::Reversed => (
                 "has a shared state that is predicted to change at least as often as it is read",

@@ -1,15 +1,17 @@
 //! Barriers for a `scan` that reads a union of frequent and rare events, in their order of arrival.
 
+use super::sequencer::can_name;
 use super::{Finder, Obstacle, require};
 use crate::encode::Encoded;
+use crate::limits::{ACCUMULATING_SHARE_MIN, FEW_KEYS_MAX, GATHERING_SHARE};
 use crate::lineage::{Entries, Memo};
 use crate::order::observers;
 use crate::rule::{Demand, Need};
 use crate::{Distribution, Rejection};
 use std::rc::Rc;
-use suki_ir::barrier::is_announcement;
-use suki_ir::{Closure, Kind, LocationKind, Op, OperatorId, Program, Shape, Span, Stream};
-use suki_subset::{Passed, Sharing, Value};
+use suki_ir::check::{Transparency, Vocabulary};
+use suki_ir::{Closure, Fact, Kind, LocationKind, Op, OperatorId, Program, Shape, Span, Stream};
+use suki_subset::{Accumulator, Gathering, Passed, Sharing, Value};
 
 /// A `scan` whose partitions can share a part of its state.
 #[derive(Clone, Debug)]
@@ -21,44 +23,73 @@ pub(crate) struct SharedScan {
     /// The operands of the union.
     pub frequent: Vec<OperatorId>,
     pub rare: Vec<OperatorId>,
-    /// Whether every partition computes the same results for a rare event, so that only one may emit them.
-    pub mutes: bool,
-    /// The filter for those rare events whose results are not muted, because they come from sweeps.
-    pub unmuted: Option<Closure>,
+    pub results: Results,
+    /// Whether it has accumulators, and whether one may overflow where the source does not.
+    accumulates: bool,
+    pub(super) may_overflow: bool,
     keys: Rc<Entries>,
+}
+
+/// The way in which each result of a rare event is emitted once.
+#[derive(Clone, Debug)]
+pub(crate) enum Results {
+    /// They come from sweeps, so each partition has its own.
+    Own,
+    /// All partitions have the same, so only one may emit them. The filter passes those events whose results come from sweeps.
+    Muted(Option<Closure>),
+    /// Some have partial values.
+    Gathered(Gathering),
+}
+
+/// Returns the division of a scan's state that a barrier has for the forms of its frequent and its rare elements.
+fn division<'a>(
+    (program, streams, lineage): (&'a Program, &'a [Stream], &'a Memo),
+    scan: OperatorId,
+    [frequent, rare]: &[Vec<Value>; 2],
+) -> Option<(Sharing<'a>, Rc<Entries>)> {
+    let Op::Scan { init, step } = &program.operator(scan).op else { return None };
+    let element = &streams[program.operator(scan).inputs[0].index()].element;
+    lineage.divisions(init, step, element, frequent).find(|(sharing, _)| sharing.fits(frequent, rare))
 }
 
 /// Returns the keys and the partitioned tables of a `scan` that `plan` runs behind a barrier.
 pub fn planned_keys(plan: &Program, streams: &[Stream], scan: OperatorId, lineage: &Memo) -> Option<Rc<Entries>> {
-    let finder = Finder::new(plan, streams, &|_| 0.0);
-    let Op::Scan { init, step } = finder.op(scan) else { return None };
-    let order = finder.inputs(scan)[0];
-    let operands = finder.operands(*finder.inputs(order).first()?, lineage);
-    let mut divisions = lineage.divisions(init, step, &streams[order.index()].element);
-    divisions.find(|(sharing, _)| fits(sharing, &operands, |id| is_announcement(plan, id))).map(|(_, keys)| keys)
+    Some(division((plan, streams, lineage), scan, &lineage.subset().planned_events(plan, streams, scan))?.1)
+}
+
+/// Lists the accumulators of a `scan` that `plan` runs behind a barrier.
+pub fn planned_accumulators(plan: &Program, streams: &[Stream], scan: OperatorId, lineage: &Memo) -> Vec<Accumulator> {
+    let found = division((plan, streams, lineage), scan, &lineage.subset().planned_events(plan, streams, scan));
+    found.map_or(Vec::new(), |(sharing, _)| sharing.accumulators().to_vec())
+}
+
+/// Returns whether the fault domain of a `scan` declares keys that spread unevenly, and a plan may avoid them by copying all tables.
+pub fn may_copy_tables(program: &Program, streams: &[Stream], scan: OperatorId, lineage: &Memo) -> bool {
+    let Op::Scan { init, step } = &program.operator(scan).op else { return false };
+    let family = |id: OperatorId| program.family(streams[id.index()].at);
+    let is_uneven = |fact: &Fact| matches!(fact, Fact::HotKey(_) | Fact::Keys(..=FEW_KEYS_MAX));
+    let element = &streams[program.operator(scan).inputs[0].index()].element;
+    program.operator_ids().any(|id| family(id) == family(scan) && program.operator(id).facts.iter().any(is_uneven))
+        && lineage.divisions(init, step, element, &[]).any(|(sharing, _)| sharing.copies_all_tables())
 }
 
 /// An operand of a union, with the forms of its elements.
 type Operand = (OperatorId, Vec<Value>);
 
-/// Returns whether the rare operands have only global variants, and the others only keyed ones.
-fn fits(sharing: &Sharing<'_>, operands: &[Operand], is_rare: impl Fn(OperatorId) -> bool) -> bool {
-    operands.iter().all(|(id, forms)| match is_rare(*id) {
-        true => sharing.emits(forms).is_some(),
-        false => forms.iter().all(|form| sharing.is_keyed(form)),
-    })
+fn forms<'a>(operands: impl IntoIterator<Item = &'a Operand>) -> Vec<Value> {
+    operands.into_iter().flat_map(|(_, forms)| forms.clone()).collect()
 }
 
 impl Finder<'_> {
-    /// Returns the barrier of a `scan`. The conditions that need no analysis of its closures come first.
-    pub(super) fn scan(&self, scan: OperatorId) -> Result<SharedScan, Obstacle> {
+    /// Lists the barriers of a `scan`, the cheapest first. The conditions that need no analysis of its closures come first.
+    pub(super) fn scan(&self, scan: OperatorId) -> Result<Vec<SharedScan>, Obstacle> {
         require(matches!(self.op(scan), Op::Scan { .. }), Obstacle::NothingShared)?;
         require(self.is_read_as_bag(scan), Obstacle::OrderObserved)?;
         self.scan_as_bag(scan)
     }
 
-    /// Returns the barrier that a `scan` would have if nothing observed the order of its results.
-    pub(super) fn scan_as_bag(&self, scan: OperatorId) -> Result<SharedScan, Obstacle> {
+    /// Lists the barriers that a `scan` would have if nothing observed the order of its results.
+    pub(super) fn scan_as_bag(&self, scan: OperatorId) -> Result<Vec<SharedScan>, Obstacle> {
         let (Op::Scan { init, step }, stream) = (self.op(scan), &self.streams[scan.index()]) else {
             return Err(Obstacle::NothingShared);
         };
@@ -74,53 +105,83 @@ impl Finder<'_> {
         // Nothing is rarer than an idle stream, and the analysis of a large step is slow.
         require((self.rate)(union) > 0.0, Obstacle::NotRare)?;
         let (lineage, element) = (self.lineage(), &self.streams[order.index()].element);
-        lineage.shared_keys(init, step, element).ok_or(Obstacle::NothingShared)?;
-        let (operands, divisions) =
-            (self.operands(union, lineage), Vec::from_iter(lineage.divisions(init, step, element)));
-        let rate = |operands: &[OperatorId]| operands.iter().map(|id| (self.rate)(*id)).sum::<f64>();
-        let divided = |(sharing, _): &(Sharing<'_>, _)| {
-            let is_frequent =
-                |(id, forms): &&Operand| forms.iter().all(|it| sharing.is_keyed(it)) && !self.is_timed(*id);
-            let (frequent, rare): (Vec<_>, Vec<_>) = operands.iter().partition(is_frequent);
-            let events: Vec<Value> = rare.iter().flat_map(|(_, forms)| forms.clone()).collect();
-            let [frequent, rare] = [frequent, rare].map(|all| Vec::from_iter(all.iter().map(|(id, _)| *id)));
-            // `planned_keys` must find the same division.
-            let first = divisions.iter().find(|(sharing, _)| fits(sharing, &operands, |id| rare.contains(&id)));
-            let (sharing, keys) = first.ok_or(Obstacle::MixedOperand)?;
-            let emits = sharing.emits(&events).unwrap_or_default();
-            let unmuted =
-                (emits.once && emits.per_entry).then(|| Closure::from_canonical(sharing.sweep_filter(), Span::NONE));
-            let reader = lineage.subset().over(element);
-            let is_exact = |filter: &Closure| {
-                sharing.emits_once(&events, |it| reader.result(filter.text(), Passed::ByReference, it))
-            };
-            require(unmuted.iter().all(is_exact), Obstacle::MixedResults)?;
-            require(!rare.is_empty(), Obstacle::NothingShared)?;
-            require(rate(&rare) <= rate(&frequent), Obstacle::Reversed)?;
-            require(rate(&rare) < rate(&frequent), Obstacle::NotRare)?;
-            Ok(SharedScan { scan, order, union, frequent, rare, mutes: emits.once, unmuted, keys: keys.clone() })
+        let needs_barrier = lineage.shared_keys(init, step, element).is_some();
+        require(needs_barrier || may_copy_tables(self.program, self.streams, scan, lineage), Obstacle::NothingShared)?;
+        let operands = lineage.subset().operands(self.program, self.streams, union);
+        let offered = |preferred: &[Value]| {
+            let all = lineage.divisions(init, step, element, preferred).map(|(sharing, _)| sharing);
+            let useful = all.filter(|sharing| needs_barrier || sharing.copies_all_tables());
+            Vec::from_iter(useful.map(|sharing| self.barrier([scan, order, union], &operands, &sharing)))
         };
-        let cost = |found: &Result<SharedScan, Obstacle>| found.as_ref().map_or(f64::INFINITY, |it| rate(&it.rare));
-        divisions.iter().map(divided).min_by(|a, b| cost(a).total_cmp(&cost(b))).unwrap_or(Err(Obstacle::NothingShared))
+        // A variant that only counts can be rare, with a shared number, or frequent, with an accumulator.
+        let is_busy =
+            |id: OperatorId| (self.rate)(id) >= ACCUMULATING_SHARE_MIN * (self.rate)(union) && !self.is_timed(id);
+        let mut found = offered(&[]);
+        if found.iter().flatten().all(|it| it.rare.iter().copied().any(is_busy)) {
+            found.extend(offered(&forms(operands.iter().filter(|(id, _)| is_busy(*id)))));
+        }
+        let first_obstacle = found.iter().find_map(|it| it.as_ref().err().copied());
+        let cost = |it: &SharedScan| {
+            self.total_rate(&it.rare) + f64::from(it.gathers()) * GATHERING_SHARE * self.total_rate(&it.frequent)
+        };
+        let mut found: Vec<SharedScan> = found.into_iter().flatten().collect();
+        found.sort_by(|one, other| cost(one).total_cmp(&cost(other)));
+        require(!found.is_empty(), first_obstacle.unwrap_or(Obstacle::NothingShared)).map(|()| found)
+    }
+
+    /// Returns the barrier whose frequent operands are those that are keyed in `proposed`.
+    fn barrier(
+        &self,
+        [scan, order, union]: [OperatorId; 3],
+        operands: &[Operand],
+        proposed: &Sharing<'_>,
+    ) -> Result<SharedScan, Obstacle> {
+        let is_frequent = |(id, forms): &&Operand| forms.iter().all(|it| proposed.is_keyed(it)) && !self.is_timed(*id);
+        let (frequent, rare): (Vec<_>, Vec<_>) = operands.iter().partition(is_frequent);
+        let events = [&frequent, &rare].map(|all| forms(all.iter().copied()));
+        let [frequent, rare] = [frequent, rare].map(|all| Vec::from_iter(all.iter().map(|(id, _)| *id)));
+        let (sharing, keys) =
+            division((self.program, self.streams, self.lineage()), scan, &events).ok_or(Obstacle::MixedOperand)?;
+        let results = self.results([scan, order], &sharing, &events[1])?;
+        require(!rare.is_empty(), Obstacle::NothingShared)?;
+        require(self.total_rate(&rare) <= self.total_rate(&frequent), Obstacle::Reversed)?;
+        require(self.total_rate(&rare) < self.total_rate(&frequent), Obstacle::NotRare)?;
+        let (accumulates, may_overflow) = (!sharing.accumulators().is_empty(), sharing.may_overflow());
+        Ok(SharedScan { scan, order, union, frequent, rare, results, accumulates, may_overflow, keys })
+    }
+
+    fn results(
+        &self,
+        [scan, order]: [OperatorId; 2],
+        sharing: &Sharing<'_>,
+        rare: &[Value],
+    ) -> Result<Results, Obstacle> {
+        let (subset, element) = (self.lineage().subset(), |id: OperatorId| &self.streams[id.index()].element);
+        if let Some(gathering) = sharing.gathering(rare) {
+            let vocabulary = Vocabulary::of(self.program);
+            let is_transparent = Transparency::of(self.program, &vocabulary).check_channel(element(scan)).is_ok();
+            require(is_transparent && can_name(&vocabulary, subset, element(scan)), Obstacle::OpaqueResults)?;
+            return require(subset.can_gather(), Obstacle::TakenName).map(|()| Results::Gathered(gathering));
+        }
+        let (emits, reader) = (sharing.emits(rare).unwrap_or_default(), subset.over(element(order)));
+        let unmuted =
+            (emits.once && emits.per_entry).then(|| Closure::from_canonical(sharing.sweep_filter(), Span::NONE));
+        let is_exact =
+            |filter: &Closure| sharing.emits_once(rare, |it| reader.result(filter.text(), Passed::ByReference, it));
+        require(unmuted.iter().all(is_exact), Obstacle::MixedResults)?;
+        Ok(if emits.once { Results::Muted(unmuted) } else { Results::Own })
+    }
+
+    fn total_rate(&self, operands: &[OperatorId]) -> f64 {
+        operands.iter().map(|id| (self.rate)(*id)).sum()
     }
 
     /// Returns the forms of the events in the busiest operand of the `union` that a scan reads, if it reads one.
     pub(super) fn frequent_forms(&self, scan: OperatorId) -> Vec<Value> {
         let union = self.inputs(self.inputs(scan)[0]).first().filter(|id| *self.op(**id) == Op::Union);
-        let operands = union.into_iter().flat_map(|union| self.operands(*union, self.lineage()));
+        let operands =
+            union.into_iter().flat_map(|id| self.lineage().subset().operands(self.program, self.streams, *id));
         operands.max_by(|one, other| (self.rate)(one.0).total_cmp(&(self.rate)(other.0))).unzip().1.unwrap_or_default()
-    }
-
-    /// Lists the operands of nested unions.
-    fn operands(&self, union: OperatorId, lineage: &Memo) -> Vec<Operand> {
-        let (mut open, mut found) = (vec![union], Vec::new());
-        while let Some(id) = open.pop() {
-            match *self.op(id) == Op::Union && self.has_one_reader(id) {
-                true => open.extend(self.inputs(id).iter().rev()),
-                false => found.push((id, lineage.subset().forms(self.program, self.streams, id))),
-            }
-        }
-        found
     }
 
     /// Returns whether a stream has the events of a timer, which stay at the root process.
@@ -145,12 +206,25 @@ impl Finder<'_> {
 }
 
 impl SharedScan {
+    pub fn gathers(&self) -> bool {
+        matches!(self.results, Results::Gathered(_))
+    }
+
+    pub fn copies_all_tables(&self) -> bool {
+        self.keys.keys.iter().all(|entry| entry.tables.is_empty())
+    }
+
+    /// Returns whether its plans need code beyond the program's closures, to filter events or to merge partial values.
+    pub(super) fn needs_new_code(&self) -> bool {
+        self.accumulates || !matches!(self.results, Results::Own | Results::Muted(None))
+    }
+
     /// Lists the ways to feed the partitions of the scan: the frequent operands by one key, then the rare ones.
     pub(super) fn needs(&self, encoded: &Encoded, demand: &Demand) -> Vec<Vec<Need>> {
         if demand.place.distribution != Distribution::Any {
             return Vec::new();
         }
-        if encoded.keeps_closures && self.unmuted.is_some() {
+        if encoded.keeps_closures && self.needs_new_code() {
             encoded.reject(demand, Rejection::NewClosure);
             return Vec::new();
         }

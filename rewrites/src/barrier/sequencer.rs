@@ -5,9 +5,9 @@
 
 use crate::encode::Encoded;
 use std::collections::BTreeSet;
-use suki_ir::check::Closedness;
+use suki_ir::check::{Closedness, Vocabulary};
 use suki_ir::{OperatorId, Program, Shape, Stream, Ty};
-use suki_subset::Value;
+use suki_subset::{Subset, Value};
 
 /// The start of the name of a sequencer's tick.
 pub(crate) const SEQUENCER_PREFIX: &str = "sequencer_";
@@ -29,19 +29,18 @@ impl Encoded {
             && ["packed", "partial"].iter().all(|name| subset.can_bind(name))
             && classes.len() == rare.len()
             && classes.iter().all(|class| self.constraints(*class).closedness != Closedness::Open)
-            && streams.all(|stream| stream.shape == Shape::Collection && self.can_name(&stream.element))
+            && streams
+                .all(|stream| stream.shape == Shape::Collection && can_name(&self.vocabulary, subset, &stream.element))
     }
+}
 
-    /// Returns whether new code can name a type. Inference keeps only the last segment of a path.
-    fn can_name(&self, ty: &Ty) -> bool {
-        let is_own =
-            |name: &String| self.vocabulary.structs.contains_key(name) || self.vocabulary.enums.contains_key(name);
-        match ty {
-            Ty::Tuple(items) => items.iter().all(|item| self.can_name(item)),
-            Ty::Path(name, items) if is_own(name) || ["f32", "f64", "Option", "Vec"].contains(&name.as_str()) => {
-                items.iter().all(|item| self.can_name(item))
-            }
-            _ => self.graph.analysis.lineage.subset().over(ty).hashable(&Value::Element).is_ok(),
-        }
+/// Returns whether new code can name a type. Inference keeps only the last segment of a path.
+pub(super) fn can_name(vocabulary: &Vocabulary, subset: &Subset, ty: &Ty) -> bool {
+    let is_own = |name: &String| vocabulary.structs.contains_key(name) || vocabulary.enums.contains_key(name);
+    let all = |items: &[Ty]| items.iter().all(|item| can_name(vocabulary, subset, item));
+    match ty {
+        Ty::Tuple(items) => all(items),
+        Ty::Path(name, items) if is_own(name) || ["f32", "f64", "Option", "Vec"].contains(&name.as_str()) => all(items),
+        _ => subset.over(ty).hashable(&Value::Element).is_ok(),
     }
 }

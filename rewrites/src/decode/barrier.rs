@@ -1,13 +1,18 @@
 //! Writes the operators of barriers.
 
 use super::{Decoder, Wire};
-use crate::barrier::{Flow, NAME, SharedScan, SharedTick};
+use crate::barrier::{Flow, NAME, Results, SharedScan, SharedTick};
 use crate::limits::{RAISES_RATE, RARE_RATE_STEPS};
 use crate::space::{Choice, SiteIndex};
 use crate::{Distribution, Placement};
 use std::collections::BTreeMap;
 use suki_ir::barrier::Step;
-use suki_ir::{Fact, Op, OperatorId};
+use suki_ir::{Fact, Op, Operator, OperatorId};
+use suki_subset::Gathering;
+
+fn rate_fact(rate: f64) -> Fact {
+    Fact::Rate((rate * RARE_RATE_STEPS).round() / RARE_RATE_STEPS)
+}
 
 impl Decoder<'_> {
     /// Writes the operand of `choice` that the site `need` provides. Rare events get a channel to all partitions.
@@ -73,9 +78,11 @@ impl Decoder<'_> {
         let events = *self.plan.operator(self.input(order)).inputs.last()?;
         let (own, signals) = self.announce(events, &shared.rare)?;
         let mut results = scan;
-        if shared.mutes {
+        if let Results::Gathered(gathering) = &shared.results {
+            results = self.gather(shared, gathering, [scan, events, own])?;
+        } else if let Results::Muted(unmuted) = &shared.results {
             let mut end = self.add(Op::Barrier(Step::End), &[events]);
-            if let Some(filter) = &shared.unmuted {
+            if let Some(filter) = unmuted {
                 let sweeps = self.add(Op::Filter(filter.clone()), &[events]);
                 let early = self.add(Op::Barrier(Step::End), &[sweeps]);
                 end = self.add(Op::Union, &[end, early]);
@@ -85,6 +92,32 @@ impl Decoder<'_> {
         }
         self.insert_after(results, Step::Hold, Some(signals));
         Some(())
+    }
+
+    /// Puts the operators that merge partial results between a scan and its readers, and returns the last one.
+    fn gather(&mut self, shared: &SharedScan, gathering: &Gathering, inputs: [OperatorId; 3]) -> Option<OperatorId> {
+        let ([scan, events, _], encoded) = (inputs, self.encoded);
+        let helper = self.plan.operator(events).op.target()?;
+        let result = encoded.graph.analysis.lineage.subset().qualified(&encoded.streams()[shared.scan.index()].element);
+        let operators = gathering.operators(&result, helper, self.plan.parts(helper));
+        let last = OperatorId::new(self.plan.operators.len() + operators.len() - 1);
+        self.redirect(scan, last);
+        let (mut ids, rate) = (inputs.to_vec(), self.rate_of(&shared.rare));
+        for Operator { op, inputs, name, annotation, .. } in operators {
+            let facts = match name.as_deref() {
+                Some("barrier_partials") => vec![rate_fact(rate * f64::from(self.plan.parts(helper)))],
+                Some("barrier_merged") => vec![rate_fact(rate)],
+                Some("barrier_packed") => vec![Fact::Selectivity(1.0)],
+                _ => Vec::new(),
+            };
+            let id = self.add(op, &Vec::from_iter(inputs.iter().map(|input| ids[input.index()])));
+            let added = &mut self.plan.operators[id.index()];
+            (added.name, added.annotation, added.facts) = (name, annotation, facts);
+            ids.push(id);
+        }
+        let sizes = self.plan.operator(scan).facts.iter().filter(|fact| matches!(fact, Fact::Bytes(_)));
+        self.plan.operators[last.index()].facts = sizes.cloned().collect();
+        Some(last)
     }
 
     fn add_to_tick(&mut self, shared: &SharedTick) -> Option<()> {
@@ -147,11 +180,15 @@ impl Decoder<'_> {
     /// Gives a name and the rate of the source's streams `rare` to the operator `events`.
     pub(super) fn label_events(&mut self, events: OperatorId, rare: &[OperatorId]) {
         self.plan.operators[events.index()].name.get_or_insert_with(|| "barrier_events".into());
-        // The source may state the rate only after the events have entered their tick.
-        let rate: f64 = rare.iter().filter_map(|id| self.shared_events(*id)).map(self.rates).sum();
+        let rate = self.rate_of(rare);
         let facts = &mut self.plan.operators[events.index()].facts;
         facts.retain(|fact| !matches!(fact, Fact::Rate(_) | Fact::Selectivity(_)));
-        facts.push(Fact::Rate((rate * RARE_RATE_STEPS).round() / RARE_RATE_STEPS));
+        facts.push(rate_fact(rate));
+    }
+
+    /// Returns the rate of the streams `rare`. The source may state it only after their events have entered a tick.
+    fn rate_of(&self, rare: &[OperatorId]) -> f64 {
+        rare.iter().filter_map(|id| self.shared_events(*id)).map(self.rates).sum()
     }
 
     /// Sends the signals `own` to all partitions. Returns those that a partition receives, and all that it knows.
@@ -166,10 +203,14 @@ impl Decoder<'_> {
 
     /// Puts a step between a stream and its readers.
     fn insert_after(&mut self, stream: OperatorId, step: Step, signals: Option<OperatorId>) -> OperatorId {
-        let id = OperatorId::new(self.plan.operators.len());
-        let inputs = self.plan.operators.iter_mut().flat_map(|operator| &mut operator.inputs);
-        inputs.filter(|input| **input == stream).for_each(|input| *input = id);
+        self.redirect(stream, OperatorId::new(self.plan.operators.len()));
         self.add(Op::Barrier(step), &Vec::from_iter(std::iter::once(stream).chain(signals)))
+    }
+
+    /// Makes the readers of the stream `old` read `new`.
+    fn redirect(&mut self, old: OperatorId, new: OperatorId) {
+        let inputs = self.plan.operators.iter_mut().flat_map(|operator| &mut operator.inputs);
+        inputs.filter(|input| **input == old).for_each(|input| *input = new);
     }
 
     pub(super) fn add(&mut self, op: Op, inputs: &[OperatorId]) -> OperatorId {

@@ -171,25 +171,28 @@ impl Memo {
             if self.table_keys(init, step, element).keys.iter().any(needs_none) {
                 return None;
             }
-            self.divisions(init, step, element).next().map(|(_, keys)| keys)
+            let first = |frequent: &[Value]| self.divisions(init, step, element, frequent).next().map(|(_, keys)| keys);
+            let accumulating = || self.subset().over(element).accumulating_variants(init.text(), step.text());
+            first(&[]).or_else(|| accumulating().chunks(1).find_map(first))
         })
     }
 
-    /// Lists the ways to divide the state of a scan behind a barrier, each with its keys.
+    /// Lists the ways to divide the state of a scan behind a barrier, each with its keys. See [`Reader::sharings_for`].
     pub(crate) fn divisions<'a>(
         &'a self,
         init: &Closure,
         step: &'a Closure,
         element: &'a Ty,
+        frequent: &[Value],
     ) -> impl Iterator<Item = (Sharing<'a>, Rc<Entries>)> + use<'a> {
         // Snapshots hold such a table entry by entry, and would hold a shared one as a whole.
         let is_saved_by_entry =
             self.entries(init, step).keys.iter().flat_map(|it| &it.tables).any(|(table, _)| table.is_empty())
                 && !self.subset().has_comparable_entries(init.text(), step.text());
         let reader = self.subset().over(element);
-        reader.sharings(init.text(), step.text()).filter_map(move |sharing| {
+        reader.sharings_for(init.text(), step.text(), frequent).filter_map(move |sharing| {
             let mut keys = Vec::new();
-            if sharing.accesses.iter().next().is_some() {
+            if !sharing.copies_all_tables() {
                 keys = tables::keys_of((self.subset(), &self.functions), &sharing.accesses, element).ok()?;
                 keys.retain(|entry| {
                     let value = apply(&reader, &entry.key, &Value::Element);

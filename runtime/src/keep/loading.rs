@@ -1,6 +1,7 @@
 //! Where the parts of a state come from: the snapshot of the same process, or those of another version of the program, or of
 //! another plan.
 
+use crate::keep::accumulators::{self, Accumulator};
 use crate::keep::sections::Saved;
 use crate::keep::{CLIENTS_FORM, FORM, GUARDED, KeepError, SectionHeader, Stream};
 use crate::msgpack;
@@ -182,6 +183,22 @@ impl Loading {
     pub fn expects_initial_numbers(&self, title: &SectionHeader) -> bool {
         self.taken(title).is_some_and(|taken| taken.outcome == Outcome::Same)
             && self.files.iter().any(|file| file.find(|title| !title.is_stream() && title.name == GUARDED).is_none())
+    }
+
+    /// Lists the accumulators of the saved state that `title` continues.
+    pub(super) fn accumulators(&mut self, title: &SectionHeader) -> Result<Vec<Accumulator>, KeepError> {
+        let old = self.taken(title).filter(|_| self.is_saved(title)).and_then(|taken| taken.before.as_ref());
+        let Some(name) = old.map(|old| accumulators::section(&old.name)) else { return Ok(Vec::new()) };
+        let file = self.files.iter_mut().find(|file| file.find(|it| !it.is_stream() && it.name == name).is_some());
+        file.map_or(Ok(Vec::new()), |file| file.value(&name))
+    }
+
+    /// Refuses a state for the reason `why`, unless it has been refused already.
+    pub(super) fn refuse_state(&mut self, title: &SectionHeader, why: String) {
+        let found = self.taken.iter_mut().find(|taken| is_of(title, &taken.stream));
+        if let Some(taken) = found.filter(|taken| taken.outcome != Outcome::Refused) {
+            (taken.outcome, taken.why) = (Outcome::Refused, why);
+        }
     }
 
     /// Refuses a state if its parts have `conflicts`.

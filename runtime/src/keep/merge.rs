@@ -88,6 +88,11 @@ impl Merge {
         is_copied
     }
 
+    /// Accepts different values for the numbers at the paths that `is_partial` selects.
+    pub fn ignore_numbers(&mut self, is_partial: impl Fn(&str) -> bool) {
+        self.saved.retain(|path, _| !is_partial(&path_text(path)));
+    }
+
     /// Accepts the tables that either plan copies, and completes those in `state` that only the new plan copies.
     ///
     /// `routed` is the number of saved entries in the tables that the new plan partitions.
@@ -133,7 +138,7 @@ impl Merge {
 }
 
 /// Returns `state` with other values for some `fields`.
-fn with_fields<T: Serialize + DeserializeOwned>(state: &T, fields: &[(Vec<Step>, Value)]) -> Option<T> {
+pub(super) fn with_fields<T: Serialize + DeserializeOwned>(state: &T, fields: &[(Vec<Step>, Value)]) -> Option<T> {
     let mut whole = to_value(state).ok()?;
     for (path, field) in fields {
         let place = path.iter().try_fold(&mut whole, |value, step| match (value, step) {

@@ -78,3 +78,57 @@ fn shared_state_is_copied_to_all_partitions_and_taken_from_one() {
         assert_eq!(played(file, &data, &inputs)["totals"], expected, "round {round}");
     }
 }
+
+#[test]
+#[ignore = "slow: builds its own programs"]
+fn accumulators_are_neither_lost_nor_doubled() {
+    let (data, one) =
+        (states("totals"), scratch("totals.ir", include_str!("../../../optimizer/tests/cases/totals.ir")));
+    let plan = run(&mut command(&[super::path(&one), "--emit", "ir", "--max-machines", "3"])).stdout;
+    assert!(plan.contains("barrier_partials"), "{plan}");
+    let several = scratch("totals3.ir", &plan);
+    let input = |port: &str, value: u64| json!({"port": port, "value": value, "wait": true});
+    let inputs: Vec<_> = (0..12).map(|page| input("visits", page)).chain([input("audits", 7)]).collect();
+    for (round, file) in (1_u64..).zip([&one, &several, &several, &one]) {
+        let expected = json!({"id": 7, "visits": 12 * round, "recent": 12, "pages": 12, "busiest": round});
+        assert_eq!(played(file, &data, &inputs)["totals"], [expected], "round {round}");
+    }
+}
+
+const PRICES: &str = r#"
+use std::collections::BTreeMap;
+enum Event { Ask(ClientId, u64), Raise(ClientId, u64) }
+process shop;
+external clients;
+#[rate(0.00001)]
+let raises = clients.input::<u64>("raises").send(shop).map(|(client, item)| Event::Raise(client, item));
+#[hot_key(0.5)]
+let prices: (ClientId, u64) = clients.input::<u64>("asks").send(shop).map(|(client, item)| Event::Ask(client, item))
+    .union(raises).arrival_order()
+    .scan(|| BTreeMap::<u64, u64>::new(), |prices, event, out| match event {
+        Event::Raise(client, item) => {
+            *prices.entry(item).or_insert(0) += 1;
+            out.push((client, prices[&item]));
+        }
+        Event::Ask(client, item) => out.push((client, prices.get(&item).copied().unwrap_or(0))),
+    });
+clients.output("prices", prices.unordered());
+"#;
+
+#[test]
+#[ignore = "slow: builds its own programs"]
+fn a_table_goes_from_partitions_to_copies_and_back() {
+    let planned = |name: &str, text: &str| {
+        let plan =
+            run(&mut command(&[super::path(&scratch(name, text)), "--emit", "ir", "--max-machines", "3"])).stdout;
+        assert!(plan.contains("helper ") && plan.contains("barrier_hold") == text.contains("hot_key"), "{plan}");
+        scratch(&format!("planned_{name}"), plan)
+    };
+    let [copied, split] = [planned("hot.ir", PRICES), planned("even.ir", &PRICES.replace("#[hot_key(0.5)]", ""))];
+    let input = |port: &str, value: u64| json!({"port": port, "value": value, "wait": true});
+    let (data, inputs) =
+        (states("prices"), ["raises", "asks"].map(|port| Vec::from_iter((0..6).map(|item| input(port, item)))));
+    for (round, file) in (1_u64..).zip([&split, &copied, &split]) {
+        assert_eq!(played(file, &data, &inputs.concat())["prices"], vec![json!(round); 12], "round {round}");
+    }
+}

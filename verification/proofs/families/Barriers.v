@@ -1,5 +1,5 @@
 (** Barriers: every partition has a copy of a shared state, and the entries of its own keys. *)
-From Coq Require Import List Arith Lia Permutation.
+From Coq Require Import List Arith Bool Lia Permutation.
 Import ListNotations.
 
 (** A rare event computes the shared state from itself, and changes each entry by itself. A frequent event reads the shared
@@ -52,26 +52,97 @@ Definition is_held n (reached : nat -> nat -> nat) (stable : nat -> nat) (e : ha
 (** The source handles the event at this time, and changes to version [v] at [stable v]. *)
 Definition moment (stable : nat -> nat) (e : handling) : nat := Nat.max (handled e) (stable (version e)).
 
+(** Accumulators, and aggregates of a table. Each frequent event, or each entry, contributes a value of a commutative monoid at the
+    partition that owns it, and a rare event may reset the accumulator at all partitions. *)
+Record monoid (M : Type) := {
+  neutral : M;
+  merge : M -> M -> M;
+  merge_assoc : forall a b c, merge a (merge b c) = merge (merge a b) c;
+  merge_comm : forall a b, merge a b = merge b a;
+  merge_neutral : forall a, merge neutral a = a }.
+
+Definition merged {M} (m : monoid M) (parts : list M) : M := fold_right (merge _ m) (neutral _ m) parts.
+
+(** A rare event says whether it resets the accumulator. *)
+Definition accumulate {M} (m : monoid M) (total : M) (e : event bool M) : M :=
+  match e with Rare true => neutral _ m | Rare false => total | Frequent _ a => merge _ m total a end.
+
+Definition partial {M} (m : monoid M) (owner : nat -> nat) (x : list (event bool M)) (i : nat) : M :=
+  fold_left (accumulate m) (filter (is_seen owner i) x) (neutral _ m).
+
+Lemma merged_neutral {M} (m : monoid M) (parts : list nat) : merged m (map (fun _ => neutral _ m) parts) = neutral _ m.
+Proof. induction parts; simpl; [reflexivity|]. now rewrite merge_neutral. Qed.
+
+Lemma merged_one {M} (m : monoid M) (p : nat -> M) j a n : forall first,
+  merged m (map (fun i => if j =? i then merge _ m (p i) a else p i) (seq first n)) =
+  if (first <=? j) && (j <? first + n) then merge _ m (merged m (map p (seq first n))) a else merged m (map p (seq first n)).
+Proof.
+  induction n as [|n IH]; intros first; cbn [seq map merged fold_right].
+  - destruct (Nat.leb_spec first j), (Nat.ltb_spec j (first + 0)); simpl; reflexivity || lia.
+  - fold (merged m (map p (seq (S first) n))). unfold merged in IH at 1. rewrite IH.
+    destruct (Nat.eqb_spec j first), (Nat.leb_spec first j), (Nat.leb_spec (S first) j),
+      (Nat.ltb_spec j (first + S n)), (Nat.ltb_spec j (S first + n)); simpl; try reflexivity; try lia.
+    + now rewrite <- !merge_assoc, (merge_comm _ m a).
+    + apply merge_assoc.
+Qed.
+
+Lemma merged_any_order {M} (m : monoid M) (one other : list M) : Permutation one other -> merged m one = merged m other.
+Proof.
+  induction 1; simpl; try congruence. now rewrite !merge_assoc, (merge_comm _ m y).
+Qed.
+
+(** After the history [x], which ends at a rare event, the partial values of that version may arrive in any order. Their merge is
+    the value that the source reads. *)
+Theorem gather_behind_barrier {M} (m : monoid M) owner n x arrived :
+  (forall key, owner key < n) -> Permutation arrived (map (partial m owner x) (seq 0 n)) ->
+  merged m arrived = fold_left (accumulate m) x (neutral _ m).
+Proof.
+  intros O P. rewrite (merged_any_order m _ _ P). clear P.
+  induction x as [|e x IH] using rev_ind; [apply merged_neutral|].
+  rewrite fold_left_app, <- IH.
+  rewrite (map_ext _ (fun i => if is_seen owner i e then accumulate m (partial m owner x i) e else partial m owner x i)).
+  - destruct e as [[|]|key a]; simpl; [apply merged_neutral|reflexivity|].
+    rewrite merged_one. specialize (O key). simpl. now destruct (Nat.ltb_spec (owner key) n); [|lia].
+  - intros i. unfold partial. rewrite filter_app, fold_left_app. simpl. now destruct (is_seen owner i e).
+Qed.
+
+Definition sum : monoid nat := Build_monoid nat 0 Nat.add Nat.add_assoc Nat.add_comm Nat.add_0_l.
+
+(** Partial values of different versions may add up to a value that the source never has: here 10, between 0, 1 and 11. *)
+Theorem counter_mixed_versions :
+  let x := [Rare false; Frequent 0 1; Frequent 1 10; Rare false] in
+  let at_version k i := partial sum (fun key => key) (firstn k x) i in
+  forall k, merged sum [at_version 1 0; at_version 4 1] <> fold_left (accumulate sum) (firstn k x) 0.
+Proof. intros x at_version k. do 5 (destruct k as [|k]; [discriminate|]). discriminate. Qed.
+
+(** A function of a partial value is no partial value. Neither is a minimum whose default is not the neutral element. *)
+Theorem counter_partial_use : merged sum [1 / 2; 1 / 2] <> merged sum [1; 1] / 2 /\ Nat.min (hd 0 []) (hd 0 [5]) <> hd 0 [5].
+Proof. split; discriminate. Qed.
+
 (** First, after any history of the source, each partition has the shared state and its own entries, so it computes the same
     results. Second, the moments form such a history: each lies between arrival and result, and between the change to its
-    version and the next one, and those of one partition keep their order. Ties are ordered by version, then as handled. *)
+    version and the next one, and those of one partition keep their order. Ties are ordered by version, then as handled. Third, the
+    partial values of one version merge to the value of the source. *)
 (** rule: split-behind-barrier *)
 (** kind: refines *)
 (** statement: hold(step at each partition of (at(L, d, frequent), at(L, replicated, rare))) refines step(frequent, rare) *)
-(** condition: frequent events only read the shared state, and access the entries of one key; rare events have one order, compute the shared state from itself, and change each entry by itself; or the shared state is a maximum; each result is held until all partitions have the state that it depends on *)
+(** condition: frequent events only read the shared state, access the entries of one key, and add to accumulators; rare events have one order, compute the shared state from itself, change each entry by itself, and only emit accumulators and aggregates of entries, whose parts are merged for each version; or the shared state is a maximum; each result is held until all partitions have the state that it depends on *)
 (** needs: none *)
 Theorem split_behind_barrier {T E R A} (f : steps T E R A) init owner n reached stable :
   (forall i x, agrees owner i (fold_left (step f) (filter (is_seen owner i) x) init) (fold_left (step f) x init)) /\
   (is_last n reached stable -> forall e, is_held n reached stable e ->
     handled e <= moment stable e <= released e /\
     stable (version e) <= moment stable e <= stable (S (version e)) /\
-    forall later, handled e <= handled later -> version e <= version later -> moment stable e <= moment stable later).
+    forall later, handled e <= handled later -> version e <= version later -> moment stable e <= moment stable later) /\
+  (forall M (m : monoid M) x arrived, (forall key, owner key < n) -> Permutation arrived (map (partial m owner x) (seq 0 n)) ->
+    merged m arrived = fold_left (accumulate m) x (neutral _ m)).
 Proof.
-  split.
+  split; [|split].
   - intros i x. now apply copies_agree.
   - intros (L & M) e (P & B & H & R0). unfold moment.
     pose proof (L _ (S (version e)) P). pose proof (M (version e) (S (version e))).
     repeat split; try lia. intros later T0 V. pose proof (M _ _ V). lia.
+  - intros M m x arrived. apply gather_behind_barrier.
 Qed.
 
 (** An event that is handled after a result has been released never reads an older version. *)

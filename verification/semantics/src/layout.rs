@@ -151,7 +151,8 @@ impl<'p> Layout<'p> {
         let decides = program
             .operator_ids()
             .map(|id| decides(&program.operator(id).op) || (is_free && (races(id) || is_recovered(id))));
-        let decides: Vec<bool> = decides.collect();
+        let mut decides: Vec<bool> = decides.collect();
+        suki_ir::barrier::Gathered::all(program).for_each(|gathered| decides[gathered.order().index()] = false);
         let (instances, at) = instances(program, bounds, clients)?;
         let delivery = Delivery::without(program, &streams, |id| {
             let at = program.location(program.family(streams[id.index()].at));

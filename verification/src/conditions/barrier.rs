@@ -8,7 +8,7 @@ use crate::barrier::{Barrier, Emitters, RULE};
 use crate::encode::View;
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
-use suki_ir::{Closure, Kind, LocationKind, Op, OperatorId, Shape};
+use suki_ir::{Closure, Kind, LocationKind, Op, Operator, OperatorId, Shape};
 use suki_rewrites::Distribution;
 use suki_subset::{Passed, Sharing, Value};
 
@@ -38,8 +38,9 @@ impl Placing<'_> {
         let mut covered = match barrier.held.first_key_value() {
             Some((scan, emitters)) if self.op(*scan).kind() != Kind::Boundary && barrier.held.len() == 1 => {
                 require(barrier.sources.len() == 1, "a scan has one stream of rare events")?;
-                self.shared_scan((logic, &readers), *scan, barrier.sources[0], (*emitters, barrier.unmuted.as_ref()))?
+                self.shared_scan((logic, &readers), (*scan, *emitters), barrier)?
             }
+            _ if !barrier.gathering.is_empty() => return Err("a barrier gathers the results of only one scan".into()),
             _ if barrier.unmuted.is_some() => return Err("a tick cannot mute only some events".into()),
             _ => self.shared_tick(logic, &readers, barrier)?,
         };
@@ -58,10 +59,10 @@ impl Placing<'_> {
     fn shared_scan(
         &self,
         (logic, readers): (&View<'_>, &[Vec<OperatorId>]),
-        scan: OperatorId,
-        events: OperatorId,
-        emitters: (Emitters, Option<&Closure>),
+        (scan, emitters): (OperatorId, Emitters),
+        barrier: &Barrier,
     ) -> Result<BTreeSet<OperatorId>, String> {
+        let events = barrier.sources[0];
         let Op::Scan { init, step } = self.op(scan) else {
             return Err("a barrier holds neither a scan nor a tick".into());
         };
@@ -87,9 +88,10 @@ impl Placing<'_> {
         require(covered.iter().all(|id| *self.distribution(*id) == Distribution::Any), "its distribution is unknown")?;
 
         self.keys.over(&self.stream(order).element);
-        let mut refusal = None;
-        for sharing in self.keys.reader().sharings(init.text(), step.text()) {
-            match self.divides(&sharing, &frequent, events, emitters) {
+        let (mut refusal, forms) = (None, Vec::from_iter(frequent.iter().flat_map(|id| self.forms(*id))));
+        for sharing in self.keys.reader().sharings_for(init.text(), step.text(), &forms) {
+            match self.emits_once(&sharing, (scan, emitters), barrier).and_then(|()| self.divides(&sharing, &frequent))
+            {
                 Ok(()) => return Ok(covered),
                 Err(reason) => refusal = refusal.or(Some(reason)),
             }
@@ -97,16 +99,28 @@ impl Placing<'_> {
         Err(refusal.unwrap_or_else(|| "its state cannot be shared".into()))
     }
 
-    /// Checks that the `frequent` operands and the rare `events` of a scan fit one division of its state.
-    fn divides(
+    fn forms(&self, stream: OperatorId) -> Vec<Value> {
+        self.keys.subset.forms(self.view.program, self.view.streams, stream)
+    }
+
+    /// Checks that the rare events of a scan fit one division of its state, and that each of their results is emitted once, and whole.
+    fn emits_once(
         &self,
         sharing: &Sharing<'_>,
-        frequent: &[OperatorId],
-        events: OperatorId,
-        (emitters, unmuted): (Emitters, Option<&Closure>),
+        (scan, emitters): (OperatorId, Emitters),
+        barrier: &Barrier,
     ) -> Result<(), String> {
-        let made = |id: OperatorId| self.keys.subset.forms(self.view.program, self.view.streams, id);
-        sharing.emits(&made(events)).ok_or("a rare event may depend on the entries of one partition")?;
+        let (events, unmuted) = (self.forms(barrier.sources[0]), barrier.unmuted.as_ref());
+        sharing.emits(&events).ok_or("a rare event may depend on the entries of one partition")?;
+        if let Some(gathering) = sharing.gathering(&events) {
+            let (subset, at) = (self.keys.subset, self.stream(scan).at);
+            let result = subset.qualified(&self.stream(scan).element);
+            let expected = gathering.operators(&result, at, self.view.program.parts(at));
+            let meaning = |it: &Operator| (it.op.clone(), it.inputs.clone(), it.annotation.clone());
+            let is_merged =
+                subset.can_gather() && expected.iter().map(meaning).eq(barrier.gathering.iter().map(meaning));
+            return require(is_merged, "the partial results of a rare event are not merged for each version");
+        }
         let is_total = |filter: &Closure| {
             self.keys.reader().total_with_overflow_checks(filter.text(), Passed::ByReference).is_ok()
         };
@@ -114,14 +128,19 @@ impl Placing<'_> {
             Some(filter) => self.keys.borrowed(filter.text(), event),
             None => Value::boolean(emitters == Emitters::All),
         };
-        let fits =
-            emitters != Emitters::First && unmuted.is_none_or(is_total) && sharing.emits_once(&made(events), all_emit);
-        require(fits, "a result of a rare event would be lost, or emitted by every partition")?;
+        let fits = matches!(emitters, Emitters::All | Emitters::FirstForEvents)
+            && unmuted.is_none_or(is_total)
+            && sharing.emits_once(&events, all_emit);
+        require(fits, "a result of a rare event would be lost, or emitted by every partition")
+    }
+
+    /// Checks that the `frequent` operands of a scan fit one division of its state.
+    fn divides(&self, sharing: &Sharing<'_>, frequent: &[OperatorId]) -> Result<(), String> {
         for operand in frequent {
             self.scattered(*operand)?;
-            let is_keyed = made(*operand).iter().all(|event| sharing.is_keyed(event));
+            let is_keyed = self.forms(*operand).iter().all(|event| sharing.is_keyed(event));
             require(is_keyed, "a frequent event may change the shared state, or read the entries of other keys")?;
-            if sharing.accesses.iter().next().is_some() {
+            if !sharing.copies_all_tables() {
                 self.keys.same(self.hash(*operand)?, self.hash(frequent[0])?)?;
                 let separated =
                     sharing.accesses.are_separated_by(&self.keys.of(self.hash(*operand)?, &Value::Element)?);

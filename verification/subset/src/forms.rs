@@ -2,6 +2,7 @@
 
 use crate::{Passed, Reader, Subset, Value};
 use std::collections::BTreeSet;
+use suki_ir::barrier::{Gathered, is_announcement};
 use suki_ir::{Kind, LocationKind, Op, OperatorId, Program, Shape, Stream};
 
 /// The change of an element on its way to a `scan`. A cluster may make an event before a channel pairs it with the sender's ID.
@@ -58,13 +59,36 @@ impl Subset {
                     open.extend(inputs(if tag == Tag::Dropped { Tag::Same } else { Tag::Added }))
                 }
                 Op::Filter(_) | Op::Unordered | Op::Union | Op::ArrivalOrder => open.extend(inputs(tag)),
-                Op::Barrier(step) if step.passes_elements() => open.extend(inputs(tag).take(1)),
+                Op::Barrier(step) if step.passes_elements() => {
+                    open.push((Gathered::before(plan, id).map_or(operator.inputs[0], Gathered::scan), tag))
+                }
                 op if op.kind() == Kind::Move => open.extend(inputs(tag)),
                 // Any variant.
                 _ => found.push(Value::Element),
             }
         }
         found
+    }
+
+    /// Lists the operands of the nested unions that only yield `stream`, each with its [`forms`](Self::forms).
+    pub fn operands(&self, plan: &Program, streams: &[Stream], stream: OperatorId) -> Vec<(OperatorId, Vec<Value>)> {
+        let (readers, mut open, mut found) = (plan.consumers(), vec![stream], Vec::new());
+        while let Some(id) = open.pop() {
+            match plan.operator(id).op == Op::Union && readers[id.index()].len() == 1 {
+                true => open.extend(plan.operator(id).inputs.iter().rev()),
+                false => found.push((id, self.forms(plan, streams, id))),
+            }
+        }
+        found
+    }
+
+    /// Returns the forms of the frequent and of the rare elements of a `scan` that `plan` runs behind a barrier.
+    pub fn planned_events(&self, plan: &Program, streams: &[Stream], scan: OperatorId) -> [Vec<Value>; 2] {
+        let (order, mut events) = (plan.operator(scan).inputs[0], [Vec::new(), Vec::new()]);
+        for (id, forms) in plan.operator(order).inputs.iter().flat_map(|union| self.operands(plan, streams, *union)) {
+            events[usize::from(is_announcement(plan, id))].extend(forms);
+        }
+        events
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! **Scope**: the lowering of `syn` trees to a small core (`lower`), name resolution (`names`, `items`), and a typed symbolic
 //! evaluator (`eval`). It answers six questions about a closure: which function of the element it computes, which table entries
-//! it accesses, which state partitions can share (`sharing`), whether it can panic, whether it emits several elements, and whether its partial results can be merged (`merge`).
+//! it accesses, which state partitions can share (`sharing`, `gather`), whether it can panic, whether it emits several elements, and whether its partial results can be merged (`merge`).
 //! `book/src/closures.md` is the specification.
 //! **Out of scope**: plans, rules and heuristics. The certificate checker trusts this crate, and the optimizer consults it before
 //! it offers a key, so that both agree.
@@ -26,10 +26,12 @@ mod changes;
 mod eval;
 mod exclusion;
 mod forms;
+mod gather;
 mod items;
 pub mod limits;
 mod lower;
 mod merge;
+mod monoid;
 mod names;
 mod outputs;
 mod sharing;
@@ -40,9 +42,11 @@ mod types;
 mod unknown;
 mod value;
 
+pub use gather::Gathering;
 pub use lower::has_plain_names;
 pub use merge::{Combine, FieldPath, field_access};
-pub use sharing::{Emits, Sharing};
+pub use monoid::Monoid;
+pub use sharing::{Accumulator, Emits, Sharing};
 pub use split::Accesses;
 pub use types::{Container, Type};
 pub use unknown::Unknown;

@@ -1,10 +1,13 @@
-//! Partial partitioning of a `scan`: some tables of its state are partitioned, and every partition has a copy of the rest.
+//! Partial partitioning of a `scan`: some tables of its state are partitioned, each partition has a partial value of some numbers, the
+//! *accumulators*, and every partition has a copy of the rest.
 //!
-//! The step is evaluated once for each variant of its event. A *keyed* variant only reads the shared state, and accesses single
-//! entries of the partitioned tables. A *global* variant may change the shared state, and uses those tables only in *sweeps*, which
-//! treat each entry by itself. So every partition can apply it to its own entries, and all reach the same shared state.
+//! The step is summarized for each variant of its event. A *keyed* variant only reads the shared state, accesses single entries of the
+//! partitioned tables, and updates accumulators without reading them. A *global* variant may change the shared state, and uses those
+//! tables only in *sweeps*, which treat each entry by itself. So every partition can apply it to its own entries, and all reach the
+//! same shared state. It may also reset accumulators, and emit them and aggregates of the tables, which the barrier then gathers.
 
-use crate::eval::{Access, Evaluator, Part, Typed};
+use crate::eval::{Access, Applied, Evaluator, Part, Typed, Updates};
+use crate::gather::{Gathering, Merge};
 use crate::items::Items;
 use crate::limits::{SHARING_CASES_MAX, SHARING_TABLES_MAX};
 use crate::split::Accesses;
@@ -12,7 +15,7 @@ use crate::syntax::Function;
 use crate::types::{Container, Type};
 use crate::unknown::{self, Unknown};
 use crate::value::{NONE, SOME, Value};
-use crate::{Passed, Reader};
+use crate::{Monoid, Passed, Reader};
 
 /// The places at which a global event emits elements.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -23,6 +26,19 @@ pub struct Emits {
     pub per_entry: bool,
 }
 
+/// A number of the state whose value in the source is the merge of its values at all partitions.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Accumulator {
+    /// The fields that lead to it from the state, joined by dots.
+    pub field: String,
+    /// The merge.
+    pub monoid: Monoid,
+    /// An integer type, or `bool`.
+    pub ty: Type,
+}
+
+/// The summary of one variant.
 #[derive(Debug)]
 struct Variant {
     name: String,
@@ -31,9 +47,34 @@ struct Variant {
     is_keyed: bool,
     /// Set if the variant is global. One that only reads the shared state is both.
     emits: Option<Emits>,
+    /// The partial values in its results, if it is global.
+    merges: Vec<Merge>,
 }
 
-/// The division of a state into partitioned tables and shared state.
+/// The evaluations of one variant as a keyed and as a global event.
+struct Readings {
+    keyed: Result<(), Unknown>,
+    /// The accesses and updates of the keyed reading, up to its error.
+    accesses: Vec<Access>,
+    updates: Updates,
+    global: Result<Applied, Unknown>,
+}
+
+impl Readings {
+    /// Returns the expression that makes the variant neither keyed nor global. A `frequent` one is blamed for not being keyed.
+    fn blame(&self, is_frequent: bool) -> Option<Unknown> {
+        let (Err(why), Err(as_global)) = (&self.keyed, &self.global) else { return None };
+        // A variant that accesses single entries is meant to be frequent, unless it fails in a sweep.
+        let is_meant = !self.accesses.is_empty() && !as_global.is_within_sweep() && !as_global.is_about_partial();
+        // One that reads a sum and adds to it, as for the next ID, is neither.
+        let reads_sum =
+            unknown::REPEATED_UPDATE.explains(as_global) && as_global.expression.starts_with(&why.expression);
+        let is_keyed = is_frequent || is_meant || reads_sum || unknown::NO_COMMON_KEY.explains(why);
+        Some(if is_keyed { why } else { as_global }.clone())
+    }
+}
+
+/// The division of a state into partitioned tables, accumulators and shared state.
 #[derive(Debug)]
 pub struct Sharing<'a> {
     /// The accesses of the keyed variants. There are none if the whole state is shared.
@@ -41,13 +82,54 @@ pub struct Sharing<'a> {
     /// The component of the element that is the event, unless the element itself is.
     component: Option<usize>,
     variants: Vec<Variant>,
+    accumulators: Vec<Accumulator>,
+    may_overflow: bool,
+}
+
+/// Returns whether `element` may be of the variant `name`. Its event is a `component`, unless the element itself is.
+fn may_be(component: Option<usize>, element: &Value, name: &str) -> bool {
+    let event = component.map_or_else(|| element.clone(), |at| element.field(&at.to_string()));
+    event.is(name).as_boolean() != Some(false)
 }
 
 impl Sharing<'_> {
     /// Lists the variants that an element may have. It is given as a function of some other element.
     fn possible<'s>(&'s self, element: &Value) -> impl Iterator<Item = &'s Variant> + use<'s> {
-        let event = self.component.map_or_else(|| element.clone(), |at| element.field(&at.to_string()));
-        self.variants.iter().filter(move |variant| event.is(&variant.name).as_boolean() != Some(false))
+        let (component, element) = (self.component, element.clone());
+        self.variants.iter().filter(move |variant| may_be(component, &element, &variant.name))
+    }
+
+    /// Lists the numbers of which each partition has a partial value.
+    pub fn accumulators(&self) -> &[Accumulator] {
+        &self.accumulators
+    }
+
+    /// Returns whether a partial sum may overflow although the sum of the source does not. That is harmless unless overflow checks are on.
+    pub fn may_overflow(&self) -> bool {
+        self.may_overflow
+    }
+
+    /// Returns whether each partition has a copy of all tables.
+    pub fn copies_all_tables(&self) -> bool {
+        self.accesses.iter().next().is_none()
+    }
+
+    /// Returns whether all `frequent` elements are certainly of keyed variants, and all `rare` ones of global variants.
+    pub fn fits(&self, frequent: &[Value], rare: &[Value]) -> bool {
+        frequent.iter().all(|element| self.is_keyed(element)) && self.emits(rare).is_some()
+    }
+
+    /// Returns how a barrier gathers the results of the `rare` elements. That is `None` if they have no partial values, or if a
+    /// variant is not global, or emits both inside and outside sweeps.
+    pub fn gathering(&self, rare: &[Value]) -> Option<Gathering> {
+        let mut variants = Vec::new();
+        for variant in self.variants.iter().filter(|it| rare.iter().any(|form| may_be(self.component, form, &it.name)))
+        {
+            let emits = variant.emits.filter(|emits| !(emits.once && emits.per_entry))?;
+            variants.extend(emits.once.then(|| (variant.name.clone(), variant.merges.clone())));
+        }
+        let event = self.component.map_or("&x".into(), |at| format!("&x.{at}"));
+        variants.iter().any(|(_, merges)| !merges.is_empty()).then_some(Gathering { event, variants })
     }
 
     /// Returns whether `element` is certainly of a keyed variant.
@@ -63,11 +145,12 @@ impl Sharing<'_> {
         })
     }
 
-    /// Returns whether all `elements` are of global variants, and have each result exactly once. `all_emit` returns the condition
-    /// under which every partition emits its results for an element. Otherwise only the first one does.
+    /// Returns whether all `elements` are of global variants, and have each result exactly once without a [`Gathering`]. `all_emit`
+    /// returns the condition under which every partition emits its results for an element. Otherwise only the first one does.
     pub fn emits_once(&self, elements: &[Value], all_emit: impl Fn(&Value) -> Value) -> bool {
         elements.iter().flat_map(|element| self.possible(element)).all(|variant| {
-            let known = variant.emits.zip(all_emit(&variant.element).as_boolean());
+            let known =
+                variant.emits.filter(|_| variant.merges.is_empty()).zip(all_emit(&variant.element).as_boolean());
             known.is_some_and(|(emits, all_emit)| if all_emit { !emits.once } else { !emits.per_entry })
         })
     }
@@ -90,25 +173,51 @@ impl<'a> Reader<'a> {
     /// Lists the ways to divide the state of a `scan` so that each variant is keyed or global, and not all are of one kind. Those
     /// with more partitioned tables come first.
     pub fn sharings<'t>(&self, init: &str, step: &'t str) -> impl Iterator<Item = Sharing<'a>> + use<'a, 't> {
+        self.sharings_for(init, step, &[])
+    }
+
+    /// Lists the [`sharings`](Self::sharings) in which the variants of the `frequent` elements are keyed, if that only takes more
+    /// accumulators. Otherwise a variant that can be global gets none.
+    pub fn sharings_for<'t>(
+        &self,
+        init: &str,
+        step: &'t str,
+        frequent: &[Value],
+    ) -> impl Iterator<Item = Sharing<'a>> + use<'a, 't> {
         let found = events(&self.subset.items, &self.element).and_then(|events| {
             let state = self.subset.state(init, step).ok()?;
-            (state.tables().len() <= SHARING_TABLES_MAX).then(|| (self.clone(), events, state))
+            (state.tables().len() <= SHARING_TABLES_MAX).then(|| (self.clone(), events, state, frequent.to_vec()))
         });
-        found.into_iter().flat_map(move |(reader, (component, events), mut state)| {
+        found.into_iter().flat_map(move |(reader, events, state, frequent)| {
             let tables = state.tables();
             let mut choices: Vec<u32> = (0..1 << tables.len()).collect();
             choices.sort_by_key(|chosen| chosen.count_zeros());
             choices.into_iter().filter_map(move |chosen| {
                 let partitioned = (0..tables.len()).filter(|at| chosen >> at & 1 == 1).map(|at| tables[at].as_str());
-                let partitioned: Vec<&str> = partitioned.collect();
+                let (partitioned, mut state) = (Vec::from_iter(partitioned), state.clone());
                 state.share_all_but(&partitioned);
-                let (accesses, variants) =
-                    reader.subset.with(step, |step| Ok(reader.classify(step, &state, &events))).ok()??;
-                let is_used = |table: &&str| accesses.iter().any(|(accessed, ..)| accessed == *table);
-                let has_both = variants.iter().any(|it| it.is_keyed) && variants.iter().any(|it| !it.is_keyed);
-                (has_both && partitioned.iter().all(is_used)).then_some(Sharing { accesses, component, variants })
+                let readings = reader.subset.with(step, |step| reader.summarize(step, &mut state, &events, &frequent));
+                let sharing = reader.classify(readings.ok()?, &state, &events)?;
+                let is_used = |table: &&str| sharing.accesses.iter().any(|(accessed, ..)| accessed == *table);
+                let has_both = [true, false].iter().all(|kind| sharing.variants.iter().any(|it| it.is_keyed == *kind));
+                (has_both && partitioned.iter().all(is_used)).then_some(sharing)
             })
         })
+    }
+
+    /// Lists an element of each variant that would be keyed in a state without partitioned tables, if it had accumulators.
+    pub fn accumulating_variants(&self, init: &str, step: &str) -> Vec<Value> {
+        let (Some((_, events)), Ok(mut state)) =
+            (events(&self.subset.items, &self.element), self.subset.state(init, step))
+        else {
+            return Vec::new();
+        };
+        state.share_all_but(&[]);
+        let accumulates = |event: &Value| {
+            let readings = self.subset.with(step, |step| Ok(self.readings(step, &state, event)));
+            readings.is_ok_and(|it| it.keyed.is_ok() && !it.updates.demands.is_empty())
+        };
+        events.into_iter().map(|(_, event)| event).filter(accumulates).collect()
     }
 
     /// Returns why a `scan` over events has no [`sharing`](Self::sharing): the expression that makes a variant neither keyed nor
@@ -120,57 +229,78 @@ impl<'a> Reader<'a> {
     /// Returns the reason of [`why_not_shared`](Self::why_not_shared), given the forms of some `frequent` elements. Their variants are
     /// blamed for not being keyed.
     pub fn why_not_shared_by(&self, init: &str, step: &str, frequent: &[Value]) -> Option<Unknown> {
-        let items = &self.subset.items;
-        let ((component, events), mut state) = (events(items, &self.element)?, self.subset.state(init, step).ok()?);
-        let event_of = |form: &Value| component.map_or_else(|| form.clone(), |at| form.field(&at.to_string()));
-        let is_frequent = |name: &str| frequent.iter().any(|form| event_of(form).is(name).as_boolean() == Some(true));
-        let tables = state.tables();
+        let (events, mut state) = (events(&self.subset.items, &self.element)?, self.subset.state(init, step).ok()?);
+        let is_certain = |form: &&Value| events.1.iter().filter(|(name, _)| may_be(events.0, form, name)).count() == 1;
+        let (frequent, tables) = (Vec::from_iter(frequent.iter().filter(is_certain).cloned()), state.tables());
         state.share_all_but(&tables.iter().map(String::as_str).collect::<Vec<_>>());
-        let first = |step: &Function| {
-            let ty = self.argument(&Value::Element, Passed::ByValue, step.parameters.get(1)).ty;
-            events.iter().try_for_each(|(name, event)| {
-                let (event, mut keyed) = (Typed { value: event.clone(), ty: ty.clone() }, Evaluator::new(items));
-                let as_keyed = keyed.step(step, &state, event.clone());
-                match (as_keyed, Evaluator::new(items).global_step(step, &state, event), keyed.accesses.last()) {
-                    (_, Ok(_), _) => Ok(()),
-                    (Ok(()), ..) if has_key(items, &keyed.accesses) => Ok(()),
-                    (Ok(()), _, Some(access)) => Err(unknown::NO_COMMON_KEY.at(&access.text)),
-                    (Err(why), ..) if is_frequent(name) => Err(why),
-                    // A variant that accesses single entries is meant to be frequent, unless it fails in a sweep.
-                    (Err(why), Err(as_global), Some(_)) if !as_global.is_within_sweep() => Err(why),
-                    (_, Err(why), _) => Err(why),
-                }
-            })
-        };
-        self.subset.with(step, first).err()
+        self.subset.with(step, |step| self.summarize(step, &mut state, &events, &frequent)).err()
     }
 
-    fn classify(
+    fn readings(&self, step: &Function, state: &Part, event: &Value) -> Readings {
+        let items = &self.subset.items;
+        let ty = self.argument(&Value::Element, Passed::ByValue, step.parameters.get(1)).ty;
+        let (event, mut evaluator) = (Typed { value: event.clone(), ty }, Evaluator::new(items).accumulating());
+        let keyed = evaluator.step(step, state, event.clone()).and_then(|()| match evaluator.accesses.last() {
+            Some(last) if !has_key(items, &evaluator.accesses) => Err(unknown::NO_COMMON_KEY.at(&last.text)),
+            _ => Ok(()),
+        });
+        let global = Evaluator::new(items).global_step(step, state, event);
+        Readings { keyed, accesses: evaluator.accesses, updates: evaluator.updates.unwrap_or_default(), global }
+    }
+
+    /// Evaluates each variant, and makes accumulators of the numbers that it demands, until none demands more.
+    fn summarize(
         &self,
         step: &Function,
-        state: &Part,
-        events: &[(String, Value)],
-    ) -> Option<(Accesses<'a>, Vec<Variant>)> {
-        let items = &self.subset.items;
-        let (mut all, mut links, mut variants) = (Vec::new(), Vec::new(), Vec::new());
-        let ty = self.argument(&Value::Element, Passed::ByValue, step.parameters.get(1)).ty;
-        for (name, event) in events {
-            let event = Typed { value: event.clone(), ty: ty.clone() };
-            let mut evaluator = Evaluator::new(items);
-            let is_keyed = evaluator.step(step, state, event.clone()).is_ok() && has_key(items, &evaluator.accesses);
-            if is_keyed {
-                all.append(&mut evaluator.accesses);
+        state: &mut Part,
+        (component, events): &Events,
+        frequent: &[Value],
+    ) -> Result<Vec<Readings>, Unknown> {
+        let (mut all, mut blamed) = (Vec::new(), None);
+        while let Some((name, event)) = events.get(all.len()) {
+            let own = self.readings(step, state, event);
+            let is_frequent = frequent.iter().any(|form| may_be(*component, form, name));
+            match own.blame(is_frequent) {
+                // A number that is added to a partial value may still become an accumulator.
+                Some(why) if unknown::PARTIAL_USE.explains(&why) => blamed = blamed.or(Some(why)),
+                why => why.map_or(Ok(()), Err)?,
             }
-            // The links of a keyed variant must not restrict the key.
-            let global = Evaluator::new(items).global_step(step, state, event.clone()).ok();
-            let (emits, own) = global.filter(|(_, links)| !is_keyed || links.is_empty()).unzip();
-            links.extend(own.into_iter().flatten());
-            if !is_keyed && emits.is_none() {
-                return None;
+            let demands = match &own.global {
+                Ok(global) if own.keyed.is_err() || !is_frequent => &global.updates.demands,
+                _ => &own.updates.demands,
+            };
+            if let Some((.., why)) = demands.iter().find(|(field, monoid, _)| !state.accumulate(field, *monoid)) {
+                return Err(why.clone());
             }
-            variants.push(Variant { name: name.clone(), element: event.value, is_keyed, emits });
+            if demands.is_empty() { all.push(own) } else { (all, blamed) = (Vec::new(), None) }
         }
-        Some((Accesses::with_links(items, all, links).ok()?, variants))
+        blamed.map_or(Ok(all), Err)
+    }
+
+    fn classify(&self, readings: Vec<Readings>, state: &Part, (component, events): &Events) -> Option<Sharing<'a>> {
+        let (mut all, mut links, mut variants, mut may_overflow) = (Vec::new(), Vec::new(), Vec::new(), false);
+        for ((name, event), Readings { keyed, mut accesses, updates, global }) in events.iter().zip(readings) {
+            let is_keyed = keyed.is_ok() && updates.demands.is_empty();
+            if is_keyed {
+                all.append(&mut accesses);
+                may_overflow |= updates.may_overflow;
+            }
+            let mut variant =
+                Variant { name: name.clone(), element: event.clone(), is_keyed, emits: None, merges: Vec::new() };
+            // The links of a keyed variant must not restrict the key.
+            match global.ok().filter(|it| it.updates.demands.is_empty() && (!is_keyed || it.links.is_empty())) {
+                Some(mut global) => {
+                    links.append(&mut global.links);
+                    may_overflow |= global.updates.may_overflow;
+                    (variant.emits, variant.merges) = (Some(global.emits), global.merges);
+                }
+                None if is_keyed => {}
+                None => return None,
+            }
+            variants.push(variant);
+        }
+        let accesses = Accesses::with_links(&self.subset.items, all, links).ok()?;
+        Some(Sharing { accesses, component: *component, variants, accumulators: state.accumulators(), may_overflow })
     }
 }
 

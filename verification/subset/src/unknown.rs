@@ -16,7 +16,15 @@ pub struct Unknown {
 impl Unknown {
     /// Returns whether the reason is a condition that only rare events have.
     pub fn is_about_sweep(&self) -> bool {
-        self.is_within_sweep() || [NO_SWEEP, OTHER_ENTRY, OUTPUT_USE].iter().any(|cause| cause.explains(self))
+        let causes = [NO_SWEEP, OTHER_ENTRY, OUTPUT_USE];
+        self.is_within_sweep() || self.is_about_partial() || causes.iter().any(|cause| cause.explains(self))
+    }
+
+    /// Returns whether the reason concerns a value that a rare event computes from all partitions.
+    pub(crate) fn is_about_partial(&self) -> bool {
+        [PARTIAL_USE, MIXED_MERGES, MIXED_UPDATES, REPEATED_UPDATE, INEXACT_FOLD]
+            .iter()
+            .any(|cause| cause.explains(self))
     }
 
     /// Returns whether the expression is in a sweep, or uses the result of one.
@@ -100,7 +108,7 @@ pub(crate) const NO_COMMON_KEY: Cause = Cause(
 );
 pub(crate) const NO_SWEEP: Cause = Cause(
     "uses a partitioned table neither through one entry nor in a sweep",
-    "in a rare event, use `retain`, `clear` or a `for` loop over all entries, and collect their items only into a `Vec`",
+    "in a rare event, use `retain`, `clear`, `len`, `sum`, `max` or a `for` loop over all entries, and collect their items only into a `Vec`",
 );
 pub(crate) const OTHER_ENTRY: Cause = Cause(
     "may access another entry than the one that a sweep is at",
@@ -121,3 +129,23 @@ pub(crate) const SELECTION_USE: Cause = Cause(
 );
 pub(crate) const OUTPUT_USE: Cause =
     Cause("uses the output list of a rare event other than to append to it", "use only `push` and `extend`");
+pub(crate) const PARTIAL_USE: Cause = Cause(
+    "is computed from all partitions, but is used other than as a field of a result",
+    "emit sums, counts, minima and maxima as they are, and compute the rest from them in a later `map`",
+);
+pub(crate) const MIXED_MERGES: Cause = Cause(
+    "emits results of one rare event that have different aggregates in the same field",
+    "emit one result with a field for each aggregate, or use different variants of an enum",
+);
+pub(crate) const MIXED_UPDATES: Cause = Cause(
+    "is changed by different operations, so the values of the partitions cannot be merged",
+    "use a field of its own for each sum, minimum and maximum",
+);
+pub(crate) const REPEATED_UPDATE: Cause = Cause(
+    "would add to a sum once at each partition",
+    "start and reset a sum with `0`, and count rare events in a field of their own",
+);
+pub(crate) const INEXACT_FOLD: Cause = Cause(
+    "folds items whose type is not known, or whose partial results cannot be merged exactly",
+    "add integers and state their type, as in `sum::<u64>()`; compare integers, strings or tuples of them",
+);

@@ -1,5 +1,6 @@
 //! Calls of closures, of the program's functions, of constructors, and of the listed functions of the standard library.
 
+use super::partial::has_partial;
 use super::{Evaluated, Evaluator, Failures, Operand, Typed};
 use crate::limits::CALLS_MAX;
 use crate::names::Resolved;
@@ -63,7 +64,9 @@ impl<'a> Evaluator<'a> {
         let changes = self.changes.replace(closure.changes.clone());
         let result = self.scoped(|this| {
             for (parameter, argument) in closure.parameters.iter().zip(arguments) {
+                let outer = this.scope.len();
                 this.bind(parameter, argument)?;
+                this.spend_on_variables(parameter, outer);
             }
             let last = this.value_as(&closure.body, &closure.result)?;
             std::mem::take(&mut this.exits).into_iter().try_fold(last, |later, (condition, early)| {
@@ -105,7 +108,8 @@ impl<'a> Evaluator<'a> {
             (Ok(result), Some(values), Ok(function)) if is_total && !function.is_generic => {
                 Ok(opaque(path, function, values, result))
             }
-            (Err(unknown), Some(_), function) => {
+            // The function has spent the partial values among its arguments, and may have used them in any way.
+            (Err(unknown), Some(values), function) if !values.iter().any(|it| has_partial(&it.value)) => {
                 self.failures.partial.get_or_insert_with(|| unknown.clone());
                 let ty = function.map_or(Type::Other, |function| function.result.clone());
                 Ok(Typed { value: unknown.into(), ty })

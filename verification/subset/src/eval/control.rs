@@ -41,7 +41,12 @@ impl Evaluator<'_> {
             return Ok(false);
         }
         let (outer, is_state) = (self.scope.len(), matches!(operand, Operand::State(_)));
+        let start = self.global.as_ref().and_then(|_| operand.value());
         let matches = self.bind(pattern, operand)?.as_boolean().filter(|_| !is_state);
+        if otherwise.is_none() {
+            self.spend_on_variables(pattern, outer);
+            self.declare_counter(pattern, start);
+        }
         if let Some(otherwise) = otherwise.as_ref().filter(|_| matches != Some(true)) {
             let bound = self.scope.split_off(outer);
             self.value(otherwise)?;

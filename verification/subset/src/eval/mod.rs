@@ -13,11 +13,13 @@ mod control;
 mod library;
 mod method;
 mod operator;
+mod partial;
 mod pattern;
 mod selection;
 mod shared;
 mod state;
 mod sweep;
+mod update;
 
 use crate::items::Items;
 use crate::limits::{DEPTH_MAX, FUEL, VALUE_MAX};
@@ -27,8 +29,10 @@ use crate::types::{Container, Type};
 use crate::unknown::{self, Cause, Unknown};
 use crate::value::{NONE, Value};
 pub(crate) use call::{EMPTY, REPEATED};
+pub(crate) use shared::Applied;
 use state::Place;
 pub(crate) use state::{Access, Part};
+pub(crate) use update::Updates;
 
 type Evaluated<T = Typed> = Result<T, Unknown>;
 
@@ -80,6 +84,8 @@ pub(crate) struct Evaluator<'a> {
     depth: u32,
     pub failures: Failures,
     pub accesses: Vec<Access>,
+    /// Set if the step may update accumulators.
+    pub updates: Option<Updates>,
     /// Set while an event is evaluated that every partition applies.
     global: Option<shared::Global>,
     /// The number of expressions so far that may leave a loop by a label, and of those that may leave the innermost one.
@@ -104,6 +110,7 @@ impl<'a> Evaluator<'a> {
             depth: 0,
             failures,
             accesses,
+            updates: None,
             global: None,
             jumps: 0,
             breaks: 0,
@@ -195,15 +202,18 @@ impl<'a> Evaluator<'a> {
         self.bounded(|this| match this.place(expr)? {
             Some(place) if place.is_shared() => this.shared_value(place, expr),
             Some(place) if place.is_selection() && this.is_tail(expr) => this.tail(expr, hint),
+            Some(place) if this.may_write_shared() && !place.is_borrowed() && place.is_partial() => {
+                this.read_partial(place, expr)
+            }
             Some(place) => place.copied(expr),
-            None if this.sweep_or_output(expr)? => Ok(Typed::UNIT),
+            None if this.update(expr)? || this.sweep_or_output(expr)? => Ok(Typed::UNIT),
             None if this.is_tail(expr) => this.tail(expr, hint),
             None => {
-                let result = this.compute(expr, hint)?;
+                let result = this.aggregate(expr, hint)?.map_or_else(|| this.compute(expr, hint), Ok)?;
                 if this.items.has_drop(&result.ty) {
                     this.may_fail(unknown::DROPS, expr);
                 }
-                Ok(result)
+                Ok(this.propagate_partial(result, expr))
             }
         })
     }
@@ -222,11 +232,12 @@ impl<'a> Evaluator<'a> {
             Expr::Literal(text, ty) => Ok(Typed { value: Value::operation(text, ty, Vec::new()), ty: ty.clone() }),
             Expr::Path(path) => match self.local(expr) {
                 Some(local) => self.escape(&local.function, expr),
-                None => Ok(self.path(path, expr)),
+                None => self.read_variable(self.path(path, expr), expr),
             },
             Expr::Field(base, name) => {
                 let base = self.outside_state(base)?;
                 let ty = self.items.field(&base.ty, None, name);
+                self.spend_other_fields(&base.value, name);
                 Ok(Typed { value: base.value.field(name), ty })
             }
             Expr::Tuple(items) => {
@@ -272,9 +283,8 @@ impl<'a> Evaluator<'a> {
                 })
             }
             Expr::Macro(_, words) => {
-                if words.iter().any(|word| {
-                    matches!(self.variable(&vec![word.clone()]), Some(Operand::State(_) | Operand::Closure(_)))
-                }) {
+                let is_tracked = |operand: &Operand| operand.value().is_none_or(|it| partial::has_partial(&it.value));
+                if words.iter().any(|word| self.variable(&vec![word.clone()]).is_some_and(is_tracked)) {
                     return Err(unknown::MACRO.at(expr));
                 }
                 let result = self.unlisted(unknown::MACRO, expr);
@@ -312,7 +322,7 @@ impl<'a> Evaluator<'a> {
     }
 
     /// Evaluates a variable, a constant or a constructor without fields.
-    fn path(&mut self, path: &Path, at: &Expr) -> Typed {
+    fn path(&self, path: &Path, at: &Expr) -> Typed {
         match self.variable(path) {
             Some(Operand::Value(value)) => value.clone(),
             _ => self.constant(path).unwrap_or_else(|| Typed::unknown(unknown::UNLISTED, at, Type::Other)),

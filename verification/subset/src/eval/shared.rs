@@ -1,8 +1,10 @@
 //! The shared parts of a state. See [`crate::sharing`].
 
+use super::partial::Partials;
 use super::selection::{Returned, Selection};
 use super::state::{OUTPUT, Place};
-use super::{Evaluated, Evaluator, Operand, Part, Typed};
+use super::{Evaluated, Evaluator, Operand, Part, Typed, Updates};
+use crate::gather::Merge;
 use crate::items::is_listed;
 use crate::sharing::Emits;
 use crate::split::Link;
@@ -38,31 +40,51 @@ pub(super) struct Global {
     pub returned: Returned,
     /// The tables that have been swept in a stable order, each with the symbol for the key of its entry.
     pub swept: Vec<(String, Value)>,
+    /// Whether each `mut` variable that starts as a constant outside a sweep is a counter.
+    pub has_counters: bool,
+    /// Whether the items of the next pass go to an aggregate.
+    pub is_folding: bool,
+    pub partials: Partials,
+}
+
+/// The effects of a global event.
+pub(crate) struct Applied {
+    pub emits: Emits,
+    pub links: Vec<Link>,
+    /// The partial values in its results.
+    pub merges: Vec<Merge>,
+    pub updates: Updates,
 }
 
 impl<'a> Evaluator<'a> {
     /// Evaluates the step of a `scan` for an event that every partition applies.
     ///
-    /// An empty list may be filled by a sweep or by the event itself, which shows only later, so both readings are tried.
-    pub(crate) fn global_step(self, step: &Function, state: &'a Part, event: Typed) -> Evaluated<(Emits, Vec<Link>)> {
-        let read = |selects_into_lists| {
-            let global = Some(Global { selects_into_lists, ..Global::default() });
-            Evaluator { global, ..Evaluator::new(self.items) }.apply_global(step, state, event.clone())
+    /// An empty list or a number may be changed by a sweep or by the event itself, which shows only later, so both readings are tried.
+    pub(crate) fn global_step(self, step: &Function, state: &'a Part, event: Typed) -> Evaluated<Applied> {
+        let read = |selects_into_lists, has_counters| {
+            let global = Some(Global { selects_into_lists, has_counters, ..Global::default() });
+            Evaluator { global, ..Evaluator::new(self.items).accumulating() }.apply_global(step, state, event.clone())
+        };
+        let either = |has_counters| read(false, has_counters).or_else(|_| read(true, has_counters));
+        let applied = match either(false) {
+            Err(why) if unknown::OUTER_VARIABLE.explains(&why) => either(true),
+            applied => applied,
         };
         // The advice for these causes suits only frequent events.
-        read(false).or_else(|_| read(true)).map_err(|why| match why {
+        applied.map_err(|why| match why {
             _ if unknown::WHOLE_TABLE.explains(&why) => unknown::NO_SWEEP.at(why.expression),
             _ if unknown::WIDE_RANGE.explains(&why) => unknown::OTHER_ENTRY.at(why.expression),
             _ => why,
         })
     }
 
-    fn apply_global(mut self, step: &Function, state: &'a Part, event: Typed) -> Evaluated<(Emits, Vec<Link>)> {
+    fn apply_global(mut self, step: &Function, state: &'a Part, event: Typed) -> Evaluated<Applied> {
         let [state, out] = [state, OUTPUT].map(|part| Operand::State(Place::behind_reference(part)));
         self.apply_closure(step, vec![state, Operand::Value(event), out])?;
-        let Global { emits, swept, .. } = self.global.unwrap_or_default();
+        let Global { emits, swept, partials, .. } = self.global.unwrap_or_default();
         let links = self.accesses.into_iter().filter(|access| !access.is_swept).map(|access| Link::of(access, &swept));
-        Ok((emits, links.collect::<Evaluated<_>>()?))
+        let links = links.collect::<Evaluated<_>>()?;
+        Ok(Applied { emits, links, merges: partials.merges()?, updates: self.updates.unwrap_or_default() })
     }
 
     /// Returns whether the shared state may be changed here: by a global event, outside its sweeps.

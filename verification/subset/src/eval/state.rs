@@ -6,6 +6,7 @@
 use super::call::EMPTY;
 use super::{Evaluated, Evaluator, Operand, Typed};
 use crate::items::{Items, is_listed};
+use crate::monoid::{Monoid, is_zero};
 use crate::names::Resolved;
 use crate::syntax::{Expr, Function, Pattern};
 use crate::types::{Container, Type};
@@ -17,14 +18,14 @@ const OF_MAPS: &str = "contains_key entry get get_key_value get_mut insert remov
 const OF_SETS: &str = "contains get insert remove replace take";
 
 /// The state, or one of its fields.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Part {
     /// The fields that lead to it from the state, joined by dots.
-    name: String,
-    ty: Type,
-    kind: Kind,
+    pub(super) name: String,
+    pub(super) ty: Type,
+    pub(super) kind: Kind,
     /// Whether every partition has a copy that global events may change.
-    is_shared: bool,
+    pub(super) is_shared: bool,
     /// The layout of the items of a list or the values of a map. Only those of a shared part are places.
     item: Option<Box<Part>>,
 }
@@ -47,12 +48,16 @@ pub(super) const UNUSABLE: &Part =
 pub(super) const SELECTION: &Part =
     &Part { name: String::new(), ty: Type::Other, kind: Kind::Selection, is_shared: false, item: None };
 
-#[derive(Debug)]
-enum Kind {
+#[derive(Clone, Debug)]
+pub(super) enum Kind {
     /// A map or set of the standard library that is empty at first.
     Table,
     /// A primitive value. It is the same in every partition as long as no step changes it.
-    Number,
+    Number {
+        starts_at_zero: bool,
+    },
+    /// A number of which each partition has a partial value.
+    Accumulator(Monoid),
     /// A struct or tuple.
     Group(Vec<(String, Part)>),
     Output,
@@ -80,7 +85,7 @@ impl Part {
             (Value::Made(made, fields), Type::Own(own)) if made == own => {
                 Kind::Group(fields.iter().map(|(name, _)| field(name.clone())).collect())
             }
-            _ if ty.is_scalar() => Kind::Number,
+            _ if ty.is_scalar() => Kind::Number { starts_at_zero: is_zero(value) },
             _ => Kind::Other,
         };
         Part { name, ty: ty.clone(), kind, is_shared: false, item: Part::item_of(items, ty, ITEM_DEPTH) }
@@ -181,6 +186,10 @@ impl<'a> Place<'a> {
         &self.part.ty
     }
 
+    pub fn part(self) -> &'a Part {
+        self.part
+    }
+
     pub fn behind_reference(part: &'a Part) -> Self {
         Place { part, references: 1 }
     }
@@ -228,13 +237,15 @@ impl<'a> Place<'a> {
         &self.part.name
     }
 
-    /// Returns whether assigning `value` leaves all partitioned tables within this place empty.
+    /// Returns whether assigning `value` at every partition leaves all partitioned tables within this place empty, and resets its
+    /// accumulators.
     pub fn is_emptied_by(&self, value: &Value) -> bool {
         match &self.part.kind {
             _ if self.is_shared() => true,
             Kind::Group(fields) => {
                 fields.iter().all(|(name, part)| Place { part, ..*self }.is_emptied_by(&value.field(name)))
             }
+            Kind::Accumulator(monoid) => monoid.allows_copies_of(value),
             _ => matches!(value, Value::Operation(name, Type::Std(..), _) if name == EMPTY),
         }
     }
@@ -254,14 +265,14 @@ impl<'a> Place<'a> {
     /// Reads the place as a value, which is allowed only for a number that is not behind a reference.
     pub fn copied(&self, at: &Expr) -> Evaluated {
         match self.part.kind {
-            Kind::Number if self.references == 0 => Ok(Typed::unknown(unknown::VARIES, at, self.part.ty.clone())),
+            Kind::Number { .. } if self.references == 0 => Ok(Typed::unknown(unknown::VARIES, at, self.ty().clone())),
             _ => Err(self.misused(at)),
         }
     }
 
     pub fn misused(&self, at: impl std::fmt::Display) -> Unknown {
         match self.part.kind {
-            Kind::Number => unknown::SHARED_NUMBER.at(at),
+            Kind::Number { .. } | Kind::Accumulator(_) => unknown::SHARED_NUMBER.at(at),
             Kind::Table | Kind::Group(_) => unknown::WHOLE_TABLE.at(at),
             Kind::Selection => unknown::SELECTION_USE.at(at),
             Kind::Output => unknown::OUTPUT_USE.at(at),

@@ -139,7 +139,9 @@ impl<'a> Evaluator<'a> {
     fn emit(&mut self, items: Option<&Expr>, argument: &Expr, at: &Expr) -> Evaluated<()> {
         let Some(pass) = items.map(|items| self.pass(items)).transpose()?.flatten() else {
             self.record_output();
-            return self.value(argument).map(drop);
+            let emitted = self.value(argument)?.value;
+            self.record_results(emitted, items.is_some(), at);
+            return Ok(());
         };
         self.sweep(at, |this| {
             this.record_output();
@@ -296,8 +298,11 @@ impl<'a> Evaluator<'a> {
 
     /// Returns an item of `table.iterator()`.
     fn entry_of(&mut self, table: Place<'a>, iterator: &str, is_owned: bool, at: &Expr) -> Typed {
-        let (key, value) =
-            (lent(table.swept_key(self.items), !is_owned), Typed::unknown(unknown::VARIES, at, Type::Other));
+        // Only aggregates need the type of the values.
+        let is_typed = self.global.as_ref().is_some_and(|global| global.is_folding || global.has_counters);
+        let ty = Some(table.ty().argument(1)).filter(|ty| is_typed && self.items.is_frozen(ty));
+        let value = Typed::unknown(unknown::VARIES, at, ty.clone().unwrap_or(Type::Other));
+        let (key, value) = (lent(table.swept_key(self.items), !is_owned), lent(value, !is_owned && ty.is_some()));
         if let Some(global) = self.global.as_mut().filter(|_| table.has_stable_order(self.items)) {
             global.swept.push((table.name().into(), key.value.clone()));
         }

@@ -1,0 +1,179 @@
+//! The migration of *accumulators*: numbers of a `scan` of which each partition has a partial value.
+//!
+//! A snapshot lists them in a section of its own, so any later plan or version can merge the partial values. If the new plan
+//! accumulates a sum too, its first partition gets the whole of it.
+
+use super::merge::with_fields;
+use super::{KeepError, Mode, Parts};
+use crate::guard::{numbers, path_text};
+use crate::untyped::Value;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+/// The path of a number in its state, the name of its merge, and its type.
+pub(super) type Accumulator = [String; 3];
+
+/// Returns the name of the section with the accumulators of a stream.
+pub(super) fn section(stream: &str) -> String {
+    format!("the accumulators of {stream}")
+}
+
+impl Parts<'_> {
+    /// Declares the numbers of which each partition has a partial value, for the next call of [`Parts::tables`].
+    ///
+    /// Each has its path, its merge (`sum`, `saturating sum`, `max`, `min`, `or` or `and`), and its type.
+    ///
+    /// # Errors
+    /// Fails if the list cannot be written.
+    pub fn accumulators(&mut self, all: &[[&str; 3]]) -> Result<(), KeepError> {
+        self.accumulators = all.iter().map(|words| words.map(String::from)).collect();
+        match (&mut self.mode, self.stream) {
+            (Mode::Save(to), Some(stream)) => to.value(&section(stream.name), &self.accumulators),
+            _ => Ok(()),
+        }
+    }
+}
+
+/// The merges of the saved accumulators.
+pub(super) struct Totals(Vec<(Accumulator, Vec<Value>)>);
+
+impl Totals {
+    pub fn new(saved: Vec<Accumulator>) -> Self {
+        Totals(saved.into_iter().map(|accumulator| (accumulator, Vec::new())).collect())
+    }
+
+    /// Returns whether the number at `path` was an accumulator.
+    pub fn has(&self, path: &str) -> bool {
+        self.0.iter().any(|([field, ..], _)| field == path)
+    }
+
+    /// Adds the partial values in the state of one old partition.
+    pub fn add<T: Serialize>(&mut self, saved: &T) {
+        for (path, number) in if self.0.is_empty() { Vec::new() } else { numbers(saved) } {
+            let own = self.0.iter_mut().find(|([field, ..], _)| *field == path_text(&path));
+            own.into_iter().for_each(|(_, parts)| parts.push(number.clone()));
+        }
+    }
+
+    /// Writes the totals to the `state` of a partition whose accumulators are `declared`.
+    ///
+    /// # Errors
+    /// Returns the reason if a number is not found, or its partial values cannot be merged.
+    pub fn distribute<T: Serialize + DeserializeOwned>(
+        &self,
+        state: &mut T,
+        declared: &[Accumulator],
+        is_first: bool,
+    ) -> Result<(), String> {
+        let found = numbers(state);
+        let at = |field: &str| found.iter().find(|(path, _)| path_text(path) == field);
+        let mut changed = Vec::new();
+        for ([field, merge, ty], parts) in &self.0 {
+            let total = parts.iter().cloned().map(Some).reduce(|total, part| merged(merge, ty, total?, part?));
+            changed.push(at(field).map(|(path, _)| path.clone()).zip(total.flatten()).ok_or_else(|| {
+                format!(
+                    "each partition had a part of `{field}`, which is now missing or has another name or type: migrate \
+                     the old version with `--plan source` first"
+                )
+            })?);
+        }
+        for [field, ..] in declared.iter().filter(|[_, merge, _]| merge.ends_with("sum")) {
+            let (path, number) = at(field).ok_or_else(|| {
+                format!("each partition gets a part of `{field}`, which serde renames or skips: use `--plan source`")
+            })?;
+            let zero = if matches!(number, Value::Signed(_)) { Value::Signed(0) } else { Value::Unsigned(0) };
+            changed.extend((!is_first).then(|| (path.clone(), zero)));
+        }
+        if !changed.iter().all(|number| found.contains(number)) {
+            *state = with_fields(state, &changed).ok_or("the merged values of its partitions do not fit its type")?;
+        }
+        Ok(())
+    }
+}
+
+/// Merges two partial values of the type `ty`.
+fn merged(merge: &str, ty: &str, one: Value, other: Value) -> Option<Value> {
+    let unused_bits = 128_u32.checked_sub(ty.get(1..)?.parse().unwrap_or(64))?;
+    Some(match (merge, one, other) {
+        ("sum", Value::Unsigned(a), Value::Unsigned(b)) => {
+            Value::Unsigned(a.wrapping_add(b) << unused_bits >> unused_bits)
+        }
+        ("sum", Value::Signed(a), Value::Signed(b)) => Value::Signed(a.wrapping_add(b) << unused_bits >> unused_bits),
+        ("saturating sum", Value::Unsigned(a), Value::Unsigned(b)) => {
+            Value::Unsigned(a.saturating_add(b).min(u128::MAX >> unused_bits))
+        }
+        ("max", a, b) | ("or", a @ Value::Bool(_), b) => a.max(b),
+        ("min", a, b) | ("and", a @ Value::Bool(_), b) => a.min(b),
+        ("or", Value::Unsigned(a), Value::Unsigned(b)) => Value::Unsigned(a | b),
+        ("or", Value::Signed(a), Value::Signed(b)) => Value::Signed(a | b),
+        ("and", Value::Unsigned(a), Value::Unsigned(b)) => Value::Unsigned(a & b),
+        ("and", Value::Signed(a), Value::Signed(b)) => Value::Signed(a & b),
+        _ => return None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::keep::loading::Loading;
+    use crate::keep::sections::{Saved, Writer};
+    use crate::keep::{Parts, Stream};
+
+    static SCAN: Stream = Stream {
+        name: "n",
+        part: "",
+        op: "scan",
+        place: "",
+        location: "",
+        meaning: 1,
+        key: "",
+        entry: "",
+        copied: None,
+    };
+    const BOTH: &[[&str; 3]] = &[["0", "sum", "u8"], ["1", "max", "i64"]];
+
+    type State = (u8, i64);
+
+    fn keep(state: &mut State, accumulators: &[[&str; 3]], parts: &mut Parts<'_>) {
+        parts.of(&SCAN);
+        parts.copies_outside(&[]);
+        if !accumulators.is_empty() {
+            parts.accumulators(accumulators).expect("it is written to memory");
+        }
+        parts.tables("n", state, |into, from, _| *into = from).expect("the types fit");
+    }
+
+    /// Returns the state of the new partition `part`, or the reason for the refusal.
+    fn migrated(old: &[State], [before, after]: [&[[&str; 3]]; 2], part: u32) -> Result<State, String> {
+        let save = |mut state: State| {
+            let mut writer = Writer::in_memory();
+            keep(&mut state, before, &mut Parts::save(&mut writer));
+            Saved::of(std::io::Cursor::new(writer.into_bytes())).expect("it is a snapshot")
+        };
+        let (mut loading, mut new) =
+            (Loading::take_over(old.iter().copied().map(save).collect(), part, &[&SCAN]), (0, 0));
+        keep(&mut new, after, &mut Parts::load(&mut loading));
+        loading.misfit().map_or(Ok(new), Err)
+    }
+
+    #[test]
+    fn partial_values_are_merged_even_if_they_are_equal() {
+        assert_eq!(migrated(&[(5, 3), (5, -4), (5, 2)], [BOTH, &[]], 0), Ok((15, 3)));
+        assert_eq!(migrated(&[(u8::MAX, 0), (3, 0)], [BOTH, &[]], 1), Ok((2, 0)));
+    }
+
+    #[test]
+    fn only_the_first_new_partition_gets_a_sum() {
+        for (part, sum) in [(0, 7), (1, 0)] {
+            assert_eq!(migrated(&[(7, 3), (7, 3)], [&[], BOTH], part), Ok((sum, 3)));
+            assert_eq!(migrated(&[(4, 3), (3, 1)], [BOTH, BOTH], part), Ok((sum, 3)));
+        }
+    }
+
+    #[test]
+    fn an_accumulator_that_is_not_found_is_refused() {
+        let lost: &[[&str; 3]] = &[["hits", "sum", "u8"]];
+        for lists in [[lost, &[]], [&[], lost]] {
+            assert!(migrated(&[(1, 0), (1, 0)], lists, 0).is_err_and(|why| why.contains("a part of `hits`")));
+        }
+    }
+}
