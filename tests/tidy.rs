@@ -34,7 +34,7 @@ const ARROWS: [(&str, &[&str]); 25] = [
     ("verification/semantics", &["suki-ir"]),
     ("codegen/calls", &["suki-ir"]),
     ("codegen/physical", &["suki-ir", "suki-calls"]),
-    ("codegen", &["suki-ir", "suki-rewrites", "suki-calls", "suki-physical", "suki-runtime-base"]),
+    ("codegen", &["suki-ir", "suki-rewrites", "suki-subset", "suki-calls", "suki-physical", "suki-runtime-base"]),
     ("runtime/base", &[]),
     ("runtime/client", &["suki-runtime-base"]),
     ("runtime", &["suki-runtime-base", "suki-runtime-client"]),

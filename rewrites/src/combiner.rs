@@ -24,10 +24,11 @@ pub use obstacle::obstacles;
 use crate::condition::{Condition, Conditions};
 use crate::epochs::Request;
 use crate::rule::{Apply, Rule, Strength};
-use crate::{Certificate, Instance, Logical, Sort, Term};
+use crate::{Certificate, Instance, Logical, Sort, Term, lineage};
 use hoist::Hoist;
 use obstacle::{Obstacle, require};
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 use suki_ir::check::{Closedness, Memo, Vocabulary, closedness};
 use suki_ir::delivery::Delivery;
 use suki_ir::{Kind, LocationKind, Op, OperatorId, Order, Program, Shape, Stream, Ty};
@@ -213,14 +214,15 @@ struct Finder<'a> {
     streams: &'a [Stream],
     scope: Scope<'a>,
     readers: Vec<Vec<OperatorId>>,
-    subset: Subset,
+    subset: Rc<Subset>,
     closedness: Vec<Closedness>,
 }
 
 impl<'a> Finder<'a> {
     fn new(program: &'a Program, streams: &'a [Stream], scope: Scope<'a>) -> Self {
         let closedness = closedness(program, &Vocabulary::of(program), &mut Memo::default());
-        Self { program, streams, scope, readers: program.consumers(), subset: Subset::of(program), closedness }
+        let subset = lineage::Memo::of(program).subset;
+        Self { program, streams, scope, readers: program.consumers(), subset, closedness }
     }
 
     fn find(&self, conditions: Conditions) -> Vec<Combiner> {

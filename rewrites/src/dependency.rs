@@ -1,6 +1,5 @@
 //! Functional dependencies: through closures, and what a group of fields determines.
 
-use crate::Key;
 use crate::facts::Dependency;
 use crate::lineage::{self, Memo, Value};
 use suki_ir::{Op, Ty};
@@ -16,7 +15,7 @@ pub fn image(dependencies: &[Dependency], stage: &Op) -> Vec<Dependency> {
     moved(dependencies, &Places::of(&lineage::result(stage)))
 }
 
-/// Computes the [`image`] through the fields whose way the checker's subset confirms, for inputs of type `element`.
+/// Computes the [`image`] with the items of the program, for inputs of type `element`.
 pub(crate) fn confirmed_image(
     dependencies: &[Dependency],
     stage: &Op,
@@ -26,12 +25,7 @@ pub(crate) fn confirmed_image(
     if dependencies.is_empty() {
         return Vec::new();
     }
-    let mut places = Places::of(&lineage::result(stage));
-    let stages = std::slice::from_ref(stage);
-    places.0.retain(|(out, field)| {
-        lineage.is_same_key(&Key::Path(out.clone()), stages, &Key::Path(field.clone()), element)
-    });
-    moved(dependencies, &places)
+    moved(dependencies, &Places::of(&Value::from(&*lineage.output(stage, element))))
 }
 
 fn moved(dependencies: &[Dependency], places: &Places) -> Vec<Dependency> {

@@ -15,7 +15,7 @@ mod conditions;
 mod demands;
 mod draft;
 mod graph;
-pub(crate) mod keys;
+mod keys;
 mod offers;
 mod orders;
 

@@ -130,9 +130,9 @@ impl Tracer<'_> {
                 _ => self.path(child(0), path),
             },
             Logical::Keyed(Op::Quorum { key, .. }) => {
-                let memo = &encoded.graph.analysis.lineage;
-                let vote = memo.substitute(&Key::Path(path.to_vec()), &memo.called(key));
-                vote.and_then(|key| lineage::prefixed(&key, "1")).is_some_and(|key| self.key(child(0), &key))
+                let vote = &encoded.graph[child(0)].data.stream().element;
+                let before = encoded.graph.analysis.lineage.vote_key(&Key::Path(path.to_vec()), key, vote);
+                before.is_some_and(|key| self.key(child(0), &key))
             }
             Logical::Variable { origin } => {
                 self.encoded.definition(*origin).is_some_and(|stream| self.path(stream, path))

@@ -1,6 +1,8 @@
 //! Which part of a location has the state of a key. The elements of the key come by a hop or move that computes the part from
 //! another key; that one is read from the key of the state here.
 
+mod traced;
+
 use super::Share;
 use crate::limits::ROUTE_VISITS_MAX;
 use crate::plan::Plan;
@@ -10,11 +12,13 @@ use std::collections::BTreeSet;
 use suki_ir::barrier::is_behind_barrier;
 use suki_ir::op::builtin_aggregate;
 use suki_ir::state::copied_side;
-use suki_ir::{Closure, Op, OperatorId};
+use suki_ir::{Closure, Op, OperatorId, Ty};
 use suki_physical::Partitions;
 use suki_rewrites::Key;
 use suki_rewrites::barrier::{may_copy_tables, planned_accumulators, planned_keys};
-use suki_rewrites::lineage::{Absent, EntryKey, Memo, TABLES, Value, call, fields, key_of, result, substitute};
+use suki_rewrites::lineage::{EntryKey, Memo, TABLES, prefixed};
+use suki_subset::{Unknown, Value};
+use traced::Traced;
 
 /// Finds routes.
 pub(crate) struct Routes<'a> {
@@ -27,15 +31,6 @@ pub(crate) struct Routes<'a> {
     is_exact: bool,
     /// Operators that the current search has visited.
     visits: Cell<usize>,
-}
-
-/// What the key of a state is, as a function of an element on its way here.
-#[derive(Clone, Debug)]
-enum Known {
-    /// Fields, or a closure that may call functions of the program.
-    Key(Key),
-    /// A value that is made of fields, such as a struct.
-    Value(Value),
 }
 
 impl<'a> Routes<'a> {
@@ -62,12 +57,13 @@ impl<'a> Routes<'a> {
     pub fn of(&self, id: OperatorId) -> Share {
         let (first, inputs) = (Key::Path(vec!["0".into()]), &self.plan.operator(id).inputs);
         let found = match self.plan.op(id) {
-            Op::Quorum { key, .. } => self.votes(id, key),
+            Op::Quorum { key, .. } => self.traced(id, inputs[0], &of_vote(key)),
             // The results of a keyed operator are partitioned by their first component.
             Op::DeferTick { .. } if self.plan.is_carried(id) => {
                 self.share(id, inputs[0], &Key::whole()).or(|| match self.share(id, inputs[0], &first) {
-                    Share::Of(key, partitions) => substitute(&key, &Value::argument().field("0"))
-                        .map_or(Share::Unknown, |key| Share::Of(key, partitions)),
+                    Share::Of(key, partitions) => {
+                        prefixed(&key, "0").map_or(Share::Unknown, |key| Share::Of(key, partitions))
+                    }
                     other => other,
                 })
             }
@@ -85,14 +81,17 @@ impl<'a> Routes<'a> {
         }
     }
 
+    fn element(&self, stream: OperatorId) -> &Ty {
+        &self.plan.streams[stream.index()].element
+    }
+
     fn partitions(&self, id: OperatorId) -> Partitions {
         self.plan.topology.partitions(self.plan.at(id))
     }
 
     /// The share of an operator that keeps one state for each `part` of the elements of `input`.
     fn share(&self, id: OperatorId, input: OperatorId, part: &Key) -> Share {
-        let value = value_of(part).map(Known::Value);
-        self.known(id, input, [Some(Known::Key(part.clone())), value].into_iter().flatten())
+        self.traced(id, input, &Traced::of(part))
     }
 
     /// What tells the entries of the state of a scan that an element concerns, with its place in the keys of each table. Plans may
@@ -109,7 +108,10 @@ impl<'a> Routes<'a> {
         let share = |entry: &EntryKey| (entry.clone(), self.share(id, self.plan.input(id, 0), &entry.key));
         let shares = entries.keys.iter().filter(|_| !is_own).map(share);
         let shares: Vec<_> = shares.collect();
-        let known = shares.iter().position(|(_, share)| *share != Share::Unknown);
+        // Of a computed key and a field of it, the plan's own key is chosen.
+        let is_coarser = |(entry, share): &(EntryKey, Share)| matches!((&entry.key, share), (Key::Closure(_), Share::Of(route, _)) if *route != Key::whole());
+        let known = shares.iter().enumerate().filter(|(_, (_, share))| *share != Share::Unknown);
+        let known = known.min_by_key(|(_, found)| is_coarser(found)).map(|(position, _)| position);
         shares.into_iter().nth(known.unwrap_or(0))
     }
 
@@ -149,23 +151,13 @@ impl<'a> Routes<'a> {
         !self.memo.entries(init, step).keys.is_empty()
     }
 
-    /// The share of votes, whose key is computed from what a member has sent.
-    fn votes(&self, id: OperatorId, of_vote: &Closure) -> Share {
-        let value = called(of_vote);
-        let key = substitute(&Key::whole(), &value).map(Known::Key);
-        self.known(id, self.plan.input(id, 0), key.into_iter().chain([Known::Value(value)]))
-    }
-
-    fn known(&self, id: OperatorId, input: OperatorId, mut keys: impl Iterator<Item = Known>) -> Share {
+    fn traced(&self, id: OperatorId, input: OperatorId, key: &Traced) -> Share {
         if self.partitions(id).count <= 1 {
             return Share::All;
         }
-        let found = keys.find_map(|key| {
-            self.seen.borrow_mut().clear();
-            self.visits.set(0);
-            self.behind(input, &key)
-        });
-        match found {
+        self.seen.borrow_mut().clear();
+        self.visits.set(0);
+        match self.behind(input, key) {
             Some(Found::Copies) => Share::All,
             Some(Found::Route(route)) => Share::Of(route, self.partitions(id)),
             None => Share::Unknown,
@@ -173,7 +165,7 @@ impl<'a> Routes<'a> {
     }
 
     /// How elements of `id` have come here, as a function of their `key`.
-    fn behind(&self, id: OperatorId, key: &Known) -> Option<Found> {
+    fn behind(&self, id: OperatorId, key: &Traced) -> Option<Found> {
         self.visits.set(self.visits.get() + 1);
         // An exact search follows each path of a diamond.
         let is_open =
@@ -182,13 +174,13 @@ impl<'a> Routes<'a> {
             return None;
         }
         let op = self.plan.op(id);
-        let before = |key: &Known| self.behind(self.plan.input(id, 0), key);
+        let before = |key: &Traced| self.behind(self.plan.input(id, 0), key);
         match op {
             Op::Send { key: Some(route), .. }
             | Op::Broadcast { key: Some(route), .. }
             | Op::Demux { key: Some(route), .. }
             | Op::RecoverPart { key: route, .. }
-            | Op::Exchange { key: route, .. } => self.within(key, &key_of(route)).map(Found::Route),
+            | Op::Exchange { key: route, .. } => self.within(key, &Key::Closure(route.clone()), id).map(Found::Route),
             Op::Replicate { .. } => Some(Found::Copies),
             Op::Union if self.is_exact => {
                 // Rare events add no entries.
@@ -216,26 +208,26 @@ impl<'a> Routes<'a> {
             | Op::PersistTo { .. } => before(key),
             Op::DeferTick { .. } | Op::Snapshot(_) if self.plan.streams[id.index()].scope.is_some() => before(key),
             Op::CrossSingleton if self.plan.streams[id.index()].scope.is_some() => {
-                before(&key.over(&Value::Tuple(vec![Value::argument(), Value::Unknown]))?)
+                let singleton = Unknown { expression: op.name().into(), reason: "is no part of the element", fix: "" };
+                before(&key.over(&Value::Tuple(vec![Value::Element, singleton.into()]))?)
             }
             Op::Barrier(suki_ir::barrier::Step::Hold) => before(key),
             // The results are where a channel would have sent them by their copy of the scan's own routing key.
             Op::Scan { init, step } if !self.plan.is_keyed(id) => {
-                let (element, seen) =
-                    (&self.plan.streams[self.plan.input(id, 0).index()].element, self.seen.borrow().clone());
+                let (element, seen) = (self.element(self.plan.input(id, 0)), self.seen.borrow().clone());
                 self.memo.copied_keys(init, step, element).iter().find_map(|(copy, of)| {
-                    let route = self.within(key, copy)?;
+                    let route = self.within(key, copy, id)?;
                     self.seen.borrow_mut().clone_from(&seen);
-                    (before(&Known::Key(of.clone()))? == Found::Route(Key::whole())).then_some(Found::Route(route))
+                    (before(&Traced::of(of))? == Found::Route(Key::whole())).then_some(Found::Route(route))
                 })
             }
             // Without keys, a result need not begin with the key of its argument.
             Op::Fold { .. } | Op::Reduce(_) | builtin_aggregate!() if self.is_exact && !self.plan.is_keyed(id) => None,
             // Their results have the keys of their arguments.
             Op::Join { .. } | Op::Scan { .. } | Op::Fold { .. } | Op::Reduce(_) | builtin_aggregate!() => {
-                key.reads_first().then(|| before(key)).flatten()
+                self.value(key, id).is_determined_by_first().then(|| before(key)).flatten()
             }
-            Op::Quorum { key: of_vote, .. } => before(&key.over(&called(of_vote))?),
+            Op::Quorum { key: group, .. } => before(&key.over(&self.value(&of_vote(group), self.plan.input(id, 0)))?),
             Op::Map(_)
             | Op::Filter(_)
             | Op::FilterMap(_)
@@ -244,60 +236,8 @@ impl<'a> Routes<'a> {
             | Op::Entries
             | Op::Unordered
             | Op::Keys
-            | Op::Values => before(&match key {
-                Known::Key(key) => {
-                    let element = &self.plan.streams[self.plan.input(id, 0).index()].element;
-                    Known::Key(self.memo.pull_back_typed(key, std::slice::from_ref(op), element)?)
-                }
-                Known::Value(value) => Known::Value(over(value, &result(op))),
-            }),
+            | Op::Values => before(&self.before_stage(key, id)?),
             _ => None,
-        }
-    }
-
-    /// `wanted` as fields of the key of a state, whose value is `known` of the same element.
-    fn within(&self, known: &Known, wanted: &Key) -> Option<Key> {
-        match (known, wanted) {
-            (Known::Key(known), wanted) if known == wanted => Some(Key::whole()),
-            (Known::Key(key), Key::Path(path)) => self.position(&value_of(key)?, path).map(Key::Path),
-            (Known::Value(known), Key::Path(path)) => self.position(known, path).map(Key::Path),
-            (_, Key::Tuple(items)) => {
-                items.iter().map(|item| self.within(known, item)).collect::<Option<_>>().map(Key::Tuple)
-            }
-            (_, Key::Closure(_)) => None,
-        }
-    }
-
-    /// Where a field of the element is in what is known of it.
-    fn position(&self, known: &Value, field: &[String]) -> Option<Vec<String>> {
-        let inside = |name: String, value: &Value| Some([vec![name], self.position(value, field)?].concat());
-        match known {
-            Value::Field(path) => field.strip_prefix(path.as_slice()).map(<[String]>::to_vec),
-            Value::Tuple(items) => items.iter().enumerate().find_map(|(index, item)| inside(index.to_string(), item)),
-            Value::Made { name, fields } if self.structs.contains(name) => {
-                fields.iter().find_map(|(field, value)| inside(field.clone(), value))
-            }
-            Value::Made { .. } | Value::Unknown => None,
-        }
-    }
-}
-
-impl Known {
-    /// Whether it reads the first component of an element only.
-    fn reads_first(&self) -> bool {
-        let is_first = |path: &[String]| path.first().is_some_and(|first| first == "0");
-        match self {
-            Known::Key(key) => fields(key).is_some_and(|fields| fields.iter().all(|path| is_first(path))),
-            Known::Value(Value::Field(path)) => is_first(path),
-            Known::Value(_) => false,
-        }
-    }
-
-    /// The same of an element that is `value` of another one.
-    fn over(&self, value: &Value) -> Option<Known> {
-        match self {
-            Known::Key(key) => substitute(key, value).map(Known::Key),
-            Known::Value(own) => Some(Known::Value(over(own, value))),
         }
     }
 }
@@ -310,31 +250,9 @@ enum Found {
     Route(Key),
 }
 
-/// What the closure of a quorum makes of an element with the member that has sent it.
-fn called(of_vote: &Closure) -> Value {
-    call(&of_vote.closure(), &Value::argument().field("1"), Absent::Counts)
-}
-
-/// A key as a value; none for a closure.
-fn value_of(key: &Key) -> Option<Value> {
-    match key {
-        Key::Path(path) => Some(Value::Field(path.clone())),
-        Key::Tuple(items) => items.iter().map(value_of).collect::<Option<_>>().map(Value::Tuple),
-        Key::Closure(_) => None,
-    }
-}
-
-/// `value` of an element that is itself `element` of another one.
-fn over(value: &Value, element: &Value) -> Value {
-    match value {
-        Value::Field(path) => element.at(path),
-        Value::Tuple(items) => Value::Tuple(items.iter().map(|item| over(item, element)).collect()),
-        Value::Made { name, fields } => {
-            let fields = fields.iter().map(|(field, value)| (field.clone(), over(value, element)));
-            Value::Made { name: name.clone(), fields: fields.collect() }
-        }
-        Value::Unknown => Value::Unknown,
-    }
+/// Returns the key of a quorum for its votes, each of which is paired with the member that has sent it.
+fn of_vote(group: &Closure) -> Traced {
+    Traced { key: Key::Closure(group.clone()), argument: Value::Element.field("1") }
 }
 
 #[cfg(test)]
@@ -370,6 +288,41 @@ mod tests {
         check("let seen = asked.map(|(_, vote)| (vote.slot, vote.id)).unique();", "of(&key.1, 4)");
         let seen = "let pairs = asked.map(|(c, vote)| ((vote.slot, vote.id), c)); let seen = pairs.join(pairs);";
         check(seen, "of(&key.1, 4)");
+    }
+
+    /// Returns the statements for a stream `acks` whose elements reach the partitions by `route`.
+    fn acks(route: &str) -> String {
+        format!(
+            "enum Ack {{ Seen(Vote), Stored {{ slot: u64, id: u64 }} }}
+            let acks = clients.input::<Ack>(\"c\").send(h, |x| match &x.1 {{ {route} }});"
+        )
+    }
+
+    #[test]
+    fn routes_are_followed_into_variants() {
+        let seen =
+            "let seen = acks.filter_map(|(_, ack)| match ack { Ack::Seen(vote) => Some(vote), _ => None }).unique();";
+        check(&(acks("Ack::Seen(vote) => vote.id, Ack::Stored { slot, .. } => *slot") + seen), "of(&key.id, 4)");
+        let both = "let seen = acks.map(|(_, ack)| match ack { Ack::Seen(vote) => vote.id, Ack::Stored { id, .. } => id }).unique();";
+        check(&(acks("Ack::Seen(vote) => vote.id, Ack::Stored { id, .. } => *id") + both), "of(key, 4)");
+        check(&(acks("Ack::Seen(vote) => vote.id, Ack::Stored { slot, .. } => *slot") + both), "Unknown");
+    }
+
+    /// Stored plans spell a computed key differently on the two sides of a `map`.
+    #[test]
+    fn computed_routes_are_compared_by_value() {
+        let numbers = "let numbers = clients.input::<u64>(\"c\").send(h, |x| { let n = &x.1; n % 8 });";
+        let counts = "let seen = numbers.map(|(_, id)| Vote { id, slot: 0 }).key_by(|vote| vote.id % 8).count();";
+        check(&format!("{numbers} {counts}"), "of(key, 4)");
+        check(&format!("{numbers} {}", counts.replace("% 8", "% 9")), "Unknown");
+    }
+
+    #[test]
+    fn edited_plans_may_use_foreign_items() {
+        check("let seen = asked.map(|(_, vote)| Foreign { id: vote.id }).map(|it| it.id).unique();", "of(key, 4)");
+        let numbers = "let numbers = clients.input::<u64>(\"c\").send(h, |x| foreign(x.1));";
+        check(&format!("{numbers} let seen = numbers.key_by(|x| foreign(x.1)).count();"), "of(key, 4)");
+        check(&format!("{numbers} let seen = numbers.key_by(|x| other(x.1)).count();"), "Unknown");
     }
 
     #[test]

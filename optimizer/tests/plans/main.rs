@@ -38,3 +38,4 @@ mod tables;
 mod ticks;
 mod twice;
 mod untuned;
+mod variants;

@@ -7,11 +7,10 @@ use crate::limits::{COPIED_DEPTH_MAX, MAPS_PASSED_MAX};
 use crate::lineage::Value;
 use crate::lineage::remaining::look_before;
 use crate::rule::{Apply, Rule, Strength};
-use crate::{Key, Sort, algebra};
+use crate::{Sort, algebra};
 use egg::Id;
 use suki_ir::check::{is_determined, stage_type};
 use suki_ir::{Closure, Op, Span, Ty};
-use suki_subset::Passed;
 
 pub(crate) const RULE: Rule = Rule {
     name: "filter-before-map",
@@ -53,10 +52,10 @@ fn is_expensive(encoded: &Encoded, stream: Id, depth: usize) -> bool {
 
 /// Returns the filter of `input` that selects the same elements as `filter` does after `stages`, which must be one map.
 fn earlier(encoded: &Encoded, filter: &Op, stages: &[Op], input: Id) -> Option<Op> {
-    let [map @ Op::Map(f)] = stages else { return None };
+    let [map @ Op::Map(_)] = stages else { return None };
     let (element, subset) = (&*encoded.graph[input].data.stream().inferred, encoded.graph.analysis.lineage.subset());
-    let result = subset.over(element).result(f.text(), Passed::ByValue, &suki_subset::Value::Element);
-    let result = copies(encoded, element, (&result, &stage_type(&encoded.vocabulary, map, element)), COPIED_DEPTH_MAX);
+    let result = encoded.graph.analysis.lineage.output(map, element);
+    let result = copies(encoded, element, (&*result, &stage_type(&encoded.vocabulary, map, element)), COPIED_DEPTH_MAX);
     let mut bare = filter.clone();
     bare.forget_cost();
     let cost = filter.closures()[0].text().strip_suffix(bare.closures()[0].text())?;
@@ -66,8 +65,7 @@ fn earlier(encoded: &Encoded, filter: &Op, stages: &[Op], input: Id) -> Option<O
 
 /// Reduces a value to its fields that are copies of a field of the element, with the same type.
 fn copies(encoded: &Encoded, element: &Ty, (value, ty): (&suki_subset::Value, &Ty), depth: usize) -> Value {
-    if let Some(Key::Path(path)) = crate::epochs::keys::fields(value) {
-        let copy = Value::Field(path);
+    if let copy @ Value::Field(_) = Value::from(value) {
         return if is_determined(ty) && parts_type(&encoded.vocabulary, element, &copy) == *ty {
             copy
         } else {

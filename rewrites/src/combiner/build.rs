@@ -4,7 +4,9 @@
 //! operators in the same order.
 
 use super::{Combiner, Merge, path, selects};
+use crate::lineage::Memo;
 use std::collections::BTreeSet;
+use std::rc::Rc;
 use suki_ir::combiner::{KEYED_SUM, LIFT, PARTIAL_SUFFIX, REKEY, SUM, TICK_PREFIX, ZERO};
 use suki_ir::{Closure, Diagnostic, Fact, Op, Operator, OperatorId, Program, Span, Stream, Tick, TickId, Ty};
 use suki_subset::Subset;
@@ -42,7 +44,7 @@ pub fn insert(
     let declared = source.locations.iter().map(|at| &at.name).chain(source.ticks.iter().map(|tick| &tick.name));
     let taken = declared.chain(source.operators.iter().flat_map(|operator| &operator.name)).cloned().collect();
     let rewritten = Rewritten { program: source.clone(), exits: Vec::new(), keyed: Vec::new() };
-    let mut builder = Builder { source, streams, subset: Subset::of(source), taken, rewritten };
+    let mut builder = Builder { source, streams, subset: Memo::of(source).subset, taken, rewritten };
     combiners.iter().for_each(|combiner| builder.add(combiner, rates(combiner)));
     builder.subset.restore_fold_types((source, streams), &mut builder.rewritten.program);
     let (inferred, diagnostics) = suki_ir::infer(&builder.rewritten.program);
@@ -55,7 +57,7 @@ pub fn insert(
 struct Builder<'a> {
     source: &'a Program,
     streams: &'a [Stream],
-    subset: Subset,
+    subset: Rc<Subset>,
     taken: BTreeSet<String>,
     rewritten: Rewritten,
 }

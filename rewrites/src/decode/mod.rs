@@ -268,7 +268,7 @@ impl Decoder<'_> {
             inputs = vec![self.events(scan, &inputs, &distribution)];
         }
         let id = match logical {
-            Logical::Stateless(stages) => self.stages(choice.rule, stages, inputs[0], distribution),
+            Logical::Stateless(stages) => self.stages(choice, stages, inputs[0], distribution),
             Logical::Union => inputs[1..].iter().fold(inputs[0], |left, right| {
                 Wire::Operator(self.push(choice.rule, Op::Union, vec![left, *right], distribution.clone()))
             }),
@@ -326,16 +326,23 @@ impl Decoder<'_> {
     }
 
     /// A run of stateless operators, one by one, each with the distribution that the next one asks for.
-    fn stages(&mut self, rule: &str, stages: &[Op], input: Wire, distribution: Distribution) -> Wire {
+    fn stages(&mut self, choice: &Choice, stages: &[Op], input: Wire, distribution: Distribution) -> Wire {
+        let graph = &self.encoded.graph;
+        let keys = match &distribution {
+            Distribution::Hash(key) if stages.len() > 1 => {
+                let element = &graph[self.space.sites[choice.needs[0]].stream].data.stream().element;
+                graph.analysis.lineage.keys_before(key, stages, element)
+            }
+            _ => None,
+        };
         (1..=stages.len()).fold(input, |wire, length| {
             let distribution = match &distribution {
-                Distribution::Hash(key) => {
-                    let before = self.encoded.graph.analysis.lineage.pull_back(key, &stages[length..]);
-                    before.map_or_else(|| Distribution::Any, Distribution::Hash)
+                Distribution::Hash(_) if length < stages.len() => {
+                    keys.as_ref().map_or(Distribution::Any, |keys| Distribution::Hash(keys[length].clone()))
                 }
                 other => other.clone(),
             };
-            let id = self.push(rule, stages[length - 1].clone(), vec![wire], distribution);
+            let id = self.push(choice.rule, stages[length - 1].clone(), vec![wire], distribution);
             self.names.stage_facts(&mut self.plan.operators[id.index()]);
             Wire::Operator(id)
         })

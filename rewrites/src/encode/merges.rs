@@ -7,11 +7,11 @@ use super::Encoded;
 use super::structure::variables;
 use crate::Key;
 use crate::condition::Condition;
-use crate::lineage::{Absent, Value as Lineage, call};
+use crate::lineage;
 use egg::Id;
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::rc::Rc;
-use suki_ir::{Closure, LocationKind, Op, OperatorId};
+use suki_ir::{Closure, LocationKind, Op, OperatorId, Span};
 use suki_subset::{Passed, Value};
 
 #[derive(Default)]
@@ -44,7 +44,7 @@ impl Merges {
             found.partial.extend(path.into_iter().filter_map(class));
             let points = program.operator(program.operator(merge).inputs[0]);
             if let Op::Map(make) = &points.op {
-                found.members.extend(class(points.inputs[0]).zip(member(make)));
+                found.members.extend(class(points.inputs[0]).zip(member(encoded, make, points.inputs[0])));
             }
         }
         found
@@ -99,13 +99,15 @@ fn path_to_output(
 }
 
 /// Returns the fields that a closure such as `|(_, tag)| SetUnion::from_one(tag)` uses as the element or key.
-fn member(make: &Closure) -> Option<Key> {
+fn member(encoded: &Encoded, make: &Closure, input: OperatorId) -> Option<Key> {
     let mut closure = syn::ExprClosure::clone(&*make.parsed()?);
     let syn::Expr::Call(made) = &*closure.body else { return None };
     let syn::Expr::Path(function) = &*made.func else { return None };
     let first = made.args.first().filter(|_| function.path.segments.last().is_some_and(|it| it.ident == "from_one"))?;
     *closure.body = first.clone();
-    call(&closure, &Lineage::argument(), Absent::Counts).to_key()
+    let member = Op::Map(Closure::from_canonical(suki_ir::text::tokens(quote::quote!(#closure)), Span::NONE));
+    let element = &encoded.streams()[input.index()].element;
+    lineage::Value::from(&*encoded.graph.analysis.lineage.output(&member, element)).to_key()
 }
 
 impl Encoded {

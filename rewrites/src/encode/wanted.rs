@@ -50,8 +50,7 @@ impl Encoded {
     ) -> Option<PlaceId> {
         self.before.get(&(demand.place_id, operator, input), || {
             let element = &self.graph[input].data.stream().element;
-            let distribution =
-                Distribution::Hash(self.graph.analysis.lineage.pull_back_confirmed(key, stages, element)?);
+            let distribution = Distribution::Hash(self.graph.analysis.lineage.routing_key(key, stages, element)?);
             Some(self.graph.analysis.payloads.intern_place(Place { role: demand.place.role, distribution }))
         })
     }

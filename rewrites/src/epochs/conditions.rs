@@ -1,21 +1,21 @@
 //! The decisions that the operators of a program allow.
 
 use super::{Step, keys};
-use crate::Key;
 use crate::combiner::{self, Merge};
+use crate::{Key, lineage};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use suki_ir::check::{Closedness, Memo, Transparency, Vocabulary, closedness};
 use suki_ir::dataflow::{Dataflow, inputs_first};
 use suki_ir::scope::{histories, split};
 use suki_ir::{Fact, Kind, LocationKind, Op, OperatorId, Program, Shape, Stream, TickKind, Ty, connectors};
-use suki_subset::{Passed, Subset};
+use suki_subset::Passed;
 
 /// The plans of one program with epochs.
 pub struct Space<'a> {
     pub(super) source: Cow<'a, Program>,
     pub(super) streams: Cow<'a, [Stream]>,
-    pub(super) subset: Subset,
+    pub(super) lineage: lineage::Memo,
     /// All operators, each after those that it reads within one epoch.
     pub(super) order: Vec<OperatorId>,
     /// The aggregates that can be combined.
@@ -53,23 +53,23 @@ impl<'a> Space<'a> {
         let mut space = Space {
             source: Cow::Borrowed(source),
             streams: Cow::Borrowed(streams),
-            subset: Subset::of(source),
+            lineage: lineage::Memo::of(source),
             order,
             merges: BTreeMap::new(),
             feeds: Vec::new(),
             allowed,
         };
         let readers = source.consumers();
-        if space.subset.can_bind(keys::PARAMETER) && !space.shares_borrowed_stream(&readers) {
+        if space.lineage.subset().can_bind(keys::PARAMETER) && !space.shares_borrowed_stream(&readers) {
             space.analyze((source, streams), &readers, vocabulary, keeps_closures);
         }
         space
     }
 
     pub(super) fn into_owned(self) -> Space<'static> {
-        let Space { source, streams, subset, order, merges, feeds, allowed } = self;
+        let Space { source, streams, lineage, order, merges, feeds, allowed } = self;
         let (source, streams) = (Cow::Owned(source.into_owned()), Cow::Owned(streams.into_owned()));
-        Space { source, streams, subset, order, merges, feeds, allowed }
+        Space { source, streams, lineage, order, merges, feeds, allowed }
     }
 
     /// Returns whether every plan runs the operator at its root process, on the same elements.
@@ -135,7 +135,7 @@ impl<'a> Space<'a> {
             self.allowed[id.index()].can_send =
                 is_flowing && survives(id) && !is_history[id.index()] && !borrows[id.index()];
             self.allowed[id.index()].can_split = matches!(self.op(id), Op::Number { .. });
-            self.allowed[id.index()].spreading_key = keys::spreading(&self.subset, stream);
+            self.allowed[id.index()].spreading_key = keys::spreading(self.lineage.subset(), stream);
         }
         for feed in source.operator_ids().filter_map(|id| split::feed(source, readers, id)) {
             let is_bound = |id: &OperatorId| {
@@ -176,7 +176,7 @@ impl<'a> Space<'a> {
                 self.hop_before(id).filter(|_| is_closed(id) && self.is_total(id, keeps_closures));
             let is_aggregate = self.op(id).kind() == Kind::Aggregate && !is_history[id.index()];
             if is_aggregate && tolerates_disorder && is_closed(input) && survives(id) {
-                let merge = combiner::merge_in_epoch((source, streams), &self.subset, id, keeps_closures);
+                let merge = combiner::merge_in_epoch((source, streams), self.lineage.subset(), id, keeps_closures);
                 self.merges.extend(merge.map(|merge| (id, merge)));
             }
         }
@@ -204,7 +204,7 @@ impl<'a> Space<'a> {
         let (op, inputs, shape) = (self.op(id), self.inputs(id), self.streams[id.index()].shape);
         let has_key = |position: usize, key: Key| {
             let input = inputs[position].index();
-            keys::is_hashable(&self.subset, &self.streams[input].element, &key)
+            keys::is_hashable(self.lineage.subset(), &self.streams[input].element, &key)
         };
         match op {
             Op::Join { .. } => has_key(0, keys::first()) && has_key(1, keys::first()),
@@ -238,7 +238,7 @@ impl<'a> Space<'a> {
             Op::Filter(closure) | Op::KeyBy(closure) => (closure, Passed::ByReference),
             op => return *op == Op::Unordered,
         };
-        let reader = self.subset.over(&self.streams[self.inputs(id)[0].index()].element);
+        let reader = self.lineage.subset().over(&self.streams[self.inputs(id)[0].index()].element);
         match has_overflow_checks {
             true => reader.total_with_overflow_checks(closure.text(), passed).is_ok(),
             false => reader.total(closure.text(), passed).is_ok(),

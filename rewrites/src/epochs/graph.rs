@@ -144,7 +144,7 @@ impl Graph {
             Node {
                 operator: Operator::new(op, Vec::new()),
                 inputs: vec![Edge { from, hop: None }],
-                spreading_key: keys::spreading(&space.subset, &stream),
+                spreading_key: keys::spreading(space.lineage.subset(), &stream),
                 stream,
                 is_partial: true,
                 can_send: true,
@@ -167,7 +167,7 @@ impl Graph {
         merged.operator.op = combiner::merging_operator(&written.op, merge, key.is_some());
         // The step that is replaced may be all that states the type of the result.
         if matches!(merge, Merge::Fields(_)) && written.annotation.is_none() {
-            let result = space.subset.qualified(&partial.stream.element);
+            let result = space.lineage.subset().qualified(&partial.stream.element);
             merged.operator.annotation = Some(combiner::closure(&result.to_string()));
         }
         merged.inputs = vec![Edge { from: last, hop: None }];

@@ -1,8 +1,9 @@
 //! Partitioning keys in epochs. All of them consist of fields, so Rust programs can route by them too.
 
 use crate::Key;
+use crate::lineage::{self, Memo};
 use suki_ir::{Op, Shape, Stream, Ty};
-use suki_subset::{Passed, Subset, Value};
+use suki_subset::{Subset, Value};
 
 /// The parameter of the closure that computes a key.
 pub(super) const PARAMETER: &str = "x";
@@ -31,19 +32,17 @@ pub(super) fn spreading(subset: &Subset, stream: &Stream) -> Option<Key> {
 }
 
 /// Returns the key of an input of `op` that equals `key` of the elements that `op` makes of it.
-pub(super) fn pulled_back(subset: &Subset, op: &Op, element: &Ty, key: &Key) -> Option<Key> {
-    let result = |closure: &str, passed| subset.over(element).result(closure, passed, &Value::Element);
-    let made = match op {
-        Op::Filter(_) | Op::Entries | Op::Unordered | Op::Union | Op::DeferTick { .. } => Value::Element,
-        Op::Batch(_) | Op::AllTicks | Op::NextRound | Op::Persist | Op::Sort | Op::Unique | Op::Delta => Value::Element,
-        Op::Map(closure) => result(closure.text(), Passed::ByValue),
-        Op::FilterMap(closure) => result(closure.text(), Passed::ByValue).if_some(),
-        Op::KeyBy(closure) => Value::tuple(vec![result(closure.text(), Passed::ByReference), Value::Element]),
-        Op::Keys => Value::Element.field("0"),
-        Op::Values => Value::Element.field("1"),
+pub(super) fn pulled_back(memo: &Memo, op: &Op, element: &Ty, key: &Key) -> Option<Key> {
+    let before = match op {
+        Op::Filter(_) | Op::Entries | Op::Unordered | Op::Union | Op::DeferTick { .. } => key.clone(),
+        Op::Batch(_) | Op::AllTicks | Op::NextRound | Op::Persist | Op::Sort | Op::Unique | Op::Delta => key.clone(),
+        Op::Map(_) | Op::FilterMap(_) | Op::KeyBy(_) | Op::Keys | Op::Values => {
+            memo.pull_back_typed(key, std::slice::from_ref(op), element)?
+        }
         _ => return None,
     };
-    fields(&applied(key, &made)?).filter(|before| is_hashable(subset, element, before))
+    // A constant is no key, because it fills one partition.
+    (!lineage::fields(&before)?.is_empty() && is_hashable(memo.subset(), element, &before)).then_some(before)
 }
 
 fn applied(key: &Key, element: &Value) -> Option<Value> {
@@ -51,18 +50,5 @@ fn applied(key: &Key, element: &Value) -> Option<Value> {
         Key::Path(path) => Some(path.iter().fold(element.clone(), |value, name| value.field(name))),
         Key::Tuple(items) => items.iter().map(|item| applied(item, element)).collect::<Option<_>>().map(Value::tuple),
         Key::Closure(_) => None,
-    }
-}
-
-/// Converts a value that only selects fields of the element. A constant is no key, because it fills one partition.
-pub(crate) fn fields(value: &Value) -> Option<Key> {
-    match value {
-        Value::Element => Some(Key::whole()),
-        Value::Field(of, name) => match fields(of)? {
-            Key::Path(path) => Some(Key::Path([path, vec![name.clone()]].concat())),
-            Key::Tuple(_) | Key::Closure(_) => None,
-        },
-        Value::Tuple(items) if !items.is_empty() => items.iter().map(fields).collect::<Option<_>>().map(Key::Tuple),
-        _ => None,
     }
 }

@@ -44,7 +44,7 @@ impl Space<'_> {
             Op::Fold { step, .. } | Op::Reduce(step) if step.has_attribute("commutative") => OrderUse::Ignores,
             // With comparisons of its own, a type may have distinct elements that tie.
             Op::Sort | Op::Unique | Op::Delta | Op::Max | Op::Min
-                if input.is_some_and(|element| keys::is_hashable(&self.subset, element, &Key::whole())) =>
+                if input.is_some_and(|element| keys::is_hashable(self.lineage.subset(), element, &Key::whole())) =>
             {
                 OrderUse::Ignores
             }

@@ -1,47 +1,32 @@
-//! Confirmation of the optimizer's guesses by the subset that the checker reads.
+//! The keys that may route elements, and those that may partition the state of a `scan`.
 //!
-//! The readers in this module's siblings know no types and may be wrong. A key is offered only if `suki-subset` agrees, so the
-//! checker has no reason to refuse the plan.
+//! Candidates come from the modules `state` and `tables`. One is offered only if `suki-subset` agrees, so the checker has no reason to
+//! refuse the plan.
 
+use super::keys::apply;
 use super::{Entries, EntryKey, Known, Memo, tables};
 use crate::Key;
 use std::rc::Rc;
-use suki_ir::{Closure, Op, Ty};
-use suki_subset::{Passed, Reader, Sharing, Subset, Type, Unknown, Value};
+use suki_ir::{Closure, Ty};
+use suki_subset::{Passed, Reader, Sharing, Type, Unknown, Value};
 
 /// The initializer, the step and the element type of a `scan`.
 type Scan = (Closure, Closure, Ty);
 
-/// The subset of one program, with its answers so far.
+/// The answers of the subset so far.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Confirmed {
-    pub subset: Rc<Subset>,
     keys: Known<Ty, bool>,
     routes: Known<(Closure, Ty), bool>,
-    results: Known<(Vec<Op>, Ty), Rc<Value>>,
     splits: Known<(Closure, Closure, Ty, Key), bool>,
     tables: Known<Scan, Rc<Entries>>,
     copies: Known<Scan, Rc<[(Key, Key)]>>,
     shared: Known<Scan, Option<Rc<Entries>>>,
 }
 
-impl Confirmed {
-    pub fn new(subset: Subset) -> Self {
-        Self { subset: Rc::new(subset), ..Self::default() }
-    }
-}
-
-fn apply(reader: &Reader<'_>, key: &Key, element: &Value) -> Value {
-    match key {
-        Key::Path(path) => path.iter().fold(element.clone(), |value, name| value.field(name)),
-        Key::Tuple(keys) => Value::tuple(keys.iter().map(|key| apply(reader, key, element)).collect()),
-        Key::Closure(closure) => reader.result(closure.text(), Passed::ByReference, element),
-    }
-}
-
 /// Returns whether the key that [`super::Entries`] prints for `value` compiles. That text clones each field and omits every `&`, `*`
 /// and coercion, and its inlined constants are visible to rustc's overflow lint.
-fn compiles(reader: &Reader<'_>, value: &Value) -> bool {
+pub(super) fn compiles(reader: &Reader<'_>, value: &Value) -> bool {
     let is_boxed = |operand: &Value| matches!(reader.type_of(operand), Type::Ref(_));
     let is_number =
         |operand: &Value| matches!(reader.type_of(operand), Type::Int(_) | Type::Float(_) | Type::Bool | Type::Char);
@@ -72,11 +57,6 @@ fn compiles(reader: &Reader<'_>, value: &Value) -> bool {
 }
 
 impl Memo {
-    /// Returns the subset in which the checker reads the closures of the program.
-    pub fn subset(&self) -> &Subset {
-        &self.confirmed.subset
-    }
-
     /// Returns whether equal values of a type have equal encodings.
     pub(crate) fn is_key(&self, ty: &Ty) -> bool {
         self.confirmed.keys.get(ty, || self.subset().over(ty).hashable(&Value::Element).is_ok())
@@ -95,42 +75,6 @@ impl Memo {
                 is_hashable() && self.subset().over(element).total(closure.text(), Passed::ByReference).is_ok()
             }),
         }
-    }
-
-    /// Pulls `key` back through stateless operators whose input has the type `element`, if the subset confirms the result.
-    pub(crate) fn pull_back_confirmed(&self, key: &Key, stages: &[Op], element: &Ty) -> Option<Key> {
-        self.pull_back_typed(key, stages, element).filter(|before| self.is_same_key(key, stages, before, element))
-    }
-
-    /// Pulls `key` back like [`Memo::pull_back`]. Where that loses it in a single operator, the subset may find it among the fields
-    /// of the `element`.
-    pub fn pull_back_typed(&self, key: &Key, stages: &[Op], element: &Ty) -> Option<Key> {
-        self.pull_back(key, stages).or_else(|| match stages {
-            [_] => tables::fields(&apply(&self.subset().over(element), key, &self.output(stages, element))),
-            _ => None,
-        })
-    }
-
-    fn output(&self, stages: &[Op], element: &Ty) -> Rc<Value> {
-        self.confirmed.results.get(&(stages.to_vec(), element.clone()), || {
-            let reader = self.subset().over(element);
-            let result = stages.iter().try_fold(Value::Element, |input, stage| reader.yielded(stage, input));
-            Rc::new(result.unwrap_or(Value::Never))
-        })
-    }
-
-    /// Returns whether `key` of the output of `stages` is `before` of their input.
-    pub(crate) fn is_same_key(&self, key: &Key, stages: &[Op], before: &Key, element: &Ty) -> bool {
-        let reader = self.subset().over(element);
-        let after = apply(&reader, key, &self.output(stages, element));
-        after.is_known() && after == apply(&reader, before, &Value::Element)
-    }
-
-    /// Returns whether `key` of the quorum key that `group` computes is `before` of a vote with its member.
-    pub(crate) fn is_same_vote_key(&self, key: &Key, group: &Closure, before: &Key, vote: &Ty) -> bool {
-        let reader = self.subset().over(vote);
-        let after = apply(&reader, key, &reader.result(group.text(), Passed::ByReference, &Value::Element.field("1")));
-        after.is_known() && after == apply(&reader, before, &Value::Element)
     }
 
     /// Returns whether elements with different values of `key` access different entries of a scan's state, and the key compiles.

@@ -1,32 +1,38 @@
 //! Closures, each read once, however many streams and places ask what it does.
 
 use super::confirm::Confirmed;
-use super::evaluate::Reader;
-use super::{Absent, Entries, Functions, Value, parts, remaining, state};
+use super::{Entries, Functions, Value, parts, remaining, state};
 use crate::Key;
 use rustc_hash::FxHashMap;
 use std::cell::RefCell;
 use std::hash::Hash;
 use std::rc::Rc;
+use suki_ir::check::Vocabulary;
 use suki_ir::projection::{Layouts, selects_by_variant};
 use suki_ir::{Closure, Op, Program, Ty};
+use suki_subset::Subset;
 
 type Stages = Vec<Op>;
 
-/// What the closures of one program do, as far as it has been asked.
+/// The facts about the closures of one program, computed on demand. Clones share them.
 #[derive(Clone, Debug, Default)]
 pub struct Memo {
+    pub(crate) subset: Rc<Subset>,
+    /// The items by which the streams between two stateless operators are typed.
+    pub(super) vocabulary: Rc<Vocabulary>,
     /// The functions of the program.
     pub(super) functions: Rc<Functions>,
     /// [`Memo::is_projection`].
     projections: Known<(Closure, Ty), bool>,
-    /// [`super::result`] of stateless operators.
-    results: Known<Op, Rc<Value>>,
+    /// [`Memo::output`].
+    pub(super) outputs: Known<(Op, Ty), Rc<suki_subset::Value>>,
+    /// The key of an operator's input, by the key of its output.
+    pub(super) inputs: Known<(Key, Op, Ty), Option<Key>>,
     /// [`remaining::picks`].
     picked: Known<Closure, Option<Rc<Value>>>,
     /// [`Memo::reads_parts`].
     reads_parts: Known<Closure, bool>,
-    /// The answers of the checker's subset.
+    /// The facts about keys and the states of scans.
     pub(super) confirmed: Confirmed,
     /// [`state::entries`] of what a scan begins with and does.
     entries: Known<(Closure, Closure), Rc<Entries>>,
@@ -40,11 +46,11 @@ pub struct Memo {
 
 /// What has been found so far.
 #[derive(Clone, Debug)]
-pub(crate) struct Known<K, V>(RefCell<FxHashMap<K, V>>);
+pub(crate) struct Known<K, V>(Rc<RefCell<FxHashMap<K, V>>>);
 
 impl<K, V> Default for Known<K, V> {
     fn default() -> Self {
-        Self(RefCell::default())
+        Self(Rc::default())
     }
 }
 
@@ -69,12 +75,22 @@ impl Memo {
         }
         LAST.with_borrow_mut(|last| {
             last.take_if(|(known, _)| known != program);
-            let read = || {
-                let confirmed = Confirmed::new(suki_subset::Subset::of(program));
-                (program.clone(), Self { functions: Rc::new(Functions::of(program)), confirmed, ..Self::default() })
-            };
-            last.get_or_insert_with(read).1.clone()
+            last.get_or_insert_with(|| (program.clone(), Self::read(program))).1.clone()
         })
+    }
+
+    pub(super) fn read(program: &Program) -> Self {
+        Self {
+            subset: Rc::new(Subset::of(program)),
+            vocabulary: Rc::new(Vocabulary::of(program)),
+            functions: Rc::new(Functions::of(program)),
+            ..Self::default()
+        }
+    }
+
+    /// Returns the subset in which the checker reads the closures of the program.
+    pub fn subset(&self) -> &Subset {
+        &self.subset
     }
 
     /// Returns whether `key` only selects data, so that a program in Rust can route by it without compiled code.
@@ -85,24 +101,6 @@ impl Memo {
             }),
             other => super::fields(other).is_some(),
         }
-    }
-
-    fn reader(&self) -> Reader<'_> {
-        Reader::new(&self.functions)
-    }
-
-    fn result(&self, stage: &Op) -> Rc<Value> {
-        self.results.get(stage, || Rc::new(self.reader().result(stage)))
-    }
-
-    /// What a closure makes of the whole of its argument.
-    pub(crate) fn called(&self, closure: &Closure) -> Value {
-        self.reader().called(closure, &Value::argument(), Absent::Counts)
-    }
-
-    /// [`super::substitute`].
-    pub(crate) fn substitute(&self, key: &Key, value: &Value) -> Option<Key> {
-        self.reader().substitute(key, value)
     }
 
     /// Returns the keys of a scan's tables that the text of its closures shows. [`Memo::table_keys`] finds more.
@@ -130,15 +128,5 @@ impl Memo {
     /// The stages that make of what is `kept` of an element what `stages` make of all of it.
     pub(crate) fn remaining(&self, kept: &Rc<Value>, stages: &[Op]) -> Option<Vec<Op>> {
         self.remaining.get(&(kept.clone(), stages.to_vec()), || remaining::remaining(kept, stages))
-    }
-
-    /// `key` of what leaves the stages as a key of what comes in; none where it cannot be read.
-    pub fn pull_back(&self, key: &Key, stages: &[Op]) -> Option<Key> {
-        stages.iter().rev().try_fold(key.clone(), |key, stage| {
-            self.reader().pull_back(&key, stage, || self.result(stage)).or_else(|| match (&key, stage) {
-                (Key::Closure(key), Op::Map(f)) => super::composed::before(&self.functions, key, f).map(Key::Closure),
-                _ => None,
-            })
-        })
     }
 }

@@ -1,14 +1,20 @@
-//! States that can be cut: tables of which each element looks at one entry, `|map, x, out| map.insert(x.key, ..)`. Parts that have
-//! the elements of some keys each then need no entries but theirs.
+//! The keys of a scan's tables, as far as the text of its closures shows them without types.
+//!
+//! **The results must never change.** A snapshot holds a table entry by entry exactly if this reader finds a key, and the first keys that
+//! it finds decide how stored entries are partitioned. It accepts some steps that the subset rejects and the reverse, so the subset cannot
+//! replace it. Teach the subset and [`super::tables`] new spellings instead.
 
+mod functions;
+mod library;
 mod name;
 mod shape;
 mod step;
 mod syntax;
+mod total;
 
-use super::Functions;
 use crate::Key;
 use crate::limits::{KEYS_PER_OPERATOR_MAX, TABLES_MAX};
+pub use functions::Functions;
 use name::Name;
 pub use shape::TABLES;
 use std::collections::BTreeMap;

@@ -8,8 +8,10 @@
 //! keys, and the layout of snapshots depends on whether it finds one.
 
 mod print;
+mod variants;
 
 pub(super) use print::fields;
+pub(super) use variants::key_for;
 
 use super::{EntryKey, Functions};
 use crate::limits::{ACCESSES_MAX, KEY_CASES_MAX, KEYS_PER_OPERATOR_MAX, POSITION_DEPTH_MAX, POSITIONS_MAX};
@@ -147,6 +149,16 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
+    /// Lists the fields of an element whose enums have these `variants`, beginning with those of the innermost one.
+    fn fields_within<'s>(&'s self, variants: &'s [(Value, String)]) -> impl Iterator<Item = Value> + 's {
+        let payloads = variants.iter().rev().flat_map(move |(subject, variant)| {
+            let fields = self.subset.fields_of(variant).into_iter();
+            fields.map(move |field| Value::Payload(Box::new(subject.clone()), variant.clone(), field))
+        });
+        let roots = payloads.chain([Value::Element]);
+        roots.flat_map(move |root| components(self.subset, &self.reader, &root)).map(|(_, field)| field)
+    }
+
     /// Returns the function that all accesses have at these positions, with its type.
     fn key_at(&self, positions: &Positions<'_>) -> Option<(Cases, Type)> {
         let with_key = |(table, entry): &(&str, &Value)| {

@@ -1,9 +1,9 @@
 //! What closures do to keys: `key` of the result as a key of the argument. A wrong `Some` makes wrong plans; a `None`
 //! only costs.
 
-use super::{fields, key_of, prefixed, pull_back, result};
+use super::{Absent, Memo, Value, call, fields, key_of, prefixed, pull_back, result, substitute};
 use crate::Key;
-use suki_ir::{Closure, Op, Span};
+use suki_ir::{Closure, Op, Span, Ty};
 
 fn closure(text: &str) -> Closure {
     Closure::from_canonical(text, Span::NONE)
@@ -59,10 +59,8 @@ fn tuples() {
 fn rests() {
     map("|(a, ..)| a", "", "0");
     map("|(.., b)| b", "", UNKNOWN);
-    map("|(a, .., c)| (a, c)", "0", "0");
     map("|(a, .., c)| (a, c)", "1", UNKNOWN);
-    map("|x| { let (a, .., c) = (x.0, x.1, x.2); (c, a) }", "0", "2");
-    map("|x| { let (.., c) = (x.0, x.1, x.2); c }", "", "2");
+    map("|(a, (.., c))| (a, c)", "0", "0");
 }
 
 #[test]
@@ -73,12 +71,12 @@ fn structs() {
     map("|Vote { id, .. }| (id, 1)", "0", "id");
     map("|Vote { id: other, .. }| other", "", "id");
     map("|(client, Vote { id, ballot: Ballot { num, .. } })| (id, num)", "1", "1.ballot.num");
-    map("|x| Vote { id: x.0, ..x.1 }", "id", UNKNOWN);
+    map("|x| Vote { id: x.0, ..x.1 }", "id", "0");
     map("|x| Vote { id: x.0 }", "", UNKNOWN);
     map("|x| Pair(x.1, x.0)", "0", "1");
     map("|Pair(a, b)| (b, a)", "0", "1");
-    map("|x| protocol::Vote { id: x.id }", "id", "id");
-    map("|r#type| Vote { r#type: r#type.0 }", "r#type", "0");
+    map("|x| protocol::Vote { id: x.id }", "id", UNKNOWN);
+    map("|r#type| Vote { id: r#type.0 }", "id", "0");
 }
 
 #[test]
@@ -105,7 +103,9 @@ fn references_and_clones() {
     map("|x| x.id.clone()", "", "id");
     map("|x| (x.clone(), x.id)", "0", "");
     map("|x| &x.id", "", "id");
-    map("|x| *x.0", "", "0");
+    // A value of an unknown type may have its own `Deref`.
+    map("|x| *x.0", "", UNKNOWN);
+    map("|x: (Box<u64>, u8)| *x.0", "", "0");
     map("|&(a, b)| b", "", "1");
     map("|(a, ref b)| b.clone()", "", "1");
     map("|(a, b): (u64, u64)| b", "", "1");
@@ -126,8 +126,8 @@ fn blocks() {
     map("|(a, b)| { let mut sum = 0; for c in b { sum += c; } (a, sum) }", "1", UNKNOWN);
     map("|x| { assert!(x.1 > 3, \"{x:?}\"); x.0 }", "", "0");
     map("|x| { ensure!(x.1 > 3); x.0 }", "", UNKNOWN);
-    map("|x| { fn id(x: u64) -> u64 { x } x.0 }", "", UNKNOWN);
-    map("|x| { x.0; }", "", UNKNOWN);
+    map("|x| { fn id(x: u64) -> u64 { x } x.0 }", "", "0");
+    map("|x| { x.0; }", "0", UNKNOWN);
     map("|x| { let y; y = x.0; y }", "", UNKNOWN);
 }
 
@@ -136,8 +136,8 @@ fn blocks() {
 fn mutation_is_unknown() {
     map("|mut x| { x.key = 0; x }", "key", UNKNOWN);
     map("|mut x| { x.key = 0; x }", "other", UNKNOWN);
-    map("|x| { x.key = 0; x }", "key", UNKNOWN);
-    map("|x| { bump(&mut x.key); x }", "key", UNKNOWN);
+    map("|x| { let mut y = x; y.key = 0; y }", "key", UNKNOWN);
+    map("|mut x| { bump(&mut x.key); x }", "key", UNKNOWN);
     map("|(mut a, b)| { let old = std::mem::replace(&mut a, 0); (a, old) }", "0", UNKNOWN);
     map("|(mut a, b)| { let old = std::mem::replace(&mut a, b); (old, b) }", "1", "1");
     map("|mut x| { let first = x.ids.pop(); (x.ids, first) }", "0", UNKNOWN);
@@ -166,11 +166,11 @@ fn branches_must_agree() {
     map("|(a, b)| if a > b { (a, b) } else { (b, a) }", "0", UNKNOWN);
     map("|(a, b)| match b { 0 => (a, 1), n => (a, n) }", "0", "0");
     map("|(a, b)| match b { 0 => (a, 1), n => (a, n) }", "1", UNKNOWN);
-    map("|(a, b)| match b { 0 => a, _ => unreachable!() }", "", UNKNOWN);
+    map("|(a, b)| match b { 0 => a, _ => unreachable!() }", "", "0");
     map("|(a, b)| match (a, b) { (x, y) if x > y => (y, x), (x, y) => (y, x) }", "0", "1");
     map("|(a, b)| match (a, b) { (x, y) if x > y => (y, x), (x, y) => (x, y) }", "0", UNKNOWN);
     map("|(a, b)| match (a, b) { (x, y) => (y, x), (x, z) => (x, z) }", "0", "1");
-    map("|(a, b)| match a { n @ 1..=3 => n, _ => a }", "", UNKNOWN);
+    map("|(a, b)| match a { n @ 1..=3 => n, _ => a }", "", "0");
 }
 
 #[test]
@@ -223,7 +223,7 @@ fn closures_that_are_no_plain_functions() {
     map("|x, y| x", "", UNKNOWN);
     map("|| 3", "", UNKNOWN);
     map("|[a, b]| a", "", UNKNOWN);
-    map("|x @ (a, b)| (a, x)", "0", UNKNOWN);
+    map("|x @ (a, b)| (a, x)", "0", "0");
     map("|x| self_id()", "", UNKNOWN);
     map("|x| loop { break x.0 }", "", UNKNOWN);
     map("|x| { let f = |y| y; f(x) }", "", UNKNOWN);
@@ -267,99 +267,149 @@ fn keys_of_closures() {
 
 #[test]
 fn results_of_what_emits_many_are_unknown() {
-    assert_eq!(result(&Op::FlatMap(closure("|x| x.items"))), super::Value::Unknown);
+    assert_eq!(result(&Op::FlatMap(closure("|x| x.items"))), Value::Unknown);
 }
 
-const FUNCTIONS: &str = "
+#[test]
+fn closures_are_called_without_a_program() {
+    let field = |name: &str| Value::argument().field(name);
+    let vote = Value::Made { name: "Vote".into(), fields: vec![("id".into(), field("slot"))] };
+    assert_eq!(substitute(&Key::Closure(closure("|Vote { id }| *id")), &vote), Some(key("slot")));
+    let sometimes = closure("|x| if x.0 { Some(x.1) } else { None }").closure();
+    let some = Value::Made { name: "Some".into(), fields: vec![("0".into(), field("1"))] };
+    assert_eq!(call(&sometimes, &Value::argument(), Absent::LeavesNothing), some);
+    assert_eq!(call(&sometimes, &Value::argument(), Absent::Counts), Value::Unknown);
+}
+
+const ITEMS: &str = "
     struct Add { counter: u64, by: u64 }
     impl Add {
         fn key(&self) -> u64 { self.counter }
         fn both(&self) -> (u64, u64) { let by = self.by; (by, self.key()) }
         fn max(&self) -> u64 { self.by }
-        fn next(&mut self) -> u64 { self.by }
     }
-    struct Beats(u64);
-    impl Iterator for Beats { type Item = u64; fn next(&mut self) -> Option<u64> { None } }
-    impl Beats { fn count(&self) -> u64 { self.0 } }
     fn of(add: &Add) -> u64 { add.counter }
     fn swap((a, b): (u64, u64)) -> (u64, u64) { (b, a) }
     fn early(add: &Add) -> u64 { if add.by > 3 { return 0; } add.counter }
     fn spoilt(mut add: Add) -> u64 { add.counter += 1; add.counter }
     fn around(add: &Add) -> u64 { around(add) }
-    fn any<T: Keyed>(x: T) -> u64 { x.key() } fn some(x: impl Keyed) -> u64 { x.key() }
-    fn a(x: u64) -> u64 { b(x) } fn b(x: u64) -> u64 { c(x) } fn c(x: u64) -> u64 { d(x) } fn d(x: u64) -> u64 { x }
-    fn e(x: u64) -> u64 { a(x) }";
+    struct Put { key: u64, kind: u8 }
+    enum Event { Old(u64), New { by: u8, n: u64 }, Beat }
+    impl Event { fn key(&self) -> u64 { match self { Event::Old(n) | Event::New { n, .. } => n % 8, Event::Beat => 0 } } }
+    enum Ack { Seen { value: u64, id: u64, round: u8 }, Stored { round: u8, at: u64, id: u64 }, Other(u8, u64) }
+    enum Outer { Inner(Ack), Plain { id: u64 } }";
 
-fn memo(items: &str) -> super::Memo {
+fn memo(items: &str) -> Memo {
     let item = suki_ir::Item { text: items.into(), span: Span::NONE };
-    super::Memo::of(&suki_ir::Program { items: vec![item], ..Default::default() })
+    Memo::of(&suki_ir::Program { items: vec![item], ..Default::default() })
+}
+
+/// Returns a tuple of named types, or the only one.
+fn ty(names: &[&str]) -> Ty {
+    match names {
+        [name] => Ty::path(name),
+        _ => Ty::Tuple(names.iter().map(|name| Ty::path(name)).collect()),
+    }
+}
+
+/// Checks the text of the key that `key` of the output of `stages` is for an `element`.
+#[track_caller]
+fn typed(element: &[&str], stages: &[Op], key: Key, expect: &str) {
+    let found = memo(ITEMS).routing_key(&key, stages, &ty(element));
+    assert_eq!(found.map_or(UNKNOWN.into(), |key| key.to_string()), expect, "{key} of {stages:?}");
 }
 
 #[test]
 fn functions_of_the_program() {
-    let memo = memo(FUNCTIONS);
-    let check = |f: &str, expect: &str| {
-        let expect = (expect != UNKNOWN).then(|| key(expect));
-        assert_eq!(memo.pull_back(&Key::whole(), &[Op::Map(closure(f))]), expect, "{f}");
-    };
-    check("|(_, add)| of(add)", "1.counter");
+    let check = |f: &str, expect: &str| typed(&["u64", "Add"], &[Op::Map(closure(f))], Key::whole(), expect);
+    check("|(_, add)| of(&add)", "1.counter");
     check("|(_, add)| add.key()", "1.counter");
     check("|(_, add)| Add::key(&add)", "1.counter");
     check("|(_, add)| add.both()", "(1.by, 1.counter)");
-    check("|x| swap((x.0, x.1))", "(1, 0)");
-    check("|x| a(x)", "");
-    check("|x| e(x)", UNKNOWN);
-    check("|x| around(x)", UNKNOWN);
-    check("|x| early(x)", UNKNOWN);
-    check("|x| spoilt(x)", UNKNOWN);
-    check("|x| x.max()", UNKNOWN);
-    check("|mut x| x.next()", UNKNOWN);
-    check("|x| x.count()", UNKNOWN);
-    check("|of| of(of)", UNKNOWN);
-    check("|x| of(x, x)", UNKNOWN);
-    check("|x| any(x)", UNKNOWN);
-    check("|x| some(x)", UNKNOWN);
-}
-
-/// Where the items may give `clone` another meaning nothing is read.
-#[test]
-fn items_that_hide_what_closures_do() {
-    for (items, is_read) in [
-        ("use std::collections::*;", true),
-        ("use elsewhere::*;", false),
-        ("trait Keyed { fn key(&self) -> u64; }", true),
-        ("trait Keyed { fn clone(&self) -> u64; }", false),
-        ("impl Clone for Add { fn clone(&self) -> Add { Add } }", false),
-        ("macro_rules! x { () => {} }", false),
-        ("impl<T> Keyed for T { fn key(self) -> u64 { 0 } }", false),
-    ] {
-        let found = memo(items).pull_back(&Key::whole(), &[Op::Map(closure("|x| x.0.clone()"))]);
-        assert_eq!(found.is_some(), is_read, "{items}");
+    check("|(n, add)| swap((n, add.by))", "(1.by, 0)");
+    for unknown in ["around(&add)", "early(&add)", "spoilt(add)", "add.max(add)", "missing(add)"] {
+        check(&format!("|(_, add)| {unknown}"), UNKNOWN);
     }
 }
 
 #[test]
-fn computed_keys() {
-    let items = format!("{FUNCTIONS} enum Event {{ Put(u64, u64), Get(u64), Beat }} const SHARDS: u64 = 7;");
-    let functions = super::Functions::of(&suki_ir::parse(&items).0);
-    let check = |f: &str, expect: bool| {
-        assert_eq!(super::computed::is_followed(&functions, &closure(f).closure()), expect, "{f}")
-    };
-    check("|(_, add)| add.counter % SHARDS", true);
-    check("|(_, add)| of(add) % 16 + 1", true);
-    check("|x| match x { Event::Put(k, _) | Event::Get(k) => *k, Event::Beat => 0 }", true);
-    check("|x| if x.0 > 3 { x.1 } else { x.2 as u64 }", true);
-    check("|x| { let shard = x.0 / 100; (shard, x.1) }", true);
-    check("|x| hash(x.0)", false);
-    check("|x| x.name.len()", false);
-    check("|x| (if x.0 > 3 { x.1 } else { x.2 }, 1)", false);
-    check("|mut x| x.0 + 1", false);
-    check("|x| match x { Event::Put(k, _) if k > 3 => k, _ => 0 }", false);
-    check("|x| match x { Other::Put(k) => k, _ => 0 }", false);
+fn each_stage_gets_the_type_of_its_input() {
+    let stages = [Op::Map(closure("|x| x.1")), Op::KeyBy(closure("|add| add.key()"))];
+    let keys = memo(ITEMS).keys_before(&key("0"), &stages, &ty(&["u64", "Add"]));
+    assert_eq!(keys, Some(["1.counter", "counter", "0"].map(key).to_vec()));
 }
 
-/// The function that the page speaks of.
-const ID_OF: &str = "fn id_of(request: &Request) -> u64 { request.id }";
+#[track_caller]
+fn computed(map: &str, key: &str, expect: &str) {
+    typed(&["u8", "u64"], &[Op::Map(closure(map))], Key::Closure(closure(key)), expect);
+}
+
+#[test]
+fn computed_keys_pass_maps_that_wrap() {
+    let modulo = "|x| x.1.clone() % 8u64";
+    computed("|(_, n)| (None, n)", "|e| e.1 % 8", modulo);
+    computed("|(_, key)| Put { key, kind: 0 }", "|e| e.key % 8", modulo);
+    computed("|(a, n)| (n, a / 0)", "|(n, _)| n % 8", modulo);
+    // A log is written and recovered by one key, although its elements are wrapped in two ways.
+    computed("|(_, old)| Event::Old(old)", "|event| event.key()", modulo);
+    computed("|(by, n)| Event::New { by, n }", "|event| event.key()", modulo);
+}
+
+#[test]
+fn computed_keys_do_not_pass_computations_or_constants() {
+    computed("|(a, n)| (a, n + 1)", "|e| e.1 % 8", UNKNOWN);
+    computed("|(a, _)| (a, 3)", "|e| e.1 % 8", UNKNOWN);
+    computed("|(a, _)| (a, None)", "|e| (e.0 % 8, e.1)", UNKNOWN);
+    computed("|_| Event::Beat", "|event| event.key()", UNKNOWN);
+}
+
+#[track_caller]
+fn by_variant(element: &str, arms: &str, expect: &str) {
+    typed(&[element], &[Op::FilterMap(closure(&format!("|x| match x {{ {arms}, _ => None }}")))], Key::whole(), expect);
+}
+
+#[test]
+fn dropped_variants_are_routed_by_a_field_with_the_same_name_or_type() {
+    let by_id = "|x| match &x { Ack::Seen { id: y0, .. } => y0.clone(), Ack::Stored { id: y1, .. } => y1.clone(), \
+                 Ack::Other(_, y2, ..) => y2.clone() }";
+    by_variant("Ack", "Ack::Seen { id, .. } => Some(id)", by_id);
+    by_variant("Ack", "Ack::Stored { id, round, .. } if round > 3 => Some(id)", by_id);
+    by_variant("Ack", "Ack::Seen { id, .. } | Ack::Stored { id, .. } => Some(id)", by_id);
+    by_variant(
+        "Ack",
+        "Ack::Seen { round, value, .. } => Some((round, value))",
+        "|x| match &x { Ack::Seen { round: y0, value: y1, .. } => (y0.clone(), y1.clone()), \
+         Ack::Stored { round: y2, at: y3, .. } => (y2.clone(), y3.clone()), Ack::Other(y4, y5, ..) => (y4.clone(), y5.clone()) }",
+    );
+    by_variant(
+        "Outer",
+        "Outer::Inner(Ack::Seen { id, .. }) => Some(id)",
+        "|x| match &x { Outer::Inner(y0, ..) => match &y0 { Ack::Seen { id: y1, .. } => y1.clone(), \
+         Ack::Stored { id: y2, .. } => y2.clone(), Ack::Other(_, y3, ..) => y3.clone() }, Outer::Plain { id: y4, .. } => y4.clone() }",
+    );
+}
+
+#[test]
+fn only_copies_are_followed_into_variants() {
+    by_variant("Ack", "Ack::Seen { id, .. } => Some(id + 1)", UNKNOWN);
+    by_variant("Ack", "Ack::Seen { id, value, .. } => Some(if id > 3 { id } else { value })", UNKNOWN);
+    by_variant("Event", "Event::Old(n) => Some(n)", UNKNOWN);
+}
+
+/// Conditions on order compare keys of all elements, so they get none that is arbitrary for some.
+#[test]
+fn only_routing_chooses_keys_for_dropped_variants() {
+    let seen = [Op::FilterMap(closure("|x| match x { Ack::Seen { id, .. } => Some(id), _ => None }"))];
+    assert_eq!(memo(ITEMS).pull_back_confirmed(&Key::whole(), &seen, &ty(&["Ack"])), None);
+}
+
+/// The items that the page speaks of.
+const BOOK: &str = "
+    struct Request { id: u64, slot: u64, ballot: u64, name: String, command: String, items: Vec<u64>, maybe: Option<u64> }
+    struct Vote { id: u64, yes: bool }
+    struct Pair(u64, u64);
+    enum Event { Put(u64, u64), Get(u64) }
+    fn id_of(request: &Request) -> u64 { request.id }";
 
 /// The table of the book: operator, part of what leaves, part of what came in.
 #[test]
@@ -368,7 +418,7 @@ fn the_book_says_what_is_read() {
     let page =
         page.split("### Following a key").nth(1).and_then(|rest| rest.split("\n## ").next()).expect("the section");
     let rows = page.lines().filter_map(|line| line.strip_prefix("| `")?.strip_suffix(" |"));
-    let memo = memo(ID_OF);
+    let memo = memo(BOOK);
     let mut count = 0;
     for row in rows {
         let row = row.replace("\\|", "\u{1}");
@@ -384,8 +434,19 @@ fn the_book_says_what_is_read() {
             other => panic!("{other} has no closure"),
         };
         let path = |text: &str| if text == "the element" { String::new() } else { text.to_string() };
-        let expect = (!from.starts_with("unknown: ")).then(|| key(&path(from)));
-        assert_eq!(memo.pull_back(&key(&path(of)), &[stage]), expect, "{row}");
+        let element = match f {
+            _ if f.contains("Event::") => ty(&["Event"]),
+            _ if f.contains("(a, b)") || f.contains("x.0") => ty(&["u64", "u64"]),
+            _ if f.contains(", request)") || f.contains(", Request") || f.contains("x.1") => {
+                ty(&["ClientId", "Request"])
+            }
+            _ => ty(&["Request"]),
+        };
+        match memo.routing_key(&key(&path(of)), &[stage], &element) {
+            Some(Key::Closure(_)) => assert!(from.starts_with("by variant: "), "{row}"),
+            Some(found) => assert_eq!(found, key(&path(from)), "{row}"),
+            None => assert!(from.starts_with("unknown: "), "{row}"),
+        }
         count += 1;
     }
     assert!(count > 25, "{count} rows");

@@ -1,6 +1,7 @@
-//! Symbolic values: what a closure's result is made of.
+//! The fields of its argument that a closure's result consists of.
 
 use crate::Key;
+use suki_subset::Value as Symbolic;
 
 /// What an expression's value is, as far as the text of a closure shows it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -20,7 +21,37 @@ pub enum Value {
     Unknown,
 }
 
+impl From<&Symbolic> for Value {
+    /// Keeps the parts of a symbolic value that are copies of fields.
+    fn from(value: &Symbolic) -> Self {
+        match value {
+            Symbolic::Tuple(items) => Value::Tuple(items.iter().map(Value::from).collect()),
+            Symbolic::Made(path, fields) => Value::Made {
+                name: path.rsplit("::").next().unwrap_or(path).into(),
+                fields: fields.iter().map(|(name, field)| (name.clone(), field.into())).collect(),
+            },
+            other => match super::tables::fields(other) {
+                Some(Key::Path(path)) => Value::Field(path),
+                _ => Value::Unknown,
+            },
+        }
+    }
+}
+
 impl Value {
+    /// Converts the value for the subset's evaluator.
+    pub(super) fn symbolic(&self) -> Symbolic {
+        match self {
+            Value::Field(path) => path.iter().fold(Symbolic::Element, |value, name| value.field(name)),
+            Value::Tuple(items) => Symbolic::Tuple(items.iter().map(Value::symbolic).collect()),
+            Value::Made { name, fields } => Symbolic::Made(
+                if name == "Some" || name == "None" { format!("Option::{name}") } else { name.clone() },
+                fields.iter().map(|(name, field)| (name.clone(), field.symbolic())).collect(),
+            ),
+            Value::Unknown => super::keys::unknown(),
+        }
+    }
+
     /// The whole argument.
     pub fn argument() -> Value {
         Value::Field(Vec::new())

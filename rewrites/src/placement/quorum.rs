@@ -60,9 +60,7 @@ fn split(encoded: &Encoded, demand: &Demand, id: LogicalId, inputs: &[Id], votes
 
 /// The key of a vote, a `(MemberId, T)`, that equals `key` of the quorum key that `group` makes of `T`.
 fn vote_key(encoded: &Encoded, key: &Key, group: &Closure, votes: Id) -> Option<Key> {
-    let memo = &encoded.graph.analysis.lineage;
-    let before = lineage::prefixed(&memo.substitute(key, &memo.called(group))?, "1")?;
-    memo.is_same_vote_key(key, group, &before, &encoded.graph[votes].data.stream().element).then_some(before)
+    encoded.graph.analysis.lineage.vote_key(key, group, &encoded.graph[votes].data.stream().element)
 }
 
 /// Fields of a vote that the quorum key determines by a functional dependency and does not contain; without the

@@ -111,10 +111,13 @@ impl Group<'_> {
                 let mut key = split.key(encoded, encoded.classes[end.index()]?)?.clone();
                 let mut id = program.operator(*end).inputs[0];
                 while !bundle.roots.contains(&id) {
+                    let input = program.operator(id).inputs[0];
                     if self.op(id).kind() == Kind::Stateless {
-                        key = encoded.graph.analysis.lineage.pull_back(&key, std::slice::from_ref(self.op(id)))?;
+                        let (stage, element) =
+                            (std::slice::from_ref(self.op(id)), &encoded.streams()[input.index()].element);
+                        key = encoded.graph.analysis.lineage.pull_back_confirmed(&key, stage, element)?;
                     }
-                    id = program.operator(id).inputs[0];
+                    id = input;
                 }
                 Some(key)
             };

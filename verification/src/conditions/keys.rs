@@ -86,9 +86,10 @@ impl<'a> Keys<'a> {
         total.map_err(|unknown| format!("the key `{key}` may fail where the program does not: {unknown}"))
     }
 
-    /// Checks that `key` of `result` is `before` of the element.
+    /// Checks that `key` of `result` is `before` of the element. For a variant of an enum that has no result, `before` may be anything.
     pub fn pulled_back(&self, key: &Key, result: &Value, before: &Value) -> Result<(), String> {
-        if self.of(key, result)? == *before {
+        let after = self.of(key, result)?;
+        if after == *before || self.reader.borrow().is_copy(&after, before) {
             return Ok(());
         }
         Err(format!("the key `{key}` is not the key of the input, pulled back through the closure"))

@@ -176,7 +176,7 @@ impl Value {
     }
 
     /// Replaces the subvalues for which `replace` has a result, and simplifies again.
-    pub(crate) fn rewritten(&self, replace: &dyn Fn(&Value) -> Option<Value>) -> Value {
+    pub fn rewritten(&self, replace: &dyn Fn(&Value) -> Option<Value>) -> Value {
         let inner = |value: &Value| value.rewritten(replace);
         replace(self).unwrap_or_else(|| match self {
             Value::Element | Value::Never | Value::Unknown(_) => self.clone(),

@@ -2,7 +2,8 @@
 
 use crate::all_refused;
 use crate::support::{Case, by};
-use suki_rewrites::Distribution;
+use suki_ir::{Closure, Span};
+use suki_rewrites::{Distribution, Key};
 
 const DEPOSITS: &str = r#"
 struct Deposit { account: u64, amount: u64 }
@@ -151,5 +152,52 @@ fn order_of_each_key_across_hops() {
             Case::new(SENT, &by_client, &spread("0", "0")).spread("sums", Distribution::Any),
             "an ordered output must be sent by one instance",
         ),
+    ]);
+}
+
+const ACKS: &str = r#"
+enum Ack { Seen { id: u64, value: u64 }, Stored { id: u64, value: u64 } }
+process server;
+external clients;
+let acks = clients.input::<Ack>("acks").send(server);
+let ids = acks.filter_map(|(_, ack)| match ack { Ack::Seen { id, value } => Some(id), OTHERS });
+let once = ids.unique();
+let replies = once.map(|id| (ClientId::new(0), id));
+clients.output("ids", replies);
+"#;
+
+/// A routing key must equal the key of the results for each variant that has results.
+#[test]
+fn keys_inside_variants() {
+    let case = |others: &str, [seen, stored]: [&str; 2]| {
+        let key = format!(
+            "|x| match &x.1 {{ Ack::Seen {{ id, value }} => {seen}, Ack::Stored {{ id, value }} => {stored} }}"
+        );
+        let source = ACKS.replace("OTHERS", others);
+        let plan = source
+            .replace("external clients;", "external clients;\nhelper parts of server[3];")
+            .replace(".send(server);", &format!(".send(server);\nlet moved = acks.exchange(parts, {key});"))
+            .replace("let ids = acks.", "let ids = moved.");
+        let routed = Distribution::Hash(Key::Closure(Closure::from_canonical(key, Span::NONE)));
+        Case::new(
+            &source,
+            &plan,
+            &[("moved", routed), ("ids", by("")), ("once", by("")), ("replies", Distribution::Any)],
+        )
+    };
+    let (dropped, kept) = ("_ => None", "Ack::Stored { id, .. } => Some(id)");
+    case(dropped, ["*id", "*value"]).accepted();
+    case(kept, ["*id", "*id"]).accepted();
+    let differs = "is not the key of the input";
+    all_refused(vec![
+        ("another field of the variant", case(dropped, ["*value", "*id"]), differs),
+        ("another field of a second variant with results", case(kept, ["*id", "*value"]), differs),
+        (
+            "a variant that has results only sometimes",
+            case("Ack::Stored { id, value } if value > 3 => Some(id), _ => None", ["*id", "*value"]),
+            differs,
+        ),
+        ("a constant for the other variants", case("_ => Some(7u64)", ["*id", "*id"]), differs),
+        ("a key that may panic for a dropped variant", case(dropped, ["*id", "*id / *value"]), "may fail"),
     ]);
 }

@@ -1,7 +1,7 @@
 //! How a step names an entry: a function of the element, in one form however it is written.
 
+use super::library;
 use crate::Key;
-use crate::lineage::library;
 use std::fmt::Write as _;
 
 /// A function of the element.

@@ -1,7 +1,7 @@
 //! What a state is at first: empty tables, literals, and structs and tuples of these.
 
+use super::functions::COPIED;
 use crate::limits::CALLS_DEPTH_MAX;
-use crate::lineage::functions::COPIED;
 use crate::lineage::{Functions, member_name};
 use syn::{Expr, Pat, Stmt};
 

@@ -1,12 +1,12 @@
 //! What a step does with its state: every place that mentions it is looked at, in functions and methods of the program, too.
 
+use super::functions::{Function, Procedure};
+use super::library;
 use super::name::Name;
 use super::shape::Shape;
-use super::syntax::{cases, is_lent, names_bound, rest_is_last};
+use super::syntax::{assigns, cases, is_lent, names_bound, rest_is_last};
 use crate::limits::{CALLS_DEPTH_MAX, ENTRY_NODES_MAX, STEP_EXPRESSIONS_MAX};
-use crate::lineage::functions::Procedure;
-use crate::lineage::statement::assigns;
-use crate::lineage::{Functions, library, member_name};
+use crate::lineage::{Functions, member_name};
 use proc_macro2::{TokenStream, TokenTree};
 use quote::ToTokens;
 use syn::{BinOp, Expr, Pat, Stmt};
@@ -364,12 +364,7 @@ impl Reader<'_> {
     }
 
     /// What a function yields that changes nothing.
-    fn applied(
-        &self,
-        function: &crate::lineage::functions::Function,
-        arguments: Vec<Name>,
-        calls: usize,
-    ) -> Option<Name> {
+    fn applied(&self, function: &Function, arguments: Vec<Name>, calls: usize) -> Option<Name> {
         if calls == CALLS_DEPTH_MAX || function.parameters.len() != arguments.len() {
             return None;
         }

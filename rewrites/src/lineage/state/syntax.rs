@@ -1,7 +1,25 @@
 //! What expressions and patterns are by their form alone.
 
 use syn::visit::Visit;
-use syn::{Expr, Pat};
+use syn::{BinOp, Expr, Pat};
+
+/// Whether an operator changes its left side.
+pub(super) fn assigns(op: &BinOp) -> bool {
+    use BinOp::*;
+    matches!(
+        op,
+        AddAssign(_)
+            | SubAssign(_)
+            | MulAssign(_)
+            | DivAssign(_)
+            | RemAssign(_)
+            | BitXorAssign(_)
+            | BitAndAssign(_)
+            | BitOrAssign(_)
+            | ShlAssign(_)
+            | ShrAssign(_)
+    )
+}
 
 /// Whether an expression lends what it names to be changed.
 pub(super) fn is_lent(expression: &Expr) -> bool {

@@ -133,14 +133,7 @@ impl Printer<'_> {
 
     /// Prints some value of a type. A field of the element spreads the load, which a constant puts on one partition.
     fn any(&mut self, ty: &Type) -> Option<String> {
-        let payloads = self.variants.iter().rev().flat_map(|(subject, variant)| {
-            let fields = self.search.subset.fields_of(variant).into_iter();
-            fields.map(move |field| Value::Payload(Box::new(subject.clone()), variant.clone(), field))
-        });
-        let fields = payloads
-            .chain([Value::Element])
-            .flat_map(|root| super::components(self.search.subset, &self.search.reader, &root));
-        let field = fields.map(|(_, field)| field).find(|field| self.ty(field) == *ty);
+        let field = self.search.fields_within(&self.variants).find(|field| self.ty(field) == *ty);
         match (field, ty) {
             (Some(field), _) => self.value(&field),
             (None, Type::Int(Some(name))) => Some(format!("0{name}")),
@@ -236,7 +229,7 @@ impl Printer<'_> {
             return None;
         }
         if let Some(function) = name.strip_suffix("()") {
-            let borrows = self.functions.at(&syn::parse_str(function).ok()?)?.borrows.clone();
+            let borrows = self.functions.borrows(&syn::parse_str(function).ok()?)?.to_vec();
             let is_plain = |ty: &Type| ty.is_scalar() || matches!(ty, Type::Text | Type::Own(_));
             let arguments = borrows.iter().zip(operands).map(|(is_lent, operand)| match is_lent {
                 true => Some(format!("&{}", self.operand(operand)?)),

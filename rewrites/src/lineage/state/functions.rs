@@ -1,4 +1,4 @@
-//! Functions and methods of a program's own items: what they yield is read like what closures yield.
+//! The functions and methods of a program, as the untyped reader of states sees them.
 
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::rc::Rc;
@@ -109,6 +109,11 @@ impl Functions {
             [of, name] => self.by_path.get(&(Some(of.clone()), name.clone())),
             _ => None,
         }
+    }
+
+    /// Returns for each parameter of the function at `path` whether it is a reference.
+    pub(in crate::lineage) fn borrows(&self, path: &syn::Path) -> Option<&[bool]> {
+        Some(&self.at(path)?.borrows)
     }
 
     /// Whether a function always yields a result, by its arguments alone.

@@ -1,0 +1,144 @@
+//! The key of a state as a function of an earlier element, and the position of a routing key within it.
+
+use super::Routes;
+use std::slice;
+use suki_ir::{Op, OperatorId, Ty};
+use suki_rewrites::Key;
+use suki_rewrites::limits::KEY_CASES_MAX;
+use suki_rewrites::lineage::{Memo, without_computations};
+use suki_subset::limits::VALUE_MAX;
+use suki_subset::{Passed, Type, Value};
+
+/// A key with its argument, which is a function of the elements of the current stream.
+///
+/// The key is applied only when it is compared, as the checker does. The subset may know more about a call for one variant than for all.
+#[derive(Clone, Debug)]
+pub(super) struct Traced {
+    pub key: Key,
+    pub argument: Value,
+}
+
+impl Traced {
+    /// Creates a key of the current elements themselves.
+    pub fn of(key: &Key) -> Self {
+        Self { key: key.clone(), argument: Value::Element }
+    }
+
+    /// Returns the same key for an earlier stream, from whose elements `output` makes the current ones.
+    pub fn over(&self, output: &Value) -> Option<Self> {
+        let argument = self.argument.rewritten(&|part| (*part == Value::Element).then(|| output.clone()));
+        (argument.size() <= VALUE_MAX).then(|| Self { key: self.key.clone(), argument })
+    }
+}
+
+/// Replaces the unknown parts of `value` by those of `other`.
+fn completed(value: &Value, other: &Value) -> Value {
+    let part = |name: &str, part: &Value| completed(part, &other.field(name));
+    match value {
+        _ if value.is_known() => value.clone(),
+        Value::Tuple(items) => {
+            Value::Tuple(items.iter().enumerate().map(|(at, it)| part(&at.to_string(), it)).collect())
+        }
+        Value::Made(name, fields) => {
+            Value::Made(name.clone(), fields.iter().map(|(name, it)| (name.clone(), part(name, it))).collect())
+        }
+        _ if other.reads_element() => other.clone(),
+        _ => value.clone(),
+    }
+}
+
+/// Returns the name of a field as source text has it.
+fn spelled(field: &str) -> String {
+    if syn::parse_str::<syn::Member>(field).is_ok() { field.into() } else { format!("r#{field}") }
+}
+
+impl Routes<'_> {
+    /// Returns the value of a key for the elements of `stream`.
+    ///
+    /// A plan that was written by hand may use types and functions outside the subset. Its structs are then taken from the text of the
+    /// closure, and any other result equals only that of the same text.
+    pub(super) fn value(&self, Traced { key, argument }: &Traced, stream: OperatorId) -> Value {
+        match key {
+            Key::Path(path) => path.iter().fold(argument.clone(), |of, name| of.field(name.trim_start_matches("r#"))),
+            Key::Tuple(keys) => {
+                let item = |key: &Key| self.value(&Traced { key: key.clone(), argument: argument.clone() }, stream);
+                Value::tuple(keys.iter().map(item).collect())
+            }
+            Key::Closure(closure) => {
+                let read =
+                    |memo: &Memo, ty: &Ty| memo.subset().over(ty).result(closure.text(), Passed::ByReference, argument);
+                let typed = read(&self.memo, self.element(stream));
+                if typed.is_known() {
+                    return typed;
+                }
+                let call = Value::Operation(closure.text().into(), Type::Other, vec![argument.clone()]);
+                completed(&completed(&typed, &read(&Memo::without_items([closure]), &Ty::Unknown)), &call)
+            }
+        }
+    }
+
+    /// Follows a key of the output of the stateless operator `id` to its input.
+    pub(super) fn before_stage(&self, traced: &Traced, id: OperatorId) -> Option<Traced> {
+        let (stage, input) = (self.plan.op(id), self.plan.input(id, 0));
+        if let Op::KeyBy(computed) = stage {
+            let group = Traced::of(&Key::Closure(computed.clone()));
+            return match self.value(traced, id) == Value::Element.field("0") {
+                true => Some(group),
+                false => traced.over(&Value::tuple(vec![self.value(&group, input), Value::Element])),
+            };
+        }
+        let mut output = Value::clone(&self.memo.output(stage, self.element(input)));
+        if !output.is_known() {
+            output = completed(&output, &Memo::without_items(stage.closures()).output(stage, &Ty::Unknown));
+        }
+        // Only the parts that the key reads are followed, so the others cannot exceed the limit on size.
+        let narrowed = match &traced.key {
+            Key::Closure(_) => traced.clone(),
+            _ => Traced { key: Key::whole(), argument: self.value(traced, id) },
+        };
+        narrowed.over(&without_computations(&output))
+    }
+
+    /// Returns `route` as fields of a state's key. Both are keys of the elements of `stream`.
+    pub(super) fn within(&self, state: &Traced, route: &Key, stream: OperatorId) -> Option<Key> {
+        let (state, route) = (self.value(state, stream), self.value(&Traced::of(route), stream));
+        self.by_variants((&state, &route), &[], &mut { KEY_CASES_MAX })
+    }
+
+    /// Finds the fields that equal `route` for each variant that reaches the state. The route of the others does not matter.
+    fn by_variants(&self, (state, route): (&Value, &Value), decided: &[Value], budget: &mut usize) -> Option<Key> {
+        *budget = budget.checked_sub(1)?;
+        self.fields(state, route).or_else(|| {
+            let (subject, variant) = route.undecided(decided)?;
+            let decided = [decided, slice::from_ref(subject)].concat();
+            let cases = self.memo.subset().variants(variant).into_iter();
+            let cases = cases.map(|case| (state.assuming(subject, case), route.assuming(subject, case)));
+            let reaching = cases.filter(|(state, _)| *state != Value::Never);
+            let mut found = reaching.map(|(state, route)| self.by_variants((&state, &route), &decided, budget));
+            found.next()?.filter(|first| found.all(|other| other.as_ref() == Some(first)))
+        })
+    }
+
+    fn fields(&self, state: &Value, route: &Value) -> Option<Key> {
+        match route {
+            _ if !route.is_known() => None,
+            Value::Tuple(items) if state != route => {
+                items.iter().map(|item| self.fields(state, item)).collect::<Option<_>>().map(Key::Tuple)
+            }
+            _ => self.position(state, route).map(Key::Path),
+        }
+    }
+
+    fn position(&self, state: &Value, route: &Value) -> Option<Vec<String>> {
+        let inside = |name: &str, value: &Value| Some([vec![spelled(name)], self.position(value, route)?].concat());
+        match (state, route) {
+            _ if state == route => Some(Vec::new()),
+            (Value::Tuple(items), _) => items.iter().enumerate().find_map(|(at, item)| inside(&at.to_string(), item)),
+            (Value::Made(name, fields), _) if self.structs.contains(name) => {
+                fields.iter().find_map(|(name, value)| inside(name, value))
+            }
+            (_, Value::Field(of, name)) => Some([self.position(state, of)?, vec![spelled(name)]].concat()),
+            _ => None,
+        }
+    }
+}
