@@ -99,10 +99,8 @@ fn product(kind: Product, plan: &CheckedPlan, file: &FileRequest, args: &Args, u
     Ok(Made::Text(match kind {
         Product::Plan => {
             let next = if ui.is_short() { None } else { next(plan, ui) };
-            let has_limit = !ui.is_short() && Limit::is_worth_showing(plan);
-            let limits = if has_limit { Limit::all(plan, &|| file.sources()) } else { Vec::new() };
-            let report =
-                Report { obstacle: limits.into_iter().next(), ..Report::of(plan, file.name(), file.warnings, next) };
+            let obstacle = if ui.is_short() { None } else { Limit::foremost(plan, &|| file.sources()) };
+            let report = Report { obstacle, ..Report::of(plan, file.name(), file.warnings, next) };
             ui.render(&PlanPage { plan, report: &report, verbose: args.verbose })
         }
         Product::Ir if plan.goal().keeps_closures => {

@@ -5,16 +5,16 @@ use serde::Serialize;
 use std::cell::LazyCell;
 use std::fmt;
 use suki_cost_model::Bound;
-use suki_driver::explain::{self, Cause};
+use suki_driver::explain::{self, Cause, NewClosure};
 use suki_driver::{CheckedPlan, CostedProgram};
 use suki_ir::compare::twins;
 use suki_ir::connectors::written_name;
 use suki_ir::view::Picture;
 use suki_ir::{Kind, Op, OperatorId, Sources};
 use suki_optimizer::{Objective, Stop};
-use suki_rewrites::Rejection;
 use suki_rewrites::condition::Condition;
 use suki_rewrites::lineage::Unknown;
+use suki_rewrites::{Rejection, barrier, combiner};
 
 /// A reason why a plan does not gain from more machines.
 #[derive(Debug, Serialize)]
@@ -40,18 +40,22 @@ impl fmt::Display for Limit {
 }
 
 impl Limit {
-    /// Returns whether a plan leaves most of its budget unused, or gains little.
-    pub fn is_worth_showing(plan: &CheckedPlan) -> bool {
-        has_spare_budget(plan) || !explain::scales(plan)
+    /// Returns the limit for the summary: a rewrite that a program in Rust cannot get, or else the first of [`Limit::all`] if the plan
+    /// leaves most of its budget unused or gains little.
+    pub fn foremost(plan: &CheckedPlan, sources: &dyn Fn() -> Option<Sources>) -> Option<Limit> {
+        match has_spare_budget(plan) || !explain::scales(plan) {
+            true => Self::all(plan, sources).into_iter().next(),
+            false => explain::new_closure(plan).map(|it| Writer::new(plan, sources).new_closure(&it)),
+        }
     }
 
     /// Lists the limits of a plan, the most fundamental first. `sources` reads the files of its program.
     ///
     /// A plan for throughput that leaves most of its budget unused has at least one, unless its throughput is unbounded.
     pub fn all(plan: &CheckedPlan, sources: &dyn Fn() -> Option<Sources>) -> Vec<Limit> {
-        let writer =
-            LazyCell::new(|| Writer { plan, sources: sources(), picture: CostedProgram::source(plan).picture() });
-        let mut found: Vec<Limit> = explain::obstacles(plan).into_iter().map(|it| writer.obstacle(it)).collect();
+        let writer = LazyCell::new(|| Writer::new(plan, sources));
+        let mut found = Vec::from_iter(explain::new_closure(plan).map(|it| writer.new_closure(&it)));
+        found.extend(explain::obstacles(plan).into_iter().map(|it| writer.obstacle(it)));
         let is_for_throughput = plan.goal().objective == Objective::Throughput;
         if found.is_empty() && has_spare_budget(plan) && is_for_throughput && plan.after().throughput_per_s.is_finite()
         {
@@ -71,7 +75,11 @@ struct Writer<'a> {
     picture: Picture,
 }
 
-impl Writer<'_> {
+impl<'a> Writer<'a> {
+    fn new(plan: &'a CheckedPlan, sources: &dyn Fn() -> Option<Sources>) -> Self {
+        Self { plan, sources: sources(), picture: CostedProgram::source(plan).picture() }
+    }
+
     fn op(&self, id: OperatorId) -> &Op {
         &self.plan.source().operator(id).op
     }
@@ -95,6 +103,29 @@ impl Writer<'_> {
         let (file, line) =
             place.map(|(file, span)| (file.name.clone(), line_of(&file.text, span.start as usize))).unzip();
         Limit { file, line, cause, fix: fix.into() }
+    }
+
+    fn new_closure(&self, &NewClosure { rule, operator, gain, .. }: &NewClosure) -> Limit {
+        let fix = match rule {
+            "filter-before-map" => "filter before the `map`",
+            "filter-before-join" => "filter the input of the `join` instead of its result",
+            "project-early" | "project-before-join" => "drop the unused fields with a `map`, as early as possible",
+            "reorder-joins" => "join the two streams with the fewest results first",
+            "push-down-tagged" | "combine-early" => "run the operator before the `send`",
+            combiner::NAME => {
+                "aggregate at the sender, with one aggregate for each stream, no filter inside the tick, and only numbers and \
+                 unsigned sums in a plain tuple or struct"
+            }
+            barrier::NAME => {
+                "bring all rare events in by one stream, and let all of them emit their results inside sweeps, or all outside them"
+            }
+            _ => "compute the key in a `map` at the sender, and use that field as the key",
+        };
+        let place = operator.map_or(String::new(), |id| format!(" near {}", self.named(id)));
+        let cause = format!(
+            "`{rule}` would gain another {gain:.2}x, but needs a new closure{place}, which a program in Rust cannot get"
+        );
+        self.at(operator, cause, fix)
     }
 
     fn obstacle(&self, explain::Obstacle { operator, cause, detail, .. }: explain::Obstacle) -> Limit {

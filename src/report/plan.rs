@@ -62,7 +62,7 @@ pub struct Report {
     /// The step that would bring most and was refused, planned again as if it were allowed; none when no step that
     /// was tried gains anything, or the program is too large to try.
     pub refused: Option<Suggestion>,
-    /// The foremost reason why a plan that gains little, or leaves most of its budget unused, is not faster.
+    /// The foremost reason why a plan that gains little, leaves most of its budget unused or lacks a rewrite for Rust is not faster.
     pub obstacle: Option<Limit>,
 }
 

@@ -158,6 +158,28 @@ fn optimal_is_qualified() {
     assert!(page.contains("optimal under these rules"), "{page}");
 }
 
+/// The plan for Rust scales to the whole budget, so nothing but the missing rewrite is an obstacle.
+#[test]
+fn a_rewrite_that_needs_a_new_closure_is_named_for_rust() {
+    let text = r#"process server; external clients;
+        let scored = clients.input::<(bool, u64)>("photos").send(server)
+            .map(#[cost_ns(2_000)] |(client, (is_public, pixels))| (client, (is_public, pixels.wrapping_pow(77))));
+        #[selectivity(0.05)] let shown = scored.filter(|(_, (is_public, _))| *is_public);
+        clients.output("shown", shown);"#;
+    let for_rust = |name: &str, text: &str| -> Value {
+        serde_json::from_str(&summary(name, text, &["--for-rust", "--message-format", "json"])).expect("it is JSON")
+    };
+    let (free, compiled) = (report("late", text), for_rust("late", text));
+    let gain = free["gain"].as_f64().zip(compiled["gain"].as_f64()).map(|(free, compiled)| free / compiled);
+    let expected = format!(
+        "`filter-before-map` would gain another {:.2}x, but needs a new closure near `map` in `scored`, which a program in Rust cannot get",
+        gain.expect("both have a gain")
+    );
+    assert_eq!(compiled["obstacle"]["cause"], expected.as_str());
+    assert_eq!(compiled["obstacle"]["line"], 3);
+    assert!(free["obstacle"].is_null() && for_rust("table", TABLE)["obstacle"].is_null());
+}
+
 #[test]
 fn a_program_without_an_egraph_is_not_called_saturated() {
     let text = r#"process server; external clients; tick round at server;

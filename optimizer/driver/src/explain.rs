@@ -1,5 +1,6 @@
 //! Explanations of a plan: the rule behind each placement, the main cost, and changes that would raise throughput.
 
+pub use crate::new_closure::{NewClosure, new_closure};
 use crate::obstacle::is_at_bottleneck;
 pub use crate::obstacle::{Cause, Obstacle, obstacles, scales};
 pub use crate::unreadable::{Unreadable, barrier_obstacles, combiner_obstacles, unreadable};
@@ -27,8 +28,8 @@ const BUSY_RATE_MIN: f64 = 0.5;
 const GAIN_BY_LUCK_MAX: f64 = 1.6;
 /// Facts and orders that are tried together at most: each is left out once.
 const STATEMENTS_MAX: usize = 12;
-/// Operators of a program beyond which [`next_step`] tries nothing.
-const BUDGET_OPERATORS_MAX: usize = 200;
+/// Operators of a program beyond which [`next_step`] and [`new_closure`] try nothing.
+pub(crate) const BUDGET_OPERATORS_MAX: usize = 200;
 
 /// The placement of one operator in a plan, and the rule behind it.
 #[derive(Clone, Debug, Serialize)]

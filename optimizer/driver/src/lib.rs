@@ -11,6 +11,7 @@ mod error;
 pub mod explain;
 pub mod front;
 pub mod machines;
+mod new_closure;
 mod obstacle;
 mod options;
 mod parallel;

@@ -97,6 +97,20 @@ fn aggregates_scale_with_the_partitions() {
     assert!(gain(&outcome) > 10.0, "{}x\n{}", gain(&outcome), outcome.plan);
 }
 
+/// These combiners consist of the program's own closures, so a program in Rust gets them too.
+#[test]
+fn combiners_pass_a_union_without_new_closures() {
+    let others = r#"let others = clients.input::<u64>("others").send(p).map(|(_, value)| value);"#;
+    let carried = "let earlier: u64 = top.flat_map(|top| [top]).defer_tick();
+        let top = events.map(|event| event.value).batch(t).union(earlier).max();";
+    let united = "events.map(|event| event.value).batch(t).union(others.batch(t)).persist().max()";
+    for (statements, value) in [(others, united), (carried, "top")] {
+        let [free, compiled] = [false, true].map(|rust| planned(&reporting(statements, value), rust));
+        assert!(combines(&compiled) && gain(&compiled) > 8.0, "{value}: {}x\n{}", gain(&compiled), compiled.plan);
+        assert_eq!(compiled.plan, free.plan);
+    }
+}
+
 /// Returns a join that forgets old keys. Its data passes through `order`.
 fn windowed(order: &str) -> String {
     format!(

@@ -92,7 +92,6 @@ impl Finder<'_> {
             return self.check_root(root).map(|()| Hoist::None);
         }
         require(self.readers[root.index()] == readers, Obstacle::Path)?;
-        require(!self.scope.keeps_closures, Obstacle::Compiled)?;
         require((self.scope.is_busy)(root), Obstacle::Rare)?;
         let (mut open, mut batches) = (vec![root], Vec::new());
         while let Some(id) = open.pop() {

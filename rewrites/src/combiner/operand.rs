@@ -32,7 +32,6 @@ impl Finder<'_> {
             reached([root], before).is_disjoint(&reached(self.program.operator_ids().filter(is_other_entry), before))
         };
         let fits = has_union
-            && !self.scope.keeps_closures
             && self.check_root(root).is_ok()
             && self.streams[root.index()].order == Order::None
             && enters_alone();

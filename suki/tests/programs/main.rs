@@ -29,6 +29,7 @@ mod retention;
 mod scopes;
 mod take_over;
 mod texts;
+mod unions;
 mod wrong;
 
 use suki::{Flow, Problems};
