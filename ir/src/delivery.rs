@@ -77,6 +77,18 @@ impl Delivery {
     }
 }
 
+/// Returns whether `channel` is a `send` or `gather` by which each of several partitions sends a sequence, outside scopes.
+///
+/// The result has no order as a whole, but each partition counts as a sender.
+pub fn collects_sequences(program: &Program, streams: &[Stream], channel: OperatorId) -> bool {
+    let operator = program.operator(channel);
+    matches!(operator.op, Op::Send { .. } | Op::Gather { .. })
+        && streams[channel.index()].order == Order::None
+        && operator.inputs.iter().map(|input| &streams[input.index()]).any(|sent| {
+            sent.order == Order::Total && sent.scope.is_none() && !sent.shape.is_running() && program.parts(sent.at) > 1
+        })
+}
+
 struct Graph<'a> {
     program: &'a Program,
     streams: &'a [Stream],
@@ -122,6 +134,7 @@ impl Graph<'_> {
             matches!(self.op(*id), Op::Input { .. })
                 || self.streams[id.index()].order == Order::None && combiner::is_exit(self.program, self.streams, *id)
                 || self.op(*id).kind() == Kind::Hop && self.first(*id).is_some_and(from_cluster)
+                || collects_sequences(self.program, self.streams, *id)
         };
         let mut found = vec![false; self.streams.len()];
         let mut open: Vec<OperatorId> = self.program.operator_ids().filter(is_first).collect();

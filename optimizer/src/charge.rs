@@ -1,10 +1,12 @@
 //! What each choice of the space costs, and whom.
 
 mod barrier;
+mod channel;
 mod message;
 mod scopes;
 
 pub(crate) use barrier::state_signal_rates;
+pub(crate) use channel::state_packed_sizes;
 
 use crate::volume::Volumes;
 use egg::Id;
@@ -187,7 +189,11 @@ impl Charges {
                 charges.extend(self.barrier(space, prices, site, choice, logical));
                 charges
             }
-            Means::Enter(_) | Means::Move => self.message(space, prices, site, choice),
+            Means::Enter(_) | Means::Move => {
+                let mut charges = self.message(space, prices, site, choice);
+                charges.extend(self.around_channel(space, prices, site, choice));
+                charges
+            }
             Means::Widen | Means::Refer(_) => Vec::new(),
         }
     }

@@ -38,7 +38,7 @@ pub struct Problem {
     pub(crate) idle_roots: IdVec<HostId, suki_cost_model::IdleRoot>,
     /// The number of clients that a slot of calls with clients pays for.
     pub(crate) clients: f64,
-    /// For each host that may have a barrier, the slot that pays for its signals.
+    /// For each host that may need several partitions, the slot that shows it, and that pays for the signals of a barrier.
     pub(crate) signals: Vec<SlotId>,
     /// The helpers of scopes, which have at least two partitions.
     pub(crate) scope_helpers: Vec<HostId>,

@@ -90,12 +90,13 @@ struct Finder<'a> {
     rate: &'a dyn Fn(OperatorId) -> f64,
     lineage: OnceCell<Memo>,
     delivery: OnceCell<Delivery>,
+    encoded: OnceCell<Encoded>,
 }
 
 impl<'a> Finder<'a> {
     fn new(program: &'a Program, streams: &'a [Stream], rate: &'a dyn Fn(OperatorId) -> f64) -> Self {
-        let (lineage, delivery) = Default::default();
-        Self { program, streams, readers: program.consumers(), rate, lineage, delivery }
+        let (lineage, delivery, encoded) = Default::default();
+        Self { program, streams, readers: program.consumers(), rate, lineage, delivery, encoded }
     }
 
     fn lineage(&self) -> &Memo {

@@ -199,7 +199,7 @@ fn selects(op: &Op) -> bool {
     matches!(op, Op::Filter(_) | Op::FilterMap(_) | Op::FlatMap(_))
 }
 
-fn has_watermark(op: &Op) -> bool {
+pub(crate) fn has_watermark(op: &Op) -> bool {
     matches!(op, Op::Join { until: Some(_) } | Op::Quorum { until: Some(_), .. })
 }
 

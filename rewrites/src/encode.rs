@@ -9,17 +9,17 @@ mod constraints;
 mod declared;
 mod delivery;
 mod encoder;
+mod gaps;
 mod lazy;
 pub(crate) mod live_fields;
 pub(crate) mod logs;
 mod merges;
+mod observed;
 mod placement_index;
 mod rejection;
 mod siblings;
-mod state_keys;
 mod structure;
 mod union;
-mod unread_order;
 mod wanted;
 
 use crate::combiner::Combiners;
@@ -34,6 +34,7 @@ pub use constraints::{Constraints, opaque_hops, twins};
 use egg::Id;
 use encoder::Encoder;
 pub(crate) use logs::reached;
+pub(crate) use observed::Observed;
 use placement_index::PlacementIndex;
 pub use rejection::Rejection;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -98,7 +99,7 @@ pub struct Encoded {
     commits: commits::Commits,
     /// Classes whose readers are not rewritten.
     frozen: Vec<Id>,
-    unread_orders: Vec<unread_order::UnreadOrder>,
+    free_sends: Vec<gaps::FreeSend>,
     settled: PlacementIndex,
     /// The operators whose closures do not decide their result types.
     undecided: FxHashMap<Op, Closedness>,
@@ -316,9 +317,10 @@ pub fn encode_with_combiners(
         siblings: Default::default(),
         commits: Default::default(),
         frozen: Vec::new(),
-        unread_orders: Vec::new(),
+        free_sends: Vec::new(),
         settled: PlacementIndex::default(),
     };
     encoded.restrict_delivery();
-    Encoded { unread_orders: unread_order::unread_orders(&encoded), ..encoded }
+    encoded.find_free_sends();
+    encoded
 }

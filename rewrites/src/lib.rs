@@ -22,7 +22,6 @@ pub mod language;
 pub mod limits;
 pub mod lineage;
 mod logical;
-mod order;
 mod place;
 mod placement;
 mod planned;

@@ -24,7 +24,7 @@ pub const HELPERS_PER_FAMILY: u8 = 1;
 pub const SCOPE_PARTS_MAX: u32 = 256;
 /// Ways to split one tick group by a key.
 pub const SPLITS_PER_TICK_MAX: usize = 4;
-/// Fields of an element of a tick group that are tried as its key.
+/// Fields of an element that are tried as the key of a tick group, or of a channel between partitions.
 pub const FIELDS_MAX: usize = 16;
 /// Operators that are looked through to see whether a key is shared by most elements.
 pub const SHARED_DEPTH_MAX: usize = 64;

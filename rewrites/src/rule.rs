@@ -51,6 +51,11 @@ pub struct Rule {
     pub apply: Apply,
 }
 
+/// The name of the rule that sends a sequence between helpers with the same key.
+pub const SEND_BY_KEY: &str = "send-by-key";
+/// The name of the rule that gathers the results of one element in one message.
+pub const GATHER_TOGETHER: &str = "gather-together";
+
 /// Rules whose results may have closures that are not the program's. Keys that choose parts do not count: they are fields.
 const INVENTIVE: [&str; 7] = [
     "push-down-tagged",
@@ -218,7 +223,9 @@ pub fn rules() -> &'static [Rule] {
         placement::enter::RULE,
         placement::decouple::RULE,
         placement::partition::RULE,
+        placement::send_by_key::RULE,
         placement::gather::RULE,
+        placement::gather_together::RULE,
         placement::replicate::RULE,
         placement::widen::RULE,
         combiner::RULE,

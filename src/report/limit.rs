@@ -207,6 +207,11 @@ fn in_words(cause: Cause) -> (&'static str, &'static str) {
             "needs a new closure to be partitioned, which a program in Rust cannot get",
             "keep totals in a separate `fold` or `count`; let all rare variants emit their results inside sweeps, or all outside them",
         ),
+        Cause::Rejected(Rejection::NewPacking) => (
+            "stays in one process: sending all results of one element together needs a new closure, which a program in Rust \
+             cannot get",
+            words::condition(Condition::SiblingsTogether).1,
+        ),
         Cause::Rejected(Rejection::State) => (
             "has one state for all of its elements",
             "keep one state per key, in a map or with `key_by` before `arrival_order`",

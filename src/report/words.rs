@@ -37,6 +37,8 @@ pub fn of(name: &str) -> Option<&'static str> {
         "stateless-across-all-ticks" => "stateless work moved after a tick",
         "decouple" => "streams moved to a helper",
         "partition" => "streams partitioned by a key",
+        "send-by-key" => "sequences sent between partitions with the same key",
+        "gather-together" => "operators that gather the results of one element in one message",
         "gather" => "streams gathered from partitions",
         "replicate" => "streams replicated to every partition",
         "widen" => "existing partitioning reused",

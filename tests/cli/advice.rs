@@ -64,6 +64,48 @@ fn an_order_is_blamed_on_the_operator_that_observes_it() {
     check("sent", &text, ["replies.unordered()", "replies"], "let archived", words);
 }
 
+/// No rule lets partitions send the misses: see `verification/semantics/tests/mutants/round_trip.rs`.
+#[test]
+fn the_order_of_a_round_trip_is_blamed_on_its_send() {
+    let text = r#"use std::collections::BTreeSet;
+        process cache; process authority; external clients;
+        let queries = clients.input::<u64>("queries").send(cache).map(|(client, name)| (name, client, false));
+        let results: (u64, ClientId, bool) = queries.union(records.send(cache)).arrival_order()
+            .scan(|| BTreeSet::<u64>::new(), |known, (name, client, is_record), out| {
+                if is_record { known.insert(name); }
+                out.push((name, client, known.contains(&name)));
+            });
+        #[rate(0.01)] let misses = results.filter(|result| !result.2);
+        let records: (u64, ClientId, bool) = misses.unordered().send(authority).map(|(name, client, _)| (name, client, true));
+        clients.output("answers", results.filter(|result| result.2).map(|(name, client, _)| (client, name)).unordered());"#;
+    let words = ["`send` in `records` sends the results of `scan`", "`.unordered()` before `send`"];
+    check("round_trip", text, ["misses.unordered()", "misses"], "let records", words);
+}
+
+#[test]
+fn a_later_scan_with_another_key_is_blamed_instead_of_the_send() {
+    let text = TABLE
+        .replace("(ClientId, u64) =", "(ClientId, u64, u64) =")
+        .replace("(client, state.1", "(client, key, state.1");
+    let stage = "let archived: (ClientId, u64) = replies.send(archive)
+        .scan(|| BTreeMap::<u64, u64>::new(), |last, (client, key, count), out| out.push((client, last.insert(key, count).unwrap_or(0))));
+        clients.output(\"replies\", archived";
+    let text = text.replace(r#"clients.output("replies", replies"#, stage);
+    let words = ["`scan` in `archived` reads the results of `scan`", "`key_by`"];
+    check("stages", &text, ["insert(key, count)", "insert(count, key)"], "last.insert", words);
+}
+
+#[test]
+fn a_program_in_rust_is_told_that_packing_needs_a_closure() {
+    let text = r#"process server; external clients;
+        #[rate(0.002)] let _found: ClientId = clients.input::<u64>("tags").send(server).key_by(|(_, photo)| *photo).arrival_order()
+            .scan(|| 0u64, |tags, (client, _), out| { *tags += 1; for _ in 0..*tags / 999 { out.push(client); } }).values();
+        clients.output("rows", _found.arrival_order().scan(|| 0u64, |n, client, out| { *n += 1; out.push((client, *n)); }));"#;
+    assert!(report("packing", text)["gain"].as_f64() > Some(8.0));
+    let page = summary("packing", text, &["--for-rust"]).split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(page.contains("all results of one element together needs a new closure"), "{page}");
+}
+
 #[test]
 fn a_counter_is_blamed_before_the_table_that_its_variant_uses() {
     let change = ["let used =", "meter.limit += 1; let used ="];

@@ -11,7 +11,7 @@ use crate::kernel::terms::{TermId, Terms};
 use crate::limits;
 use crate::promises::Compared;
 use crate::refusal::{Refusal, Side, Site};
-use crate::{barrier, combiner, scopes, ticks, well_formed};
+use crate::{barrier, combiner, packing, scopes, ticks, well_formed};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::borrow::Cow;
 use suki_ir::check::{Memo, Vocabulary, parsed_items};
@@ -135,6 +135,22 @@ fn renumbered(mut refusals: Vec<Refusal>, ids: &[OperatorId]) -> Vec<Refusal> {
 
 /// Checks a plan that leaves all scopes as they are written.
 fn verdict_around_scopes(
+    source: &Program,
+    plan: &Program,
+    certificate: &Certificate,
+    permissions: &Permissions,
+) -> Result<(Checked, Equated), Vec<Refusal>> {
+    let Some(plain) = packing::remove(plan, certificate)? else {
+        return verdict_without_packing(source, plan, certificate, permissions);
+    };
+    let (checked, equated) = verdict_without_packing(source, &plain.plan, &plain.certificate, permissions)
+        .map_err(|refusals| renumbered(refusals, &plain.ids))?;
+    let equated = equated.into_iter().map(|(id, original)| (plain.ids[id.index()], original)).collect();
+    Ok((Checked { placements: plan.operators.len(), ..checked }, equated))
+}
+
+/// Checks a plan from which the operators of `gather-together` have been removed.
+fn verdict_without_packing(
     source: &Program,
     plan: &Program,
     certificate: &Certificate,
@@ -425,7 +441,8 @@ fn lost_orders(
             claim == Some(&Distribution::Any) && plan.parts(streams[input.index()].at) > 1
         };
         let keeps = streams[id.index()].order != Order::None && !operator.inputs.first().is_some_and(scattered);
-        moves && before != Order::None && !keeps
+        let is_by_key = certificate.placements.get(id.index()).is_some_and(|it| it.rule == conditions::SEND_BY_KEY);
+        moves && before != Order::None && !keeps && !is_by_key
     };
     let mut lost: Vec<bool> = plan.operator_ids().map(loses).collect();
     if !lost.contains(&true) {

@@ -23,6 +23,7 @@ mod encode;
 mod kernel;
 pub mod limits;
 mod operators;
+mod packing;
 mod promises;
 mod refusal;
 mod scopes;

@@ -5,12 +5,18 @@
 
 use suki_ir::barrier::{self, Role};
 use suki_ir::combiner::{is_exit, partial_of};
+use suki_ir::delivery::collects_sequences;
 use suki_ir::state::Meanings;
-use suki_ir::{Op, Operator, OperatorId, Program, Stream};
+use suki_ir::{LocationKind, Op, Operator, OperatorId, Program, Stream};
 
 /// Returns the semantic hashes of a program or plan, whose operators yield `streams`.
 pub fn meanings(program: &Program, streams: &[Stream]) -> Meanings {
-    if !barrier::has_barrier(program) {
+    let restores = |id: OperatorId| {
+        let original = unpacked_events(program, streams, id).or_else(|| unpacked_results(program, id));
+        Some((id, original.or_else(|| interleaved_channel(program, streams, id))?))
+    };
+    let restored: Vec<(OperatorId, OperatorId)> = program.operator_ids().filter_map(restores).collect();
+    if restored.is_empty() && !barrier::has_barrier(program) {
         return without_combiners(program, streams);
     }
     // Barriers change no stream either, and hashes skip `unordered`.
@@ -21,18 +27,38 @@ pub fn meanings(program: &Program, streams: &[Stream]) -> Meanings {
         operator.op = Op::Unordered;
         operator.inputs.truncate(1);
     }
-    for id in program.operator_ids() {
-        if let Some(events) = unpacked_events(program, streams, id) {
-            plain.operators[id.index()] = Operator::new(Op::Unordered, vec![events]);
-        }
+    for (id, original) in restored {
+        plain.operators[id.index()] = Operator::new(Op::Unordered, vec![original]);
     }
     without_combiners(&plain, streams)
 }
 
+/// Returns the operator that lies `steps` first inputs before `id`.
+fn before(program: &Program, id: OperatorId, steps: usize) -> Option<OperatorId> {
+    (0..steps).try_fold(id, |id, _| program.operator(id).inputs.first().copied())
+}
+
+/// Returns the `send` before `id`, if `id` is the `arrival_order` that restores the sequence which partitions of a process send.
+fn interleaved_channel(program: &Program, streams: &[Stream], id: OperatorId) -> Option<OperatorId> {
+    let channel = before(program, id, 1).filter(|_| program.operator(id).op == Op::ArrivalOrder)?;
+    let sender = program.location(program.family(streams[before(program, channel, 1)?.index()].at));
+    let is_send = matches!(program.operator(channel).op, Op::Send { .. }) && sender.kind == LocationKind::Process;
+    (is_send && collects_sequences(program, streams, channel)).then_some(channel)
+}
+
+/// Returns the stream that `id` restores, if it unpacks the lists in which the results of one element are gathered.
+fn unpacked_results(program: &Program, id: OperatorId) -> Option<OperatorId> {
+    // The path is `arrival_order`, `batch`, `fold`, `flat_map`, `all_ticks`, `gather`.
+    let op = |steps: usize| before(program, id, steps).map(|id| &program.operator(id).op);
+    let is_packed = matches!(op(0)?, Op::FlatMap(unpack) if unpack.text() == "|packed| packed")
+        && matches!(op(1)?, Op::Gather { .. })
+        && matches!(op(4)?, Op::Fold { step, .. } if step.text() == "|packed, partial| packed.push(partial)");
+    before(program, id, 7).filter(|_| is_packed)
+}
+
 /// Returns the stream that `id` restores, if it unpacks one of several streams of rare events that share a channel.
 fn unpacked_events(program: &Program, streams: &[Stream], id: OperatorId) -> Option<OperatorId> {
-    let before =
-        |id: OperatorId, steps: usize| (0..steps).try_fold(id, |id, _| program.operator(id).inputs.first().copied());
+    let before = |id: OperatorId, steps: usize| before(program, id, steps);
     let Op::FlatMap(unpack) = &program.operator(id).op else { return None };
     let packs = format!("|packed, partial| {}.push(partial)", unpack.text().strip_prefix("|packed| ")?);
     // The path is `arrival_order`, `batch`, `fold`, .., `reduce`, `all_ticks`, `arrival_order`, `replicate`.
@@ -116,6 +142,22 @@ mod tests {
             packed("b", 1)
         );
         assert_eq!(hashes(&plan)[..2], hashes(&format!("{streams} let odd = a.count(); let by_key = b.count();"))[..2]);
+    }
+
+    #[test]
+    fn packing_and_interleaving_do_not_change_the_hashes() {
+        let text = |order: &str, sent: &str, gathered: &str| {
+            format!(
+                "process q; helper h of p[2]; helper k of q[2]; tick s at h;
+                let by_key = all{order}.arrival_order(){sent}.scan(|| 0u64, |_, n, out| out.push(n));
+                let odd = all.flat_map(|n| [n, n]){gathered}.count();"
+            )
+        };
+        let spread = ".exchange(h, |x| x.clone())";
+        let packed = ".arrival_order().batch(s).fold(|| Vec::<u64>::new(), |packed, partial| packed.push(partial))
+            .flat_map(|partial| [partial]).all_ticks().gather(p).flat_map(|packed| packed)";
+        let plan = text(spread, ".send(k, |x| x.clone()).arrival_order()", &format!("{spread}{packed}"));
+        assert_eq!(hashes(&plan), hashes(&text("", ".send(q)", "")));
     }
 
     #[test]

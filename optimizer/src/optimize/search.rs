@@ -7,7 +7,7 @@
 use super::fusions::helper_fusions;
 use super::traffic::Traffic;
 use super::{Choice, Purpose};
-use crate::charge::{Charges, NetworkWeights, Prices};
+use crate::charge::{Charges, NetworkWeights, Prices, state_packed_sizes};
 use crate::extract::Task;
 use crate::extract::staircase::{Bounds, Staircase, Step};
 use crate::goal::{Constraints, Objective};
@@ -67,6 +67,7 @@ impl Choice<'_> {
         let mut scopes = Draft::of(encoded, space, selection, &parts);
         scopes.iter_mut().for_each(|draft| self.restate_rates(draft));
         let mut decoded = decode_around(scopes.as_ref(), encoded, space, selection, &layout);
+        state_packed_sizes(&mut decoded, &fusion.traffic.volumes);
         let helpers: Vec<_> = decoded.helpers.iter().filter_map(|(role, at)| Some((host(*role)?, *at))).collect();
         configure_hosts(&mut decoded.program, &fusion.problem, score, &helpers);
         (decoded, scopes)

@@ -14,7 +14,7 @@ use suki_cost_model::KeySpread;
 const SLACK: f64 = 1e-12;
 
 impl Tally {
-    /// Returns one partition for each host in use, and two for a host with a barrier or a scope.
+    /// Returns one partition for each host in use, and two for a host with a barrier, a scope or a sequence that is sent by key.
     pub(super) fn fewest_parts(&self, problem: &Problem, members: &IdVec<HostId, u32>) -> IdVec<HostId, u32> {
         let mut parts: IdVec<HostId, u32> = members.iter().map(|members| u32::from(*members > 0)).collect();
         problem.scope_helpers.iter().for_each(|host| parts[*host] *= 2);

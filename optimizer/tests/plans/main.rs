@@ -23,6 +23,7 @@ mod less;
 mod members;
 mod one_search;
 mod oracles;
+mod orders;
 mod paxos;
 mod places;
 mod prices;

@@ -60,7 +60,7 @@ const ROWS: &[Row] = &[
         "a pair has no key of its own",
     ),
     row(".unique()", "", ["home aside key", "-", "home aside key"], "copies meet only under a key"),
-    row(".arrival_order()", "", ["home aside", "home aside key", "home aside"], "one order is chosen at one place"),
+    row(".arrival_order()", "", ["home aside key"; 3], "an order that nothing reads as a whole is chosen for each key"),
     row(
         ".scan(|| 0u64, |n, x, out| { *n += 1; out.push(x); })",
         "",

@@ -135,7 +135,10 @@ pub fn traps() -> Vec<Trap> {
             name: "an audit sees one half of a transfer",
             text: TRANSFERS,
             conditions: &[Condition::SiblingsTogether],
-            wrong: |world| is_moved(world, "halves"),
+            wrong: |world| {
+                let choices = world.choices_of("halves");
+                choices.iter().any(|(_, choice)| choice.means == Means::Move && choice.rule != "gather-together")
+            },
         },
         Trap {
             name: "a receipt leaves while its order is in flight to the table",

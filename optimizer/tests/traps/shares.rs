@@ -66,6 +66,12 @@ pub fn traps() -> Vec<Trap> {
             wrong: |world| world.saturated.derivations.iter().any(|(rule, _)| *rule == "forget-before-hop"),
         },
         Trap {
+            name: "partitions send consecutive numbers to the partitions with their keys, and a crash leaves a gap",
+            text: NUMBERS,
+            conditions: &[Condition::GapsUnobservable],
+            wrong: |world| world.choices().any(|(_, choice)| choice.rule == "send-by-key"),
+        },
+        Trap {
             name: "the size of a set is the largest size of its partitions",
             text: SIZES,
             conditions: &[Condition::ReadersDistribute],

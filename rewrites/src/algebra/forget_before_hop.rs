@@ -10,9 +10,9 @@ pub(crate) const RULE: Rule = Rule {
     name: "forget-before-hop",
     strength: Strength::Equal,
     statement: "forget(hop(x)) = hop(forget(x))",
-    condition: "the network operator is a send from a process, and neither end recovers; x has its order from an \
-                arrival_order of the sender that nothing else reads, through operators with at most one output per input; at \
-                most one of them is a scan, whose partitions send their results themselves",
+    condition: "the network operator is a send from a process; x has its order from an arrival_order that nothing else reads, \
+                through such sends and operators with at most one output per input; no end of these sends recovers; from the \
+                first scan on, the elements of each key stay in order",
     reason: "The receiver sees a bag. Whatever reaches it before the sender crashes is a prefix of the sequence for another \
              order of arrival.",
     counter_example: "Numbered elements that two partitions send: after a crash, the receiver has number 5 without number 4.",
@@ -23,5 +23,5 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 pub(crate) fn is_order_unread(encoded: &Encoded, found: &mut Match) -> bool {
-    encoded.sent_in_unread_order(found.input()) == Some(encoded.graph.find(found.node("hop").children[0]))
+    encoded.has_unread_order(found.input())
 }

@@ -116,9 +116,7 @@ pub fn obstacles_among(
     let of_scan = |id: OperatorId| {
         let Op::Scan { init, step } = finder.op(id) else { return None };
         let input = &streams[finder.inputs(id)[0].index()];
-        // Discarding the order helps only if the state can be shared.
-        let found = finder.scan_as_bag(id).and_then(|_| finder.scan(id));
-        let obstacle = found.err().filter(|_| input.shape == suki_ir::Shape::Collection)?;
+        let obstacle = finder.scan(id).err().filter(|_| input.shape == suki_ir::Shape::Collection)?;
         let in_step = || {
             let reader = lineage.subset().over(&input.element);
             Some((id, reader.why_not_shared_by(init.text(), step.text(), &finder.frequent_forms(id))?))

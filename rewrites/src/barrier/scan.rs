@@ -2,15 +2,15 @@
 
 use super::sequencer::can_name;
 use super::{Finder, Obstacle, require};
-use crate::encode::Encoded;
+use crate::encode::{Encoded, Observed, encode, reached};
 use crate::limits::{ACCUMULATING_SHARE_MIN, FEW_KEYS_MAX, GATHERING_SHARE};
 use crate::lineage::{Entries, Memo};
-use crate::order::observers;
 use crate::rule::{Demand, Need};
-use crate::{Distribution, Rejection};
+use crate::{Distribution, Rejection, unsupported};
 use std::rc::Rc;
+use suki_ir::barrier::is_announcement;
 use suki_ir::check::{Transparency, Vocabulary};
-use suki_ir::{Closure, Fact, Kind, LocationKind, Op, OperatorId, Program, Shape, Span, Stream};
+use suki_ir::{Closure, Fact, Kind, LocationKind, Op, OperatorId, Order, Program, Shape, Span, Stream};
 use suki_subset::{Accumulator, Gathering, Passed, Sharing, Value};
 
 /// A `scan` whose partitions can share a part of its state.
@@ -81,11 +81,10 @@ fn forms<'a>(operands: impl IntoIterator<Item = &'a Operand>) -> Vec<Value> {
 }
 
 impl Finder<'_> {
-    /// Lists the barriers of a `scan`, the cheapest first. The conditions that need no analysis of its closures come first.
+    /// Lists the barriers of a `scan`, the cheapest first.
     pub(super) fn scan(&self, scan: OperatorId) -> Result<Vec<SharedScan>, Obstacle> {
-        require(matches!(self.op(scan), Op::Scan { .. }), Obstacle::NothingShared)?;
-        require(self.is_read_as_bag(scan), Obstacle::OrderObserved)?;
-        self.scan_as_bag(scan)
+        let shared = self.scan_as_bag(scan)?;
+        require(self.is_read_as_bag(scan), Obstacle::OrderObserved).map(|()| shared)
     }
 
     /// Lists the barriers that a `scan` would have if nothing observed the order of its results.
@@ -194,14 +193,16 @@ impl Finder<'_> {
     }
 
     /// Returns whether the order of a stream is discarded before anything can observe it.
-    ///
-    /// A channel from a cluster member discards it too, unless a state behind it depends on the order of each sender. Unlike a
-    /// process, a member promises no prefix of its elements after a crash.
     fn is_read_as_bag(&self, id: OperatorId) -> bool {
-        let is_member = matches!(self.program.location(self.streams[id.index()].at).kind, LocationKind::Cluster { .. });
-        observers(self.program, &self.readers, id).into_iter().all(|observer| {
-            is_member && self.op(observer).kind() == Kind::Hop && !self.delivery().by_sender[observer.index()]
-        })
+        unsupported(self.program, self.streams).is_none() && {
+            let encoded = self.encoded.get_or_init(|| encode(self.program, self.streams));
+            let is_ordered = |id: OperatorId| self.streams[id.index()].order != Order::None;
+            // The checker also counts readers that no output needs.
+            let readers =
+                reached([id], |id| if is_ordered(id) { self.readers[id.index()].clone() } else { Vec::new() });
+            readers.into_iter().all(|id| encoded.is_needed(id))
+                && encoded.class(id).is_some_and(|class| *encoded.observed(class) == Observed::None)
+        }
     }
 }
 

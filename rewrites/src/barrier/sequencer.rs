@@ -29,8 +29,12 @@ impl Encoded {
             && ["packed", "partial"].iter().all(|name| subset.can_bind(name))
             && classes.len() == rare.len()
             && classes.iter().all(|class| self.constraints(*class).closedness != Closedness::Open)
-            && streams
-                .all(|stream| stream.shape == Shape::Collection && can_name(&self.vocabulary, subset, &stream.element))
+            && streams.all(|stream| stream.shape == Shape::Collection && self.can_name(&stream.element))
+    }
+
+    /// Returns whether new code can name a type.
+    pub(crate) fn can_name(&self, ty: &Ty) -> bool {
+        can_name(&self.vocabulary, self.graph.analysis.lineage.subset(), ty)
     }
 }
 

@@ -4,6 +4,7 @@ mod barrier;
 mod combiner;
 mod helpers;
 mod names;
+mod packing;
 mod region;
 mod scopes;
 mod sequencer;
@@ -13,7 +14,7 @@ use crate::combiner::Rewriting;
 use crate::encode::Encoded;
 use crate::epochs::Draft;
 use crate::limits::RATE_STEPS;
-use crate::rule::Means;
+use crate::rule::{Means, SEND_BY_KEY};
 use crate::space::{Choice, Selection, SiteIndex, Space};
 use crate::{Distribution, HopKind, Key, Logical, Origin, Placement, Role};
 use egg::Id;
@@ -356,7 +357,12 @@ impl Decoder<'_> {
         {
             self.origin(id, hop);
         }
-        Wire::Operator(id)
+        let sender = &self.plan.location(self.space.sites[choice.needs[0]].place.role.family()).kind;
+        if choice.rule != SEND_BY_KEY || *sender != suki_ir::LocationKind::Process {
+            return Wire::Operator(id);
+        }
+        // Inference gives no order to the elements of several channels.
+        Wire::Operator(self.push(SEND_BY_KEY, Op::ArrivalOrder, vec![Wire::Operator(id)], self.spread(site)))
     }
 
     fn arrival(&mut self, site: SiteIndex, choice: &Choice, logical: &Logical, input: Wire) -> OperatorId {
@@ -434,6 +440,7 @@ impl Decoder<'_> {
         }
         names::confine_in_flight(&mut self.plan);
         self.add_barriers();
+        self.add_packing();
         self.name_copies();
         for (position, operator) in self.plan.operators.iter_mut().enumerate() {
             // Canonical order is another one: the span carries the present position across.

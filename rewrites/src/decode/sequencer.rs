@@ -10,7 +10,7 @@ impl Decoder<'_> {
     /// Replaces `channels`, which replicate the source's streams `rare`, by one channel, and returns it.
     pub(super) fn sequence(&mut self, channels: &[OperatorId], rare: &[OperatorId]) -> OperatorId {
         let (streams, subset) = (self.encoded.streams(), self.encoded.graph.analysis.lineage.subset());
-        let (tick, name) = (TickId::new(self.plan.ticks.len()), self.sequencer_name());
+        let (tick, name) = (TickId::new(self.plan.ticks.len()), self.tick_name(SEQUENCER_PREFIX));
         self.plan.ticks.push(Tick::new(name, streams[rare[0].index()].at));
         let list =
             |class| format!("Vec::<{}>::new(),", subset.qualified(&self.encoded.graph[class].data.stream().element));
@@ -45,11 +45,12 @@ impl Decoder<'_> {
         ops.into_iter().fold(input, |input, op| self.add(op, &[input]))
     }
 
-    fn sequencer_name(&self) -> String {
+    /// Returns an unused name that consists of `prefix` and a number.
+    pub(super) fn tick_name(&self, prefix: &str) -> String {
         let plan = &self.plan;
         let declared = plan.locations.iter().map(|at| &at.name).chain(plan.ticks.iter().map(|tick| &tick.name));
         let taken: Vec<&String> = declared.chain(plan.operators.iter().flat_map(|operator| &operator.name)).collect();
-        let mut names = (1..=taken.len() + 1).map(|number| format!("{SEQUENCER_PREFIX}{number}"));
+        let mut names = (1..=taken.len() + 1).map(|number| format!("{prefix}{number}"));
         names.find(|name| !taken.contains(&name)).expect("there are more names than are taken")
     }
 }

@@ -3,7 +3,6 @@
 use super::commits::Commits;
 use super::logs::reached;
 use super::siblings::Siblings;
-use super::state_keys::state_keys;
 use super::{Constraints, Encoded};
 use crate::condition::Condition;
 use crate::decode::Decoded;
@@ -15,19 +14,17 @@ use crate::{Distribution, HopKind, Key, Logical};
 use egg::Id;
 use rustc_hash::{FxHashMap, FxHashSet};
 use suki_ir::delivery::Bundle;
-use suki_ir::{Kind, LocationKind, Op, OperatorId, Order, Ty, scope};
+use suki_ir::{Kind, LocationKind, Op, OperatorId, Ty, scope};
 
 /// The restricted classes of an e-graph whose algebra is complete.
 #[derive(Default)]
 pub(super) struct Restricted {
-    /// Streams that keep the order of each sender. Spread over any parts, they have each sender, or each of their
-    /// `state_keys`, at one part.
-    by_sender: FxHashSet<Id>,
-    state_keys: FxHashMap<Id, Vec<Key>>,
     /// Streams that are made at the home of their location only. This map and the next ones name the promise that requires it.
     at_home: FxHashMap<Id, Condition>,
     /// Streams that are read where they are made.
     unmoved: FxHashMap<Id, Condition>,
+    /// Streams that only [`Condition::SiblingsTogether`] keeps where they are made.
+    aggregated: FxHashSet<Id>,
     /// Streams that are moved only to partition them by a key.
     ungathered: FxHashMap<Id, Condition>,
 }
@@ -37,8 +34,6 @@ impl Restricted {
         let because = |condition: Condition| move |class: Id| (class, condition);
         let [together, committed] = Condition::ATOMICITY.map(because);
         let mut found = Self {
-            by_sender: by_sender(encoded),
-            state_keys: state_keys(encoded),
             unmoved: first_items(encoded).into_iter().map(because(Condition::ItemsFirst)).collect(),
             ..Self::default()
         };
@@ -54,7 +49,7 @@ impl Restricted {
         }
         let Encoded { siblings, commits, .. } = encoded;
         found.ungathered = encoded.bags_of(&siblings.streams).map(together).collect();
-        found.unmoved.extend(encoded.bags_of(&siblings.aggregated).map(together));
+        found.aggregated = encoded.bags_of(&siblings.aggregated).collect();
         found.unmoved.extend(encoded.bags_of(&commits.unmoved).map(committed));
         // A fork that was moved both with and without its order would arrive on two channels.
         for class in siblings.causes.iter().flat_map(|id| encoded.classes_of(*id)) {
@@ -62,13 +57,15 @@ impl Restricted {
         }
         found.at_home.extend(encoded.bags_of(&commits.at_root).map(committed));
         for combiner in encoded.combiners() {
-            let Restricted { at_home, unmoved, ungathered, .. } = &combiner.written.settled.restricted;
+            let Restricted { at_home, unmoved, aggregated, ungathered } = &combiner.written.settled.restricted;
             for (own, written) in
                 [(&mut found.at_home, at_home), (&mut found.unmoved, unmoved), (&mut found.ungathered, ungathered)]
             {
                 let promise = |id| combiner.written.classes_of(id).find_map(|class| written.get(&class).copied());
                 own.extend(combiner.partials().filter_map(|(id, class)| Some((class, promise(id)?))));
             }
+            let is_aggregated = |id| combiner.written.classes_of(id).any(|class| aggregated.contains(&class));
+            found.aggregated.extend(combiner.partials().filter(|(id, _)| is_aggregated(*id)).map(|(_, class)| class));
         }
         found
             .at_home
@@ -115,7 +112,7 @@ impl Encoded {
     }
 
     /// Lists the classes of `operators`, with and without their order.
-    fn bags_of<'a>(&self, operators: impl IntoIterator<Item = &'a OperatorId>) -> impl Iterator<Item = Id> {
+    pub(super) fn bags_of<'a>(&self, operators: impl IntoIterator<Item = &'a OperatorId>) -> impl Iterator<Item = Id> {
         operators.into_iter().flat_map(|id| self.classes_of(*id)).flat_map(|class| self.with_forgotten(class))
     }
 
@@ -137,16 +134,6 @@ impl Encoded {
         })
     }
 
-    /// Whether the stream must keep the order of each sender.
-    pub(crate) fn keeps_senders(&self, stream: Id) -> bool {
-        self.settled.restricted.by_sender.contains(&stream)
-    }
-
-    /// Returns the fields that are part of the key of every state that observes the order of a stream.
-    pub(crate) fn state_keys(&self, stream: Id) -> &[Key] {
-        self.settled.restricted.state_keys.get(&stream).map_or(&[], Vec::as_slice)
-    }
-
     /// Returns the promise for which only the root process may compute a stream. Helpers get it from there.
     pub(crate) fn promise_at_home(&self, stream: Id) -> Option<Condition> {
         self.settled.restricted.at_home.get(&stream).copied()
@@ -154,9 +141,16 @@ impl Encoded {
 
     /// Returns the promise that moving the stream to the demanded place could break.
     pub(crate) fn promise_against_move(&self, demand: &Demand) -> Option<Condition> {
-        let Restricted { unmoved, ungathered, .. } = &self.settled.restricted;
+        let Restricted { unmoved, aggregated, ungathered, .. } = &self.settled.restricted;
         let is_by_key = matches!(demand.place.distribution, Distribution::Hash(_));
-        unmoved.get(&demand.stream).or_else(|| ungathered.get(&demand.stream).filter(|_| !is_by_key)).copied()
+        let is_together = aggregated.contains(&demand.stream) || self.is_beside_packing(demand.stream);
+        let promise = unmoved.get(&demand.stream).copied().or(is_together.then_some(Condition::SiblingsTogether));
+        promise.or_else(|| ungathered.get(&demand.stream).filter(|_| !is_by_key).copied())
+    }
+
+    /// Returns whether a promise other than that about siblings forbids moving a stream.
+    pub(super) fn is_unmoved_for_delivery(&self, stream: Id) -> bool {
+        self.settled.restricted.unmoved.contains_key(&stream)
     }
 
     /// Returns whether a plan moves siblings to a helper that got only one partition. That partitions no state, so it is not valid.
@@ -219,7 +213,7 @@ impl Encoded {
     }
 
     /// The stream whose order of each sender the node hands on.
-    fn passed(&self, node: &Node) -> Option<Id> {
+    pub(super) fn passed(&self, node: &Node) -> Option<Id> {
         let input = match self.logical(node)? {
             Logical::Stateless(_) | Logical::Hop { .. } | Logical::Effect { .. } => node.children[0],
             Logical::Whole(op) if op.kind() == Kind::Aggregate => node.children[0],
@@ -244,28 +238,6 @@ impl Encoded {
         };
         self.graph[class].parents().map(|parent| self.graph.find(parent)).filter(forgets).chain([class])
     }
-}
-
-/// The streams that carry each sender's order to some state, including those that the algebra has derived.
-fn by_sender(encoded: &Encoded) -> FxHashSet<Id> {
-    if !encoded.conditions.hold(Condition::SenderOrder) {
-        return FxHashSet::default();
-    }
-    let (graph, program) = (&encoded.graph, encoded.program());
-    let keeps = |id: &OperatorId| encoded.delivery.by_sender[id.index()];
-    let mut streams: Vec<Id> = program.operator_ids().filter(keeps).flat_map(|id| encoded.classes_of(id)).collect();
-    // Stages that have left a tick stand between a stream of the program and its entry.
-    for node in graph.classes().filter(|_| !program.ticks.is_empty()).flat_map(|class| &class.nodes) {
-        if let Some(Logical::Trigger { batch }) = encoded.logical(node)
-            && program.operator(*batch).inputs.iter().all(keeps)
-        {
-            streams.push(graph.find(node.children[0]));
-        }
-    }
-    reached(streams, |class| {
-        let inputs = graph[class].nodes.iter().filter_map(|node| encoded.passed(node));
-        inputs.filter(|input| graph[*input].data.stream().order == Order::None).collect()
-    })
 }
 
 /// The streams that carry the items of a `source_iter` to an operator of the same location that depends on timing.

@@ -1,16 +1,18 @@
 //! What rules of placement ask for again and again, looked up once.
 
-use super::Encoded;
 use super::delivery::Restricted;
+use super::gaps::Gaps;
 use super::lazy::DiskUse;
 use super::logs::Logs;
 use super::merges::Merges;
-use super::unread_order::{sent_in_place, single_channels};
+use super::siblings::Packing;
+use super::{Encoded, Observed};
 use crate::Role;
 use crate::language::PlaceId;
 use crate::ticks::{self, Split};
 use egg::Id;
-use rustc_hash::FxHashSet;
+use rustc_hash::{FxHashMap, FxHashSet};
+use std::cell::OnceCell;
 use suki_ir::{Fact, LocationId, OperatorId, TickId};
 
 #[derive(Default)]
@@ -21,8 +23,10 @@ pub(super) struct PlacementIndex {
     pub(super) disk: DiskUse,
     pub(super) merges: Merges,
     pub(super) restricted: Restricted,
-    pub(super) sent_in_place: FxHashSet<Id>,
-    pub(super) single_channels: FxHashSet<(LocationId, LocationId)>,
+    pub(super) gaps: Gaps,
+    /// These two read closures and the other fields, so they are computed on first use.
+    pub(super) observed: OnceCell<FxHashMap<Id, Observed>>,
+    pub(super) packing: OnceCell<Packing>,
     /// By tick.
     pub(super) splits: Vec<Vec<Split>>,
     /// The ticks that every partition may run.
@@ -35,6 +39,11 @@ impl Encoded {
     /// Returns whether `split-stateless-tick` applies to a tick.
     pub(crate) fn is_stateless(&self, tick: TickId) -> bool {
         self.settled.stateless.contains(&tick)
+    }
+
+    /// Returns whether some rule can partition a tick.
+    pub(crate) fn is_divisible(&self, tick: TickId) -> bool {
+        !self.splits(tick).is_empty() || self.is_stateless(tick) || self.shared_tick(tick).is_some()
     }
 
     /// Looks up what rules of placement ask of classes, which no algebra merges any more.
@@ -64,8 +73,9 @@ impl Encoded {
             disk: DiskUse::of(self),
             merges: Merges::of(self),
             restricted: Restricted::of(self),
-            sent_in_place: sent_in_place(self),
-            single_channels: single_channels(self),
+            gaps: Gaps::of(self),
+            observed: OnceCell::new(),
+            packing: OnceCell::new(),
             splits: (0..self.program().ticks.len()).map(|tick| ticks::splits(self, TickId::new(tick))).collect(),
             stateless: (0..program.ticks.len()).map(TickId::new).filter(is_stateless).collect(),
             roles: (0..self.program().locations.len()).map(|family| self.roles_of(LocationId::new(family))).collect(),

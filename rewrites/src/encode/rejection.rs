@@ -3,9 +3,9 @@
 //! A rule that cannot meet a demand records why, and advice is derived from these records. Demands start at the outputs, so one
 //! rejection can hide others further upstream. [`Encoded::rejections`] therefore also asks for each remaining stream at partitions.
 
-use super::Encoded;
+use super::logs::reached;
+use super::{Encoded, Observed};
 use crate::condition::Condition;
-use crate::order::observers;
 use crate::placement::{admissible, operators};
 use crate::rule::{Apply, Demand, Means, Need, Rule, rules};
 use crate::space::{Site, Space};
@@ -45,6 +45,8 @@ pub enum Rejection {
     FixedAddress,
     /// Its elements may not survive encoding, or their type is not known.
     OpaqueType,
+    /// Sending the results of one element in one message needs closures, and the program is already compiled.
+    NewPacking,
     /// Moving the stream could break this guarantee of plans.
     Promise(Condition),
 }
@@ -63,13 +65,14 @@ impl Rejection {
             Rejection::Gaps => vec![Condition::GapsUnobservable],
             Rejection::FixedAddress => vec![Condition::ClientsDoNotChange],
             Rejection::OpaqueType => vec![Condition::ClosedTypes, Condition::TransparentTypes],
+            Rejection::NewPacking => vec![Condition::SiblingsTogether],
             Rejection::Promise(condition) => vec![condition],
         }
     }
 
     /// Returns whether it restricts the channels of a stream, wherever that is computed.
     pub fn is_about_channel(self) -> bool {
-        matches!(self, Rejection::Order { .. } | Rejection::OpaqueType | Rejection::Promise(_))
+        matches!(self, Rejection::Order { .. } | Rejection::OpaqueType | Rejection::NewPacking | Rejection::Promise(_))
     }
 }
 
@@ -145,11 +148,21 @@ impl Encoded {
         if stream.order != Order::Total || stream.group().is_some() || stream.shape.is_running() {
             return None;
         }
-        observers(self.program(), readers, id).into_iter().find(|observer| match op(*observer) {
+        let passes_on = |at: OperatorId| {
+            let is_free = || {
+                op(at).kind() == Kind::Hop
+                    && self.class(self.program().operator(at).inputs[0]).is_some_and(|sent| self.has_free_order(sent))
+            };
+            at == id
+                || self.streams()[at.index()].order == Order::Total && (op(at).kind() == Kind::Stateless || is_free())
+        };
+        let behind = reached([id], |at| if passes_on(at) { readers[at.index()].clone() } else { Vec::new() });
+        let is_observer = |at: &OperatorId| {
             // These need only the order of each key, which every operator but a `scan` can give them at their partitions.
-            Op::Scan { .. } | Op::KeyBy(_) => matches!(op(id), Op::Scan { .. }),
-            other => other.kind() != Kind::Hop || !self.may_reorder(*observer),
-        })
+            let is_keyed = matches!(op(*at), Op::Scan { .. } | Op::KeyBy(_)) && !matches!(op(id), Op::Scan { .. });
+            !passes_on(*at) && !is_keyed && self.observed_by(*at) != Observed::None
+        };
+        behind.into_iter().filter(is_observer).min()
     }
 }
 

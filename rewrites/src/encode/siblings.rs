@@ -1,7 +1,11 @@
 //! Siblings: the elements that one input causes at a location, such as both halves of a transfer.
 //!
 //! A process handles all siblings before its next input, so a tick or a `scan` sees all of them or none. A channel delivers them one
-//! by one. Plans may therefore separate siblings only to partition state by key.
+//! by one. Plans may therefore separate siblings only to partition state by key. Otherwise they must travel in one message.
+
+mod packing;
+
+pub(super) use packing::Packing;
 
 use super::Encoded;
 use super::logs::reached;
@@ -23,6 +27,17 @@ pub(super) struct Siblings {
     pub aggregated: Operators,
     /// The streams whose elements cause the siblings.
     pub causes: Operators,
+    origins: Vec<Origin>,
+}
+
+/// An operator that yields several results for one element, or a fork.
+struct Origin {
+    /// The stream that it reads.
+    cause: OperatorId,
+    /// The operator, or the readers of the fork.
+    branches: Vec<OperatorId>,
+    /// The observers that its siblings reach.
+    ends: Vec<OperatorId>,
 }
 
 impl Siblings {
@@ -31,8 +46,7 @@ impl Siblings {
         if !encoded.conditions.hold(Condition::SiblingsTogether) {
             return found;
         }
-        let mut paths =
-            Paths { encoded, readers: program.consumers(), observers: Operators::default(), frees: OnceCell::new() };
+        let mut paths = Paths::of(encoded);
         paths.observers = program.operator_ids().filter(|id| encoded.is_needed(*id) && paths.observes(*id)).collect();
         for id in paths.upstream(paths.observers.iter().copied()) {
             if paths.multiplies(id) {
@@ -50,14 +64,14 @@ impl Siblings {
     fn add(&mut self, paths: &Paths<'_>, cause: OperatorId, branches: &[OperatorId], first: Vec<OperatorId>) {
         let carrying = reached(first, |id| paths.next(id));
         let ends: Vec<OperatorId> = carrying.intersection(&paths.observers).copied().collect();
-        let streams_before = |ends: Vec<OperatorId>| {
-            let before = paths.upstream(ends.iter().flat_map(|end| paths.inputs(*end)));
-            let among = |ids: &[OperatorId]| ids.iter().copied().filter(|id| before.contains(id)).collect::<Vec<_>>();
-            reached(among(branches), |id| among(&paths.readers[id.index()]))
-        };
-        self.causes.extend((!ends.is_empty()).then_some(cause));
-        self.aggregated.extend(streams_before(ends.iter().copied().filter(|end| paths.aggregates(*end)).collect()));
-        self.streams.extend(streams_before(ends));
+        if ends.is_empty() {
+            return;
+        }
+        let aggregating: Vec<OperatorId> = ends.iter().copied().filter(|end| paths.aggregates(*end)).collect();
+        self.causes.insert(cause);
+        self.aggregated.extend(paths.streams_before(branches, &aggregating));
+        self.streams.extend(paths.streams_before(branches, &ends));
+        self.origins.push(Origin { cause, branches: branches.to_vec(), ends });
     }
 }
 
@@ -78,7 +92,28 @@ struct Paths<'a> {
     frees: OnceCell<Vec<bool>>,
 }
 
-impl Paths<'_> {
+impl<'a> Paths<'a> {
+    /// Prepares the paths of a program, without their observers.
+    fn of(encoded: &'a Encoded) -> Self {
+        Self {
+            encoded,
+            readers: encoded.program().consumers(),
+            observers: Operators::default(),
+            frees: OnceCell::new(),
+        }
+    }
+
+    /// Returns the streams on the paths from `branches` to `ends`.
+    fn streams_before(&self, branches: &[OperatorId], ends: &[OperatorId]) -> Operators {
+        let before = self.upstream(ends.iter().flat_map(|end| self.inputs(*end)));
+        let among = |ids: &[OperatorId]| ids.iter().copied().filter(|id| before.contains(id)).collect::<Vec<_>>();
+        reached(among(branches), |id| among(&self.readers[id.index()]))
+    }
+
+    fn frees(&self, id: OperatorId) -> bool {
+        self.frees.get_or_init(|| operators_that_free(self.encoded.program()))[id.index()]
+    }
+
     fn op(&self, id: OperatorId) -> &Op {
         &self.encoded.program().operator(id).op
     }
@@ -130,7 +165,7 @@ impl Paths<'_> {
     fn multiplies(&self, id: OperatorId) -> bool {
         match self.op(id) {
             Op::CrossProduct => true,
-            Op::Join { .. } => !self.frees.get_or_init(|| operators_that_free(self.encoded.program()))[id.index()],
+            Op::Join { .. } => !self.frees(id),
             Op::FlatMap(closure) => {
                 closure.text() != LIFT && !self.encoded.graph.analysis.lineage.subset().returns_option(closure.text())
             }

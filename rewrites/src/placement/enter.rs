@@ -49,7 +49,7 @@ fn may_align(encoded: &Encoded, from: LocationId, sent: Id, demand: &Demand) -> 
         && encoded.fusable.iter().any(|group| group.contains(&from) && group.contains(&to))
         && encoded.program().location(from).kind == LocationKind::Process
         && (!encoded.keeps_senders(sent)
-            || encoded.state_keys(sent).contains(key)
+            || encoded.observed(sent).fields().contains(key)
             || encoded.sender_keys(sent).contains(key))
 }
 

@@ -6,6 +6,7 @@ pub mod decouple;
 pub mod enter;
 pub mod fuse;
 pub mod gather;
+pub mod gather_together;
 pub mod inspect;
 pub mod join;
 pub mod join_replicated;
@@ -19,6 +20,7 @@ pub mod region;
 pub mod replicate;
 pub mod running;
 pub mod scan;
+pub mod send_by_key;
 pub mod sink;
 pub mod source;
 pub mod stateless;
@@ -82,7 +84,7 @@ pub(crate) fn effect(encoded: &Encoded, demand: &Demand, is: fn(&Op) -> bool, in
 
 /// An operator of two inputs that `is` says yes to, on parts of which each has some of the left and all of the right.
 pub(crate) fn beside_replicas(encoded: &Encoded, demand: &Demand, is: fn(&Logical) -> bool) -> Vec<Offer> {
-    if demand.place.distribution != Distribution::Any {
+    if demand.place.distribution != Distribution::Any || encoded.is_beside_packing(demand.stream) {
         return Vec::new();
     }
     let everywhere = |stream| encoded.need(demand.place.role, Distribution::Replicated, stream);
@@ -96,11 +98,16 @@ pub(crate) fn beside_replicas(encoded: &Encoded, demand: &Demand, is: fn(&Logica
 pub(crate) fn moved(encoded: &Encoded, demand: &Demand, gives: impl Fn(Role) -> bool) -> impl Iterator<Item = Offer> {
     let stays =
         encoded.graph[demand.stream].data.stream().stays && encoded.conditions.hold(Condition::OneOracleOneMachine);
-    let rejection = || {
-        let promise = encoded.promise_against_move(demand).map(Rejection::Promise);
-        promise.or_else(|| (!encoded.is_transparent(demand.stream)).then_some(Rejection::OpaqueType))
+    let rejection = || match encoded.promise_against_move(demand) {
+        Some(Condition::SiblingsTogether) if encoded.keeps_closures && encoded.is_beside_packing(demand.stream) => {
+            Some(Rejection::NewPacking)
+        }
+        Some(promise) => Some(Rejection::Promise(promise)),
+        None => (!encoded.is_transparent(demand.stream)).then_some(Rejection::OpaqueType),
     };
     let stays = stays || encoded.stays_with_log(demand.stream) || encoded.is_within_scope(demand);
+    // A stream that can be packed is no obstacle.
+    let stays = stays || !encoded.keeps_closures && encoded.may_pack(demand.stream);
     let stays = stays || rejection().inspect(|reason| encoded.reject(demand, *reason)).is_some();
     let (is_sent_in_place, to) = (encoded.is_sent_in_place(demand.stream), demand.place.role);
     let may_give = move |role: Role| !(stays || is_sent_in_place && (role.is_split() || to.is_split())) && gives(role);
@@ -134,9 +141,8 @@ pub fn admissible(encoded: &Encoded, demand: &Demand) -> bool {
     if !role.is_split() {
         return *distribution == Distribution::One;
     }
-    let is_divisible =
-        |tick| !encoded.splits(tick).is_empty() || encoded.is_stateless(tick) || encoded.shared_tick(tick).is_some();
-    if !facts.clock.is_none_or(is_divisible) && encoded.conditions.hold(Condition::TickGroupWhole) {
+    if !facts.clock.is_none_or(|tick| encoded.is_divisible(tick)) && encoded.conditions.hold(Condition::TickGroupWhole)
+    {
         encoded.reject(demand, Rejection::Tick);
         return false;
     }

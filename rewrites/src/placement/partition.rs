@@ -28,18 +28,27 @@ pub(crate) const RULE: Rule = Rule {
     apply: Apply::Placement(apply),
 };
 
-fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    let Distribution::Hash(key) = &demand.place.distribution else { return Vec::new() };
-    let facts = encoded.graph[demand.stream].data.stream();
+/// Returns whether a channel can spread the stream as it is demanded.
+pub(crate) fn can_route(encoded: &Encoded, demand: &Demand) -> bool {
+    let Distribution::Hash(key) = &demand.place.distribution else { return false };
+    let element = &encoded.graph[demand.stream].data.stream().element;
     let is_any_routing = encoded.carries_partial_joins(demand.stream) && *key == Key::whole();
-    if !demand.place.role.is_split() || !(is_any_routing || keys::spreads(encoded, &facts.element, key)) {
-        return Vec::new();
+    if !demand.place.role.is_split() || !(is_any_routing || keys::spreads(encoded, element, key)) {
+        return false;
     }
     // The sender computes the key before encoding, and the part needs the key of the decoded element.
-    if !encoded.is_routable(demand.stream) {
+    let is_routable = encoded.is_routable(demand.stream);
+    if !is_routable {
         encoded.reject(demand, Rejection::OpaqueType);
+    }
+    is_routable
+}
+
+fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
+    if !can_route(encoded, demand) {
         return Vec::new();
     }
+    let facts = encoded.graph[demand.stream].data.stream();
     let mut offers = arrivals(encoded, demand);
     let moves = |role| match facts.order {
         Order::None => true,

@@ -5,7 +5,7 @@ use crate::encode::Encoded;
 use crate::language::LogicalId;
 use crate::limits::{KEYS_PER_OPERATOR_MAX, SENDER_DEPTH_MAX};
 use crate::lineage::{Entries, EntryKey};
-use crate::placement::{execute, in_place, is_by_group, keys, operators, widen};
+use crate::placement::{execute, in_place, is_by_group, keys, operators, send_by_key, widen};
 use crate::rule::{Apply, Demand, Offer, Rule, Strength};
 use crate::{Distribution, Key, Logical, Sort};
 use egg::Id;
@@ -59,13 +59,14 @@ pub(crate) fn entries(encoded: &Encoded, logical: &Logical, inputs: &[Id]) -> Op
     found.keys.iter().any(is_allowed).then_some(found)
 }
 
-/// Returns whether `stream` has the results of a scan whose partitions keep no order among them, possibly after stateless operators
-/// and logs. Only a reader that needs no order takes it from there.
+/// Returns whether `stream` has the results of a scan whose partitions keep no order among them, possibly after stateless operators,
+/// logs and channels. Only a reader that needs no order takes it from there.
 pub(crate) fn may_scatter(encoded: &Encoded, mut stream: Id) -> bool {
     for _ in 0..SENDER_DEPTH_MAX {
         let mut nodes =
             encoded.graph[stream].nodes.iter().filter_map(|node| Some((encoded.logical(node)?, &node.children)));
         if encoded.shared_scan(stream).is_some()
+            || send_by_key::receives_shares(encoded, stream)
             || nodes.clone().any(|(head, inputs)| entries(encoded, head, inputs).is_some())
         {
             return true;

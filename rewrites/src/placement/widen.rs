@@ -54,7 +54,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     }
     let by = |key| encoded.need(role, Distribution::Hash(key), stream);
     if encoded.keeps_senders(stream) {
-        let keys = encoded.sender_keys(stream).into_iter().chain(encoded.state_keys(stream).iter().cloned());
+        let keys = encoded.sender_keys(stream).into_iter().chain(encoded.observed(stream).fields().iter().cloned());
         return keys.map(|key| offer(by(key))).collect();
     }
     let is_key = keys::is_key(encoded, &encoded.graph[stream].data.stream().element);

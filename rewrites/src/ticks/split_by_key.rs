@@ -28,13 +28,19 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let mut offers = Vec::new();
     for (id, logical, children) in operators(encoded, demand) {
         match logical {
-            Logical::Project { .. } => {
+            Logical::Project { output } => {
                 let tick = encoded.graph[children[1]].data.stream().clock;
+                // Stages that drop the key normally leave the tick first. Those on a path of siblings stay as they are written.
+                let first_stage =
+                    encoded.edges.beside(*output).last().filter(|_| encoded.is_beside_packing(demand.stream));
+                let keyed = first_stage.and_then(|stage| encoded.class(encoded.program().operator(*stage).inputs[0]));
                 for (number, split) in tick.map_or(&[][..], |tick| encoded.splits(tick)).iter().enumerate() {
-                    let Some(key) = split.key(encoded, children[0]) else { continue };
-                    if *distribution == Distribution::Any || *distribution == Distribution::Hash(key.clone()) {
-                        offers.push(execute(id, [encoded.need(role, way(number), children[1])]));
-                    }
+                    let fits = match distribution {
+                        Distribution::Hash(key) => split.key(encoded, children[0]) == Some(key),
+                        Distribution::Any => split.key(encoded, keyed.unwrap_or(children[0])).is_some(),
+                        Distribution::One | Distribution::Replicated => false,
+                    };
+                    offers.extend(fits.then(|| execute(id, [encoded.need(role, way(number), children[1])])));
                 }
             }
             Logical::Region { batches, .. } if *distribution != Distribution::Any => {

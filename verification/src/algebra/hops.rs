@@ -59,7 +59,7 @@ impl Sides<'_> {
         if hop == pushed && x == y && same { Ok(()) } else { Err(COMPUTE_OTHERWISE) }
     }
 
-    /// `Forget(Hop(x)) = Hop(Forget(x))` for a send from a process, when x has its order from an `arrival_order` there.
+    /// `Forget(Hop(x)) = Hop(Forget(x))` for a send from a process, when x has its order from an `arrival_order`.
     /// `conditions::gaps` checks the operators that the plan has between the two.
     pub(super) fn forget_before_hop(&self, left: TermId, right: TermId) -> Verdict {
         let ((late, received), (same, sent)) = (self.only_child(left)?, self.hop(right)?);
@@ -75,7 +75,8 @@ impl Sides<'_> {
             ordered = match self.only_child(ordered) {
                 Ok((Logical::ArrivalOrder { keyed: false, .. }, _)) => return Ok(()),
                 Ok((Logical::Stateless(_) | Logical::Effect { .. } | Logical::Scan { .. }, input)) => input,
-                _ => return Err("the order is not an order of arrival at the sender"),
+                Ok((Logical::Hop { kind: HopKind::Send, .. }, input)) => input,
+                _ => return Err("the order is not an order of arrival"),
             };
         }
     }

@@ -166,7 +166,10 @@ impl Placing<'_> {
         let mut open = readers[scan.index()].clone();
         while let Some(id) = open.pop() {
             match &source.operator(id).op {
-                Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::FlatMap(_) => open.extend(&readers[id.index()]),
+                Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::FlatMap(_) | Op::KeyBy(_) => {
+                    open.extend(&readers[id.index()])
+                }
+                Op::Values | Op::Keys | Op::Entries | Op::Quorum { until: None, .. } => {}
                 Op::Unordered | Op::Union | Op::Unique | Op::Join { until: None } | Op::CrossProduct | Op::Merge => {}
                 op if op.kind() == Kind::Hop && is_member && !in_order.contains(&id) => {}
                 op @ Op::Output { .. } if !source.shows_order(op) => {}

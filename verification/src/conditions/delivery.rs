@@ -17,6 +17,7 @@ use crate::kernel::terms::TermId;
 use crate::operators::any_aggregate;
 use std::collections::BTreeSet;
 use suki_ir::{Op, OperatorId, Order, Shape};
+use suki_rewrites::Distribution;
 
 /// The class of each operator's term, in the source and in the plan. Empty if the programs have no terms.
 #[derive(Default)]
@@ -228,7 +229,14 @@ pub(super) fn read_in_order(source: &View<'_>) -> BTreeSet<OperatorId> {
 
 impl Placing<'_> {
     /// Returns the operators of the plan that break a delivery promise of the source.
-    pub(super) fn broken_promises(&self, logic: &View<'_>, classes: &Classes) -> Vec<Broken> {
+    ///
+    /// `shared` has the operators behind barriers.
+    pub(super) fn broken_promises(
+        &self,
+        logic: &View<'_>,
+        classes: &Classes,
+        shared: &BTreeSet<OperatorId>,
+    ) -> Vec<Broken> {
         if logic.program == self.view.program {
             return Vec::new();
         }
@@ -256,7 +264,16 @@ impl Placing<'_> {
         broken.extend(streams.filter_map(|(_, planned, is_keyed)| self.keeps_senders(&plan, planned, is_keyed).err()));
         broken.extend(commits::uncovered(&source, &plan, classes, &self.keys));
         if broken.is_empty() {
-            broken = siblings::separated(&source, &plan, classes, &self.keys);
+            let is_replicated = |id: &OperatorId| *self.distribution(*id) == Distribution::Replicated;
+            let pairs_replicas = |id: &OperatorId| {
+                matches!(plan.flow(*id), Flow::Pairs | Flow::PairsUntil)
+                    && plan.inputs(*id)[..2].iter().any(is_replicated)
+            };
+            let packing = siblings::Packing {
+                channels: plan.ids().filter(|id| self.rule(*id) == crate::packing::RULE).collect(),
+                scattering: plan.ids().filter(|id| shared.contains(id) || pairs_replicas(id)).collect(),
+            };
+            broken = siblings::separated(&source, &plan, classes, &self.keys, &packing);
         }
         broken.sort();
         broken.dedup();

@@ -12,12 +12,15 @@ use std::collections::BTreeSet;
 use suki_ir::{LocationKind, Op, OperatorId, Order};
 use suki_rewrites::{Certificate, Instance, Logical, Term};
 
+/// Each `arrival_order` whose order is discarded before a hop, with the number of hops that it passes until then.
+type Discarded = BTreeSet<(OperatorId, usize)>;
+
 impl Placing<'_> {
     /// Returns the hops of the plan whose gaps could be observed, with the reason.
     ///
     /// These hops are examined: each that several partitions of a process send a sequence by, each by which a process
-    /// spreads a sequence over partitions, and each that follows an `arrival_order` whose order is `discarded` before it is sent.
-    pub(super) fn observable_gaps(&self, discarded: &BTreeSet<OperatorId>) -> Vec<(OperatorId, String)> {
+    /// spreads a sequence over partitions, and each before which an order is `discarded`.
+    pub(super) fn observable_gaps(&self, discarded: &Discarded) -> Vec<(OperatorId, String)> {
         let plan = self.view.program;
         let is_hop = |id: &OperatorId| properties(self.op(*id)).term == TermKind::Hop;
         let is_sent_by_parts = |hop: &OperatorId| {
@@ -30,13 +33,17 @@ impl Placing<'_> {
             return Vec::new();
         }
         let readers = plan.consumers();
-        let is_discarded = |id: &OperatorId| self.view.origins[id.index()].is_some_and(|of| discarded.contains(&of));
-        let (mut seen, mut open) = (BTreeSet::new(), Vec::from_iter(plan.operator_ids().filter(is_discarded)));
-        while let Some(id) = open.pop() {
-            if is_hop(&id) {
+        let planned = |(origin, passed): &(OperatorId, usize)| {
+            Some((plan.operator_ids().find(|id| self.view.origins[id.index()] == Some(*origin))?, *passed))
+        };
+        let (mut seen, mut open) = (BTreeSet::new(), Vec::from_iter(discarded.iter().filter_map(planned)));
+        while let Some((id, left)) = open.pop() {
+            let Some(left) = left.checked_sub(usize::from(is_hop(&id))) else {
                 hops.insert(id);
-            } else if seen.insert(id) {
-                open.extend(&readers[id.index()]);
+                continue;
+            };
+            if seen.insert((id, left)) {
+                open.extend(readers[id.index()].iter().map(|reader| (*reader, left)));
             }
         }
         let refused = |hop: OperatorId| {
@@ -68,40 +75,48 @@ impl Placing<'_> {
         self.is_split(self.place(hop)) && family(hop) != family(self.inputs(hop)[0])
     }
 
-    fn is_process(&self, stream: OperatorId) -> bool {
+    pub(super) fn is_process(&self, stream: OperatorId) -> bool {
         let plan = self.view.program;
         plan.location(plan.family(self.stream(stream).at)).kind == LocationKind::Process
     }
 
     /// Checks that any prefixes of the channels of `hop` are a prefix for some order of arrival.
     fn has_free_order(&self, hop: OperatorId, readers: &[Vec<OperatorId>]) -> Result<(), &'static str> {
-        let (plan, mut id) = (self.view.program, self.inputs(hop)[0]);
-        if !matches!(self.op(hop), Op::Send { .. }) {
-            return Err("each receiver could have other gaps");
-        }
-        let ends = [id, hop].map(|end| self.view.families[self.stream(end).at.index()]);
-        if self.source.operators.iter().any(|operator| operator.op.recovers().is_some_and(|(_, at)| ends.contains(&at)))
-        {
-            return Err("one end recovers");
-        }
-        // Whether the operators behind `id` keep the order of each instance, and whether one of them is a scan.
-        let (mut is_in_order, mut has_scan) = (!self.reaches_other_partitions(hop), false);
-        for _ in &plan.operators {
-            let (Some(input), 1) = (self.inputs(id).first().copied(), readers[id.index()].len()) else { break };
+        // Whether the elements of each key stay in order from `id` to the receiver, so that a prefix of them arrives.
+        let (mut id, mut is_in_order) = (hop, true);
+        for _ in &self.view.program.operators {
+            let Some(input) = self.inputs(id).first().copied() else { break };
+            let is_whole = !self.is_split(self.place(id)) && !self.is_split(self.place(input));
             match self.op(id) {
+                Op::Send { .. } => {
+                    let ends = [input, id].map(|end| self.view.families[self.stream(end).at.index()]);
+                    let mut recovering = self.source.operators.iter().filter_map(|operator| operator.op.recovers());
+                    if recovering.any(|(_, at)| ends.contains(&at)) {
+                        return Err("one end recovers");
+                    }
+                    if id != hop && (!self.is_process(input) || self.view.variable(id).is_some()) {
+                        break;
+                    }
+                    let is_one_channel = if id == hop { !self.reaches_other_partitions(hop) } else { is_whole };
+                    is_in_order &= is_one_channel || self.keeps_key(id);
+                }
+                Op::Broadcast { .. } | Op::Demux { .. } => return Err("each receiver could have other gaps"),
                 Op::ArrivalOrder => {
                     let written = self.view.origins[id.index()].and_then(|of| self.source.operator(of).inputs.first());
-                    let is_chosen = written.is_some_and(|input| self.written[input.index()].order == Order::None);
-                    return if is_chosen { Ok(()) } else { Err("its order is decided elsewhere") };
+                    if written.is_some_and(|input| self.written[input.index()].order == Order::None) {
+                        return Ok(());
+                    }
                 }
                 Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::PersistTo { .. } | Op::Unordered => {}
-                Op::Exchange { .. } | Op::Gather { .. } => {
-                    is_in_order &= !self.is_split(self.place(id)) && !self.is_split(self.place(input));
-                }
+                Op::FlatMap(closure) if self.keys.returns_option(closure.text()) => {}
+                Op::Exchange { .. } | Op::Gather { .. } => is_in_order &= is_whole,
                 Op::Unique | Op::Merge => is_in_order = false,
-                Op::Scan { .. } if has_scan || !is_in_order => return Err("the results of a scan may be reordered"),
-                Op::Scan { step, .. } if self.keys.emits_at_most_one(step.text()) => has_scan = true,
+                Op::Scan { .. } if !is_in_order => return Err("the results of a scan may be reordered"),
+                Op::Scan { step, .. } if self.keys.emits_at_most_one(step.text()) => {}
                 _ => return Err("an operator may emit several elements for one input"),
+            }
+            if readers[input.index()].len() != 1 {
+                break;
             }
             id = input;
         }
@@ -112,7 +127,7 @@ impl Placing<'_> {
     ///
     /// # Errors
     /// Refuses an instance that discards any other order.
-    pub(super) fn discarded_orders(&self, certificate: &Certificate) -> Result<BTreeSet<OperatorId>, Refusal> {
+    pub(super) fn discarded_orders(&self, certificate: &Certificate) -> Result<Discarded, Refusal> {
         let mut found = BTreeSet::new();
         for (index, instance) in certificate.instances.iter().enumerate() {
             let refusal = || {
@@ -123,7 +138,7 @@ impl Placing<'_> {
                 // The first two heads of either side are the hop and the operator that crosses it.
                 match self.order_of(spine(certificate, instance.left).skip(2)) {
                     Ordered::Not => {}
-                    Ordered::OnArrival(origin) => drop(found.insert(origin)),
+                    Ordered::OnArrival(origin, passed) => drop(found.insert((origin, passed))),
                     Ordered::Otherwise => return Err(refusal()),
                 }
             }
@@ -133,10 +148,10 @@ impl Placing<'_> {
 
     /// Finds the origin of the order of a stream, given the heads of its [`spine`].
     fn order_of<'t>(&self, heads: impl Iterator<Item = &'t Logical>) -> Ordered {
-        let (mut is_local, mut has_scan) = (true, false);
+        let (mut passed, mut has_scan) = (0, false);
         for head in heads {
             let is_bag = match head {
-                Logical::ArrivalOrder { origin, keyed: false } if is_local => return Ordered::OnArrival(*origin),
+                Logical::ArrivalOrder { origin, keyed: false } => return Ordered::OnArrival(*origin, passed),
                 Logical::Stateless(stages) if stages.iter().any(discards_order) => true,
                 Logical::Stateless(_) | Logical::Effect { .. } => continue,
                 Logical::Scan { .. } => {
@@ -145,7 +160,7 @@ impl Placing<'_> {
                 }
                 Logical::Hop { from, .. } => match self.source.locations.get(from.index()) {
                     Some(sender) if sender.kind == LocationKind::Process => {
-                        is_local = false;
+                        passed += 1;
                         continue;
                     }
                     sender => sender.is_some(),
@@ -170,8 +185,8 @@ impl Placing<'_> {
 /// The origin of the order of a stream.
 enum Ordered {
     Not,
-    /// This `arrival_order`, at the stream's own location.
-    OnArrival(OperatorId),
+    /// This `arrival_order`, so many hops earlier.
+    OnArrival(OperatorId, usize),
     Otherwise,
 }
 

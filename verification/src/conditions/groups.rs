@@ -24,6 +24,7 @@ impl Placing<'_> {
             Op::Batch(_) if self.view.origins[id.index()].is_some_and(|batch| self.heard.contains(&batch)) => {
                 Err("a sequence whose order is observable enters a partitioned tick".into())
             }
+            Op::AllTicks if *self.distribution(id) == Distribution::Any => self.scattered(self.inputs(id)[0]),
             Op::Batch(_) | Op::AllTicks | Op::Persist | Op::Delta | Op::DeferTick { .. } => self.same_key(id),
             // What the group's own ticks make is read by the tick after, for all keys at once.
             Op::Snapshot(_) if self.view.is_own_snapshot(id) => {

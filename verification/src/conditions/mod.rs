@@ -4,6 +4,7 @@
 //! about helpers with several parts, and about edges into, out of and between them.
 
 mod barrier;
+mod by_key;
 mod delivery;
 mod dependency;
 mod edges;
@@ -20,6 +21,7 @@ use crate::encode::View;
 use crate::operators::{TermKind, any_aggregate, properties};
 use crate::refusal::{Refusal, Side, Site};
 use crate::ticks::idle_ticks;
+pub use by_key::RULE as SEND_BY_KEY;
 pub use delivery::{Classes, first_elements, reached, synchronized_paths};
 use dependency::Dependencies;
 pub use dependency::{Votes, votes};
@@ -45,6 +47,7 @@ pub(crate) struct Placing<'a> {
     /// Batches of the source that take a sequence which others know.
     heard: BTreeSet<OperatorId>,
     claims: Vec<&'a Distribution>,
+    rules: Vec<&'a str>,
 }
 
 /// Checks the claimed placement of every operator; returns how many hold.
@@ -75,6 +78,7 @@ pub fn check(
         idle_ticks,
         heard,
         claims,
+        rules: certificate.placements.iter().map(|placement| placement.rule.as_str()).collect(),
     };
     let before = refusals.len();
     let refuse = |refusals: &mut Vec<Refusal>, id: OperatorId, reason: String| {
@@ -112,7 +116,8 @@ pub fn check(
             refusals.push(refusal);
             BTreeSet::new()
         });
-        let broken = placing.broken_promises(logic, &classes).into_iter().chain(placing.observable_gaps(&discarded));
+        let broken =
+            placing.broken_promises(logic, &classes, &covered).into_iter().chain(placing.observable_gaps(&discarded));
         broken.for_each(|(id, reason)| refuse(refusals, id, reason));
     }
     plan.operators.len().saturating_sub(refusals.len() - before)
@@ -131,8 +136,9 @@ fn rules(op: &Op, in_group: bool, to_helper: bool) -> &'static [&'static str] {
         Op::Random { .. } | Op::Recover { .. } | Op::Members { .. } => &["implement-source"],
         Op::RecoverPart { .. } => &["split-log"],
         Op::Send { .. } | Op::Broadcast { .. } | Op::Demux { .. } if !to_helper => &["enter"],
-        Op::Send { .. } | Op::Broadcast { .. } | Op::Demux { .. } | Op::Exchange { .. } => &["decouple", "partition"],
-        Op::Gather { .. } => &["gather", "decouple"],
+        Op::Send { .. } | Op::Broadcast { .. } | Op::Demux { .. } => &["decouple", "partition", SEND_BY_KEY],
+        Op::Exchange { .. } => &["decouple", "partition"],
+        Op::Gather { .. } => &["gather", "decouple", crate::packing::RULE],
         Op::Replicate { .. } => &["replicate", "decouple"],
         // No rule applies to scopes.
         Op::Read { .. } | Op::Write(_) | Op::Window { .. } | Op::Late | Op::NextRound | Op::Number { .. } => &[],
@@ -144,7 +150,7 @@ fn rules(op: &Op, in_group: bool, to_helper: bool) -> &'static [&'static str] {
         Op::CrossProduct => &["implement-whole", "implement-cross-replicated"],
         Op::Quorum { .. } => &["implement-quorum"],
         Op::Unique => &["implement-unique"],
-        Op::ArrivalOrder => &["implement-arrival-order"],
+        Op::ArrivalOrder => &["implement-arrival-order", SEND_BY_KEY],
         Op::Scan { .. } => &["implement-scan"],
         Op::PersistTo { .. } => &["implement-persist"],
         Op::Inspect(_) | Op::Ready => &["implement-inspect"],
@@ -164,6 +170,10 @@ impl Placing<'_> {
 
     fn inputs(&self, id: OperatorId) -> &[OperatorId] {
         &self.view.program.operator(id).inputs
+    }
+
+    fn rule(&self, id: OperatorId) -> &str {
+        self.rules[id.index()]
     }
 
     fn stream(&self, id: OperatorId) -> &Stream {
@@ -216,6 +226,7 @@ impl Placing<'_> {
             return Err("a partitioned helper cannot have a stream at only one instance".into());
         }
         match op.kind() {
+            _ if rule == SEND_BY_KEY => self.sent_by_key(id),
             _ if in_group || op.kind() == Kind::Boundary => self.region(id, rule),
             Kind::Source if self.is_helper(at) => self.source_at_helper(id),
             Kind::Source => Ok(()),

@@ -136,6 +136,7 @@ impl Encoder<'_> {
             TermKind::Sink => terms.add(Logical::Sink { origin: origin()?, op }, children()?),
             TermKind::Effect => terms.add(Logical::Effect { origin: origin()?, op }, children()?),
             TermKind::Deal => terms.add(Logical::Deal { origin: origin()?, op }, children()?),
+            TermKind::ArrivalOrder if self.view.interleaves(id) => Ok(children()?[0]),
             TermKind::ArrivalOrder => terms.add(Logical::ArrivalOrder { origin: origin()?, keyed }, children()?),
             _ if self.view.streams[node].group().is_some() => terms.add(Logical::InTick(op), children()?),
             TermKind::Scan => terms.add(Logical::Scan { op, keyed }, children()?),

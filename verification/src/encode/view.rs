@@ -38,6 +38,11 @@ impl View<'_> {
         })
     }
 
+    /// Returns whether it is an `arrival_order` that only the plan has. It changes no stream, and `send-by-key` must justify it.
+    pub fn interleaves(&self, id: OperatorId) -> bool {
+        self.origins[id.index()].is_none() && properties(&self.program.operator(id).op).term == TermKind::ArrivalOrder
+    }
+
     /// Whether it is a snapshot of a value of its own tick's atomic region: it reads what earlier ticks made.
     pub fn is_own_snapshot(&self, id: OperatorId) -> bool {
         let operator = self.program.operator(id);

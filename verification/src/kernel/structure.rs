@@ -2,6 +2,7 @@
 
 use super::affinity::affinities;
 use crate::Permissions;
+use crate::conditions::SEND_BY_KEY;
 use crate::encode;
 use crate::operators::{TermKind, any_aggregate, decides_type, properties};
 use crate::refusal::{Refusal, Side, Site};
@@ -204,7 +205,8 @@ fn origins(
         origins[origin.plan.index()] = Some(origin.source);
     }
     for (id, origin) in plan.operator_ids().zip(&origins) {
-        if origin.is_none() && is_linear(&plan.operator(id).op) {
+        let interleaves = certificate.placements.get(id.index()).is_some_and(|it| it.rule == SEND_BY_KEY);
+        if origin.is_none() && is_linear(&plan.operator(id).op) && !interleaves {
             let site = Site::of(Side::Plan, plan, id);
             refusals.push(Refusal::Operator { site, reason: "a choice or effect has no origin".into() });
         }

@@ -10,6 +10,7 @@ mod algebra;
 mod atomicity;
 mod barriers;
 mod certificates;
+mod channels;
 mod choices;
 mod combiners;
 mod declarations;

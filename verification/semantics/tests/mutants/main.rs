@@ -4,6 +4,7 @@
 //! `SUKI_BLESS=1` regenerates the two tables of `README.md`.
 
 mod order;
+mod round_trip;
 mod shares;
 mod table;
 mod traps;
@@ -50,6 +51,16 @@ fn native_closures() -> NativeClosures {
         known!(|| vec![1, 2]),
         known!(|acc: change u64, x: own u64| *acc = *acc * 10 + x),
         known!(|acc: change u64, x: own u64, out: change Vec<u64>| { *acc = *acc * 10 + x; out.push(*acc); }),
+        known!(|| (0, 0)),
+        known!(|x: lend u64| x % 2),
+        known!(|sums: change(u64, u64), x: own u64, out: change Vec<u64>| {
+            let sum = if x % 2 == 0 { &mut sums.0 } else { &mut sums.1 };
+            *sum = *sum * 10 + x;
+            out.push(*sum);
+        }),
+        known!(|| Vec::<u64>::new()),
+        known!(|packed: change Vec<u64>, partial: own u64| packed.push(partial)),
+        (String::from("|partial| [partial]"), known!(|partial: own Vec<u64>| vec![partial]).1),
         (String::from("|x| SetUnion::from_one(x)"), known!(|x: own u64| vec![x]).1),
         (String::from("|x| Max::new(x.len() as u64)"), known!(|x: own Vec<u64>| x.len() as u64).1),
         (String::from("|_| 7"), known!(|_beat: own()| 7).1),

@@ -14,6 +14,35 @@ pub const FORGET_BEFORE_HOP: Mutant = Mutant {
     crash: Some(("a", 0)),
 };
 
+pub const SEND_BY_KEY: Mutant = Mutant {
+    rule: "send-by-key",
+    wrong: "the channels do not keep the order of each partition",
+    common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.unordered().map(|x| (0, x)));",
+    source: "let z = x.arrival_order().SUMS.send(b).SUMS;",
+    right: "helper h of a[2]; helper k of b[2];
+            let z = x.exchange(h, |x| x % 2).arrival_order().SUMS.send(k, |x| x % 2).arrival_order().SUMS;",
+    mutant: "helper h of a[2]; helper k of b[2];
+            let z = x.exchange(h, |x| x % 2).arrival_order().SUMS.unordered().send(k, |x| x % 2).arrival_order().SUMS;",
+    sent: &[&[1, 2], &[3]],
+    crash: Some(("a", 0)),
+};
+
+pub const GATHER_TOGETHER: Mutant = Mutant {
+    rule: "gather-together",
+    wrong: "a message repeats the results of earlier ones",
+    common: "tick t at a; let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1).unordered();
+            clients.output(\"out\", y.batch(t).count().all_ticks().map(|x| (0, x)));",
+    source: "let y = x.flat_map(|x| vec![x, x + 10]);",
+    right: "helper h of a[2]; tick u at h; let y = x.exchange(h, |x| x % 2).flat_map(|x| vec![x, x + 10]).arrival_order().batch(u)
+            .fold(|| Vec::<u64>::new(), |packed, partial| packed.push(partial)).flat_map(|partial| [partial]).all_ticks()
+            .gather(a).flat_map(|packed| packed);",
+    mutant: "helper h of a[2]; tick u at h; let y = x.exchange(h, |x| x % 2).flat_map(|x| vec![x, x + 10]).arrival_order().batch(u)
+            .persist().fold(|| Vec::<u64>::new(), |packed, partial| packed.push(partial)).flat_map(|partial| [partial]).all_ticks()
+            .gather(a).flat_map(|packed| packed);",
+    sent: &[&[1, 3]],
+    ..NONE
+};
+
 pub const SPLIT_MERGE: Mutant = Mutant {
     rule: "split-merge",
     wrong: "each partition reports the size of its own set",

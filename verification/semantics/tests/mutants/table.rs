@@ -25,9 +25,13 @@ pub(crate) const NONE: Mutant =
 
 const SUM: &str = "scan(|| 0, |acc, x, out| { *acc = *acc * 10 + x; out.push(*acc); })";
 
-/// Replaces `SUM` by a scan that appends digits, so that every order gives another result.
+const SUMS: &str = "scan(|| (0, 0), |sums, x, out| {
+    let sum = if x % 2 == 0 { &mut sums.0 } else { &mut sums.1 }; *sum = *sum * 10 + x; out.push(*sum); })";
+
+/// Replaces `SUM` by a scan that appends digits, so that every order gives another result, and `SUMS` by one that does so for
+/// even and odd numbers separately.
 pub fn text(common: &str, rest: &str) -> String {
-    format!("{common}\n{rest}").replace("SUM", SUM)
+    format!("{common}\n{rest}").replace("SUMS", SUMS).replace("SUM", SUM)
 }
 
 /// Mutants of the rules, in the order of the rule table.
@@ -454,6 +458,7 @@ pub const RULES: &[Mutant] = &[
         sent: &[&[1, 2]],
         ..NONE
     },
+    crate::shares::SEND_BY_KEY,
     Mutant {
         rule: "gather",
         wrong: "a replicated stream is gathered, which duplicates its elements",
@@ -464,6 +469,7 @@ pub const RULES: &[Mutant] = &[
         sent: &[&[1]],
         ..NONE
     },
+    crate::shares::GATHER_TOGETHER,
     Mutant {
         rule: "replicate",
         wrong: "each replica makes its own nondeterministic choice",

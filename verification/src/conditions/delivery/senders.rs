@@ -72,7 +72,8 @@ impl Placing<'_> {
                 }
                 merges = self.is_split(self.place(input)).then_some(id);
                 if flow == Flow::Hop && self.stream(input).order == Order::Total && plan.is_ordered(input) {
-                    return merges.map_or(Ok(()), |merge| Err(reordered(merge)));
+                    // If the member has the key of the receiver, the elements of that key take one channel.
+                    return merges.filter(|_| !self.keeps_key(id)).map_or(Ok(()), |merge| Err(reordered(merge)));
                 }
             }
             fields =

@@ -1,7 +1,8 @@
 //! A tick or an unkeyed `scan` sees all results of one element or none, unless the plan partitions it by key.
 //!
 //! These *siblings* come from a `flat_map`, a `scan` or a join, or from paths that fork and meet again. The checker finds their paths in
-//! the source. The plan must have the same streams, from one copy of a fork and without an exchange.
+//! the source. The plan must have the same streams, from one copy of a fork, and without an exchange other than one that
+//! packs all of them into one message.
 
 use super::{Broken, Classes, Flow, Graph, reached};
 use crate::conditions::Keys;
@@ -11,12 +12,26 @@ use suki_ir::{Kind, OperatorId, Shape};
 
 type Operators = BTreeSet<OperatorId>;
 
+/// The operators of a plan that decide whether siblings travel in one message.
+pub(super) struct Packing {
+    /// The exchanges that send each batch of a partition as one list.
+    pub channels: Operators,
+    /// The operators that may yield results of one element at several partitions.
+    pub scattering: Operators,
+}
+
 /// Returns the operators of the plan that separate siblings.
-pub(super) fn separated(source: &Graph<'_>, plan: &Graph<'_>, classes: &Classes, keys: &Keys<'_>) -> Vec<Broken> {
+pub(super) fn separated(
+    source: &Graph<'_>,
+    plan: &Graph<'_>,
+    classes: &Classes,
+    keys: &Keys<'_>,
+    packing: &Packing,
+) -> Vec<Broken> {
     let twins = plan.ids().filter(|id| matches!(plan.flow(*id), Flow::Choice | Flow::Entry));
     let twins = twins.filter_map(|id| Some((plan.view.origins[id.index()]?, id)));
     let observers: Vec<(OperatorId, OperatorId)> = twins.filter(|(written, _)| observes(source, *written)).collect();
-    let compared = Compared { source, plan, classes, observers };
+    let compared = Compared { source, plan, classes, packing, observers };
     // A join that frees its pairs matches each element at most once.
     let frees = std::cell::LazyCell::new(|| suki_ir::check::operators_that_free(source.view.program));
     let mut found = Vec::new();
@@ -98,6 +113,7 @@ struct Compared<'a> {
     source: &'a Graph<'a>,
     plan: &'a Graph<'a>,
     classes: &'a Classes,
+    packing: &'a Packing,
     /// The operators at which other input could come between siblings, in the source and in the plan.
     observers: Vec<(OperatorId, OperatorId)>,
 }
@@ -138,7 +154,14 @@ impl Compared<'_> {
         let starts = |id: &OperatorId| is_copy(*id) && (!is_fork || onward(*id).any(|reader| !is_copy(reader)));
         let starts: Vec<OperatorId> = before.iter().copied().filter(starts).collect();
         let paths = reached(starts.iter().flat_map(|id| onward(*id)), onward);
-        let mut exchanges = paths.iter().copied().filter(|id| plan.flow(*id) == Flow::Move);
+        let packs_all = |channel: OperatorId| {
+            self.packing.channels.contains(&channel) && {
+                let first = starts.iter().copied().filter(|id| !paths.contains(id));
+                let before = reached(first, |id| onward(id).filter(move |reader| *reader != channel));
+                before.is_disjoint(planned) && before.is_disjoint(&self.packing.scattering)
+            }
+        };
+        let mut exchanges = paths.iter().copied().filter(|id| plan.flow(*id) == Flow::Move && !packs_all(*id));
         let is_split = plan.view.program.parts(plan.view.streams[end.index()].at) > 1;
         if is_split && !written.iter().any(|entry| aggregates(source, *entry)) {
             return exchanges.find(|id| plan.op(*id).name() == "replicate");
