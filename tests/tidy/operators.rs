@@ -128,7 +128,6 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
             "verification/src/conditions/barrier/tick.rs::raises_without_order",
             "verification/src/conditions/dependency.rs::before",
             "verification/src/conditions/gaps.rs::discards_order",
-            "verification/src/conditions/gaps.rs::has_free_order",
             "verification/src/conditions/gaps.rs::order_of",
             "verification/src/conditions/groups.rs::of_group",
             "verification/src/encode/mod.rs::hop",

@@ -19,7 +19,7 @@ Qed.
 (** rule: gather-together *)
 (** kind: refines *)
 (** statement: at(L, one, x) = flatten of the channels from a list of each batch of at(helpers, d, x) *)
-(** condition: as for gather; outside the theorem: all results of one element arise at one partition, and reach their reader only through x *)
+(** condition: as for gather *)
 (** needs: none *)
 Theorem gather_together {A} n (batches : family (list (list A))) (ticks : list (list (list (list A)))) :
   Permutation (concat ticks) (whole n batches) ->

@@ -360,9 +360,9 @@ impl<'p> Layout<'p> {
         // Only a queue at the side of a bundle stands before an operator that ignores order and chooses nothing.
         let is_side = is_free && position.is_some() && !in_order && !self.decides(id);
         let order = match (has_lanes, is_side) {
+            _ if position.is_none() && self.sends_sequences(id) => Order::Total,
             (true, _) => Order::PerKey,
             (false, true) => Order::None,
-            (false, false) if position.is_none() && self.sends_sequences(id) => Order::Total,
             (false, false) => self.kept_order(stream),
         };
         self.channel_ids.insert((id, position, from, to), self.channels.len());

@@ -46,7 +46,7 @@ impl Channel {
     pub(super) fn lost_positions(&self, items: &[ValueId], store: &Store) -> Vec<usize> {
         match self.order {
             // A plan may send each key on a channel of its own.
-            _ if self.has_lanes => (0..items.len()).collect(),
+            Order::PerKey if self.has_lanes => (0..items.len()).collect(),
             Order::None => self.next_positions(items, store),
             Order::PerKey | Order::Total => vec![items.len() - 1],
         }
