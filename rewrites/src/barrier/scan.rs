@@ -8,7 +8,6 @@ use crate::lineage::{Entries, Memo};
 use crate::rule::{Demand, Need};
 use crate::{Distribution, Rejection, unsupported};
 use std::rc::Rc;
-use suki_ir::barrier::is_announcement;
 use suki_ir::check::{Transparency, Vocabulary};
 use suki_ir::{Closure, Fact, Kind, LocationKind, Op, OperatorId, Order, Program, Shape, Span, Stream};
 use suki_subset::{Accumulator, Gathering, Passed, Sharing, Value};
