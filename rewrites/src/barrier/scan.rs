@@ -9,7 +9,7 @@ use crate::rule::{Demand, Need};
 use crate::{Distribution, Rejection, unsupported};
 use std::rc::Rc;
 use suki_ir::check::{Transparency, Vocabulary};
-use suki_ir::{Closure, Fact, Kind, LocationKind, Op, OperatorId, Order, Program, Shape, Span, Stream};
+use suki_ir::{Closure, Fact, Kind, Op, OperatorId, Order, Program, Shape, Span, Stream};
 use suki_subset::{Accumulator, Gathering, Passed, Sharing, Value};
 
 /// A `scan` whose partitions can share a part of its state.
