@@ -22,7 +22,6 @@ pub use arguments::Args;
 pub use cell::Cell;
 pub use page::headline;
 use report::Report;
-pub use setup::check_writable;
 use std::path::Path;
 use std::sync::Once;
 use suki_supervisor::{RunDirectory, StopSignal};
@@ -62,7 +61,7 @@ impl<'a> Bench<'a> {
             None => FileRequest::read(&args.file, &search(args), ui)?,
         };
         setup::prepare_directories(args, ui)?;
-        if file.request.program().workload.is_none() {
+        if !super::read::is_driven(file.request.program()) {
             return Err(Problem::could_not_run(format!("cannot measure {}: it has no workload", file.name()))
                 .help(super::read::WORKLOAD_HELP));
         }

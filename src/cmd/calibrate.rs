@@ -1,6 +1,5 @@
 //! `suki-opt calibrate`: what messages and operators cost on this machine, as a target.
 
-use super::read::reason;
 use super::{cache, deliver};
 use crate::problem::Problem;
 use crate::ui::Ui;
@@ -35,6 +34,8 @@ const HEADER: &str = "\
 /// Measures, writes.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     suki_benches::require_linux().map_err(Problem::could_not_run)?;
+    let out = args.out.as_deref().unwrap_or(Path::new("-"));
+    deliver::check_file("--out", out)?;
     let disk = disk_directory(args)?;
     let live = ui.live();
     let measured = measure(&disk, &mut |what| live.say(what));
@@ -44,20 +45,19 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let target = target(&args.name, cores, &measured);
     let toml = toml::to_string(&target).map_err(|error| Problem::could_not_run(error.to_string()))?;
     let text = format!("{HEADER}{toml}");
-    let written = deliver::put(args.out.as_deref().unwrap_or(Path::new("-")), &text, ui);
-    written.map_err(|error| Problem::could_not_run(format!("could not write the target: {}", reason(&error))))
+    deliver::put(out, &text, ui).map_err(|error| Problem::cannot_write(out, &error))
 }
 
 /// Returns the directory in which syncs are measured, after checking that it is on a disk.
 fn disk_directory(args: &Args) -> Result<PathBuf, Problem> {
     const HELP: &str = "pass --data DIR with a directory on the disk that will hold the logs";
     let folder = args.data.clone().unwrap_or_else(cache::root);
-    std::fs::create_dir_all(&folder).map_err(|error| Problem::cannot_write(&folder, &error).help(HELP))?;
-    super::bench::check_writable(&folder).map_err(|problem| problem.help(HELP))?;
-    if is_in_memory(&folder) {
+    deliver::check_directory("--data", &folder).map_err(|problem| problem.help(HELP))?;
+    if is_in_memory(folder.ancestors().find(|ancestor| ancestor.exists()).unwrap_or(Path::new("."))) {
         let message = format!("cannot measure the disk: {} is on a file system in memory", folder.display());
         return Err(Problem::could_not_run(message).help(HELP));
     }
+    std::fs::create_dir_all(&folder).map_err(|error| Problem::cannot_write(&folder, &error).help(HELP))?;
     Ok(folder)
 }
 

@@ -57,12 +57,18 @@ pub struct Args {
 
 /// Builds with counters, runs, drives, asks, writes.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
+    deliver::check_file("--out", &destination(args))?;
     if args.data.is_some() || args.deployed.is_some() {
         return logged::run(args, ui);
     }
+    args.load.check()?;
     let asked = StopSignal::listen()?;
     let source = read::source(&args.file)?;
     let program = read::usable(&source, "profile", ui)?;
+    let name = read::stem(&args.file);
+    if !read::is_driven(&program) {
+        return Err(Problem::failed(format!("cannot profile {name}: it has no workload")).help(read::WORKLOAD_HELP));
+    }
     let folder = RunDirectory::new()?;
     let bin = folder.path().join("bin");
     let emit = suki_codegen::counting;
@@ -76,13 +82,12 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let counters = group.counters();
     let counted = counters.map(|counters| Counted::new(&program, &counters));
     group.stop()?;
-    let name = read::stem(&args.file);
     let report = Report::new(&name, "source", args.flush, driven, [Duration::ZERO; 2]);
     report.check()?;
     let counted = counted.ok_or_else(|| Problem::could_not_run("a process did not report its counters"))?;
     let requests = report.client["requests"].as_u64().unwrap_or(0);
     let how = "from the workload. CPU time is the total of all processes";
-    write(args, &source, &counted.profile(&name, requests, how, place(&program, &source))?, ui)
+    write(args, &counted.profile(&name, requests, how, place(&program, &source))?, ui)
 }
 
 /// Says where an operator stands.
@@ -94,9 +99,13 @@ fn place<'a>(program: &'a Program, text: &'a Text) -> impl Fn(OperatorId) -> Str
     }
 }
 
-fn write(args: &Args, source: &Text, text: &str, ui: &Ui) -> Result<(), Problem> {
-    let beside = || Path::new(&source.name).with_extension("profile.toml");
+/// Returns the file to which the profile is written.
+fn destination(args: &Args) -> PathBuf {
     let is_stdin = args.file == Path::new("-");
-    let path = args.out.clone().unwrap_or_else(|| if is_stdin { PathBuf::from("-") } else { beside() });
+    args.out.clone().unwrap_or_else(|| if is_stdin { "-".into() } else { args.file.with_extension("profile.toml") })
+}
+
+fn write(args: &Args, text: &str, ui: &Ui) -> Result<(), Problem> {
+    let path = destination(args);
     deliver::put(&path, text, ui).map_err(|error| Problem::cannot_write(&path, &error))
 }

@@ -13,7 +13,7 @@ use super::compiled::Compiled;
 use super::plan::as_text;
 use super::read::{self, Text};
 use super::request::FileRequest;
-use super::{caveats, connectors, generate, supervisor, workspace};
+use super::{caveats, connectors, deliver, generate, supervisor, workspace};
 use crate::args::{Search, When};
 use crate::problem::Problem;
 use crate::ui::Ui;
@@ -60,6 +60,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         workspace::check(out)?;
     }
     let (name, flush) = (read::stem(&args.file), args.search.flush());
+    check_paths(&args.run)?;
     args.run.prepare()?;
     let (is_service, has_gateway) = (args.run.is_service(), args.run.has_gateway());
     caveats::warn_of_run_flags(&args.search, args.run.data.is_some(), has_gateway, ui);
@@ -95,6 +96,18 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
             ui.show(&report).and(report.check())
         }
     })
+}
+
+/// Checks the files and directories that the flags name, before anything is compiled.
+fn check_paths(args: &RunArgs) -> Result<(), Problem> {
+    for (flag, directory) in [("--data", &args.data), ("--serve", &args.serve)] {
+        directory.as_deref().map_or(Ok(()), |directory| deliver::check_directory(flag, directory))?;
+    }
+    // The script may be a pipe, so it is not opened here.
+    match args.script.as_deref().filter(|script| *script != Path::new("-") && !script.exists()) {
+        Some(missing) => Err(Problem::could_not_run(format!("--script: {} does not exist", missing.display()))),
+        None => Ok(()),
+    }
 }
 
 /// Converts the value of `--flush`.

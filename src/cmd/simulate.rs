@@ -166,7 +166,7 @@ pub struct Violated {
 /// Builds and runs the simulation of each plan asked for.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let (mut names, mut wrong): (Vec<String>, Vec<String>) = (Vec::new(), Vec::new());
-    args.diagram.as_deref().map_or(Ok(()), diagram::check_path)?;
+    args.diagram.as_deref().map_or(Ok(()), |path| super::deliver::check_file("--diagram", path))?;
     let asked = StopSignal::listen()?;
     each(args, &plans(args, &asked, ui)?, &asked, ui, |report| {
         ui.show(report)?;

@@ -36,7 +36,7 @@ pub fn run(Args { bench: args }: &Args, ui: &Ui) -> Result<(), Problem> {
     let mut bench = Bench::new(args, ui)?;
     if args.out.is_none() {
         let beside = args.file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-        bench::check_writable(beside).map_err(|problem| problem.help("name another directory with --out"))?;
+        super::deliver::check_directory("--out", beside)?;
     }
     let mut trials = Trials::new(output(args, "ir"), output(args, "toml"));
     for _ in 0..ROUNDS_MAX {

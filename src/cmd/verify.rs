@@ -114,7 +114,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         let help = format!("use `--states {states}`, or `--max-machines` to limit the machines of the plan");
         ui.warning("--budget is the former name of --states: it counts states, not machines", &help);
     }
-    args.diagram.as_deref().map_or(Ok(()), diagram::check_path)?;
+    args.diagram.as_deref().map_or(Ok(()), |path| super::deliver::check_file("--diagram", path))?;
     let name = read::stem(&args.file);
     let text = Text::new(&source.name, &source.text);
     let written = read::usable(&text, "verify", ui)?;

@@ -117,7 +117,8 @@ impl<'a> Writer<'a> {
                  unsigned sums in a plain tuple or struct"
             }
             barrier::NAME => {
-                "bring all rare events in by one stream, and let all of them emit their results inside sweeps, or all outside them"
+                "keep totals in a separate `fold` or `count`; bring all rare events in by one stream, and let all of them emit their \
+                 results inside sweeps, or all outside them"
             }
             _ => "compute the key in a `map` at the sender, and use that field as the key",
         };

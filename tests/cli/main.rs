@@ -13,6 +13,7 @@ mod caveats;
 mod certificate;
 mod certificates;
 mod diff;
+mod early_refusals;
 mod editors;
 mod errors;
 mod fmt;

@@ -12,6 +12,8 @@ fn a_fault_that_cannot_occur_is_refused_before_the_build() {
     for (args, program, fault) in [
         ("examples/voting.ir --faults wipe", "voting", "wipe"),
         ("examples/voting.ir --faults blackout", "voting", "blackout"),
+        ("examples/voting.ir --faults restart", "voting", "restart"),
+        ("examples/voting.ir --faults loss,wipe", "voting", "loss"),
         ("examples/voting.ir --faults pause,clock", "voting", "clock"),
         ("examples/voting.ir --faults upgrade", "voting", "upgrade"),
         ("examples/voting.ir --faults pause,power --level elements", "voting", "power"),
@@ -37,6 +39,8 @@ fn a_fault_that_can_occur_reaches_the_build() {
     for args in [
         "examples/voting.ir --faults power",
         "examples/voting.ir --faults pause,wipe",
+        "examples/voting.ir --faults pause,loss",
+        "examples/voting.ir --faults restart --durable",
         "examples/voting.ir --faults blackout --durable",
         "examples/ask/inventory.ir --faults blackout",
         "examples/store.ir --faults zombie,clock",

@@ -1,11 +1,11 @@
 //! Checks the flags against this host and the plans, and describes how machines will be emulated. All checks precede the build.
 
 use super::{Args, Cell};
+use crate::cmd::deliver::check_directory;
 use crate::cmd::scratch::Scratch;
 use crate::problem::Problem;
 use crate::ui::Ui;
 use crate::ui::number::percent;
-use rustix::fs::{Access, access};
 use std::path::Path;
 use suki_benches::calibrate::is_in_memory;
 use suki_benches::cgroup;
@@ -14,17 +14,13 @@ use suki_benches::validity::QUOTAS_CORES_MAX;
 
 /// Creates the directories that the flags name, and checks that they can be written.
 pub fn prepare_directories(args: &Args, ui: &Ui) -> Result<(), Problem> {
-    for folder in args.out.iter().chain(&args.data).chain(&args.keep) {
+    for (flag, folder) in [("--out", &args.out), ("--data", &args.data), ("--keep", &args.keep)] {
+        let Some(folder) = folder else { continue };
+        check_directory(flag, folder)?;
         std::fs::create_dir_all(folder).map_err(|error| Problem::cannot_write(folder, &error))?;
-        check_writable(folder)?;
     }
     args.data.iter().for_each(|data| warn_if_in_memory(data, ui));
     Ok(())
-}
-
-/// Fails unless this user can create files in `folder`.
-pub fn check_writable(folder: &Path) -> Result<(), Problem> {
-    access(folder, Access::WRITE_OK | Access::EXEC_OK).map_err(|error| Problem::cannot_write(folder, &error.into()))
 }
 
 /// Returns a directory in the cache for the logs of a program, if they would otherwise be in a temporary directory in memory.

@@ -61,7 +61,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let (of_program, of_plan) = (of_program?, of_plan?);
     counted.keep_streams_of(&program, |stream| of_program.get(stream) == of_plan.get(stream));
     let how = "from the logs of a service. CPU time excludes the network";
-    write(args, &source, &counted.profile(&name, requests, how, place(&plan, &text))?, ui)
+    write(args, &counted.profile(&name, requests, how, place(&plan, &text))?, ui)
 }
 
 /// Copies the states that `suki-opt run --data` keeps in a folder; the text of the plan that runs.

@@ -8,16 +8,6 @@ use suki_meaning::refine::{Line, Segment, run_diagram};
 /// The lines of a run that are drawn: the last ones.
 const LINES_MAX: usize = 500;
 
-/// Checks that the directory of `--diagram` exists. The file is written only if there is a counterexample.
-pub fn check_path(path: &Path) -> Result<(), Problem> {
-    match path.parent().filter(|directory| !directory.as_os_str().is_empty() && !directory.is_dir()) {
-        Some(missing) => {
-            Err(Problem::could_not_run(format!("--diagram: directory {} does not exist", missing.display())))
-        }
-        None => Ok(()),
-    }
-}
-
 /// Writes the result of `svg` to `path`, if there is a path.
 pub fn write(path: Option<&Path>, svg: impl FnOnce() -> String) -> Result<(), Problem> {
     path.map_or(Ok(()), |path| std::fs::write(path, svg()).map_err(|error| Problem::cannot_write(path, &error)))

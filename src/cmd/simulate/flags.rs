@@ -4,7 +4,7 @@ use super::Args;
 use crate::cmd::read;
 use crate::cmd::suggest::mend;
 use crate::problem::Problem;
-use suki_ir::{LocationKind, Program};
+use suki_ir::{Fact, LocationKind, Op, Program};
 use suki_runtime_base::faults::{FaultKind, FaultKinds, Features, Level};
 use suki_supervisor::Ending;
 
@@ -37,9 +37,33 @@ pub fn check(args: &Args, programs: &[Program]) -> Result<(), Problem> {
             _ => Level::Both,
         });
         let refused = |why: String| Problem::could_not_run(format!("cannot simulate {}: {why}", read::stem(file)));
-        features(args, program).level(requested, &faults).map_err(refused)?;
+        let features = features(args, program);
+        let level = features.level(requested, &faults).map_err(refused)?;
+        let possible = FaultKind::ALL.into_iter().filter(|kind| faults.has(*kind) && features.can_occur(*kind, level));
+        let lacks: Option<Vec<&str>> =
+            possible.map(|kind| lack(kind, program, level != Level::Elements || features.has_disks)).collect();
+        if let Some(lacks) = lacks.filter(|lacks| !lacks.is_empty()) {
+            return Err(refused(lacks.join(", and ")).help("add another fault to --faults"));
+        }
     }
     Ok(())
+}
+
+/// Explains why a fault that the level allows cannot occur among the operators of `program`.
+fn lack(kind: FaultKind, program: &Program, has_disks: bool) -> Option<&'static str> {
+    let mut operators = program.operators.iter();
+    match kind {
+        FaultKind::Loss if !operators.any(|operator| operator.facts.contains(&Fact::Lossy)) => {
+            Some("the fault `loss` cannot occur without a `#[lossy]` channel")
+        }
+        FaultKind::Restart if !has_disks && !program.has_rejoin() => {
+            let recovers = operators.any(|operator| matches!(operator.op, Op::Recover { .. } | Op::RecoverPart { .. }));
+            let is_durable = program.locations.iter().any(|location| location.wishes.durable);
+            (!recovers && !is_durable)
+                .then_some("the fault `restart` cannot occur without `recover` or a durable process")
+        }
+        _ => None,
+    }
 }
 
 /// Returns the value of `--level` that the simulation of `program` gets.

@@ -44,7 +44,7 @@ pub struct RunArgs {
     /// Send the inputs in this file instead of the workload, and print the outputs; each line is JSON with port, client and
     /// value
     #[arg(long, value_name = "FILE")]
-    pub(super) script: Option<PathBuf>,
+    pub script: Option<PathBuf>,
 
     #[command(flatten)]
     fault: FaultArgs,
@@ -98,8 +98,7 @@ impl RunArgs {
     /// Call this before choosing a plan, because that upgrade may have moved the stored one.
     pub fn prepare(&self) -> Result<()> {
         if self.runs_workload() {
-            let flags = self.load.flags().into_iter().chain(["--membership=at".into()]);
-            Load::read(flags).map_err(Error::InvalidLoad)?;
+            self.load.check()?;
         }
         self.data.as_deref().map_or(Ok(()), check_unused)?;
         if let Some(address) = &self.http {
@@ -217,6 +216,11 @@ pub struct LoadArgs {
 }
 
 impl LoadArgs {
+    /// Checks the values as the load driver will.
+    pub fn check(&self) -> Result<()> {
+        Load::read(self.flags().into_iter().chain(["--membership=at".into()])).map(drop).map_err(Error::InvalidLoad)
+    }
+
     /// Returns the equivalent flags of the load driver.
     pub fn flags(&self) -> Vec<String> {
         flags([

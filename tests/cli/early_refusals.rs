@@ -1,0 +1,35 @@
+//! Mistakes that commands report before they compile or measure. These commands have no compiler.
+
+use crate::support::{run, scratch, without_compiler};
+
+#[track_caller]
+fn check(args: &[&str], message: &str) {
+    let run = run(&mut without_compiler("early-refusals", args));
+    assert!(run.code != 0 && run.stderr.contains(message), "{args:?}: {run:?}");
+}
+
+#[test]
+fn flags_and_paths_are_checked_first() {
+    for (line, message) in [
+        ("profile examples/voting.ir --out nowhere/p.toml", "--out: directory nowhere does not exist"),
+        ("profile examples/voting.ir --out examples", "--out: examples is a directory"),
+        ("profile examples/voting.ir --out - --connections 0", "--connections"),
+        ("calibrate --out nowhere/t.toml", "--out: directory nowhere does not exist"),
+        ("run examples/voting.ir --script nowhere.json", "--script: nowhere.json does not exist"),
+        ("run examples/voting.ir --data README.md/data", "--data: README.md is not a directory"),
+        ("bench examples/voting.ir --keep README.md", "--keep: README.md is not a directory"),
+        ("simulate examples/voting.ir --diagram examples", "--diagram: examples is a directory"),
+    ] {
+        check(&Vec::from_iter(line.split(' ')), message);
+    }
+}
+
+#[test]
+fn a_workload_without_requests_is_not_measured() {
+    let text = r#"process server; external clients;
+        clients.output("out", clients.input::<u64>("in").send(server));
+        workload { }"#;
+    let file = scratch("undriven.ir", text).display().to_string();
+    check(&["bench", &file], "it has no workload");
+    check(&["profile", &file], "it has no workload");
+}
