@@ -4,7 +4,7 @@ use crate::support::runs::cache;
 use crate::support::{Run, check_golden, command, copy_executable, progress, root, run, scratch, without_compiler};
 use serde_json::Value;
 use std::io::{BufRead, BufReader};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 fn verify(args: &[&str]) -> Run {
     let mut all = vec!["verify"];

@@ -91,6 +91,10 @@ impl NativeClosures {
 fn bare(text: &str) -> String {
     let start = text.find('|').unwrap_or(0);
     let text: String = text[start..].chars().filter(|letter| !letter.is_whitespace()).collect();
+    if text.starts_with("||Vec::<") && text.ends_with(">::new()") {
+        // Values have no types, so one entry serves all empty vectors.
+        return "||Vec::new()".into();
+    }
     let parameter = text[1.min(text.len())..].split('|').next().unwrap_or_default();
     let is_numbered = parameter
         .strip_prefix('x')

@@ -202,6 +202,8 @@ pub fn native_closures() -> NativeClosures {
             String::from("|merged, (_, partial)| *merged += partial"),
             known!(|sum: change u64, x: own Pair| *sum += x.1).1,
         ),
+        known!(|| Vec::<Value>::new()),
+        known!(|packed: change Points, partial: own Value| packed.push(partial)),
         (String::from("|partial| [partial]"), known!(|x: own Value| vec![x]).1),
     ])
 }

@@ -22,6 +22,7 @@ use traps::{ELSEWHERE, TRAPS};
 
 const HEAD: &str = "process a; process b; process c; cluster m[2]; external clients;";
 
+#[allow(clippy::manual_is_multiple_of, reason = "closures are looked up by their text")]
 fn native_closures() -> NativeClosures {
     NativeClosures::of([
         known!(|x: own u64| x + 1),
