@@ -60,7 +60,10 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         workspace::check(out)?;
     }
     let (name, flush) = (read::stem(&args.file), args.search.flush());
-    check_paths(&args.run)?;
+    // A missing program is the more useful error.
+    if args.file == Path::new("-") || args.file.exists() {
+        check_paths(&args.run)?;
+    }
     args.run.prepare()?;
     let (is_service, has_gateway) = (args.run.is_service(), args.run.has_gateway());
     caveats::warn_of_run_flags(&args.search, args.run.data.is_some(), has_gateway, ui);
