@@ -22,7 +22,7 @@ pub enum FaultKind {
     Delay,
     /// Channels that are declared lossy lose messages.
     Loss,
-    /// The connections of a client break, and messages under way are lost; only if clients retry.
+    /// The connections of a client break, and messages in flight are lost; only if clients retry.
     Reset,
     /// Some links of a fault domain are cut, in one direction or both. If the program tolerates the crash of that domain, some cuts
     /// last until all requests are answered.

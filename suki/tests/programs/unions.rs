@@ -54,7 +54,7 @@ fn acknowledged(shop: Shop, clients: Clients) {
     clients.output("told", seen.join(stored).map(|(id, ((client, value), ()))| (client, (id, value))));
 }
 
-/// Sends random requests to a program and to a sequence of its plans, each of which takes over the state of the one before.
+/// Sends random requests to a program and to a sequence of its plans, each of which migrates the state of the one before.
 #[track_caller]
 fn check<T: suki::native::Element>(
     flow: &Flow,
