@@ -71,14 +71,19 @@ pub(crate) fn connectors(reads_parquet: bool) -> Files {
 fn embedded(name: &str, sources: Sources, manifest: &str) -> Files {
     let sources = sources.iter().chain(&LICENCES).map(|(path, text)| (format!("{name}/{path}"), text.to_string()));
     let manifest = manifest.split("\n[dev-dependencies]").next().unwrap_or(manifest).trim_end();
-    // The inherited fields are the metadata for a registry, which a copy does not need.
+    let manifest =
+        manifest.replace("\nversion.workspace = true\n", &format!("\nversion = {:?}\n", env!("CARGO_PKG_VERSION")));
+    // The other inherited fields are the metadata for a registry, which a copy does not need.
     let manifest: String =
         manifest.split_inclusive('\n').filter(|line| !line.ends_with(".workspace = true\n")).collect();
-    let manifest = manifest.replace("\n[package]\n", "\n[package]\npublish = false\n");
-    // A generated workspace has all of these crates side by side, and may give them other versions.
-    let manifest = manifest.replace(&format!("\", version = {:?}", env!("CARGO_PKG_VERSION")), "\"");
-    let manifest = ["\"..\"", "\"../../runtime\""].iter().fold(manifest, |manifest, path| {
-        manifest.replace(&format!("suki-runtime = {{ path = {path}"), "suki-runtime = { path = \"../runtime\"")
-    });
+    let mut manifest = manifest.replace("\n[package]\n", "\n[package]\npublish = false\n");
+    // The copies depend on each other by path alone, because a generated workspace may give them other versions.
+    let base = if name == "runtime" { "base" } else { "../base" };
+    for (krate, path) in
+        [("suki-runtime", "../runtime"), ("suki-runtime-base", base), ("suki-runtime-client", "client")]
+    {
+        manifest =
+            manifest.replace(&format!("{krate} = {{ workspace = true"), &format!("{krate} = {{ path = {path:?}"));
+    }
     sources.chain([(format!("{name}/Cargo.toml"), format!("{manifest}\n"))]).collect()
 }

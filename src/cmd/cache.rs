@@ -112,7 +112,7 @@ pub fn mark(folder: &Path, files: &mut Files) {
 /// which may share a `target`.
 pub fn tell_apart(program: &str, files: &mut Files) {
     give_version("0.0.0", &format!("of-{program}-h{:08x}", hash(files) as u32), files);
-    give_version("0.1.0", &format!("of-{program}"), files);
+    give_version(env!("CARGO_PKG_VERSION"), &format!("of-{program}"), files);
 }
 
 fn give_version(version: &str, tag: &str, files: &mut Files) {

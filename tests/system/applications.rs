@@ -254,7 +254,7 @@ fn an_application_can_call_two_programs() {
     let ended = ended.expect("cargo can be started");
     let tree = String::from_utf8_lossy(&ended.stdout);
     for name in ["voting", "echo"] {
-        let runtime = format!("suki-runtime v0.1.0-of-{name} ");
+        let runtime = format!("suki-runtime v{}-of-{name} ", env!("CARGO_PKG_VERSION"));
         assert!(tree.contains(&runtime), "{tree}{}", String::from_utf8_lossy(&ended.stderr));
     }
 }

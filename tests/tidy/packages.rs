@@ -34,6 +34,24 @@ fn the_stated_rust_version_suffices_for_all_dependencies() {
     assert!(readme.contains(&format!("Rust {stated} ")), "the README does not name Rust {stated}");
 }
 
+/// A requirement of an earlier version would let Cargo combine the packages of two releases.
+#[test]
+fn all_packages_and_the_upgrade_notes_have_one_version() {
+    let version = env!("CARGO_PKG_VERSION");
+    let metadata = cargo(&["metadata", "--format-version", "1", "--no-deps"]);
+    let metadata: Value = serde_json::from_str(&metadata).expect("it is JSON");
+    for package in metadata["packages"].as_array().expect("it lists packages") {
+        let name = &package["name"];
+        assert_eq!(package["version"], version, "{name}");
+        let dependencies = package["dependencies"].as_array().expect("it lists dependencies");
+        for ours in dependencies.iter().filter(|it| it["path"].is_string() && it["req"] != "*") {
+            assert_eq!(ours["req"], format!("^{version}"), "{name} depends on {}", ours["name"]);
+        }
+    }
+    let notes = std::fs::read_to_string(root().join("book/src/releases.md")).expect("it exists");
+    assert!(notes.contains(&format!("the current release, {version}.")), "the upgrade notes do not name {version}");
+}
+
 #[test]
 fn the_compiler_is_installed_without_the_event_loop_and_the_client() {
     let tree = cargo(&["tree", "-p", "suki-opt", "--edges", "normal,build", "--prefix", "none"]);

@@ -1,4 +1,4 @@
-//! A data directory of release d7388106 adopts `#[rejoin]`, and is resized.
+//! A data directory of release 0.1.1 adopts `#[rejoin]`, and is resized.
 //!
 //! The release has written `released/data` for `accounts.ir` without the attributes, under a plan with helpers.
 

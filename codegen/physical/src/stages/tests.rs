@@ -127,7 +127,7 @@ fn elements_that_a_local_tick_holds_back_are_reported() {
     assert_eq!(holders("let out = x.union(x.defer_tick());"), Value::Null);
 }
 
-/// The open sessions of release `7e9d04b8` have another semantic hash, so a migration finds them by this name.
+/// The open sessions of release 0.1.3 have another semantic hash, so a migration finds them by this name.
 #[test]
 fn open_sessions_keep_their_stored_name() {
     let plan = PhysicalPlan::of(&parse(
