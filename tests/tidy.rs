@@ -59,7 +59,7 @@ const ARROWS: [(&str, &[&str]); 25] = [
     ("suki/examples", &[]),
     ("runtime/supervisor", &["suki-physical", "suki-runtime-base"]),
     ("deploy", &["suki-supervisor", "suki-codegen", "suki-ir", "suki-cost-model"]),
-    ("benches", &["suki-physical", "suki-runtime-base"]),
+    ("benches", &["suki-physical", "suki-runtime-base", "suki-supervisor"]),
     ("benches/baselines", &["suki-benches"]),
 ];
 

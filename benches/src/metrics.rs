@@ -1,7 +1,7 @@
 //! Reads the counters of a process over HTTP.
 
 use crate::Error;
-use std::io::{ErrorKind, Read, Write};
+use std::io::ErrorKind;
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
@@ -79,18 +79,14 @@ impl Counters {
 /// It does not answer.
 pub fn ask(name: &str, address: SocketAddr) -> Result<Counters, Error> {
     let ask = || -> std::io::Result<String> {
-        let mut stream = TcpStream::connect_timeout(&address, ANSWER_WITHIN)?;
+        let stream = TcpStream::connect_timeout(&address, ANSWER_WITHIN)?;
         stream.set_read_timeout(Some(ANSWER_WITHIN))?;
-        stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n")?;
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer)?;
-        Ok(answer)
+        suki_supervisor::admin::get(stream, "/metrics")
     };
-    let answer = ask().map_err(|error| match error.kind() {
+    let body = ask().map_err(|error| match error.kind() {
         // A read timeout is reported like missing data.
         ErrorKind::WouldBlock | ErrorKind::TimedOut => Error::Silent { name: name.into(), within: ANSWER_WITHIN },
         _ => Error::Ended { name: name.into(), how: error.to_string() },
     })?;
-    let (_, body) = answer.split_once("\r\n\r\n").unwrap_or_default();
-    Ok(Counters::parse(body))
+    Ok(Counters::parse(&body))
 }

@@ -9,9 +9,8 @@ use crate::respond::{Refused, refused};
 use hyper::StatusCode;
 use hyper::http::request::Parts;
 use serde_json::json;
-use std::io;
 use std::time::Duration;
-use tokio::io::{AsyncReadExt, BufReader};
+use tokio::io::BufReader;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -36,8 +35,8 @@ pub async fn forward(address: &str, head: &Parts, body: &str) -> Result<(StatusC
     request.push_str(&format!("Connection: close\r\nContent-Length: {}\r\n\r\n{body}", body.len()));
     while began.elapsed() < CONNECT_MAX {
         if let Ok(Ok(stream)) = tokio::time::timeout(ATTEMPT.0, TcpStream::connect(address)).await {
-            match timeout_at(began + RESPONSE_MAX, send(stream, &request)).await.unwrap_or_else(|late| Err(late.into()))
-            {
+            let response = timeout_at(began + RESPONSE_MAX, exchange(&mut BufReader::new(stream), &request)).await;
+            match response.unwrap_or_else(|late| Err(late.into())) {
                 // That gateway is stopping too, and has not sent the request.
                 Ok((StatusCode::TEMPORARY_REDIRECT, _)) => {}
                 Ok(response) => return Ok(response),
@@ -55,13 +54,4 @@ pub async fn forward(address: &str, head: &Parts, body: &str) -> Result<(StatusC
         StatusCode::SERVICE_UNAVAILABLE,
         &format!("not sent: this gateway is stopping, and none responds at {address}"),
     ))
-}
-
-async fn send(stream: TcpStream, request: &str) -> io::Result<(StatusCode, String)> {
-    let (mut connection, mut body) = (BufReader::new(stream), String::new());
-    let (status, length) = exchange(&mut connection, request).await?;
-    if connection.take(length).read_to_string(&mut body).await? as u64 != length {
-        return Err(io::ErrorKind::UnexpectedEof.into());
-    }
-    Ok((StatusCode::from_u16(status).map_err(io::Error::other)?, body))
 }

@@ -51,11 +51,17 @@ pub fn longest_queue(counters: &Value) -> u64 {
     peers.filter_map(|peer| peer["queued_bytes"].as_u64()).max().unwrap_or(0)
 }
 
-/// Sends one GET request, and returns the body of the response.
+/// Sends one GET request, and returns the body of the response, whatever its status.
+///
+/// # Errors
+/// Fails if the connection breaks, or ends without an HTTP response.
 pub fn get(mut stream: impl Read + Write, path: &str) -> io::Result<String> {
     stream.write_all(format!("GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n").as_bytes())?;
-    let response = io::read_to_string(stream)?;
-    Ok(response.split_once("\r\n\r\n").map(|(_, body)| body.to_string()).unwrap_or_default())
+    let (mut response, mut headers) = (io::read_to_string(stream)?, [httparse::EMPTY_HEADER; 64]);
+    let Ok(httparse::Status::Complete(body)) = httparse::Response::new(&mut headers).parse(response.as_bytes()) else {
+        return Err(io::Error::new(io::ErrorKind::InvalidData, "the connection ended without an HTTP response"));
+    };
+    Ok(response.split_off(body))
 }
 
 /// Returns the counters of a process, if it responds. It does so once it has replayed its log.

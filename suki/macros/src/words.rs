@@ -67,28 +67,13 @@ fn taken(attributes: &mut Vec<Attribute>, known: &[&str], what: &str) -> syn::Re
 
 /// The word that is meant, or all of them.
 pub fn suggestion(word: &str, known: &[&str]) -> String {
-    let near = known.iter().map(|known| (distance(word, known), known)).min();
+    let near = known.iter().map(|known| (strsim::levenshtein(word, known), known)).min();
     match near {
         Some((distance, near)) if distance <= 1 + near.len() / 4 => format!("; did you mean `{near}`?"),
         _ => {
             format!("; expected one of {}", known.iter().map(|word| format!("`{word}`")).collect::<Vec<_>>().join(", "))
         }
     }
-}
-
-/// How many letters must change, be added or be left out.
-fn distance(a: &str, b: &str) -> usize {
-    let b: Vec<char> = b.chars().collect();
-    let mut row: Vec<usize> = (0..=b.len()).collect();
-    for (i, letter) in a.chars().enumerate() {
-        let mut corner = std::mem::replace(&mut row[0], i + 1);
-        for (j, other) in b.iter().enumerate() {
-            let changed = corner + usize::from(letter != *other);
-            corner = row[j + 1];
-            row[j + 1] = changed.min(row[j] + 1).min(corner + 1);
-        }
-    }
-    row[b.len()]
 }
 
 /// `snake_case` for `CamelCase`.

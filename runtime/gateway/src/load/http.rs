@@ -1,5 +1,6 @@
 //! The HTTP that the load driver needs. Its only server is the gateway, whose responses have a length or are event streams.
 
+use hyper::StatusCode;
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::io::{self, ErrorKind};
@@ -12,6 +13,8 @@ use tokio::net::TcpStream;
 const IDLE_MAX: Duration = Duration::from_secs(10);
 /// The time between two attempts to reach a gateway that is starting.
 const REDIAL: Duration = Duration::from_millis(20);
+/// The maximum number of headers in a response, including those that proxies add.
+const HEADERS_MAX: usize = 64;
 
 type Connection = BufReader<TcpStream>;
 
@@ -42,13 +45,11 @@ impl Pool {
         };
         let request =
             format!("POST {path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {}\r\n\r\n{body}", body.len());
-        let (status, length) = exchange(&mut connection, &request).await?;
-        let mut response = String::new();
-        (&mut connection).take(length).read_to_string(&mut response).await?;
-        if status < 300 {
+        let (status, response) = exchange(&mut connection, &request).await?;
+        if status.is_success() {
             self.idle.borrow_mut().push_back((connection, Instant::now()));
         }
-        Ok((status, response))
+        Ok((status.as_u16(), response))
     }
 }
 
@@ -74,15 +75,16 @@ pub async fn subscribe(address: SocketAddr, path: &str) -> io::Result<Connection
     let mut connection = connect(address).await?;
     // HTTP/1.0 has no chunks.
     match exchange(&mut connection, &format!("GET {path} HTTP/1.0\r\n\r\n")).await? {
-        (200, _) => Ok(connection),
+        (StatusCode::OK, _) => Ok(connection),
         (status, _) => Err(io::Error::other(format!("GET {path} has status {status}"))),
     }
 }
 
 /// Returns the next element of an event stream. Fails if the gateway has dropped some.
 pub async fn next_event(connection: &mut Connection) -> io::Result<String> {
+    let mut lines = connection.lines();
     loop {
-        let line = line(connection).await?;
+        let line = lines.next_line().await?.ok_or(ErrorKind::UnexpectedEof)?;
         if line == "event: missed" {
             return Err(io::Error::other("the gateway's buffer was full"));
         }
@@ -92,24 +94,30 @@ pub async fn next_event(connection: &mut Connection) -> io::Result<String> {
     }
 }
 
-/// Writes a request, and reads the head of the response. Returns its status and its content length.
-pub async fn exchange(connection: &mut Connection, request: &str) -> io::Result<(u16, u64)> {
+/// Writes a request, and returns the status and the body of the response. A body without a length is left unread.
+pub async fn exchange(connection: &mut Connection, request: &str) -> io::Result<(StatusCode, String)> {
     connection.write_all(request.as_bytes()).await?;
-    let status = line(connection).await?.split(' ').nth(1).and_then(|status| status.parse().ok());
-    let (status, mut length) = (status.ok_or(ErrorKind::InvalidData)?, 0);
-    while let Some((name, value)) = line(connection).await?.split_once(": ") {
-        if name.eq_ignore_ascii_case("content-length") {
-            length = value.parse().map_err(|_| ErrorKind::InvalidData)?;
+    let (mut head, mut body) = (Vec::with_capacity(256), String::new());
+    while !head.ends_with(b"\r\n\r\n") {
+        if connection.read_until(b'\n', &mut head).await? == 0 {
+            return Err(ErrorKind::UnexpectedEof.into());
         }
     }
-    Ok((status, length))
-}
-
-async fn line(connection: &mut Connection) -> io::Result<String> {
-    let mut line = String::new();
-    if connection.read_line(&mut line).await? == 0 {
+    let (status, length) = parse_head(&head).ok_or(ErrorKind::InvalidData)?;
+    if connection.take(length).read_to_string(&mut body).await? as u64 != length {
         return Err(ErrorKind::UnexpectedEof.into());
     }
-    line.truncate(line.trim_end().len());
-    Ok(line)
+    Ok((status, body))
+}
+
+/// Returns the status and the content length in the head of a response.
+fn parse_head(bytes: &[u8]) -> Option<(StatusCode, u64)> {
+    let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
+    let mut head = httparse::Response::new(&mut headers);
+    head.parse(bytes).ok()?;
+    let length: u64 = match head.headers.iter().find(|header| header.name.eq_ignore_ascii_case("content-length")) {
+        Some(header) => std::str::from_utf8(header.value).ok()?.parse().ok()?,
+        None => 0,
+    };
+    Some((StatusCode::from_u16(head.code?).ok()?, length))
 }
