@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
-"""Measures programs against their plans, and rewrites the generated tables of benches/REPORT.md.
+"""Measures programs against their plans, and rewrites the table in benches/REPORT.md and the chart beside it.
 
-Each row is written as soon as it is measured, and only from valid runs. The exit code is 1 if a row has none.
+It needs a checkout without changes, a suki-opt that is built from it, and two idle cores for about an hour. The report of each
+measurement stays in target/report/COMMIT, so a second call measures only the programs that have no valid result yet. The exit code
+is 1 while there is such a program.
 """
 
 import argparse
@@ -9,118 +11,117 @@ import json
 import re
 import subprocess
 import sys
-from collections.abc import Callable
-from functools import partial
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 ROOT = Path(__file__).resolve().parent.parent
 REPORT = ROOT / "benches/REPORT.md"
-WORK = "target/report"
-
-PAXOS = ["examples/paxos.ir", "examples/consensus/single_log.ir"]
-SERVED = [f"examples/{name}.ir" for name in ["store", "voting", "primary_backup", "two_pc"]] + ["optimizer/tests/services/wallet.ir"]
-DEPLOYED = ["--data", f"{WORK}/data", "--tls", "--http"]
+CHART = ROOT / "benches/gains.svg"
+PROGRAMS = ["examples/*.ir", "examples/consensus/single_log.ir", "benches/services/*.ir"]
 
 
-class Bench:
-    """Runs suki-opt with the settings of the command line."""
+@dataclass
+class Row:
+    """A program, the flags with which it is measured, and the result of `bench` if that is valid."""
 
-    def __init__(self, suki_opt: str, pairs: int) -> None:
-        self.suki_opt = suki_opt
-        self.pairs = pairs
-
-    def run(self, command: str, file: str, flags: list[str]) -> Any:
-        words = [self.suki_opt, command, file, *flags, "--build", "release", "--pairs", str(self.pairs), "--message-format", "json"]
-        return json.loads(subprocess.run(words, cwd=ROOT, stdout=subprocess.PIPE, check=True).stdout)
-
-    def gain(self, file: str, flags: list[str], out: str) -> list[str]:
-        cell = self.run("bench", file, [*flags, "--out", out])["cells"][0]
-        ratio = "{median:.2f} [{min:.2f}..{max:.2f}]".format(**cell["ratio"])
-        return [
-            f"{cell['source_per_s']:,.0f} ({cell['source']['machines']})",
-            f"{cell['optimised_per_s']:,.0f} ({cell['optimised']['machines']} of {cell['budget']})",
-            ratio + (", not verified" if cell["undecided"] else ""),
-            f"{cell['predicted_ratio']:.2f} ({cell['error_percent']:+.0f} %)",
-        ]
-
-    def tuned(self, file: str, flags: list[str], out: str) -> list[str]:
-        self.run("tune", file, [*flags, "--budget", "10", "--out", out])
-        profile = f"{out}/{Path(file).stem}.tuned.toml"
-        cell = self.run("bench", file, [*flags, "--budget", "15", "--profile", profile, "--out", out])["cells"][0]
-        measured, predicted = cell["optimised_per_s"], cell["optimised"]["predicted_per_s"]
-        return [f"{measured:,.0f} ({cell['optimised']['machines']})", f"{predicted:,.0f} ({100 * (predicted / measured - 1):+.0f} %)"]
-
-    def gains(self, file: str) -> bool:
-        """Checks whether the plan is predicted to be faster. Otherwise it is the program as written."""
-        words = [self.suki_opt, "plan", file, "--message-format", "json"]
-        plan = json.loads(subprocess.run(words, cwd=ROOT, capture_output=True, check=True).stdout)
-        return bool(plan["gain"] > 1.005)
+    name: str
+    file: Path
+    flags: list[str]
+    cell: Any = None
 
 
-def programs(directory: str) -> list[str]:
-    return sorted(str(path.relative_to(ROOT)) for path in (ROOT / directory).glob("*.ir"))
+def output(*words: str | Path) -> str:
+    return subprocess.run(words, cwd=ROOT, stdout=subprocess.PIPE, text=True, check=True).stdout
 
 
-def rows(bench: Bench) -> dict[tuple[str, str], Callable[[], list[str]]]:
-    """Returns the measurement for each table and program."""
-    tables = [
-        ("examples", bench.gain, list(filter(bench.gains, PAXOS + programs("examples"))), []),
-        ("review", bench.gain, list(filter(bench.gains, programs("benches/review"))), []),
-        ("mechanisms", bench.gain, programs("benches/mechanisms"), ["--budget", "8"]),
-        # These replace two of the rows above. One machine isolates the join order, and the driver cannot saturate `two_tables` on 8.
-        ("mechanisms", bench.gain, ["benches/mechanisms/join_order.ir"], ["--budget", "1"]),
-        ("mechanisms", bench.gain, ["benches/mechanisms/two_tables.ir"], ["--budget", "4", "--share", "0.025"]),
-        ("each", bench.gain, PAXOS, ["--flush", "each"]),
-        ("deployed", bench.gain, SERVED, DEPLOYED),
-        ("tuned", bench.tuned, PAXOS, []),
-        ("tuned", bench.tuned, SERVED, DEPLOYED),
+def is_predicted_to_gain(suki_opt: str, file: Path) -> bool:
+    return bool(json.loads(output(suki_opt, "plan", file, "--message-format", "json"))["gain"] > 1.005)
+
+
+def list_rows(suki_opt: str, work: Path) -> list[Row]:
+    files = [file for pattern in PROGRAMS for file in ROOT.glob(pattern)]
+    rows = [Row(file.stem, file, []) for file in files if is_predicted_to_gain(suki_opt, file)]
+    rows.append(Row("store, deployed", ROOT / "examples/store.ir", ["--data", str(work / "data"), "--tls", "--http"]))
+    return sorted(rows, key=lambda row: row.name)
+
+
+def measure(suki_opt: str, row: Row, work: Path) -> None:
+    result = work / f"{row.name}.json"
+    if not result.exists():
+        try:
+            result.write_text(output(suki_opt, "bench", row.file, *row.flags, "--message-format", "json"))
+        except subprocess.CalledProcessError:
+            return
+    row.cell = json.loads(result.read_text())["cells"][0]
+
+
+def table_line(row: Row) -> str:
+    cell = row.cell
+    if cell is None:
+        return f"| `{row.name}` | | | no valid measurement | |"
+    gain = "{median:.2f} [{min:.2f}..{max:.2f}]".format(**cell["ratio"]) + (", not verified" if cell["undecided"] else "")
+    return (
+        f"| `{row.name}` | {cell['source_per_s']:,.0f} ({cell['source']['machines']}) "
+        f"| {cell['optimised_per_s']:,.0f} ({cell['optimised']['machines']}) "
+        f"| {gain} | {cell['predicted_ratio']:.2f} ({cell['error_percent']:+.0f} %) |"
+    )
+
+
+def table(rows: list[Row], commit: str) -> str:
+    processor = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())
+    lines = [
+        f"Commit `{commit}`, on {processor[1] if processor else 'an unknown processor'}:",
+        "",
+        "| program | as written (machines) | plan (machines) | gain | predicted |",
+        "| --- | ---: | ---: | --- | ---: |",
     ]
-    return {
-        (table, Path(file).stem): partial(measure, file, flags, f"{WORK}/{table}")
-        for table, measure, files, flags in tables
-        for file in files
-    }
+    return "\n".join(lines + [table_line(row) for row in rows])
 
 
-def processor() -> str:
-    """Returns the family of this machine's CPU, or its full name if the family is unknown."""
-    name = re.search(r"model name\s*: (?:.*(EPYC|Xeon)|(.*))", Path("/proc/cpuinfo").read_text())
-    return str(name[1] or name[2]) if name else "unknown"
+def chart(rows: list[Row]) -> str:
+    """Draws a bar for each measured gain, a line for its range, and a circle for the prediction."""
+    rows = sorted((row for row in rows if row.cell), key=lambda row: -row.cell["ratio"]["median"])
+    largest = int(max(max(row.cell["ratio"]["max"], row.cell["predicted_ratio"]) for row in rows)) + 1
+    bottom = 40 + 22 * len(rows)
 
+    def x(gain: float) -> str:
+        return f"{150 + 530 * gain / largest:.1f}"
 
-def replace_row(table: str, name: str, cells: list[str]) -> None:
-    lines = REPORT.read_text().splitlines()
-    start = lines.index(f"<!-- generated: {table} -->") + 3
-    end = lines.index("", start)
-    others = [line for line in lines[start:end] if not line.startswith(f"| `{name}` |")]
-    lines[start:end] = sorted([*others, f"| `{name}` | {' | '.join(cells)} |"])
-    REPORT.write_text("\n".join(lines) + "\n")
+    shapes = ['<text x="150" y="20">Gain in throughput: measured (bar, with its range) and predicted (circle)</text>']
+    for gain in [1, *range(2, largest + 1, 2)]:
+        shapes.append(f'<path d="M{x(gain)} 32V{bottom}" stroke="#ddd"/>')
+        shapes.append(f'<text x="{x(gain)}" y="{bottom + 16}" text-anchor="middle">{gain}x</text>')
+    for index, row in enumerate(rows):
+        y, ratio = 48 + 22 * index, row.cell["ratio"]
+        shapes += [
+            f'<text x="142" y="{y + 4}" text-anchor="end">{row.name}</text>',
+            f'<path d="M{x(0)} {y}H{x(ratio["median"])}" stroke="#7aa6d6" stroke-width="14"/>',
+            f'<path d="M{x(ratio["min"])} {y}H{x(ratio["max"])}" stroke="#123" stroke-width="2"/>',
+            f'<circle cx="{x(row.cell["predicted_ratio"])}" cy="{y}" r="4" fill="#fff" stroke="#c4501b" stroke-width="2"/>',
+        ]
+    head = f'<svg xmlns="http://www.w3.org/2000/svg" width="700" height="{bottom + 26}" font-family="sans-serif" font-size="13">'
+    return "\n".join([head, '<rect width="100%" height="100%" fill="#fff"/>', *shapes, "</svg>\n"])
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("rows", nargs="*", metavar="TABLE[/PROGRAM]", help="the rows to measure (default: all)")
     parser.add_argument("--suki-opt", default="suki-opt", help="the compiler, built from this checkout")
-    parser.add_argument("--pairs", type=int, default=3)
-    args = parser.parse_args()
-    known = rows(Bench(args.suki_opt, args.pairs))
-    wanted = [] if args.rows else list(known)
-    for word in args.rows:
-        matches = [row for row in known if word in (row[0], "/".join(row))]
-        if not matches:
-            parser.error(f"unknown row {word}: choose from {', '.join(map('/'.join, known))}")
-        wanted += matches
-    commit = subprocess.check_output(["git", "rev-parse", "--short=8", "HEAD"], cwd=ROOT, text=True).strip()
-    failures = 0
-    for table, name in wanted:
-        try:
-            cells = known[table, name]()
-        except subprocess.CalledProcessError:
-            cells, failures = ["no valid measurement"], failures + 1
-        print(f"{table}/{name}:", *cells, flush=True)
-        replace_row(table, name, [f"`{commit}`, {processor()}", *cells])
-    return int(failures > 0)
+    suki_opt = parser.parse_args().suki_opt
+    if output("git", "status", "--porcelain", "--", ".", f":!{REPORT.relative_to(ROOT)}", f":!{CHART.relative_to(ROOT)}"):
+        parser.error("the checkout has changes: commit them, because the report names the commit that it measures")
+    commit = output("git", "rev-parse", "--short=8", "HEAD").strip()
+    work = ROOT / "target/report" / commit
+    work.mkdir(parents=True, exist_ok=True)
+    rows = list_rows(suki_opt, work)
+    for row in rows:
+        measure(suki_opt, row, work)
+        print(table_line(row), flush=True)
+    if any(row.cell for row in rows):
+        before, start, rest = REPORT.read_text().partition("<!-- generated -->\n")
+        REPORT.write_text(before + start + table(rows, commit) + rest[rest.index("\n<!-- end of generated -->") :])
+        CHART.write_text(chart(rows))
+    return int(not all(row.cell for row in rows))
 
 
 if __name__ == "__main__":

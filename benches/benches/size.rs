@@ -1,22 +1,17 @@
 //! Growth of planning with the size of programs: e-nodes, CPU time and memory of saturation, and costs of certificates.
 //!
-//! `cargo bench -p suki-benches --bench size` prints the tables of `benches/REPORT.md` and draws the first one into
-//! `benches/report/size.svg`. It measures CPU time, which other processes do not affect. A test keeps the number of
-//! e-nodes linear (`optimizer/tests/plans/large.rs`).
+//! `cargo bench -p suki-benches --bench size` prints three tables. It measures CPU time, which other processes hardly
+//! affect. A test keeps the number of e-nodes linear (`optimizer/tests/plans/large.rs`).
 
-#[path = "../../src/ui/chart.rs"]
-#[allow(dead_code, unused_imports, reason = "this one has no dashes; benches run no tests")]
-mod chart;
 #[path = "../../optimizer/tests/support/large.rs"]
 mod large;
 #[path = "../../src/ui/number.rs"]
-#[allow(dead_code, unused_imports, reason = "charts write counts only; benches run no tests")]
+#[allow(dead_code, unused_imports, reason = "only counts are printed; benches run no tests")]
 mod number;
 #[path = "../../optimizer/tests/support/random.rs"]
 #[allow(dead_code, reason = "tests shuffle, benches do not")]
 mod random;
 
-use chart::{Chart, Line};
 use std::fs;
 use suki_benches::calibrate::{cpu_ns, process_cpu_ns};
 use suki_cost_model::{Flush, Profile, Target};
@@ -40,11 +35,10 @@ fn main() {
     {
         saturation(name, &text);
     }
-    let grows = [1_000, 3_000, 10_000, 30_000, 100_000].map(|operators| {
+    for operators in [1_000, 3_000, 10_000, 30_000, 100_000] {
         let name = format!("{} operators on 50 locations", number::grouped(operators as u64));
-        (operators as f64, saturation(&name, &large::tree(operators, 50, 1)) / 1e9)
-    });
-    draw(grows);
+        saturation(&name, &large::tree(operators, 50, 1));
+    }
     println!("\n| certificate | instances | size | checked in |\n| --- | ---: | ---: | ---: |");
     for (name, machines, text) in [
         ("voting", 20, include_str!("../../examples/voting.ir")),
@@ -60,16 +54,7 @@ fn main() {
     }
 }
 
-/// Draws the first table.
-fn draw(grows: [(f64, f64); 5]) {
-    let lines = vec![Line::new("saturated in".into(), grows)];
-    let chart = Chart { title: "Planning time by program size".into(), x: "operators", y: "CPU seconds", lines };
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/report/size.svg");
-    fs::write(path, chart.svg()).expect("the folder is in the repository");
-}
-
-/// CPU nanoseconds.
-fn saturation(name: &str, text: &str) -> f64 {
+fn saturation(name: &str, text: &str) {
     let (program, streams) = read(text);
     // Resets the peak memory of this process.
     let _ = fs::write("/proc/self/clear_refs", "5");
@@ -78,7 +63,6 @@ fn saturation(name: &str, text: &str) -> f64 {
     let ns = median_ns(|| nodes = saturate(encode(&program, &streams)).nodes);
     let mib = memory_kib("VmHWM:").saturating_sub(before_kib) / 1024;
     println!("| {name} | {nodes} | {:.0} ms | {:.0} | {mib} MiB |", ns / 1e6, nodes as f64 / ns * 1e9);
-    ns
 }
 
 /// Plans a parsed program for twice as many machines as it has locations.
