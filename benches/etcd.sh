@@ -7,6 +7,15 @@
 #
 # Variables: SUKI_OPT (suki-opt), ETCD (etcd), PAIRS (3; 0 only builds), DURATION in seconds (2), PORT, the first of seven
 # (26100), DISK, the directory for the state (.), and WORK, the one that retains the load generator (target/kv-load).
+#
+# Debian's package of etcd is `etcd-server`. The conditions of the comparison are these:
+# - The store is durable, and etcd has its default settings. Both are called through the same HTTP/2 client library.
+# - There are 10,000 keys of 16 bytes with values of 100 bytes. On both sides, reads are linearizable and a write returns the
+#   previous value. Each reply must hold a value of its key.
+# - HTTP/1.1 needs a connection for each request in flight, and so four system calls that no other request shares.
+# - To imitate slow disks, strace delays the syncs of both sides by 2 or 10 ms.
+# - CPU time and disk traffic are those of all server processes, including the gateway.
+# - The load generator shares the machine with the servers, and a run may end before the store's first snapshot.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 suki_opt=${SUKI_OPT:-suki-opt} etcd=${ETCD:-etcd} pairs=${PAIRS:-3} duration=${DURATION:-2} base=${PORT:-26100}

@@ -2,6 +2,11 @@
 
     pip install highspy
     python3 benches/highs.py FOLDER [SECONDS]
+
+HiGHS gets one thread, and SECONDS for each problem (120). `hottest` is the load of the busiest location, so lower is better.
+
+With 240 seconds on an AMD EPYC, HiGHS 1.16 found the same load as suki-opt for 200 and 1,000 operators (41 and 47). For 10,000
+operators it found 471, where suki-opt found 355 in a few seconds, and the lower bound was 353.
 """
 import pathlib
 import sys

@@ -4,6 +4,11 @@
 #     benches/instructions.sh DIRECTORY..   the subdirectories that `suki-opt bench --keep` has written
 #
 # It needs Valgrind and jq, and leaves the profiles in DIRECTORY/callgrind. REQUESTS is their number (60000).
+#
+# The `#[cost_ns]` attributes of `std::replicated` were chosen from measurements such as this one:
+#
+#     suki-opt bench examples/consensus/single_log.ir --keep built
+#     benches/instructions.sh built/source
 set -euo pipefail
 (($# > 0)) || { echo "usage: $0 DIRECTORY.." >&2 && exit 2; }
 requests=${REQUESTS:-60000}

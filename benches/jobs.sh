@@ -4,6 +4,10 @@
 # Usage: benches/jobs.sh [ROWS [MACHINES [JOB..]]]
 # The jobs are word_count and those in benches/jobs. It needs root for cgroups. SUKI_OPT names the binary, and BUILD the profile.
 # The inputs are named pipes, so no row is read before the quotas apply.
+#
+# Each process gets 5 % of a core. A call measures one pair of runs of each job, and compares their files byte for byte. `orders` is
+# a three-way join, `graph` computes PageRank and connected components, and `log` computes sliding counts and sessions. As written,
+# `log` has two processes. `suki-opt plan FILE --max-machines MACHINES` prints the predicted gain.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)

@@ -5,6 +5,10 @@
 # throughput on this machine, and the requests for each CPU second of the busiest node. The second one is the throughput if each
 # node has a core of its own, and depends less on other load. Fails if its median is below 0.9, or if a reply is wrong.
 #
+# The workload has 10,000 keys, values of 100 bytes, 50 % writes and 256 requests in flight. The nodes and the load driver share the
+# machine. For the figure in benches/REPORT.md, BIN had executables built with `opt-level = 3` and one codegen unit, without LTO.
+# benches/service_checks.sh measures the share of digests and time limits in the same service.
+#
 # Variables: PAIRS (7), REQUESTS (300000), DISK, the directory for the state (.), and BIN, a directory with both executables.
 set -euo pipefail
 pairs=${PAIRS:-7} requests=${REQUESTS:-300000} root=$(dirname "$0")/..

@@ -8,6 +8,23 @@
 #
 # Variables: SUKI_OPT (suki-opt), PAIRS (5; 0 only builds), PORT, the first of two (26200), WORK, the directory that retains
 # the builds (target/timely), and SUKI_CACHE (WORK/cache).
+#
+# CPU time is user and system time, and memory is peak resident memory. Both are summed over the processes that compute, without
+# planning, compiling and the supervisor. Both sides are release builds, and use foldhash and the system allocator. The timely
+# programs have one worker in each process, and `Vec` containers. Programs written in Rust instead of `.ir` are not measured.
+#
+# The workloads, whose names include the number of processes:
+# - `words` counts 10 million words with a Zipf distribution over 50,000. In two processes, one reads and the other counts. The plan
+#   adds a combiner, which the timely program has only in `words-2-combined`.
+# - `keys` derives 50 million numbers with 10,000 values from a file in one process, and counts them in the other.
+# - `search` is a breadth-first search over 10 million random edges between a million nodes. In two processes, both sides partition
+#   the nodes by parity. The `.ir` program states that itself, so it is not the work of the planner.
+# - `rounds` is that search along a path, which takes 10,000 almost empty rounds.
+# - `ranks` runs 20 rounds of PageRank on 2 million random edges between 200,000 nodes.
+# - `join` is the three-way join of `benches/jobs/orders.ir`, on CSV files with 2 million items. DuckDB has one thread. Its time
+#   excludes the start of Python, and its memory includes Python.
+#
+# The figures for `search` and `ranks` in benches/REPORT.md were measured on busy cores, and that for `ranks` has five pairs.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 suki_opt=$(realpath "$(command -v "${SUKI_OPT:-suki-opt}")") || { echo "error: install suki-opt, or set SUKI_OPT" >&2 && exit 2; }

@@ -2,7 +2,10 @@
 //! location, the bound, and the CPU time.
 //!
 //! `cargo bench -p suki-benches --bench placement -- FOLDER` also writes each problem as `FOLDER/N.lp`; `python3
-//! benches/highs.py FOLDER` solves them with HiGHS. The results are in `benches/REPORT.md`.
+//! benches/highs.py FOLDER` solves them with HiGHS. The header of that script has the results.
+//!
+//! Without partitioning and rewrites, placement is an integer program: assign each operator to one of three locations
+//! so that the maximum load, including the cost of messages, is minimal. The search is that of `--prove`.
 
 #![allow(missing_docs, reason = "it is a program")]
 

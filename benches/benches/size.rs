@@ -2,6 +2,11 @@
 //!
 //! `cargo bench -p suki-benches --bench size` prints three tables. It measures CPU time, which other processes hardly
 //! affect. A test keeps the number of e-nodes linear (`optimizer/tests/plans/large.rs`).
+//!
+//! Each time is the median of five runs. The first table covers equality saturation alone, and its memory excludes the
+//! program itself. The second covers checking a certificate. The third covers planning a parsed program for 100
+//! machines with `--flush each`, including the certificate and the bound, and its gains are predicted. `--flush turn`
+//! takes longer to plan, because the messages of a process share system calls.
 
 #[path = "../../optimizer/tests/support/large.rs"]
 mod large;

@@ -1,4 +1,27 @@
 //! `suki-cluster BASE OTHER`: compares two deployments with CPU quotas, in pairs of runs.
+//!
+//! The hand-written versions of Paxos do the same work as `benches/programs/paxos_steady.ir`: they have no elections,
+//! reconnection or log truncation. Build all sides with the profile `measure`, which has fat LTO, one codegen unit and
+//! abort on panic. For a generated side, `suki-opt bench FILE --build measure --keep DIR` writes the directories
+//! `DIR/source` and `DIR/plan-MACHINES-FLUSH`.
+//!
+//! The figures in `benches/REPORT.md` come from these arguments, each with `--seconds 1.5 --warm-up 0.5`:
+//!
+//! ```text
+//! # paxos_steady.ir as written, against one hand-written process for each role
+//! base:quorum=all generated:DIR/source --share 0.05
+//! # its plan on 13 machines, against compartmentalized Paxos on 15
+//! compartmentalized:proxies=6,replicas=4 generated:PLAN --share 0.05 --flush each --outstanding 80 --pairs 10
+//! # paxos_fused.ir, and then OmniPaxos, against three hand-written processes that have all roles
+//! fused generated:DIR/source --share 0
+//! fused omni --share 0
+//! # examples/voting.ir against itself, which shows the noise
+//! generated:DIR/source generated:DIR/source --share 0.05 --flush each --pairs 10
+//! ```
+//!
+//! OmniPaxos batches its decisions in either flush mode, and each of its three processes has all roles. With batches,
+//! compare `fused:batch=100` with `paxos_batched.ir` at `--outstanding 200`. The plan of `paxos_steady.ir` for
+//! `--colocate leader,acceptors,replicas --budget 3` is also comparable with `fused`.
 
 use clap::{Parser, ValueEnum};
 use std::path::PathBuf;
