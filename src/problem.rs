@@ -26,7 +26,7 @@ pub struct Problem {
     pub line: Option<Box<Line>>,
     /// More of it, one line each.
     pub notes: Vec<String>,
-    /// How to mend it.
+    /// How to fix it.
     pub help: Option<String>,
 }
 
@@ -83,7 +83,7 @@ impl Problem {
         self
     }
 
-    /// Says how to mend it.
+    /// Adds the fix.
     pub fn help(mut self, help: impl Into<String>) -> Self {
         self.help = Some(help.into());
         self

@@ -9,7 +9,7 @@ use crate::ui::Ui;
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, Output};
 use suki_codegen::{Files, Options, Source, TypeProbe, Types, served, simulation, type_probe};
 use suki_ir::{Diagnostic, OperatorId, Program};
 
@@ -116,8 +116,8 @@ impl Untyped {
         };
         // A place may be in another file of the program, or within a protocol of the library.
         ui.diagnostics(&super::read::program(source).sources, &diagnostics);
-        let count = super::read::counted(diagnostics.len(), "error");
-        Problem::failed(format!("could not generate code for {}: {count} of types", source.name))
+        let count = super::read::counted(diagnostics.len(), "type error");
+        Problem::failed(format!("could not generate code for {}: {count}", source.name))
     }
 }
 
@@ -227,7 +227,8 @@ fn run(probe: &TypeProbe, source: &Text, folder: &Path) -> Result<String, Untype
     })?;
     if !ended.status.success() {
         let messages = String::from_utf8_lossy(&ended.stderr);
-        return Err(Untyped::Wrong(probe.diagnostics_in(&messages, &super::read::program(source).sources)));
+        let wrong = probe.diagnostics_in(&messages, &super::read::program(source).sources);
+        return Err(if wrong.is_empty() { failed_tool("rustc", &ended) } else { Untyped::Wrong(wrong) });
     }
     printed(&program)
 }
@@ -235,7 +236,21 @@ fn run(probe: &TypeProbe, source: &Text, folder: &Path) -> Result<String, Untype
 fn printed(program: &Path) -> Result<String, Untyped> {
     let printed = Command::new(program).output();
     let printed = printed.map_err(|error| Problem::could_not_run(format!("types: {}", reason(&error))))?;
+    if !printed.status.success() {
+        return Err(failed_tool("the program that prints them", &printed));
+    }
     Ok(String::from_utf8_lossy(&printed.stdout).into_owned())
+}
+
+/// Reports a failure that is not an error in the user's program.
+fn failed_tool(name: &str, output: &Output) -> Untyped {
+    let problem = Problem::could_not_run(format!("could not infer the types: {name} failed ({})", output.status));
+    let notes = String::from_utf8_lossy(&output.stderr).lines().map(str::to_string).collect::<Vec<_>>();
+    Untyped::Unasked(
+        problem
+            .notes(notes)
+            .help("check that `rustc --version` works, and that the machine has free memory and disk space"),
+    )
 }
 
 /// The same for a program that uses other crates, which only cargo finds.

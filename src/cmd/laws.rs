@@ -90,7 +90,7 @@ fn broken(laws: &Laws, line: &str, reading: &Reading) -> Problem {
     let number: usize = parts.next().and_then(|number| number.parse().ok()).unwrap_or(0);
     let (law, values) = (parts.next().unwrap_or_default(), parts.collect::<Vec<_>>());
     let (name, span) = &laws.lattices[number.min(laws.lattices.len() - 1)];
-    let (what, mend) = match law {
+    let (what, fix) = match law {
         "idempotent" => (
             "is not idempotent",
             "merging a value again must have no effect: store per-sender values or a maximum instead of a sum",
@@ -110,7 +110,7 @@ fn broken(laws: &Laws, line: &str, reading: &Reading) -> Problem {
         ),
         _ => ("cannot be tested: `sample` panics", "return a value from `sample` for every `n`"),
     };
-    let problem = Problem::failed(format!("the `merge` of `{name}` {what}")).notes(example(law, &values)).help(mend);
+    let problem = Problem::failed(format!("the `merge` of `{name}` {what}")).notes(example(law, &values)).help(fix);
     problem.at_span(&reading.sources, *span)
 }
 

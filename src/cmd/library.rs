@@ -1,6 +1,6 @@
 //! `suki-opt library`: the protocols that programs use by `use std::NAME;`.
 
-use super::suggest::mend;
+use super::suggest::did_you_mean;
 use crate::problem::Problem;
 use crate::ui::Ui;
 use suki_ir::{LIBRARY, LibraryModule};
@@ -25,7 +25,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         None => {
             let names: Vec<&str> = LIBRARY.iter().map(|module| module.name).collect();
             let problem = Problem::could_not_run(format!("the library has no `{name}`"));
-            Err(problem.help(mend(name, "the library has", &names)))
+            Err(problem.help(did_you_mean(name, "the library has", &names)))
         }
     }
 }

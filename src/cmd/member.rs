@@ -4,7 +4,7 @@ mod page;
 
 use super::compiled::Compiled;
 use super::deploy::cluster;
-use super::suggest::mend;
+use super::suggest::did_you_mean;
 use super::supervisor::{ADOPT_REJOIN, member_advice};
 use super::target::{Hosts, Target};
 use super::workspace;
@@ -322,7 +322,7 @@ fn refused(what: &str, target: &Target, refusal: Refusal) -> Problem {
     match refusal {
         Refusal::UnknownCluster { name, known } => {
             let known: Vec<&str> = known.iter().map(String::as_str).collect();
-            Problem::could_not_run(message).help(mend(&name, "the program has", &known))
+            Problem::could_not_run(message).help(did_you_mean(&name, "the program has", &known))
         }
         Refusal::Fixed { .. } => Problem::failed(message).help(ADOPT_REJOIN),
         Refusal::Size { count: 0, .. } => Problem::could_not_run(message).help(format!("to stop all members, {stop}")),

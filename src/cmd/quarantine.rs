@@ -1,6 +1,6 @@
 //! `suki-opt quarantine`: lists and skips the messages that crash durable processes.
 
-use super::suggest::mend;
+use super::suggest::did_you_mean;
 use crate::problem::Problem;
 use crate::ui::{Paint, Render, Ui};
 use serde_json::json;
@@ -44,8 +44,11 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let all = quarantine::list(data)?;
     let ids: Vec<&str> = all.iter().map(|message| message.record.id.as_str()).collect();
     if !ids.contains(&id.as_str()) {
-        let help =
-            if ids.is_empty() { "nothing is in quarantine".into() } else { mend(id, "quarantined messages", &ids) };
+        let help = if ids.is_empty() {
+            "nothing is in quarantine".into()
+        } else {
+            did_you_mean(id, "quarantined messages", &ids)
+        };
         let message = format!("cannot skip `{id}`: {} has no such message in quarantine", data.display());
         return Err(Problem::could_not_run(message).help(help));
     }

@@ -1,6 +1,6 @@
 //! Reading what the command line names.
 
-use super::suggest::mend;
+use super::suggest::did_you_mean;
 use crate::problem::{Line, Problem};
 use crate::ui::Ui;
 use std::fs::File;
@@ -174,7 +174,7 @@ pub fn target(word: &str) -> Result<Target, Problem> {
         return Ok(target);
     }
     if !word.ends_with(".toml") && !Path::new(word).exists() {
-        let help = mend(word, "built-in targets", &Target::names());
+        let help = did_you_mean(word, "built-in targets", &Target::names());
         return Err(Problem::could_not_run(format!("unknown target `{word}`"))
             .help(format!("{help}; or use a TOML file as described in cost-model/TARGETS.md")));
     }

@@ -2,7 +2,7 @@
 //! to write instead.
 
 use super::read::{self, Text};
-use super::suggest::mend;
+use super::suggest::did_you_mean;
 use super::{caveats, refused};
 use crate::args::Search;
 use crate::problem::Problem;
@@ -133,11 +133,11 @@ fn warn(unknown: &UnknownMeasurement, ui: &Ui) {
     match operator {
         None => ui.warning(
             &format!("the profile measures `{stream}`, which the program does not have"),
-            &mend(stream, "streams", &known),
+            &did_you_mean(stream, "streams", &known),
         ),
         Some(name) => ui.warning(
             &format!("the profile measures `{name}` in `{stream}`, which has no such operator"),
-            &mend(name, "operators", &known),
+            &did_you_mean(name, "operators", &known),
         ),
     }
 }
@@ -146,7 +146,7 @@ fn warn(unknown: &UnknownMeasurement, ui: &Ui) {
 pub fn problem(error: PlanError, source: &Text, options: &Options) -> Problem {
     let words = error.to_string();
     let listed = |known: &[String], name: &str, what: &str| {
-        mend(name, what, &known.iter().map(String::as_str).collect::<Vec<_>>())
+        did_you_mean(name, what, &known.iter().map(String::as_str).collect::<Vec<_>>())
     };
     match error {
         PlanError::UnknownRegion { region, known, span, .. } => Problem::failed(words)

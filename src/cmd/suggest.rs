@@ -2,8 +2,8 @@
 
 use suki_ir::closest;
 
-/// "did you mean `x`?", or which there are.
-pub fn mend(name: &str, what: &str, known: &[&str]) -> String {
+/// Returns a help line that suggests the closest of the `known` names, if one is close, and lists them all after `what`.
+pub fn did_you_mean(name: &str, what: &str, known: &[&str]) -> String {
     match closest(name, known.iter().copied()) {
         Some(near) => format!("did you mean `{near}`? {what}: {}", known.join(", ")),
         None => format!("{what}: {}", known.join(", ")),

@@ -47,7 +47,7 @@ fn a_fault_that_can_occur_reaches_the_build() {
     ] {
         let run = simulate(args);
         // Some programs need the compiler for their types already.
-        let failures = ["cargo could not build", "could not generate code"];
+        let failures = ["cargo could not build", "could not infer the types: rustc failed"];
         assert!(failures.iter().any(|failure| run.stderr.contains(failure)), "{args}: {run:?}");
     }
 }

@@ -142,9 +142,9 @@ fn the_readme_quotes_the_benchmark_report() {
     for row in quoted.captures_iter(&readme) {
         let row = row.expect("the search ends");
         let cells = [
-            format!("| `{}` |", &row[1]),
+            format!("| `{}", &row[1]),
             format!("({}) |", &row[2]),
-            format!("({} of ", &row[3]),
+            format!("({}) | {}", &row[3], &row[4]),
             format!("| {} | {} (", &row[4], &row[5]),
         ];
         let is_reported = report.lines().any(|line| cells.iter().all(|cell| line.contains(cell)));

@@ -1,6 +1,6 @@
 //! The flags that select a cluster, and the advice for the errors of `suki-deploy`.
 
-use crate::cmd::suggest::mend;
+use crate::cmd::suggest::did_you_mean;
 use crate::cmd::supervisor;
 use crate::problem::{Exit, Problem};
 use std::path::Path;
@@ -43,7 +43,7 @@ impl From<Error> for Problem {
 /// Returns the exit code and the fix for an error.
 fn advice(error: &Error) -> (Exit, Option<String>) {
     let suggest =
-        |name, what, known: &[String]| mend(name, what, &known.iter().map(String::as_str).collect::<Vec<_>>());
+        |name, what, known: &[String]| did_you_mean(name, what, &known.iter().map(String::as_str).collect::<Vec<_>>());
     let help: String = match error {
         Error::Supervisor(error) => return supervisor::advice(error),
         Error::Rollout { state: ServiceState::Unfinished(_) | ServiceState::Unknown, .. } => {

@@ -3,7 +3,7 @@
 mod code;
 
 use super::request::FileRequest;
-use super::suggest::mend;
+use super::suggest::did_you_mean;
 use crate::args::Search;
 use crate::problem::Problem;
 use crate::report::Explanation;
@@ -56,7 +56,7 @@ fn plan(file: &Path, place: Option<&str>, search: &Search, ui: &Ui) -> Result<St
     live.say("evaluating alternatives");
     let explanation = Explanation::of(&plan, file.name(), &|| file.sources(), place).map_err(|unknown| {
         let known: Vec<&str> = unknown.known.iter().map(String::as_str).collect();
-        Problem::could_not_run(unknown.to_string()).help(mend(&unknown.name, "available", &known))
+        Problem::could_not_run(unknown.to_string()).help(did_you_mean(&unknown.name, "available", &known))
     })?;
     Ok(ui.render(&explanation))
 }
@@ -68,7 +68,7 @@ const RULE: &str = "rule:";
 fn rule(name: &str, ui: &Ui) -> Result<String, Problem> {
     let rule = rules().iter().find(|rule| rule.name == name).ok_or_else(|| {
         let names: Vec<&str> = rules().iter().map(|rule| rule.name).collect();
-        Problem::could_not_run(format!("unknown rule `{name}`")).help(mend(name, "the rules are", &names))
+        Problem::could_not_run(format!("unknown rule `{name}`")).help(did_you_mean(name, "the rules are", &names))
     })?;
     Ok(ui.rule(rule))
 }
@@ -91,7 +91,7 @@ fn unknown(word: &str) -> Problem {
     if word.contains(|letter: char| letter.is_ascii_digit()) {
         let codes: Vec<&str> = Code::ALL.iter().map(|code| code.as_str()).collect();
         let problem = Problem::could_not_run(format!("unknown error code `{word}`"));
-        return problem.help(mend(&word.to_uppercase(), "the codes are", &codes));
+        return problem.help(did_you_mean(&word.to_uppercase(), "the codes are", &codes));
     }
     let near = suki_ir::closest(word, rules().iter().map(|rule| rule.name));
     let near = near.map_or(String::new(), |name| format!("did you mean `{name}`? "));

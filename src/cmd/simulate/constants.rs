@@ -1,7 +1,7 @@
 //! Constants of a program with other values: what happens every 1,000 slots should happen every 4 in a simulation.
 
 use crate::cmd::read::{self, Text};
-use crate::cmd::suggest::mend;
+use crate::cmd::suggest::did_you_mean;
 use crate::problem::Problem;
 use suki_ir::{Diagnostic, Reading};
 
@@ -44,7 +44,7 @@ fn set(source: &Text, values: &[String]) -> Result<String, Problem> {
             return Err(Problem::could_not_run(format!("--set {name}: `{value}` is not a number")));
         }
         let range = initializer(&text, name).ok_or_else(|| {
-            Problem::could_not_run(format!("--set: {} has no constant `{name}`", source.name)).help(mend(
+            Problem::could_not_run(format!("--set: {} has no constant `{name}`", source.name)).help(did_you_mean(
                 name,
                 "the program has",
                 &names(&text),

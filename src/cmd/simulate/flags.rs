@@ -2,7 +2,7 @@
 
 use super::Args;
 use crate::cmd::read;
-use crate::cmd::suggest::mend;
+use crate::cmd::suggest::did_you_mean;
 use crate::problem::Problem;
 use suki_ir::{Fact, LocationKind, Op, Program};
 use suki_runtime_base::faults::{FaultKind, FaultKinds, Features, Level};
@@ -75,7 +75,7 @@ fn parse_faults(list: &str) -> Result<FaultKinds, Problem> {
     list.parse().map_err(|_| {
         let known = FaultKind::ALL.map(FaultKind::as_str);
         let unknown = list.split(',').map(str::trim).find(|name| !known.contains(name)).unwrap_or(list);
-        let help = mend(unknown, "use `none`, or any of", &known);
+        let help = did_you_mean(unknown, "use `none`, or any of", &known);
         Problem::could_not_run(format!("--faults: unknown fault `{unknown}`")).help(help)
     })
 }
@@ -102,6 +102,6 @@ fn check_location(flag: &str, name: &str, programs: &[Program]) -> Result<(), Pr
     if known.contains(&name) {
         return Ok(());
     }
-    let help = mend(name, "processes and clusters", &known);
+    let help = did_you_mean(name, "processes and clusters", &known);
     Err(Problem::could_not_run(format!("{flag}: unknown location `{name}`")).help(help))
 }
