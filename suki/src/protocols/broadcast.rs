@@ -22,7 +22,7 @@ pub fn reliable<Message: Key, N: Members>(said: Stream<(ClientId, Message), N>, 
     let (relayed, define_relayed) = later::<Stream<(MemberId<N>, Post<N, Message>), N>>();
     #[rate(NODES)]                                       // each node relays a post once
     let heard = posted.union(relayed.map(|(_, post)| post)).unique();
-    let relayed = define_relayed.is(heard.broadcast(nodes));     // to oneself as well: one's own relay counts
+    let relayed = define_relayed.is(heard.broadcast(nodes));     // including the sender, whose own relay counts
     #[rate(NODES)]
     let delivered = relayed.quorum(|post| post.clone(), MAJORITY);
     delivered

@@ -29,24 +29,24 @@ pub fn commit<T: Data + Transaction, C: Process, P: Members>(
     let (decisions, define_decisions) = later::<Stream<Decision, P>>();
     let events = prepares.map(|transaction| Event::Prepare(transaction.id(), transaction.key()))
         .union(decisions.map(|decision: Decision| Event::Release(decision.id, decision.key, decision.turn)));
-    #[selectivity(0.5)]                                  // each prepare has its vote, a release none
+    #[selectivity(0.5)]                                  // one vote for each prepare, none for a release
     let voted = events.key_by(|event| match event { Event::Prepare(_, key) | Event::Release(_, key, _) => *key })
         .arrival_order()
         .scan(|| Lock::new(), |lock, event, out| lock.step(event, out));
     let votes = voted.values();
 
-    // Nine in ten transactions find their key free everywhere, the tenth finds it taken everywhere. That is an
-    // estimate of the contention on 1,000 keys, not a property of the protocol.
+    // Nine in ten transactions find their key free at all participants, and the tenth finds it locked at all.
+    // This estimates the contention on 1,000 keys, and is not a property of the protocol.
     #[unique(id)]
     #[selectivity(0.9)]
     let granted = votes.filter(|vote| vote.turn.is_some());
     #[selectivity(0.1)]
     let refused = votes.filter(|vote| vote.turn.is_none());
-    let yes = granted.persist_to("prepared").send(coordinator);      // a promise: on disk before it leaves
+    let yes = granted.persist_to("prepared").send(coordinator);      // a promise: on disk before it is sent
     let no = refused.send(coordinator);
 
-    // ---- Coordinator: all yes commits, any no aborts. Silence is no vote: a participant that crashes before it
-    // has voted leaves its transactions open.
+    // ---- Coordinator: commits if all vote yes, else aborts. Votes have no timeout, so a participant that crashes
+    // before it has voted leaves its transactions undecided.
 
     #[rate(0.9)]
     let unanimous = yes.quorum(|vote| (vote.id, vote.key, vote.turn), ALL);
@@ -55,10 +55,10 @@ pub fn commit<T: Data + Transaction, C: Process, P: Members>(
     #[unique(id)]
     #[rate(0.1)]
     let aborted = no.map(|(_, vote)| Decision { id: vote.id, key: vote.key, turn: None }).unique();
-    #[unique(id)]                                        // nobody hears of both
+    #[unique(id)]                                        // no transaction both commits and aborts
     let decisions = define_decisions.is(committed.union(aborted).broadcast(participants));
 
-    // Participants hear of both; only a commit is recorded and acknowledged, and the client hears of it last.
+    // Participants get both decisions, but record and acknowledge only a commit. Its client is notified last.
     #[selectivity(0.9)]
     let commits = decisions.filter(|decision| decision.turn.is_some());
     let outcomes = commits.persist_to("outcomes");

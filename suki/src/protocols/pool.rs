@@ -1,4 +1,4 @@
-//! A pool of workers that may come and go.
+//! A pool of workers that may join and leave.
 
 #![allow(clippy::redundant_closure, reason = "closures are written as in the language's library")]
 

@@ -20,7 +20,7 @@ pub fn register<Request: Data + Access<Option<Value>>, Value: Data, N: Members>(
     requests: Stream<(ClientId, Request), N>,
     nodes: N,
 ) -> Stream<(ClientId, Reply<Option<Value>>), N> {
-    // ---- Each node keeps the newest value of each key that it has heard of.
+    // ---- Each node stores the newest value that it has received for each key.
 
     let (questions, define_questions) = later::<Stream<(MemberId<N>, Question<N, Value>), N>>();
     #[selectivity(1.0)]

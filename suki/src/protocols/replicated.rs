@@ -2,10 +2,10 @@
 //!
 //! The proposers elect a leader, which gives each request a slot. A request is chosen once a quorum of the acceptors
 //! has voted for it in one ballot; the replicas apply chosen requests in the order of their slots and answer the
-//! clients. Acceptors forget what enough replicas have applied: a replica that missed it copies the state.
+//! clients. Acceptors discard the slots that enough replicas have applied. A replica that missed them copies the state.
 //!
-//! The slots are dealt to shards, each of which is a log with promises and votes of its own. So the work of proposers
-//! and acceptors is spread by shard. That of replicas is, too, where requests with different keys are independent.
+//! The slots are distributed over shards, each a log with its own promises and votes. This partitions the work of
+//! proposers and acceptors by shard, and also that of replicas if requests with different keys are independent.
 //!
 //! In `#[rejoin]` clusters, members can be replaced, added and removed. The leader changes the voters between ballots,
 //! with joint quorums.

@@ -1,6 +1,6 @@
 // Generated from `ir/std/election.ir` by `SUKI_BLESS=1 cargo test --test tidy protocols`. Do not edit.
 
-const PATIENCE: u32 = 5;                         // silent beats before node 0 first asks for votes; others wait longer
+const PATIENCE: u32 = 5;                         // silent intervals before node 0 asks for votes; others wait longer
 const PROBE: u64 = 0;                            // no node asks for votes in term 0, so that number marks a probe
 
 /// A term with its leader.
@@ -21,10 +21,10 @@ enum Effect<N> { Ask(u64), Vote(MemberId<N>, u64), Lead(u64), Learn(Term<N>) }
 #[suki::data]
 struct Node<N> {
     me: MemberId<N>,
-    term: u64,                                   // the largest heard of; whoever has it has voted in it
+    term: u64,                                   // the highest seen; the node casts no further vote in it
     leads: bool,
     learnt: u64,                                 // the last term whose leader is known
-    silent: u32,                                 // beats since anything was heard of the term
+    silent: u32,                                 // heartbeat intervals since the last activity in this term
     votes: BTreeSet<MemberId<N>>,            // for this node in this term, or answers to its probes
 }
 
@@ -68,7 +68,7 @@ impl<N: Members> Node<N> {
                     out.push(Effect::Learn(Term { term, leader }));
                 }
             }
-            _ => {}                              // what speaks of an older term comes too late
+            _ => {}                              // a stale message from an older term
         }
     }
 

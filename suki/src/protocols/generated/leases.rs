@@ -39,7 +39,7 @@ pub struct Reply {
 enum Event<Request> { Request(ClientId, Request), Beat }
 
 #[suki::data]
-struct Grant { token: u64, ends: u64 }           // at which beat
+struct Grant { token: u64, ends: u64 }           // `ends` is the expiry time, in timer intervals
 
 #[suki::data]
 struct Locks { beat: u64, tokens: u64, grants: BTreeMap<u64, Grant> }

@@ -43,7 +43,7 @@ struct Worker { since: u64, jobs: BTreeSet<u64> }
 struct Pool<W, Job> {
     next: u64,                                       // the ID of the next job
     open: BTreeMap<u64, Job>,                        // the jobs without a result
-    waiting: BTreeSet<u64>,                          // those of them that no worker has
+    waiting: BTreeSet<u64>,                          // the open jobs that are not assigned to a worker
     changes: u64,                                    // the number of the latest `Staff`
     workers: BTreeMap<MemberId<W>, Worker>,
 }

@@ -12,7 +12,7 @@ struct Stamp<N> { number: u64, writer: Option<MemberId<N>>, turn: u64 }
 struct Kept<N, Value> { stamp: Stamp<N>, value: Option<Value> }
 
 #[suki::data]
-struct Question<N, Value> { turn: u64, key: u64, keep: Option<Kept<N, Value>> }          // to keep something, or to tell what is kept
+struct Question<N, Value> { turn: u64, key: u64, keep: Option<Kept<N, Value>> }          // stores `keep`, or reads if it is `None`
 
 #[suki::data]
 struct Answer<N, Value> { turn: u64, kept: Option<Kept<N, Value>> }
@@ -49,7 +49,7 @@ impl<N: Members, Request: Access<Option<Value>>, Value: Data> Node<N, Request, V
     fn answer(&mut self, Answer { turn, kept }: Answer<N, Value>, out: &mut Vec<Effect<N, Value>>) {
         let Some(open) = self.open.get_mut(&turn) else { return };
         if open.asks != kept.is_some() {
-            return;                              // late, about the first question
+            return;                              // a late reply from the first phase
         }
         open.answers += 1;
         if kept.as_ref().map(|kept| kept.stamp) > open.newest.as_ref().map(|newest| newest.stamp) {

@@ -52,20 +52,20 @@ const VOTERS_MAX: usize = 32;                        // in one set of a roster
 
 fn copies<A: AnyMembers>() -> usize { A::founders() / 2 + 1 }      // replicas that must have applied a slot, unless a fence specifies it
 
-const CHECKPOINT_SLOTS: u64 = 2_000;                 // a replica reports its progress after so many slots
+const CHECKPOINT_SLOTS: u64 = 2_000;                 // slots between two progress reports of a replica
 const HELD_MAX: u64 = 65_536;                        // requests that a proposer holds until it knows the leader
 const PIECE_BYTES: usize = 16_384;                   // of a store in transfer to another replica
 const WINDOW: usize = 16;                            // pieces in flight for one order
-const PATIENCE: u32 = 5;                             // the unit, in beats, of the silence after which a proposer campaigns
-const PING: u64 = 4;                                 // beats between two pings of the acceptors
-const CONTACT: u64 = 50;                             // beats for which an acceptor's answer shows that it is reachable
-const TERM: u64 = 250;                               // beats before complaints of clients can depose a leader
-const COMPLAINT_ATTEMPTS: u64 = 4;                   // a request that has failed so often is a complaint
-const STALL: u32 = 3;                                // beats without progress before a replica asks for help
-const MARK_BEATS: u32 = 10;                          // beats after which a replica reports any progress
-const IMAGE_BEATS: u32 = 50;                         // beats for which a replica retains an unused image of its store
-const ANSWER_MINUTES: u64 = 5;                       // an idle session retains its answers for so long
-const SESSION_MINUTES: u64 = 60;                     // and refuses late copies of its requests for so long
+const PATIENCE: u32 = 5;                             // the unit of the election timeout, in heartbeat intervals
+const PING: u64 = 4;                                 // heartbeat intervals between two pings of the acceptors
+const CONTACT: u64 = 50;                             // heartbeat intervals for which an acceptor counts as reachable after a reply
+const TERM: u64 = 250;                               // heartbeat intervals before client complaints can depose a leader
+const COMPLAINT_ATTEMPTS: u64 = 4;                   // a request with this many failed attempts counts as a complaint
+const STALL: u32 = 3;                                // timer intervals without progress before a replica asks its peers for state
+const MARK_BEATS: u32 = 10;                          // timer intervals after which a replica reports any progress
+const IMAGE_BEATS: u32 = 50;                         // timer intervals for which a replica retains an unused image of its store
+const ANSWER_MINUTES: u64 = 5;                       // how long an idle session retains its replies
+const SESSION_MINUTES: u64 = 60;                     // how long it rejects late duplicates of its requests
 const KEY_MINUTES: u64 = 25 * 60;                    // a day, and a margin because an election can shorten a minute
 
 /// The argument `orders_in` of `multi_paxos`.
@@ -178,7 +178,7 @@ impl<P: AnyMembers> Ballot<P> {
 #[derive(Copy)]
 struct Campaign<P> { ballot: Ballot<P>, by: MemberIncarnation }
 
-/// Asks acceptors for a sign of life. If the sender `vouches` for its ballot, they relay that as a heartbeat.
+/// Asks acceptors whether they are alive. If the sender `vouches` for its ballot, they relay that as a heartbeat.
 #[suki::data]
 struct Ping<P> { from: MemberId<P>, ballot: Ballot<P>, vouches: bool }
 
@@ -273,7 +273,7 @@ impl Roster {
 struct Round { era: u64, serial: u64 }
 
 /// Stores a roster at a shard of an acceptor. The leader has recovered the slots from `floor` to `end`. The shard answers once it
-/// holds all of them in this ballot or below its checkpoint, and can then stand in for the earlier voters.
+/// holds all of them in this ballot or below its checkpoint, and can then replace the earlier voters.
 #[suki::data]
 struct Install<P> { ballot: Ballot<P>, round: Round, roster: Roster, floor: u64, end: u64 }
 
@@ -287,7 +287,7 @@ struct Fence { version: u64, round: Round, wanted: u64 }                        
 #[suki::data]
 struct Wish { version: u64, indexes: Vec<u32> }
 
-/// The members that have answered a round, each with the shards or orders for which it has.
+/// The members that have answered a round, each with the shards or orders for which it has answered.
 #[suki::data]
 struct Answers(BTreeMap<Member, BTreeSet<u32>>);
 
@@ -394,7 +394,7 @@ impl Steward {
         (is_viable && (target.len() == wish.indexes.len() || has_waited)).then(|| vec![current, target])
     }
 
-    /// Notifies the members that have completed the wanted version. `voters` is empty unless the roster has.
+    /// Notifies the members that have completed the wanted version. `voters` is empty unless the roster has completed it too.
     fn announce<P: AnyMembers, A: AnyMembers, R: AnyMembers, Request: Data + Repeated>(&self, voters: &[Member], out: &mut Vec<Shift<P, A, R, Request>>) {
         let (installed, fenced) = (self.installed.complete(SHARDS), self.fenced.complete(orders()));
         let is_among = |member: &Member, all: &[Member]| all.iter().any(|other| other.has_storage_of(member));
@@ -498,23 +498,23 @@ impl<P: AnyMembers, Request: Data + Repeated> Report<P, Request> {
 #[derive(Copy)]
 enum Standing { Follower, Candidate, Leader }
 
-/// Leader election. The owner of the highest ballot sends heartbeats, directly and through the acceptors, but only while it hears
-/// a quorum of them. Another proposer campaigns when the heartbeats stop or clients complain, and only if it hears a quorum
-/// itself. So a proposer that is cut off neither keeps the lead nor disturbs the leader.
+/// Leader election. The owner of the highest ballot sends heartbeats, directly and through the acceptors, but only while
+/// it can reach a quorum of them. Another proposer campaigns when the heartbeats stop or clients complain, and only if
+/// it can reach a quorum itself. So a proposer that is cut off neither remains the leader nor disturbs the leader.
 #[suki::data]
 struct Reign<P, Request> {
     me: MemberId<P>,
     ballot: Ballot<P>,                                  // the highest seen
-    silent: u32,                                     // beats since its owner was heard of
+    silent: u32,                                     // heartbeat intervals since its owner's last heartbeat
     #[default(Standing::Follower)] standing: Standing,
     #[default(Roster::none())] roster: Roster,       // the latest known; its sets do not change while we lead
     #[default(BTreeMap::new())] promised: BTreeMap<Member, Report<P, Request>>,
     #[default(false)] is_disturbed: bool,            // our campaign has been refused, or may have lost messages
-    #[default(0)] now: u64,                          // beats so far; the times below count in these
+    #[default(0)] now: u64,                          // heartbeat intervals so far; the unit of the times below
     #[default(0)] entered: u64,                      // when its owner was elected
     #[default(0)] campaigned: u64,                   // when our last campaign began
     #[default(0)] next_ping: u64,
-    #[default(BTreeMap::new())] contacts: BTreeMap<Member, u64>,                // the acceptors heard of recently
+    #[default(BTreeMap::new())] contacts: BTreeMap<Member, u64>,                // the acceptors that have replied recently
     #[default(0)] doubted_until: u64,                // a client has complained about the leader
     #[default(0)] depositions: u32,                  // recent campaigns because of complaints
     #[default(0)] takeovers: u32,                    // recent changes of the leader that no lost proposer explains
@@ -523,7 +523,7 @@ struct Reign<P, Request> {
 }
 
 impl<P: AnyMembers, Request: Data + Repeated> Reign<P, Request> {
-    /// Creates a follower of no ballot. Proposer 0 has been patient enough, and suspects at its first beat.
+    /// Creates a follower of no ballot. The election timeout of proposer 0 expires at its first timer event.
     fn new(me: MemberId<P>) -> Self {
         Reign {
             me,
@@ -636,13 +636,13 @@ impl<P: AnyMembers, Request: Data + Repeated> Reign<P, Request> {
         if self.wanted.is_some() && !observes_all && now % TERM == 0 {
             (self.steward.is_due, self.is_disturbed) = (true, true);
         }
-        // A proposer that rejoins cannot tell the start of the service from its own restart.
+        // A proposer that rejoins cannot distinguish the start of the service from its own restart.
         let is_first = self.ballot.num == 0 && self.wanted.is_none() && self.suspects();
         let is_late = self.standing == Standing::Candidate && self.is_disturbed && now > self.campaigned + PING;
         if is_first || is_late && self.hears_quorum() {
             self.campaign(out);
         }
-        // At the start, the acceptors may come later than the proposers.
+        // The acceptors may start later than the proposers.
         let is_starting = self.ballot.num == 1 && self.standing == Standing::Candidate && now < self.entered + TERM;
         // A leader that is to be removed keeps serving, but its silence makes another one campaign.
         let vouches = self.is_owner() && self.is_wanted() && (self.hears_quorum() || is_starting);
@@ -713,7 +713,7 @@ impl<P: AnyMembers, Request: Data + Repeated> Reign<P, Request> {
         self.roster.has_quorum_among(&self.reachable())
     }
 
-    /// Returns the beats of silence that this proposer tolerates. They double after an election whose loser may have been only slow.
+    /// Returns the election timeout, in heartbeat intervals. It doubles after an election whose loser may have been only slow.
     fn patience(&self) -> u32 {
         let (me, owner) = (self.me.index(), self.ballot.owner.index());
         match &self.wanted {
@@ -751,9 +751,9 @@ impl<P: AnyMembers, Request: Data + Repeated> Reign<P, Request> {
         self.promised.entry(from).or_insert_with(Report::new)
     }
 
-    /// Leads once the reports of a quorum are complete. Whatever an earlier ballot may have chosen is in one of them,
-    /// or below its checkpoint; of several commands for a slot the highest ballot's counts. A slot that none
-    /// of them knows becomes a no-op. All below the largest checkpoint is chosen: nothing is proposed there.
+    /// Becomes the leader once the reports of a quorum are complete. Every command that an earlier ballot may have chosen is
+    /// in one of them, or below its checkpoint. If a slot has several commands, that of the highest ballot wins. A slot that
+    /// none of them has becomes a no-op. All slots below the largest checkpoint are chosen, so nothing is proposed for them.
     fn lead<A: AnyMembers, R: AnyMembers>(&mut self, out: &mut Vec<Shift<P, A, R, Request>>) {
         let complete = self.promised.iter().filter(|(_, report)| report.is_complete());
         let complete: Vec<Member> = complete.map(|(member, _)| *member).collect();
@@ -917,7 +917,7 @@ impl<P: AnyMembers, Request: Data + Repeated> Sequencer<P, Request> {
             Task::Answerers(time, answerers) if time > self.answerers.0 => self.answerers = (time, answerers),
             Task::Resend => self.resend(shard, out),
             Task::Minute => {
-                // Their clients retry them. A request must not outlast its session here.
+                // Their clients retry them. A held request must not remain after its session has expired.
                 self.held.clear();
                 self.queries.remove_below(self.probes.saturating_sub(HELD_MAX));
                 self.propose(Default::default(), None, None, out);
@@ -963,7 +963,7 @@ impl<P: AnyMembers, Request: Data + Repeated> Sequencer<P, Request> {
     fn defer<A: AnyMembers, R: AnyMembers>(&mut self, client: ClientId, request: Request, out: &mut Vec<Step<P, A, R, Request>>) {
         if self.ballot.num > 0 && self.ballot.owner != self.me {
             out.push(Step::Redirect(client, Redirect { seq: request.seq(), leader: self.ballot.owner }));
-            // The leader may hear the acceptors, and yet be cut off from this client or from the replicas.
+            // The leader may reach the acceptors, and yet be cut off from this client or from the replicas.
             if attempts_at::<Request>(&request) >= COMPLAINT_ATTEMPTS {
                 out.push(Step::Complaint);
             }
@@ -1047,7 +1047,7 @@ impl<P: AnyMembers, Request: Data + Repeated> Sequencer<P, Request> {
         }
         let Some((_, query)) = self.queries.remove(&vote.slot) else { return };
         if attempts_at::<Request>(&query.request) > 0 {
-            // The replica whose turn it was may be dead.
+            // The replica that was selected for the first attempt may have failed.
             let all = (0..R::slots() as u32).map(MemberId::new);
             return out.extend(all.map(|replica| Step::Query(replica, vote.shard, query.clone())));
         }
@@ -1065,7 +1065,7 @@ enum Call<P, R, Request> { Prepare(Campaign<P>), Offer(Accept<P, Request>), Inst
 enum Answer<P, Request> {
     Vote(MemberId<P>, Vote),
     Receipt(MemberId<P>, u32, Receipt),
-    Report(MemberId<P>, Box<Control<P, Request>>),       // it must be on disk before it leaves
+    Report(MemberId<P>, Box<Control<P, Request>>),       // it must be on disk before it is sent
     Tell(MemberId<P>, Box<Control<P, Request>>),
 }
 
@@ -1078,7 +1078,7 @@ struct Mark { next: u64, copies: Option<usize> }
 struct Marks<R> { applied: BTreeMap<MemberId<R>, u64>, stable: u64 }
 
 impl<R: AnyMembers> Marks<R> {
-    /// Records a mark. Returns a slot up to which `copies` replicas have come, with this one among them.
+    /// Records a mark. Returns a slot that `copies` replicas have reached, including this one.
     fn note(&mut self, replica: MemberId<R>, next: u64, copies: usize) -> u64 {
         let mark = self.applied.entry(replica).or_insert(0);
         *mark = next.max(*mark);
@@ -1224,7 +1224,7 @@ impl<Value: Data> Session<Value> {
     }
 }
 
-/// The effect of all slots of an order below `next`; the same at every replica that has come so far.
+/// The effect of all slots of an order below `next`. It is equal at all replicas that have reached that slot.
 #[suki::data]
 struct Store<State, Value> {
     next: u64,
@@ -1245,10 +1245,10 @@ impl<State: crate::State + Default, Value: Data> Store<State, Value> {
         Store { next: 0, state, sessions: BTreeMap::new(), minute: 0, era: 0, fence: None, keyed }
     }
 
-    /// Applies a command. This replica answers it if it `has_turn`, and any retry: the one whose turn it was may be dead.
+    /// Applies a command. This replica replies if it `has_turn`, and to every retry, because the selected replica may have failed.
     fn execute<R: AnyMembers, Request: Data + Repeated>(&mut self, command: Command<Request>, has_turn: bool, out: &mut Vec<Effect<R, Value>>) {
         let Command { client, request, era, note } = command;
-        // An election has found this command, which was not chosen in its time. Its session may have expired since.
+        // An election has recovered this command, which was not chosen in its own ballot. Its session may have expired since.
         if era < self.era {
             return;
         }
@@ -1275,7 +1275,7 @@ impl<State: crate::State + Default, Value: Data> Store<State, Value> {
         session.used = self.minute;
         session.release(acked_by::<Request>(&request));
         if request.seq() < session.acked {
-            return None;                             // a late copy: the client has its answer
+            return None;                             // a late duplicate: the client has its reply
         }
         let seq = request.seq();
         let reply = |value: &Value| answers.then(|| Effect::Reply(client, Reply { seq, value: value.clone() }));
@@ -1315,7 +1315,7 @@ impl<State: crate::State + Default, Value: Data> Store<State, Value> {
         }
     }
 
-    /// Lets a minute pass, and expires answers, sessions and idempotency keys.
+    /// Advances the clock by a minute, and expires replies, sessions and idempotency keys.
     fn age(&mut self) {
         self.minute += 1;
         let now = self.minute;
@@ -1359,7 +1359,7 @@ enum News<R, Request> {
 }
 
 impl<R: AnyMembers, Request: Data + Repeated> News<R, Request> {
-    /// A beat of a timer, for each order.
+    /// Returns a timer event for each order.
     fn beats() -> Vec<(u32, News<R, Request>)> {
         (0..orders() as u32).map(|order| (order, News::Beat)).collect()
     }
@@ -1398,13 +1398,13 @@ struct Replica<R, Request, State, Value> {
     me: MemberId<R>,
     store: Store<State, Value>,
     waiting: HashMap<u64, Option<Command<Request>>>,          // chosen, but a slot below is still missing
-    stalled: u32,                                    // beats without progress while behind
+    stalled: u32,                                    // timer intervals without progress while behind
     #[default(0)] marked: u64,                       // our last mark
-    #[default(0)] unmarked: u32,                     // beats for which we have been beyond it
+    #[default(0)] unmarked: u32,                     // timer intervals for which we have been beyond it
     #[default(Vec::new())] queries: Vec<Query<Request>>,      // they wait for their horizon
     #[default(BTreeMap::new())] transfers: BTreeMap<MemberId<R>, Transfer>,
     source: Option<MemberId<R>>,              // the peer that we fetch from
-    #[default(false)] has_fetched: bool,             // a piece has come since the last stall
+    #[default(false)] has_fetched: bool,             // a piece has arrived since the last stall
     image: Option<Image>,
 }
 
@@ -1483,7 +1483,7 @@ impl<R: AnyMembers, Request: Data + Repeated, State: crate::State + Default, Val
         out.push(value.map_or(Effect::Failed(client, seq), |value| Effect::Reply(client, Reply { seq, value })));
     }
 
-    /// Lets the acceptors forget the slots that are applied here, unless this replica is to be removed.
+    /// Lets the acceptors discard the slots that are applied here, unless this replica is to be removed.
     fn mark(&mut self, out: &mut Vec<Effect<R, Value>>) {
         let (next, fence) = (self.store.next, self.store.fence);
         (self.marked, self.unmarked) = (next, 0);
@@ -1558,8 +1558,8 @@ impl<R: AnyMembers, Request: Data + Repeated, State: crate::State + Default, Val
         }
     }
 
-    /// Asks for a store when slots beyond are known and the next one does not come: it may never, since
-    /// no proposer hears again of a slot that enough replicas have applied.
+    /// Requests a peer's store if later slots are known but the next one does not arrive. It may never
+    /// arrive, because no proposer recovers a slot that enough replicas have applied.
     fn beat(&mut self, shard: u32, out: &mut Vec<Effect<R, Value>>) {
         let next = self.store.next;
         self.transfers.retain(|_, transfer| transfer.next > next);
