@@ -1,6 +1,6 @@
-"""Guesses the digit in each picture, then learns it, and answers how well it has done lately.
+"""Guesses the digit in each picture, then trains on it, and replies with its recent accuracy.
 
-With the name of a file, the model is kept there, and the program goes on with it when it is started again.
+Given the name of a file, it saves the model there, and resumes from that file after a restart.
 """
 
 import collections

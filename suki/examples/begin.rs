@@ -14,7 +14,7 @@ struct Members;
 #[suki::external]
 struct Clients;
 
-/// Every member must have seen a request before the client hears back.
+/// The client gets a reply only after every member has seen its request.
 #[suki::flow]
 fn begin(leader: Leader, members: Members, clients: Clients) {
     #[unique(id)]

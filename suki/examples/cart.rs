@@ -1,18 +1,18 @@
-//! Shopping carts on lattices: every replica takes edits at any time, and all of them come to the same carts.
+//! Shopping carts on lattices: every replica accepts edits at any time, and all replicas converge on the same carts.
 
 use suki::prelude::*;
 const REPLICAS: usize = 3;
 
 #[suki::data]
-struct Line { cart: u64, item: u64, edit: u64 }      // `edit` tells equal lines apart
+struct Line { cart: u64, item: u64, edit: u64 }      // `edit` distinguishes equal lines
 #[suki::data]
 enum Edit { Add(Line), Remove(Line) }
 #[suki::data]
 struct Request { seq: u64, edit: Edit }
 #[suki::data]
-struct Reply { seq: u64, lines: u64 }                // ever added, as far as the replica knew before
+struct Reply { seq: u64, lines: u64 }                // lines ever added, in the replica's earlier state
 
-/// Lines added, lines removed.
+/// The added lines and the removed lines.
 type Carts = Pair<SetUnion<Line>, SetUnion<Line>>;
 
 #[suki::cluster(REPLICAS)]
@@ -22,10 +22,10 @@ pub struct Clients;
 #[suki::tick(Replicas)]
 pub struct Round;
 
-/// Shopping carts on lattices: every replica takes edits at any time, and all of them come to the same carts.
+/// Shopping carts on lattices: every replica accepts edits at any time, and all replicas converge on the same carts.
 ///
-/// A line of a cart is added once and may be removed once; a removed line stays removed (a two-phase set). With each
-/// beat a replica tells all others what it knows: whatever is lost or comes twice, the next rumour mends it.
+/// A line of a cart is added once and may be removed once; a removed line stays removed (a two-phase set). Each
+/// replica periodically broadcasts its state. Duplicates are harmless, and the next broadcast repairs a loss.
 #[suki::flow]
 pub fn cart(replicas: Replicas, clients: Clients, round: Round) {
     let requests = clients.input::<(MemberId<Replicas>, Request)>("edits").demux(replicas);

@@ -1,4 +1,4 @@
-//! A store of documents that survives every single crash.
+//! A document store that survives the crash of any one process.
 
 use suki::prelude::*;
 use suki::protocols::{Redirect, Reply, replicated_by_key};
@@ -8,7 +8,7 @@ struct Text { bytes: [u8; 1000] }
 #[suki::data]
 struct Request { seq: u64, acked: u64, attempt: u64, id: u64, write: Option<Text> }
 
-/// The service: what is written replaces what was there.
+/// Serves a request. A write replaces the document.
 fn serve(document: &mut Option<Text>, request: Request) -> Option<Text> {
     match request.write { Some(text) => document.replace(text), None => document.clone() }
 }
@@ -22,7 +22,7 @@ pub struct Replicas;
 #[suki::external]
 pub struct Clients;
 
-/// A store of documents that survives every single crash.
+/// A document store that survives the crash of any one process.
 #[suki::flow]
 pub fn documents(proposers: Proposers, acceptors: Acceptors, replicas: Replicas, clients: Clients) {
     let requests = clients.input::<(MemberId<Proposers>, Request)>("requests").demux(proposers);

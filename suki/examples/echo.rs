@@ -1,4 +1,4 @@
-//! The smallest service: what a client says comes back to it.
+//! The smallest service: it sends each message back to its client.
 
 use suki::prelude::*;
 #[suki::data]
@@ -9,7 +9,7 @@ pub struct Server;
 #[suki::external]
 pub struct Clients;
 
-/// The smallest service: what a client says comes back to it.
+/// The smallest service: it sends each message back to its client.
 #[suki::flow]
 pub fn echo(server: Server, clients: Clients) {
     #[unique(id)]

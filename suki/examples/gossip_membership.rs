@@ -1,10 +1,10 @@
-//! Membership by gossip: every node counts its heartbeats and tells one other at a time what it has heard of all.
+//! Membership by gossip: every node counts its heartbeats, and sends all counts that it knows to one node at a time.
 
 use suki::prelude::*;
 use std::collections::BTreeMap;
 
 const N: usize = 4;
-const PATIENCE: u64 = 20;                            // beats
+const PATIENCE: u64 = 20;                            // heartbeat intervals
 
 type Heard = MapUnion<u32, Max<u64>>;                // node to heartbeats
 
@@ -21,7 +21,7 @@ enum Effect { Alive(ClientId, Alive), Tell(Heard) }
 #[suki::data]
 struct Node { me: u32, beats: u64, heard: BTreeMap<u32, Sign> }
 #[suki::data]
-struct Sign { heartbeat: u64, seen: u64 }            // at which of one's own beats it last grew
+struct Sign { heartbeat: u64, seen: u64 }            // `seen` is the local time of the last increase
 
 impl Node {
     fn new(me: MemberId<Nodes>) -> Self {
@@ -63,10 +63,10 @@ pub struct Clients;
 #[suki::tick(Nodes)]
 pub struct Round;
 
-/// Membership by gossip: every node counts its heartbeats and tells one other at a time what it has heard of all.
+/// Membership by gossip: every node counts its heartbeats, and sends all counts that it knows to one node at a time.
 ///
-/// What is told is a lattice, the largest heartbeat of each node: rumours may be lost, come twice and in any order.
-/// A node whose heartbeat has not grown for PATIENCE beats is suspected. Clients ask any node whom it takes to be alive.
+/// The state is a lattice, the highest count of each node, so messages may be lost, duplicated or reordered. A node
+/// whose count has not grown for PATIENCE intervals is suspected. Clients ask any node which nodes it considers alive.
 #[suki::flow]
 pub fn gossip_membership(nodes: Nodes, clients: Clients, round: Round) {
     let asks = clients.input::<(MemberId<Nodes>, Ask)>("asks").demux(nodes);

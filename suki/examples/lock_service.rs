@@ -1,4 +1,4 @@
-//! A lock service with leases: a lock is free again when its holder has not renewed it for a second.
+//! A lock service with leases: a lock is released when its holder has not renewed it for a second.
 
 use suki::prelude::*;
 use suki::protocols::{LockAnswer, LockAsk, LockReply as Reply, leases};
@@ -12,7 +12,7 @@ pub struct Server;
 #[suki::external]
 pub struct Clients;
 
-/// A lock service with leases: a lock is free again when its holder has not renewed it for a second.
+/// A lock service with leases: a lock is released when its holder has not renewed it for a second.
 #[suki::flow]
 pub fn lock_service(server: Server, clients: Clients) {
     let requests = clients.input::<Request>("requests").send(server);
@@ -29,7 +29,7 @@ pub fn lock_service(server: Server, clients: Clients) {
     });
     let answers = clients.answer("requests", "replies", |request: &Request, reply: &Reply| request.seq == reply.seq);
     clients.observe("replies", View::Bag);
-    // Who asks after a grant was heard of gets a larger token, and cannot renew a smaller one.
+    // A request sent after a grant was observed gets a larger token, and cannot renew a smaller one.
     answers.invariant(|| (BTreeMap::new(), BTreeMap::new()), |(newest, asked), request, reply| {
         let Some(reply) = reply else {
             asked.insert(request.seq, newest.get(&request.lock).copied());

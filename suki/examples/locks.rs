@@ -1,4 +1,4 @@
-//! Locks that survive crashes: a lock that its holder does not renew is taken over by whoever waits for it.
+//! Locks that survive crashes: a waiting client takes over a lock that its holder does not renew.
 
 use suki::prelude::*;
 use suki::protocols::{Hold, Lock, LockOp, LockResult, Redirect, Reply, replicated_by_key};
@@ -16,7 +16,7 @@ pub struct Replicas;
 #[suki::external]
 pub struct Clients;
 
-/// Locks that survive crashes: a lock that its holder does not renew is taken over by whoever waits for it.
+/// Locks that survive crashes: a waiting client takes over a lock that its holder does not renew.
 #[suki::flow]
 pub fn locks(proposers: Proposers, acceptors: Acceptors, replicas: Replicas, clients: Clients) {
     let requests = clients.input::<(MemberId<Proposers>, Request)>("requests").demux(proposers);
@@ -48,7 +48,7 @@ pub fn locks(proposers: Proposers, acceptors: Acceptors, replicas: Replicas, cli
     );
     clients.redirect("redirects", |redirect: &Redirect<Proposers>| (redirect.seq, redirect.leader));
     clients.retry_after(Duration::from_millis(500));
-    // No token is granted twice, and none after a larger one was heard of.
+    // No token is granted twice, or after a larger one was observed.
     answers.invariant(|| (BTreeMap::new(), BTreeMap::new()), |(newest, asked), (_, request), reply| {
         let Some(reply) = reply else {
             asked.entry((request.lock, request.seq)).or_insert(newest.get(&request.lock).copied());

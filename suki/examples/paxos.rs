@@ -1,4 +1,4 @@
-//! MultiPaxos: a replicated key-value store that outlives F crashes among the members of each kind.
+//! MultiPaxos: a replicated key-value store that tolerates F crashes in each cluster.
 
 use suki::prelude::*;
 use suki::protocols::{Redirect, Reply, replicated_by_key};
@@ -11,8 +11,8 @@ pub enum Op { Get(u64), Put(u64, u64) }
 #[suki::data]
 pub struct Request {
     pub seq: u64,                                    // numbers the client's requests
-    pub acked: u64,                                  // the client has had every answer below this number
-    pub attempt: u64,                                // how often it has asked before
+    pub acked: u64,                                  // the client has received every reply below this number
+    pub attempt: u64,                                // the number of earlier attempts
     pub op: Op,
 }
 
@@ -25,7 +25,7 @@ pub struct Replicas;
 #[suki::external]
 pub struct Clients;
 
-/// MultiPaxos: a replicated key-value store that outlives F crashes among the members of each kind.
+/// MultiPaxos: a replicated key-value store that tolerates F crashes in each cluster.
 #[suki::flow]
 pub fn paxos(proposers: Proposers, acceptors: Acceptors, replicas: Replicas, clients: Clients) {
     let requests = clients.input::<(MemberId<Proposers>, Request)>("requests").demux(proposers);
@@ -37,13 +37,13 @@ pub fn paxos(proposers: Proposers, acceptors: Acceptors, replicas: Replicas, cli
         |request: &Request| match request.op { Op::Get(key) | Op::Put(key, _) => key },
         |register: &mut Option<u64>, request| match request.op {
             Op::Get(_) => *register,
-            Op::Put(_, value) => register.replace(value),    // the value before
+            Op::Put(_, value) => register.replace(value),    // returns the previous value
         },
     );
     clients.output("replies", replies);
     clients.output("redirects", redirects);
 
-    // A retry has the number, and must have the operation, of the request that it repeats.
+    // A retry has the sequence number of the original request, and must have the same operation.
     clients.drive_again("requests", |i, acked, attempt, target: MemberId<Proposers>, rng| {
         let op = if rng.below(2) == 0 { Op::Get(rng.below(100)) } else { Op::Put(rng.below(100), i) };
         (target, Request { seq: i, acked, attempt, op })

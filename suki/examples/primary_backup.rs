@@ -1,4 +1,4 @@
-//! Primary-backup replication: a store whose every answered operation is at all backups.
+//! Primary-backup replication: a store that replies to an operation only when all backups have it.
 
 use std::collections::BTreeMap;
 use suki::prelude::*;
@@ -12,7 +12,7 @@ struct Request { seq: u64, key: u64, op: Op }
 fn apply(store: &mut BTreeMap<u64, u64>, request: Request) -> Option<u64> {
     match request.op {
         Op::Get => store.get(&request.key).copied(),
-        Op::Put(value) => store.insert(request.key, value),  // the value before
+        Op::Put(value) => store.insert(request.key, value),  // returns the previous value
     }
 }
 
@@ -23,7 +23,7 @@ pub struct Backups;
 #[suki::external]
 pub struct Clients;
 
-/// Primary-backup replication: a store whose every answered operation is at all backups.
+/// Primary-backup replication: a store that replies to an operation only when all backups have it.
 #[suki::flow]
 pub fn primary_backup(primary: PrimaryServer, backups: Backups, clients: Clients) {
     let requests = clients.input::<Request>("requests").send(primary);

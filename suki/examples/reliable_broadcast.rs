@@ -1,4 +1,4 @@
-//! Uniform reliable broadcast: what any node delivers, every node that stays alive delivers.
+//! Uniform reliable broadcast: if any node delivers a message, every surviving node delivers it.
 
 use suki::prelude::*;
 use suki::protocols::reliable;
@@ -13,14 +13,14 @@ pub struct Nodes;
 #[suki::external]
 pub struct Clients;
 
-/// Uniform reliable broadcast: what any node delivers, every node that stays alive delivers.
+/// Uniform reliable broadcast: if any node delivers a message, every surviving node delivers it.
 #[suki::flow]
 pub fn reliable_broadcast(nodes: Nodes, clients: Clients) {
     #[unique(id)]
     let said = clients.input::<(MemberId<Nodes>, Message)>("say").demux(nodes);
     let delivered = reliable(said, nodes);
 
-    // The node that a client spoke to tells it that its message is delivered.
+    // The node that received a message from a client notifies that client of the delivery.
     #[rate(1.0)]
     let own = delivered.filter(|post| post.origin == self_id());
     let replies = own.map(|post| (post.client, post.message.id));

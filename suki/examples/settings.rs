@@ -1,4 +1,4 @@
-//! Settings that a client changes only if nobody else has done so meanwhile.
+//! Settings with compare-and-swap: a client's update succeeds only if the value has not changed meanwhile.
 
 use suki::prelude::*;
 use suki::protocols::{Redirect, Reply, StoreOp, store, stored};
@@ -15,7 +15,7 @@ pub struct Replicas;
 #[suki::external]
 pub struct Clients;
 
-/// Settings that a client changes only if nobody else has done so meanwhile.
+/// Settings with compare-and-swap: a client's update succeeds only if the value has not changed meanwhile.
 #[suki::flow]
 pub fn settings(proposers: Proposers, acceptors: Acceptors, replicas: Replicas, clients: Clients) {
     let requests = clients.input::<(MemberId<Proposers>, Request)>("requests").demux(proposers);

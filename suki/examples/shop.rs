@@ -1,4 +1,4 @@
-//! A shop whose nodes take changes at any time: a counter of changes, a set of wishes, and a cart.
+//! A shop whose nodes accept changes at any time: a counter of changes, a wish list, and a cart.
 
 use suki::prelude::*;
 use suki::protocols::{cart, counter, items, set, total};
@@ -15,7 +15,7 @@ pub struct Clients;
 #[suki::tick(Nodes)]
 pub struct Now;
 
-/// A shop whose nodes take changes at any time: a counter of changes, a set of wishes, and a cart.
+/// A shop whose nodes accept changes at any time: a counter of changes, a wish list, and a cart.
 #[suki::flow]
 pub fn shop(nodes: Nodes, clients: Clients, now: Now) {
     let every = Duration::from_millis(100);
@@ -45,13 +45,13 @@ pub fn shop(nodes: Nodes, clients: Clients, now: Now) {
         (MemberId::new(rng.below(3) as u32), Change { id: i, item: rng.below(20), more: rng.below(5) as i64 - 2 })
     });
     let answers = clients.answer("changes", "seen", |(_, change): &(MemberId<Nodes>, Change), seen: &Seen| change.id == seen.id);
-    // A node that has heard of no change yet says nothing.
+    // A node that has seen no change yet does not reply.
     clients.unanswered("changes", |_: &(MemberId<Nodes>, Change)| true);
     clients.observe("seen", View::Bag);
     clients.observe("visits", View::Lattice);
     clients.observe("wishes", View::Lattice);
     clients.observe("carts", View::Lattice);
-    // Nobody counts a change that was not sent.
+    // No node counts a change that was not sent.
     answers.invariant(|| 0, |sent, _, seen| match seen {
         None => {
             *sent += 1;

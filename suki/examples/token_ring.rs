@@ -1,4 +1,4 @@
-//! Mutual exclusion on a ring: whoever holds the token may use the resource, then hands it to the next.
+//! Mutual exclusion on a ring: the node that holds the token may use the resource, then passes it to the next node.
 
 use suki::prelude::*;
 use std::collections::VecDeque;
@@ -10,7 +10,7 @@ struct Enter { id: u64 }
 #[suki::data]
 struct Entered { id: u64, place: u64 }
 
-/// The only token; `entries` is how many have entered.
+/// The only token. `entries` is the number of entries so far.
 #[suki::data]
 struct Token { entries: u64 }
 
@@ -40,7 +40,7 @@ impl Node {
         }
     }
 
-    /// Lets everybody in who waits here, one after the other, and passes the token on.
+    /// Admits the clients that wait at this node, in order, and passes the token on.
     fn serve(&mut self, mut token: Token, out: &mut Vec<Effect>) {
         for (client, Enter { id }) in std::mem::take(&mut self.waiting) {
             token.entries += 1;
@@ -55,10 +55,10 @@ pub struct Nodes;
 #[suki::external]
 pub struct Clients;
 
-/// Mutual exclusion on a ring: whoever holds the token may use the resource, then hands it to the next.
+/// Mutual exclusion on a ring: the node that holds the token may use the resource, then passes it to the next node.
 ///
-/// There is one token. A client asks any node to enter; it is answered with its place in the order of all entries, which
-/// travels with the token, so no two clients get the same place.
+/// There is one token. A client asks any node to enter, and the reply is its position in the order of all
+/// entries. The count of entries travels with the token, so no two clients get the same position.
 #[suki::flow]
 pub fn token_ring(nodes: Nodes, clients: Clients) {
     let asked = clients.input::<(MemberId<Nodes>, Enter)>("enter").demux(nodes);
@@ -85,7 +85,7 @@ pub fn token_ring(nodes: Nodes, clients: Clients) {
     clients.drive::<(MemberId<Nodes>, Enter)>("enter", |i, rng| (MemberId::new(rng.below(N as u64) as u32), Enter { id: i }));
     let answers = clients.answer("enter", "entered", |(_, enter): &(MemberId<Nodes>, Enter), entered: &Entered| enter.id == entered.id);
     clients.observe("entered", View::Bag);
-    // Entries are numbered one after the other, by whoever has the token.
+    // The node that holds the token numbers the entries consecutively.
     answers
         .linearizable(
             || 0,

@@ -8,7 +8,7 @@ const N: usize = 3;
 #[suki::data]
 struct Message { id: u64, body: [u8; 16] }
 
-/// The digest is of everything delivered so far: two nodes that say the same at one place have delivered the same.
+/// `digest` covers all posts so far: two nodes with equal digests at one position have delivered the same posts.
 #[suki::data]
 struct Delivered { id: u64, place: u64, digest: u64 }
 
@@ -21,13 +21,13 @@ pub struct Clients;
 
 /// Total-order broadcast by a sequencer: all nodes deliver all posts in one order.
 ///
-/// The node that a client spoke to answers when it delivers, with the post's place in the one order.
+/// The node that received a post from a client replies when it delivers the post, with its position in that order.
 #[suki::flow]
 pub fn total_order(nodes: Nodes, sequencer: Sequencer, clients: Clients) {
     let said = clients.input::<(MemberId<Nodes>, Message)>("say").demux(nodes);
     let log = ordered(said, nodes, sequencer);
 
-    // What a node delivers: its own log, the same at all of them, is what an application would consume.
+    // Each node delivers the same log, which an application would consume.
     #[selectivity(1.0)]
     let delivered = log.scan(|| 0u64, |digest, placed, out| {
         *digest = digest.wrapping_mul(31).wrapping_add(placed.post.message.id);
@@ -43,7 +43,7 @@ pub fn total_order(nodes: Nodes, sequencer: Sequencer, clients: Clients) {
     clients.drive::<(MemberId<Nodes>, Message)>("say", |i, rng| (MemberId::new(rng.below(N as u64) as u32), Message { id: i, body: rng.bytes() }));
     let answers = clients.answer("say", "delivered", |(_, message): &(MemberId<Nodes>, Message), delivered: &Delivered| message.id == delivered.id);
     clients.observe("delivered", View::Bag);
-    // All posts are in one order, and a digest tells what stands before a place.
+    // All posts are in one order, and a digest identifies the posts up to a position.
     answers
         .linearizable(
             || (0, 0u64),

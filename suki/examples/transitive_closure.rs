@@ -14,9 +14,9 @@ pub struct Clients;
 
 /// Reachability while the graph grows: a client adds an edge and asks which nodes are connected.
 ///
-/// The closure is recursive and monotone: a path and an edge that continues it make a longer path. What is reachable
-/// stays reachable, so an answer needs no coordination: it leaves when the path is there. All paths are kept, which
-/// is what the program is for.
+/// The closure is recursive and monotone: a path and an edge that continues it make a longer path. A
+/// reachable node stays reachable, so a reply needs no coordination: it is sent as soon as the path exists.
+/// The program retains all paths, because computing them is its purpose.
 #[suki::flow]
 pub fn transitive_closure(graph: Graph, clients: Clients) {
     #[unique(id)]
@@ -24,7 +24,7 @@ pub fn transitive_closure(graph: Graph, clients: Clients) {
     let edges = links.map(|(_, link)| (link.tail, link.head)).unique();
 
     let (longer, define_longer) = later::<Stream<(u64, u64), Graph>>();
-    // Each round of the recursion is a message to oneself.
+    // Each round of the recursion is a message from the process to itself.
     #[rate(4.5)]                                         // a chain of 8 edges has 36 paths
     let paths = edges.union(longer.send(graph)).unique();
     #[rate(3.5)]
@@ -35,7 +35,7 @@ pub fn transitive_closure(graph: Graph, clients: Clients) {
     let answers = asked.join(paths.map(|path| (path, ()))).map(|(_, (answer, ()))| answer);
     clients.output("answers", answers);
 
-    // Chains of CHAIN edges; whoever adds an edge asks for the path from the start of its chain.
+    // Chains of CHAIN edges. Each request adds an edge, and asks for the path from the start of its chain.
     clients.drive("links", |i, rng| {
         let node = i / CHAIN * (CHAIN + 1) + i % CHAIN;
         Link { id: i, tail: node, head: node + 1, from: node - i % CHAIN }

@@ -27,7 +27,7 @@ pub fn two_pc(coordinator: Coordinator, participants: Participants, clients: Cli
         clients.answer("requests", "replies", |transaction: &Transaction, reply: &Outcome| transaction.id == reply.id);
     clients.observe("replies", View::Bag);
     clients.atomic(["commits", "outcomes"]);
-    // Each commit is alone on its key: no other is the same turn.
+    // Commits on a key are serialized: no two have the same turn.
     answers.invariant(|| BTreeSet::new(), |turns, request, reply| {
         let turn = reply.and_then(|reply| reply.turn);
         turn.is_none_or(|turn| turns.insert((request.key, turn)))

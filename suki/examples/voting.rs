@@ -1,4 +1,4 @@
-//! Every participant must have seen a request before the client hears back.
+//! The client gets a reply only after every participant has seen its request.
 
 use suki::prelude::*;
 const N: usize = 3;
@@ -15,7 +15,7 @@ pub struct Participants;
 #[suki::external]
 pub struct Clients;
 
-/// Every participant must have seen a request before the client hears back.
+/// The client gets a reply only after every participant has seen its request.
 #[suki::flow]
 pub fn voting(leader: Leader, participants: Participants, clients: Clients) {
     #[unique(id)]

@@ -1,4 +1,4 @@
-//! Clients ask any node who leads, and hear of no two leaders in one term.
+//! Clients ask any node for the leader, and never observe two leaders in one term.
 
 use suki::prelude::*;
 use suki::protocols::election;
@@ -16,7 +16,7 @@ pub struct Clients;
 #[suki::tick(Nodes)]
 pub struct Now;
 
-/// Clients ask any node who leads, and hear of no two leaders in one term.
+/// Clients ask any node for the leader, and never observe two leaders in one term.
 #[suki::flow]
 pub fn who_leads(nodes: Nodes, clients: Clients, now: Now) {
     let leader = election(nodes, Duration::from_millis(20)).batch(now).persist().last();
@@ -25,7 +25,7 @@ pub fn who_leads(nodes: Nodes, clients: Clients, now: Now) {
         .map(|((client, ask), now)| (client, Told { id: ask.id, term: now.term, leader: now.leader.index() }));
     clients.output("leader", told.all_ticks());
 
-    // Whoever gets no answer asks the next node.
+    // A client that gets no reply retries at the next node.
     clients.drive_again::<Nodes, (MemberId<Nodes>, Ask)>("who", |i, acked, attempt, target, rng| (MemberId::new(((i + attempt) % 3) as u32), Ask { id: i }));
     clients.answer("who", "leader", |(_, ask): &(MemberId<Nodes>, Ask), told: &Told| ask.id == told.id);
     clients.retry_after(Duration::from_millis(200));

@@ -9,7 +9,7 @@ struct Line { id: u64, text: String }
 #[suki::data]
 struct Report { id: u64, totals: Vec<(String, u64)> }
 
-/// One word of a line: so many of its kind come to the counter before the line is done.
+/// One word of a line. The line is complete when `of` words have reached the counter.
 #[suki::data]
 struct Word { line: u64, client: ClientId, position: usize, of: usize, text: String }
 #[suki::data]
@@ -24,7 +24,7 @@ pub struct Clients;
 
 /// Word count over lines: mappers split lines into words, a counter keeps a total for each word.
 ///
-/// A client hears the totals of the words of its line, each counted with this line included.
+/// A client receives the total of each word of its line. The totals include that line.
 #[suki::flow]
 pub fn word_count(mappers: Mappers, counter: Counter, clients: Clients) {
     #[unique(id)] #[balanced]

@@ -42,7 +42,7 @@ pub fn cart(front: Front, carts: Carts, stock: Stock, orders: Orders, clients: C
     let _ = define_kept.is(cart.anti_join(sold.map(|(user, _)| user).send(carts).union(erased)));
     let wanted = cart.join(buyers.map(|user| (user, ()))).map(|(user, (item, ()))| (item, user)).send(stock);
 
-    // Stock knows no users from one epoch to the next.
+    // The stock process retains no user data between epochs.
     let gone = sold.map(|(_, item)| item).defer_tick().persist();
     let short = gone.union(wanted.map(|(item, _)| item)).key_by(|item| *item).count().entries().filter(|(_, n)| *n > STOCK);
     let refused = wanted.join(short).map(|(_, (user, _))| user).unique();

@@ -1,4 +1,4 @@
-//! Passes the lines of a file to an external program, and ends when that has.
+//! Passes the lines of a file to an external program, and ends when that program exits.
 
 use suki::prelude::*;
 
@@ -7,7 +7,7 @@ pub struct Reader;
 #[suki::epoch(Reader, whole)]
 pub struct Job;
 
-/// Passes the lines of a file to an external program, and ends when that has.
+/// Passes the lines of a file to an external program, and ends when that program exits.
 #[suki::flow]
 pub fn into_program(reader: Reader, job: Job) {
     let lines = reader.read_from::<String>(suki::lines("book.txt")).batch(job);

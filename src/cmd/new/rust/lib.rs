@@ -1,13 +1,13 @@
-//! PROGRAM_NAME: clients ask a leader, which asks every worker; the client hears back when all have answered.
+//! PROGRAM_NAME: a leader forwards each request to every worker, and replies when all have acknowledged it.
 
 use suki::prelude::*;
 
 const WORKERS: usize = 3;
 
-/// What clients ask.
+/// A request from a client.
 #[suki::data]
 pub struct Request {
-    /// The client numbers its requests.
+    /// The request ID, which the client library assigns.
     pub id: u64,
     pub text: [u8; 16],
 }
@@ -19,7 +19,7 @@ pub struct Workers;
 #[suki::external]
 pub struct Clients;
 
-/// Clients ask a leader, which asks every worker; the client hears back when all have answered.
+/// A leader forwards each request to every worker, and replies when all have acknowledged it.
 #[suki::flow]
 pub fn PROGRAM_NAME(leader: Leader, workers: Workers, clients: Clients) {
     #[unique(id)]

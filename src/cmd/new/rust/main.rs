@@ -1,4 +1,4 @@
-//! The command line of the program: `cargo run` says what it can do.
+//! The command line of the program. `cargo run` lists the commands.
 
 fn main() -> std::process::ExitCode {
     suki::run(PROGRAM_NAME::PROGRAM_NAME)

@@ -2,10 +2,10 @@
 //!
 //! If a hash changes, processes no longer work with the peers, clients or snapshots of earlier releases.
 
-use super::history;
-use super::programs::{of_client, of_member, plain, planned, voting};
+use super::programs::{of_client, of_member, plain, voting};
+use super::{history, read};
 use crate::native::{self as n, Executable};
-use suki_ir::{HASH_START, hash_text};
+use suki_ir::{HASH_START, Program, hash_text};
 use suki_runtime::host::random;
 use suki_runtime::keep::Image;
 use suki_runtime::{ClientId, MemberId};
@@ -18,6 +18,16 @@ fn stored(executable: &Executable) -> u64 {
     let image = |place| Image::of(&mut *executable.node(place, random)).expect("the process can be saved");
     let images: Vec<Image> = executable.plan().places().map(image).collect();
     hash_text(HASH_START, &format!("{:?} {:?} {images:?}", executable.plan(), executable.forms()))
+}
+
+/// Returns `voting` as written and as planned, with the doc comment of the release, because the plan hash covers that comment.
+fn released_voting() -> [Executable; 2] {
+    let [source, plan] = ["examples/voting.ir", "tests/golden/voting.plan.ir"].map(|path| {
+        let docs = vec!["Every participant must have seen a request before the client hears back.".to_string()];
+        Program { docs, ..suki_ir::parse(&read(path)).0 }
+    });
+    [Executable::new("voting", &source, &voting()), Executable::planned("voting", &plan, &source, &voting())]
+        .map(|made| made.unwrap_or_else(|unbound| panic!("{unbound:#?}")))
 }
 
 /// A log, watermarks, a send within a process, and a cross product whose build side differs from that of generated code.
@@ -48,7 +58,7 @@ fn sections() -> Executable {
 
 #[test]
 fn stored_descriptors_and_fingerprints_never_change() {
-    let [written, planned] = planned("voting", &voting());
+    let [written, planned] = released_voting();
     let history = Executable::new("history", &history::program().1, &history::makes()).expect("all code is there");
     assert_eq!([written, planned, history, sections()].each_ref().map(stored), PINNED);
 }

@@ -6,7 +6,7 @@ fn main() -> Result<(), suki::Error> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("an event loop");
     runtime.block_on(async {
         let program = suki::connect(PROGRAM_NAME, "at").await?;
-        // Whatever `id` says, the client numbers its requests.
+        // The client library overwrites `id` with its own request ID.
         let id = program.call(Request { id: 0, text: *b"from application" }).await?;
         println!("request {id} is answered");
         Ok(())
