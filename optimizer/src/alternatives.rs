@@ -12,7 +12,6 @@ use serde::Serialize;
 use std::cell::RefCell;
 use suki_cost_model::{Estimate, Flush, Profile, Target, estimate};
 use suki_ir::{AffinityKind, Diagnostic, Fact, Kind, LocationKind, Op, Operator, OperatorId, Order, Program, Shape};
-use suki_rewrites::Rejection;
 use suki_rewrites::condition::{Condition, Conditions};
 
 /// A change.
@@ -285,19 +284,18 @@ pub fn estimates_within<const N: usize>(
     Ok(found.into_inner())
 }
 
-/// Saturates `program` again, and returns its [rejections](suki_rewrites::Encoded::rejections). `rate` predicts the elements of a stream
-/// per unit of workload.
+/// Saturates a program as for its plan, and returns what `look` finds in the e-graph. Returns `None` if no rule supports the program.
 ///
 /// # Errors
 /// As [`optimize`](crate::optimize()).
-pub fn rejections(
+pub fn inspect<T>(
     given: (&Program, &Profile, &Target),
     goal: &Goal,
-    rate: &dyn Fn(OperatorId) -> f64,
-) -> Result<Vec<(OperatorId, Rejection)>, Failure> {
-    let found = RefCell::default();
-    let inspect = |Saturated { encoded, space, .. }: &Saturated| *found.borrow_mut() = encoded.rejections(space, rate);
-    plan(given, goal, Purpose::Inspect(&inspect), &mut |_| Ok(()))?;
+    look: impl Fn(&Saturated) -> T,
+) -> Result<Option<T>, Failure> {
+    let found = RefCell::new(None);
+    let store = |saturated: &Saturated| *found.borrow_mut() = Some(look(saturated));
+    plan(given, goal, Purpose::Inspect(&store), &mut |_| Ok(()))?;
     Ok(found.into_inner())
 }
 

@@ -2,11 +2,10 @@
 //!
 //! That crate is no dependency, because it enables `preserve_order` of `serde_json` for every crate in the same build.
 
-use crate::optimize::{Purpose, plan};
+use crate::alternatives::inspect;
 use crate::saturate::Saturated;
 use crate::{Failure, Goal};
 use serde::Serialize;
-use std::cell::RefCell;
 use std::collections::BTreeMap;
 use suki_cost_model::{Profile, Target};
 use suki_ir::{LocationId, Op, Program};
@@ -42,10 +41,7 @@ struct ClassData {
 /// # Errors
 /// Fails if the program has errors, or if the goal names an unknown location.
 pub fn egraph(program: &Program, profile: &Profile, target: &Target, goal: &Goal) -> Result<SerializedEGraph, Failure> {
-    let found = RefCell::new(None);
-    let inspect = |saturated: &Saturated| drop(found.replace(Some(SerializedEGraph::of(saturated))));
-    plan((program, profile, target), goal, Purpose::Inspect(&inspect), &mut |_| Ok(()))?;
-    Ok(found.into_inner().unwrap_or_default())
+    Ok(inspect((program, profile, target), goal, SerializedEGraph::of)?.unwrap_or_default())
 }
 
 impl SerializedEGraph {

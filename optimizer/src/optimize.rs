@@ -32,7 +32,6 @@ use given::{machines_max, well_formed};
 use refused::Forbidden;
 use suki_cost_model::{Estimate, Flush, Profile, Rates, Target, estimate_by, piggyback, rates_by};
 use suki_ir::{Affinity, AffinityKind, Diagnostic, Fact, LocationId, OperatorId, Program, Span};
-use suki_rewrites::barrier;
 use suki_rewrites::combiner::{Combiners, RATE_MIN, Scope};
 use suki_rewrites::condition::Conditions;
 use suki_rewrites::encode::encode_with_combiners;
@@ -193,7 +192,6 @@ fn optimize_with(
     let conditions = purpose.conditions();
     let mut fusions = fusions(program, goal, conditions)?;
     let rates = inference.read(program, |items, _| rates_by(program, &streams, items, profile));
-    let barriers = barrier::find(program, &streams, &|id| rates.of(id).total);
     let fusable = fusions::without_declared_keys(program, &fusions);
     let encoded = |conditions| {
         // The merges that compiled programs can use are also those that overflow only where the source does.
@@ -206,8 +204,7 @@ fn optimize_with(
         (encoded.keeps_closures, encoded.has_gateway) = (goal.keeps_closures, target.has_gateway());
         encoded.checks_overflow = goal.checks_overflow;
         encoded.fusable.clone_from(&fusable);
-        encoded.use_barriers(&barriers);
-        encoded.share_partial_results(&|id| rates.of(id).total);
+        encoded.add_barriers(&|id| rates.of(id).total);
         encoded
     };
     let saturated = saturate_by(rules, encoded(conditions), NODES_MAX);

@@ -1,16 +1,17 @@
 //! Partial partitioning: a `scan` or tick is partitioned although all of its elements read a shared state that seldom changes.
 //!
-//! Every partition gets a copy of that state, and a [barrier](suki_ir::barrier) keeps the copies consistent. [`find`] lists the places
-//! for barriers, and the rule offers nothing until [`Encoded::use_barriers`] has been called with them. A barrier is one more way to
-//! fill a site, which reads its rare events from the root process. Decoding adds their channel and the operators of the barrier.
+//! Every partition gets a copy of that state, and a [barrier](suki_ir::barrier) keeps the copies consistent. A barrier is one more way
+//! to fill a site, which reads its rare events from the root process. Decoding adds their channel and the operators of the barrier.
+//!
+//! Which events are rare depends on predicted rates, so the rule offers nothing until [`Encoded::add_barriers`] has been called with
+//! them. That method reads the closure summaries, the observable order and the delivery promises of the encoded program, and records
+//! either a barrier or an obstacle for each `scan` and tick.
 
 mod obstacle;
 mod scan;
 mod sequencer;
 mod tick;
 
-pub(crate) use obstacle::needs_only_bag;
-pub use obstacle::{obstacles, obstacles_among};
 pub(crate) use scan::{Results, SharedScan};
 pub use scan::{may_copy_tables, planned_accumulators, planned_keys};
 pub(crate) use sequencer::SEQUENCER_PREFIX;
@@ -18,17 +19,15 @@ pub use sequencer::is_sequencer;
 pub(crate) use tick::{Flow, SharedTick};
 
 use crate::decode::Decoded;
-use crate::encode::Encoded;
-use crate::lineage::Memo;
+use crate::encode::{Encoded, encode};
+use crate::lineage::{Memo, Unknown};
 use crate::placement::{execute, moved, operators};
 use crate::rule::{Apply, Demand, Need, Offer, Rule, Strength};
 use crate::space::{Choice, Site};
-use crate::{Distribution, Logical, Role, Sort};
+use crate::{Distribution, Logical, Role, Sort, unsupported};
 use egg::Id;
 use obstacle::Obstacle;
-use std::cell::OnceCell;
-use suki_ir::delivery::Delivery;
-use suki_ir::{LocationId, OperatorId, Program, Stream, TickId};
+use suki_ir::{LocationId, Op, OperatorId, Program, Stream, TickId};
 
 /// The name of the rule.
 pub const NAME: &str = "split-behind-barrier";
@@ -56,6 +55,8 @@ pub struct Barriers {
     /// The barriers of one `scan` are adjacent, the cheapest first.
     pub(crate) scans: Vec<SharedScan>,
     pub(crate) ticks: Vec<SharedTick>,
+    /// The scans without a barrier, then the ticks without one. A tick is named by its first operator that reads a value.
+    obstacles: Vec<(OperatorId, Obstacle)>,
 }
 
 impl Barriers {
@@ -66,12 +67,27 @@ impl Barriers {
 }
 
 /// Finds the places for barriers in a program without errors. `rate` predicts the elements of a stream per unit of workload.
+#[deprecated(note = "use `Encoded::add_barriers`, which does not encode the program again")]
 pub fn find(program: &Program, streams: &[Stream], rate: &dyn Fn(OperatorId) -> f64) -> Barriers {
-    let finder = Finder::new(program, streams, rate);
-    Barriers {
-        scans: program.operator_ids().flat_map(|id| finder.scan(id).unwrap_or_default()).collect(),
-        ticks: (0..program.ticks.len()).filter_map(|tick| finder.tick(TickId::new(tick)).ok()).collect(),
+    match unsupported(program, streams) {
+        Some(_) => Barriers::default(),
+        None => Finder::new(&encode(program, streams), rate).all(),
     }
+}
+
+/// Lists the [`Encoded::barrier_obstacles`] of a program without errors.
+#[deprecated(note = "use `Encoded::barrier_obstacles`, which does not encode the program again")]
+pub fn obstacles(
+    program: &Program,
+    streams: &[Stream],
+    rate: &dyn Fn(OperatorId) -> f64,
+) -> Vec<(OperatorId, Unknown)> {
+    if unsupported(program, streams).is_some() {
+        return Vec::new();
+    }
+    let mut encoded = encode(program, streams);
+    encoded.add_barriers(rate);
+    encoded.barrier_obstacles(rate, &|_| true)
 }
 
 /// Returns whether the rule has placed something at a helper that got only one partition. Such a plan is useless, and not valid.
@@ -83,31 +99,41 @@ fn require(holds: bool, otherwise: Obstacle) -> Result<(), Obstacle> {
     if holds { Ok(()) } else { Err(otherwise) }
 }
 
+/// The conditions of barriers, evaluated on an encoded program at predicted rates.
 struct Finder<'a> {
+    encoded: &'a Encoded,
     program: &'a Program,
     streams: &'a [Stream],
+    lineage: &'a Memo,
     readers: Vec<Vec<OperatorId>>,
     rate: &'a dyn Fn(OperatorId) -> f64,
-    lineage: OnceCell<Memo>,
-    delivery: OnceCell<Delivery>,
-    encoded: OnceCell<Encoded>,
 }
 
 impl<'a> Finder<'a> {
-    fn new(program: &'a Program, streams: &'a [Stream], rate: &'a dyn Fn(OperatorId) -> f64) -> Self {
-        let (lineage, delivery, encoded) = Default::default();
-        Self { program, streams, readers: program.consumers(), rate, lineage, delivery, encoded }
+    fn new(encoded: &'a Encoded, rate: &'a dyn Fn(OperatorId) -> f64) -> Self {
+        let (program, streams, lineage) = (encoded.program(), encoded.streams(), &encoded.graph.analysis.lineage);
+        Self { encoded, program, streams, lineage, readers: program.consumers(), rate }
     }
 
-    fn lineage(&self) -> &Memo {
-        self.lineage.get_or_init(|| Memo::of(self.program))
+    /// Returns the barriers or the obstacle of each `scan`, and of each tick that reads a value.
+    fn all(&self) -> Barriers {
+        let mut found = Barriers::default();
+        for id in self.program.operator_ids().filter(|id| matches!(self.op(*id), Op::Scan { .. })) {
+            match self.scan(id) {
+                Ok(shared) => found.scans.extend(shared),
+                Err(obstacle) => found.obstacles.push((id, obstacle)),
+            }
+        }
+        for (tick, reader) in self.value_readers() {
+            match self.tick(tick) {
+                Ok(shared) => found.ticks.push(shared),
+                Err(obstacle) => found.obstacles.push((reader, obstacle)),
+            }
+        }
+        found
     }
 
-    fn delivery(&self) -> &Delivery {
-        self.delivery.get_or_init(|| Delivery::of(self.program, self.streams))
-    }
-
-    fn op(&self, id: OperatorId) -> &suki_ir::Op {
+    fn op(&self, id: OperatorId) -> &Op {
         &self.program.operator(id).op
     }
 
@@ -128,30 +154,42 @@ impl<'a> Finder<'a> {
 }
 
 impl Encoded {
+    /// Lets plans use barriers. `rate` predicts the elements of a stream per unit of workload.
+    ///
+    /// Call this before saturation, and after setting [`Self::keeps_closures`] and [`Self::checks_overflow`].
+    pub fn add_barriers(&mut self, rate: &dyn Fn(OperatorId) -> f64) {
+        self.barriers = self.usable(Finder::new(self, rate).all());
+        let behind_combiners = self.ticks_behind_combiners(rate);
+        self.barriers.ticks.extend(behind_combiners);
+    }
+
     /// Lets plans use `barriers`, which were found in this program.
+    #[deprecated(note = "use `add_barriers`")]
     pub fn use_barriers(&mut self, barriers: &Barriers) {
-        let ticks = barriers.ticks.iter().filter(|tick| tick.rare.len() < 2 || self.can_sequence(&tick.rare));
+        self.barriers = self.usable(barriers.clone());
+    }
+
+    /// Keeps the cheapest barrier of each `scan`, and the ticks, as far as plans may have the code for them.
+    fn usable(&self, Barriers { scans, mut ticks, obstacles }: Barriers) -> Barriers {
+        ticks.retain(|tick| self.can_sequence(&tick.rare));
         // A barrier that needs new code remains if there is no other, so that the rule reports the reason.
-        let scans = barriers.scans.chunk_by(|one, other| one.scan == other.scan).filter_map(|all| {
+        let scans = scans.chunk_by(|one, other| one.scan == other.scan).filter_map(|all| {
             let safe = all.iter().filter(|it| !(self.checks_overflow && it.may_overflow) || self.keeps_closures);
             safe.min_by_key(|it| self.keeps_closures && it.needs_new_code()).cloned()
         });
-        self.barriers = Barriers { scans: scans.collect(), ticks: ticks.cloned().collect() };
+        Barriers { scans: scans.collect(), ticks, obstacles }
     }
 
-    /// Adds the barriers of ticks whose shared values change seldom only behind a combiner. `rate` is that of [`find`].
-    pub fn share_partial_results(&mut self, rate: &dyn Fn(OperatorId) -> f64) {
+    /// Lists the barriers of the ticks whose shared values change seldom only behind a combiner.
+    fn ticks_behind_combiners(&self, rate: &dyn Fn(OperatorId) -> f64) -> Vec<SharedTick> {
         if self.combiners().is_empty() {
-            return;
+            return Vec::new();
         }
-        let (program, streams) = (self.program(), self.streams());
-        let is_combined = |id| self.combiners().iter().any(|it| it.in_place_of(program, id).is_some());
-        let rate = &|id| if is_combined(id) { 0.0 } else { rate(id) };
-        let finder = Finder::new(program, streams, rate);
-        let unshared = (0..program.ticks.len()).map(TickId::new).filter(|tick| self.shared_tick(*tick).is_none());
-        let mut barriers = self.barriers.clone();
-        barriers.ticks.extend(unshared.filter_map(|tick| finder.tick(tick).ok()));
-        self.use_barriers(&barriers);
+        let is_combined = |id| self.combiners().iter().any(|it| it.in_place_of(self.program(), id).is_some());
+        let rate = |id| if is_combined(id) { 0.0 } else { rate(id) };
+        let finder = Finder::new(self, &rate);
+        let unshared = finder.value_readers().filter(|(tick, _)| self.shared_tick(*tick).is_none());
+        unshared.filter_map(|(tick, _)| finder.tick(tick).ok()).filter(|it| self.can_sequence(&it.rare)).collect()
     }
 
     /// Returns whether `stream` is the result of the source's operator `id`.
@@ -161,7 +199,7 @@ impl Encoded {
 
     /// Lists the streams of rare events of each barrier. A barrier for a maximum has none.
     pub fn rare_events(&self) -> impl Iterator<Item = &[OperatorId]> {
-        let Barriers { scans, ticks } = &self.barriers;
+        let Barriers { scans, ticks, .. } = &self.barriers;
         scans.iter().map(|scan| scan.rare.as_slice()).chain(ticks.iter().map(|tick| tick.rare.as_slice()))
     }
 

@@ -94,7 +94,7 @@ pub struct Encoded {
     passed: FxHashMap<Head, FxHashSet<Id>>,
     /// Locations that come back with their logs.
     recovering: FxHashSet<LocationId>,
-    delivery: Delivery,
+    pub(crate) delivery: Delivery,
     siblings: siblings::Siblings,
     commits: commits::Commits,
     /// Classes whose readers are not rewritten.
@@ -103,7 +103,7 @@ pub struct Encoded {
     settled: PlacementIndex,
     /// The operators whose closures do not decide their result types.
     undecided: FxHashMap<Op, Closedness>,
-    transparency: Transparency,
+    pub(crate) transparency: Transparency,
     transparent: Known<Rc<Ty>, bool>,
     /// By stages and input type: whether they cannot panic.
     total: Known<(Vec<Op>, Rc<Ty>), bool>,

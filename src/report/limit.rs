@@ -16,6 +16,10 @@ use suki_rewrites::condition::Condition;
 use suki_rewrites::lineage::Unknown;
 use suki_rewrites::{Rejection, barrier, combiner};
 
+/// The changes after which a barrier needs no new closure.
+const BARRIER_IN_RUST: &str = "keep totals in a separate `fold` or `count`; bring all rare events in by one stream, and let all of \
+                               them emit their results inside sweeps, or all outside them";
+
 /// A reason why a plan does not gain from more machines.
 #[derive(Debug, Serialize)]
 pub struct Limit {
@@ -116,10 +120,7 @@ impl<'a> Writer<'a> {
                 "aggregate at the sender, with one aggregate for each stream, no filter inside the tick, and only numbers and \
                  unsigned sums in a plain tuple or struct"
             }
-            barrier::NAME => {
-                "keep totals in a separate `fold` or `count`; bring all rare events in by one stream, and let all of them emit their \
-                 results inside sweeps, or all outside them"
-            }
+            barrier::NAME => BARRIER_IN_RUST,
             _ => "compute the key in a `map` at the sender, and use that field as the key",
         };
         let place = operator.map_or(String::new(), |id| format!(" near {}", self.named(id)));
@@ -204,10 +205,9 @@ impl<'a> Writer<'a> {
 /// Returns a cause as a predicate of its operator, and a fix.
 fn in_words(cause: Cause) -> (&'static str, &'static str) {
     match cause {
-        Cause::Rejected(Rejection::NewClosure) => (
-            "needs a new closure to be partitioned, which a program in Rust cannot get",
-            "keep totals in a separate `fold` or `count`; let all rare variants emit their results inside sweeps, or all outside them",
-        ),
+        Cause::Rejected(Rejection::NewClosure) => {
+            ("needs a new closure to be partitioned, which a program in Rust cannot get", BARRIER_IN_RUST)
+        }
         Cause::Rejected(Rejection::NewPacking) => (
             "stays in one process: sending all results of one element together needs a new closure, which a program in Rust \
              cannot get",

@@ -1,13 +1,12 @@
 //! The operators that keep the bottleneck of a plan from using more machines.
 
-use crate::unreadable::{BOTTLENECK_LOAD_MIN, barrier_causes, combiner_causes, state_cause};
-use crate::{CheckedPlan, CostedProgram, Options};
+use crate::unreadable::{BOTTLENECK_LOAD_MIN, Reasons, combiner_causes, reasons, state_cause};
+use crate::{CheckedPlan, CostedProgram};
 use std::collections::BTreeSet;
 use suki_cost_model::{Bound, KeySpread, role_includes};
 use suki_ir::compare::twins;
 use suki_ir::{Fact, LocationId, OperatorId};
 use suki_optimizer::Objective;
-use suki_optimizer::alternatives::rejections;
 use suki_rewrites::Rejection;
 use suki_rewrites::lineage::Unknown;
 
@@ -54,8 +53,8 @@ pub fn scales(plan: &CheckedPlan) -> bool {
 
 /// Lists the obstacles at the bottleneck of a plan for throughput, the most fundamental first.
 ///
-/// The list is empty if only costs limit the plan, or if it [`scales`] to the end of its budget. This saturates the program
-/// again, but does not search.
+/// The list is empty if only costs limit the plan, or if it [`scales`] to the end of its budget. The first call saturates the
+/// program again, but does not search.
 pub fn obstacles(plan: &CheckedPlan) -> Vec<Obstacle> {
     if plan.goal().objective != Objective::Throughput
         || !plan.after().throughput_per_s.is_finite()
@@ -98,10 +97,9 @@ pub(crate) fn is_at_bottleneck(plan: &CheckedPlan, name: &str) -> bool {
 fn rejected(plan: &CheckedPlan, source: &CostedProgram<'_>) -> Vec<Obstacle> {
     let rates = rates_at_bottleneck(plan);
     let Some(busiest) = rates.iter().flatten().copied().reduce(f64::max) else { return Vec::new() };
-    let Options { profile, target, .. } = plan.options();
-    let found = rejections((plan.source(), profile, target), plan.goal(), &|id| source.rates.of(id).total);
+    let Reasons { rejections, barriers } = reasons(plan, source);
     let mut found: Vec<(OperatorId, Rejection, f64)> =
-        found.into_iter().flatten().filter_map(|(id, reason)| Some((id, reason, rates[id.index()]?))).collect();
+        rejections.iter().filter_map(|&(id, reason)| Some((id, reason, rates[id.index()]?))).collect();
     let is_busy = |rate: f64| rate >= busiest * BUSY_SHARE_MIN;
     // A rare stream that cannot leave its process holds the busy operators that compute it.
     let has_busy = found.iter().any(|(.., rate)| is_busy(*rate));
@@ -112,14 +110,14 @@ fn rejected(plan: &CheckedPlan, source: &CostedProgram<'_>) -> Vec<Obstacle> {
         let tick = source.streams[id.index()].group();
         seen.insert((*reason, tick, (tick.is_none() && !reason.is_about_channel()).then_some(*id)))
     });
-    let (combiners, barriers) = (combiner_causes(plan, source), barrier_causes(plan, source));
+    let combiners = combiner_causes(plan, source);
     let obstacle = |(id, reason, _): (OperatorId, Rejection, f64)| {
         let tick = |id: OperatorId| source.streams[id.index()].group();
         let is_related =
             |(other, _): &&(OperatorId, Unknown)| *other == id || tick(id).is_some() && tick(*other) == tick(id);
         let detail = match reason {
-            Rejection::State => state_cause(plan, source, &barriers, id).map(|detail| (id, detail)),
-            Rejection::Aggregate | Rejection::Tick => combiners.iter().chain(&barriers).find(is_related).cloned(),
+            Rejection::State => state_cause(plan, source, id).map(|detail| (id, detail)),
+            Rejection::Aggregate | Rejection::Tick => combiners.iter().chain(barriers).find(is_related).cloned(),
             _ => None,
         };
         let (operator, detail) = detail.unzip();

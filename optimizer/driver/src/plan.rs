@@ -1,5 +1,6 @@
 //! Plans with a checked certificate.
 
+use crate::unreadable::Reasons;
 use crate::{Options, PlanError, Request};
 use std::sync::OnceLock;
 use suki_cost_model::Estimate;
@@ -26,6 +27,7 @@ pub struct CheckedPlan {
     /// The streams of the source and of the plan, each with the number of warnings. Many analyses need them, and inference is slow.
     pub(crate) inferred: [OnceLock<(Vec<Stream>, usize)>; 2],
     other_budgets: OnceLock<[Option<Estimate>; 2]>,
+    pub(crate) reasons: OnceLock<Reasons>,
 }
 
 impl CheckedPlan {
@@ -36,7 +38,8 @@ impl CheckedPlan {
         outcome: Outcome,
         (checked, refused): (Checked, Vec<RefusedCandidate>),
     ) -> Self {
-        Self { request, goal, outcome, checked, refused, inferred: Default::default(), other_budgets: OnceLock::new() }
+        let (inferred, other_budgets, reasons) = Default::default();
+        Self { request, goal, outcome, checked, refused, inferred, other_budgets, reasons }
     }
 
     /// Returns the plan, which is a program with helpers.

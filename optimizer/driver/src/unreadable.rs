@@ -1,14 +1,16 @@
 //! The reasons why a plan does not partition an operator at its bottleneck:
 //! closures outside the checker's subset, and conditions of barriers and combiners.
 
-use crate::{CheckedPlan, CostedProgram};
+use crate::{CheckedPlan, CostedProgram, Options};
 use serde::Serialize;
 use suki_cost_model::role_includes;
 use suki_ir::compare::twins;
 use suki_ir::view::Picture;
 use suki_ir::{Op, OperatorId, Program, Shape};
+use suki_optimizer::alternatives::inspect;
+use suki_optimizer::saturate::Saturated;
 use suki_rewrites::lineage::{Memo, Unknown};
-use suki_rewrites::{barrier, combiner};
+use suki_rewrites::{Rejection, combiner};
 
 /// An expression or operator of the source that prevents partitioning.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -62,10 +64,24 @@ fn at_bottleneck(
     whole.map(|(id, unknown)| located(plan.source(), &picture, id, unknown)).collect()
 }
 
-/// Lists the conditions that prevent a barrier, for the operators that the plan leaves whole at a bottleneck.
-pub(crate) fn barrier_causes(plan: &CheckedPlan, source: &CostedProgram<'_>) -> Vec<(OperatorId, Unknown)> {
-    let (is_harmless, rate) = (harmless(plan), |id| source.rates.of(id).total);
-    barrier::obstacles_among(plan.source(), &source.streams, &rate, &|id| !is_harmless[id.index()])
+/// The reasons that the rules record while a program is saturated.
+#[derive(Default)]
+pub(crate) struct Reasons {
+    pub rejections: Vec<(OperatorId, Rejection)>,
+    /// The conditions that prevent a barrier, for the operators that the plan leaves whole at a bottleneck.
+    pub barriers: Vec<(OperatorId, Unknown)>,
+}
+
+/// Returns the reasons for a plan. The first call saturates its source again.
+pub(crate) fn reasons<'a>(plan: &'a CheckedPlan, source: &CostedProgram<'_>) -> &'a Reasons {
+    plan.reasons.get_or_init(|| {
+        let (Options { profile, target, .. }, is_harmless) = (plan.options(), harmless(plan));
+        let look = |Saturated { encoded, space, .. }: &Saturated| Reasons {
+            rejections: encoded.rejections(space),
+            barriers: encoded.barrier_obstacles(&|id| source.rates.of(id).total, &|id| !is_harmless[id.index()]),
+        };
+        inspect((plan.source(), profile, target), plan.goal(), look).ok().flatten().unwrap_or_default()
+    })
 }
 
 pub(crate) fn combiner_causes(plan: &CheckedPlan, source: &CostedProgram<'_>) -> Vec<(OperatorId, Unknown)> {
@@ -83,23 +99,18 @@ fn table_cause(plan: &CheckedPlan, source: &CostedProgram<'_>, id: OperatorId) -
 }
 
 /// Returns why the state of a `scan` is not divided. Without a `union`, nothing shows that some of its events are rare, so the
-/// conditions of `barriers` then come second.
-pub(crate) fn state_cause(
-    plan: &CheckedPlan,
-    source: &CostedProgram<'_>,
-    barriers: &[(OperatorId, Unknown)],
-    scan: OperatorId,
-) -> Option<Unknown> {
+/// conditions of barriers then come second.
+pub(crate) fn state_cause(plan: &CheckedPlan, source: &CostedProgram<'_>, scan: OperatorId) -> Option<Unknown> {
     let input = |id: OperatorId| plan.source().operator(id).inputs.first().copied();
     let has_union = input(scan).and_then(input).is_some_and(|id| plan.source().operator(id).op == Op::Union);
-    let barrier = barriers.iter().find(|(id, _)| *id == scan).map(|(_, cause)| cause.clone());
+    let barrier = reasons(plan, source).barriers.iter().find(|(id, _)| *id == scan).map(|(_, cause)| cause.clone());
     barrier.clone().filter(|_| has_union).or_else(|| table_cause(plan, source, scan)).or(barrier)
 }
 
 /// Lists the condition that prevents a barrier for each `scan` or tick that the plan leaves whole, and whose state might be shared.
 pub fn barrier_obstacles(plan: &CheckedPlan) -> Vec<Unreadable> {
     let source = CostedProgram::source(plan);
-    at_bottleneck(plan, &source, barrier_causes(plan, &source))
+    at_bottleneck(plan, &source, reasons(plan, &source).barriers.clone())
 }
 
 /// Lists the reason for each aggregate of a busy stream that the plan neither partitions nor combines.
@@ -114,13 +125,14 @@ pub fn combiner_obstacles(plan: &CheckedPlan) -> Vec<Unreadable> {
 /// barrier would allow.
 pub fn unreadable(plan: &CheckedPlan) -> Vec<Unreadable> {
     let (source, is_harmless) = (CostedProgram::source(plan), harmless(plan));
-    let (program, picture, barriers) = (plan.source(), source.picture(), barrier_causes(plan, &source));
+    let (program, picture) = (plan.source(), source.picture());
     let found = program.operator_ids().filter_map(|id| {
         let operator = program.operator(id);
         let input = &source.streams[operator.inputs.first()?.index()];
         let unknown = match &operator.op {
-            Op::Scan { .. } if !is_harmless[id.index()] => table_cause(plan, &source, id)
-                .filter(|cause| state_cause(plan, &source, &barriers, id).as_ref() == Some(cause)),
+            Op::Scan { .. } if !is_harmless[id.index()] => {
+                table_cause(plan, &source, id).filter(|cause| state_cause(plan, &source, id).as_ref() == Some(cause))
+            }
             // Programs in Rust route by no closure.
             Op::KeyBy(key) if !plan.goal().keeps_closures => Memo::of(program).why_not_routed(key, &input.element),
             _ => None,

@@ -1,7 +1,7 @@
 //! The machine budget that a price limit allows where prices differ between regions.
 
 use super::candidate::AsWritten;
-use super::{Choice, Failure};
+use super::{Choice, Failure, Purpose};
 use suki_ir::LocationId;
 
 impl Choice<'_> {
@@ -14,7 +14,8 @@ impl Choice<'_> {
         fusions: &[Vec<Vec<LocationId>>],
         source: &AsWritten<'_>,
     ) -> Result<(), Failure> {
-        let Some(limit) = self.goal.price_per_hour_max.filter(|_| self.target.regions.is_some()) else { return Ok(()) };
+        let applies = self.target.regions.is_some() && !matches!(self.purpose, Purpose::Inspect(_));
+        let Some(limit) = self.goal.price_per_hour_max.filter(|_| applies) else { return Ok(()) };
         let (mut low, mut high) = (0, self.machines_max);
         let (mut too_expensive, mut has_plan) = (None, false);
         while low < high {

@@ -27,10 +27,28 @@ fn assert_gains(text: &str, gain_min: f64) {
     }
 }
 
+#[test]
+#[allow(deprecated)]
+fn the_deprecated_functions_find_barriers_and_obstacles() {
+    use suki_rewrites::barrier::{find, obstacles};
+    let (program, streams) = read(&reading("", "changes.batch(t).persist().count()"));
+    let rate = |id| if program.operator(id).name.as_deref() == Some("changes") { 0.0 } else { 1.0 };
+    let mut encoded = suki_rewrites::encode(&program, &streams);
+    encoded.use_barriers(&find(&program, &streams, &rate));
+    assert_eq!(encoded.rare_events().count(), 1);
+    assert_eq!(obstacles(&program, &streams, &rate), []);
+
+    assert!(find(&program, &streams, &|_| 1.0).is_empty());
+    let [(_, cause)] = &obstacles(&program, &streams, &|_| 1.0)[..] else { panic!("expected one obstacle") };
+    assert!(cause.fix.contains("#[rate]"), "{cause:?}");
+}
+
 fn is_offered(text: &str) -> bool {
     let (program, streams) = read(text);
     let is_rare = |id| matches!(program.operator(id).name.as_deref(), Some("limits" | "changes"));
-    !suki_rewrites::barrier::find(&program, &streams, &|id| if is_rare(id) { 0.0 } else { 1.0 }).is_empty()
+    let mut encoded = suki_rewrites::encode(&program, &streams);
+    encoded.add_barriers(&|id| if is_rare(id) { 0.0 } else { 1.0 });
+    encoded.rare_events().count() > 0
 }
 
 #[test]

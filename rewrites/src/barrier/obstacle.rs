@@ -1,7 +1,8 @@
 //! The conditions that prevent a barrier, for explanations.
 
 use super::Finder;
-use suki_ir::{Op, OperatorId, Program, Stream, TickId};
+use crate::encode::Encoded;
+use suki_ir::{Op, OperatorId, Shape};
 use suki_subset::Unknown;
 
 /// A condition of barriers that a `scan` or tick does not meet.
@@ -79,63 +80,48 @@ impl Obstacle {
     }
 }
 
-/// Returns whether a `scan` has a barrier as soon as nothing observes the order of its results.
-pub(crate) fn needs_only_bag(
-    program: &Program,
-    streams: &[Stream],
-    rate: &dyn Fn(OperatorId) -> f64,
-    scan: OperatorId,
-) -> bool {
-    Finder::new(program, streams, rate).scan_as_bag(scan).is_ok()
-}
+impl Encoded {
+    /// Returns whether a `scan` has a barrier as soon as nothing observes the order of its results.
+    pub(crate) fn needs_only_bag(&self, scan: OperatorId) -> bool {
+        self.barriers.obstacles.contains(&(scan, Obstacle::OrderObserved))
+    }
 
-/// Lists the scans and ticks with a state that partitions might share, each with the operator and the condition that prevent a
-/// barrier. `rate` is as for [`find`](super::find).
-pub fn obstacles(
-    program: &Program,
-    streams: &[Stream],
-    rate: &dyn Fn(OperatorId) -> f64,
-) -> Vec<(OperatorId, Unknown)> {
-    obstacles_among(program, streams, rate, &|_| true)
-}
-
-/// Lists the [`obstacles`] of the operators that are `wanted`, without analyzing the closures of other scans.
-pub fn obstacles_among(
-    program: &Program,
-    streams: &[Stream],
-    rate: &dyn Fn(OperatorId) -> f64,
-    wanted: &dyn Fn(OperatorId) -> bool,
-) -> Vec<(OperatorId, Unknown)> {
-    let finder = Finder::new(program, streams, rate);
-    let lineage = finder.lineage();
-    let described = |id: OperatorId, obstacle: Obstacle| {
-        let id = if let Obstacle::Operator(at) = obstacle { at } else { id };
-        let (reason, fix) = obstacle.words()?;
-        Some((id, Unknown { expression: finder.op(id).name().into(), reason, fix }))
-    };
-    let of_scan = |id: OperatorId| {
-        let Op::Scan { init, step } = finder.op(id) else { return None };
-        let input = &streams[finder.inputs(id)[0].index()];
-        let obstacle = finder.scan(id).err().filter(|_| input.shape == suki_ir::Shape::Collection)?;
-        let in_step = || {
-            let reader = lineage.subset().over(&input.element);
-            Some((id, reader.why_not_shared_by(init.text(), step.text(), &finder.frequent_forms(id))?))
+    /// Lists the scans and ticks with a state that partitions might share, each with the operator and the condition that prevent a
+    /// barrier. `rate` is the one that [`Self::add_barriers`] got.
+    ///
+    /// Finding the expression behind a condition is slow, so only the operators that are `wanted` are listed.
+    pub fn barrier_obstacles(
+        &self,
+        rate: &dyn Fn(OperatorId) -> f64,
+        wanted: &dyn Fn(OperatorId) -> bool,
+    ) -> Vec<(OperatorId, Unknown)> {
+        let finder = Finder::new(self, rate);
+        let described = |&(id, obstacle): &(OperatorId, Obstacle)| {
+            let id = if let Obstacle::Operator(at) = obstacle { at } else { id };
+            Some((id, wanted(id).then(|| finder.describe(id, obstacle))??))
         };
-        match lineage.shared_keys(init, step, &input.element) {
-            Some(_) if matches!(obstacle, Obstacle::Reversed | Obstacle::MixedOperand) => {
-                in_step().or_else(|| described(id, obstacle))
-            }
-            Some(_) => described(id, obstacle),
+        self.barriers.obstacles.iter().filter_map(described).collect()
+    }
+}
+
+impl Finder<'_> {
+    /// Describes the obstacle at an operator. For a `scan`, an expression of its step may be the more precise cause.
+    fn describe(&self, id: OperatorId, obstacle: Obstacle) -> Option<Unknown> {
+        let plain =
+            obstacle.words().map(|(reason, fix)| Unknown { expression: self.op(id).name().into(), reason, fix });
+        let (Op::Scan { init, step }, false) = (self.op(id), matches!(obstacle, Obstacle::Operator(_))) else {
+            return plain;
+        };
+        let input = Some(&self.streams[self.inputs(id)[0].index()]).filter(|input| input.shape == Shape::Collection)?;
+        let in_step = || {
+            let reader = self.lineage.subset().over(&input.element);
+            reader.why_not_shared_by(init.text(), step.text(), &self.frequent_forms(id))
+        };
+        match self.lineage.shared_keys(init, step, &input.element) {
+            Some(_) if matches!(obstacle, Obstacle::Reversed | Obstacle::MixedOperand) => in_step().or(plain),
+            Some(_) => plain,
             None if obstacle == Obstacle::NoUnion => None,
             None => in_step(),
         }
-    };
-    let of_tick = |tick: TickId| described(finder.value_reader(tick)?, finder.tick(tick).err()?);
-    let ticks = (0..program.ticks.len()).map(TickId::new).filter_map(of_tick);
-    program
-        .operator_ids()
-        .filter(|id| wanted(*id))
-        .filter_map(of_scan)
-        .chain(ticks.filter(|(id, _)| wanted(*id)))
-        .collect()
+    }
 }

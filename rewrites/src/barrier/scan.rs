@@ -1,14 +1,12 @@
 //! Barriers for a `scan` that reads a union of frequent and rare events, in their order of arrival.
 
-use super::sequencer::can_name;
 use super::{Finder, Obstacle, require};
-use crate::encode::{Encoded, Observed, encode, reached};
+use crate::encode::{Encoded, Observed, reached};
 use crate::limits::{ACCUMULATING_SHARE_MIN, FEW_KEYS_MAX, GATHERING_SHARE};
 use crate::lineage::{Entries, Memo};
 use crate::rule::{Demand, Need};
-use crate::{Distribution, Rejection, unsupported};
+use crate::{Distribution, Rejection};
 use std::rc::Rc;
-use suki_ir::check::{Transparency, Vocabulary};
 use suki_ir::{Closure, Fact, Kind, Op, OperatorId, Order, Program, Shape, Span, Stream};
 use suki_subset::{Accumulator, Gathering, Passed, Sharing, Value};
 
@@ -82,12 +80,6 @@ fn forms<'a>(operands: impl IntoIterator<Item = &'a Operand>) -> Vec<Value> {
 impl Finder<'_> {
     /// Lists the barriers of a `scan`, the cheapest first.
     pub(super) fn scan(&self, scan: OperatorId) -> Result<Vec<SharedScan>, Obstacle> {
-        let shared = self.scan_as_bag(scan)?;
-        require(self.is_read_as_bag(scan), Obstacle::OrderObserved).map(|()| shared)
-    }
-
-    /// Lists the barriers that a `scan` would have if nothing observed the order of its results.
-    pub(super) fn scan_as_bag(&self, scan: OperatorId) -> Result<Vec<SharedScan>, Obstacle> {
         let (Op::Scan { init, step }, stream) = (self.op(scan), &self.streams[scan.index()]) else {
             return Err(Obstacle::NothingShared);
         };
@@ -102,7 +94,7 @@ impl Finder<'_> {
         require(!self.may_restart_apart(stream.at), Obstacle::Restarts)?;
         // Nothing is rarer than an idle stream, and the analysis of a large step is slow.
         require((self.rate)(union) > 0.0, Obstacle::NotRare)?;
-        let (lineage, element) = (self.lineage(), &self.streams[order.index()].element);
+        let (lineage, element) = (self.lineage, &self.streams[order.index()].element);
         let needs_barrier = lineage.shared_keys(init, step, element).is_some();
         require(needs_barrier || may_copy_tables(self.program, self.streams, scan, lineage), Obstacle::NothingShared)?;
         let operands = lineage.subset().operands(self.program, self.streams, union);
@@ -124,7 +116,9 @@ impl Finder<'_> {
         };
         let mut found: Vec<SharedScan> = found.into_iter().flatten().collect();
         found.sort_by(|one, other| cost(one).total_cmp(&cost(other)));
-        require(!found.is_empty(), first_obstacle.unwrap_or(Obstacle::NothingShared)).map(|()| found)
+        require(!found.is_empty(), first_obstacle.unwrap_or(Obstacle::NothingShared))?;
+        // This comes last, so that the obstacle means that only the order prevents a barrier.
+        require(self.is_read_as_bag(scan), Obstacle::OrderObserved).map(|()| found)
     }
 
     /// Returns the barrier whose frequent operands are those that are keyed in `proposed`.
@@ -139,7 +133,7 @@ impl Finder<'_> {
         let events = [&frequent, &rare].map(|all| forms(all.iter().copied()));
         let [frequent, rare] = [frequent, rare].map(|all| Vec::from_iter(all.iter().map(|(id, _)| *id)));
         let (sharing, keys) =
-            division((self.program, self.streams, self.lineage()), scan, &events).ok_or(Obstacle::MixedOperand)?;
+            division((self.program, self.streams, self.lineage), scan, &events).ok_or(Obstacle::MixedOperand)?;
         let results = self.results([scan, order], &sharing, &events[1])?;
         require(!rare.is_empty(), Obstacle::NothingShared)?;
         require(self.total_rate(&rare) <= self.total_rate(&frequent), Obstacle::Reversed)?;
@@ -154,11 +148,10 @@ impl Finder<'_> {
         sharing: &Sharing<'_>,
         rare: &[Value],
     ) -> Result<Results, Obstacle> {
-        let (subset, element) = (self.lineage().subset(), |id: OperatorId| &self.streams[id.index()].element);
+        let (subset, element) = (self.lineage.subset(), |id: OperatorId| &self.streams[id.index()].element);
         if let Some(gathering) = sharing.gathering(rare) {
-            let vocabulary = Vocabulary::of(self.program);
-            let is_transparent = Transparency::of(self.program, &vocabulary).check_channel(element(scan)).is_ok();
-            require(is_transparent && can_name(&vocabulary, subset, element(scan)), Obstacle::OpaqueResults)?;
+            let is_transparent = self.encoded.transparency.check_channel(element(scan)).is_ok();
+            require(is_transparent && self.encoded.can_name(element(scan)), Obstacle::OpaqueResults)?;
             return require(subset.can_gather(), Obstacle::TakenName).map(|()| Results::Gathered(gathering));
         }
         let (emits, reader) = (sharing.emits(rare).unwrap_or_default(), subset.over(element(order)));
@@ -177,8 +170,7 @@ impl Finder<'_> {
     /// Returns the forms of the events in the busiest operand of the `union` that a scan reads, if it reads one.
     pub(super) fn frequent_forms(&self, scan: OperatorId) -> Vec<Value> {
         let union = self.inputs(self.inputs(scan)[0]).first().filter(|id| *self.op(**id) == Op::Union);
-        let operands =
-            union.into_iter().flat_map(|id| self.lineage().subset().operands(self.program, self.streams, *id));
+        let operands = union.into_iter().flat_map(|id| self.lineage.subset().operands(self.program, self.streams, *id));
         operands.max_by(|one, other| (self.rate)(one.0).total_cmp(&(self.rate)(other.0))).unzip().1.unwrap_or_default()
     }
 
@@ -193,15 +185,11 @@ impl Finder<'_> {
 
     /// Returns whether the order of a stream is discarded before anything can observe it.
     fn is_read_as_bag(&self, id: OperatorId) -> bool {
-        unsupported(self.program, self.streams).is_none() && {
-            let encoded = self.encoded.get_or_init(|| encode(self.program, self.streams));
-            let is_ordered = |id: OperatorId| self.streams[id.index()].order != Order::None;
-            // The checker also counts readers that no output needs.
-            let readers =
-                reached([id], |id| if is_ordered(id) { self.readers[id.index()].clone() } else { Vec::new() });
-            readers.into_iter().all(|id| encoded.is_needed(id))
-                && encoded.class(id).is_some_and(|class| *encoded.observed(class) == Observed::None)
-        }
+        let is_ordered = |id: OperatorId| self.streams[id.index()].order != Order::None;
+        // The checker also counts readers that no output needs.
+        let readers = reached([id], |id| if is_ordered(id) { self.readers[id.index()].clone() } else { Vec::new() });
+        readers.into_iter().all(|id| self.encoded.is_needed(id))
+            && self.encoded.class(id).is_some_and(|class| *self.encoded.observed(class) == Observed::None)
     }
 }
 

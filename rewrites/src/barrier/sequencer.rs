@@ -7,7 +7,7 @@ use crate::encode::Encoded;
 use std::collections::BTreeSet;
 use suki_ir::check::{Closedness, Vocabulary};
 use suki_ir::{OperatorId, Program, Shape, Stream, Ty};
-use suki_subset::{Subset, Value};
+use suki_subset::Value;
 
 /// The start of the name of a sequencer's tick.
 pub(crate) const SEQUENCER_PREFIX: &str = "sequencer_";
@@ -18,8 +18,11 @@ pub fn is_sequencer(plan: &Program, stream: &Stream) -> bool {
 }
 
 impl Encoded {
-    /// Returns whether a plan may add the closures that pack and unpack the streams `rare`.
+    /// Returns whether a plan may add the closures that pack and unpack the streams `rare`. A single stream needs none.
     pub(super) fn can_sequence(&self, rare: &[OperatorId]) -> bool {
+        if rare.len() < 2 {
+            return true;
+        }
         let subset = self.graph.analysis.lineage.subset();
         let classes: BTreeSet<_> = rare.iter().filter_map(|id| self.classes[id.index()]).collect();
         let mut streams = rare.iter().map(|id| &self.streams()[id.index()]);
@@ -32,19 +35,18 @@ impl Encoded {
             && streams.all(|stream| stream.shape == Shape::Collection && self.can_name(&stream.element))
     }
 
-    /// Returns whether new code can name a type.
+    /// Returns whether new code can name a type. Inference keeps only the last segment of a path.
     pub(crate) fn can_name(&self, ty: &Ty) -> bool {
-        can_name(&self.vocabulary, self.graph.analysis.lineage.subset(), ty)
-    }
-}
-
-/// Returns whether new code can name a type. Inference keeps only the last segment of a path.
-pub(super) fn can_name(vocabulary: &Vocabulary, subset: &Subset, ty: &Ty) -> bool {
-    let is_own = |name: &String| vocabulary.structs.contains_key(name) || vocabulary.enums.contains_key(name);
-    let all = |items: &[Ty]| items.iter().all(|item| can_name(vocabulary, subset, item));
-    match ty {
-        Ty::Tuple(items) => all(items),
-        Ty::Path(name, items) if is_own(name) || ["f32", "f64", "Option", "Vec"].contains(&name.as_str()) => all(items),
-        _ => subset.over(ty).hashable(&Value::Element).is_ok(),
+        let Vocabulary { structs, enums, .. } = &self.vocabulary;
+        let is_known = |name: &String| {
+            structs.contains_key(name)
+                || enums.contains_key(name)
+                || ["f32", "f64", "Option", "Vec"].contains(&name.as_str())
+        };
+        match ty {
+            Ty::Tuple(items) => items.iter().all(|item| self.can_name(item)),
+            Ty::Path(name, items) if is_known(name) => items.iter().all(|item| self.can_name(item)),
+            _ => self.graph.analysis.lineage.subset().over(ty).hashable(&Value::Element).is_ok(),
+        }
     }
 }

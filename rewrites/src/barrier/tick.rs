@@ -8,7 +8,6 @@ use crate::ticks::split_by_key::way;
 use crate::{Distribution, Key};
 use egg::Id;
 use std::collections::{BTreeMap, BTreeSet};
-use suki_ir::delivery::Delivery;
 use suki_ir::{Kind, Op, OperatorId, Order, Program, Shape, TickId, Ty};
 
 /// The role of a stream in such a tick.
@@ -52,18 +51,24 @@ pub(crate) struct SharedTick {
     pub has_keys: bool,
 }
 
+/// Returns whether an operator reads a value beside a stream.
+fn reads_value(op: &Op) -> bool {
+    matches!(op, Op::CrossSingleton | Op::FilterIfSome | Op::FilterIfNone)
+}
+
 impl Finder<'_> {
-    /// Returns the first operator of a tick that reads a value beside a stream.
-    pub(super) fn value_reader(&self, tick: TickId) -> Option<OperatorId> {
-        self.program.operator_ids().find(|id| {
-            self.streams[id.index()].group() == Some(tick)
-                && matches!(self.op(*id), Op::CrossSingleton | Op::FilterIfSome | Op::FilterIfNone)
+    /// Lists the ticks that read a value beside a stream, each with the first operator that does.
+    pub(super) fn value_readers(&self) -> impl Iterator<Item = (TickId, OperatorId)> {
+        (0..self.program.ticks.len()).map(TickId::new).filter_map(|tick| {
+            let is_reader =
+                |id: &OperatorId| self.streams[id.index()].group() == Some(tick) && reads_value(self.op(*id));
+            Some((tick, self.program.operator_ids().find(is_reader)?))
         })
     }
 
+    /// Returns the barrier of a tick that reads a value.
     pub(super) fn tick(&self, tick: TickId) -> Result<SharedTick, Obstacle> {
         let is_inside = |id: &OperatorId| self.streams[id.index()].group() == Some(tick);
-        self.value_reader(tick).ok_or(Obstacle::NothingShared)?;
         require(!self.may_restart_apart(self.program.tick(tick).at), Obstacle::Restarts)?;
         let waits = |op: &Op| !matches!(op, Op::Batch(_) | Op::DeferTick { .. }) && op.kind() != Kind::Hop;
         let mut group = suki_ir::dataflow::inputs_first(self.program, waits);
@@ -84,19 +89,17 @@ impl Finder<'_> {
         // One sender's elements must enter the tick in order, by whichever path.
         let is_apart =
             |end: &OperatorId| found.flows.contains_key(end) && (!found.has_keys || found.sources.contains(end));
-        let delivery = self.delivery();
-        let is_reordered = delivery.bundles.iter().flat_map(|bundle| &bundle.ends).any(is_apart);
+        let is_reordered = self.encoded.delivery.bundles.iter().flat_map(|bundle| &bundle.ends).any(is_apart);
         let is_sequence = |batch: OperatorId| self.streams[batch.index()].order != Order::None;
         let is_reordered = is_reordered || found.requests(self.program).into_iter().any(is_sequence);
-        require(!is_reordered && !self.raises_in_order(&found, delivery), Obstacle::OrderedInput).map(|()| found)
+        require(!is_reordered && !self.raises_in_order(&found), Obstacle::OrderedInput).map(|()| found)
     }
 
     /// Lists the entries of a tick from which the values derive that its operators read.
     fn value_entries(&self, group: &[OperatorId]) -> Vec<OperatorId> {
-        let reads_value =
-            |id: &&OperatorId| matches!(self.op(**id), Op::CrossSingleton | Op::FilterIfSome | Op::FilterIfNone);
+        let readers = group.iter().filter(|id| reads_value(self.op(**id)));
         let is_entry = |id: OperatorId| matches!(self.op(id), Op::Batch(_) | Op::Snapshot(_));
-        let before = reached(group.iter().filter(reads_value).map(|id| self.inputs(*id)[1]), |id| {
+        let before = reached(readers.map(|id| self.inputs(*id)[1]), |id| {
             if is_entry(id) || self.acts_as_constant(id) { Vec::new() } else { self.inputs(id).to_vec() }
         });
         group.iter().copied().filter(|id| is_entry(*id) && before.contains(id)).collect()
@@ -106,7 +109,7 @@ impl Finder<'_> {
     /// constant maps read.
     fn acts_as_constant(&self, id: OperatorId) -> bool {
         let stream = &self.streams[id.index()];
-        let is_constant = |reader: &OperatorId| matches!(self.op(*reader), Op::Map(f) if self.lineage().subset().over(&stream.element).is_constant(f.text()));
+        let is_constant = |reader: &OperatorId| matches!(self.op(*reader), Op::Map(f) if self.lineage.subset().over(&stream.element).is_constant(f.text()));
         self.op(id).is_constant_fold()
             || self.op(id).kind() == Kind::Aggregate
                 && stream.shape == Shape::Singleton
@@ -115,21 +118,15 @@ impl Finder<'_> {
 
     /// Returns whether requests that have an order, in total or for each sender, contribute to the shared maximum. A later one could
     /// then read a maximum that lacks an earlier one.
-    fn raises_in_order(&self, tick: &SharedTick, delivery: &Delivery) -> bool {
-        let (mut seen, mut open) = (BTreeSet::new(), Vec::from_iter(tick.rare.is_empty().then_some(tick.sources[0])));
-        while let Some(id) = open.pop() {
-            if seen.insert(id) {
-                open.extend(
-                    self.inputs(id)
-                        .iter()
-                        .filter(|input| tick.flows.contains_key(input) && !matches!(self.op(id), Op::Batch(_))),
-                );
-            }
-        }
-        let requests =
-            seen.into_iter().filter(|id| matches!(self.op(*id), Op::Batch(_)) && tick.flows[id] == Flow::Fresh);
-        let is_ordered =
-            |id: OperatorId| self.streams[id.index()].order != Order::None || delivery.by_sender[id.index()];
+    fn raises_in_order(&self, tick: &SharedTick) -> bool {
+        let is_batch = |id: OperatorId| matches!(self.op(id), Op::Batch(_));
+        let before = reached(tick.rare.is_empty().then_some(tick.sources[0]), |id| {
+            self.inputs(id).iter().copied().filter(|input| tick.flows.contains_key(input) && !is_batch(id)).collect()
+        });
+        let requests = before.into_iter().filter(|id| is_batch(*id) && tick.flows[id] == Flow::Fresh);
+        let is_ordered = |id: OperatorId| {
+            self.streams[id.index()].order != Order::None || self.encoded.delivery.by_sender[id.index()]
+        };
         requests.map(|id| self.inputs(id)[0]).any(is_ordered)
     }
 
@@ -231,15 +228,13 @@ impl Finder<'_> {
     /// Returns whether an operator handles each element of its partitioned inputs by itself.
     fn is_per_element(&self, id: OperatorId) -> bool {
         let op = self.op(id);
-        op.kind() == Kind::Stateless
-            || matches!(op, Op::Batch(_) | Op::AllTicks | Op::CrossSingleton | Op::FilterIfSome | Op::FilterIfNone)
+        op.kind() == Kind::Stateless || matches!(op, Op::Batch(_) | Op::AllTicks) || reads_value(op)
     }
 
     /// Returns the flow of an operator whose inputs within the tick have the flows `inputs`.
     fn flow(&self, id: OperatorId, inputs: &[Flow]) -> Option<Flow> {
         let (op, shape) = (self.op(id), self.streams[id.index()].shape);
         let is_stage = matches!(op, Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::FlatMap(_) | Op::Unordered);
-        let reads_value = matches!(op, Op::CrossSingleton | Op::FilterIfSome | Op::FilterIfNone);
         match inputs {
             [Flow::Events] if is_stage || matches!(op, Op::AllTicks | Op::AllTicksAtomic | Op::EndAtomic) => {
                 Some(Flow::Events)
@@ -253,9 +248,9 @@ impl Finder<'_> {
             [Flow::Value] if matches!(op, Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::Snapshot(_)) => {
                 Some(Flow::Value)
             }
-            [Flow::Value, Flow::Value] if reads_value || *op == Op::UnwrapOr => Some(Flow::Value),
+            [Flow::Value, Flow::Value] if reads_value(op) || *op == Op::UnwrapOr => Some(Flow::Value),
             [Flow::Fresh | Flow::Events] if shape == Shape::Singleton && self.acts_as_constant(id) => Some(Flow::Value),
-            [Flow::Fresh, Flow::Value] if reads_value => Some(Flow::Fresh),
+            [Flow::Fresh, Flow::Value] if reads_value(op) => Some(Flow::Fresh),
             _ if inputs.iter().any(|flow| flow.is_shared()) || !matches!(shape, Shape::Collection | Shape::Keyed) => {
                 None
             }

@@ -1,6 +1,6 @@
 //! The streams of lazy locations: those that rewrites must preserve, and those that cost a log entry or a sync.
 
-use super::Encoded;
+use super::{Encoded, reached};
 use egg::Id;
 use rustc_hash::FxHashSet;
 use suki_ir::durability::Durability;
@@ -64,20 +64,13 @@ impl Encoded {
             }
         }
         let is_union = |id: OperatorId| program.operator(id).op == Op::Union;
-        let mut seen = FxHashSet::default();
-        while let Some(id) = upstream.pop() {
-            if seen.insert(id) && is_union(id) && !is_marked(program, streams, id) {
-                upstream.extend(&program.operator(id).inputs);
-            }
-            downstream.push(id);
-        }
+        downstream.extend(reached(upstream, |id| match is_union(id) && !is_marked(program, streams, id) {
+            true => program.operator(id).inputs.clone(),
+            false => Vec::new(),
+        }));
         let consumers = if downstream.is_empty() { Vec::new() } else { program.consumers() };
-        let mut borders = FxHashSet::default();
-        while let Some(id) = downstream.pop() {
-            if borders.insert(id) {
-                downstream.extend(consumers[id.index()].iter().filter(|reader| is_union(**reader)));
-            }
-        }
-        borders.into_iter().collect()
+        let unions =
+            |id: OperatorId| consumers[id.index()].iter().copied().filter(|reader| is_union(*reader)).collect();
+        reached(downstream, unions).into_iter().collect()
     }
 }

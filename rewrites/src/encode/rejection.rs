@@ -9,7 +9,7 @@ use crate::condition::Condition;
 use crate::placement::{admissible, operators};
 use crate::rule::{Apply, Demand, Means, Need, Rule, rules};
 use crate::space::{Site, Space};
-use crate::{Distribution, Logical, Sorts, barrier};
+use crate::{Distribution, Logical, Sorts};
 use egg::Id;
 use rustc_hash::FxHashSet;
 use suki_ir::{Kind, Op, OperatorId, Order, Shape};
@@ -84,9 +84,8 @@ impl Encoded {
 
     /// Lists the operators of the source that the rules have restricted, each with its foremost reason.
     ///
-    /// `space` is the result of saturating this program, and `rate` is as for [`barrier::find`]. The operators of epochs and loops
-    /// have their own rules, and are left out.
-    pub fn rejections(&self, space: &Space, rate: &dyn Fn(OperatorId) -> f64) -> Vec<(OperatorId, Rejection)> {
+    /// `space` is the result of saturating this program. The operators of epochs and loops have their own rules, and are left out.
+    pub fn rejections(&self, space: &Space) -> Vec<(OperatorId, Rejection)> {
         let (program, readers) = (self.program(), self.needed_readers());
         let outside = || program.operator_ids().filter(|id| !self.is_inside[id.index()] && self.is_needed(*id));
         outside().flat_map(|id| self.classes_of(id)).for_each(|stream| self.probe(stream));
@@ -111,7 +110,7 @@ impl Encoded {
             let applies = |reason: &Rejection| match reason {
                 // A barrier can share this state. Its rare events or its results have the real reason.
                 Rejection::State if self.classes_of(id).any(|stream| self.shared_scan(stream).is_some()) => false,
-                Rejection::State => order.is_none() || !barrier::needs_only_bag(program, self.streams(), rate, id),
+                Rejection::State => order.is_none() || !self.needs_only_bag(id),
                 // Outside ticks, the events of a timer only pass on to some state, which has its own reason.
                 Rejection::Timer => self.streams()[id.index()].group().is_some() || is_keyed_state(id),
                 Rejection::FewKeys => is_keyed_state(id),

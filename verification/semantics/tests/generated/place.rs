@@ -9,7 +9,7 @@ use suki_rewrites::combiner::{Combiner, Combiners, PartialRates, Scope};
 use suki_rewrites::condition::Conditions;
 use suki_rewrites::decode::{Layout, decode};
 use suki_rewrites::space::{Selection, Space};
-use suki_rewrites::{Role, barrier, encode};
+use suki_rewrites::{Role, encode};
 
 /// A program's plans.
 pub struct Plans<'p> {
@@ -33,7 +33,7 @@ impl<'p> Plans<'p> {
             |id| if is_rare(id) || source.operator(id).inputs.iter().copied().any(is_rare) { 0.001 } else { 1.0 };
         let mut encoded = encode(source, &streams);
         if source.operator_ids().any(is_rare) {
-            encoded.use_barriers(&barrier::find(source, &streams, &rate));
+            encoded.add_barriers(&rate);
         }
         Plans { source, saturated: saturate(encoded) }
     }
