@@ -30,6 +30,7 @@ use candidate::{AsWritten, Candidate};
 use egg::Id;
 use given::{machines_max, well_formed};
 use refused::Forbidden;
+use std::cell::OnceCell;
 use suki_cost_model::{Estimate, Flush, Profile, Rates, Target, estimate_by, piggyback, rates_by};
 use suki_ir::{Affinity, AffinityKind, Diagnostic, Fact, LocationId, OperatorId, Program, Span};
 use suki_rewrites::combiner::{Combiners, RATE_MIN, Scope};
@@ -193,6 +194,8 @@ fn optimize_with(
     let mut fusions = fusions(program, goal, conditions)?;
     let rates = inference.read(program, |items, _| rates_by(program, &streams, items, profile));
     let fusable = fusions::without_declared_keys(program, &fusions);
+    // Advice encodes the program again for each lifted condition, and the analysis of a large `scan` is slow.
+    let barriers = OnceCell::new();
     let encoded = |conditions| {
         // The merges that compiled programs can use are also those that overflow only where the source does.
         let keeps_closures = goal.keeps_closures || goal.checks_overflow;
@@ -204,7 +207,9 @@ fn optimize_with(
         (encoded.keeps_closures, encoded.has_gateway) = (goal.keeps_closures, target.has_gateway());
         encoded.checks_overflow = goal.checks_overflow;
         encoded.fusable.clone_from(&fusable);
-        encoded.add_barriers(&|id| rates.of(id).total);
+        let rate = |id| rates.of(id).total;
+        encoded.use_barriers(barriers.get_or_init(|| encoded.find_barriers(&rate)));
+        encoded.share_partial_results(&rate);
         encoded
     };
     let saturated = saturate_by(rules, encoded(conditions), NODES_MAX);

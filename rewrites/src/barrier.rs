@@ -3,9 +3,9 @@
 //! Every partition gets a copy of that state, and a [barrier](suki_ir::barrier) keeps the copies consistent. A barrier is one more way
 //! to fill a site, which reads its rare events from the root process. Decoding adds their channel and the operators of the barrier.
 //!
-//! Which events are rare depends on predicted rates, so the rule offers nothing until [`Encoded::add_barriers`] has been called with
-//! them. That method reads the closure summaries, the observable order and the delivery promises of the encoded program, and records
-//! either a barrier or an obstacle for each `scan` and tick.
+//! Which events are rare depends on predicted rates, so barriers are no part of encoding. [`Encoded::find_barriers`] reads the closure
+//! summaries, the observable order and the delivery promises of the encoded program, and returns either barriers or an obstacle for
+//! each `scan` and tick. The rule offers nothing until [`Encoded::use_barriers`] has been called with that result.
 
 mod obstacle;
 mod scan;
@@ -67,11 +67,11 @@ impl Barriers {
 }
 
 /// Finds the places for barriers in a program without errors. `rate` predicts the elements of a stream per unit of workload.
-#[deprecated(note = "use `Encoded::add_barriers`, which does not encode the program again")]
+#[deprecated(note = "use `Encoded::find_barriers`, which does not encode the program again")]
 pub fn find(program: &Program, streams: &[Stream], rate: &dyn Fn(OperatorId) -> f64) -> Barriers {
     match unsupported(program, streams) {
         Some(_) => Barriers::default(),
-        None => Finder::new(&encode(program, streams), rate).all(),
+        None => encode(program, streams).find_barriers(rate),
     }
 }
 
@@ -86,7 +86,7 @@ pub fn obstacles(
         return Vec::new();
     }
     let mut encoded = encode(program, streams);
-    encoded.add_barriers(rate);
+    encoded.use_barriers(&encoded.find_barriers(rate));
     encoded.barrier_obstacles(rate, &|_| true)
 }
 
@@ -115,24 +115,6 @@ impl<'a> Finder<'a> {
         Self { encoded, program, streams, lineage, readers: program.consumers(), rate }
     }
 
-    /// Returns the barriers or the obstacle of each `scan`, and of each tick that reads a value.
-    fn all(&self) -> Barriers {
-        let mut found = Barriers::default();
-        for id in self.program.operator_ids().filter(|id| matches!(self.op(*id), Op::Scan { .. })) {
-            match self.scan(id) {
-                Ok(shared) => found.scans.extend(shared),
-                Err(obstacle) => found.obstacles.push((id, obstacle)),
-            }
-        }
-        for (tick, reader) in self.value_readers() {
-            match self.tick(tick) {
-                Ok(shared) => found.ticks.push(shared),
-                Err(obstacle) => found.obstacles.push((reader, obstacle)),
-            }
-        }
-        found
-    }
-
     fn op(&self, id: OperatorId) -> &Op {
         &self.program.operator(id).op
     }
@@ -154,42 +136,51 @@ impl<'a> Finder<'a> {
 }
 
 impl Encoded {
-    /// Lets plans use barriers. `rate` predicts the elements of a stream per unit of workload.
+    /// Returns the barriers or the obstacle of each `scan`, and of each tick that reads a value. `rate` predicts the elements of a
+    /// stream per unit of workload.
     ///
-    /// Call this before saturation, and after setting [`Self::keeps_closures`] and [`Self::checks_overflow`].
-    pub fn add_barriers(&mut self, rate: &dyn Fn(OperatorId) -> f64) {
-        self.barriers = self.usable(Finder::new(self, rate).all());
-        let behind_combiners = self.ticks_behind_combiners(rate);
-        self.barriers.ticks.extend(behind_combiners);
+    /// Call this before saturation. The result also serves later encodings of the same program.
+    pub fn find_barriers(&self, rate: &dyn Fn(OperatorId) -> f64) -> Barriers {
+        let (finder, mut found) = (Finder::new(self, rate), Barriers::default());
+        for id in self.program().operator_ids().filter(|id| matches!(finder.op(*id), Op::Scan { .. })) {
+            match finder.scan(id) {
+                Ok(shared) => found.scans.extend(shared),
+                Err(obstacle) => found.obstacles.push((id, obstacle)),
+            }
+        }
+        for (tick, reader) in finder.value_readers() {
+            match finder.tick(tick) {
+                Ok(shared) => found.ticks.push(shared),
+                Err(obstacle) => found.obstacles.push((reader, obstacle)),
+            }
+        }
+        found
     }
 
     /// Lets plans use `barriers`, which were found in this program.
-    #[deprecated(note = "use `add_barriers`")]
     pub fn use_barriers(&mut self, barriers: &Barriers) {
-        self.barriers = self.usable(barriers.clone());
-    }
-
-    /// Keeps the cheapest barrier of each `scan`, and the ticks, as far as plans may have the code for them.
-    fn usable(&self, Barriers { scans, mut ticks, obstacles }: Barriers) -> Barriers {
-        ticks.retain(|tick| self.can_sequence(&tick.rare));
+        let ticks = barriers.ticks.iter().filter(|tick| self.can_sequence(&tick.rare));
         // A barrier that needs new code remains if there is no other, so that the rule reports the reason.
-        let scans = scans.chunk_by(|one, other| one.scan == other.scan).filter_map(|all| {
+        let scans = barriers.scans.chunk_by(|one, other| one.scan == other.scan).filter_map(|all| {
             let safe = all.iter().filter(|it| !(self.checks_overflow && it.may_overflow) || self.keeps_closures);
             safe.min_by_key(|it| self.keeps_closures && it.needs_new_code()).cloned()
         });
-        Barriers { scans: scans.collect(), ticks, obstacles }
+        let obstacles = barriers.obstacles.clone();
+        self.barriers = Barriers { scans: scans.collect(), ticks: ticks.cloned().collect(), obstacles };
     }
 
-    /// Lists the barriers of the ticks whose shared values change seldom only behind a combiner.
-    fn ticks_behind_combiners(&self, rate: &dyn Fn(OperatorId) -> f64) -> Vec<SharedTick> {
+    /// Adds the barriers of ticks whose shared values change seldom only behind a combiner. `rate` is that of [`Self::find_barriers`].
+    pub fn share_partial_results(&mut self, rate: &dyn Fn(OperatorId) -> f64) {
         if self.combiners().is_empty() {
-            return Vec::new();
+            return;
         }
         let is_combined = |id| self.combiners().iter().any(|it| it.in_place_of(self.program(), id).is_some());
         let rate = |id| if is_combined(id) { 0.0 } else { rate(id) };
         let finder = Finder::new(self, &rate);
         let unshared = finder.value_readers().filter(|(tick, _)| self.shared_tick(*tick).is_none());
-        unshared.filter_map(|(tick, _)| finder.tick(tick).ok()).filter(|it| self.can_sequence(&it.rare)).collect()
+        let found = unshared.filter_map(|(tick, _)| finder.tick(tick).ok());
+        let found: Vec<SharedTick> = found.filter(|tick| self.can_sequence(&tick.rare)).collect();
+        self.barriers.ticks.extend(found);
     }
 
     /// Returns whether `stream` is the result of the source's operator `id`.

@@ -46,9 +46,8 @@ fn the_deprecated_functions_find_barriers_and_obstacles() {
 fn is_offered(text: &str) -> bool {
     let (program, streams) = read(text);
     let is_rare = |id| matches!(program.operator(id).name.as_deref(), Some("limits" | "changes"));
-    let mut encoded = suki_rewrites::encode(&program, &streams);
-    encoded.add_barriers(&|id| if is_rare(id) { 0.0 } else { 1.0 });
-    encoded.rare_events().count() > 0
+    let rate = |id| if is_rare(id) { 0.0 } else { 1.0 };
+    !suki_rewrites::encode(&program, &streams).find_barriers(&rate).is_empty()
 }
 
 #[test]

@@ -87,7 +87,7 @@ impl Encoded {
     }
 
     /// Lists the scans and ticks with a state that partitions might share, each with the operator and the condition that prevent a
-    /// barrier. `rate` is the one that [`Self::add_barriers`] got.
+    /// barrier. `rate` is the one that [`Self::find_barriers`] got.
     ///
     /// Finding the expression behind a condition is slow, so only the operators that are `wanted` are listed.
     pub fn barrier_obstacles(

@@ -33,7 +33,7 @@ impl<'p> Plans<'p> {
             |id| if is_rare(id) || source.operator(id).inputs.iter().copied().any(is_rare) { 0.001 } else { 1.0 };
         let mut encoded = encode(source, &streams);
         if source.operator_ids().any(is_rare) {
-            encoded.add_barriers(&rate);
+            encoded.use_barriers(&encoded.find_barriers(&rate));
         }
         Plans { source, saturated: saturate(encoded) }
     }
