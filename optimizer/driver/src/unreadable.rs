@@ -86,7 +86,8 @@ pub(crate) fn reasons<'a>(plan: &'a CheckedPlan, source: &CostedProgram<'_>) -> 
 
 pub(crate) fn combiner_causes(plan: &CheckedPlan, source: &CostedProgram<'_>) -> Vec<(OperatorId, Unknown)> {
     let is_busy = |id: OperatorId| source.rates.of(id).total >= combiner::RATE_MIN;
-    let scope = combiner::Scope { keeps_closures: plan.goal().keeps_closures, with_keys: true, is_busy: &is_busy };
+    let keeps_closures = plan.goal().keeps_closures || plan.goal().checks_overflow;
+    let scope = combiner::Scope { keeps_closures, with_keys: true, is_busy: &is_busy };
     combiner::obstacles(plan.source(), &source.streams, scope, plan.certificate())
 }
 

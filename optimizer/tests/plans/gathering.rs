@@ -59,6 +59,41 @@ fn a_total_that_decides_something_stays_whole() {
     }
 }
 
+/// Returns a program in which `postings` turns each of the `transfers` into two events, and an audit reads the sum of all accounts.
+fn audited(postings: &str) -> String {
+    format!(
+        r#"enum Event {{ Post(u64, i64), Audit(ClientId) }} process bank; external clients;
+        let transfers = clients.input::<(u64, u64)>("transfers").send(bank).map(|(_, accounts)| accounts);
+        let postings: (u64, i64) = {postings};
+        #[rate(0.00001)] let audits = clients.input::<()>("audits").send(bank).map(|(client, _)| Event::Audit(client));
+        let totals: (ClientId, i64) = postings.map(|(account, amount)| Event::Post(account, amount)).union(audits).arrival_order()
+            .scan(|| std::collections::BTreeMap::<u64, i64>::new(), #[cost_ns(5_000)] |balances, event, out| match event {{
+                Event::Post(account, amount) => {{ *balances.entry(account).or_insert(0) += amount; }}
+                Event::Audit(client) => out.push((client, balances.values().sum::<i64>())),
+            }});
+        clients.output("totals", totals.unordered());"#
+    )
+}
+
+#[test]
+fn a_total_includes_both_halves_of_a_transfer() {
+    for postings in [
+        "transfers.flat_map(|(from, to)| [(from, -1i64), (to, 1i64)])",
+        "transfers.map(|(from, _)| (from, -1i64)).union(transfers.map(|(_, to)| (to, 1i64)))",
+    ] {
+        let outcome = planned(&audited(postings), false);
+        assert!(!has_barrier(&outcome.plan), "{}", outcome.plan);
+        assert!(gathers(&planned(&audited(&format!("{postings}.unordered()")), false)), "{postings}");
+    }
+}
+
+#[test]
+fn a_total_of_separated_results_is_refused() {
+    let text = audited("transfers.flat_map(|(from, to)| Some((from ^ to, 0i64)))");
+    assert!(gathers(&planned(&text, false)));
+    forged(&text, ["Some((from ^ to, 0i64))", "[(from, -1i64), (to, 1i64)]"], "only some results of one element");
+}
+
 #[test]
 fn another_merge_is_refused() {
     let change = ["site.recent += 1;", "site.recent = site.recent.max(page);"];

@@ -15,6 +15,8 @@ pub(super) enum Obstacle {
     Restarts,
     MixedOperand,
     MixedResults,
+    /// A total has to include all results of one element or none.
+    Siblings,
     OpaqueResults,
     TakenName,
     NotRare,
@@ -51,6 +53,10 @@ impl Obstacle {
             Obstacle::MixedResults => (
                 "has a rare variant that emits results both inside and outside sweeps",
                 "emit them in only one of these places",
+            ),
+            Obstacle::Siblings => (
+                "computes a total that must include all results of one element or none, and partitions would separate them",
+                "if a total may include only some, add `.unordered()` after the `flat_map`, `scan`, `join` or `union` that yields them",
             ),
             Obstacle::OpaqueResults => (
                 "has partial results to merge, whose type is not known or may not survive encoding",

@@ -150,6 +150,8 @@ impl Finder<'_> {
     ) -> Result<Results, Obstacle> {
         let (subset, element) = (self.lineage.subset(), |id: OperatorId| &self.streams[id.index()].element);
         if let Some(gathering) = sharing.gathering(rare) {
+            // A rare event could pass between two siblings at different partitions, and its total would show only one of them.
+            require(!self.encoded.observes_siblings(order), Obstacle::Siblings)?;
             let is_transparent = self.encoded.transparency.check_channel(element(scan)).is_ok();
             require(is_transparent && self.encoded.can_name(element(scan)), Obstacle::OpaqueResults)?;
             return require(subset.can_gather(), Obstacle::TakenName).map(|()| Results::Gathered(gathering));

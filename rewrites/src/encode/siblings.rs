@@ -76,6 +76,11 @@ impl Siblings {
 }
 
 impl Encoded {
+    /// Returns whether an `arrival_order` must pass on several results of one element without other input between them.
+    pub(crate) fn observes_siblings(&self, order: OperatorId) -> bool {
+        self.siblings.origins.iter().any(|origin| origin.ends.contains(&order))
+    }
+
     /// Returns whether no element of `fork` passes two of its readers.
     pub(super) fn are_exclusive(&self, fork: OperatorId, one: OperatorId, other: OperatorId) -> bool {
         let reader = self.graph.analysis.lineage.subset().over(&self.streams()[fork.index()].element);

@@ -12,6 +12,7 @@ mod siblings;
 
 use super::{Keys, Placing};
 use crate::asserted_facts::Same;
+use crate::barrier::Barrier;
 use crate::encode::View;
 use crate::kernel::terms::TermId;
 use crate::operators::any_aggregate;
@@ -236,6 +237,7 @@ impl Placing<'_> {
         logic: &View<'_>,
         classes: &Classes,
         shared: &BTreeSet<OperatorId>,
+        barriers: &[Barrier],
     ) -> Vec<Broken> {
         if logic.program == self.view.program {
             return Vec::new();
@@ -273,7 +275,9 @@ impl Placing<'_> {
                 channels: plan.ids().filter(|id| self.rule(*id) == crate::packing::RULE).collect(),
                 scattering: plan.ids().filter(|id| shared.contains(id) || pairs_replicas(id)).collect(),
             };
-            broken = siblings::separated(&source, &plan, classes, &self.keys, &packing);
+            let gathering = barriers.iter().filter(|barrier| !barrier.gathering.is_empty());
+            let totals = gathering.flat_map(|barrier| barrier.held.keys()).map(|scan| plan.inputs(*scan)[0]).collect();
+            broken = siblings::separated(&source, &plan, classes, &self.keys, &packing, &totals);
         }
         broken.sort();
         broken.dedup();

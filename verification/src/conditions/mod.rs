@@ -116,8 +116,10 @@ pub fn check(
             refusals.push(refusal);
             BTreeSet::new()
         });
-        let broken =
-            placing.broken_promises(logic, &classes, &covered).into_iter().chain(placing.observable_gaps(&discarded));
+        let broken = placing
+            .broken_promises(logic, &classes, &covered, barriers)
+            .into_iter()
+            .chain(placing.observable_gaps(&discarded));
         broken.for_each(|(id, reason)| refuse(refusals, id, reason));
     }
     plan.operators.len().saturating_sub(refusals.len() - before)

@@ -1,4 +1,5 @@
-//! A tick or an unkeyed `scan` sees all results of one element or none, unless the plan partitions it by key.
+//! A tick or an unkeyed `scan` sees all results of one element or none, unless the plan partitions it by key and no result merges
+//! the state of several partitions.
 //!
 //! These *siblings* come from a `flat_map`, a `scan` or a join, or from paths that fork and meet again. The checker finds their paths in
 //! the source. The plan must have the same streams, from one copy of a fork, and without an exchange other than one that
@@ -21,17 +22,20 @@ pub(super) struct Packing {
 }
 
 /// Returns the operators of the plan that separate siblings.
+///
+/// `totals` has the `arrival_order` of each `scan` whose results are merged across partitions.
 pub(super) fn separated(
     source: &Graph<'_>,
     plan: &Graph<'_>,
     classes: &Classes,
     keys: &Keys<'_>,
     packing: &Packing,
+    totals: &Operators,
 ) -> Vec<Broken> {
     let twins = plan.ids().filter(|id| matches!(plan.flow(*id), Flow::Choice | Flow::Entry));
     let twins = twins.filter_map(|id| Some((plan.view.origins[id.index()]?, id)));
     let observers: Vec<(OperatorId, OperatorId)> = twins.filter(|(written, _)| observes(source, *written)).collect();
-    let compared = Compared { source, plan, classes, packing, observers };
+    let compared = Compared { source, plan, classes, packing, totals, observers };
     // A join that frees its pairs matches each element at most once.
     let frees = std::cell::LazyCell::new(|| suki_ir::check::operators_that_free(source.view.program));
     let mut found = Vec::new();
@@ -114,6 +118,7 @@ struct Compared<'a> {
     plan: &'a Graph<'a>,
     classes: &'a Classes,
     packing: &'a Packing,
+    totals: &'a Operators,
     /// The operators at which other input could come between siblings, in the source and in the plan.
     observers: Vec<(OperatorId, OperatorId)>,
 }
@@ -144,6 +149,9 @@ impl Compared<'_> {
     ) -> Option<OperatorId> {
         let Self { source, plan, classes, .. } = self;
         let end = *planned.first()?;
+        if self.totals.contains(&end) {
+            return Some(end);
+        }
         let upstream = |graph: &Graph<'_>, ends: &Operators| {
             reached(ends.iter().flat_map(|end| graph.local_inputs(*end)), |id| graph.local_inputs(id))
         };
