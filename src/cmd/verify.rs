@@ -155,8 +155,17 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         Ok(_) if refinement.violation.is_some() => (None, Some("the plan does not refine the source")),
         Ok(planned) => (Some(simulate::of_both(&planned, &args.search, args.seeds, args.build, ui)?), None),
     };
-    let report =
-        Report { program: name.clone(), certificate, clauses, refinement, generated, simulation, simulation_skipped };
+    let has_timers = written.operators.iter().any(|it| matches!(it.op, Op::Interval { .. } | Op::Random { .. }));
+    let report = Report {
+        program: name.clone(),
+        certificate,
+        clauses,
+        refinement,
+        generated,
+        simulation,
+        simulation_skipped,
+        has_timers,
+    };
     ui.show(&report)?;
     if let Some(failed) = report.failed_seed() {
         diagram::write(args.diagram.as_deref(), || failed.diagram())?;

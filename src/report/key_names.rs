@@ -1,4 +1,4 @@
-//! Names a partitioning key that is a field of a tuple.
+//! Chooses the names under which the plan summary shows partitioning keys.
 
 use suki_ir::view::field_name;
 use suki_ir::{Kind, Op, OperatorId, Program, Stream};
@@ -9,8 +9,22 @@ use syn::Pat;
 /// Prefers the expression that computes the field. If that has only a position, uses the variable that a later closure binds to it.
 pub fn key_name(plan: &Program, streams: &[Stream], operator: OperatorId, path: &[String]) -> String {
     let name = field_name(plan, streams, operator, path);
-    let is_position = name.rsplit('.').next().is_some_and(|last| last.parse::<usize>().is_ok());
-    is_position.then(|| bound_name(plan, &plan.consumers(), operator, path)).flatten().unwrap_or(name)
+    is_position(&name).then(|| bound_name(plan, &plan.consumers(), operator, path)).flatten().unwrap_or(name)
+}
+
+/// Removes the aliases among the key names of one helper: tuple positions if there is a real name, and `x.id` beside `id`.
+pub fn without_aliases(names: &[String]) -> Vec<String> {
+    let has_real_name = names.iter().any(|name| !is_position(name));
+    let is_alias = |name: &str| {
+        let is_path = name.chars().all(|it| it.is_alphanumeric() || matches!(it, '_' | '.'));
+        let ends_in = |other: &String| name.strip_suffix(other.as_str()).is_some_and(|rest| rest.ends_with('.'));
+        is_path && ((has_real_name && is_position(name)) || names.iter().any(ends_in))
+    };
+    names.iter().filter(|name| !is_alias(name.as_str())).cloned().collect()
+}
+
+fn is_position(name: &str) -> bool {
+    name.rsplit('.').next().is_some_and(|last| last.parse::<usize>().is_ok())
 }
 
 /// Finds the variable that a reader of `stream` binds to the field at `path`.
@@ -38,5 +52,23 @@ fn binding(pattern: &Pat, path: &[String]) -> Option<String> {
             binding(tuple.elems.get(first.parse().ok()?)?, rest)
         }
         _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn aliases_of_a_key_are_dropped() {
+        let check = |names: &str, expect: &str| {
+            let names: Vec<String> = names.split(", ").map(str::to_string).collect();
+            assert_eq!(without_aliases(&names).join(", "), expect);
+        };
+        check("account, passed.1.0", "account");
+        check("request.id, id", "id");
+        check("passed.1.0", "passed.1.0");
+        check("id, valid, entry.number", "id, valid, entry.number");
+        check("id, base + request.id", "id, base + request.id");
     }
 }

@@ -110,7 +110,7 @@ pub struct Location {
     pub operators: usize,
     /// What its instances divide the work by.
     pub keys: Vec<String>,
-    /// The keys as the plan page shows them, with names in place of tuple positions.
+    /// The keys as the plan page shows them, with names in place of tuple positions, and without aliases.
     #[serde(skip)]
     pub key_names: Vec<String>,
 }
@@ -264,7 +264,7 @@ fn locations(planned: &CostedProgram<'_>, certificate: &Certificate) -> Vec<Loca
             load_ns: role.load_ns,
             operators: role.operators,
             keys: keys(plan, role.location, certificate, |_, key| in_short(key, &positions)),
-            key_names: keys(plan, role.location, certificate, key_name),
+            key_names: key_names::without_aliases(&keys(plan, role.location, certificate, key_name)),
         }
     };
     after.roles.iter().map(location).collect()

@@ -42,9 +42,13 @@ fn simulate_leads_with_the_operations_of_a_stale_read() {
 #[ignore = "slow: builds its own program"]
 fn verify_finds_a_stale_read_with_three_requests() {
     let printed = check_stale_read(&["verify", "--requests", "3"], "the requests and replies:");
-    assert!(printed.contains("violated for 8 sets of 3 requests"), "{printed}");
+    assert!(
+        printed.contains("violated after") && printed.contains("bounds: 3 requests in 8 combinations"),
+        "{printed}"
+    );
     let run = suki_opt(&["verify", "--requests", "1", "--compare", "0", "--seeds", "0", STALE_READ]);
-    assert!(run.code == 0 && run.stdout.contains("proven for 2 sets of 1 request"), "{run:?}");
+    assert!(run.code == 0 && run.stdout.contains("of the source\n               proven: all"), "{run:?}");
+    assert!(run.stdout.contains("bounds: 1 request in 2 combinations"), "{run:?}");
 }
 
 /// The server numbers the requests, but its replies may overtake one another. Nine in ten requests are ignored.

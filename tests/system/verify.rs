@@ -35,7 +35,8 @@ fn the_report_names_the_property_and_the_program_of_each_check() {
     let run = verify(&["--seeds", "5", "--compare", "1", "--plan", "examples/voting.ir", "examples/voting.ir"]);
     assert_eq!(run.code, 0, "{}", run.stderr);
     for words in [
-        "refinement   of the source by the plan, without crashes,\n               proven for 2 requests",
+        "refinement   of the source by the plan\n               proven: all",
+        "bounds: 2 requests, no crashes",
         "code         of the source, not the plan, matches",
         "simulation   skipped: a plan from --plan is not simulated",
         "clauses      skipped: the workload has no `linearizable` or `invariant` clause",
@@ -150,7 +151,8 @@ fn paxos_is_planned_verified_and_measured() {
 
     let run = verify(&["--states", "300", "--schedules", "2", "--compare", "1", "examples/paxos.ir"]);
     assert_eq!(run.code, 0, "{}", run.stderr);
-    let sampled = "sampled for 2 requests, 1 event per timer: the first 300 states, and 2 of 2 schedules to completion";
+    let sampled = "sampled: the first 300 states, and 2 of 2 schedules to completion";
+    assert!(run.stdout.contains("bounds: 2 requests, 1 event per timer, no crashes"), "{}", run.stdout);
     assert!(run.stdout.contains(sampled), "{}", run.stdout);
 
     crate::bench::check_saturated_paxos();

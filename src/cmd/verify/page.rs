@@ -22,8 +22,8 @@ impl Render for Report {
         }
         let _ = writeln!(page, "{}", self.program);
         let _ = writeln!(page, "  certificate  {}", certificate(&self.certificate));
-        let _ = writeln!(page, "  clauses      {}", clauses(&self.clauses, &self.refinement));
-        let _ = writeln!(page, "  refinement   {}", refinement(&self.refinement));
+        let _ = writeln!(page, "  clauses      {}", clauses(&self.clauses, &self.refinement, self.has_timers));
+        let _ = writeln!(page, "  refinement   {}", refinement(&self.refinement, self.has_timers));
         let _ = writeln!(page, "  code         {}", generated(&self.generated));
         match &self.simulation {
             None => {
@@ -102,47 +102,75 @@ fn generated(found: &Generated) -> String {
     }
 }
 
-fn clauses(found: &Clauses, limits: &Refinement) -> String {
+fn clauses(found: &Clauses, limits: &Refinement, has_timers: bool) -> String {
     if let Some(why) = &found.skipped {
         return format!("skipped: {why}");
     }
-    let bounds = format!("{} of {}", count(found.sets, "set", "sets"), bounds(found.requests, limits.beats));
     let (states, histories) = (count(found.states, "state", "states"), count(found.histories, "history", "histories"));
     let verdict = match found.verdict {
-        "proven" => format!("proven for {bounds}: all {states} explored, with {histories}"),
-        "sampled" => format!("sampled for {bounds}: the first {states}, with {histories}; no violations"),
-        _ => format!("violated for {bounds}, after {states}: see above"),
+        "proven" => format!("proven: all {states} explored, with {histories}"),
+        "sampled" => format!("sampled: the first {states}, with {histories}; no violations"),
+        _ => format!("violated after {states}: see above"),
     };
     let checked: Vec<String> = found.checked.iter().map(|clause| format!("`{clause}`")).collect();
-    format!("{} of the source, {},\n               {verdict}", checked.join(" and "), crashes(&limits.crashes))
+    let bounds = bounds(found.requests, found.sets, limits, has_timers);
+    format!("{} of the source\n               {verdict}\n               {bounds}", checked.join(" and "))
 }
 
-fn refinement(found: &Refinement) -> String {
+fn refinement(found: &Refinement, has_timers: bool) -> String {
     if let Some(why) = &found.skipped {
         return format!("skipped: {why}");
     }
-    let Refinement { requests, beats, states, schedules, undecided, .. } = found;
-    let (bounds, states) = (bounds(*requests, *beats), count(*states, "state", "states"));
+    let Refinement { requests, states, schedules, undecided, .. } = found;
+    let states = count(*states, "state", "states");
     let verdict = match found.verdict {
-        "proven" => format!("proven for {bounds}: all {states} explored"),
+        "proven" => format!("proven: all {states} explored"),
         "sampled" => format!(
-            "sampled for {bounds}: the first {states}, and {} of {} schedules to completion; no violations",
+            "sampled: the first {states}, and {} of {} schedules to completion; no violations",
             grouped(*schedules as u64),
             grouped((*schedules + *undecided) as u64)
         ),
-        _ => format!("violated for {bounds}: see above"),
+        _ => "violated: see above".to_string(),
     };
-    format!("of the source by the plan, {},\n               {verdict}", crashes(&found.crashes))
+    let bounds = bounds(*requests, 1, found, has_timers);
+    format!("of the source by the plan\n               {verdict}\n               {bounds}")
 }
 
-fn bounds(requests: u32, beats: u32) -> String {
-    format!(
-        "{}, {} per timer",
-        count(requests as usize, "request", "requests"),
-        count(beats as usize, "event", "events")
-    )
+/// Formats the bounds of a model check. `limits` supplies the timer events and the crashes.
+fn bounds(requests: u32, combinations: usize, limits: &Refinement, has_timers: bool) -> String {
+    let mut line = format!("bounds: {}", count(requests as usize, "request", "requests"));
+    if combinations > 1 {
+        let _ = write!(line, " in {combinations} combinations");
+    }
+    if has_timers {
+        let _ = write!(line, ", {} per timer", count(limits.beats as usize, "event", "events"));
+    }
+    if limits.crashes.is_empty() {
+        format!("{line}, no crashes")
+    } else {
+        format!("{line}, crashes of {}", limits.crashes.join(", "))
+    }
 }
 
-fn crashes(members: &[String]) -> String {
-    if members.is_empty() { "without crashes".into() } else { format!("with crashes of {}", members.join(", ")) }
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_verdict_is_separate_from_the_bounds() {
+        let checked = vec!["invariant"];
+        let found = Clauses { checked, verdict: "violated", sets: 8, requests: 3, states: 4296, ..Clauses::default() };
+        let text = clauses(&found, &Refinement::skipped(String::new(), 3, 1), false);
+        let lines: Vec<&str> = text.lines().skip(1).map(str::trim).collect();
+        assert_eq!(
+            lines,
+            ["violated after 4,296 states: see above", "bounds: 3 requests in 8 combinations, no crashes"]
+        );
+    }
+
+    #[test]
+    fn bounds_name_timers_and_crashes() {
+        let limits = Refinement { crashes: vec!["leader".to_string()], ..Refinement::skipped(String::new(), 2, 1) };
+        assert_eq!(bounds(2, 1, &limits, true), "bounds: 2 requests, 1 event per timer, crashes of leader");
+    }
 }

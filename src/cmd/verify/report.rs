@@ -27,6 +27,9 @@ pub struct Report {
     pub simulation: Option<Vec<simulate::Report>>,
     /// The reason why there are no simulations.
     pub simulation_skipped: Option<&'static str>,
+    /// Whether the source has a timer or a random source, to which `--beats` applies.
+    #[serde(skip)]
+    pub has_timers: bool,
 }
 
 /// A certificate.

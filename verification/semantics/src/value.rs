@@ -135,7 +135,8 @@ impl fmt::Display for Value {
                     f.write_str(name)?;
                     items.fmt(f)
                 }
-                Value::Record(_, fields) => record(f, name, fields),
+                // The fields of a struct variant are a record with the name of the variant.
+                Value::Record(inner, fields) if inner == name => record(f, name, fields),
                 one => {
                     write!(f, "{name}(")?;
                     one.fmt(f)?;
@@ -155,8 +156,10 @@ mod tests {
         let fields = vec![("id".to_string(), Value::number(7)), ("key".to_string(), Value::some(Value::Bool(true)))];
         let record = Value::Record("Vote".into(), fields.clone());
         assert_eq!(record.to_string(), "Vote { id: 7, key: Some(true) }");
-        let variant = Value::Variant(1, "Vote".into(), Box::new(Value::Record("Event".into(), fields)));
+        let variant = Value::Variant(1, "Vote".into(), Box::new(Value::Record("Vote".into(), fields)));
         assert_eq!(variant.to_string(), "Vote { id: 7, key: Some(true) }");
+        let wrapper = Value::Variant(0, "Commit".into(), Box::new(record));
+        assert_eq!(wrapper.to_string(), "Commit(Vote { id: 7, key: Some(true) })");
         let map = Value::Map(vec![(Value::Char('a'), Value::pair(Value::Unit, Value::Signed(-1)))]);
         assert_eq!(map.to_string(), "{'a': ((), -1)}");
         let many = Value::some(Value::pair(Value::Unit, Value::Sequence((0..9).map(Value::number).collect())));

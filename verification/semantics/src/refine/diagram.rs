@@ -13,9 +13,15 @@ const MARGIN: usize = 24;
 const GAP_MIN: usize = 110;
 const GAP_MAX: usize = 210;
 /// The largest gap if a run has the whole width.
-const GAP_ALONE_MAX: usize = 520;
+const GAP_ALONE_MAX: usize = 270;
 /// Pixels of one character.
 const LETTER: usize = 7;
+/// Pixels between the two lines of a label.
+const LABEL_LINE: usize = 11;
+/// The most lines of one part of a headline.
+const HEADLINE_LINES_MAX: usize = 3;
+/// The smallest width of a diagram, which leaves room for its headline.
+const WIDTH_MIN: usize = 640;
 
 const STYLE: &str = "\
 text{font:11px ui-monospace,Menlo,Consolas,\"DejaVu Sans Mono\",monospace;fill:#1c2430;paint-order:stroke;stroke:#fff;stroke-width:3px}\
@@ -42,9 +48,10 @@ impl Violation {
         let plan = RunDiagram::new("plan", &self.plan, &groups, source.right + MARGIN, GAP_MAX);
         let mut body = String::new();
         let mut y = MARGIN + 4;
-        text(&mut body, (MARGIN, y), "head", &self.headline(), usize::MAX);
-        text(&mut body, (MARGIN, y + ROW / 2 + 2), "faint", LEGEND, usize::MAX);
-        y += ROW + ROW / 2;
+        let width = (plan.right + MARGIN).max(WIDTH_MIN);
+        y = heading(&mut body, y, "head", &self.headline(), width);
+        text(&mut body, (MARGIN, y), "faint", LEGEND, usize::MAX);
+        y += ROW;
         for side in [&source, &plan] {
             text(&mut body, (side.left, y), "head", side.name, usize::MAX);
         }
@@ -73,7 +80,6 @@ impl Violation {
             text(&mut body, (source.left + 8, y), "seen", &other, source.right - source.left);
             y += ROW / 2;
         }
-        let width = (plan.right + MARGIN).max(MARGIN * 2 + pixels(&self.headline()) * 14 / 11);
         document((width, y + MARGIN / 2), &[source, plan], (names, end), &body)
     }
 }
@@ -82,33 +88,48 @@ impl Violation {
 pub fn run_diagram(headline: &str, segments: &[Segment]) -> String {
     let run = RunDiagram::new("run", segments, &groups(segments.iter()), MARGIN, GAP_ALONE_MAX);
     let (mut body, mut y) = (String::new(), MARGIN + 4);
+    let width = (run.right + MARGIN).max(WIDTH_MIN);
     for (number, part) in headline.split("; ").enumerate() {
-        let (class, room) =
-            if number == 0 { ("head", (run.right - MARGIN) * 11 / 14) } else { ("", run.right - MARGIN) };
-        text(&mut body, (MARGIN, y), class, part, room);
-        y += ROW / 2 + 2;
+        y = heading(&mut body, y, if number == 0 { "head" } else { "" }, part, width);
     }
     let names = y + ROW / 2;
     y = names + ROW;
     for (number, segment) in segments.iter().enumerate() {
-        for line in &segment.before {
+        let is_drawn = number > 0 && immediate_delivery(segments, number - 1).is_some();
+        for line in segment.before.iter().skip(usize::from(is_drawn)) {
             run.step(&mut body, y, line, "");
             y += ROW;
         }
         if let Some(line) = &segment.seen {
             run.highlight(&mut body, y, if number + 1 == segments.len() { "bad" } else { "both" });
-            run.step(&mut body, y, line, "seen");
+            run.step(&mut body, y, immediate_delivery(segments, number).unwrap_or(line), "seen");
             y += ROW;
         }
     }
-    document((run.right + MARGIN, y), &[run], (names, y - ROW + 8), &body)
+    document((width, y), &[run], (names, y - ROW + 8), &body)
+}
+
+/// Returns the delivery of the request that ends segment `number`, if it is the very next step. One arrow then shows both.
+fn immediate_delivery(segments: &[Segment], number: usize) -> Option<&Line> {
+    let (sent, next) = (segments[number].seen.as_ref()?, segments.get(number + 1)?.before.first()?);
+    let is_request = sent.what.split(' ').nth(1) == Some(">");
+    (is_request && next.from == sent.from).then_some(next)
+}
+
+/// Writes a part of the headline in a diagram of `width` pixels, and returns the position of the next line.
+fn heading(svg: &mut String, y: usize, class: &str, words: &str, width: usize) -> usize {
+    // The font of a headline has 14 pixels instead of 11.
+    let lines = wrap(words, (width - 2 * MARGIN) * 11 / 14, HEADLINE_LINES_MAX);
+    let pitch = ROW / 2 + 2;
+    paragraph(svg, (MARGIN, y), class, words, &lines, pitch);
+    y + lines.len() * pitch
 }
 
 /// Wraps `body` in an SVG document, on top of lifelines that lead from their names down to `end`.
 fn document((width, height): (usize, usize), runs: &[RunDiagram], (names, end): (usize, usize), body: &str) -> String {
     let mut svg = format!(
-        "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width} {height}\" width=\"{width}\" height=\"{height}\">\n\
-         <style>{STYLE}</style>\n"
+        "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width} {height}\" width=\"{width}\" height=\"{height}\" \
+         style=\"max-width:100%;height:auto\">\n<style>{STYLE}</style>\n"
     );
     for (name, x) in runs.iter().flat_map(|run| &run.lifelines) {
         let _ = writeln!(svg, "<path class=\"life\" d=\"M{x} {}V{end}\"/>", names + 6);
@@ -128,15 +149,17 @@ impl<'a> RunDiagram<'a> {
         }
         names.sort_by_key(|name| (groups.iter().position(|other| *other == group(name)), name.len(), *name));
         let at = |name: &str| names.iter().position(|other| *other == name).unwrap_or(0);
-        // The gap fits the names, and the text of messages between neighbours.
+        // The gap fits the names, and the text of messages between neighbours in two lines.
         let next = names.iter().skip(1).chain([&""]);
         let mut gaps: Vec<usize> =
             names.iter().zip(next).map(|(name, next)| GAP_MIN.max((pixels(name) + pixels(next)) / 2 + 16)).collect();
         for line in lines() {
             let (from, to) = (at(&line.from), at(&line.to));
-            if from.abs_diff(to) < 2 {
+            // An event at a client has its whole row.
+            let is_at_client = from == to && group(&line.from) == "client";
+            if from.abs_diff(to) < 2 && !is_at_client {
                 let gap = &mut gaps[from.min(to)];
-                *gap = (*gap).max(pixels(&line.what) + 28).min(gap_max);
+                *gap = (*gap).max(pixels(&line.what) / 2 + 70).min(gap_max);
             }
         }
         let mut x = left + names.first().map_or(0, |name| pixels(name) / 2 + 8);
@@ -166,11 +189,11 @@ impl<'a> RunDiagram<'a> {
             let next =
                 self.lifelines.iter().map(|(_, x)| *x).find(|x| *x > from && class != "seen").unwrap_or(self.right);
             let _ = writeln!(svg, "<circle class=\"way\" cx=\"{from}\" cy=\"{}\" r=\"3\"/>", y - 4);
-            text(svg, (from + 8, y), class, &line.what, next - from - 12);
+            label(svg, (from + 8, y - 3), class, &line.what, next - from - 12);
         } else {
             let back = if from < to { -7 } else { 7 };
             let _ = writeln!(svg, "<path class=\"way\" d=\"M{from} {0}H{to}l{back} -4v8l{1} -4\"/>", y + 2, -back);
-            text(svg, (from.midpoint(to), y - 3), &format!("{class} middle"), &line.what, from.abs_diff(to) - 16);
+            label(svg, (from.midpoint(to), y - 3), &format!("{class} middle"), &line.what, from.abs_diff(to) - 16);
         }
     }
 }
@@ -201,10 +224,73 @@ fn pixels(words: &str) -> usize {
     words.chars().count() * LETTER
 }
 
-/// Writes a text, shortened to `room` pixels; a tooltip has the full text.
-fn text(svg: &mut String, (x, y): (usize, usize), class: &str, words: &str, room: usize) {
-    let shown = in_short(words, room / LETTER);
+/// Breaks a text at spaces into lines of `room` pixels. The last of `lines_max` lines takes the rest, shortened.
+fn wrap(words: &str, room: usize, lines_max: usize) -> Vec<String> {
+    let mut lines: Vec<String> = Vec::new();
+    for word in words.split(' ') {
+        let is_last = lines.len() == lines_max;
+        match lines.last_mut() {
+            Some(line) if is_last || pixels(line.as_str()) + LETTER + pixels(word) <= room => {
+                line.push(' ');
+                line.push_str(word);
+            }
+            _ => lines.push(word.to_string()),
+        }
+    }
+    lines.iter().map(|line| in_short(line, room / LETTER)).collect()
+}
+
+/// Writes the text of a step in one or two lines, of which the last is at `y`.
+fn label(svg: &mut String, (x, y): (usize, usize), class: &str, words: &str, room: usize) {
+    let lines = wrap(words, room, 2);
+    paragraph(svg, (x, y - (lines.len() - 1) * LABEL_LINE), class, words, &lines, LABEL_LINE);
+}
+
+/// Writes a text in one line, shortened to `room` pixels.
+fn text(svg: &mut String, at: (usize, usize), class: &str, words: &str, room: usize) {
+    paragraph(svg, at, class, words, &wrap(words, room, 1), 0);
+}
+
+/// Writes `lines`, `pitch` pixels apart. Each has the full text `words` as a tooltip, unless it shows all of it.
+fn paragraph(svg: &mut String, (x, top): (usize, usize), class: &str, words: &str, lines: &[String], pitch: usize) {
     let escape = |words: &str| words.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
-    let title = if shown == words { String::new() } else { format!("<title>{}</title>", escape(words)) };
-    let _ = writeln!(svg, "<text class=\"{class}\" x=\"{x}\" y=\"{y}\">{}{title}</text>", escape(&shown));
+    for (number, line) in lines.iter().enumerate() {
+        let y = top + number * pitch;
+        let title = if line == words { String::new() } else { format!("<title>{}</title>", escape(words)) };
+        let _ = writeln!(svg, "<text class=\"{class}\" x=\"{x}\" y=\"{y}\">{}{title}</text>", escape(line.as_str()));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn line(from: &str, to: &str, what: &str) -> Line {
+        Line { from: from.into(), to: to.into(), what: what.into() }
+    }
+
+    #[test]
+    fn long_texts_are_wrapped_and_then_shortened() {
+        assert_eq!(wrap("one two", 7 * LETTER, 2), ["one two"]);
+        assert_eq!(wrap("one two three four", 7 * LETTER, 2), ["one two", "three …"]);
+    }
+
+    #[test]
+    fn long_labels_do_not_widen_a_diagram() {
+        let long = "a < b ".repeat(50);
+        let svg = run_diagram(&long, &[Segment { before: vec![line("p", "q", &long)], seen: None }]);
+        assert!(svg.contains("viewBox=\"0 0 640 ") && svg.contains("max-width:100%"), "{svg}");
+        assert!(svg.contains(&format!("<title>{}</title>", "a &lt; b ".repeat(50))), "{svg}");
+    }
+
+    #[test]
+    fn a_request_is_drawn_twice_only_if_it_is_delayed() {
+        let check = |before: Vec<Line>, expect: usize| {
+            let sent = Segment { before: Vec::new(), seen: Some(line("client 0", "client 0", "c0 > in: Get")) };
+            let svg = run_diagram("why", &[sent, Segment { before, seen: None }]);
+            assert_eq!(svg.matches("Get").count(), expect, "{svg}");
+        };
+        check(vec![line("client 0", "p", "in: Get")], 1);
+        check(vec![line("p", "p", "timer"), line("client 0", "p", "in: Get")], 2);
+    }
 }
