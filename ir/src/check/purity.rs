@@ -63,7 +63,7 @@ pub(super) fn check(program: &Program, vocabulary: &Vocabulary) -> Vec<Diagnosti
             let found = words(text).into_iter().filter(|(word, _)| !is_own(word));
             diagnostics.extend(found.map(|found| error(found, span)));
         }
-        if text.contains('!') {
+        if may_use_other_macro(text) {
             let found = macros(text).into_iter();
             diagnostics.extend(found.filter_map(|name| macro_diagnostic(program, vocabulary, &name, span)));
         }
@@ -96,6 +96,14 @@ fn macro_diagnostic(program: &Program, vocabulary: &Vocabulary, name: &str, span
     }
     let missing = Diagnostic::new(Code::UnknownValue, span, format!("unknown macro `{name}`"));
     Some(missing.label("not declared").help("the available macros are `vec!`, `matches!` and `format!`"))
+}
+
+/// Returns whether a text may use a macro that is not in [`MACROS`]. This is much quicker than reading its tokens.
+fn may_use_other_macro(text: &str) -> bool {
+    text.match_indices('!').any(|(at, _)| {
+        let name = text[..at].trim_end().rsplit(|c: char| c.is_ascii() && !c.is_alphanumeric() && c != '_').next();
+        text[at + 1..].trim_start().starts_with(['(', '[', '{']) && name.is_some_and(|name| !MACROS.contains(&name))
+    })
 }
 
 /// The macros that a text uses, once each.
