@@ -10,8 +10,11 @@ use crate::optimize::{Failure, Purpose, plan};
 use crate::saturate::Saturated;
 use serde::Serialize;
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 use suki_cost_model::{Estimate, Flush, Profile, Target, estimate};
-use suki_ir::{AffinityKind, Diagnostic, Fact, Kind, LocationKind, Op, Operator, OperatorId, Order, Program, Shape};
+use suki_ir::{
+    AffinityKind, Diagnostic, Fact, Kind, LocationKind, Op, Operator, OperatorId, Order, Program, Shape, Stream,
+};
 use suki_rewrites::Rejection;
 use suki_rewrites::condition::{Condition, Conditions};
 
@@ -116,8 +119,26 @@ pub fn colocations(program: &Program) -> Vec<Change> {
 
 /// What the author could state of single streams: facts, and orders that nobody needs. Whether it is true only she can tell.
 pub fn statements(program: &Program) -> Vec<Change> {
-    let orders = orders_in_vain(program).into_iter().map(|operator| Change::Unordered { operator });
-    facts(program).into_iter().chain(orders).collect()
+    let inference = Inference::default();
+    let streams = inference.of(program, |streams, _, _| streams);
+    let orders = orders_in_vain(program, &inference, &streams).into_iter().chain(sender_orders(program, &streams));
+    facts(program).into_iter().chain(orders.map(|operator| Change::Unordered { operator })).collect()
+}
+
+/// Lists the requests of clients that enter a tick with a `cross_singleton` in the order of each sender. That order can prevent a barrier.
+fn sender_orders(program: &Program, streams: &[Stream]) -> Vec<OperatorId> {
+    let (op, tick) = (|id: OperatorId| &program.operator(id).op, |id: OperatorId| streams[id.index()].group());
+    let input = |id: &OperatorId| program.operator(*id).inputs.first().copied();
+    let keeps_order = |id: OperatorId| *op(id) != Op::Unordered && matches!(op(id).kind(), Kind::Stateless | Kind::Hop);
+    let is_request = |id: &OperatorId| {
+        let mut path = std::iter::successors(Some(*id), input).take(streams.len());
+        streams[id.index()].order == Order::None
+            && path.find(|id| !keeps_order(*id)).is_some_and(|first| matches!(op(first), Op::Input { .. }))
+    };
+    let readers = program.operator_ids().filter(|id| *op(*id) == Op::CrossSingleton && tick(*id).is_some());
+    let entering =
+        |reader| std::iter::successors(Some(reader), input).take(streams.len()).find(|id| tick(*id).is_none());
+    Vec::from_iter(readers.filter_map(entering).filter(is_request).collect::<BTreeSet<_>>())
 }
 
 /// Lists the [`statements`] that are facts. Unlike orders, they are found without checking the program again.
@@ -145,9 +166,7 @@ pub fn facts(program: &Program) -> Vec<Change> {
 
 /// The operators behind which an order could be given up, each the first on its way: the program has no errors then, and no log
 /// that a location recovers from is written in another order.
-fn orders_in_vain(program: &Program) -> Vec<OperatorId> {
-    let inference = Inference::default();
-    let streams = inference.of(program, |streams, _, _| streams);
+fn orders_in_vain(program: &Program, inference: &Inference, streams: &[Stream]) -> Vec<OperatorId> {
     let ordered = |id: &OperatorId| {
         let stream = &streams[id.index()];
         stream.order == Order::Total && stream.shape == Shape::Collection && stream.group().is_none()

@@ -19,7 +19,7 @@ mod operand;
 pub use alternatives::{Alternative, Combiners, Rewriting};
 pub use build::{PartialRates, Rewritten, insert};
 pub(crate) use build::{closure, merging_operator};
-pub use obstacle::obstacles;
+pub use obstacle::{obstacles, was_not_chosen};
 
 use crate::condition::{Condition, Conditions};
 use crate::epochs::Request;

@@ -1,6 +1,6 @@
 //! The obstacles of a plan in words: where each one is, its cause, and a change that removes it.
 
-use super::{obstacles, words};
+use super::{expression, obstacles, words};
 use serde::Serialize;
 use std::cell::LazyCell;
 use std::fmt;
@@ -21,7 +21,7 @@ use suki_rewrites::{Rejection, barrier, combiner};
 pub struct Limit {
     /// The file of the operator. Null if no operator is the cause, or if the program is written in Rust.
     pub file: Option<String>,
-    /// The line of the operator in that file, from 1.
+    /// The line in that file, from 1: that of the quoted expression if it is unambiguous, or else that of the operator.
     pub line: Option<usize>,
     /// The cause, which names the operator and its statement.
     pub cause: String,
@@ -105,6 +105,14 @@ impl<'a> Writer<'a> {
         Limit { file, line, cause, fix: fix.into() }
     }
 
+    /// Describes an expression that the operator `id` evaluates, at its own line if that is in the file of the operator.
+    fn at_expression(&self, id: OperatorId, detail: &Unknown) -> Limit {
+        let limit = self.at(Some(id), format!("{}: {detail}", self.named(id)), detail.fix);
+        let mut places = detail.expressions().filter_map(|text| expression::only_line(self.sources.as_ref()?, text));
+        let line = places.find(|(file, _)| Some(*file) == limit.file.as_deref()).map(|(_, line)| line);
+        Limit { line: line.or(limit.line), ..limit }
+    }
+
     fn new_closure(&self, &NewClosure { rule, operator, gain, .. }: &NewClosure) -> Limit {
         let fix = match rule {
             "filter-before-map" => "filter before the `map`",
@@ -131,10 +139,12 @@ impl<'a> Writer<'a> {
 
     fn obstacle(&self, explain::Obstacle { operator, cause, detail, .. }: explain::Obstacle) -> Limit {
         let (named, id) = (self.named(operator), Some(operator));
-        if let Some(Unknown { expression, reason, fix }) = detail {
-            let subject =
-                if expression == self.op(operator).name() { String::new() } else { format!(": `{expression}`") };
-            return self.at(id, format!("{named}{subject} {reason}"), fix);
+        match detail {
+            Some(Unknown { expression, reason, fix }) if expression == self.op(operator).name() => {
+                return self.at(id, format!("{named} {reason}"), fix);
+            }
+            Some(detail) => return self.at_expression(operator, &detail),
+            None => {}
         }
         let (reason, fix) = match cause {
             Cause::Rejected(Rejection::Order { observer }) => return self.order(operator, observer),
@@ -215,7 +225,8 @@ fn in_words(cause: Cause) -> (&'static str, &'static str) {
         ),
         Cause::Rejected(Rejection::State) => (
             "has one state for all of its elements",
-            "keep one state per key, in a map or with `key_by` before `arrival_order`",
+            "if each element needs the state of only one key, keep one state per key, in a map or with `key_by` before \
+             `arrival_order`; otherwise the step cannot be partitioned",
         ),
         Cause::Rejected(Rejection::Aggregate) => (
             "computes one result from all of its input",

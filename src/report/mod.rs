@@ -3,6 +3,7 @@
 //! Tools read these types as JSON: fields are added, never changed or removed.
 
 mod explanation;
+mod expression;
 mod front;
 mod key_names;
 mod limit;

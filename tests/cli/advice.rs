@@ -43,15 +43,109 @@ fn check(name: &str, text: &str, [old, new]: [&str; 2], blamed: &str, [cause, fi
 }
 
 #[test]
-fn a_shared_counter_is_blamed_on_its_scan() {
+fn a_shared_counter_is_blamed_on_its_line() {
     let change = ["out.push", "state.0 += 1; out.push"];
-    check("counter", TABLE, change, ".scan(", ["`state.0` may change a value", "in each entry"]);
+    check("counter", TABLE, change, "state.0 += 1", ["`state.0` may change a value", "make it an accumulator"]);
 }
 
 #[test]
 fn a_key_that_differs_between_accesses_is_blamed() {
     let change = ["state.1[&key]", "state.1[&(key / 2)]"];
-    check("keys", TABLE, change, ".scan(", ["key", "the same field"]);
+    let cause = "`state.1.entry(key)` and `state.1[&(key / 2)]` access one table with different keys";
+    check("keys", TABLE, change, "entry(key)", [cause, "gives up their atomicity"]);
+}
+
+/// Frequent payments and a rare audit. Tests add an obstacle to the method or to the audit.
+const BANK: &str = r#"use std::collections::{BTreeMap, BTreeSet};
+enum Event { Pay(ClientId, u64, u64), Audit(ClientId) }
+#[derive(Default)]
+struct Bank { paid: BTreeMap<u64, u64>, seen: BTreeSet<(u64, u64)> }
+impl Bank {
+    fn pay(&mut self, from: u64, to: u64) {
+        // A comment is no occurrence of `self.paid.entry(from)`.
+        self.seen.insert((from, to));
+        *self.paid.entry(from).or_insert(0) += 1;
+    }
+}
+process bank; external clients;
+let payments = clients.input::<(u64, u64)>("pay").send(bank).map(|(client, (from, to))| Event::Pay(client, from, to));
+#[rate(0.00001)] let audits = clients.input::<()>("audit").send(bank).map(|(client, _)| Event::Audit(client));
+let replies: (ClientId, u64) = payments.union(audits).arrival_order().scan(|| Bank::default(), |bank, event, out| match event {
+    Event::Pay(client, from, to) => { bank.pay(from, to); out.push((client, from)); }
+    Event::Audit(client) => {
+        for (payer, _) in bank.seen.iter() { bank.paid.remove(payer); }
+        out.extend(bank.paid.keys().map(|payer| (client, *payer)));
+    }
+});
+clients.output("replies", replies.unordered());
+"#;
+
+#[test]
+fn two_keys_of_one_table_are_blamed_before_those_of_two_tables() {
+    let change = ["self.seen.insert((from, to));", "self.seen.insert((to, 0));"];
+    check(
+        "tables",
+        BANK,
+        change,
+        "self.seen",
+        ["access two tables with different keys", "if that keeps their meaning"],
+    );
+    let change = ["self.seen.insert((from, to));", "self.seen.insert((to, 0));\nself.paid.remove(&to);"];
+    let cause = "`self.paid.remove(&to)` and `self.paid.entry(from)` access one table";
+    check("entries", BANK, change, "remove(&to)", [cause, "cannot be partitioned"]);
+}
+
+#[test]
+fn a_key_that_the_state_chooses_is_blamed() {
+    let change = ["*self.paid.entry(from)", "let next = self.paid[&from];\n*self.paid.entry(next)"];
+    check("chosen", BANK, change, "entry(next)", ["determined by the element alone", "cannot be partitioned"]);
+}
+
+#[test]
+fn a_listing_is_told_to_emit_one_result_for_each_entry() {
+    let old = "out.extend(bank.paid.keys().map(|payer| (client, *payer)));";
+    let new = "let all = bank.paid.keys().copied().collect(); out.push((client, digest(all)));";
+    let text = format!("{BANK} fn digest(all: Vec<u64>) -> u64 {{ all[0] }}");
+    check("listing", &text, [old, new], "let all", ["all partitions at once", "`out.extend(..)`"]);
+    let new = "let mut top: Vec<u64> = bank.paid.keys().copied().collect(); top.truncate(3);";
+    check("top", BANK, [old, new], "let mut top", ["only its own part", "`out.extend(..)`"]);
+}
+
+#[test]
+fn results_inside_and_outside_sweeps_are_blamed() {
+    let change = ["out.extend(", "out.push((client, 0)); out.extend("];
+    check("mixed", BANK, change, ".scan(", ["inside and outside sweeps", "nested enum"]);
+}
+
+#[test]
+fn the_order_of_a_swept_hash_table_is_blamed() {
+    let change = ["seen: BTreeSet", "seen: std::collections::HashSet"];
+    check("hashed", BANK, change, "remove(payer)", ["sweep over a hash table", "`BTreeSet`"]);
+}
+
+#[test]
+fn the_results_of_one_element_are_blamed_before_an_unused_combiner() {
+    let text = r#"process server; external clients; tick turn at server;
+        let moves = clients.input::<(u64, u64)>("moves").send(server);
+        #[rate(0.00001)] let audits = clients.input::<u64>("audits").send(server);
+        let balances = moves.flat_map(|(_, (a, b))| [(a % 4, -1i64), (b % 4, 1i64)]).unordered().key_by(|(k, _)| *k)
+            .fold(|| 0i64, #[commutative] |sum, (_, x)| *sum += x);
+        let total = balances.snapshot(turn).entries().fold(|| 0i64, #[commutative] |sum, (_, x)| *sum += x);
+        clients.output("totals", audits.batch(turn).cross_singleton(total).map(|((c, _), v)| (c, *v)).all_ticks());"#;
+    check("audit", text, [".unordered()", ""], "let balances", ["all results of one element", "unordered()"]);
+}
+
+#[test]
+fn giving_up_the_order_of_each_sender_is_priced() {
+    let text = r#"process server; external clients; tick turn at server;
+        let requests = clients.input::<(bool, u64)>("requests").send(server);
+        #[selectivity(0.002)] let changes = requests.filter_map(|(_, (is_change, n))| is_change.then_some(n));
+        #[selectivity(0.998)] let reads = requests.filter_map(|(client, (is_change, n))| (!is_change).then_some((client, n)));
+        let limit = changes.arrival_order().fold(|| 0u64, |limit, n| *limit = n);
+        let verdicts = reads.batch(turn).cross_singleton(limit.snapshot(turn)).map(|((client, n), limit)| (client, n < *limit));
+        clients.output("verdicts", verdicts.all_ticks());"#;
+    let step = &report("sender", text)["refused"];
+    assert!(step["how"] == ".unordered() at the end of `let reads`" && step["gain"].as_f64() > Some(4.0), "{step}");
 }
 
 #[test]

@@ -8,8 +8,9 @@ use suki_ir::compare::twins;
 use suki_ir::{Fact, LocationId, OperatorId};
 use suki_optimizer::Objective;
 use suki_optimizer::alternatives::rejections;
-use suki_rewrites::Rejection;
+use suki_rewrites::condition::Condition;
 use suki_rewrites::lineage::Unknown;
+use suki_rewrites::{Rejection, combiner};
 
 /// The rate, relative to that of the busiest operator at the bottleneck, from which an operator counts as busy.
 const BUSY_SHARE_MIN: f64 = 0.1;
@@ -125,7 +126,13 @@ fn rejected(plan: &CheckedPlan, source: &CostedProgram<'_>) -> Vec<Obstacle> {
         let (operator, detail) = detail.unzip();
         Obstacle { operator: operator.unwrap_or(id), cause: Cause::Rejected(reason), detail }
     };
-    found.into_iter().map(obstacle).collect()
+    let mut found: Vec<Obstacle> = found.into_iter().map(obstacle).collect();
+    // A combiner gains nothing while the results of one element keep its input in one process.
+    if found.first().and_then(|first| first.detail.as_ref()).is_some_and(combiner::was_not_chosen) {
+        let together = [Rejection::Promise(Condition::SiblingsTogether), Rejection::NewPacking].map(Cause::Rejected);
+        found.sort_by_key(|it| !together.contains(&it.cause));
+    }
+    found
 }
 
 /// Returns for each operator of the source the rate of its elements at a bottleneck of one partition, if it is there.

@@ -49,7 +49,8 @@ impl Obstacle {
             ),
             Obstacle::MixedResults => (
                 "has a rare variant that emits results both inside and outside sweeps",
-                "emit them in only one of these places",
+                "emit them in only one of these places; all cases of a nested enum count as one variant, so make each case a \
+                 variant of the event itself",
             ),
             Obstacle::OpaqueResults => (
                 "has partial results to merge, whose type is not known or may not survive encoding",

@@ -41,7 +41,8 @@ impl Obstacle {
         match self {
             Obstacle::ResultType => (
                 "has a result whose type is not known, or could not be a key",
-                "use integers with a suffix, as in `0u64`, and tuples or structs of them with derived equality",
+                "annotate its `let` with the type, or use a suffix, as in `0u64`; use only integers, and options, tuples or structs of \
+                 them with derived equality",
             ),
             Obstacle::ElementType => {
                 ("reads a stream whose type is not known", "annotate the `let` of that stream with its type")
@@ -105,6 +106,11 @@ impl Obstacle {
             ),
         }
     }
+}
+
+/// Returns whether one of the [`obstacles`] says only that a possible combiner was not chosen.
+pub fn was_not_chosen(cause: &Unknown) -> bool {
+    cause.reason == Obstacle::NoGain.words().0
 }
 
 /// Lists the aggregates of busy streams that have no combiner in the plan of `certificate`, each with the reason.

@@ -205,8 +205,12 @@ impl Memo {
         }
         let partial =
             keys().find_map(|key| if let Key::Closure(key) = key { self.why_not_routed(key, element) } else { None });
-        let searched = || tables::keys((self.subset(), &self.functions), (init, step), element).err();
-        let outside = self.subset().over(element).accesses(init.text(), step.text()).err();
+        let accesses = self.subset().over(element).accesses(init.text(), step.text());
+        let searched = || {
+            let why = tables::keys((self.subset(), &self.functions), (init, step), element).err()?;
+            accesses.as_ref().ok()?.conflict().or(Some(why))
+        };
+        let outside = accesses.as_ref().err().cloned();
         Some(outside.or(partial).or_else(searched).unwrap_or_else(|| tables::not_routable("the step")))
     }
 }

@@ -233,7 +233,15 @@ impl<'a> Reader<'a> {
         let is_certain = |form: &&Value| events.1.iter().filter(|(name, _)| may_be(events.0, form, name)).count() == 1;
         let (frequent, tables) = (Vec::from_iter(frequent.iter().filter(is_certain).cloned()), state.tables());
         state.share_all_but(&tables.iter().map(String::as_str).collect::<Vec<_>>());
-        self.subset.with(step, |step| self.summarize(step, &mut state, &events, &frequent)).err()
+        let why = self.subset.with(step, |step| self.summarize(step, &mut state, &events, &frequent)).err()?;
+        let in_detail = |(_, event): &(String, Value)| {
+            let (items, own) =
+                (&self.subset.items, self.subset.with(step, |step| Ok(self.readings(step, &state, event))).ok()?);
+            own.keyed.err().filter(|it| *it == why && unknown::NO_COMMON_KEY.explains(it))?;
+            let keyless = own.accesses.iter().find(|it| !has_key(items, std::slice::from_ref(it)));
+            keyless.map(|it| unknown::NO_ELEMENT_KEY.at(&it.text)).or_else(|| conflict(items, &own.accesses))
+        };
+        events.1.iter().find_map(in_detail).or(Some(why))
     }
 
     fn readings(&self, step: &Function, state: &Part, event: &Value) -> Readings {
@@ -309,6 +317,21 @@ impl<'a> Reader<'a> {
 fn has_key(items: &Items, accesses: &[Access]) -> bool {
     let mut cases = SHARING_CASES_MAX;
     has_key_by_cases(items, accesses, &mut Vec::new(), &mut cases)
+}
+
+/// Names two accesses that each have a key, but no common one. It prefers two of one table, which other keys can seldom reconcile.
+pub(crate) fn conflict(items: &Items, accesses: &[Access]) -> Option<Unknown> {
+    let mut distinct: Vec<&Access> = Vec::new();
+    for access in accesses.iter().filter(|it| has_key(items, std::slice::from_ref(it))) {
+        if !distinct.iter().any(|it| it.table == access.table && it.entry.value == access.entry.value) {
+            distinct.push(access);
+        }
+    }
+    let pairs = distinct.iter().enumerate().flat_map(|(at, later)| distinct[..at].iter().map(move |it| [*it, *later]));
+    let conflicts = pairs.filter(|pair| !has_key(items, &pair.map(Access::clone)));
+    let [one, other] = conflicts.min_by_key(|[one, other]| one.table != other.table)?;
+    let cause = if one.table == other.table { unknown::TWO_ENTRIES } else { unknown::TWO_TABLES };
+    Some(cause.at(format!("{}{}{}", one.text, unknown::AND, other.text)))
 }
 
 fn has_key_by_cases(items: &Items, accesses: &[Access], decided: &mut Vec<Value>, cases: &mut usize) -> bool {

@@ -81,6 +81,11 @@ impl<'a> Accesses<'a> {
         self.accesses.iter().map(|access| (access.table.as_str(), &access.entry.value, access.text.as_str()))
     }
 
+    /// Names two accesses that have no key in common, for messages.
+    pub fn conflict(&self) -> Option<Unknown> {
+        crate::sharing::conflict(self.items, &self.accesses)
+    }
+
     /// Checks that two elements that access the same entry have the same `key`.
     ///
     /// # Errors

@@ -5,7 +5,7 @@ use std::fmt;
 /// An expression outside the subset, with the reason and a way to rewrite it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unknown {
-    /// The expression, abbreviated.
+    /// The expression, abbreviated. If the reason concerns two, [`expressions`](Self::expressions) separates them.
     pub expression: String,
     /// The reason, as a predicate of the expression.
     pub reason: &'static str,
@@ -13,10 +13,18 @@ pub struct Unknown {
     pub fix: &'static str,
 }
 
+/// The text between two expressions, which are quoted together.
+pub(crate) const AND: &str = "` and `";
+
 impl Unknown {
+    /// Lists the expressions that the reason concerns.
+    pub fn expressions(&self) -> impl Iterator<Item = &str> {
+        self.expression.split(AND)
+    }
+
     /// Returns whether the reason is a condition that only rare events have.
     pub fn is_about_sweep(&self) -> bool {
-        let causes = [NO_SWEEP, OTHER_ENTRY, OUTPUT_USE];
+        let causes = [NO_SWEEP, OTHER_ENTRY, HASH_ORDER, OUTPUT_USE];
         self.is_within_sweep() || self.is_about_partial() || causes.iter().any(|cause| cause.explains(self))
     }
 
@@ -96,7 +104,8 @@ pub(crate) const WIDE_RANGE: Cause = Cause(
 );
 pub(crate) const SHARED_NUMBER: Cause = Cause(
     "may change a value that all keys share",
-    "store the value in each entry or in a separate `scan`; if it is constant, only copy it or borrow it with `&`",
+    "store the value in each entry or in a separate `scan`; or make it an accumulator, which only rare events read, and which \
+     frequent events update in only one way, such as `+=` or `max`; if it is constant, only copy it or borrow it with `&`",
 );
 pub(crate) const NO_TABLE: Cause = Cause(
     "is not an empty map or set of the standard library",
@@ -106,9 +115,29 @@ pub(crate) const NO_COMMON_KEY: Cause = Cause(
     "uses a different key than the other accesses of the step",
     "start the key of every entry with the same field of the element",
 );
+pub(crate) const TWO_ENTRIES: Cause = Cause(
+    "access one table with different keys",
+    "a step that needs two keys cannot be partitioned; to scale it, split it into one step for each key, which gives up their \
+     atomicity, or start both keys with a field that the two entries always share",
+);
+pub(crate) const TWO_TABLES: Cause = Cause(
+    "access two tables with different keys",
+    "start both keys with the same field of the element, if that keeps their meaning; otherwise split the step into one step for \
+     each key, which gives up their atomicity",
+);
+pub(crate) const NO_ELEMENT_KEY: Cause = Cause(
+    "has a key that is not known to be determined by the element alone",
+    "start the key with an integer or string from the element; a step that must search the entries of several keys cannot be \
+     partitioned",
+);
+pub(crate) const HASH_ORDER: Cause = Cause(
+    "is in a sweep over a hash table with a compound key, whose order would change with the partitioning",
+    "make the swept table a `BTreeMap` or `BTreeSet`",
+);
 pub(crate) const NO_SWEEP: Cause = Cause(
-    "uses a partitioned table neither through one entry nor in a sweep",
-    "in a rare event, use `retain`, `clear`, `len`, `sum`, `max` or a `for` loop over all entries, and collect their items only into a `Vec`",
+    "uses a partitioned table neither through one entry nor in a sweep, so it may need the entries of all partitions at once",
+    "a list of all entries cannot be one result: emit one result for each entry with `out.extend(..)`; a rare event may also use \
+     `retain`, `clear`, `len`, `sum`, `max`, a `for` loop over all entries, or `collect::<Vec<_>>()` for a later loop",
 );
 pub(crate) const OTHER_ENTRY: Cause = Cause(
     "may access another entry than the one that a sweep is at",
@@ -124,13 +153,15 @@ pub(crate) const OUTER_VARIABLE: Cause = Cause(
     "inside a sweep, read only the entry, the shared state, the event and immutable copies",
 );
 pub(crate) const SELECTION_USE: Cause = Cause(
-    "uses a list of swept entries other than in a later sweep",
-    "fill the list in sweeps, then read it only with a `for` loop over all of its items",
+    "uses a list of swept entries other than in a later sweep, but each partition has only its own part of that list",
+    "the list or its top items cannot be one result: emit one result for each item with `out.extend(..)`, and let the receiver \
+     select; otherwise read the list only with a `for` loop over all of its items",
 );
 pub(crate) const OUTPUT_USE: Cause =
     Cause("uses the output list of a rare event other than to append to it", "use only `push` and `extend`");
 pub(crate) const PARTIAL_USE: Cause = Cause(
-    "is computed from all partitions, but is used other than as a field of a result",
+    "is computed from all partitions, but is used in a way that prevents merging its partial values, such as a widening cast, a \
+     `mut` variable, a comparison or most arithmetic",
     "emit sums, counts, minima and maxima as they are, and compute the rest from them in a later `map`",
 );
 pub(crate) const MIXED_MERGES: Cause = Cause(

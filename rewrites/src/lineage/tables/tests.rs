@@ -83,7 +83,7 @@ fn independent_tables_may_have_keys_of_different_types() {
         keys("(BTreeMap::new(), BTreeMap::new())", &step)
     };
     assert!(keys("").contains("Op::Get(_, y1, ..) => suki_runtime::route::any_key(y1.clone() as u8)"), "{}", keys(""));
-    assert!(keys("m.1.insert(key as u8, 1);").contains("shares no key"));
+    assert!(keys("m.1.insert(key as u8, 1);").contains("access two tables with different keys"));
 }
 
 #[test]
@@ -99,8 +99,11 @@ fn computed_keys_are_printed() {
 }
 
 #[test]
-fn the_access_that_rules_out_the_last_key_is_named() {
-    check("m.remove(&x.a); m.insert(x.b, 1);", "`m.insert(x.b)` shares no key with the accesses before it");
+fn the_accesses_that_rule_out_every_key_are_named() {
+    check(
+        "m.remove(&x.a); m.insert(x.b, 1);",
+        "`m.remove(&x.a)` and `m.insert(x.b)` access one table with different keys",
+    );
     check(
         "for day in &x.days { m.insert((x.a + *day as u64, *day), 1); }",
         "`for .. in &x.days` is not determined by the element alone",

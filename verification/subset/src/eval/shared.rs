@@ -3,7 +3,7 @@
 use super::partial::Partials;
 use super::selection::{Returned, Selection};
 use super::state::{OUTPUT, Place};
-use super::{Evaluated, Evaluator, Operand, Part, Typed, Updates};
+use super::{Access, Evaluated, Evaluator, Operand, Part, Typed, Updates};
 use crate::gather::Merge;
 use crate::items::is_listed;
 use crate::sharing::Emits;
@@ -40,6 +40,8 @@ pub(super) struct Global {
     pub returned: Returned,
     /// The tables that have been swept in a stable order, each with the symbol for the key of its entry.
     pub swept: Vec<(String, Value)>,
+    /// The other swept tables, for messages.
+    pub hashed: Vec<(String, Value)>,
     /// Whether each `mut` variable that starts as a constant outside a sweep is a counter.
     pub has_counters: bool,
     /// Whether the items of the next pass go to an aggregate.
@@ -81,9 +83,12 @@ impl<'a> Evaluator<'a> {
     fn apply_global(mut self, step: &Function, state: &'a Part, event: Typed) -> Evaluated<Applied> {
         let [state, out] = [state, OUTPUT].map(|part| Operand::State(Place::behind_reference(part)));
         self.apply_closure(step, vec![state, Operand::Value(event), out])?;
-        let Global { emits, swept, partials, .. } = self.global.unwrap_or_default();
-        let links = self.accesses.into_iter().filter(|access| !access.is_swept).map(|access| Link::of(access, &swept));
-        let links = links.collect::<Evaluated<_>>()?;
+        let Global { emits, swept, hashed, partials, .. } = self.global.unwrap_or_default();
+        let link = |access: &Access| {
+            Link::of(access.clone(), &swept)
+                .map_err(|why| Link::of(access.clone(), &hashed).map_or(why, |_| unknown::HASH_ORDER.at(&access.text)))
+        };
+        let links = self.accesses.iter().filter(|access| !access.is_swept).map(link).collect::<Evaluated<_>>()?;
         Ok(Applied { emits, links, merges: partials.merges()?, updates: self.updates.unwrap_or_default() })
     }
 

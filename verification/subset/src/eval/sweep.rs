@@ -303,8 +303,9 @@ impl<'a> Evaluator<'a> {
         let ty = Some(table.ty().argument(1)).filter(|ty| is_typed && self.items.is_frozen(ty));
         let value = Typed::unknown(unknown::VARIES, at, ty.clone().unwrap_or(Type::Other));
         let (key, value) = (lent(table.swept_key(self.items), !is_owned), lent(value, !is_owned && ty.is_some()));
-        if let Some(global) = self.global.as_mut().filter(|_| table.has_stable_order(self.items)) {
-            global.swept.push((table.name().into(), key.value.clone()));
+        if let Some(global) = &mut self.global {
+            let tables = if table.has_stable_order(self.items) { &mut global.swept } else { &mut global.hashed };
+            tables.push((table.name().into(), key.value.clone()));
         }
         match table.ty().container().is_some_and(Container::is_map) {
             true if iterator.contains("values") => value,
