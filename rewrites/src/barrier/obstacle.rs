@@ -52,7 +52,8 @@ impl Obstacle {
             ),
             Obstacle::MixedResults => (
                 "has a rare variant that emits results both inside and outside sweeps",
-                "emit them in only one of these places",
+                "emit them in only one of these places; all cases of a nested enum count as one variant, so make each case a \
+                 variant of the event itself",
             ),
             Obstacle::Siblings => (
                 "computes a total that must include all results of one element or none, and partitions would separate them",
