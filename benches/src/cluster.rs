@@ -1,6 +1,7 @@
 //! Starts the processes of a cluster, measures them, and ends them.
 
 use crate::Error;
+use crate::backlog::unread_bytes;
 use crate::cpus::Cpus;
 use crate::load::{Events, Outcome};
 use crate::machines::Machines;
@@ -71,13 +72,14 @@ pub fn measure(cluster: &Cluster, options: &RunOptions<'_>) -> Result<Run, Error
     let watch = |servers: &[Process]| Pauses::watch(&machines, &cores, servers);
     // The first spinner is on the core of the servers.
     let driven = drive(cluster, &mut servers, &mut client, spinners.first(), &watch, options)?;
-    let Driven { outcome, seconds, paused, mut used, core_speed } = driven;
+    let Driven { outcome, seconds, paused, mut used, unread, core_speed } = driven;
 
     let client_cores = used.pop().map_or(0.0, |used| used.cpu_ns as f64 / 1e9 / seconds);
     let mut locations: Vec<Location> =
         servers.iter().zip(&used).map(|(server, used)| location(&server.spec, used, seconds)).collect();
     share_quotas(&mut locations, &cluster.servers);
-    for location in &mut locations {
+    for (location, unread) in locations.iter_mut().zip(unread) {
+        location.unread_bytes = unread;
         location.utilisation = pauses::of_available(location.utilisation, paused.as_secs_f64() / seconds);
     }
     let busiest = locations.iter().max_by(|one, other| one.utilisation.total_cmp(&other.utilisation));
@@ -104,6 +106,8 @@ struct Driven {
     paused: Duration,
     /// Usage of the servers, then of the client.
     used: Vec<Usage>,
+    /// The bytes that waited for each server in the end.
+    unread: Vec<u64>,
     core_speed: Option<f64>,
 }
 
@@ -147,8 +151,9 @@ fn drive<'a>(
         for (used, charge) in used.iter_mut().zip(charges) {
             used.cpu_ns = used.cpu_ns.saturating_sub(charge.as_nanos() as u64);
         }
+        let unread = unread_bytes(servers.iter().map(Process::id));
         let outcome = events.outcome(&mut || poll(servers, &mut pauses))?;
-        Ok(Driven { outcome, seconds, paused, used, core_speed })
+        Ok(Driven { outcome, seconds, paused, used, unread, core_speed })
     })();
     driven.map_err(|error| match error {
         // The reason is in its log, or the end of a server.
@@ -198,6 +203,7 @@ fn location(spec: &Spec, used: &Usage, seconds: f64) -> Location {
         cpu_ns: used.cpu_ns,
         counters: used.counters,
         periods_throttled: used.periods_throttled,
+        unread_bytes: 0,
     }
 }
 

@@ -8,6 +8,7 @@
 //! (`suki-opt`).
 
 mod account;
+mod backlog;
 pub mod calibrate;
 pub mod cgroup;
 mod cleanup;

@@ -15,6 +15,8 @@ pub struct Counters {
     pub reads: u64,
     /// System calls that took bytes.
     pub writes: u64,
+    /// Bytes read.
+    pub read_bytes: u64,
     /// Bytes written.
     pub written_bytes: u64,
     /// Messages received, over all channels.
@@ -51,6 +53,7 @@ impl Counters {
         match name {
             "suki_reads_total" => Some(&mut self.reads),
             "suki_writes_total" => Some(&mut self.writes),
+            "suki_read_bytes_total" => Some(&mut self.read_bytes),
             "suki_written_bytes_total" => Some(&mut self.written_bytes),
             "suki_channel_messages_in_total" => Some(&mut self.messages_in),
             "suki_channel_messages_out_total" => Some(&mut self.messages_out),
@@ -65,6 +68,7 @@ impl Counters {
         Counters {
             reads: self.reads.saturating_sub(before.reads),
             writes: self.writes.saturating_sub(before.writes),
+            read_bytes: self.read_bytes.saturating_sub(before.read_bytes),
             written_bytes: self.written_bytes.saturating_sub(before.written_bytes),
             messages_in: self.messages_in.saturating_sub(before.messages_in),
             messages_out: self.messages_out.saturating_sub(before.messages_out),

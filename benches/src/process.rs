@@ -90,6 +90,11 @@ impl Process {
         Ok(Process { spec, child, isolation })
     }
 
+    /// Returns its process ID.
+    pub(crate) fn id(&self) -> u32 {
+        self.child.id()
+    }
+
     /// Its output, if that was piped and has not been taken.
     pub fn output(&mut self) -> Option<ChildStdout> {
         self.child.stdout.take()

@@ -55,6 +55,8 @@ pub struct Location {
     pub counters: Counters,
     /// Periods in which it was throttled.
     pub periods_throttled: u64,
+    /// The bytes that waited for it at the end of the measurement.
+    pub unread_bytes: u64,
 }
 
 /// Costs of a role for each command.

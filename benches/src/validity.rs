@@ -1,7 +1,7 @@
 //! Detects measurements that are not valid.
 
 use crate::pairs::Pair;
-use crate::run::{Quotas, Run};
+use crate::run::{Location, Quotas, Run};
 
 /// Smallest utilisation of a bottleneck: below it, something else limits the throughput.
 const BOTTLENECK_UTILISATION_MIN: f64 = 0.97;
@@ -17,6 +17,12 @@ pub const CLIENT_CORES_MAX: f64 = 0.9;
 
 /// The end of the description of a run whose client was too busy.
 pub const CLIENT_IS_BUSY: &str = "it may be the bottleneck";
+
+/// The end of the description of a run in which a process fell behind.
+pub const REPLIES_DO_NOT_WAIT: &str = "the replies do not wait for its work";
+
+/// The time by which the backlog of a process may exceed twice the latency of slow requests.
+const BACKLOG_MAX_S: f64 = 1.0;
 
 /// Largest share of retried requests. Retries add to an overload, and most of the work would then be repeated.
 const RETRIED_MAX: f64 = 0.1;
@@ -70,6 +76,16 @@ fn retried_share(run: &Run) -> f64 {
     run.outcome.retried as f64 / run.outcome.requests.max(1) as f64
 }
 
+/// Describes a process whose unread input would take far longer than a request. The replies then overstate the work that was done.
+fn backlog(run: &Run) -> Option<String> {
+    let seconds = |it: &Location| it.unread_bytes as f64 / it.counters.read_bytes as f64 * run.outcome.seconds;
+    // Gateways report no counters.
+    let readers = run.locations.iter().filter(|it| it.counters.read_bytes > 0);
+    let slowest = readers.max_by(|one, other| seconds(one).total_cmp(&seconds(other)))?;
+    (seconds(slowest) > BACKLOG_MAX_S + 2.0 * run.outcome.latency_ns.p99 as f64 / 1e9)
+        .then(|| format!("{} was {:.1} s behind its input: {REPLIES_DO_NOT_WAIT}", slowest.name, seconds(slowest)))
+}
+
 /// Describes why a run is not valid, with the same arguments.
 fn faults(run: &Run, cores: usize, paced: bool) -> Vec<String> {
     let mut faults = Vec::new();
@@ -82,6 +98,7 @@ fn faults(run: &Run, cores: usize, paced: bool) -> Vec<String> {
             "{percent:.0} % of the requests were retried before their replies arrived: too many clients"
         ));
     }
+    faults.extend(backlog(run));
     if run.quotas_cores() == 0.0 {
         return faults;
     }
@@ -113,7 +130,6 @@ fn faults(run: &Run, cores: usize, paced: bool) -> Vec<String> {
 mod tests {
     use super::*;
     use crate::load::Outcome;
-    use crate::run::Location;
 
     /// Ten locations with a twentieth of a core each.
     fn run() -> Run {
@@ -155,6 +171,16 @@ mod tests {
         );
         let alone = faults(&Run { client_cores: 0.4, ..run() }, 1, false);
         assert_eq!(alone, ["the processes need 0.90 of their shared core, more than 0.8"]);
+    }
+
+    #[test]
+    fn a_backlog_that_no_reply_waits_for_is_rejected() {
+        let behind = |run: &mut Run, p99_s: u64| {
+            (run.outcome.seconds, run.outcome.latency_ns.p99) = (3.0, p99_s * 1_000_000_000);
+            (run.locations[2].counters.read_bytes, run.locations[2].unread_bytes) = (3_000, 4_000);
+        };
+        check(|run| behind(run, 1), &["replica-2 was 4.0 s behind its input: the replies do not wait for its work"]);
+        check(|run| behind(run, 2), &[]);
     }
 
     #[test]

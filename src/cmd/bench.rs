@@ -15,6 +15,7 @@ use super::compiled::Compiled;
 use super::read::Text;
 use super::recheck;
 use super::request::FileRequest;
+use super::scratch::Scratch;
 use crate::args::Search;
 use crate::problem::Problem;
 use crate::ui::Ui;
@@ -42,7 +43,9 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
 pub struct Bench<'a> {
     /// The planning request.
     pub file: FileRequest,
-    args: &'a Args,
+    args: Args,
+    /// The directory for the state of a program that declares durable locations, if the flags name none.
+    _state: Option<Scratch>,
     rust: Option<Compiled>,
     asked: StopSignal,
     ui: &'a Ui,
@@ -52,7 +55,7 @@ pub struct Bench<'a> {
 
 impl<'a> Bench<'a> {
     /// Reads the program, and creates the directories that the flags name.
-    pub fn new(args: &'a Args, ui: &'a Ui) -> Result<Self, Problem> {
+    pub fn new(args: &Args, ui: &'a Ui) -> Result<Self, Problem> {
         suki_benches::require_linux().map_err(Problem::could_not_run)?;
         let asked = StopSignal::listen()?;
         let rust = Compiled::ask(&args.file, true)?;
@@ -60,22 +63,27 @@ impl<'a> Bench<'a> {
             Some(rust) => rust_request(args, rust, ui)?,
             None => FileRequest::read(&args.file, &search(args), ui)?,
         };
-        setup::prepare_directories(args, ui)?;
+        // Such a program is planned and predicted with the cost of its logs, so it must be measured with them.
+        let needs_state = args.data.is_none() && file.request.program().names_durable();
+        let state = needs_state.then(|| Scratch::new("bench")).transpose()?;
+        let mut args = args.clone();
+        args.data = args.data.or_else(|| state.as_ref().map(|state| state.path().into()));
+        setup::prepare_directories(&args, ui)?;
         if !super::read::is_driven(file.request.program()) {
             return Err(Problem::could_not_run(format!("cannot measure {}: it has no workload", file.name()))
                 .help(super::read::WORKLOAD_HELP));
         }
-        Ok(Self { file, args, rust, asked, ui, announcements: [Once::new(), Once::new()] })
+        Ok(Self { file, args, _state: state, rust, asked, ui, announcements: [Once::new(), Once::new()] })
     }
 
     /// Returns the plan for each budget and flush policy.
     pub fn plan(&mut self) -> Result<Vec<Cell>, Problem> {
-        cell::cells(self.args, &mut self.file, &self.asked, self.ui)
+        cell::cells(&self.args, &mut self.file, &self.asked, self.ui)
     }
 
     /// Builds the source and the plans, and measures them in pairs.
     pub fn measure(&self, cells: &[Cell]) -> Result<Report, Problem> {
-        let Self { file, args, rust, asked, ui, announcements: [mode, cpus] } = self;
+        let Self { file, args, rust, asked, ui, announcements: [mode, cpus], .. } = self;
         setup::check_share(args, cells)?;
         if !ui.is_short() {
             mode.call_once(|| ui.say(&setup::mode(args, cells)));

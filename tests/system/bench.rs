@@ -152,6 +152,16 @@ fn a_replicated_store_is_measured_durable_with_tls_through_gateways() {
 
 #[test]
 #[ignore = "slow: builds its own programs"]
+fn a_program_that_declares_durability_is_measured_with_its_log() {
+    let text = std::fs::read_to_string(crate::support::root().join("examples/kvs.ir")).expect("it is there");
+    let file = scratch("declared.ir", text.replace("\nprocess ", "\n#[durable] process "));
+    let args = [file.to_str().expect("it is UTF-8"), "--budget", "1"];
+    let run = run(&mut bench(&[&args[..], &BRIEFLY[..10]].concat(), &runs("bench-declared")));
+    assert!(run.code == 0 && run.stdout.contains(", durable: one pair"), "{run:?}");
+}
+
+#[test]
+#[ignore = "slow: builds its own programs"]
 fn a_wrong_value_is_detected_through_the_gateway() {
     let text = std::fs::read_to_string(crate::support::root().join("examples/kvs.ir")).expect("it is there");
     let (program, workload) = text.split_once("workload {").expect("it has a workload");

@@ -7,7 +7,7 @@ use std::str::FromStr;
 use suki_benches::quota::Quota;
 
 /// Benchmark a program against its plans, in paired runs on this machine with a CPU quota for each emulated machine
-#[derive(Debug, clap::Args)]
+#[derive(Clone, Debug, clap::Args)]
 #[group(id = "bench")]
 pub struct Args {
     /// The program or plan (.ir); `-` reads standard input. Also the executable of a Rust program

@@ -152,15 +152,15 @@ impl Report {
             notes.push(format!("{budget} machines, flush {flush}: {pairs} of {wanted} pairs were valid"));
             notes.extend(cell.rejected.first().cloned());
         }
-        let is_driver_busy =
-            lacking.iter().flat_map(|cell| &cell.rejected).any(|why| why.ends_with(validity::CLIENT_IS_BUSY));
-        Err(Problem::failed(format!("{} could not be measured reliably", self.program)).notes(notes).help(
-            if is_driver_busy {
-                "the load driver cannot keep up with this plan; lower --budget or --share"
-            } else {
-                "measure on an idle machine, or pass --keep-unsound to include such runs"
-            },
-        ))
+        let has_fault = |end: &str| lacking.iter().flat_map(|cell| &cell.rejected).any(|why| why.ends_with(end));
+        let help = if has_fault(validity::REPLIES_DO_NOT_WAIT) {
+            "the replies outrun the rest of the work; derive them from the results of the slow process, or set a load with --rate"
+        } else if has_fault(validity::CLIENT_IS_BUSY) {
+            "the load driver cannot keep up with this plan; lower --budget or --share"
+        } else {
+            "measure on an idle machine, or pass --keep-unsound to include such runs"
+        };
+        Err(Problem::failed(format!("{} could not be measured reliably", self.program)).notes(notes).help(help))
     }
 }
 

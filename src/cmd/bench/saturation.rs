@@ -76,29 +76,40 @@ pub fn settle<E>(
         }
         // A process that keeps up with a light load may still use its whole quota, in many small turns.
         if !trial.is_idle && needed <= clients.outstanding {
-            return enlarge_batches(clients, trial, run);
+            return double((clients, trial), DIRECT_IN_FLIGHT_S_MAX, |_| clients.think_ms, run);
         }
         clients = clients.with_outstanding(needed.max(clients.outstanding + clients.outstanding.div_ceil(2)));
     }
     Ok(clients)
 }
 
-/// Doubles a saturating load while the larger batches raise the throughput. A longer pipeline needs more requests for equal batches.
-fn enlarge_batches<E>(
-    mut best: Clients,
-    mut best_trial: Trial,
+/// Doubles a load while that raises the throughput, until requests would be in flight for more than `in_flight_s_max`.
+///
+/// A longer pipeline needs more requests for equal batches. `think_ms` returns the pause of the clients for a time in flight.
+fn double<E>(
+    (mut best, mut best_trial): (Clients, Trial),
+    in_flight_s_max: f64,
+    think_ms: impl Fn(f64) -> u32,
     mut run: impl FnMut(Clients) -> Result<Trial, E>,
 ) -> Result<Clients, E> {
+    let mut last = best;
     for _ in 0..DOUBLINGS_MAX {
-        let clients = best.with_outstanding(2 * best.outstanding);
-        if clients == best || in_flight_s(clients, &best_trial) > DIRECT_IN_FLIGHT_S_MAX {
+        let doubled = last.with_outstanding(2 * last.outstanding);
+        let in_flight_s = in_flight_s(doubled, &best_trial);
+        if doubled == last || in_flight_s > in_flight_s_max {
             break;
         }
+        let clients = Clients { think_ms: think_ms(in_flight_s), ..doubled };
         let trial = run(clients)?;
-        if trial.is_idle || trial.gain_over(&best_trial) <= GAIN_MIN {
+        let gain = trial.gain_over(&best_trial);
+        // A faster trial counts even if it is idle: larger batches can free the quota that many small turns have used up.
+        if gain > GAIN_MIN || (best_trial.is_idle && gain > 1.0 / GAIN_MIN) {
+            (best, best_trial) = (clients, trial);
+        } else if last != best {
+            // One miss is tolerated, because other work on the machine may have slowed that trial.
             break;
         }
-        (best, best_trial) = (clients, trial);
+        last = clients;
     }
     Ok(best)
 }
@@ -113,27 +124,10 @@ fn in_flight_s(clients: Clients, trial: &Trial) -> f64 {
 /// A process that syncs or serves HTTP uses its whole quota even at a low load, in many small turns. Requests then wait for a
 /// quota at every hop, so the time for which they are in flight is not known in advance.
 pub fn climb<E>(predicted: Clients, mut run: impl FnMut(Clients) -> Result<Trial, E>) -> Result<Clients, E> {
-    let mut clients = quarter_of(predicted);
-    let (mut best, mut best_trial) = (clients, run(clients)?);
-    for _ in 0..DOUBLINGS_MAX {
-        let has_missed = clients != best;
-        clients.outstanding *= 2;
-        let in_flight_s = in_flight_s(clients, &best_trial);
-        if in_flight_s > IN_FLIGHT_S_MAX {
-            break;
-        }
-        // With shorter pauses the requests would travel as one convoy, for which even the bottleneck would wait.
-        clients.think_ms = predicted.think_ms.max((in_flight_s * 500.0) as u32);
-        let trial = run(clients)?;
-        let gain = trial.gain_over(&best_trial);
-        if gain > GAIN_MIN || (best_trial.is_idle && gain > 1.0 / GAIN_MIN) {
-            (best, best_trial) = (clients, trial);
-        } else if has_missed {
-            // One miss is tolerated, because other work on the machine may have slowed that trial.
-            break;
-        }
-    }
-    Ok(best)
+    let clients = quarter_of(predicted);
+    // With shorter pauses the requests would travel as one convoy, for which even the bottleneck would wait.
+    let think_ms = |in_flight_s: f64| predicted.think_ms.max((in_flight_s * 500.0) as u32);
+    double((clients, run(clients)?), IN_FLIGHT_S_MAX, think_ms, run)
 }
 
 /// Returns the load for the next run of a side. It changes only if `clients` made `run` invalid.
@@ -223,6 +217,18 @@ mod tests {
         });
         let outstanding = found.expect("no trial fails").outstanding;
         assert!((1_000..2_400).contains(&outstanding), "{outstanding}");
+    }
+
+    #[test]
+    fn a_faster_trial_with_quota_to_spare_does_not_end_the_search() {
+        let quota = Quota::for_locations(1);
+        let found = settle(Clients::of_throughput(40_000.0, When::Turn, quota), When::Turn, quota, |clients| {
+            // Small turns use up the quota at first. Then the latency limits the throughput, and in the end the capacity.
+            let per_s = (f64::from(clients.connections * clients.outstanding) / 0.14).min(40_000.0);
+            Ok::<_, ()>(Trial { per_s, core_speed: 1.0, is_idle: (10_000.0..40_000.0).contains(&per_s) })
+        });
+        let outstanding = found.expect("no trial fails").outstanding;
+        assert!((560..1_200).contains(&outstanding), "{outstanding}");
     }
 
     #[test]
