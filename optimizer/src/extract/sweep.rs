@@ -61,6 +61,8 @@ struct Sweep<'a> {
     fixed: Vec<(BTreeSet<Form>, Option<Combinations<'a>>)>,
     /// The decomposition that cuts fused locations apart, if they are too large together. It yields no bound.
     apart: Option<Combinations<'a>>,
+    /// For the same case, the plan that gives all work to partitions, as independent groups of nodes would.
+    spread: Option<Rc<Shape>>,
     /// The whole program as one domain, if it is small enough.
     whole: Option<Combinations<'a>>,
     /// Every plan, if costs do not capture the goal and there are few.
@@ -173,7 +175,24 @@ fn without_helpers(relaxation: &Relaxation) -> Option<Plan> {
     let is_helper = |site: &SiteId| problem.hosts.find(problem.sites[*site].host).is_some_and(|host| !host.is_home);
     mask.forbid(problem.sites.ids().filter(is_helper).flat_map(|site| problem.ways(site)));
     let prices = NsPrices { host: IdVec::filled(1.0, problem.hosts.len()), pool: 1.0, machine: 0.0, cores: 1e-6 };
-    let (prices, equal) = (relaxation.of_one_part(&prices), relaxation.sharing.equal());
+    cheapest(relaxation, &prices, mask)
+}
+
+/// Returns a plan that runs at partitions all that it can, with little work.
+fn at_partitions(relaxation: &Relaxation) -> Option<Plan> {
+    let problem = relaxation.problem;
+    let mut mask = relaxation.possible.clone();
+    let is_aside =
+        |site: &SiteId| problem.hosts.find(problem.sites[*site].host).is_some_and(|it| !it.is_home && !it.is_split);
+    mask.forbid(problem.sites.ids().filter(is_aside).flat_map(|site| problem.ways(site)));
+    let prices = NsPrices { host: IdVec::filled(1.0, problem.hosts.len()), pool: 1e-3, machine: 0.0, cores: 1e-6 };
+    cheapest(relaxation, &prices, mask)
+}
+
+/// Returns the plan that costs least at `prices`, with each operator in one place.
+fn cheapest(relaxation: &Relaxation, prices: &NsPrices, mut mask: Mask) -> Option<Plan> {
+    let problem = relaxation.problem;
+    let (prices, equal) = (relaxation.of_one_part(prices), relaxation.sharing.equal());
     loop {
         let mut plan = relaxation.plan(&relaxation.solve(&prices, &mask, &equal).way)?;
         if plan.is_cyclic(problem) {
@@ -212,6 +231,7 @@ impl<'a> Sweep<'a> {
             first: None,
             fixed: Vec::new(),
             apart: None,
+            spread: None,
             whole: None,
             every: None,
         };
@@ -227,7 +247,10 @@ impl<'a> Sweep<'a> {
         match &mut sweep.whole {
             None => {
                 sweep.first = sweep.decompose(&BTreeSet::new());
-                sweep.apart = sweep.cut_fused_apart();
+                if sweep.is_too_large_fused() {
+                    sweep.apart = sweep.cut_fused_apart();
+                    sweep.spread = at_partitions(relaxation).map(|plan| best.shape(plan));
+                }
             }
             Some(whole) if has_paths => {
                 let count = whole.decomposition.frontiers.first().map_or(0, |it| it.placements.len());
@@ -238,13 +261,16 @@ impl<'a> Sweep<'a> {
         sweep
     }
 
+    /// Returns whether locations are fused, and the dynamic program had to discard placements.
+    fn is_too_large_fused(&self) -> bool {
+        let mut frontiers = self.first.iter().flat_map(|first| &first.decomposition.frontiers);
+        self.context.relaxation.problem.hosts.entries().any(|(id, host)| host.process != id)
+            && !frontiers.all(Frontier::is_complete)
+    }
+
     fn cut_fused_apart(&self) -> Option<Combinations<'a>> {
         let (relaxation, problem) = (self.context.relaxation, self.context.relaxation.problem);
-        let is_fused = problem.hosts.entries().any(|(id, host)| host.process != id);
         let frontiers = &self.first.as_ref()?.decomposition.frontiers;
-        if !is_fused || frontiers.iter().all(Frontier::is_complete) {
-            return None;
-        }
         // Fused helpers may tie all locations together again.
         let apart = Some(Partition::by_location(problem)).filter(|apart| apart.sites.len() > frontiers.len())?;
         self.solve(apart, relaxation.possible.clone())
@@ -327,6 +353,7 @@ impl<'a> Sweep<'a> {
             every.iter().for_each(|shape| _ = best.offer(shape));
             return;
         }
+        self.spread.iter().for_each(|shape| _ = best.offer(shape));
         if let Some(apart) = &mut self.apart {
             let hosts = &self.context.relaxation.problem.hosts;
             let fused = hosts.entries().filter(|(id, host)| host.process != *id);
