@@ -155,3 +155,21 @@ fn compiled_programs_and_results_of_several_partitions_are_not_packed() {
     let product = "tags.cross_product(exports).filter_map(|((_, (tagged, _)), (photo, client))| (tagged == photo).then_some(client))";
     assert!(gain(&planned(&exporting(product, NUMBERED), false)) < 2.0);
 }
+
+/// A request could reach a partition between the two items, and its two matches would then travel in different messages.
+#[test]
+fn the_matches_of_first_items_are_not_packed() {
+    let text = |items: &str| {
+        format!(
+            r#"process p; external clients; tick t at p;
+            let amounts: i64 = clients.input::<i64>("amounts").send(p).map(|(_, amount)| (amount % 2, amount))
+                .join({items}).map(#[cost_ns(20_000)] |(_, (amount, sign))| amount * sign);
+            let sum = amounts.fold(|| 0i64, #[commutative] |sum, x| *sum = sum.checked_add(x).unwrap()).snapshot(t);
+            #[rate(0.01)] let audits = clients.input::<()>("audits").send(p);
+            clients.output("sums", audits.batch(t).cross_singleton(sum).map(|((client, _), sum)| (client, *sum)).all_ticks());"#
+        )
+    };
+    let is_packed = |items: &str| uses(&planned(&text(items), false), GATHER_TOGETHER);
+    assert!(is_packed(r#"clients.input::<(i64, i64)>("signs").send(p).map(|(_, sign)| sign)"#));
+    assert!(!is_packed("p.source_iter(|| vec![(0i64, 1i64), (0, -1)])"));
+}

@@ -271,7 +271,13 @@ impl Placing<'_> {
                 matches!(plan.flow(*id), Flow::Pairs | Flow::PairsUntil)
                     && plan.inputs(*id)[..2].iter().any(is_replicated)
             };
+            let first = first_elements(logic);
+            let is_preloaded = |id: &OperatorId| {
+                matches!(source.flow(*id), Flow::Pairs | Flow::PairsUntil)
+                    && source.inputs(*id)[..2].iter().any(|side| first.contains(side))
+            };
             let packing = siblings::Packing {
+                preloaded: source.ids().filter(is_preloaded).collect(),
                 channels: plan.ids().filter(|id| self.rule(*id) == crate::packing::RULE).collect(),
                 scattering: plan.ids().filter(|id| shared.contains(id) || pairs_replicas(id)).collect(),
             };

@@ -82,11 +82,17 @@ impl Paths<'_> {
             (None, Op::Join { .. } | Op::CrossProduct) => is_combined || ends.iter().any(is_divisible),
             (None, _) => encoded.class(*id).is_some_and(|class| encoded.shared_scan(class).is_some()),
         };
+        // The source has all first elements of a join before any input. At a partition, an input could arrive between two of them.
+        let is_first =
+            |id: OperatorId| matches!(self.op(id), Op::SourceIter { .. }) || self.op(id).recovers().is_some();
+        let pairs_first_elements = |id: &OperatorId| {
+            matches!(self.op(*id), Op::Join { .. } | Op::CrossProduct) && self.upstream([*id]).into_iter().any(is_first)
+        };
         // Outside a tick, each branch of a fork could get its own copy of an element.
         (origin.branches.len() == 1 || tick(origin.cause).is_some())
             && !encoded.program().is_lazy(at)
             && is_never_exchanged()
-            && !streams.iter().any(has_replicas)
+            && !streams.iter().any(|id| has_replicas(id) || pairs_first_elements(id))
     }
 
     /// Returns whether some siblings reach the observer `ends` without passing `stream`.

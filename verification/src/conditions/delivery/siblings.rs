@@ -13,12 +13,14 @@ use suki_ir::{Kind, OperatorId, Shape};
 
 type Operators = BTreeSet<OperatorId>;
 
-/// The operators of a plan that decide whether siblings travel in one message.
+/// The operators that decide whether siblings travel in one message.
 pub(super) struct Packing {
     /// The exchanges that send each batch of a partition as one list.
     pub channels: Operators,
     /// The operators that may yield results of one element at several partitions.
     pub scattering: Operators,
+    /// The joins of the source that have elements before any input. At a partition, an input could arrive between two of those.
+    pub preloaded: Operators,
 }
 
 /// Returns the operators of the plan that separate siblings.
@@ -162,8 +164,9 @@ impl Compared<'_> {
         let starts = |id: &OperatorId| is_copy(*id) && (!is_fork || onward(*id).any(|reader| !is_copy(reader)));
         let starts: Vec<OperatorId> = before.iter().copied().filter(starts).collect();
         let paths = reached(starts.iter().flat_map(|id| onward(*id)), onward);
+        let streams = reached([origin], |id| next(source, id).into_iter().filter(|id| on_paths.contains(id)));
         let packs_all = |channel: OperatorId| {
-            self.packing.channels.contains(&channel) && {
+            self.packing.channels.contains(&channel) && streams.is_disjoint(&self.packing.preloaded) && {
                 let first = starts.iter().copied().filter(|id| !paths.contains(id));
                 let before = reached(first, |id| onward(id).filter(move |reader| *reader != channel));
                 before.is_disjoint(planned) && before.is_disjoint(&self.packing.scattering)
@@ -174,12 +177,11 @@ impl Compared<'_> {
         if is_split && !written.iter().any(|entry| aggregates(source, *entry)) {
             return exchanges.find(|id| plan.op(*id).name() == "replicate");
         }
-        let streams = reached([origin], |id| next(source, id).into_iter().filter(|id| on_paths.contains(id)));
         // Plans regroup unions.
         let is_kept = |id: OperatorId| {
             source.flow(id) == Flow::Union || paths.iter().chain(&starts).any(|twin| classes.are_equal_bags(id, *twin))
         };
         let is_copied = is_fork && starts.iter().filter(|id| !paths.contains(id)).count() > 1;
-        exchanges.next().or((is_copied || !streams.into_iter().all(is_kept)).then_some(end))
+        exchanges.next().or((is_copied || !streams.iter().copied().all(is_kept)).then_some(end))
     }
 }
