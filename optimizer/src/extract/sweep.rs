@@ -61,7 +61,7 @@ struct Sweep<'a> {
     fixed: Vec<(BTreeSet<Form>, Option<Combinations<'a>>)>,
     /// The decomposition that cuts fused locations apart, if they are too large together. It yields no bound.
     apart: Option<Combinations<'a>>,
-    /// For the same case, the plan that gives all work to partitions, as independent groups of nodes would.
+    /// The plan that gives all work to partitions, if fused helpers leave no way to cut such locations apart.
     spread: Option<Rc<Shape>>,
     /// The whole program as one domain, if it is small enough.
     whole: Option<Combinations<'a>>,
@@ -249,7 +249,8 @@ impl<'a> Sweep<'a> {
                 sweep.first = sweep.decompose(&BTreeSet::new());
                 if sweep.is_too_large_fused() {
                     sweep.apart = sweep.cut_fused_apart();
-                    sweep.spread = at_partitions(relaxation).map(|plan| best.shape(plan));
+                    let is_tied = sweep.apart.is_none();
+                    sweep.spread = is_tied.then(|| at_partitions(relaxation)).flatten().map(|plan| best.shape(plan));
                 }
             }
             Some(whole) if has_paths => {
