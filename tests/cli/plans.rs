@@ -18,7 +18,7 @@ const EXAMPLES: [(&str, &str, [f64; 2]); 16] = [
     ("echo", "20", [19.0, 19.0]),
     ("reliable_broadcast", "20", [2.5, 4.0]),
     ("primary_backup", "20", [1.5, 2.6]),
-    ("total_order", "20", [1.0, 1.3]),
+    ("total_order", "20", [1.0, 1.0]),
     ("word_count", "20", [2.3, 4.0]),
     ("transitive_closure", "20", [1.0, 9.0]),
     ("lock_service", "20", [1.0, 1.0]),

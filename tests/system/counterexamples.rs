@@ -80,6 +80,7 @@ fn verify_checks_an_invariant_under_every_order_of_replies() {
         two["violation"].as_str().is_some_and(|text| text.starts_with("invariant: the invariant at tickets.ir:8")),
         "{two}"
     );
+    assert!(two["violation"].as_str().is_some_and(|text| text.contains("does not hold after Tickets((")), "{two}");
 }
 
 #[test]

@@ -46,9 +46,11 @@ const FREE_IN_SCOPES: f64 = 0.000_01;
 /// The share by which a placement must promise to exceed the fastest plan to count for a tightened bound.
 const MARGIN: f64 = 0.03;
 
-/// The predicted gain that helpers need where machines must earn their place. Predictions are often a quarter too high, so a
+/// The predicted gain that helpers on machines of their own need for more throughput. Predictions can be almost half too high, so a
 /// smaller gain may be a loss.
-const HELPER_GAIN_MIN: f64 = 1.25;
+const HELPER_GAIN_MIN: f64 = 1.5;
+/// That gain on a single computer, where helpers only use idle cores.
+const HELPER_GAIN_MIN_ON_ONE_BOX: f64 = 1.25;
 
 struct Sweep<'a> {
     context: Context<'a>,
@@ -139,7 +141,8 @@ pub(super) fn sweep(
         sweep.tighten(&mut bounds, last.per_s, budget);
     }
     let count = steps.len();
-    steps.retain(|step| step.found.shape.is_plain || is_worth(task, &plain.score, &step.found.score));
+    let gain_min = if problem.machines.is_one_box { HELPER_GAIN_MIN_ON_ONE_BOX } else { HELPER_GAIN_MIN };
+    steps.retain(|step| step.found.shape.is_plain || is_worth(task, gain_min, &plain.score, &step.found.score));
     let mut frontiers = sweep.first.iter().flat_map(|first| &first.decomposition.frontiers);
     let ended = match frontiers.all(Frontier::is_complete) {
         _ if sweep.is_cancelled() => Stop::Time,
@@ -159,11 +162,11 @@ fn resume(best: &mut Best, steps: &[Step]) {
 }
 
 /// Returns whether a plan with helpers gains enough over the best one without.
-fn is_worth(task: &Task, plain: &Score, other: &Score) -> bool {
+fn is_worth(task: &Task, helper_gain_min: f64, plain: &Score, other: &Score) -> bool {
     match task.constraints.objective {
         _ if !plain.keeps(&task.constraints) => true,
         Objective::Latency => other.latency_ns * GAIN_MIN <= plain.latency_ns,
-        _ if task.constraints.machine_gain_min > 0.0 => other.per_s >= plain.per_s * HELPER_GAIN_MIN,
+        _ if task.constraints.machine_gain_min > 0.0 => other.per_s >= plain.per_s * helper_gain_min,
         Objective::Throughput | Objective::Machines | Objective::Price => other.per_s >= plain.per_s * GAIN_MIN,
     }
 }

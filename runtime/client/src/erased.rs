@@ -164,8 +164,13 @@ impl Hash for State {
 }
 
 /// An element of an output.
-#[derive(Debug)]
 pub struct Reply(Box<dyn Object>);
+
+impl Debug for Reply {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
 
 impl Reply {
     /// The element, whose type its program knows.

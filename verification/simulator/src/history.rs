@@ -162,9 +162,7 @@ where
     }
 }
 
-/// Formats a request or a reply, without the type `Reply` in which the runtime wraps the replies of every program.
+/// Formats a request or a reply for one row.
 fn shown(value: &impl std::fmt::Debug) -> String {
-    let text = format!("{value:?}");
-    let inner = text.strip_prefix("Reply(").and_then(|rest| rest.strip_suffix(')'));
-    shortened(inner.unwrap_or(&text).to_string(), SHOWN_CHARS_MAX)
+    shortened(format!("{value:?}"), SHOWN_CHARS_MAX)
 }

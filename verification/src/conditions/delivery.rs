@@ -212,7 +212,7 @@ pub fn reached<I: IntoIterator<Item = OperatorId>>(
 
 /// Returns the streams of the source that carry recovered elements or the items of a `source_iter`.
 pub fn first_elements(source: &View<'_>) -> BTreeSet<OperatorId> {
-    items::carrying(&Graph::of(source), &[Flow::Items, Flow::Recover])
+    items::first(&Graph::of(source))
 }
 
 /// Returns the ends and the streams of each bundle of the source: paths from one stream that must stay in step.
@@ -271,7 +271,7 @@ impl Placing<'_> {
                 matches!(plan.flow(*id), Flow::Pairs | Flow::PairsUntil)
                     && plan.inputs(*id)[..2].iter().any(is_replicated)
             };
-            let first = first_elements(logic);
+            let first = items::first(&source);
             let is_preloaded = |id: &OperatorId| {
                 matches!(source.flow(*id), Flow::Pairs | Flow::PairsUntil)
                     && source.inputs(*id)[..2].iter().any(|side| first.contains(side))

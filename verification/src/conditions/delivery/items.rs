@@ -4,8 +4,13 @@ use super::{Broken, Flow, Graph, reached};
 use std::collections::BTreeSet;
 use suki_ir::OperatorId;
 
+/// Returns the streams that carry recovered elements or the items of a `source_iter`.
+pub(super) fn first(graph: &Graph<'_>) -> BTreeSet<OperatorId> {
+    carrying(graph, &[Flow::Items, Flow::Recover])
+}
+
 /// Returns the streams that have elements of these `sources` before the location handles any input.
-pub(super) fn carrying(plan: &Graph<'_>, sources: &[Flow]) -> BTreeSet<OperatorId> {
+fn carrying(plan: &Graph<'_>, sources: &[Flow]) -> BTreeSet<OperatorId> {
     let mut carrying = BTreeSet::new();
     let mut open: Vec<OperatorId> = plan.ids().filter(|id| sources.contains(&plan.flow(*id))).collect();
     while let Some(id) = open.pop() {
