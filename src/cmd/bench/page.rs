@@ -221,7 +221,7 @@ fn notes(report: &Report) -> Vec<String> {
         if let Some(budget) = cell.same_as_budget {
             notes.push(format!("{which}: same plan and results as for {budget} machines"));
         } else if let Some(first) = cell.rejected.first() {
-            notes.push(format!("{which}: {} faults in rejected runs: {first}", cell.rejected.len()));
+            notes.push(format!("{which}: {} faults in rejected runs, first: {first}", cell.rejected.len()));
         }
         if let (None, Some(first)) = (cell.same_as_budget, cell.unsound.first()) {
             notes.push(format!("{which}: UNSOUND, {} faults in the included runs: {first}", cell.unsound.len()));
