@@ -222,7 +222,7 @@ fn wrong_arguments_are_said() {
         (["--share", "0.0001"], "minimum of 0.001"),
         (["--share", "0.5"], "lower --share to 0.04 or less"),
         (["--warm-up", "1e30"], "at most 86400 seconds"),
-        (["--keep", "examples/voting.ir/kept"], "examples/voting.ir/kept"),
+        (["--keep", "examples/voting.ir/kept"], "--keep: examples/voting.ir is not a directory"),
         (["--check-share", "1.5"], "a fraction between 0 and 1"),
         (["--budget", "0"], "budget"),
         (["--target", "nowhere"], "unknown target `nowhere`"),
