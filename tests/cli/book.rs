@@ -172,7 +172,7 @@ fn execute(line: &str, code: i32, folder: &Path) -> String {
 
 /// Runs the commands of all pages that build something, or those that do not; how many there are.
 fn follow(build: bool) -> usize {
-    let mut count = 0;
+    let (mut count, mut mismatches) = (0, Vec::new());
     for page in documents() {
         let text = std::fs::read_to_string(&page).expect("pages are UTF-8");
         let blocks: Vec<Commands> =
@@ -189,15 +189,12 @@ fn follow(build: bool) -> usize {
             }
             let printed: String = lines.iter().map(|line| execute(line, code, &folder)).collect();
             count += lines.len();
-            for words in expected {
-                assert!(
-                    printed.contains(words.trim()),
-                    "{}: {lines:?} does not print\n{words}\n\n{printed}",
-                    page.display()
-                );
+            for words in expected.iter().filter(|words| !printed.contains(words.trim())) {
+                mismatches.push(format!("{}: {lines:?} does not print\n{words}\n\n{printed}", page.display()));
             }
         }
     }
+    assert!(mismatches.is_empty(), "{}", mismatches.join("\n"));
     count
 }
 

@@ -36,7 +36,7 @@ fn errors_of_types_are_shown_in_the_program() {
     let (folder, file) = (fresh("ones"), file.display().to_string());
     let to = format!("rust={}", folder.display());
     let run = run(command(&[&file, "--emit", &to]).env("SUKI_CACHE", cache()));
-    let place = run.stderr.contains("ones.ir:5:") && !run.stderr.contains("plan.ir");
+    let place = run.stderr.contains("ones.ir:6:34") && !run.stderr.contains("plan.ir");
     assert!(run.code == 1 && place && run.stderr.contains("expected `u64`, found `u32`"), "{run:?}");
 }
 
