@@ -99,6 +99,22 @@ fn probes_and_stale_offers_leave_an_acceptor_unchanged() {
     assert_eq!(acceptor.0, before);
 }
 
+#[test]
+fn promises_of_an_earlier_campaign_elect_no_leader() {
+    let mut reign = Reign::<Nodes, Add> { roster: Roster::founders(3), ..Reign::new(MemberId::new(0)) };
+    outputs::<Shift<Nodes, Nodes, Nodes, Add>>(|out| (0..2).for_each(|_| reign.campaign(out)));
+    let leads_after_promises_for = |num| {
+        let campaign = Campaign { ballot: ballot(num), by: self_incarnation() };
+        for (index, shard) in (0..2).flat_map(|index| (0..SHARDS as u32).map(move |shard| (index, shard))) {
+            let promise = Promise { campaign, shard, roster: Roster::founders(3), checkpoint: 0, length: 0 };
+            let control = Control::Promised(member(index, 0), promise);
+            outputs::<Shift<Nodes, Nodes, Nodes, Add>>(|out| reign.hear(control, out));
+        }
+        reign.standing == Standing::Leader
+    };
+    assert_eq!([1, 2].map(leads_after_promises_for), [false, true]);
+}
+
 /// A leader's steward with its roster.
 struct Leader(Steward, Roster);
 
