@@ -174,8 +174,9 @@ impl<S: Spec> Configurations<S> {
         if let Some(culprit) = &self.pending[position] {
             let _ = write!(text, "no linearization explains {}", words(culprit));
         }
-        let states: Vec<String> =
-            before.iter().take(SHOWN_MAX).map(|configuration| format!("{:?}", configuration.state)).collect();
+        let mut seen = FxHashSet::default();
+        let states = before.iter().map(|configuration| &configuration.state).filter(|state| seen.insert(*state));
+        let states: Vec<String> = states.take(SHOWN_MAX).map(|state| format!("{state:?}")).collect();
         let _ = write!(text, "; state before: {}", states.join(" or "));
         let others = self.pending.iter().enumerate().filter(|(other, _)| *other != position);
         let others: Vec<String> = others.filter_map(|(_, pending)| pending.as_ref().map(words)).collect();

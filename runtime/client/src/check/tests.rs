@@ -181,6 +181,14 @@ fn a_violation_says_what_happened() {
     assert_eq!(why, "key 0: no linearization explains (0, None) -> 0; state before: 1");
 }
 
+/// Either unanswered put may have written the 1 that the first read returns.
+#[test]
+fn a_violation_names_each_possible_state_once() {
+    let history = vec![put(0, 1, None), put(0, 1, None), get(1, 2, 1), get(3, 4, 0)];
+    let Verdict::Violated(why) = verdict(history) else { panic!("a stale read") };
+    assert!(why.contains("; state before: 1; "), "{why}");
+}
+
 #[test]
 fn too_much_concurrency_is_unknown() {
     let history: History = (0..=CONCURRENT_MAX as u64).map(|i| put(0, i + 1, Some((1, i)))).collect();
