@@ -21,12 +21,27 @@ pub struct Log {
     pub history: Vec<Event>,
     /// By client: the number of requests so far.
     pub counts: [u64; CLIENTS as usize],
+    /// The number of messages of the request during which a client has crashed.
+    pub torn_messages: usize,
+}
+
+/// The client that may crash.
+pub const VICTIM: u64 = 1;
+
+/// A crash of the [`VICTIM`] while it sends a request.
+#[derive(Clone, Copy)]
+pub struct Crash {
+    /// The number of the request, which is its last.
+    pub request: u64,
+    /// One bit for each message of the request that arrives.
+    pub arriving: u64,
 }
 
 pub struct Clients {
     pub subject: &'static Subject,
     pub properties: Properties,
     pub seed: u64,
+    pub crash: Option<Crash>,
     pub log: Arc<Mutex<Log>>,
 }
 
@@ -78,6 +93,10 @@ impl Program for Clients {
     fn send(&self, client: ClientId, _: &(), out: &mut impl Outbox) {
         let mut log = self.log.lock().unwrap();
         let count = &mut log.counts[client.number() as usize];
+        let crash = self.crash.filter(|crash| client.number() == VICTIM && crash.request <= *count);
+        if crash.is_some_and(|crash| crash.request < *count) {
+            return;
+        }
         let mut rng = Rng::new(self.seed, client.number(), *count);
         let key = rng.below(2 + self.seed % 5);
         let Some(row) = Row::request(client.number(), *count, key, rng.below(2) == 0) else { return };
@@ -90,7 +109,13 @@ impl Program for Clients {
             catch_unwind(AssertUnwindSafe(|| (self.subject.send)(port, client, &bytes, &mut sent)))
                 .unwrap_or_else(|_| fail(&format!("a client panics: it cannot route {row:?}")));
         }
-        sent.messages.iter().for_each(|(to, channel, payload)| out.send_encoded(*channel, *to, payload));
+        if crash.is_some() {
+            self.log.lock().unwrap().torn_messages = sent.messages.len();
+        }
+        let arriving = crash.map_or(u64::MAX, |crash| crash.arriving);
+        for (_, (to, channel, payload)) in sent.messages.iter().enumerate().filter(|(bit, _)| arriving >> bit & 1 == 1) {
+            out.send_encoded(*channel, *to, payload);
+        }
     }
 
     fn receive(&self, _: u16, payload: &[u8]) -> Result<Vec<Row>, WireError> {

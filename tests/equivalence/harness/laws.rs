@@ -100,6 +100,9 @@ pub fn check(history: &[Event], has: &dyn Fn(&str) -> bool) -> Result<(), String
         if has("answered") && !request.is_write() && answers.len() != 1 {
             return Err(format!("answered: {request:?} has {} replies", answers.len()));
         }
+        if has("balanced") && answers.iter().fold(0, |sum, (_, reply)| sum ^ reply.value) != 0 {
+            return Err(format!("balanced: the replies to {request:?} do not cancel out"));
+        }
         calls.push(Call { request, sent, reply: answers.first().copied() });
     }
     for client in (0..CLIENTS).filter(|_| has("in-order")) {
@@ -134,6 +137,7 @@ fn each_law_rejects_its_anomaly_and_accepts_the_repaired_history() {
     for (law, wrong, right) in [
         ("only-written", history([2, both]), &complete),
         ("conserved", history([0, one]), &history([0, 0])),
+        ("balanced", complete[..2].to_vec(), &vec![complete[0], complete[1], complete[1]]),
         ("acknowledged", history([one, both]), &complete),
         ("durable", history([one, both]), &complete),
         ("own-writes", history([one, both]), &complete),

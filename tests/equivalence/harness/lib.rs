@@ -6,7 +6,7 @@
 mod clients;
 mod laws;
 
-use clients::{Clients, Log};
+use clients::{Clients, Crash, Log, VICTIM};
 use std::any::Any;
 use std::sync::{Arc, Mutex};
 use suki::native::Executable;
@@ -19,10 +19,12 @@ use suki_simulator::{Report, SimulatedProgram, epochs};
 const EPOCH_SCHEDULES: u64 = 3;
 const FUNCTION_SCHEDULES: u64 = 16;
 const STORE_SCHEDULES: u64 = 64;
+/// The number of schedules in which a client of a function crashes.
+const CRASH_SCHEDULES: u64 = 4;
 /// The number for a lazy store. Few schedules crash it between an acknowledgement and the next periodic sync.
 const LAZY_SCHEDULES: u64 = 300;
 /// The laws that hold only if no message is lost.
-const NEED_DELIVERY: [&str; 3] = ["answered", "own-writes", "prefix"];
+const NEED_DELIVERY: [&str; 4] = ["answered", "balanced", "own-writes", "prefix"];
 
 /// Routes an encoded row from an input to its receivers.
 type Route = dyn Fn(&str, ClientId, &[u8], &mut Collected) + Sync;
@@ -76,6 +78,7 @@ pub fn compare(subjects: [Subject; 2]) {
     let results: usize = if properties.has("epoch") {
         compare_files(source, plan, first)
     } else if properties.has("function") {
+        (first..first + CRASH_SCHEDULES).for_each(|seed| compare_crash(source, plan, properties, seed));
         (first..first + FUNCTION_SCHEDULES).map(|seed| compare_replies(source, plan, properties, seed)).sum()
     } else {
         // The source only confirms that the fragments claim no law wrongly, so fewer schedules suffice.
@@ -111,6 +114,16 @@ fn expect_no_violation(name: &str, report: Result<Report, String>) {
 
 /// Simulates one schedule, and checks the laws.
 fn run(name: &str, subject: &'static Subject, properties: Properties, seed: u64, is_durable: bool) -> Log {
+    run_with_crash(name, subject, properties, (seed, None), is_durable)
+}
+
+fn run_with_crash(
+    name: &str,
+    subject: &'static Subject,
+    properties: Properties,
+    (seed, crash): (u64, Option<Crash>),
+    is_durable: bool,
+) -> Log {
     let is_durable = is_durable && !properties.has("recovers");
     let faults = match seed % 2 {
         0 => "restart",
@@ -121,13 +134,13 @@ fn run(name: &str, subject: &'static Subject, properties: Properties, seed: u64,
     let flags = format!("--seeds 1 --first-seed {seed} --shrink no --durable {durable} --faults {faults}");
     let simulate = |level: &str| {
         let log = Arc::<Mutex<Log>>::default();
-        let clients = Clients { subject, properties, seed, log: log.clone() };
+        let clients = Clients { subject, properties, seed, crash, log: log.clone() };
         let flags = flags.split(' ').chain(["--level", level]).map(String::from);
         expect_no_violation(name, suki_simulator::simulate_program(&subject.program, clients, NoSpec::new, flags));
         std::mem::take(&mut *log.lock().unwrap())
     };
     // Whole processes check that a replay reproduces the output. They take much longer, and do not run until the program is quiescent.
-    if is_durable && seed.is_multiple_of(8) {
+    if is_durable && crash.is_none() && seed.is_multiple_of(8) {
         simulate("processes");
     }
     let log = simulate("elements");
@@ -145,13 +158,29 @@ fn run(name: &str, subject: &'static Subject, properties: Properties, seed: u64,
 fn compare_replies(source: &'static Subject, plan: &'static Subject, properties: Properties, seed: u64) -> usize {
     let logs = [run("source", source, properties, seed, true), run("plan", plan, properties, seed, is_durable(seed))];
     assert_eq!(logs[0].counts, logs[1].counts, "the seed alone decides the number of requests");
-    let [expected, actual] = logs.map(|log| {
-        let mut rows = Vec::from_iter(laws::replies(&log.history).map(|(_, row)| row));
-        rows.sort();
-        rows.dedup_by(|one, other| one == other && properties.has("lattice"));
-        rows
-    });
+    let [expected, actual] = logs.map(|log| sorted_replies(&log, properties));
     expect_same(expected, &actual, is_durable(seed), &format!("in schedule {seed}"))
+}
+
+/// Crashes a client after the first message of a request. The other clients must see all effects of that request, or none.
+fn compare_crash(source: &'static Subject, plan: &'static Subject, properties: Properties, seed: u64) {
+    let outcome = |name, subject, arriving| {
+        let log = run_with_crash(name, subject, properties, (seed, Some(Crash { request: seed % 2, arriving })), true);
+        let rows = sorted_replies(&log, properties).into_iter().filter(|row| row.client != VICTIM);
+        (Vec::from_iter(rows), log.torn_messages)
+    };
+    let ((whole, messages), (actual, _)) = (outcome("source", source, u64::MAX), outcome("plan", plan, 1));
+    // A request that the source sends in several messages, such as a broadcast, may arrive in part there too.
+    if messages == 1 && actual != whole && actual != outcome("source", source, 0).0 {
+        fail(&format!("torn request: a client that crashes leaves only some of its effects, in schedule {seed}"));
+    }
+}
+
+fn sorted_replies(log: &Log, properties: Properties) -> Vec<laws::Row> {
+    let mut rows = Vec::from_iter(laws::replies(&log.history).map(|(_, row)| row));
+    rows.sort();
+    rows.dedup_by(|one, other| one == other && properties.has("lattice"));
+    rows
 }
 
 /// Checks that both publish the same files, and do so under crashes too.
