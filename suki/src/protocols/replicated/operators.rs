@@ -109,7 +109,7 @@ where
     #[volatile]
     let tasks = asked.union(votes.map(|(from, vote)| (vote.shard, Task::Vote(from, vote))))
         .union(receipts.map(|(from, (shard, receipt))| (shard, Task::Receipt(from, receipt))))
-        .union(directives);
+        .union(directives.unordered());
     #[rate(2.0 - PROXY_SHARE)] #[keys(32)]
     let steps = tasks.key_by(task_part)
         .arrival_order()
@@ -151,7 +151,7 @@ where
             #[synced]
             let proxy_votes = for_proxies.demux(proposers);
             #[volatile]
-            let proxy_tasks = delegated.union(proxy_votes.map(|(from, vote)| (vote.shard, Task::Vote(from, vote))));
+            let proxy_tasks = delegated.unordered().union(proxy_votes.map(|(from, vote)| (vote.shard, Task::Vote(from, vote))));
             #[rate(2.0 * PROXY_SHARE)] #[keys(32)]
             let proxy_steps = proxy_tasks.key_by(|(shard, _)| *shard)
                 .arrival_order()
@@ -240,8 +240,8 @@ where
     let ticking = replicas.interval(Duration::from_millis(100))
         .scan_with::<(), (u32, News<R, Request>)>(|| (), |_, _, out| out.extend(News::beats()), arguments.clone());
     let local = match intake {
-        Intake::Requests(_) => ticking,
-        Intake::Sharded { local_reads, .. } => ticking.union(local_reads),
+        Intake::Requests(_) => ticking.unordered(),
+        Intake::Sharded { local_reads, .. } => ticking.unordered().union(local_reads),
     };
     let news = committed.map(|(_, (shard, slot, command))| (shard, News::Chosen(slot, command)))
         .union(queries.map(|(_, (shard, query))| (shard, News::Query(query))))
