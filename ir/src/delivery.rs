@@ -7,7 +7,7 @@
 mod bundle;
 
 use crate::op::{Matters, ResultOrder};
-use crate::{Kind, LocationKind, Op, OperatorId, Order, Program, Stream, combiner};
+use crate::{Kind, LocationKind, Op, OperatorId, Order, Program, Stream, combiner, packing};
 pub use bundle::Bundle;
 use std::collections::BTreeSet;
 
@@ -132,7 +132,8 @@ impl Graph<'_> {
                 matches!(self.program.location(family).kind, LocationKind::Cluster { .. }) && self.is_ordered(input)
             };
             matches!(self.op(*id), Op::Input { .. })
-                || self.streams[id.index()].order == Order::None && combiner::is_exit(self.program, self.streams, *id)
+                || self.streams[id.index()].order == Order::None
+                    && [combiner::is_exit, packing::is_exit].iter().any(|is| is(self.program, self.streams, *id))
                 || self.op(*id).kind() == Kind::Hop && self.first(*id).is_some_and(from_cluster)
                 || collects_sequences(self.program, self.streams, *id)
         };

@@ -11,7 +11,7 @@
 //! | `program`, `op`, `closure` and other files | the program as data | |
 //! | [`text`], [`json`] | syntax | data |
 //! | [`mod@check`] | analysis | data |
-//! | [`combiner`] | the names and closures of partial aggregation | data |
+//! | [`combiner`], [`packing`] | the names and closures of ticks that only plans have | data |
 //! | [`delivery`] | the order of each sender, and streams that stay in step | data |
 //! | [`membership`], [`durability`] | members that come and go, and the streams that a lazy location logs | data |
 //! | [`scope`] | epochs and loops: their entries and participants, and whether a program ends | data |
@@ -45,6 +45,7 @@ pub mod limits;
 mod location;
 pub mod membership;
 pub mod op;
+pub mod packing;
 mod placed;
 mod positions;
 mod program;

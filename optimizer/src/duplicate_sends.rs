@@ -2,19 +2,15 @@
 
 use egg::{Id, Language};
 use rustc_hash::{FxHashMap, FxHashSet};
-use suki_ir::{LocationId, LocationKind, Program};
+use suki_ir::LocationId;
 use suki_rewrites::encode::Encoded;
 use suki_rewrites::rule::Means;
 use suki_rewrites::space::{Selection, Space};
 use suki_rewrites::{HopKind, Logical};
 
-/// Whether a hop leads from one fault domain to another that is not there when the first has crashed. Clients do not crash.
-pub fn may_lose(program: &Program, logical: &Logical) -> bool {
-    matches!(logical, Logical::Hop { from, to, .. } if fail_apart(program, *from, *to))
-}
-
-fn fail_apart(program: &Program, from: LocationId, to: LocationId) -> bool {
-    from != to && program.location(from).kind != LocationKind::External
+/// Returns whether a hop leaves its fault domain, so that a crash of the sender may lose its message. Clients crash too.
+pub fn may_lose(logical: &Logical) -> bool {
+    matches!(logical, Logical::Hop { from, to, .. } if from != to)
 }
 
 /// The streams that the source sends. Who sends others may send what they are made of as well, and that is the same
@@ -45,7 +41,7 @@ pub fn sends_copies(encoded: &Encoded, space: &Space, selection: &Selection) -> 
     selection.sites().filter(|site| encoded.scoped(space.sites[*site].stream).is_none()).any(|site| {
         let Some(Means::Enter(hop)) = selection.at(space, site).map(|choice| &choice.means) else { return false };
         let Logical::Hop { from, to, .. } = encoded.graph.analysis.payloads.logical(*hop) else { return false };
-        if !fail_apart(program, *from, *to) {
+        if from == to {
             return false;
         }
         let left = left.entry((*from, *to)).or_default();

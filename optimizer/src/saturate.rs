@@ -93,6 +93,9 @@ pub fn saturate_by(rules: &[Rule], encoded: Encoded, nodes_max: usize) -> Satura
     let coverage = driver.coverage();
     let mut space = Space { sites: driver.sites, roots };
     ground(&mut space);
+    if driver.encoded.keep_siblings_together(&mut space) {
+        ground(&mut space);
+    }
     Saturated {
         encoded: driver.encoded,
         derivations: driver.derivations,

@@ -40,7 +40,7 @@ pub(crate) const RULE: Rule = Rule {
                 one order, compute the shared state from itself, change each entry by itself, and only emit accumulators and \
                 aggregates of entries, whose parts are merged for each version; or the shared state is a maximum; each result is \
                 held until all partitions have the state that it depends on; outside the theorem: no order is promised between \
-                rare and frequent events or among the results of different partitions, no merged result depends on several results \
+                rare and frequent events or among the results of different partitions, the operator does not receive several results \
                 of one element, and the location does not recover",
     reason: "Each event can be placed at a moment between its arrival and its result at which the source has the state that it read.",
     counter_example: "Without the barrier, one client gets the new price, and another one the old price afterwards.",

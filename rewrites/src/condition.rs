@@ -59,7 +59,7 @@ pub enum Condition {
     GapsUnobservable,
     /// A `merge` is partitioned only if its readers make the same of the partitions' joins as of the whole join.
     ReadersDistribute,
-    /// The results of one element reach a tick or an unkeyed `scan` together, unless a key partitions it.
+    /// The results of one element reach a tick or a `scan` together. If a key partitions it, those with the same key do.
     SiblingsTogether,
     /// Every lasting state that an input reaches is on disk before a result of that input passes `#[synced]` or `ready`.
     CommitsCoverState,

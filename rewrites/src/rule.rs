@@ -55,6 +55,8 @@ pub struct Rule {
 pub const SEND_BY_KEY: &str = "send-by-key";
 /// The name of the rule that gathers the results of one element in one message.
 pub const GATHER_TOGETHER: &str = "gather-together";
+/// The name of the rule that partitions the results of one element with one message for each key.
+pub const PARTITION_TOGETHER: &str = "partition-together";
 
 /// Rules whose results may have closures that are not the program's. Keys that choose parts do not count: they are fields.
 const INVENTIVE: [&str; 7] = [
@@ -223,6 +225,7 @@ pub fn rules() -> &'static [Rule] {
         placement::enter::RULE,
         placement::decouple::RULE,
         placement::partition::RULE,
+        placement::partition_together::RULE,
         placement::send_by_key::RULE,
         placement::gather::RULE,
         placement::gather_together::RULE,

@@ -88,7 +88,10 @@ fn statements(plan: &CheckedPlan, changes: &[Change]) -> (String, String) {
             }
             Change::Unordered { operator } => {
                 let (of, name) = (statement(program, *operator), written_name(&program.operator(*operator).op));
-                let promise = format!("the output order of `{name}` does not matter");
+                let mut promise = format!("the output order of `{name}` does not matter");
+                if suki_rewrites::encode(program, &suki_ir::infer(program).0).carries_siblings(*operator) {
+                    promise += ", and a tick or scan may see only some results of one element";
+                }
                 if !promises.contains(&promise) {
                     promises.push(promise);
                 }

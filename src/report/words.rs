@@ -38,6 +38,7 @@ pub fn of(name: &str) -> Option<&'static str> {
         "decouple" => "streams moved to a helper",
         "partition" => "streams partitioned by a key",
         "send-by-key" => "sequences sent between partitions with the same key",
+        "partition-together" => "operators that send the results of one element in one message for each key",
         "gather-together" => "operators that gather the results of one element in one message",
         "gather" => "streams gathered from partitions",
         "replicate" => "streams replicated to every partition",

@@ -342,3 +342,14 @@ fn other_budgets_are_predicted_as_they_are_planned() {
         assert_eq!(more["throughput_per_s"], planned(20)["throughput_per_s"], "{file}");
     }
 }
+
+#[test]
+fn siblings_are_blamed_and_the_advice_names_what_it_gives_up() {
+    let text = include_str!("../simulation/soundness/clearing.ir");
+    let summary = summary("siblings", text, &[]).split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(summary.contains("`scan` in `totals` must get all results of one element together"), "{summary}");
+    assert!(
+        summary.contains("does not matter, and a tick or scan may see only some results of one element"),
+        "{summary}"
+    );
+}

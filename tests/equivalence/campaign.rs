@@ -3,9 +3,10 @@
 use crate::build::{Build, directory};
 use crate::generator::{Case, recipe};
 use crate::planning::{Planned, plan};
-use crate::{generated, native};
+use crate::{BATCH, generated, native};
 use proptest::strategy::ValueTree;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// A program with its results so far.
@@ -136,8 +137,8 @@ pub struct Campaign {
     equivalent: BTreeSet<String>,
     /// The number of Rust programs among them.
     pub native: usize,
-    /// The features of the `.ir` programs among them.
-    pub features: BTreeSet<String>,
+    /// By feature: the number of `.ir` programs among them that have it.
+    pub features: BTreeMap<String, usize>,
     seeds: usize,
     failed: Vec<Trial>,
 }
@@ -155,13 +156,42 @@ impl Campaign {
                 let is_new = self.equivalent.insert(trial.case.text());
                 if trial.case.has("native") {
                     self.native += usize::from(is_new);
-                } else {
-                    self.features.extend(trial.planned().features.iter().cloned());
+                } else if is_new {
+                    trial.planned().features.iter().for_each(|it| *self.features.entry(it.clone()).or_default() += 1);
                 }
             }
         }
         let (seeds, equivalent, native, failed) = (self.seeds, self.equivalent.len(), self.native, self.failed.len());
         println!("{seeds} seeds: {equivalent} changed plans are equivalent ({native} native), {failed} failed");
+    }
+
+    /// Runs those of `seeds` whose plans have one of the `required` features, until each feature has occurred `times` times. Returns the
+    /// features that remain too rare.
+    pub fn cover(&mut self, required: &BTreeSet<String>, times: usize, mut seeds: Range<u64>) -> Vec<String> {
+        loop {
+            let lacking = |feature: &String| times.saturating_sub(self.features.get(feature).copied().unwrap_or(0));
+            let mut missing: BTreeMap<&String, usize> = required.iter().map(|it| (it, lacking(it))).collect();
+            missing.retain(|_, count| *count > 0);
+            let (rare, mut batch) = (Vec::from_iter(missing.keys().copied().cloned()), Vec::new());
+            while !missing.is_empty()
+                && batch.len() < BATCH as usize
+                && let Some(trial) = seeds.next().map(Trial::of_seed)
+            {
+                let has = |feature: &String| trial.planned.as_ref().is_some_and(|it| it.features.contains(feature));
+                let is_wanted = missing.keys().any(|feature| has(feature));
+                missing.retain(|feature, count| {
+                    *count -= usize::from(has(feature));
+                    *count > 0
+                });
+                if is_wanted || trial.failure().is_some() {
+                    batch.push(trial);
+                }
+            }
+            if batch.is_empty() {
+                return rare;
+            }
+            self.run(batch);
+        }
     }
 
     /// Returns the number of programs that have passed or failed.

@@ -10,6 +10,16 @@ use suki_driver::CheckedPlan;
 use suki_driver::rewrites::Distribution;
 use suki_ir::{Kind, OperatorId, Program};
 
+/// The kinds of barriers, each with a text that only its plans have.
+const BARRIERS: [(&str, &str); 6] = [
+    ("with results of rare events", ".barrier_mute("),
+    ("with results of sweeps", ".barrier_end().union("),
+    ("with totals", "barrier_merged"),
+    ("with results that leave a tick", ".barrier_once("),
+    ("with several rare inputs", "tick sequencer_"),
+    ("with a maximum", ".barrier_raise("),
+];
+
 /// Returns all features.
 pub fn required() -> BTreeSet<String> {
     let tables = read("ir/src/op/table.rs") + &read("ir/src/op.rs");
@@ -22,7 +32,13 @@ pub fn required() -> BTreeSet<String> {
     let rules = suki_driver::rewrites::rules().iter().map(|rule| format!("rule {}", rule.name));
     let fragments = FRAGMENTS.iter().flat_map(|it| if it.role == "table" { it.lines.clone() } else { vec![it.name] });
     let fragments = fragments.map(|name| format!("fragment {name}"));
-    operators.chain(attributes).chain(rules).chain(fragments).collect()
+    let barriers = BARRIERS.map(|(kind, _)| format!("barrier {kind}"));
+    operators.chain(attributes).chain(rules).chain(barriers).chain(fragments).collect()
+}
+
+/// Returns whether a feature is a rule or a kind of barrier, and so describes the planner.
+pub fn is_transformation(feature: &str) -> bool {
+    feature.starts_with("rule ") || feature.starts_with("barrier ")
 }
 
 /// Returns the features of a source and its plan.
@@ -40,6 +56,8 @@ pub fn features(case: &Case, checked: &CheckedPlan, versions: &[(Program, String
     });
     found.extend(widens.then(|| "rule widen".into()));
     found.extend(checked.certificate().variables.first().map(|_| "rule refer".into()));
+    let barriers = BARRIERS.iter().filter(|(_, mark)| versions[1].1.contains(mark));
+    found.extend(barriers.map(|(kind, _)| format!("barrier {kind}")));
     for (program, text) in versions {
         found.extend(program.operators.iter().map(|operator| format!("operator {}", operator.op.name())));
         found.extend(text.split("#[").skip(1).map(|rest| format!("attribute {}", word(rest))));

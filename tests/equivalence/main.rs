@@ -22,6 +22,10 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 const BATCH: u64 = 120;
 /// The seeds below this are searched for features that the first batch lacks.
 const SEARCHED_SEEDS: u64 = 3_000;
+/// A campaign runs each rule and each kind of barrier once for this many of its programs.
+const PROGRAMS_PER_USE: u64 = 50;
+/// It searches this many further seeds for each of its programs, to find the rare ones.
+const SEEDS_PER_PROGRAM: u64 = 10;
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -43,23 +47,10 @@ fn with_large_stack(test: fn()) {
 #[ignore = "slow: builds and simulates many programs"]
 fn fixed_seeds_are_equivalent_and_execute_every_feature() {
     with_large_stack(|| {
-        let (mut campaign, required) = (Campaign::default(), coverage::required());
-        let (mut batch, mut later) = (Vec::from_iter((0..BATCH).map(Trial::of_seed)), BATCH..SEARCHED_SEEDS);
-        while !batch.is_empty() {
-            campaign.run(std::mem::take(&mut batch));
-            campaign.assert_no_failure();
-            let mut missing = &required - &campaign.features;
-            while !missing.is_empty()
-                && let Some(trial) = later.next().map(Trial::of_seed)
-            {
-                let before = missing.len();
-                missing.retain(|feature| trial.planned.as_ref().is_none_or(|it| !it.features.contains(feature)));
-                if missing.len() < before || trial.failure().is_some() {
-                    batch.push(trial);
-                }
-            }
-        }
-        let missing = &required - &campaign.features;
+        let mut campaign = Campaign::default();
+        campaign.run((0..BATCH).map(Trial::of_seed).collect());
+        let missing = campaign.cover(&coverage::required(), 1, BATCH..SEARCHED_SEEDS);
+        campaign.assert_no_failure();
         assert!(missing.is_empty(), "no program executes {missing:?}: add a fragment to tests/equivalence/fragments");
         assert!(campaign.decided() >= 60 && campaign.native >= 4, "too few plans differ from their sources");
     });
@@ -77,7 +68,12 @@ fn long_campaign_of_equivalence() {
             next = seeds.end;
             campaign.run(seeds.map(Trial::of_seed).collect());
         }
+        let required = coverage::required().into_iter().filter(|it| coverage::is_transformation(it)).collect();
+        let rare =
+            campaign.cover(&required, (count / PROGRAMS_PER_USE) as usize, next..next + count * SEEDS_PER_PROGRAM);
+        required.iter().for_each(|feature| println!("{:6} {feature}", campaign.features.get(feature).unwrap_or(&0)));
         campaign.assert_no_failure();
+        assert!(rare.is_empty(), "too few plans have {rare:?}: add a fragment to tests/equivalence/fragments");
     });
 }
 

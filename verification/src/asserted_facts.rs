@@ -1,13 +1,15 @@
 //! What a plan may say of its streams, and what it may not do twice although no oracle names it.
 
+use crate::conditions::reached;
 use crate::encode::{Encoding, View};
 use crate::kernel::congruence::Congruence;
 use crate::kernel::terms::{TermId, Terms};
 use crate::operators::{Copies, properties};
 use crate::refusal::{Refusal, Side, Site};
-use std::collections::{BTreeMap, BTreeSet};
-use suki_ir::{ElementType, Fact, Kind, LocationId, LocationKind, Op, OperatorId, Program};
+use std::collections::BTreeMap;
+use suki_ir::{ElementType, Fact, Kind, LocationId, LocationKind, Op, OperatorId};
 use suki_rewrites::Logical;
+use suki_subset::Subset;
 
 /// Both programs under the equalities that the certificate proves.
 pub struct Same<'a> {
@@ -26,7 +28,7 @@ pub struct Same<'a> {
 }
 
 /// Refuses facts and types that the source does not state of the same stream, and copies of what depends on timing.
-pub fn check(mut same: Same<'_>) -> Vec<Refusal> {
+pub fn check(mut same: Same<'_>, subset: &Subset) -> Vec<Refusal> {
     let (source, plan) = (same.source.program, same.plan.program);
     let mut refusals = Vec::new();
     for id in plan.operator_ids() {
@@ -48,7 +50,7 @@ pub fn check(mut same: Same<'_>) -> Vec<Refusal> {
     }
     refusals.extend(types(&mut same));
     refusals.extend(copies(&mut same));
-    refusals.extend(messages(&mut same));
+    refusals.extend(messages(&mut same, subset));
     refusals
 }
 
@@ -106,22 +108,28 @@ fn depends_on_timing(op: &Op) -> bool {
     properties(op).copies == Copies::Differ || suki_ir::ask::is_ask(op)
 }
 
-/// Whoever crashes takes along what was sent last: of two copies of a message one may arrive. So no stream is sent twice,
-/// not even where the source does that, since its readers might have changed places; and no two hops stand for one that the
-/// source has.
-fn messages(same: &mut Same<'_>) -> Vec<Refusal> {
+/// A sender that crashes may deliver only one of two copies of a message. So no stream is sent twice, not even where the source does
+/// that, since its readers might have changed places; and no two hops stand for one that the source has.
+///
+/// A client may send copies if a lone one is harmless.
+fn messages(same: &mut Same<'_>, subset: &Subset) -> Vec<Refusal> {
     let (source, plan) = (same.source, same.plan);
-    let (mut hops, mut sent) = (BTreeMap::new(), BTreeSet::new());
+    let (mut hops, mut sent) = (BTreeMap::new(), BTreeMap::<TermId, Vec<OperatorId>>::new());
     for id in source.program.operator_ids() {
-        let Some(ends) = ends(source.program, source, id) else { continue };
+        let Some(ends) = ends(source, id) else { continue };
         *hops.entry(ends).or_insert(0) += 1;
     }
     let mut refusals = Vec::new();
     for id in plan.program.operator_ids() {
-        let Some(ends) = ends(source.program, plan, id) else { continue };
-        let class = same.bag(same.planned.terms[id.index()]);
+        let Some(ends) = ends(plan, id) else { continue };
+        let copies = sent.entry(same.bag(same.planned.terms[id.index()])).or_default();
+        copies.push(id);
         let left = hops.entry(ends).or_insert(0);
-        if *left == 0 || !sent.insert(class) {
+        let is_allowed = match source.program.location(ends.0).kind == LocationKind::External {
+            true => copies.len() == 1 || source.program == plan.program || are_independent(plan, subset, copies),
+            false => copies.len() == 1 && *left > 0,
+        };
+        if !is_allowed {
             let reason = "sends a message oftener than the source: of two copies one may be lost".into();
             refusals.push(Refusal::Operator { site: Site::of(Side::Plan, plan.program, id), reason });
             continue;
@@ -131,13 +139,40 @@ fn messages(same: &mut Same<'_>) -> Vec<Refusal> {
     refusals
 }
 
-/// The source's locations that a hop leads from and to, where they fail apart. Clients do not fail.
-fn ends(source: &Program, view: &View<'_>, id: OperatorId) -> Option<(LocationId, LocationId)> {
+/// Returns whether each element has an effect behind only one of several copies of a hop, or whether no copy leads to any state.
+fn are_independent(plan: &View<'_>, subset: &Subset, copies: &[OperatorId]) -> bool {
+    let (readers, op) = (plan.program.consumers(), |id: OperatorId| &plan.program.operator(id).op);
+    let is_stateless = |id: OperatorId| {
+        matches!(op(id).kind(), Kind::Stateless | Kind::Hop | Kind::Move | Kind::Sink) || op(id).name() == "union"
+    };
+    if reached(copies.iter().copied(), |id| readers[id.index()].clone()).into_iter().all(is_stateless) {
+        return true;
+    }
+    // Each copy may first pass the same `map`.
+    let mut streams = copies.to_vec();
+    loop {
+        let only = |id: &OperatorId| <[_; 1]>::try_from(&readers[id.index()][..]).ok().map(|[reader]| reader);
+        let next: Option<Vec<OperatorId>> = streams.iter().map(only).collect();
+        match next.filter(|next| next.iter().all(|id| op(*id).name() == "map" && op(*id) == op(next[0]))) {
+            Some(next) => streams = next,
+            None => break,
+        }
+    }
+    let filters = subset.over(&plan.streams[streams[0].index()].element);
+    let exclude = |one: &OperatorId, other: &OperatorId| {
+        let mut pairs =
+            readers[one.index()].iter().flat_map(|it| readers[other.index()].iter().map(move |to| (it, to)));
+        pairs.all(|(one, other)| filters.are_exclusive(op(*one), op(*other)))
+    };
+    streams.iter().enumerate().all(|(position, one)| streams[..position].iter().all(|other| exclude(one, other)))
+}
+
+/// Returns the source's locations that a hop leads from and to, if they can fail separately.
+fn ends(view: &View<'_>, id: OperatorId) -> Option<(LocationId, LocationId)> {
     let operator = view.program.operator(id);
     let family = |id: OperatorId| view.families[view.streams[id.index()].at.index()];
     let (from, to) = (family(*operator.inputs.first()?), family(id));
-    let fails = source.location(from).kind != LocationKind::External;
-    (operator.op.kind() == Kind::Hop && from != to && fails).then_some((from, to))
+    (operator.op.kind() == Kind::Hop && from != to).then_some((from, to))
 }
 
 impl Same<'_> {

@@ -149,7 +149,7 @@ fn verdict_around_scopes(
     Ok((Checked { placements: plan.operators.len(), ..checked }, equated))
 }
 
-/// Checks a plan from which the operators of `gather-together` have been removed.
+/// Checks a plan from which the operators that pack siblings have been removed.
 fn verdict_without_packing(
     source: &Program,
     plan: &Program,
@@ -290,7 +290,7 @@ fn check_equivalence(
     let mut same = Same { terms: &terms, classes, source, plan, logic: &logic, planned: &planned };
     let twins = (conditions::votes(&mut same), Classes::of(&mut same));
     refusals.extend(conditions::changed_volatility(&mut same));
-    refusals.extend(asserted_facts::check(same));
+    refusals.extend(asserted_facts::check(same, subset));
     let compared = Compared::new((source, &logic), (plan, &planned), (&terms, &table), certificate, &equalities)?;
     refusals.extend(compared.check());
     // Totality depends on types, which mean nothing for the terms of a refused certificate.

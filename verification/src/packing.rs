@@ -1,7 +1,9 @@
-//! The wiring of `gather-together`: a tick that packs each batch of a partition into one list, which the receiver unpacks in one step.
+//! The wiring of `gather-together` and `partition-together`: a tick packs each batch into one list, or into one for each key. The
+//! receiver unpacks a list in one step.
 //!
-//! Packing changes neither the elements nor their order. The checker replaces it by a plain `gather`, which keeps the name of the rule,
-//! and checks the remaining plan as usual. `conditions::delivery::siblings` then decides whether the lists have all that they must.
+//! Packing changes neither the elements nor the order of each key. The checker replaces it by a plain `gather` or `exchange`, which keeps
+//! the name of the rule, and checks the remaining plan as usual. `conditions::delivery::siblings` then decides whether the lists have all
+//! that they must.
 
 use crate::combiner::closure;
 use crate::refusal::{Refusal, Side, Site};
@@ -13,6 +15,7 @@ use suki_rewrites::{Certificate, Distribution, Origin};
 use suki_subset::Subset;
 
 pub const RULE: &str = "gather-together";
+pub const KEYED_RULE: &str = "partition-together";
 
 /// A plan and its certificate without their packing.
 pub struct Unpacked {
@@ -25,7 +28,8 @@ pub struct Unpacked {
 /// Removes the packing of a plan. Returns `None` if its certificate claims none.
 pub fn remove(plan: &Program, certificate: &Certificate) -> Result<Option<Unpacked>, Vec<Refusal>> {
     let claim = |id: &OperatorId| &certificate.placements[id.index()];
-    if certificate.placements.len() != plan.operators.len() || plan.operator_ids().all(|id| claim(&id).rule != RULE) {
+    let is_claimed = |id: &OperatorId| [RULE, KEYED_RULE].contains(&&*claim(id).rule);
+    if certificate.placements.len() != plan.operators.len() || !plan.operator_ids().any(|id| is_claimed(&id)) {
         return Ok(None);
     }
     let streams = well_formed::streams(Side::Plan, plan, &Vocabulary::of(plan).open(), &mut Memo::default())?;
@@ -34,16 +38,15 @@ pub fn remove(plan: &Program, certificate: &Certificate) -> Result<Option<Unpack
         vec![Refusal::Operator { site: Site::of(Side::Plan, plan, id), reason }]
     };
     let (subset, readers) = (Subset::of(plan), plan.consumers());
-    let (unpacking, packing): (BTreeSet<OperatorId>, BTreeSet<OperatorId>) = plan
-        .operator_ids()
-        .filter(|id| claim(id).rule == RULE)
-        .partition(|id| claim(id).distribution == Distribution::One);
+    let (unpacking, packing): (BTreeSet<OperatorId>, BTreeSet<OperatorId>) =
+        plan.operator_ids().filter(is_claimed).partition(|id| claim(id).distribution != Distribution::Any);
     let (mut plain, mut used, mut ticks) = (plan.clone(), BTreeSet::new(), BTreeSet::new());
     for id in unpacking.iter().copied() {
-        let (chain, tick) = recognize((plan, &streams), &subset, id).ok_or_else(|| refuse(id))?;
+        let is_keyed = claim(&id).rule == KEYED_RULE;
+        let (channel, chain, tick) = recognize((plan, &streams), &subset, id, is_keyed).ok_or_else(|| refuse(id))?;
         let operator = &mut plain.operators[id.index()];
-        (operator.op, operator.inputs) = (plan.operator(chain[1]).op.clone(), vec![chain[7]]);
-        used.extend(&chain[1..7]);
+        (operator.op, operator.inputs) = (channel, plan.operator(chain[chain.len() - 1]).inputs.clone());
+        used.extend(&chain[1..]);
         ticks.insert(tick.index());
     }
     let is_private = |id: &OperatorId| {
@@ -79,31 +82,37 @@ pub fn remove(plan: &Program, certificate: &Certificate) -> Result<Option<Unpack
     Ok(Some(Unpacked { plan: plain, certificate: Certificate { origins, placements, ..certificate.clone() }, ids }))
 }
 
-/// Recognizes the operators from `unpack` back to the stream that is packed, and returns all eight with their tick.
+/// Recognizes the operators from `unpack` back to the first one that packs. Returns them with their tick, after the plain channel that
+/// they stand for.
 fn recognize(
     (plan, streams): (&Program, &[Stream]),
     subset: &Subset,
     unpack: OperatorId,
-) -> Option<([OperatorId; 8], TickId)> {
+    is_keyed: bool,
+) -> Option<(Op, Vec<OperatorId>, TickId)> {
     let before = |id: &OperatorId| plan.operator(*id).inputs.first().copied();
-    let chain: [OperatorId; 8] = Vec::from_iter(std::iter::successors(Some(unpack), before).take(8)).try_into().ok()?;
-    let (sent, received) = (&streams[chain[7].index()], &streams[unpack.index()]);
-    let tick = streams[chain[5].index()].clock?;
+    let length = if is_keyed { 8 } else { 7 };
+    let mut chain = Vec::from_iter(std::iter::successors(Some(unpack), before).take(length + 1));
+    let (sent, received) = (&streams[chain.get(length)?.index()], &streams[unpack.index()]);
+    chain.pop();
+    let (tick, to) = (streams[chain[length - 2].index()].clock?, received.at);
     let init = closure(&format!("|| Vec::<{}>::new()", subset.qualified(&sent.element)));
-    let ops = [
-        Op::FlatMap(closure("|packed| packed")),
-        Op::Gather { to: received.at },
-        Op::AllTicks,
-        Op::FlatMap(closure("|partial| [partial]")),
-        Op::Fold { init, step: closure("|packed, partial| packed.push(partial)") },
-        Op::Batch(tick),
-        Op::ArrivalOrder,
-    ];
-    let can_bind = ["packed", "partial"].iter().all(|name| subset.can_bind(name));
+    let fold = Op::Fold { init, step: closure("|packed, partial| packed.push(partial)") };
+    let (channel, ops) = if is_keyed {
+        let key_by @ Op::KeyBy(key) = &plan.operator(chain[5]).op else { return None };
+        let (unpack, route) = (Op::FlatMap(closure("|(_, packed)| packed")), closure("|(key, _)| key.clone()"));
+        let ops = vec![unpack, Op::Exchange { to, key: route }, Op::AllTicks, Op::Entries, fold, key_by.clone()];
+        (Op::Exchange { to, key: key.clone() }, ops)
+    } else {
+        let [unpack, lift] = ["|packed| packed", "|partial| [partial]"].map(|text| Op::FlatMap(closure(text)));
+        (Op::Gather { to }, vec![unpack, Op::Gather { to }, Op::AllTicks, lift, fold])
+    };
+    let ops = ops.into_iter().chain([Op::Batch(tick), Op::ArrivalOrder]);
+    let can_bind = ["packed", "partial"].into_iter().chain(is_keyed.then_some("key")).all(|name| subset.can_bind(name));
     // The end of the input and the commits of a lazy member would have to pass the tick.
-    let fits = chain.iter().zip(&ops).all(|(id, op)| plan.operator(*id).op == *op)
+    let fits = chain.iter().zip(ops).all(|(id, op)| plan.operator(*id).op == op)
         && (can_bind && subset.has_standard_vec() && subset.clones_exactly())
         && (sent.shape == Shape::Collection && sent.group().is_none() && sent.element == received.element)
         && !(plan.has_scopes() || plan.is_lazy(plan.family(received.at)));
-    fits.then_some((chain, tick))
+    fits.then_some((channel, chain, tick))
 }

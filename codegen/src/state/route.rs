@@ -175,6 +175,9 @@ impl<'a> Routes<'a> {
         }
         let op = self.plan.op(id);
         let before = |key: &Traced| self.behind(self.plan.input(id, 0), key);
+        if let Some(route) = suki_ir::packing::routing_key(self.plan.program, id) {
+            return self.within(key, &Key::Closure(route.clone()), id).map(Found::Route);
+        }
         match op {
             Op::Send { key: Some(route), .. }
             | Op::Broadcast { key: Some(route), .. }
@@ -333,6 +336,15 @@ mod tests {
         // Each part has the watermark, but not the votes.
         let votes = "asked.map(|(c, vote)| (vote.slot, c))";
         check(&format!("{all} let seen = {votes}.join({votes}).until(all.map(|x| x.0), |slot| *slot);"), "Unknown");
+    }
+
+    #[test]
+    fn routes_are_followed_into_the_lists_of_each_key() {
+        let seen =
+            "tick t at h; let seen = asked.map(|(_, vote)| vote).arrival_order().batch(t).key_by(|x| x.slot.clone())
+            .fold(|| Vec::<Vote>::new(), |packed, partial| packed.push(partial)).entries().all_ticks()
+            .exchange(h, |(key, _)| key.clone()).flat_map(|(_, packed)| packed).unique();";
+        check(seen, "of(&key.slot, 4)");
     }
 
     #[test]

@@ -5,7 +5,7 @@ use crate::volume::Volumes;
 use suki_cost_model::{Rate, op_ns};
 use suki_ir::{Fact, Kind, LocationKind, Op, TickId};
 use suki_rewrites::decode::Decoded;
-use suki_rewrites::rule::{GATHER_TOGETHER, SEND_BY_KEY};
+use suki_rewrites::rule::{GATHER_TOGETHER, PARTITION_TOGETHER, SEND_BY_KEY};
 use suki_rewrites::space::{Choice, Site, Space};
 
 /// A negligible charge whose sums are exact. Sizing gives two partitions to a helper whose partitions each pay for every partition.
@@ -29,10 +29,15 @@ impl Charges {
                 let interleaving = charge(site, rate(), ns(Op::ArrivalOrder));
                 [several(source), several(site), interleaving.filter(|_| *sender == LocationKind::Process)]
             }
-            // The `fold` costs as much as a `count`, and a `flat_map` as much as any stateless operator.
-            GATHER_TOGETHER => {
-                let packing = [Op::ArrivalOrder, Op::Batch(TickId(0)), Op::Count, Op::AllTicks].map(ns);
-                [charge(source, rate(), packing.iter().sum()), charge(site, rate(), ns(Op::Unordered)), None]
+            // The `fold` costs as much as a `count`, and a `flat_map` or `key_by` as much as any stateless operator.
+            GATHER_TOGETHER | PARTITION_TOGETHER => {
+                let packing = [Op::ArrivalOrder, Op::Batch(TickId(0)), Op::Count, Op::AllTicks];
+                let keys = [Op::Unordered, Op::Entries].into_iter().filter(|_| choice.rule == PARTITION_TOGETHER);
+                [
+                    charge(source, rate(), packing.into_iter().chain(keys).map(ns).sum()),
+                    charge(site, rate(), ns(Op::Unordered)),
+                    None,
+                ]
             }
             _ => return Vec::new(),
         };
@@ -43,7 +48,8 @@ impl Charges {
 /// States the size of packed messages. Like the search, the estimate assumes the worst case of one element for each message.
 pub(crate) fn state_packed_sizes(decoded: &mut Decoded, volumes: &Volumes) {
     for id in decoded.program.operator_ids().collect::<Vec<_>>() {
-        let stream = decoded.streams[id.index()].filter(|_| decoded.placements[id.index()].rule == GATHER_TOGETHER);
+        let is_packed = [GATHER_TOGETHER, PARTITION_TOGETHER].contains(&&*decoded.placements[id.index()].rule);
+        let stream = decoded.streams[id.index()].filter(|_| is_packed);
         if let (Some(stream), [channel]) = (stream, &decoded.program.operator(id).inputs.clone()[..]) {
             let channel = &mut decoded.program.operators[channel.index()];
             debug_assert_eq!(channel.op.kind(), Kind::Move);

@@ -81,8 +81,11 @@ impl Problem {
                 let once = |logical: &Logical| {
                     // In a scope, each reader of a `send` may have its own channel.
                     let is_channel = matches!(logical, Logical::Source { op, .. } if op.kind() == Kind::Hop);
-                    logical.is_linear() && !is_channel
-                        || (sends_once && duplicate_sends::may_lose(encoded.program(), logical))
+                    // A barrier chooses the order of its scan itself, so the site of that order does not keep the scan single.
+                    let has_state = matches!(logical, Logical::Scan { .. } | Logical::Keyed(_) | Logical::Whole(_));
+                    has_state
+                        || logical.is_linear() && !is_channel
+                        || (sends_once && duplicate_sends::may_lose(logical))
                 };
                 let is_single = nodes.iter().filter_map(|node| encoded.logical(node)).any(once)
                     || encoded.constraints(site.stream).is_single;
@@ -96,9 +99,7 @@ impl Problem {
         };
         let of_site: Vec<StreamId> = space.sites.iter().map(&mut number).collect();
         let may_lose = |means: &rule::Means| match means {
-            rule::Means::Enter(hop) => {
-                duplicate_sends::may_lose(encoded.program(), encoded.graph.analysis.payloads.logical(*hop))
-            }
+            rule::Means::Enter(hop) => duplicate_sends::may_lose(encoded.graph.analysis.payloads.logical(*hop)),
             _ => false,
         };
         let sent = sends_once.then(|| duplicate_sends::sent(encoded));

@@ -202,6 +202,8 @@ fn space(encoded: &Encoded, roots: &[Id]) -> Space {
     }
     let mut space = Space { sites, roots: roots.iter().map(|root| index[&graph.find(*root)]).collect() };
     ground(&mut space);
+    encoded.keep_siblings_together(&mut space);
+    ground(&mut space);
     space
 }
 

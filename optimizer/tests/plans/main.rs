@@ -33,6 +33,7 @@ mod renaming;
 mod roots;
 mod sequences;
 mod services;
+mod siblings;
 mod sizing;
 mod spellings;
 mod tables;

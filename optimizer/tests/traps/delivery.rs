@@ -31,7 +31,7 @@ const REGISTERS: &str = r#"
     struct Request { key: u64, value: u64 }
     let requests = clients.input::<Request>("in").send(store);
     let puts = requests.filter(|(_, request)| request.value > 0).map(|(_, request)| (request.key, request.value));
-    let gets = requests.map(|(client, request)| (request.key, client));
+    let gets = requests.filter(|(_, request)| request.value <= 0).map(|(client, request)| (request.key, client));
     let found = gets.batch(t).join(puts.batch(t).persist()).all_ticks();
     clients.output("out", found.map(|(_, pair)| pair));
 "#;
@@ -137,7 +137,7 @@ pub fn traps() -> Vec<Trap> {
             conditions: &[Condition::SiblingsTogether],
             wrong: |world| {
                 let choices = world.choices_of("halves");
-                choices.iter().any(|(_, choice)| choice.means == Means::Move && choice.rule != "gather-together")
+                choices.iter().any(|(_, choice)| choice.means == Means::Move && !choice.rule.ends_with("-together"))
             },
         },
         Trap {

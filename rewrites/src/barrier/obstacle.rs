@@ -15,7 +15,7 @@ pub(super) enum Obstacle {
     Restarts,
     MixedOperand,
     MixedResults,
-    /// A total has to include all results of one element or none.
+    /// A rare event could pass between the results of one element at different partitions.
     Siblings,
     OpaqueResults,
     TakenName,
@@ -56,8 +56,8 @@ impl Obstacle {
                  variant of the event itself",
             ),
             Obstacle::Siblings => (
-                "computes a total that must include all results of one element or none, and partitions would separate them",
-                "if a total may include only some, add `.unordered()` after the `flat_map`, `scan`, `join` or `union` that yields them",
+                "must get all results of one element together, and a change of its shared state could pass between them",
+                "if it may see only some, add `.unordered()` after the `flat_map`, `scan`, `join` or `union` that yields them",
             ),
             Obstacle::OpaqueResults => (
                 "has partial results to merge, whose type is not known or may not survive encoding",

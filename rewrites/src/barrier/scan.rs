@@ -117,6 +117,7 @@ impl Finder<'_> {
         let mut found: Vec<SharedScan> = found.into_iter().flatten().collect();
         found.sort_by(|one, other| cost(one).total_cmp(&cost(other)));
         require(!found.is_empty(), first_obstacle.unwrap_or(Obstacle::NothingShared))?;
+        require(!self.encoded.observes_siblings(order), Obstacle::Siblings)?;
         // This comes last, so that the obstacle means that only the order prevents a barrier.
         require(self.is_read_as_bag(scan), Obstacle::OrderObserved).map(|()| found)
     }
@@ -150,8 +151,6 @@ impl Finder<'_> {
     ) -> Result<Results, Obstacle> {
         let (subset, element) = (self.lineage.subset(), |id: OperatorId| &self.streams[id.index()].element);
         if let Some(gathering) = sharing.gathering(rare) {
-            // A rare event could pass between two siblings at different partitions, and its total would show only one of them.
-            require(!self.encoded.observes_siblings(order), Obstacle::Siblings)?;
             let is_transparent = self.encoded.transparency.check_channel(element(scan)).is_ok();
             require(is_transparent && self.encoded.can_name(element(scan)), Obstacle::OpaqueResults)?;
             return require(subset.can_gather(), Obstacle::TakenName).map(|()| Results::Gathered(gathering));

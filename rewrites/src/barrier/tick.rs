@@ -86,6 +86,7 @@ impl Finder<'_> {
             Err(Obstacle::NothingShared | Obstacle::Operator(_)) => Err(obstacle),
             found => found,
         })?;
+        require(!found.flows.keys().any(|id| self.encoded.observes_siblings(*id)), Obstacle::Siblings)?;
         // One sender's elements must enter the tick in order, by whichever path.
         let is_apart =
             |end: &OperatorId| found.flows.contains_key(end) && (!found.has_keys || found.sources.contains(end));

@@ -33,7 +33,7 @@ pub struct Alternative {
     rates: PartialRates,
     /// The program with only this combiner, to which no rule is applied. All IDs here refer to it.
     pub(crate) written: Encoded,
-    exit: OperatorId,
+    pub(crate) exit: OperatorId,
     /// The operators from the exit up to the consumers, with their classes.
     pub(crate) partials: BTreeMap<OperatorId, Id>,
     /// The class of each consumer, with the operator that reads partial results there.

@@ -23,10 +23,10 @@ pub(super) struct Restricted {
     at_home: FxHashMap<Id, Condition>,
     /// Streams that are read where they are made.
     unmoved: FxHashMap<Id, Condition>,
-    /// Streams that only [`Condition::SiblingsTogether`] keeps where they are made.
-    aggregated: FxHashSet<Id>,
-    /// Streams that are moved only to partition them by a key.
-    ungathered: FxHashMap<Id, Condition>,
+    /// Streams on the paths of siblings, which are moved only in one message.
+    siblings: FxHashSet<Id>,
+    /// The partial results among them that may be partitioned as they are.
+    merged_siblings: FxHashSet<Id>,
 }
 
 impl Restricted {
@@ -48,24 +48,21 @@ impl Restricted {
             }
         }
         let Encoded { siblings, commits, .. } = encoded;
-        found.ungathered = encoded.bags_of(&siblings.streams).map(together).collect();
-        found.aggregated = encoded.bags_of(&siblings.aggregated).collect();
+        found.siblings = encoded.bags_of(&siblings.streams).collect();
+        found.unmoved.extend(encoded.bags_of(&siblings.preloading).map(together));
         found.unmoved.extend(encoded.bags_of(&commits.unmoved).map(committed));
-        // A fork that was moved both with and without its order would arrive on two channels.
-        for class in siblings.causes.iter().flat_map(|id| encoded.classes_of(*id)) {
-            found.ungathered.extend(encoded.with_forgotten(class).filter(|bag| *bag != class).map(together));
-        }
         found.at_home.extend(encoded.bags_of(&commits.at_root).map(committed));
         for combiner in encoded.combiners() {
-            let Restricted { at_home, unmoved, aggregated, ungathered } = &combiner.written.settled.restricted;
-            for (own, written) in
-                [(&mut found.at_home, at_home), (&mut found.unmoved, unmoved), (&mut found.ungathered, ungathered)]
-            {
+            let Restricted { at_home, unmoved, siblings, .. } = &combiner.written.settled.restricted;
+            for (own, written) in [(&mut found.at_home, at_home), (&mut found.unmoved, unmoved)] {
                 let promise = |id| combiner.written.classes_of(id).find_map(|class| written.get(&class).copied());
                 own.extend(combiner.partials().filter_map(|(id, class)| Some((class, promise(id)?))));
             }
-            let is_aggregated = |id| combiner.written.classes_of(id).any(|class| aggregated.contains(&class));
-            found.aggregated.extend(combiner.partials().filter(|(id, _)| is_aggregated(*id)).map(|(_, class)| class));
+            let has_siblings = |id| combiner.written.classes_of(id).any(|class| siblings.contains(&class));
+            for (id, class) in combiner.partials().filter(|(id, _)| has_siblings(*id)) {
+                found.siblings.insert(class);
+                found.merged_siblings.extend(combiner.written.has_merged_siblings(combiner.exit, id).then_some(class));
+            }
         }
         found
             .at_home
@@ -93,7 +90,8 @@ impl Encoded {
         let stages = commits.unmoved.iter().map(|id| self.program().operator(*id));
         let operands = stages.filter(|stage| stage.op.kind() != Kind::Hop).flat_map(|stage| &stage.inputs);
         let streams = self.bundles().flat_map(|bundle| &bundle.streams).chain(&borders).chain(operands);
-        let streams = streams.chain(&siblings.streams).chain(&siblings.causes).chain(&commits.unmoved);
+        let streams = streams.chain(&siblings.streams).chain(&siblings.causes).chain(&siblings.preloading);
+        let streams = streams.chain(&commits.unmoved);
         self.frozen = self.bags_of(streams.chain(&self.sensitive_feeders())).collect();
         for class in Vec::from_iter(commits.single.iter().flat_map(|id| self.classes_of(*id))) {
             self.constrain(class, Constraints { is_single: true, ..Constraints::default() });
@@ -141,25 +139,28 @@ impl Encoded {
 
     /// Returns the promise that moving the stream to the demanded place could break.
     pub(crate) fn promise_against_move(&self, demand: &Demand) -> Option<Condition> {
-        let Restricted { unmoved, aggregated, ungathered, .. } = &self.settled.restricted;
+        let Restricted { unmoved, merged_siblings, .. } = &self.settled.restricted;
         let is_by_key = matches!(demand.place.distribution, Distribution::Hash(_));
-        let is_together = aggregated.contains(&demand.stream) || self.is_beside_packing(demand.stream);
-        let promise = unmoved.get(&demand.stream).copied().or(is_together.then_some(Condition::SiblingsTogether));
-        promise.or_else(|| ungathered.get(&demand.stream).filter(|_| !is_by_key).copied())
+        let separates = self.has_siblings(demand.stream) && !(is_by_key && merged_siblings.contains(&demand.stream));
+        unmoved.get(&demand.stream).copied().or(separates.then_some(Condition::SiblingsTogether))
     }
 
-    /// Returns whether a promise other than that about siblings forbids moving a stream.
+    /// Returns whether a stream carries the results of one element to an operator that must get them together.
+    pub(crate) fn has_siblings(&self, stream: Id) -> bool {
+        self.settled.restricted.siblings.contains(&stream)
+    }
+
+    /// Returns whether a promise forbids moving a stream, even in one message.
     pub(super) fn is_unmoved_for_delivery(&self, stream: Id) -> bool {
         self.settled.restricted.unmoved.contains_key(&stream)
     }
 
     /// Returns whether a plan moves siblings to a helper that got only one partition. That partitions no state, so it is not valid.
     pub fn gathers_siblings(&self, decoded: &Decoded) -> bool {
-        let siblings: FxHashSet<Id> = self.bags_of(&self.siblings.streams).collect();
         let plan = &decoded.program;
         plan.operators.iter().zip(&decoded.streams).any(|(operator, stream)| {
             matches!(operator.op, Op::Exchange { to, .. } if plan.parts(to) == 1)
-                && stream.is_some_and(|stream| siblings.contains(&stream))
+                && stream.is_some_and(|stream| self.has_siblings(stream))
         })
     }
 

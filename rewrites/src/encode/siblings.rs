@@ -1,8 +1,9 @@
 //! Siblings: the elements that one input causes at a location, such as both halves of a transfer.
 //!
 //! A process handles all siblings before its next input, so a tick or a `scan` sees all of them or none. A channel delivers them one
-//! by one. Plans may therefore separate siblings only to partition state by key. Otherwise they must travel in one message.
+//! by one. Plans therefore move siblings only in one message, or in one message for each key if they partition the state by that key.
 
+mod choices;
 mod packing;
 
 pub(super) use packing::Packing;
@@ -11,22 +12,24 @@ use super::Encoded;
 use super::logs::reached;
 use crate::condition::Condition;
 use rustc_hash::{FxHashMap, FxHashSet};
-use std::cell::OnceCell;
+use std::cell::{OnceCell, RefCell};
+use std::collections::BTreeMap;
 use suki_ir::check::operators_that_free;
 use suki_ir::combiner::LIFT;
-use suki_ir::{Kind, Op, OperatorId, Shape, TickId};
+use suki_ir::{Kind, Op, OperatorId, Order, Shape, TickId};
 
 type Operators = FxHashSet<OperatorId>;
 
-/// The streams on which siblings travel to a tick or to an unkeyed `scan`.
+/// The streams on which siblings travel to an *observer*: a tick, or the `arrival_order` of a `scan`.
 #[derive(Default)]
 pub(super) struct Siblings {
-    /// The streams that only a partitioning by key may move.
     pub streams: Operators,
-    /// The streams that no plan may move, because an unkeyed aggregate follows. Such an aggregate may run at partitions too.
-    pub aggregated: Operators,
+    /// Those among them that an unkeyed aggregate follows. Such an aggregate may run at partitions, but has no key.
+    aggregated: Operators,
     /// The streams whose elements cause the siblings.
     pub causes: Operators,
+    /// The streams that fill a join on these paths before any input. If they were moved, an input could meet them one at a time.
+    pub preloading: Operators,
     origins: Vec<Origin>,
 }
 
@@ -38,6 +41,9 @@ struct Origin {
     branches: Vec<OperatorId>,
     /// The observers that its siblings reach.
     ends: Vec<OperatorId>,
+    /// The streams on their way there, and those among them that only some of the siblings pass.
+    streams: Operators,
+    bypassed: Operators,
 }
 
 impl Siblings {
@@ -54,15 +60,16 @@ impl Siblings {
             }
             let branches = paths.next(id);
             if branches.len() > 1 {
-                found.add(&paths, id, &branches, paths.meetings(id, &branches));
+                found.add(&paths, id, &branches, paths.meetings(id, false));
             }
         }
+        found.preloading = paths.preloading(&found.streams);
         found
     }
 
     /// Adds the paths that begin with `branches`, which read `cause`. The operators `first` are the first that carry siblings.
     fn add(&mut self, paths: &Paths<'_>, cause: OperatorId, branches: &[OperatorId], first: Vec<OperatorId>) {
-        let carrying = reached(first, |id| paths.next(id));
+        let carrying = reached(first, |id| paths.carriers(id));
         let ends: Vec<OperatorId> = carrying.intersection(&paths.observers).copied().collect();
         if ends.is_empty() {
             return;
@@ -70,15 +77,24 @@ impl Siblings {
         let aggregating: Vec<OperatorId> = ends.iter().copied().filter(|end| paths.aggregates(*end)).collect();
         self.causes.insert(cause);
         self.aggregated.extend(paths.streams_before(branches, &aggregating));
-        self.streams.extend(paths.streams_before(branches, &ends));
-        self.origins.push(Origin { cause, branches: branches.to_vec(), ends });
+        let mut observers: BTreeMap<_, Vec<OperatorId>> = BTreeMap::new();
+        ends.iter().for_each(|end| observers.entry(paths.entered_tick(*end).ok_or(*end)).or_default().push(*end));
+        let bypassed = observers.values().flat_map(|ends| paths.bypassed(branches, ends)).collect();
+        let streams = paths.streams_before(branches, &ends);
+        self.streams.extend(&streams);
+        self.origins.push(Origin { cause, branches: branches.to_vec(), ends, streams, bypassed });
     }
 }
 
 impl Encoded {
-    /// Returns whether an `arrival_order` must pass on several results of one element without other input between them.
-    pub(crate) fn observes_siblings(&self, order: OperatorId) -> bool {
-        self.siblings.origins.iter().any(|origin| origin.ends.contains(&order))
+    /// Returns whether an operator's stream is on a path on which a tick or `scan` gets the results of one element together.
+    pub fn carries_siblings(&self, id: OperatorId) -> bool {
+        self.siblings.streams.contains(&id)
+    }
+
+    /// Returns whether an `arrival_order` or the entry of a tick must take several results of one element together.
+    pub(crate) fn observes_siblings(&self, id: OperatorId) -> bool {
+        self.siblings.origins.iter().any(|origin| origin.ends.contains(&id))
     }
 
     /// Returns whether no element of `fork` passes two of its readers.
@@ -95,6 +111,8 @@ struct Paths<'a> {
     observers: Operators,
     /// By operator: whether it is a join that matches each element at most once.
     frees: OnceCell<Vec<bool>>,
+    /// By fork: the places where its paths meet, even if their filters exclude each other.
+    meetings: RefCell<FxHashMap<OperatorId, Vec<OperatorId>>>,
 }
 
 impl<'a> Paths<'a> {
@@ -105,6 +123,7 @@ impl<'a> Paths<'a> {
             readers: encoded.program().consumers(),
             observers: Operators::default(),
             frees: OnceCell::new(),
+            meetings: RefCell::default(),
         }
     }
 
@@ -113,6 +132,52 @@ impl<'a> Paths<'a> {
         let before = self.upstream(ends.iter().flat_map(|end| self.inputs(*end)));
         let among = |ids: &[OperatorId]| ids.iter().copied().filter(|id| before.contains(id)).collect::<Vec<_>>();
         reached(among(branches), |id| among(&self.readers[id.index()]))
+    }
+
+    /// Returns the streams on the paths from `branches` to the operators `ends` of one observer that some other such path avoids.
+    fn bypassed(&self, branches: &[OperatorId], ends: &[OperatorId]) -> Operators {
+        let streams = self.streams_before(branches, ends);
+        let leads_on = |id: &&OperatorId| streams.contains(*id) || ends.contains(*id);
+        let onward = |id: OperatorId| self.readers[id.index()].iter().filter(leads_on);
+        let mut entering: FxHashMap<OperatorId, usize> = FxHashMap::default();
+        let first = branches.iter().filter(leads_on);
+        first
+            .clone()
+            .chain(streams.iter().flat_map(|id| onward(*id)))
+            .for_each(|id| *entering.entry(*id).or_default() += 1);
+        // Inputs come first. All paths pass a stream if all edges that are open at that time lead to it.
+        let (mut bypassed, mut waiting, mut open) = (streams.clone(), entering.clone(), first.clone().count());
+        let mut edges = Vec::from_iter(first);
+        while let Some(id) = edges.pop() {
+            let left = waiting.entry(*id).and_modify(|left| *left -= 1).or_default();
+            if *left == 0 && !ends.contains(id) {
+                if open == entering[id] {
+                    bypassed.remove(id);
+                }
+                open = open - entering[id] + onward(*id).count();
+                edges.extend(onward(*id));
+            }
+        }
+        bypassed
+    }
+
+    /// Returns the streams that carry recovered elements or the items of a `source_iter` to a join among `streams`.
+    fn preloading(&self, streams: &Operators) -> Operators {
+        let is_join = |id: OperatorId| matches!(self.op(id), Op::Join { .. } | Op::CrossProduct);
+        let is_source =
+            |id: &OperatorId| matches!(self.op(*id), Op::SourceIter { .. }) || self.op(*id).recovers().is_some();
+        let mut open: Vec<OperatorId> = self.encoded.program().operator_ids().filter(is_source).collect();
+        let mut first = Operators::default();
+        while let Some(id) = open.pop() {
+            if first.insert(id) {
+                open.extend(self.readers[id.index()].iter().filter(|reader| match self.op(**reader) {
+                    _ if is_join(**reader) => self.inputs(**reader)[..2].iter().all(|side| first.contains(side)),
+                    op => op.kind() != Kind::Hop && self.entered_tick(**reader).is_none(),
+                }));
+            }
+        }
+        let among = |id: OperatorId| self.inputs(id).into_iter().filter(|it| first.contains(it)).collect::<Vec<_>>();
+        reached(streams.iter().copied().filter(|id| is_join(*id)).flat_map(among), among)
     }
 
     fn frees(&self, id: OperatorId) -> bool {
@@ -140,21 +205,37 @@ impl<'a> Paths<'a> {
         if let Op::Batch(tick) | Op::Snapshot(tick) = self.op(id) { Some(*tick) } else { None }
     }
 
-    /// Returns whether an operator enters a tick, or chooses the order of an unkeyed `scan`.
+    /// Returns whether an operator enters a tick whose results depend on its batches, or chooses the order of a `scan`.
     fn observes(&self, id: OperatorId) -> bool {
+        let (program, streams) = (self.encoded.program(), self.encoded.streams());
+        if let Some(tick) = self.entered_tick(id) {
+            let is_plain = |op: &Op| op.kind() == Kind::Stateless || matches!(op, Op::Batch(_));
+            let inside = |at: OperatorId| {
+                self.readers[at.index()]
+                    .iter()
+                    .copied()
+                    .filter(|it| streams[it.index()].group() == Some(tick))
+                    .collect()
+            };
+            return program.tick_kind(tick).is_scope()
+                || !reached([id], inside).into_iter().all(|at| is_plain(self.op(at)));
+        }
         let in_order = |at: OperatorId| {
-            let passes = at == id || matches!(self.op(at).kind(), Kind::Stateless | Kind::Effect);
-            if passes && self.shape(at) == Shape::Collection { self.next(at) } else { Vec::new() }
+            let passes =
+                *self.op(at) == Op::ArrivalOrder || matches!(self.op(at).kind(), Kind::Stateless | Kind::Effect);
+            if passes { self.next(at) } else { Vec::new() }
         };
-        self.entered_tick(id).is_some()
-            || *self.op(id) == Op::ArrivalOrder
-                && reached([id], in_order).into_iter().any(|at| matches!(self.op(at), Op::Scan { .. }))
+        // A sequence keeps its siblings adjacent, and a tick has taken them together.
+        *self.op(id) == Op::ArrivalOrder
+            && streams[id.index()].group().is_none()
+            && streams[self.inputs(id)[0].index()].order == Order::None
+            && reached([id], in_order).into_iter().any(|at| matches!(self.op(at), Op::Scan { .. }))
     }
 
     /// Returns whether an observer enters a tick that computes or reads an unkeyed aggregate of its elements.
     fn aggregates(&self, end: OperatorId) -> bool {
         let is_inside = |id: OperatorId| self.encoded.streams()[id.index()].group().is_some();
-        let inside = reached([end], |id| if is_inside(id) { self.next(id) } else { Vec::new() });
+        let inside = reached([end], |id| if is_inside(id) && !self.is_value(id) { self.next(id) } else { Vec::new() });
         inside.into_iter().any(|id| self.is_value(id) || self.op(id).kind() == Kind::Aggregate && !self.is_keyed(id))
     }
 
@@ -186,18 +267,42 @@ impl<'a> Paths<'a> {
             Op::PersistTo { .. } | Op::DeferTick { .. } => false,
             op => !matches!(op.kind(), Kind::Hop | Kind::Sink),
         };
-        self.readers[id.index()].iter().copied().filter(|reader| !self.is_value(id) && keeps(reader)).collect()
+        self.readers[id.index()].iter().copied().filter(keeps).collect()
+    }
+
+    /// Returns the streams that have several results of one element because `id` has.
+    ///
+    /// An aggregate turns them into one value, but that value may meet the others, or another aggregate of them.
+    fn carriers(&self, id: OperatorId) -> Vec<OperatorId> {
+        if self.is_value(id) {
+            return Vec::new();
+        }
+        let mut found = self.next(id);
+        if found.len() > 1 {
+            found.extend(self.meetings.borrow_mut().entry(id).or_insert_with(|| self.meetings(id, true)).iter());
+        }
+        found
     }
 
     /// Returns the unions and the entries of ticks at which the results of one element of `fork` meet.
-    fn meetings(&self, fork: OperatorId, branches: &[OperatorId]) -> Vec<OperatorId> {
+    ///
+    /// If the fork `has_siblings`, even filters that exclude each other may each pass one of them.
+    fn meetings(&self, fork: OperatorId, has_siblings: bool) -> Vec<OperatorId> {
+        let branches = self.next(fork);
         /// The number of a branch, and an edge by which it reaches a union or a tick.
         type Arrival = (usize, OperatorId, OperatorId);
         let mut arrivals: FxHashMap<Result<TickId, OperatorId>, Vec<Arrival>> = FxHashMap::default();
-        for (number, branch) in branches.iter().enumerate() {
-            let behind = reached([*branch], |id| self.next(id));
-            let edges = behind.iter().flat_map(|from| self.next(*from).into_iter().map(|to| (*from, to)));
-            for (from, to) in edges.chain([(*branch, *branch)]) {
+        let behind = branches.iter().flat_map(|branch| reached([*branch], |id| self.next(id)));
+        let mut seen = Operators::default();
+        // A value that several branches reach is one result, so it continues as a branch of its own.
+        let merging: Operators = behind.filter(|id| self.is_value(*id) && !seen.insert(*id)).collect();
+        let until_merged = |id: OperatorId| if merging.contains(&id) { Vec::new() } else { self.next(id) };
+        let merged = reached(branches.iter().copied(), until_merged).into_iter().filter(|id| merging.contains(id));
+        for (number, branch) in branches.iter().copied().chain(merged).enumerate() {
+            let next = |id| if number < branches.len() { until_merged(id) } else { self.next(id) };
+            let edges =
+                reached([branch], next).into_iter().flat_map(|from| next(from).into_iter().map(move |to| (from, to)));
+            for (from, to) in edges.chain((number < branches.len()).then_some((branch, branch))) {
                 if *self.op(to) == Op::Union || self.entered_tick(to).is_some() {
                     arrivals.entry(self.entered_tick(to).ok_or(to)).or_default().push((number, from, to));
                 }
@@ -207,7 +312,9 @@ impl<'a> Paths<'a> {
             let meet = |(one, from, to): &Arrival, (other, other_from, _): &Arrival| {
                 one != other
                     && (from == to || from != other_from)
-                    && !self.encoded.are_exclusive(fork, branches[*one], branches[*other])
+                    && (has_siblings
+                        || *one.max(other) >= branches.len()
+                        || !self.encoded.are_exclusive(fork, branches[*one], branches[*other]))
             };
             all.iter().any(|one| all.iter().any(|other| meet(one, other)))
         });

@@ -13,6 +13,7 @@ pub mod join_replicated;
 pub mod keys;
 pub mod merge;
 pub mod partition;
+pub(crate) mod partition_together;
 pub mod persist;
 pub mod quorum;
 pub mod recover;
@@ -84,7 +85,7 @@ pub(crate) fn effect(encoded: &Encoded, demand: &Demand, is: fn(&Op) -> bool, in
 
 /// An operator of two inputs that `is` says yes to, on parts of which each has some of the left and all of the right.
 pub(crate) fn beside_replicas(encoded: &Encoded, demand: &Demand, is: fn(&Logical) -> bool) -> Vec<Offer> {
-    if demand.place.distribution != Distribution::Any || encoded.is_beside_packing(demand.stream) {
+    if demand.place.distribution != Distribution::Any {
         return Vec::new();
     }
     let everywhere = |stream| encoded.need(demand.place.role, Distribution::Replicated, stream);
@@ -98,10 +99,12 @@ pub(crate) fn beside_replicas(encoded: &Encoded, demand: &Demand, is: fn(&Logica
 pub(crate) fn moved(encoded: &Encoded, demand: &Demand, gives: impl Fn(Role) -> bool) -> impl Iterator<Item = Offer> {
     let stays =
         encoded.graph[demand.stream].data.stream().stays && encoded.conditions.hold(Condition::OneOracleOneMachine);
+    let is_packable = match demand.place.distribution {
+        Distribution::Hash(_) => encoded.may_pack_by_key(demand.stream),
+        _ => encoded.may_pack(demand.stream),
+    };
     let rejection = || match encoded.promise_against_move(demand) {
-        Some(Condition::SiblingsTogether) if encoded.keeps_closures && encoded.is_beside_packing(demand.stream) => {
-            Some(Rejection::NewPacking)
-        }
+        Some(Condition::SiblingsTogether) if is_packable => Some(Rejection::NewPacking),
         Some(promise) => Some(Rejection::Promise(promise)),
         None => (!encoded.is_transparent(demand.stream)).then_some(Rejection::OpaqueType),
     };

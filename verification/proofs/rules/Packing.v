@@ -32,9 +32,32 @@ Proof.
   - rewrite map_map. apply map_ext. intros tick. now rewrite concat_concat.
 Qed.
 
+(** A message has the results of one batch that have one key, which [has_key] selects. The partition of that key takes whole groups of them. *)
+(** rule: partition-together *)
+(** kind: refines *)
+(** statement: at(helpers, hash k, x) = flatten of the channels from a list for each k of each batch of at(L, d, x) *)
+(** condition: as for partition *)
+(** needs: none *)
+Theorem partition_together {A} (has_key : A -> bool) n (batches : family (list (list A)))
+    (ticks : list (list (list (list A)))) :
+  Permutation (concat ticks) (map (map (filter has_key)) (whole n batches)) ->
+  exists source : list (list (list A)),
+    Permutation (concat source) (map (filter has_key) (concat (whole n batches))) /\
+    map (@concat A) source = map (fun tick => concat (map (@concat A) tick)) ticks.
+Proof.
+  intros P. exists (map (@concat _) ticks). split.
+  - rewrite concat_concat, concat_map. now apply concat_perm.
+  - rewrite map_map. apply map_ext. intros tick. now rewrite concat_concat.
+Qed.
+
 (** With a message for each result, a tick may take half of the group [[0; 1]]. No batch of whole groups has just that. *)
 Theorem counter_gather_together : forall tick rest, Permutation (tick ++ rest) [[0; 1]] -> concat tick <> [0].
 Proof.
   intros tick rest P. symmetry in P. apply Permutation_length_1_inv in P.
   destruct tick as [|group tick]; [discriminate|]. injection P as -> _. discriminate.
 Qed.
+
+(** The partition of a key gets both results, if they have that key, so the same tick is possible there. *)
+Theorem counter_partition_together :
+  forall tick rest, Permutation (tick ++ rest) [filter (fun _ => true) [0; 1]] -> concat tick <> [0].
+Proof. exact counter_gather_together. Qed.

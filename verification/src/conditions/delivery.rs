@@ -12,13 +12,11 @@ mod siblings;
 
 use super::{Keys, Placing};
 use crate::asserted_facts::Same;
-use crate::barrier::Barrier;
 use crate::encode::View;
 use crate::kernel::terms::TermId;
 use crate::operators::any_aggregate;
 use std::collections::BTreeSet;
 use suki_ir::{Op, OperatorId, Order, Shape};
-use suki_rewrites::Distribution;
 
 /// The class of each operator's term, in the source and in the plan. Empty if the programs have no terms.
 #[derive(Default)]
@@ -237,7 +235,6 @@ impl Placing<'_> {
         logic: &View<'_>,
         classes: &Classes,
         shared: &BTreeSet<OperatorId>,
-        barriers: &[Barrier],
     ) -> Vec<Broken> {
         if logic.program == self.view.program {
             return Vec::new();
@@ -266,24 +263,7 @@ impl Placing<'_> {
         broken.extend(streams.filter_map(|(_, planned, is_keyed)| self.keeps_senders(&plan, planned, is_keyed).err()));
         broken.extend(commits::uncovered(&source, &plan, classes, &self.keys));
         if broken.is_empty() {
-            let is_replicated = |id: &OperatorId| *self.distribution(*id) == Distribution::Replicated;
-            let pairs_replicas = |id: &OperatorId| {
-                matches!(plan.flow(*id), Flow::Pairs | Flow::PairsUntil)
-                    && plan.inputs(*id)[..2].iter().any(is_replicated)
-            };
-            let first = items::first(&source);
-            let is_preloaded = |id: &OperatorId| {
-                matches!(source.flow(*id), Flow::Pairs | Flow::PairsUntil)
-                    && source.inputs(*id)[..2].iter().any(|side| first.contains(side))
-            };
-            let packing = siblings::Packing {
-                preloaded: source.ids().filter(is_preloaded).collect(),
-                channels: plan.ids().filter(|id| self.rule(*id) == crate::packing::RULE).collect(),
-                scattering: plan.ids().filter(|id| shared.contains(id) || pairs_replicas(id)).collect(),
-            };
-            let gathering = barriers.iter().filter(|barrier| !barrier.gathering.is_empty());
-            let totals = gathering.flat_map(|barrier| barrier.held.keys()).map(|scan| plan.inputs(*scan)[0]).collect();
-            broken = siblings::separated(&source, &plan, classes, &self.keys, &packing, &totals);
+            broken = siblings::separated(&source, &plan, classes, self, shared);
         }
         broken.sort();
         broken.dedup();

@@ -116,10 +116,8 @@ pub fn check(
             refusals.push(refusal);
             BTreeSet::new()
         });
-        let broken = placing
-            .broken_promises(logic, &classes, &covered, barriers)
-            .into_iter()
-            .chain(placing.observable_gaps(&discarded));
+        let broken =
+            placing.broken_promises(logic, &classes, &covered).into_iter().chain(placing.observable_gaps(&discarded));
         broken.for_each(|(id, reason)| refuse(refusals, id, reason));
     }
     plan.operators.len().saturating_sub(refusals.len() - before)
@@ -139,7 +137,7 @@ fn rules(op: &Op, in_group: bool, to_helper: bool) -> &'static [&'static str] {
         Op::RecoverPart { .. } => &["split-log"],
         Op::Send { .. } | Op::Broadcast { .. } | Op::Demux { .. } if !to_helper => &["enter"],
         Op::Send { .. } | Op::Broadcast { .. } | Op::Demux { .. } => &["decouple", "partition", SEND_BY_KEY],
-        Op::Exchange { .. } => &["decouple", "partition"],
+        Op::Exchange { .. } => &["decouple", "partition", crate::packing::KEYED_RULE],
         Op::Gather { .. } => &["gather", "decouple", crate::packing::RULE],
         Op::Replicate { .. } => &["replicate", "decouple"],
         // No rule applies to scopes.

@@ -94,7 +94,14 @@ impl<'a> Volatility<'a> {
     /// Returns the volatile streams that other operators read. Plans regroup unions and add exchanges, so these do not count.
     fn joining(&self) -> BTreeSet<OperatorId> {
         let inputs = |id: OperatorId| self.view.program.operator(id).inputs.iter().copied();
-        let readers = self.lazy().filter(|id| !self.is_volatile(*id) && self.stays(*id));
+        let (consumers, is_union) =
+            (self.view.program.consumers(), |id: &OperatorId| self.kind(*id) == TermKind::Union);
+        // The operands of a marked union join nothing that lasts, in whichever order a plan unites them.
+        let is_absorbed = |id: OperatorId| {
+            let only = |id: &OperatorId| <[_; 1]>::try_from(&consumers[id.index()][..]).ok().map(|[reader]| reader);
+            std::iter::successors(Some(id), only).take_while(is_union).any(|id| self.is_marked(id))
+        };
+        let readers = self.lazy().filter(|id| !self.is_volatile(*id) && self.stays(*id) && !is_absorbed(*id));
         let mut open: Vec<OperatorId> = readers.flat_map(inputs).filter(|input| self.is_volatile(*input)).collect();
         let (mut seen, mut found) = (BTreeSet::new(), BTreeSet::new());
         while let Some(id) = open.pop() {

@@ -23,6 +23,7 @@ mod members;
 mod order_and_keys;
 mod rows;
 mod shares;
+mod siblings;
 mod ticks;
 mod wholes;
 

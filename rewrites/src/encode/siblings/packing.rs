@@ -1,31 +1,31 @@
-//! The streams whose siblings may leave a partition, because they can travel in one message.
+//! The streams whose siblings may leave their process, because they can travel in one message.
 //!
-//! All siblings of an element must arise at one partition, and pass the stream on their way to the observer. So nothing before it is
-//! exchanged, and that may be required only where an exchange would be of no use.
+//! All siblings of an element must pass such a stream on their way to each observer.
 
-use super::{Operators, Origin, Paths};
+use super::{Operators, Paths};
+use crate::encode::Encoded;
 use crate::encode::logs::reached;
-use crate::encode::{Encoded, Observed};
 use egg::Id;
 use rustc_hash::FxHashSet;
-use std::collections::BTreeMap;
 use suki_ir::check::Closedness;
 use suki_ir::{Kind, Op, OperatorId, Shape};
 
+/// The classes of these streams, with and without their order.
 #[derive(Default)]
 pub(in crate::encode) struct Packing {
-    /// The streams that may be packed, with and without their order.
-    packable: FxHashSet<Id>,
-    /// All streams on the paths through them.
-    paths: FxHashSet<Id>,
+    /// The streams that may travel in one list for each batch.
+    whole: FxHashSet<Id>,
+    /// Those among them that may travel in one list for each key.
+    by_key: FxHashSet<Id>,
 }
 
 impl Packing {
     fn of(encoded: &Encoded) -> Self {
-        let (program, subset) = (encoded.program(), encoded.graph.analysis.lineage.subset());
+        let (program, subset, siblings) =
+            (encoded.program(), encoded.graph.analysis.lineage.subset(), &encoded.siblings);
         let can_bind = || ["packed", "partial"].iter().all(|name| subset.can_bind(name));
         // A tick would hold back the end of the input.
-        if encoded.siblings.origins.is_empty()
+        if siblings.origins.is_empty()
             || program.has_scopes()
             || !(can_bind() && subset.has_standard_vec() && subset.clones_exactly())
         {
@@ -35,73 +35,14 @@ impl Packing {
         // Inference does not follow the keys of a stream through a list.
         let freeing = program.operator_ids().filter(|id| paths.frees(*id));
         let mut barred = reached(freeing, |id| program.operator(id).inputs.clone());
-        let mut candidates = Vec::new();
-        for origin in &encoded.siblings.origins {
-            let mut observers: BTreeMap<_, Vec<OperatorId>> = BTreeMap::new();
-            for end in &origin.ends {
-                observers.entry(paths.entered_tick(*end).ok_or(*end)).or_default().push(*end);
-            }
-            for ends in observers.into_values() {
-                let streams = paths.streams_before(&origin.branches, &ends);
-                if streams.is_subset(&barred) || !paths.arise_together(origin, &streams, &ends) {
-                    barred.extend(streams);
-                    continue;
-                }
-                barred.extend(streams.iter().copied().filter(|id| paths.is_bypassed(*id, origin, &streams, &ends)));
-                candidates.push(streams);
-            }
-        }
-        let is_packable = |id: &&OperatorId| !barred.contains(*id) && encoded.can_pack(**id);
-        let packable: Operators = candidates.iter().flatten().filter(is_packable).copied().collect();
-        let used = candidates.iter().filter(|streams| !streams.is_disjoint(&packable));
-        Self { packable: encoded.bags_of(&packable).collect(), paths: encoded.bags_of(used.flatten()).collect() }
-    }
-}
-
-impl Paths<'_> {
-    /// Returns whether every plan that gathers one of `streams` for the observer `ends` has all siblings at one partition.
-    fn arise_together(&self, origin: &Origin, streams: &Operators, ends: &[OperatorId]) -> bool {
-        let (encoded, at) = (self.encoded, self.encoded.streams()[origin.cause.index()].at);
-        let tick = |id: OperatorId| encoded.streams()[id.index()].group();
-        let is_divisible = |end: &OperatorId| match self.entered_tick(*end) {
-            Some(tick) => encoded.is_divisible(tick),
-            None => encoded.class(*end).is_some_and(|order| *encoded.observed(order) != Observed::Total),
-        };
-        let has_other_reader = |id: &OperatorId| {
-            let mut readers = self.readers[id.index()].iter().filter(|it| !streams.contains(*it) && !ends.contains(it));
-            tick(*id).is_none() && readers.any(|it| encoded.is_needed(*it) && self.op(*it).kind() != Kind::Sink)
-        };
-        let is_never_exchanged = || {
-            streams.is_subset(&encoded.siblings.aggregated)
-                || !streams.iter().any(has_other_reader) && !ends.iter().any(is_divisible)
-        };
-        // A replicated element has results at every partition. A join may do without replicas only if no plan gains from them.
-        let is_combined = encoded.combiners().iter().any(|it| encoded.graph[it.results()].data.stream().family == at);
-        let has_replicas = |id: &OperatorId| match (tick(*id), self.op(*id)) {
-            (Some(tick), _) => encoded.shared_tick(tick).is_some(),
-            (None, Op::Join { .. } | Op::CrossProduct) => is_combined || ends.iter().any(is_divisible),
-            (None, _) => encoded.class(*id).is_some_and(|class| encoded.shared_scan(class).is_some()),
-        };
-        // The source has all first elements of a join before any input. At a partition, an input could arrive between two of them.
-        let is_first =
-            |id: OperatorId| matches!(self.op(id), Op::SourceIter { .. }) || self.op(id).recovers().is_some();
-        let pairs_first_elements = |id: &OperatorId| {
-            matches!(self.op(*id), Op::Join { .. } | Op::CrossProduct) && self.upstream([*id]).into_iter().any(is_first)
-        };
-        // Outside a tick, each branch of a fork could get its own copy of an element.
-        (origin.branches.len() == 1 || tick(origin.cause).is_some())
-            && !encoded.program().is_lazy(at)
-            && is_never_exchanged()
-            && !streams.iter().any(|id| has_replicas(id) || pairs_first_elements(id))
-    }
-
-    /// Returns whether some siblings reach the observer `ends` without passing `stream`.
-    fn is_bypassed(&self, stream: OperatorId, origin: &Origin, streams: &Operators, ends: &[OperatorId]) -> bool {
-        let others = |ids: &[OperatorId]| -> Vec<OperatorId> {
-            ids.iter().copied().filter(|id| *id != stream && streams.contains(id)).collect()
-        };
-        let beside = reached(others(&origin.branches), |id| others(&self.readers[id.index()]));
-        ends.iter().flat_map(|end| self.inputs(*end)).any(|input| beside.contains(&input))
+        barred.extend(siblings.origins.iter().flat_map(|origin| &origin.bypassed));
+        // Equal operators share their class.
+        let barred: FxHashSet<Id> = encoded.bags_of(&barred).collect();
+        let packable: Operators = siblings.streams.iter().copied().filter(|id| encoded.can_pack(*id)).collect();
+        let whole: FxHashSet<Id> = encoded.bags_of(&packable).filter(|class| !barred.contains(class)).collect();
+        let aggregated: FxHashSet<Id> = encoded.bags_of(&siblings.aggregated).collect();
+        let by_key = if subset.can_bind("key") { &whole - &aggregated } else { FxHashSet::default() };
+        Self { whole, by_key }
     }
 }
 
@@ -113,10 +54,12 @@ impl Encoded {
             self.constraints(class).closedness != Closedness::Open
                 && self.is_transparent(class)
                 && !self.stays_with_log(class)
+                && !self.is_sent_in_place(class)
                 && !self.is_unmoved_for_delivery(class)
         };
         stream.group().is_none()
             && stream.shape == Shape::Collection
+            && !self.program().is_lazy(stream.at)
             && self.can_name(&stream.element)
             && self.class(id).is_some_and(|class| self.with_forgotten(class).all(may_move))
     }
@@ -127,11 +70,26 @@ impl Encoded {
 
     /// Returns whether the siblings in a stream may be gathered, if they travel in one message.
     pub(crate) fn may_pack(&self, stream: Id) -> bool {
-        self.packing().packable.contains(&stream)
+        self.packing().whole.contains(&stream)
     }
 
-    /// Returns whether a stream has siblings that must stay at one partition, because a plan may pack them.
-    pub(crate) fn is_beside_packing(&self, stream: Id) -> bool {
-        self.packing().paths.contains(&stream)
+    /// Returns whether the siblings in a stream may be partitioned, if those with the same key travel in one message.
+    pub(crate) fn may_pack_by_key(&self, stream: Id) -> bool {
+        self.packing().by_key.contains(&stream)
+    }
+
+    /// Returns whether the partial results of a combiner need no packing to be partitioned, because it has merged the siblings of each
+    /// key, and no later operator merges several keys. `stream` carries the results of the operator `exit`.
+    pub(in crate::encode) fn has_merged_siblings(&self, exit: OperatorId, stream: OperatorId) -> bool {
+        let (paths, siblings) = (Paths::of(self), &self.siblings);
+        let behind = reached([exit], |id| paths.next(id));
+        let unkeyed = behind.into_iter().filter(|id| matches!(paths.op(*id), Op::Entries | Op::Values | Op::Keys));
+        let regroups = |id: OperatorId| {
+            matches!(paths.op(id), Op::KeyBy(_) | Op::Scan { .. }) || paths.op(id).kind() == Kind::Aggregate
+        };
+        (stream == exit || matches!(paths.op(stream), Op::KeyBy(_)) && paths.inputs(stream) == [exit])
+            && !siblings.aggregated.contains(&stream)
+            && siblings.origins.iter().all(|origin| !origin.bypassed.contains(&stream))
+            && !reached(unkeyed, |id| paths.next(id)).into_iter().any(regroups)
     }
 }

@@ -27,6 +27,20 @@ pub const SEND_BY_KEY: Mutant = Mutant {
     crash: Some(("a", 0)),
 };
 
+pub const PARTITION_TOGETHER: Mutant = Mutant {
+    rule: "partition-together",
+    wrong: "the results of one element reach the partition of their key in messages of their own",
+    common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1).unordered().flat_map(|x| vec![x, x + 10]);
+            clients.output(\"out\", y.key_by(|x| x % 2).arrival_order().scan(|| 0u64, |s, x, out| { *s += x; out.push(*s) }).values().map(|x| (0, x)));",
+    source: "let y = x.map(|x| x);",
+    right: "helper h of a[2]; tick u at a; let y = x.map(|x| x).arrival_order().batch(u).key_by(|x| x % 2)
+            .fold(|| Vec::<u64>::new(), |packed, partial| packed.push(partial)).entries().all_ticks()
+            .exchange(h, |(key, _)| key.clone()).flat_map(|(_, packed)| packed);",
+    mutant: "helper h of a[2]; let y = x.map(|x| x).exchange(h, |x| x % 2);",
+    sent: &[&[1, 3]],
+    ..NONE
+};
+
 pub const GATHER_TOGETHER: Mutant = Mutant {
     rule: "gather-together",
     wrong: "a message repeats the results of earlier ones",

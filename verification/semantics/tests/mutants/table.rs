@@ -458,6 +458,7 @@ pub const RULES: &[Mutant] = &[
         sent: &[&[1, 2]],
         ..NONE
     },
+    crate::shares::PARTITION_TOGETHER,
     crate::shares::SEND_BY_KEY,
     Mutant {
         rule: "gather",

@@ -9,6 +9,16 @@ pub(super) fn first(graph: &Graph<'_>) -> BTreeSet<OperatorId> {
     carrying(graph, &[Flow::Items, Flow::Recover])
 }
 
+/// Returns the streams of a plan that get such elements through a move, and so no longer before other input.
+pub(super) fn late(plan: &Graph<'_>) -> BTreeSet<OperatorId> {
+    moved(plan, &first(plan))
+}
+
+fn moved(plan: &Graph<'_>, carrying: &BTreeSet<OperatorId>) -> BTreeSet<OperatorId> {
+    let moves = carrying.iter().copied().filter(|id| plan.flow(*id) == Flow::Move);
+    reached(moves, |id| plan.readers[id.index()].iter().copied().filter(|reader| carrying.contains(reader)))
+}
+
 /// Returns the streams that have elements of these `sources` before the location handles any input.
 fn carrying(plan: &Graph<'_>, sources: &[Flow]) -> BTreeSet<OperatorId> {
     let mut carrying = BTreeSet::new();
@@ -28,10 +38,8 @@ fn carrying(plan: &Graph<'_>, sources: &[Flow]) -> BTreeSet<OperatorId> {
 
 /// Returns the operators that depend on timing, and that items reach through a move.
 pub(super) fn overtaken(plan: &Graph<'_>) -> Vec<Broken> {
-    let carrying = carrying(plan, &[Flow::Items]);
+    let late = moved(plan, &carrying(plan, &[Flow::Items]));
     let readers = |id: OperatorId| plan.readers[id.index()].iter().copied();
-    let moves = carrying.iter().copied().filter(|id| plan.flow(*id) == Flow::Move);
-    let late = reached(moves, |id| readers(id).filter(|reader| carrying.contains(reader)));
     let waits =
         |id: &OperatorId| matches!(plan.flow(*id), Flow::Choice | Flow::Entry) || plan.flow(*id).has_watermark();
     let reason = "the items of a source_iter are moved, so that inputs may overtake them";

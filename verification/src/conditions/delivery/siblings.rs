@@ -1,43 +1,35 @@
-//! A tick or an unkeyed `scan` sees all results of one element or none, unless the plan partitions it by key and no result merges
-//! the state of several partitions.
+//! A tick or a `scan` sees all results of one element or none. If the plan partitions it by a key, that holds for each key.
 //!
 //! These *siblings* come from a `flat_map`, a `scan` or a join, or from paths that fork and meet again. The checker finds their paths in
-//! the source. The plan must have the same streams, from one copy of a fork, and without an exchange other than one that
-//! packs all of them into one message.
+//! the source. The plan must have the same streams, from one copy of a fork and at one instance. Each exchange on the way must carry all
+//! siblings in one message, except that the last one may have a message for each key. No barrier may follow, because its rare events
+//! could pass between siblings at different partitions.
 
-use super::{Broken, Classes, Flow, Graph, reached};
-use crate::conditions::Keys;
+use super::{Broken, Classes, Flow, Graph, items, reached};
+use crate::conditions::{Keys, Placing};
+use crate::packing::{KEYED_RULE, RULE};
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
-use suki_ir::combiner::LIFT;
-use suki_ir::{Kind, OperatorId, Shape};
+use suki_ir::combiner::{LIFT, is_exit};
+use suki_ir::{Kind, OperatorId, Order, Shape};
+use suki_rewrites::Distribution;
 
 type Operators = BTreeSet<OperatorId>;
 
-/// The operators that decide whether siblings travel in one message.
-pub(super) struct Packing {
-    /// The exchanges that send each batch of a partition as one list.
-    pub channels: Operators,
-    /// The operators that may yield results of one element at several partitions.
-    pub scattering: Operators,
-    /// The joins of the source that have elements before any input. At a partition, an input could arrive between two of those.
-    pub preloaded: Operators,
-}
-
-/// Returns the operators of the plan that separate siblings.
-///
-/// `totals` has the `arrival_order` of each `scan` whose results are merged across partitions.
+/// Returns the operators of the plan that separate siblings. `shared` has the operators behind barriers.
 pub(super) fn separated(
     source: &Graph<'_>,
     plan: &Graph<'_>,
     classes: &Classes,
-    keys: &Keys<'_>,
-    packing: &Packing,
-    totals: &Operators,
+    placing: &Placing<'_>,
+    shared: &Operators,
 ) -> Vec<Broken> {
+    let keys = &placing.keys;
     let twins = plan.ids().filter(|id| matches!(plan.flow(*id), Flow::Choice | Flow::Entry));
     let twins = twins.filter_map(|id| Some((plan.view.origins[id.index()]?, id)));
     let observers: Vec<(OperatorId, OperatorId)> = twins.filter(|(written, _)| observes(source, *written)).collect();
-    let compared = Compared { source, plan, classes, packing, totals, observers };
+    let (late, meetings_of_siblings) = (items::late(plan), RefCell::default());
+    let compared = Compared { source, plan, classes, placing, shared, late, observers, meetings_of_siblings };
     // A join that frees its pairs matches each element at most once.
     let frees = std::cell::LazyCell::new(|| suki_ir::check::operators_that_free(source.view.program));
     let mut found = Vec::new();
@@ -49,7 +41,7 @@ pub(super) fn separated(
         if multiplies || matches!(source.flow(id), Flow::Pairs | Flow::PairsUntil) && !frees[id.index()] {
             found.extend(compared.separation(id, vec![id]));
         }
-        found.extend(compared.separation(id, meetings(source, keys, id)));
+        found.extend(compared.separation(id, meetings(source, Some(keys), id)));
     }
     found.into_iter().map(|id| (id, "a tick or scan may see only some results of one element".into())).collect()
 }
@@ -69,37 +61,67 @@ fn next(source: &Graph<'_>, id: OperatorId) -> Vec<OperatorId> {
         Flow::Log | Flow::Output | Flow::Move => false,
         _ => source.op(*reader).name() != "defer_tick",
     };
-    source.local_readers(id).filter(|reader| !is_value(source, id) && keeps(reader)).collect()
+    source.local_readers(id).filter(keeps).collect()
 }
 
-/// Returns whether an operator enters a tick, or chooses the order of an unkeyed `scan`.
+/// Returns whether an operator enters a tick whose results depend on its batches, or chooses the order of a `scan`.
 fn observes(source: &Graph<'_>, id: OperatorId) -> bool {
+    if source.flow(id) == Flow::Entry {
+        let tick = source.op(id).tick();
+        let inside = |at| source.local_readers(at).filter(|it| source.view.streams[it.index()].group() == tick);
+        let is_plain = |at: OperatorId| source.op(at).kind() == Kind::Stateless || source.op(at).name() == "batch";
+        return tick.is_some_and(|tick| source.view.program.tick_kind(tick).is_scope())
+            || !reached([id], inside).into_iter().all(is_plain);
+    }
     let in_order = |at: OperatorId| {
-        let passes = at == id || matches!(source.flow(at), Flow::Each | Flow::Inspect);
-        if passes && shape(source, at) == Shape::Collection { next(source, at) } else { Vec::new() }
+        let passes = matches!(source.flow(at), Flow::Choice | Flow::Each | Flow::Inspect);
+        if passes { next(source, at) } else { Vec::new() }
     };
-    source.flow(id) == Flow::Entry || reached([id], in_order).into_iter().any(|at| source.flow(at) == Flow::Scan)
+    // A sequence keeps its siblings adjacent, and a tick has taken them together.
+    source.is_outside_ticks(id)
+        && source.inputs(id).iter().all(|input| source.view.streams[input.index()].order == Order::None)
+        && reached([id], in_order).into_iter().any(|at| source.flow(at) == Flow::Scan)
+}
+
+/// Returns whether the entries of a keyed aggregate behind `id` are grouped again, so that one result may cover several keys.
+fn regroups(source: &Graph<'_>, id: OperatorId) -> bool {
+    let behind = reached([id], |id| next(source, id));
+    let unkeyed = behind.into_iter().filter(|id| ["entries", "values", "keys"].contains(&source.op(*id).name()));
+    let groups = |id| ["key_by", "scan"].contains(&source.op(id).name()) || source.op(id).kind() == Kind::Aggregate;
+    reached(unkeyed, |id| next(source, id)).into_iter().any(groups)
 }
 
 /// Returns whether an operator enters a tick that computes or reads an unkeyed aggregate of its elements.
 fn aggregates(source: &Graph<'_>, entry: OperatorId) -> bool {
     let is_keyed = |id| matches!(shape(source, id), Shape::Keyed | Shape::RunningKeyed);
-    let inside = reached([entry], |id| if source.is_outside_ticks(id) { Vec::new() } else { next(source, id) });
+    let inside = reached([entry], |id| {
+        if source.is_outside_ticks(id) || is_value(source, id) { Vec::new() } else { next(source, id) }
+    });
     inside.into_iter().any(|id| is_value(source, id) || source.op(id).kind() == Kind::Aggregate && !is_keyed(id))
 }
 
 /// Returns the unions and the entries of ticks at which two readers of `fork` arrive by different arguments.
-fn meetings(source: &Graph<'_>, keys: &Keys<'_>, fork: OperatorId) -> Vec<OperatorId> {
+///
+/// With `keys`, readers whose filters exclude each other do not count.
+fn meetings(source: &Graph<'_>, keys: Option<&Keys<'_>>, fork: OperatorId) -> Vec<OperatorId> {
     let branches = next(source, fork);
     if branches.len() < 2 {
         return Vec::new();
     }
     // By union or tick: the number of each branch that arrives, its argument unless that is the fork, and the operator.
     let mut places: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    for (number, branch) in branches.iter().copied().enumerate() {
-        let mut edges = vec![(None, branch)];
-        for from in reached([branch], |id| next(source, id)) {
-            edges.extend(next(source, from).into_iter().map(|to| (Some(from), to)));
+    // A value that several branches reach is one result, so it continues as a branch of its own.
+    let (behind, mut seen) =
+        (branches.iter().flat_map(|branch| reached([*branch], |id| next(source, id))), Operators::new());
+    let merging: Operators = behind.filter(|id| is_value(source, *id) && !seen.insert(*id)).collect();
+    let until_merged = |id: OperatorId| if merging.contains(&id) { Vec::new() } else { next(source, id) };
+    let merged = &reached(branches.iter().copied(), until_merged) & &merging;
+    for (number, branch) in branches.iter().copied().chain(merged).enumerate() {
+        let is_written = number < branches.len();
+        let onward = |id| if is_written { until_merged(id) } else { next(source, id) };
+        let mut edges = Vec::from_iter(is_written.then_some((None, branch)));
+        for from in reached([branch], onward) {
+            edges.extend(onward(from).into_iter().map(|to| (Some(from), to)));
         }
         for (from, to) in edges.into_iter().filter(|(_, to)| matches!(source.flow(*to), Flow::Union | Flow::Entry)) {
             places.entry(source.op(to).tick().ok_or(to)).or_default().push((number, from, to));
@@ -109,28 +131,64 @@ fn meetings(source: &Graph<'_>, keys: &Keys<'_>, fork: OperatorId) -> Vec<Operat
         let mut pairs = arrivals.iter().flat_map(|one| arrivals.iter().map(move |other| (one, other)));
         pairs.any(|((one, from, _), (other, other_from, _))| {
             let differ = one != other && (from.is_none() || from != other_from);
-            differ && !source.are_exclusive(keys, fork, [branches[*one], branches[*other]])
+            let keys = keys.filter(|_| *one.max(other) < branches.len());
+            differ && !keys.is_some_and(|keys| source.are_exclusive(keys, fork, [branches[*one], branches[*other]]))
         })
     });
     met.flatten().map(|(.., operator)| operator).collect()
 }
 
-struct Compared<'a> {
+struct Compared<'a, 'p> {
     source: &'a Graph<'a>,
     plan: &'a Graph<'a>,
     classes: &'a Classes,
-    packing: &'a Packing,
-    totals: &'a Operators,
+    placing: &'a Placing<'p>,
+    shared: &'a Operators,
+    /// The streams of the plan that get recovered elements or the items of a `source_iter` through a move.
+    late: Operators,
     /// The operators at which other input could come between siblings, in the source and in the plan.
     observers: Vec<(OperatorId, OperatorId)>,
+    /// By fork of the source: the places where its paths meet, even if their filters exclude each other.
+    meetings_of_siblings: RefCell<BTreeMap<OperatorId, Vec<OperatorId>>>,
 }
 
-impl Compared<'_> {
+impl Compared<'_, '_> {
+    /// Returns the streams of the source that have several results of one element because `id` has.
+    ///
+    /// An aggregate turns them into one value, but that value may meet the others, or another aggregate of them.
+    fn carriers(&self, id: OperatorId) -> Vec<OperatorId> {
+        if is_value(self.source, id) {
+            return Vec::new();
+        }
+        let mut known = self.meetings_of_siblings.borrow_mut();
+        [next(self.source, id), known.entry(id).or_insert_with(|| meetings(self.source, None, id)).clone()].concat()
+    }
+
+    /// Returns whether an operator of the plan may yield the results of one element at several partitions, or at several times.
+    fn scatters(&self, id: OperatorId) -> bool {
+        let is_apart = |side: &OperatorId| {
+            self.late.contains(side) || *self.placing.distribution(*side) == Distribution::Replicated
+        };
+        self.shared.contains(&id)
+            || matches!(self.plan.flow(id), Flow::Pairs | Flow::PairsUntil)
+                && self.plan.inputs(id)[..2].iter().any(is_apart)
+    }
+
+    /// Returns whether a move of the plan carries the siblings of each key in one message: as a list, or merged by a combiner.
+    fn keeps_each_key(&self, channel: OperatorId) -> bool {
+        let Self { source, plan, .. } = self;
+        let sent = plan.inputs(channel)[0];
+        let exit = if plan.op(sent).name() == "key_by" { plan.inputs(sent)[0] } else { sent };
+        let written =
+            plan.view.origins[exit.index()].filter(|id| is_exit(source.view.program, source.view.streams, *id));
+        self.placing.rule(channel) == KEYED_RULE
+            || plan.op(channel).name() == "exchange" && written.is_some_and(|exit| !regroups(source, exit))
+    }
+
     /// Checks the paths from `origin`, on which the operators `first` are the first that carry siblings.
     fn separation(&self, origin: OperatorId, first: Vec<OperatorId>) -> Option<OperatorId> {
-        let Self { source, plan, .. } = self;
-        let is_fork = first != [origin];
-        let carrying = reached(first, |id| next(source, id));
+        let (plan, is_fork) = (self.plan, first != [origin]);
+        let carrying = reached(first, |id| self.carriers(id));
         // The entries of one tick must get their siblings from the same copy of a fork.
         let mut groups: BTreeMap<_, (Operators, Operators)> = BTreeMap::new();
         for (written, planned) in self.observers.iter().filter(|(written, _)| carrying.contains(written)) {
@@ -151,9 +209,6 @@ impl Compared<'_> {
     ) -> Option<OperatorId> {
         let Self { source, plan, classes, .. } = self;
         let end = *planned.first()?;
-        if self.totals.contains(&end) {
-            return Some(end);
-        }
         let upstream = |graph: &Graph<'_>, ends: &Operators| {
             reached(ends.iter().flat_map(|end| graph.local_inputs(*end)), |id| graph.local_inputs(id))
         };
@@ -165,23 +220,34 @@ impl Compared<'_> {
         let starts: Vec<OperatorId> = before.iter().copied().filter(starts).collect();
         let paths = reached(starts.iter().flat_map(|id| onward(*id)), onward);
         let streams = reached([origin], |id| next(source, id).into_iter().filter(|id| on_paths.contains(id)));
-        let packs_all = |channel: OperatorId| {
-            self.packing.channels.contains(&channel) && streams.is_disjoint(&self.packing.preloaded) && {
-                let first = starts.iter().copied().filter(|id| !paths.contains(id));
-                let before = reached(first, |id| onward(id).filter(move |reader| *reader != channel));
-                before.is_disjoint(planned) && before.is_disjoint(&self.packing.scattering)
-            }
+        let first = Vec::from_iter(starts.iter().copied().filter(|id| !paths.contains(id)));
+        // The elements of a fork are no siblings yet.
+        let mut carriers = paths.iter().chain(planned).chain(first.iter().filter(|_| !is_fork));
+        if let Some(id) = carriers.find(|id| self.scatters(**id)) {
+            return Some(*id);
+        }
+        let is_move = |id: &OperatorId| plan.flow(*id) == Flow::Move;
+        let has_key = || {
+            planned.iter().all(|id| matches!(self.placing.distribution(*id), Distribution::Hash(_)))
+                && !written.iter().any(|entry| aggregates(source, *entry))
         };
-        let mut exchanges = paths.iter().copied().filter(|id| plan.flow(*id) == Flow::Move && !packs_all(*id));
-        let is_split = plan.view.program.parts(plan.view.streams[end.index()].at) > 1;
-        if is_split && !written.iter().any(|entry| aggregates(source, *entry)) {
-            return exchanges.find(|id| plan.op(*id).name() == "replicate");
+        let keeps = |channel: OperatorId| {
+            let beside = reached(first.iter().copied(), |id| onward(id).filter(move |reader| *reader != channel));
+            let is_last = || !reached(onward(channel), onward).iter().any(is_move);
+            beside.is_disjoint(planned)
+                && (self.placing.rule(channel) == RULE || self.keeps_each_key(channel) && is_last() && has_key())
+        };
+        if let Some(channel) = paths.iter().copied().filter(is_move).find(|channel| !keeps(*channel)) {
+            return Some(channel);
+        }
+        // No rule takes such an operator across a network operator, so its results are together however the plan computes them.
+        if !is_fork && !before.iter().any(|id| is_move(id) || self.scatters(*id)) {
+            return None;
         }
         // Plans regroup unions.
         let is_kept = |id: OperatorId| {
             source.flow(id) == Flow::Union || paths.iter().chain(&starts).any(|twin| classes.are_equal_bags(id, *twin))
         };
-        let is_copied = is_fork && starts.iter().filter(|id| !paths.contains(id)).count() > 1;
-        exchanges.next().or((is_copied || !streams.iter().copied().all(is_kept)).then_some(end))
+        (is_fork && first.len() > 1 || !streams.iter().copied().all(is_kept)).then_some(end)
     }
 }

@@ -1,0 +1,101 @@
+//! Plans that separate the results of one element on their way to partitioned state, or that send a request twice.
+
+use crate::all_refused;
+use crate::support::{Case, by, changed};
+use suki_cost_model::{Flush, Profile, Target};
+use suki_ir::{Closure, Op, Span};
+use suki_optimizer::{Goal, optimize};
+use suki_rewrites::Distribution;
+
+const TORN: &str = "only some results of one element";
+const SUMS: &str = "let keyed = got.key_by(|it| it.0); let ordered = keyed.arrival_order();
+    let sums = ordered.scan(|| 0u64, #[cost_ns(20_000)] |sum, it, out| { *sum += it.1; out.push(*sum); });
+    let values = sums.values(); let replies = values.map(|n| (ClientId::new(0), n)); clients.output(\"out\", replies);";
+
+fn program(helper: &str, statements: &str) -> String {
+    format!(
+        r#"process store; external clients; tick t at store; {helper}
+        let pairs: (u64, u64) = clients.input::<(u64, u64)>("in").send(store).map(|(_, it)| it); {statements} {SUMS}"#
+    )
+}
+
+/// Returns a program that sums `halves` by key, and a plan that sends them to the partitions one by one.
+fn exchanged(halves: &str) -> Case {
+    let text = |helper, exchange| {
+        program(
+            helper,
+            &format!(
+                "let halves: (u64, u64) = {halves}; let moved = halves.map(|it| it){exchange}; let got = moved.map(|it| it);"
+            ),
+        )
+    };
+    let spread = ["moved", "got", "keyed", "ordered", "sums"].map(|name| (name, by("0")));
+    let rest = ["values", "replies"].map(|name| (name, Distribution::Any));
+    let plan = text("helper parts of store[2];", ".exchange(parts, |x| x.0.clone())");
+    Case::new(&text("", ""), &plan, &[&spread[..], &rest].concat())
+}
+
+#[test]
+fn siblings_with_one_key_travel_together() {
+    let total = |filter: &str| {
+        format!(
+            "pairs.batch(t){filter}.fold(|| 0u64, #[commutative] |sum, it| *sum += it.1).map(|n| (0u64, n)).all_ticks()"
+        )
+    };
+    exchanged("pairs.map(|it| (it.1, it.0))").accepted();
+    exchanged("pairs.flat_map(|it| [it, it]).unordered()").accepted();
+    exchanged(&total(".flat_map(|it| [it, it])")).accepted();
+    all_refused(vec![
+        ("of a flat_map", exchanged("pairs.flat_map(|it| [it, it])"), TORN),
+        ("of a fork", exchanged("pairs.map(|it| (it.1, it.0)).union(pairs)"), TORN),
+        ("of a fork with an aggregate", exchanged(&format!("{}.union(pairs.batch(t).all_ticks())", total(""))), TORN),
+    ]);
+}
+
+#[test]
+fn the_lists_of_each_key_are_wired_as_expected() {
+    let source = program("", "let got: (u64, u64) = pairs.flat_map(|it| [it, (it.1, it.0)]);");
+    let mut packed = Case::new(&source, &source, &[]);
+    let (target, goal) = (Target::shipped("emulated-cluster").unwrap(), Goal { flush: Flush::Turn, ..Goal::default() });
+    let outcome = optimize(&packed.source, &Profile::default(), &target, &goal).expect("there is a plan");
+    (packed.plan, packed.certificate) = (outcome.plan, outcome.certificate);
+    packed.accepted();
+    let with = |name: &str, text: &str| {
+        changed(packed.clone(), |case| {
+            let claims = case.plan.operators.iter_mut().zip(&case.certificate.placements);
+            let mut packing = claims.filter(|(_, claim)| claim.rule == "partition-together").map(|(it, _)| &mut it.op);
+            let op: &mut Op = packing.find(|op| op.name() == name).expect("the plan packs");
+            **op.closures_mut().last_mut().unwrap() = Closure::from_canonical(text, Span::NONE);
+        })
+    };
+    all_refused(vec![
+        ("another group", with("key_by", "|x| x.1.clone()"), "differs from the result"),
+        ("another route", with("exchange", "|(_, packed)| packed.len()"), "no valid part"),
+        ("another fold", with("fold", "|packed, partial| packed.insert(0, partial)"), "no valid part"),
+    ]);
+}
+
+#[test]
+fn a_client_sends_copies_only_if_a_lone_one_is_harmless() {
+    let copied = |one: &str, other: &str, reader: &str| {
+        let text = |second: &str| {
+            format!(
+                r#"process store; external clients; helper aside of store[1];
+                let input = clients.input::<u64>("in"); let first = input.send(store);
+                let both = first.map(|it| it.1){one}.union({second}.map(|it| it.1){other}).unordered();
+                clients.output("out", both{reader}.map(|n| (ClientId::new(0), n)));"#
+            )
+        };
+        let source = text("first").replace("helper aside of store[1];", "");
+        let plan = text("input.send(aside, |x| ())").replace(").unordered();", ".gather(store)).unordered();");
+        Case::new(&source, &plan, &[])
+    };
+    let (low, high) = (".filter(|n| *n < 5)", ".filter(|n| *n >= 5)");
+    copied(low, high, ".unique()").accepted();
+    copied(low, low, "").accepted();
+    all_refused(vec![(
+        "both copies reach a state",
+        copied(low, ".filter(|n| *n >= 4)", ".unique()"),
+        "one may be lost",
+    )]);
+}
