@@ -9,6 +9,19 @@ pub const LIBRARY: &str = include_str!("harness/library.rs");
 /// Stands for the seed in the names of methods of shared types, which must differ between the cases of a batch.
 const SEED: &str = "_CASE";
 
+/// Returns the first `count` seeds, unless `SUKI_CASES` gives others.
+pub fn seeds(count: u64) -> std::ops::Range<u64> {
+    std::env::var("SUKI_CASES").map_or(0..count, |text| {
+        let bounds = text.split_once("..").and_then(|(start, end)| Some(start.parse().ok()?..end.parse().ok()?));
+        bounds.expect("SUKI_CASES is a range such as 0..50000")
+    })
+}
+
+/// Makes the names of methods in generated `text` unique to the case of `seed`.
+pub fn with_seed(text: &str, seed: u64) -> String {
+    text.replace(SEED, &format!("_case{seed}"))
+}
+
 /// The kind of program that a case has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Tier {
@@ -78,7 +91,7 @@ impl Case {
             Tier::Barriers => "shared",
         };
         let made = expand(start, language, rarity, random);
-        let named = |text: &String| text.replace(SEED, &format!("_case{seed}"));
+        let named = |text: &String| with_seed(text, seed);
         let spare_machines = match tier {
             Tier::Closures => vec![2],
             Tier::Aggregates | Tier::Barriers => vec![2 + random.below(5) as u32],

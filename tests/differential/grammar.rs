@@ -24,12 +24,13 @@ use crate::random::Random;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-const FILES: [&str; 5] = [
+const FILES: [&str; 6] = [
     include_str!("grammar/states.txt"),
     include_str!("grammar/steps.txt"),
     include_str!("grammar/keys.txt"),
     include_str!("grammar/programs.txt"),
     include_str!("grammar/payloads.txt"),
+    include_str!("grammar/events.txt"),
 ];
 /// The nesting of rules beyond which only first productions are used.
 const DEPTH_MAX: usize = 40;

@@ -12,6 +12,7 @@
 //! | `lowering` | gets that text from the `suki` crate itself, for a sample of the cases |
 //! | `campaign` | plans the cases, and reports failures |
 //! | `translate`, `rustc`, `harness/` | compile hundreds of cases as one crate, and run them |
+//! | `summaries` | checks the claims of the analysis directly: divisions of a state, the number of results, exclusive filters |
 //! | `coverage` | checks that the grammar is valid Rust, and covers the syntax of Rust |
 //!
 //! No case hides `clone` or `to_owned` behind a trait that the optimizer cannot see: the manual states this as an assumption.
@@ -27,6 +28,7 @@ mod lowering;
 #[path = "harness/random.rs"]
 mod random;
 mod rustc;
+mod summaries;
 mod translate;
 
 use campaign::Report;
@@ -42,10 +44,7 @@ const COMBINING: [&str; 2] = ["combine-before-send", "split-stateless-tick"];
 
 /// Runs the cases of the first `count` seeds, and checks that at least `percent_min` of them have a plan to execute.
 fn check(tier: Tier, language: Language, count: u64, percent_min: usize) -> Option<Report> {
-    let seeds = std::env::var("SUKI_CASES").map_or(0..count, |text| {
-        let bounds = text.split_once("..").and_then(|(start, end)| Some(start.parse().ok()?..end.parse().ok()?));
-        bounds.expect("SUKI_CASES is a range such as 0..50000")
-    });
+    let seeds = case::seeds(count);
     let is_whole = seeds.end - seeds.start >= count;
     let cases = seeds.map(|seed| Case::new(tier, language, seed));
     if let Ok(name) = std::env::var("SUKI_ONLY") {

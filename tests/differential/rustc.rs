@@ -69,7 +69,12 @@ pub fn rustc() -> Command {
 /// Runs the modules of cases, given by seed. Returns the difference of each case that has one.
 ///
 /// A module that does not compile is reported, and the batch is compiled again without it.
-pub fn execute(mut modules: BTreeMap<u64, String>, language: Language) -> BTreeMap<u64, String> {
+pub fn execute(modules: BTreeMap<u64, String>, language: Language) -> BTreeMap<u64, String> {
+    execute_after(&format!("{LIBRARY}{WORKLOAD}"), modules, language)
+}
+
+/// Runs modules like [`execute`], in a crate whose shared items are those of `prelude`.
+pub fn execute_after(prelude: &str, mut modules: BTreeMap<u64, String>, language: Language) -> BTreeMap<u64, String> {
     let scratch = Scratch::new();
     let mut differences = BTreeMap::new();
     let flags = [
@@ -78,7 +83,7 @@ pub fn execute(mut modules: BTreeMap<u64, String>, language: Language) -> BTreeM
     ];
     while !modules.is_empty() {
         let cases: String = modules.keys().map(|seed| format!("({seed}, cases::case{seed}::run), ")).collect();
-        let head = format!("use harness::*;\n{LIBRARY}{WORKLOAD}fn main() {{ run(&[{cases}]) }}\n");
+        let head = format!("use harness::*;\n{prelude}fn main() {{ run(&[{cases}]) }}\n");
         let errors = compile(&head, &modules, &flags, &scratch.0);
         if errors.is_empty() {
             let ended = Command::new(scratch.0.join("batch")).output().expect("it has been built");

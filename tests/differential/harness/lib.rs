@@ -107,7 +107,7 @@ pub fn run(cases: &[(u64, fn() -> Verdict)]) {
 }
 
 /// Returns the result of `work`, or `None` if it panics.
-fn caught<T>(work: impl FnOnce() -> T) -> Option<T> {
+pub fn caught<T>(work: impl FnOnce() -> T) -> Option<T> {
     std::panic::catch_unwind(std::panic::AssertUnwindSafe(work)).ok()
 }
 
