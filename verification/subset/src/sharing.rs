@@ -286,12 +286,12 @@ impl<'a> Reader<'a> {
     }
 
     fn classify(&self, readings: Vec<Readings>, state: &Part, (component, events): &Events) -> Option<Sharing<'a>> {
-        let (mut all, mut links, mut variants, mut may_overflow) = (Vec::new(), Vec::new(), Vec::new(), false);
+        let (mut all, mut links, mut variants, mut updated) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
         for ((name, event), Readings { keyed, mut accesses, updates, global }) in events.iter().zip(readings) {
             let is_keyed = keyed.is_ok() && updates.demands.is_empty();
             if is_keyed {
                 all.append(&mut accesses);
-                may_overflow |= updates.may_overflow;
+                updated.push(updates);
             }
             let mut variant =
                 Variant { name: name.clone(), element: event.clone(), is_keyed, emits: None, merges: Vec::new() };
@@ -299,7 +299,7 @@ impl<'a> Reader<'a> {
             match global.ok().filter(|it| it.updates.demands.is_empty() && (!is_keyed || it.links.is_empty())) {
                 Some(mut global) => {
                     links.append(&mut global.links);
-                    may_overflow |= global.updates.may_overflow;
+                    updated.push(global.updates);
                     (variant.emits, variant.merges) = (Some(global.emits), global.merges);
                 }
                 None if is_keyed => {}
@@ -308,6 +308,7 @@ impl<'a> Reader<'a> {
             variants.push(variant);
         }
         let accesses = Accesses::with_links(&self.subset.items, all, links).ok()?;
+        let may_overflow = Updates::may_overflow(&updated);
         Some(Sharing { accesses, component: *component, variants, accumulators: state.accumulators(), may_overflow })
     }
 }

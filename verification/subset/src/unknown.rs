@@ -30,7 +30,7 @@ impl Unknown {
 
     /// Returns whether the reason concerns a value that a rare event computes from all partitions.
     pub(crate) fn is_about_partial(&self) -> bool {
-        [PARTIAL_USE, MIXED_MERGES, MIXED_UPDATES, REPEATED_UPDATE, INEXACT_FOLD]
+        [PARTIAL_USE, PARTIAL_BRANCH, PARTIAL_DROP, MIXED_MERGES, MIXED_UPDATES, REPEATED_UPDATE, INEXACT_FOLD]
             .iter()
             .any(|cause| cause.explains(self))
     }
@@ -163,6 +163,15 @@ pub(crate) const PARTIAL_USE: Cause = Cause(
     "is computed from all partitions, but is used in a way that prevents merging its partial values, such as a widening cast, a \
      `mut` variable, a comparison or most arithmetic",
     "emit sums, counts, minima and maxima as they are, and compute the rest from them in a later `map`",
+);
+pub(crate) const PARTIAL_BRANCH: Cause = Cause(
+    "decides which code runs, but depends on all partitions, and each one would decide by its own partial value",
+    "emit the value as it is, and decide in a later `map`; to change the state, send the decision as another rare event, which \
+     gives up the atomicity of the test and the change",
+);
+pub(crate) const PARTIAL_DROP: Cause = Cause(
+    "holds a value that is computed from all partitions, and its `impl Drop` would see only the partial value of one",
+    "keep the value in a type without an `impl Drop`",
 );
 pub(crate) const MIXED_MERGES: Cause = Cause(
     "emits results of one rare event that have different aggregates in the same field",

@@ -1,7 +1,7 @@
 //! Accumulators and aggregates of tables: the numbers that frequent events may update, and what rare events may do with them.
 
 use suki_ir::{Item, LocationId, Program, Span, Ty};
-use suki_subset::{Sharing, Subset, Value};
+use suki_subset::{Sharing, Subset, Unknown, Value};
 
 const ITEMS: &str = "
     use std::collections::BTreeMap;
@@ -14,6 +14,8 @@ const ITEMS: &str = "
     fn one(n: u64) -> Out { Out::One(n) }
     fn halved(n: u64) -> Out { Out::One(n / 2) }
     fn hidden(n: u64) -> u64 { let m = n; unknown!(m); 1 }
+    struct Deferred<F: FnMut(u64)>(F, u64);
+    impl<F: FnMut(u64)> Drop for Deferred<F> { fn drop(&mut self) { (self.0)(self.1) } }
     enum Event { Use(u64), Report(u64) }";
 const INIT: &str = "|| State { limit: 9, ..State::default() }";
 
@@ -177,10 +179,70 @@ fn a_partial_value_decides_nothing() {
     }
 }
 
+/// Returns the reason why a step whose frequent event [`COUNTS`] has no division.
+#[track_caller]
+fn refusal(rare: &str) -> Unknown {
+    assert!(with_sharing(COUNTS, rare, |_| ()).is_none(), "{rare}");
+    let subset = subset();
+    subset
+        .over(&Ty::path("Event"))
+        .why_not_shared_by(INIT, &step(COUNTS, rare), &event("Use"))
+        .expect("it has a reason")
+}
+
+/// In most of these expressions, the value simplifies to `TEST` itself, although `TEST` also decides whether the limit changes.
+#[test]
+fn only_a_shared_value_chooses_which_code_runs() {
+    for flag in [
+        "if TEST { s.limit = k; true } else { false }",
+        "if TEST { if k > 1 { return; } true } else { false }",
+        "if TEST { out.push(one(k)); true } else { false }",
+        "(if TEST { s.limit = k; (true, k) } else { (false, k) }).0",
+        "{ let test = TEST; if test { s.limit = k; true } else { false } }",
+        "match k { _ if TEST => { s.limit = k; true } _ => false }",
+        "match TEST { true => { s.limit = k; true } false => false }",
+        "if let true = TEST { s.limit = k; true } else { false }",
+        "{ let true = TEST else { return }; true }",
+        "TEST && { s.limit = k; true }",
+        "TEST || { s.limit = k; false }",
+        "matches!(TEST.then(|| s.limit = k), Some(_))",
+        "{ while TEST { s.limit = k; break; } true }",
+        "{ for test in [TEST] { s.limit = k; } true }",
+        "(|| -> Option<u64> { let test = Some(TEST)?; s.limit = k; None })().is_some()",
+    ] {
+        let rare =
+            |test: &str| format!("s.limit += 1; let flag = {}; out.push(Out::Flag(flag))", flag.replace("TEST", test));
+        assert!(with_sharing(COUNTS, &rare("(s.limit > k)"), |_| ()).is_some(), "{flag}");
+        let why = refusal(&rare("s.own.is_empty()"));
+        assert!(why.reason.starts_with("decides which code runs"), "{flag}: {why}");
+    }
+    assert_eq!(refusal("match s.n { 0 => s.limit = k, _ => {} }").expression, "s.n");
+    assert_eq!(merges("out.push(Out::Flag(k > 1 && s.own.is_empty()))").as_deref(), Some("and"));
+}
+
+#[test]
+fn a_destructor_gets_no_partial_value() {
+    assert!(with_sharing(COUNTS, "let later = Deferred(|n: u64| s.limit = n, k)", |_| ()).is_some());
+    let why = refusal("let later = Deferred(|n: u64| s.limit = n, s.n)");
+    assert!(why.reason.contains("`impl Drop`"), "{why}");
+}
+
 #[test]
 fn only_unsigned_additions_overflow_where_the_source_does() {
     for (frequent, expect) in [("s.n += k", false), ("s.n -= k", true), ("s.signed += 1", true)] {
         assert_eq!(with_sharing(frequent, "s.last = k", |sharing| sharing.may_overflow()), Some(expect), "{frequent}");
+    }
+}
+
+#[test]
+fn a_partial_sum_that_has_wrapped_around_may_overflow() {
+    for (frequent, rare, expect) in [
+        ("s.n = s.n.wrapping_sub(k)", "out.push(one(s.n))", false),
+        ("s.n += 2; s.n = s.n.wrapping_sub(k)", "out.push(one(s.n))", true),
+        ("s.n = s.n.wrapping_add(k)", "out.push(one(s.n * 2))", true),
+        ("s.n = s.n.wrapping_add(k)", "for v in s.own.values() { s.n += v; }", true),
+    ] {
+        assert_eq!(with_sharing(frequent, rare, |sharing| sharing.may_overflow()), Some(expect), "{frequent} / {rare}");
     }
 }
 

@@ -1,6 +1,7 @@
 //! Blocks, branches, loops and early exits.
 
 use super::closure::Local;
+use super::partial::require_uniform;
 use super::{Evaluated, Evaluator, Operand, Typed};
 use crate::syntax::{Arm, Expr, Pattern, Statement};
 use crate::types::{Container, Type};
@@ -9,6 +10,12 @@ use crate::value::{NONE, Value};
 use std::fmt::Display;
 
 impl Evaluator<'_> {
+    /// Evaluates an expression whose value decides which code runs.
+    pub(super) fn condition(&mut self, expr: &Expr) -> Evaluated {
+        let found = self.value(expr)?;
+        require_uniform(&found.value, expr).map(|()| found)
+    }
+
     pub(super) fn block(&mut self, statements: &[Statement], tail: Option<&Expr>, hint: &Type) -> Evaluated {
         for statement in statements {
             if !self.statement(statement)? {
@@ -39,6 +46,9 @@ impl Evaluator<'_> {
         };
         if matches!(operand, Operand::Value(Typed { value: Value::Never, .. })) {
             return Ok(false);
+        }
+        if let (Operand::Value(tested), Some(value), Some(_)) = (&operand, value, otherwise) {
+            require_uniform(&tested.value, value)?;
         }
         let (outer, is_state) = (self.scope.len(), matches!(operand, Operand::State(_)));
         let start = self.global.as_ref().and_then(|_| operand.value());
@@ -85,7 +95,7 @@ impl Evaluator<'_> {
         at: &Expr,
     ) -> Evaluated {
         let (condition, then) = self.scoped(|this| {
-            let condition = this.value(condition)?.value;
+            let condition = this.condition(condition)?.value;
             let then = if condition.as_boolean() == Some(false) { Typed::NEVER } else { this.expecting(then, hint)? };
             Ok((condition, then))
         })?;
@@ -104,11 +114,11 @@ impl Evaluator<'_> {
             let (condition, result) = self.scoped(|this| {
                 let mut condition = this.bind(pattern, Operand::Value(value.clone()))?;
                 if let Some(guard) = guard {
-                    let mut holds = this.value(guard)?.value;
+                    let mut holds = this.condition(guard)?.value;
                     // A guard runs again for each alternative of an or-pattern that matches.
                     if pattern.has_overlapping_cases() {
                         this.forget(pattern, &value)?;
-                        holds = this.value(guard).map(|_| unknown::VARIES.at(guard).into())?;
+                        holds = this.condition(guard).map(|_| unknown::VARIES.at(guard).into())?;
                     }
                     condition = condition.and(holds);
                 }
@@ -134,7 +144,7 @@ impl Evaluator<'_> {
     }
 
     pub(super) fn iterate(&mut self, pattern: &Pattern, items: &Expr, body: &Expr, at: &Expr) -> Evaluated {
-        let items = self.value(items)?;
+        let items = self.condition(items)?;
         let item = super::library::item(&items.ty).unwrap_or_else(|| {
             self.may_fail(unknown::MAY_NOT_END, at);
             Type::Other
@@ -177,7 +187,7 @@ impl Evaluator<'_> {
 
     /// Evaluates `operand?`.
     pub(super) fn propagate(&mut self, operand: &Expr, at: &Expr) -> Evaluated {
-        let operand = self.value(operand)?;
+        let operand = self.condition(operand)?;
         // Of a function that returns a `Result`, no variant is ever asked for, so `None` stands for its error.
         let none = Typed { value: Value::made(NONE, Vec::new()), ty: Type::Infer };
         self.exits.push((unknown::EARLY_EXIT.at(at).into(), none));

@@ -1,6 +1,7 @@
 //! Method calls.
 
 use super::library::{self, Needs, Shape};
+use super::partial::require_uniform;
 use super::{Evaluated, Evaluator, Operand, Typed};
 use crate::syntax::Expr;
 use crate::types::{Container, Type};
@@ -75,6 +76,7 @@ impl<'a> Evaluator<'a> {
             }
             // Only `bool` has these methods in the standard library.
             ("then_some" | "then", Type::Bool | Type::Other, [argument]) if !self.items.declares_method(name) => {
+                require_uniform(&receiver.value, at)?;
                 if *receiver.ty.peeled() == Type::Other {
                     self.may_fail(unknown::UNLISTED, at);
                 }

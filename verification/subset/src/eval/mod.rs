@@ -212,6 +212,10 @@ impl<'a> Evaluator<'a> {
                 let result = this.aggregate(expr, hint)?.map_or_else(|| this.compute(expr, hint), Ok)?;
                 if this.items.has_drop(&result.ty) {
                     this.may_fail(unknown::DROPS, expr);
+                    // `drop` runs without being evaluated, and could pass the value to a closure in another field.
+                    if partial::has_partial(&result.value) {
+                        return Err(unknown::PARTIAL_DROP.at(expr));
+                    }
                 }
                 Ok(this.propagate_partial(result, expr))
             }
@@ -302,7 +306,7 @@ impl<'a> Evaluator<'a> {
             Expr::For(pattern, items, body) => self.scoped(|this| this.iterate(pattern, items, body, expr)),
             Expr::Loop(condition, body) => self.scoped(|this| {
                 this.may_fail(unknown::MAY_NOT_END, expr);
-                condition.iter().try_for_each(|condition| this.value(condition).map(drop))?;
+                condition.iter().try_for_each(|condition| this.condition(condition).map(drop))?;
                 this.loop_body(body)?;
                 Ok(Typed::unknown(unknown::MAY_NOT_END, expr, Type::Other))
             }),

@@ -22,7 +22,8 @@ impl Evaluator<'_> {
     }
 
     pub(super) fn binary(&mut self, sign: &str, left: &Expr, right: &Expr, at: &Expr) -> Evaluated {
-        let (left, right) = (self.value(left)?, self.value(right)?);
+        let left = if matches!(sign, "&&" | "||") { self.condition(left)? } else { self.value(left)? };
+        let right = self.value(right)?;
         Ok(match sign {
             "&&" => Typed { value: left.value.and(right.value), ty: Type::Bool },
             "||" => Typed { value: left.value.or(right.value), ty: Type::Bool },

@@ -1,9 +1,12 @@
 //! *Partial values*: what a global event reads from accumulators and partitioned tables. Each partition gets another value, and the
 //! merge of all is the value in the source.
 //!
-//! A partial value must decide nothing, and may only become a part of a result. The evaluator forgets operands freely, so it keeps
+//! A partial value may only become a part of a result. The evaluator forgets operands freely, so it keeps
 //! accounts: each read yields a new symbol, and the event is refused unless every symbol is *spent*. Only these uses spend one: a
 //! result, an immutable variable (whose reads yield new symbols), an accumulator, and an operation that commutes with the merge.
+//!
+//! The accounts follow values, not control flow: `if c { effect(); true } else { false }` simplifies to `c`, which can then be
+//! spent. Every construct that chooses which code runs must therefore call [`require_uniform`] on the value that it tests.
 
 use super::state::{Kind, Part, Place};
 use super::{Evaluated, Evaluator, Operand, Typed};
@@ -52,6 +55,11 @@ fn number_of(prefix: &str, value: &Value) -> Option<usize> {
 /// Returns whether a partial value or a counter occurs in `value`.
 pub(super) fn has_partial(value: &Value) -> bool {
     number_of(PARTIAL, value).or(number_of(COUNTER, value)).is_some() || value.parts().into_iter().any(has_partial)
+}
+
+/// Checks that all partitions have the same `value`, because `at` chooses by it which code runs.
+pub(super) fn require_uniform(value: &Value, at: &Expr) -> Evaluated<()> {
+    if has_partial(value) { Err(unknown::PARTIAL_BRANCH.at(at)) } else { Ok(()) }
 }
 
 /// Lists the symbols that a value only contains as fields, each with its position.
@@ -336,6 +344,9 @@ impl<'a> Evaluator<'a> {
         };
         if monoid == Sum && (name == "-" || !is_unsigned(ty) || widths.is_some_and(|(from, to)| to < from)) {
             self.note_overflow();
+        }
+        if monoid == Sum {
+            self.note_arithmetic(name);
         }
         for operand in operands {
             self.take_partial(operand);

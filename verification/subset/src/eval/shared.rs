@@ -1,6 +1,6 @@
 //! The shared parts of a state. See [`crate::sharing`].
 
-use super::partial::Partials;
+use super::partial::{Partials, require_uniform};
 use super::selection::{Returned, Selection};
 use super::state::{OUTPUT, Place};
 use super::{Access, Evaluated, Evaluator, Operand, Part, Typed, Updates};
@@ -157,9 +157,11 @@ impl<'a> Evaluator<'a> {
 
     /// Evaluates an expression that is matched against `patterns`.
     pub(super) fn scrutinee<'p>(&mut self, expr: &Expr, mut patterns: impl Iterator<Item = &'p Pattern>) -> Evaluated {
-        match self.place(expr)? {
+        let found = match self.place(expr)? {
             Some(place) if place.is_shared() && !patterns.any(Pattern::binds_mutably) => self.shared_value(place, expr),
+            Some(place) if self.may_write_shared() && place.is_partial() => self.read_partial(place, expr),
             _ => self.outside_state(expr),
-        }
+        }?;
+        require_uniform(&found.value, expr).map(|()| found)
     }
 }

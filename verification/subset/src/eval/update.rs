@@ -21,7 +21,18 @@ pub(crate) struct Updates {
     /// The shared numbers that must become accumulators, each with the error for the case that it cannot.
     pub demands: Vec<(String, Monoid, Unknown)>,
     /// Whether a partial sum may overflow although the whole sum does not.
-    pub may_overflow: bool,
+    may_overflow: bool,
+    /// Whether a sum is updated by a `wrapping_` method, after which a partial sum may exceed the whole sum.
+    wraps: bool,
+    /// Whether a partial sum is an operand of arithmetic that panics on overflow, if overflow checks are on.
+    is_checked: bool,
+}
+
+impl Updates {
+    /// Returns whether a partial sum may overflow although the whole sum does not, given the updates of all variants of a step.
+    pub fn may_overflow(all: &[Updates]) -> bool {
+        all.iter().any(|it| it.may_overflow) || all.iter().any(|it| it.wraps) && all.iter().any(|it| it.is_checked)
+    }
 }
 
 /// An assignment `target = operation(target, operand)`, or `target = operand` if it has no operation.
@@ -161,6 +172,7 @@ impl Evaluator<'_> {
         if monoid == Monoid::Sum && (update.operation == Some("-") || !is_unsigned(&ty)) {
             self.note_overflow();
         }
+        self.note_arithmetic(update.operation.unwrap_or_default());
         match (counter, place, &mut self.updates) {
             (Some(counter), ..) => self.count(counter, monoid, &operand, expr)?,
             (_, Some(place), Some(updates)) if own.is_none() => {
@@ -173,6 +185,14 @@ impl Evaluator<'_> {
 
     pub(super) fn note_overflow(&mut self) {
         self.updates.iter_mut().for_each(|updates| updates.may_overflow = true);
+    }
+
+    /// Records that the operator or method `name` is applied to a partial sum.
+    pub(super) fn note_arithmetic(&mut self, name: &str) {
+        if let Some(updates) = &mut self.updates {
+            updates.wraps |= name.starts_with("wrapping_");
+            updates.is_checked |= matches!(name, "+" | "*");
+        }
     }
 
     /// Records that `operand` is combined into a counter.
