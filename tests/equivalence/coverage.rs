@@ -8,16 +8,24 @@ use crate::read;
 use std::collections::BTreeSet;
 use suki_driver::CheckedPlan;
 use suki_driver::rewrites::Distribution;
-use suki_ir::{Kind, OperatorId, Program};
+use suki_ir::barrier::Step;
+use suki_ir::{Kind, Op, Operator, OperatorId, Program};
 
-/// The kinds of barriers, each with a text that only its plans have.
-const BARRIERS: [(&str, &str); 6] = [
-    ("with results of rare events", ".barrier_mute("),
-    ("with results of sweeps", ".barrier_end().union("),
-    ("with totals", "barrier_merged"),
-    ("with results that leave a tick", ".barrier_once("),
-    ("with several rare inputs", "tick sequencer_"),
-    ("with a maximum", ".barrier_raise("),
+/// A test for an operator of a plan.
+type Mark = fn(&Program, &Operator) -> bool;
+
+/// The kinds of barriers, each with an operator that only its plans have.
+const BARRIERS: [(&str, Mark); 6] = [
+    ("with results of rare events", |_, it| it.op == Op::Barrier(Step::Mute)),
+    ("with results of sweeps too", |plan, it| {
+        it.op == Op::Barrier(Step::End) && plan.operator(it.inputs[0]).op.name() == "filter"
+    }),
+    ("with totals", |_, it| it.name.as_ref().is_some_and(|name| name.starts_with("barrier_merged"))),
+    ("with results that leave a tick", |_, it| it.op == Op::Barrier(Step::Once)),
+    ("with several rare inputs", |plan, it| {
+        it.op.tick().is_some_and(|id| plan.tick(id).name.starts_with("sequencer_"))
+    }),
+    ("with a maximum", |_, it| it.op == Op::Barrier(Step::Raise)),
 ];
 
 /// Returns all features.
@@ -56,7 +64,8 @@ pub fn features(case: &Case, checked: &CheckedPlan, versions: &[(Program, String
     });
     found.extend(widens.then(|| "rule widen".into()));
     found.extend(checked.certificate().variables.first().map(|_| "rule refer".into()));
-    let barriers = BARRIERS.iter().filter(|(_, mark)| versions[1].1.contains(mark));
+    let plan = checked.program();
+    let barriers = BARRIERS.iter().filter(|(_, is_mark)| plan.operators.iter().any(|it| is_mark(plan, it)));
     found.extend(barriers.map(|(kind, _)| format!("barrier {kind}")));
     for (program, text) in versions {
         found.extend(program.operators.iter().map(|operator| format!("operator {}", operator.op.name())));

@@ -99,12 +99,10 @@ pub(crate) fn beside_replicas(encoded: &Encoded, demand: &Demand, is: fn(&Logica
 pub(crate) fn moved(encoded: &Encoded, demand: &Demand, gives: impl Fn(Role) -> bool) -> impl Iterator<Item = Offer> {
     let stays =
         encoded.graph[demand.stream].data.stream().stays && encoded.conditions.hold(Condition::OneOracleOneMachine);
-    let is_packable = match demand.place.distribution {
-        Distribution::Hash(_) => encoded.may_pack_by_key(demand.stream),
-        _ => encoded.may_pack(demand.stream),
-    };
     let rejection = || match encoded.promise_against_move(demand) {
-        Some(Condition::SiblingsTogether) if is_packable => Some(Rejection::NewPacking),
+        Some(Condition::SiblingsTogether) if encoded.keeps_closures && encoded.is_beside_packing(demand.stream) => {
+            Some(Rejection::NewPacking)
+        }
         Some(promise) => Some(Rejection::Promise(promise)),
         None => (!encoded.is_transparent(demand.stream)).then_some(Rejection::OpaqueType),
     };

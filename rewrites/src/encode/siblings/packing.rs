@@ -17,6 +17,8 @@ pub(in crate::encode) struct Packing {
     whole: FxHashSet<Id>,
     /// Those among them that may travel in one list for each key.
     by_key: FxHashSet<Id>,
+    /// All streams on the paths through them.
+    paths: FxHashSet<Id>,
 }
 
 impl Packing {
@@ -42,7 +44,9 @@ impl Packing {
         let whole: FxHashSet<Id> = encoded.bags_of(&packable).filter(|class| !barred.contains(class)).collect();
         let aggregated: FxHashSet<Id> = encoded.bags_of(&siblings.aggregated).collect();
         let by_key = if subset.can_bind("key") { &whole - &aggregated } else { FxHashSet::default() };
-        Self { whole, by_key }
+        let streams = siblings.origins.iter().map(|origin| &origin.streams);
+        let used = streams.filter(|streams| encoded.bags_of(*streams).any(|class| whole.contains(&class)));
+        Self { paths: encoded.bags_of(used.flatten()).collect(), whole, by_key }
     }
 }
 
@@ -76,6 +80,11 @@ impl Encoded {
     /// Returns whether the siblings in a stream may be partitioned, if those with the same key travel in one message.
     pub(crate) fn may_pack_by_key(&self, stream: Id) -> bool {
         self.packing().by_key.contains(&stream)
+    }
+
+    /// Returns whether a stream is on a path of siblings on which some stream may be packed.
+    pub(crate) fn is_beside_packing(&self, stream: Id) -> bool {
+        self.packing().paths.contains(&stream)
     }
 
     /// Returns whether the partial results of a combiner need no packing to be partitioned, because it has merged the siblings of each
