@@ -6,6 +6,7 @@ mod clauses;
 mod closures;
 mod page;
 mod processes;
+mod refinement;
 mod report;
 mod server;
 mod verdict;
@@ -28,7 +29,7 @@ use std::path::PathBuf;
 use suki_ir::dataflow::Dataflow;
 use suki_ir::{Clause, Kind, LocationKind, Op, OperatorId, Program};
 use suki_meaning::refine::run_diagram;
-use suki_meaning::{Bounds, Budget, EvalContext, InterpretError, Verdict, refines};
+use suki_meaning::{Bounds, Budget, InterpretError, Verdict};
 use suki_supervisor::Ending;
 use suki_verification::Checked;
 
@@ -70,7 +71,8 @@ pub struct Args {
     #[arg(long, value_name = "N", default_value_t = 1)]
     beats: u32,
 
-    /// A process or member that may crash at any time, together with its helpers; may be repeated
+    /// A process or member that may crash at any time, together with its helpers, or the location of the clients, of which any one may
+    /// crash; may be repeated
     #[arg(long, value_name = "NAME|NAME[MEMBER]")]
     crash: Vec<String>,
 
@@ -127,7 +129,8 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     }
     let request = FileRequest::of(source, &written, &args.search, ui)?;
     let program = if written.is_placed() { written.without_placement() } else { written.clone() };
-    let crashes = args.crash.iter().map(|who| crash(&program, who)).collect::<Result<Vec<_>, Problem>>()?;
+    let crashes = args.crash.iter().map(|who| crash(&program, who, args.requests));
+    let crashes = crashes.collect::<Result<Vec<_>, Problem>>()?.concat();
     let (plan, certificate, found) = match &args.plan {
         Some(path) => (read::usable(&read::source(path)?, "verify", ui)?, Certificate::Absent, None),
         None => {
@@ -227,15 +230,15 @@ fn interpret(
     }
     let budget = Budget { pairs_max: states.unwrap_or(STATES), schedules: args.schedules, ..Budget::default() };
     let verdict = ui.during("checking that the plan refines the source", || {
-        refines(program, plan, &bounds, &budget, &mut EvalContext::new(&mut closures))
+        refinement::check(program, plan, &bounds, budget, &mut closures)
     });
     let refinement = match &verdict {
-        Ok(verdict) => Refinement::of(verdict, requests, args.beats),
+        Ok((verdict, sets)) => Refinement { sets: *sets, ..Refinement::of(verdict, requests, args.beats) },
         // What a program defines in Rust may be beyond the interpreter, and simulations run it all the same.
         Err(trouble) if trouble.needs_compiled_code() => Refinement::skipped(trouble.to_string(), requests, args.beats),
         Err(trouble) => return Err(troubled(&read::stem(&args.file), trouble)),
     };
-    if let Ok(Verdict::Violated(violation)) = &verdict {
+    if let Ok((Verdict::Violated(violation), _)) = &verdict {
         diagram::write(args.diagram.as_deref(), || violation.diagram())?;
     }
     let bounds = comparison_bounds(program, &closures);
@@ -300,23 +303,30 @@ fn bounds(
             Err(trouble) => return Err(troubled("workload", &trouble)),
         }
     }
-    let crashes_max = u32::try_from(crashes.len()).unwrap_or(u32::MAX);
+    let crashes_max = u32::try_from(args.crash.len()).unwrap_or(u32::MAX);
     let fused = args.search.colocate.iter().map(|group| group.0.clone()).collect();
     Ok(Bounds { inputs, beats_max: args.beats, randoms: vec![0, 1], crashes, crashes_max, fused, ..Bounds::default() })
 }
 
-/// `leader` or `acceptors[1]`.
-fn crash(program: &Program, who: &str) -> Result<(String, u32), Problem> {
+/// Parses `leader`, `acceptors[1]` or `clients`, and lists the members that it names. Each of the `requests` has its own client.
+fn crash(program: &Program, who: &str, requests: u32) -> Result<Vec<(String, u32)>, Problem> {
     let (name, member) = match who.strip_suffix(']').and_then(|who| who.split_once('[')) {
         Some((name, number)) => (name, number.parse().ok()),
         None => (who, Some(0)),
     };
-    let known = program
-        .location_named(name)
-        .filter(|at| matches!(program.location(*at).kind, LocationKind::Process | LocationKind::Cluster { .. }));
+    let known = program.location_named(name).map(|at| (&program.location(at).kind, at));
     match (known, member) {
-        (Some(at), Some(member)) if member < program.members(at) => Ok((name.to_string(), member)),
-        _ => Err(Problem::could_not_run(format!("--crash: `{who}` is not a process or a cluster member"))),
+        (Some((LocationKind::Process | LocationKind::Cluster { .. }, at)), Some(member))
+            if member < program.members(at) =>
+        {
+            Ok(vec![(name.to_string(), member)])
+        }
+        (Some((LocationKind::External, _)), _) if name == who => {
+            Ok((0..requests).map(|client| (name.to_string(), client)).collect())
+        }
+        _ => Err(Problem::could_not_run(format!(
+            "--crash: `{who}` is not a process, a cluster member or the location of the clients"
+        ))),
     }
 }
 

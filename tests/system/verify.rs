@@ -36,7 +36,7 @@ fn the_report_names_the_property_and_the_program_of_each_check() {
     assert_eq!(run.code, 0, "{}", run.stderr);
     for words in [
         "refinement   of the source by the plan\n               proven: all",
-        "bounds: 2 requests, no crashes",
+        "bounds: 2 requests in ",
         "code         of the source, not the plan, matches",
         "simulation   skipped: a plan from --plan is not simulated",
         "clauses      skipped: the workload has no `linearizable` or `invariant` clause",

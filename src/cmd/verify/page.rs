@@ -132,7 +132,7 @@ fn refinement(found: &Refinement, has_timers: bool) -> String {
         ),
         _ => "violated: see above".to_string(),
     };
-    let bounds = bounds(*requests, 1, found, has_timers);
+    let bounds = bounds(*requests, found.sets, found, has_timers);
     format!("of the source by the plan\n               {verdict}\n               {bounds}")
 }
 

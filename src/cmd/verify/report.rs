@@ -60,6 +60,8 @@ pub struct Refinement {
     pub schedules: usize,
     /// Schedules that were drawn besides, and of which that is not known.
     pub undecided: usize,
+    /// The number of request sets that the verdict covers.
+    pub sets: usize,
     /// Elements that clients sent.
     pub requests: u32,
     /// How often each timer fired at most.
@@ -83,6 +85,7 @@ impl Refinement {
             states: 0,
             schedules: 0,
             undecided: 0,
+            sets: 0,
             requests,
             beats,
             crashes: Vec::new(),

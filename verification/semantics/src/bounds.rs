@@ -12,8 +12,8 @@ pub struct Bounds {
     pub beats_max: u32,
     /// The numbers that a random source may yield.
     pub randoms: Vec<u64>,
-    /// The members that may crash, each once, by the name of their source location. They may restart if the location
-    /// recovers.
+    /// The members and clients that may crash, each once, by the name of their source location. A member may restart if its
+    /// location recovers.
     pub crashes: Vec<(String, u32)>,
     /// How many of them may crash in one run.
     pub crashes_max: u32,

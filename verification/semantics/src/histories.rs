@@ -185,7 +185,7 @@ impl Search<'_, '_> {
         let identified = |it: Move| match it {
             Move::Step(Step::Take { channel, position }) => {
                 let queue = context.store.items(state.0[machine.layout.channels[channel].slot]);
-                (it, MoveId::Take(channel, queue[position]))
+                (it, MoveId::Take(channel, context.store.unmarked(queue[position]).1))
             }
             _ => (it.clone(), MoveId::Other(it)),
         };

@@ -2,14 +2,20 @@
 
 mod bundles;
 mod instances;
+mod observers;
 mod readers;
+mod role;
 
 use crate::limits::CHANNELS_MAX;
 use crate::op::{Function, ResolvedOperator, keeps};
 use crate::{Bounds, EvalContext, InterpretError};
 use bundles::{Followers, share_queues};
 use instances::{instances, recover};
+use observers::Observers;
+pub(crate) use observers::{MarkedSlot, Observer, ObserverIx, Rule};
 use readers::{decides, is_recovered, readers};
+use role::Partitioned;
+pub(crate) use role::Role;
 use rustc_hash::FxHashMap;
 use suki_ir::delivery::Delivery;
 use suki_ir::{Clause, Kind, LocationId, Op, OperatorId, Order, Program, Shape, Stream, TickId, View};
@@ -54,6 +60,10 @@ pub(crate) struct Channel {
     pub has_lanes: bool,
     /// Whether elements may be lost on it.
     pub lossy: bool,
+    /// Whether its items may be marked with their origin, because they reach an observer of siblings.
+    pub is_marked: bool,
+    /// The observers that its elements reach without another queue, except ticks. Their locks may hold an element back.
+    pub gates: Vec<ObserverIx>,
     pub slot: SlotIx,
 }
 
@@ -86,6 +96,8 @@ pub(crate) enum SchedulingMode {
 pub(crate) struct Layout<'p> {
     pub program: &'p Program,
     pub mode: SchedulingMode,
+    /// Whether the program has the [`Role::Plan`].
+    pub is_plan: bool,
     pub streams: Vec<Stream>,
     pub operators: Vec<ResolvedOperator>,
     pub instances: Vec<Instance>,
@@ -94,6 +106,7 @@ pub(crate) struct Layout<'p> {
     pub readers: Vec<Vec<Reader>>,
     pub followers: Followers,
     pub delivery: Delivery,
+    pub observers: Observers,
     pub channels: Vec<Channel>,
     pub channel_ids: FxHashMap<(OperatorId, Option<usize>, InstanceIx, InstanceIx), ChannelIx>,
     pub slots: FxHashMap<(OperatorId, InstanceIx), SlotIx>,
@@ -121,11 +134,11 @@ pub(crate) struct Layout<'p> {
 }
 
 impl<'p> Layout<'p> {
-    /// Lays out a program. At the locations named in `split`, state that is not keyed explicitly has no order between its entries.
+    /// Lays out a program.
     pub fn of(
         program: &'p Program,
         bounds: &Bounds,
-        (mode, split): (SchedulingMode, &[&str]),
+        (mode, role): (SchedulingMode, Role),
         context: &mut EvalContext,
     ) -> Result<Self, InterpretError> {
         let (streams, diagnostics) = suki_ir::infer(program);
@@ -154,20 +167,21 @@ impl<'p> Layout<'p> {
         let mut decides: Vec<bool> = decides.collect();
         suki_ir::barrier::Gathered::all(program).for_each(|gathered| decides[gathered.order().index()] = false);
         let (instances, at) = instances(program, bounds, clients)?;
-        let delivery = Delivery::without(program, &streams, |id| {
-            let at = program.location(program.family(streams[id.index()].at));
-            split.contains(&at.name.as_str()) && is_unkeyed_choice(program, &streams, id)
-        });
+        let partitioned = Partitioned::of(role);
+        let delivery =
+            Delivery::without(program, &streams, |id| partitioned.waives_sender_order(program, &streams, id));
         let mut readers = readers(program, &streams, (mode, &delivery), &decides);
         let followers =
             if is_free { share_queues(program, &streams, &delivery, &mut readers) } else { Followers::default() };
         let mut layout = Layout {
             program,
             mode,
+            is_plan: matches!(role, Role::Plan),
             operators: Vec::new(),
             readers,
             followers,
             delivery,
+            observers: Observers::default(),
             ticks: (0..program.ticks.len()).map(|tick| domain(program, &streams, TickId::new(tick))).collect(),
             streams,
             recovers: (0..bounds.crashes.len()).map(|who| recover(program, &instances, who)).collect(),
@@ -197,6 +211,9 @@ impl<'p> Layout<'p> {
         layout.sent = (0..clients).map(|_| layout.slot()).collect();
         for id in program.operator_ids() {
             layout.place(id, &views)?;
+        }
+        if is_free {
+            layout.place_observers(&partitioned);
         }
         Ok(layout)
     }
@@ -366,7 +383,8 @@ impl<'p> Layout<'p> {
             (false, false) => self.kept_order(stream),
         };
         self.channel_ids.insert((id, position, from, to), self.channels.len());
-        self.channels.push(Channel { id, position, from, to, order, has_lanes, lossy, slot });
+        let (is_marked, gates) = (false, Vec::new());
+        self.channels.push(Channel { id, position, from, to, order, has_lanes, lossy, is_marked, gates, slot });
         Ok(())
     }
 
@@ -383,11 +401,6 @@ impl<'p> Layout<'p> {
         };
         self.at[at.index()].iter().filter(fits).copied().collect()
     }
-}
-
-/// Whether an operator fixes an order or a tick for a stream that has no keys.
-pub(crate) fn is_unkeyed_choice(program: &Program, streams: &[Stream], id: OperatorId) -> bool {
-    matches!(program.operator(id).op, Op::ArrivalOrder | Op::Batch(_)) && streams[id.index()].shape != Shape::Keyed
 }
 
 /// The observed view of an output: that of the bounds or the workload, else a bag.

@@ -22,6 +22,7 @@ pub mod limits;
 mod machine;
 mod native_closures;
 mod op;
+mod origin;
 mod partial_order_reduction;
 pub mod refine;
 mod run;

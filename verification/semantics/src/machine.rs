@@ -1,15 +1,19 @@
 //! A program as a state machine: states, steps, and observable events.
 
 mod barrier;
+mod conflict;
+mod crashes;
 mod decide;
 mod describe;
 mod execute;
 mod observe;
 mod process;
 mod queue;
+mod siblings;
 mod start;
+mod tick;
 
-use crate::layout::{ChannelIx, InstanceIx, Layout, SchedulingMode};
+use crate::layout::{ChannelIx, InstanceIx, Layout, Role, SchedulingMode};
 use crate::op::{self, Evaluator};
 use crate::partial_order_reduction::{GroupIx, Reachability};
 use crate::symmetry::Symmetry;
@@ -136,18 +140,18 @@ impl<'p> Machine<'p> {
         outputs: Outputs,
         context: &mut EvalContext,
     ) -> Result<Self, InterpretError> {
-        Self::with_mode(program, bounds, outputs, (SchedulingMode::Interleaved, &[]), context)
+        Self::with_mode(program, bounds, outputs, (SchedulingMode::Interleaved, Role::Program), context)
     }
 
-    /// Creates the machine of a source whose state is split by a plan at the locations named in `split`. Nothing is promised about
-    /// the order between the entries of such a state, and the interpreter does not know which entry an element concerns.
-    pub(crate) fn of_source(
+    /// Creates the machine of a source or a plan in a refinement check.
+    pub(crate) fn in_role(
         program: &'p Program,
         bounds: Bounds,
-        split: &[&str],
+        role: Role,
         context: &mut EvalContext,
     ) -> Result<Self, InterpretError> {
-        Self::with_mode(program, bounds, Outputs::Later, (SchedulingMode::Interleaved, split), context)
+        let outputs = if matches!(role, Role::Plan) { Outputs::AtOnce } else { Outputs::Later };
+        Self::with_mode(program, bounds, outputs, (SchedulingMode::Interleaved, role), context)
     }
 
     /// The machine of a program whose processes take turns.
@@ -156,20 +160,20 @@ impl<'p> Machine<'p> {
         bounds: Bounds,
         context: &mut EvalContext,
     ) -> Result<Self, InterpretError> {
-        Self::with_mode(program, bounds, Outputs::AtOnce, (SchedulingMode::Turns, &[]), context)
+        Self::with_mode(program, bounds, Outputs::AtOnce, (SchedulingMode::Turns, Role::Program), context)
     }
 
     fn with_mode(
         program: &'p Program,
         bounds: Bounds,
         outputs: Outputs,
-        (mode, split): (SchedulingMode, &[&str]),
+        (mode, role): (SchedulingMode, Role),
         context: &mut EvalContext,
     ) -> Result<Self, InterpretError> {
         if program.has_scopes() {
             return Err(InterpretError::needing_compiled_code("the model check does not cover epochs"));
         }
-        let layout = Layout::of(program, &bounds, (mode, split), context)?;
+        let layout = Layout::of(program, &bounds, (mode, role), context)?;
         for (port, _) in bounds.inputs.iter().flatten() {
             if !layout.inputs.contains_key(port) {
                 return Err(InterpretError::new(format!("unknown input \"{port}\"")));
@@ -209,8 +213,7 @@ impl<'p> Machine<'p> {
     fn started(&self, is_logged: bool, context: &mut EvalContext) -> Result<StepResult, InterpretError> {
         let mut executor = StepExecutor::new(self, self.initial_state(context)?, context);
         executor.step_events = is_logged.then(Vec::new);
-        self.begin_start(&mut executor.state, None, &mut executor.context.store);
-        executor.start_instances(|_| true)?;
+        executor.start(None);
         executor.finish()
     }
 
@@ -328,7 +331,9 @@ impl<'p> Machine<'p> {
             let items = context.store.items(list);
             let group = self.reachability.group_of[ix];
             for position in channel.next_positions(&items, &context.store) {
-                steps.push((group, Step::Take { channel: ix, position }));
+                if self.admits(state, ix, position, &context.store) {
+                    steps.push((group, Step::Take { channel: ix, position }));
+                }
             }
             if channel.lossy || (channel.position.is_none() && self.is_down(state, channel.from, context)) {
                 let lost = channel.lost_positions(&items, &context.store);
@@ -340,7 +345,7 @@ impl<'p> Machine<'p> {
             for instance in &self.layout.at[at.index()] {
                 let entered = |id: &OperatorId| state.0[self.layout.slots[&(*id, *instance)]] != Store::EMPTY;
                 let due = || self.layout.due.get(&(tick, *instance)).is_some_and(|slot| state.0[*slot] != Store::EMPTY);
-                if domain.batches.iter().any(entered) || due() {
+                if (domain.batches.iter().any(entered) || due()) && !self.awaits_siblings(state, tick, *instance) {
                     let group = self.reachability.group_of_tick.get(&(tick, *instance)).copied();
                     steps.push((group, Step::Tick { tick, instance: *instance }));
                 }
@@ -421,49 +426,12 @@ impl<'p> Machine<'p> {
         client: usize,
         context: &EvalContext,
     ) -> Option<&(String, crate::Value)> {
-        self.bounds.inputs.get(client)?.get(self.sent(state, client, context))
-    }
-
-    fn may_crash(&self, state: &State, context: &EvalContext) -> bool {
-        let crashed = context.store.items(state.0[self.layout.crashed]).len();
-        !self.bounds.crashes.is_empty() && crashed < self.bounds.crashes_max as usize
-    }
-
-    /// The members that may crash now.
-    pub(crate) fn crashes<'a>(
-        &'a self,
-        state: &'a State,
-        context: &'a EvalContext,
-    ) -> impl Iterator<Item = usize> + 'a {
-        let may = self.may_crash(state, context);
-        let has_not = |who: &usize| !self.is_crashed(state, *who, context) && !self.is_back(state, *who, context);
-        (0..self.bounds.crashes.len()).filter(move |who| may && has_not(who))
-    }
-
-    /// The members that may restart now.
-    fn restarts<'a>(&'a self, state: &'a State, context: &'a EvalContext) -> impl Iterator<Item = usize> + 'a {
-        (0..self.bounds.crashes.len())
-            .filter(move |who| self.layout.recovers[*who] && self.is_crashed(state, *who, context))
-    }
-
-    /// Whether a member has crashed and restarted.
-    fn is_back(&self, state: &State, who: usize, context: &EvalContext) -> bool {
-        self.is_crashed(state, self.bounds.crashes.len() + who, context)
-    }
-
-    fn is_crashed(&self, state: &State, who: usize, context: &EvalContext) -> bool {
-        let crashed = context.store.items(state.0[self.layout.crashed]);
-        crashed.iter().any(|number| context.store.as_number(*number) == who as u64)
-    }
-
-    /// Whether a crash stops an instance.
-    fn is_affected(&self, instance: InstanceIx, who: usize) -> bool {
-        self.layout.instances[instance].crashed_by.contains(&who)
-    }
-
-    pub(crate) fn is_down(&self, state: &State, instance: InstanceIx, context: &EvalContext) -> bool {
-        state.0[self.layout.crashed] != Store::EMPTY
-            && self.layout.instances[instance].crashed_by.iter().any(|who| self.is_crashed(state, *who, context))
+        let input = self.bounds.inputs.get(client)?.get(self.sent(state, client, context))?;
+        let is_down = || {
+            let at = self.layout.streams[self.layout.inputs[&input.0].index()].at;
+            self.is_down(state, self.layout.at[at.index()][client], context)
+        };
+        (state.0[self.layout.crashed] == Store::EMPTY || !is_down()).then_some(input)
     }
 
     /// Whether a queue may be emptied at once: it leads to no decider, and no crash can come in between.

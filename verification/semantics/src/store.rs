@@ -1,6 +1,7 @@
 //! Interned values: each value is stored once, so that states are small and comparisons are fast.
 
 use crate::Value;
+use crate::origin::Origin;
 use rustc_hash::FxHashMap;
 use std::cmp::Ordering;
 use std::rc::Rc;
@@ -24,6 +25,8 @@ enum Node {
     Record(Rc<(String, Vec<String>)>, Rc<[ValueId]>),
     /// A variant of an enum.
     Variant(u32, Rc<str>, ValueId),
+    /// An item of a queue or batch with its origin. Closures never see one.
+    Marked(Origin, ValueId),
 }
 
 /// All interned values.
@@ -120,7 +123,7 @@ impl Store {
     pub fn items(&self, id: ValueId) -> Rc<[ValueId]> {
         match &self.nodes[id.0 as usize] {
             Node::List(items) | Node::Map(items) | Node::Record(_, items) => items.clone(),
-            Node::Leaf(_) | Node::Some(_) | Node::Variant(..) => Rc::from([]),
+            Node::Leaf(_) | Node::Some(_) | Node::Variant(..) | Node::Marked(..) => Rc::from([]),
         }
     }
 
@@ -130,7 +133,21 @@ impl Store {
             Node::List(items) | Node::Map(items) | Node::Record(_, items) => {
                 items.get(position).copied().unwrap_or(Self::UNIT)
             }
+            Node::Marked(_, item) => self.component(*item, position),
             Node::Leaf(_) | Node::Some(_) | Node::Variant(..) => Self::UNIT,
+        }
+    }
+
+    /// Attaches an origin to an item. The result has the components of the item.
+    pub(crate) fn marked(&mut self, origin: Origin, item: ValueId) -> ValueId {
+        self.insert(Node::Marked(origin, item))
+    }
+
+    /// Returns the origin of an item if it has one, and the item without it.
+    pub(crate) fn unmarked(&self, id: ValueId) -> (Option<Origin>, ValueId) {
+        match self.nodes[id.0 as usize] {
+            Node::Marked(origin, item) => (Some(origin), item),
+            _ => (None, id),
         }
     }
 
@@ -223,7 +240,10 @@ impl Store {
                 differing.unwrap_or_else(|| a.len().cmp(&b.len()))
             }
             // Values of different types, which no program compares.
-            (Node::Some(_) | Node::Variant(..) | Node::List(_) | Node::Map(_) | Node::Record(..), _) => a.cmp(&b),
+            (
+                Node::Some(_) | Node::Variant(..) | Node::List(_) | Node::Map(_) | Node::Record(..) | Node::Marked(..),
+                _,
+            ) => a.cmp(&b),
         }
     }
 
@@ -254,6 +274,7 @@ impl Store {
         let values = |items: &[ValueId]| items.iter().map(|item| self.value(*item)).collect::<Vec<_>>();
         match &self.nodes[id.0 as usize] {
             Node::Leaf(value) => value.clone(),
+            Node::Marked(_, item) => self.value(*item),
             Node::Some(held) => Value::some(self.value(*held)),
             Node::List(items) => Value::Sequence(values(items)),
             Node::Map(items) => {

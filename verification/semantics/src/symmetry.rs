@@ -147,7 +147,10 @@ fn cluster(layout: &Layout, bounds: &Bounds, at: LocationId) -> Option<Cluster> 
     let kept = layout.slots.iter().map(|((id, instance), slot)| (0, id.index(), *instance, *slot));
     let due = layout.due.iter().map(|((tick, instance), slot)| (1, tick.index(), *instance, *slot));
     let timers = layout.timers.iter().map(|(id, instance, slot)| (2, id.index(), *instance, *slot));
-    for (kind, id, instance, slot) in kept.chain(due).chain(timers).filter(|(.., instance, _)| is_of(*instance)) {
+    let locks = layout.observers.all.iter().map(|it| (4, it.id.index(), it.instance, it.lock));
+    for (kind, id, instance, slot) in
+        kept.chain(due).chain(timers).chain(locks).filter(|(.., instance, _)| is_of(*instance))
+    {
         add(instance, (kind, id, None, end(instance), end(instance)), slot, None);
     }
     for channel in &layout.channels {

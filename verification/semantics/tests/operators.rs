@@ -168,7 +168,7 @@ fn values_of_a_tick() {
 fn snapshots_lag_behind() {
     // The tick may not have counted yet what the client already knows of, unless it is in an atomic region.
     let asked = "let asked = y.batch(t);";
-    let counted = "let n = y.count().snapshot(t);";
+    let counted = "let n = y.unordered().count().snapshot(t);";
     check(&format!("{asked} {counted} let z = n.filter_if_some(asked.max()).all_ticks(); {OUT}"), &[5], &["0", "1"]);
     let acked = "let b = y.batch(t).all_ticks_atomic(); let n = b.count().snapshot(t);";
     let z = "let z = n.all_ticks();";

@@ -1,8 +1,9 @@
 //! Queues for paths that stay in step: one queue where they fork, and none on the paths.
 
 use super::Reader;
+use super::observers::reached;
 use rustc_hash::{FxHashMap, FxHashSet};
-use suki_ir::delivery::Delivery;
+use suki_ir::delivery::{Bundle, Delivery};
 use suki_ir::{Kind, Op, OperatorId, Program, Stream};
 
 /// By the reader and argument position that own a shared queue: the other readers that get each of its elements.
@@ -16,10 +17,10 @@ pub(super) fn share_queues(
     readers: &mut [Vec<Reader>],
 ) -> Followers {
     let mut edges: FxHashSet<(OperatorId, OperatorId)> = FxHashSet::default();
-    // A tick on the way takes its elements when it likes, so the reference keeps all queues of such a bundle.
     let is_outside = |id: &OperatorId| streams[id.index()].group().is_none();
-    for bundle in delivery.bundles.iter().filter(|bundle| bundle.local.iter().all(is_outside)) {
-        for id in &bundle.local {
+    // A tick runs when it likes. It may delay a watermark, but data that passes one cannot stay in step.
+    for bundle in delivery.bundles.iter().filter(|bundle| data_streams(program, bundle).iter().all(is_outside)) {
+        for id in bundle.local.iter().filter(|id| is_outside(id)) {
             let on_path = |reader: &OperatorId| bundle.streams.contains(reader) || bundle.ends.contains(reader);
             edges.extend(readers[id.index()].iter().map(|reader| reader.id).filter(on_path).map(|to| (*id, to)));
         }
@@ -53,4 +54,16 @@ pub(super) fn share_queues(
         });
     }
     followers
+}
+
+/// Lists the streams of a bundle that lead to its end otherwise than as a watermark.
+fn data_streams(program: &Program, bundle: &Bundle) -> Vec<OperatorId> {
+    let data_inputs = |id: OperatorId| -> Vec<OperatorId> {
+        let operator = program.operator(id);
+        let has_watermark = matches!(operator.op, Op::Join { until: Some(_) } | Op::Quorum { until: Some(_), .. });
+        let is_last = has_watermark && bundle.ends.contains(&id);
+        let inputs = &operator.inputs[..operator.inputs.len() - usize::from(is_last)];
+        inputs.iter().copied().filter(|input| bundle.local.contains(input)).collect()
+    };
+    reached(bundle.ends.iter().flat_map(|end| data_inputs(*end)).collect(), data_inputs)
 }

@@ -50,6 +50,7 @@ impl Machine<'_> {
         let at = self.layout.program.location_named(location).map(|at| &self.layout.program.location(at).kind);
         match at {
             Some(LocationKind::Cluster { .. }) => format!("{location}[{member}]"),
+            Some(LocationKind::External) => format!("client {member}"),
             _ => location.to_string(),
         }
     }

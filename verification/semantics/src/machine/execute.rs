@@ -1,12 +1,12 @@
 //! Executes one step: pushes elements through operators until all of them are in queues.
 
 use super::{Decision, Machine, State, StepEvent};
-use crate::layout::{Channel, ChannelIx, InstanceIx, Reader, SchedulingMode};
+use crate::layout::{Channel, ChannelIx, InstanceIx, ObserverIx, SchedulingMode};
 use crate::limits::PUSHES_MAX;
 use crate::op::{self, Evaluator, addresses};
+use crate::origin::Origin;
 use crate::{EvalContext, Event, InterpretError, Store, ValueId};
-use rustc_hash::FxHashMap;
-use suki_ir::{Kind, Op, OperatorId, Order, Shape, TickId};
+use suki_ir::{Kind, Op, OperatorId, Shape};
 
 /// The result of a step.
 pub(crate) struct StepResult {
@@ -42,10 +42,18 @@ pub(super) struct StepExecutor<'m, 'w, 'c> {
     /// All parts of the step, if they are recorded.
     pub step_events: Option<Vec<StepEvent>>,
     /// Elements that readers still have to take. All results of one element are handled before the next element.
-    pending: Vec<(OperatorId, usize, InstanceIx, ValueId)>,
+    pub pending: Vec<(OperatorId, usize, InstanceIx, ValueId, Origin)>,
     pushes: usize,
     /// The lane of the element that was taken from a queue last. All pending elements are made of that one.
-    lane: ValueId,
+    pub lane: ValueId,
+    /// The origin of the element that is being handled, which its results inherit.
+    pub origin: Origin,
+    /// The number of origins that the step has created.
+    pub origins: u32,
+    /// The elements that observers of siblings have taken, as entries of their locks.
+    pub arrivals: Vec<(ObserverIx, Origin, ValueId)>,
+    /// The instances whose marks or locks may have changed.
+    pub touched: Vec<InstanceIx>,
 }
 
 impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
@@ -63,19 +71,24 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
             pending,
             pushes: 0,
             lane: Store::UNIT,
+            origin: Origin::default(),
+            origins: 0,
+            arrivals: Vec::new(),
+            touched: Vec::new(),
         }
     }
 
     /// Empties the queues that lead to no decider, and returns the result.
     pub fn finish(mut self) -> Result<StepResult, InterpretError> {
         self.run()?;
-        self.machine.end_start(&mut self.state, &self.context.store);
+        self.continue_start()?;
         while !self.has_diverged()
             && let Some(channel) = self.eager()
         {
             self.take_from(channel, 0)?;
             self.run()?;
         }
+        self.update_locks();
         self.machine.symmetry.canonical(&mut self.state, &mut self.context.store);
         let (decisions, step_events) = (self.decisions.unwrap_or_default(), self.step_events.unwrap_or_default());
         Ok(StepResult { state: self.state, events: self.events, decisions, step_events })
@@ -106,44 +119,6 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
         self.events.push(event);
     }
 
-    /// Emits the first elements of some instances: first those on their disks.
-    pub fn start_instances(&mut self, is_selected: impl Fn(InstanceIx) -> bool) -> Result<(), InterpretError> {
-        let layout = &self.machine.layout;
-        let here = |id: OperatorId| layout.at[layout.runs_at(id).index()].iter().copied().filter(|ix| is_selected(*ix));
-        for id in layout.program.operator_ids() {
-            if let Some((log, _)) = layout.op(id).recovers() {
-                here(id).for_each(|instance| self.recover(id, log, instance));
-            }
-        }
-        for id in layout.program.operator_ids() {
-            if matches!(layout.op(id), Op::SourceIter { .. }) {
-                here(id).try_for_each(|instance| self.emit_source_items(id, instance))?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Emits the records that an instance has written to a log.
-    fn recover(&mut self, id: OperatorId, log: &str, instance: InstanceIx) {
-        let layout = &self.machine.layout;
-        let writes = |id: OperatorId| matches!(layout.op(id), Op::PersistTo { log: written } if written == log);
-        let disks = layout.disks.iter().filter(|((id, at), _)| *at == instance && writes(*id));
-        for slot in disks.map(|(_, slot)| *slot) {
-            for item in self.context.store.items(self.state.0[slot]).iter() {
-                self.emit(id, instance, *item);
-            }
-        }
-    }
-
-    /// Emits the items of a `source_iter`.
-    pub fn emit_source_items(&mut self, id: OperatorId, instance: InstanceIx) -> Result<(), InterpretError> {
-        let items = self.evaluator(id, instance).result(0, &[])?;
-        for item in self.context.store.items(items).iter() {
-            self.emit(id, instance, *item);
-        }
-        Ok(())
-    }
-
     pub fn send(&mut self, client: usize) -> Result<(), InterpretError> {
         let machine = self.machine;
         let Some((port, element)) = machine.next_input(&self.state, client, self.context) else { return Ok(()) };
@@ -154,7 +129,7 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
         let client_number = u32::try_from(client).unwrap_or(u32::MAX);
         self.show(Event::In { client: client_number, port: port.clone(), element });
         let at = machine.layout.at[machine.layout.streams[id.index()].at.index()][client];
-        self.emit(id, at, element);
+        self.emit_new(id, at, element);
         self.run()
     }
 
@@ -168,7 +143,7 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
             Op::Random { .. } => self.context.store.number(machine.bounds.randoms[choice]),
             _ => Store::UNIT,
         };
-        self.emit(id, instance, element);
+        self.emit_new(id, instance, element);
         self.run()
     }
 
@@ -178,6 +153,7 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
         let (machine, layout) = (self.machine, &self.machine.layout);
         let (location, member) = machine.bounds.crashes[who].clone();
         self.show(Event::Crash { location, member });
+        self.forget_client(who);
         let number = self.context.store.number(who as u64);
         let crashed = self.context.store.set_with(self.state.0[layout.crashed], number);
         self.state.0[layout.crashed] = crashed.unwrap_or(self.state.0[layout.crashed]);
@@ -186,7 +162,9 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
         let timers = layout.timers.iter().map(|(_, instance, slot)| (*instance, *slot));
         let lines = layout.channels.iter().filter(|channel| !layout.disks.contains_key(&(channel.id, channel.to)));
         let lines = lines.map(|channel| (channel.to, channel.slot));
-        for (_, slot) in kept.chain(due).chain(timers).chain(lines).filter(|(ix, _)| machine.is_affected(*ix, who)) {
+        let locks = layout.observers.all.iter().map(|observer| (observer.instance, observer.lock));
+        let slots = kept.chain(due).chain(timers).chain(lines).chain(locks);
+        for (_, slot) in slots.filter(|(ix, _)| machine.is_affected(*ix, who)) {
             self.state.0[slot] = Store::EMPTY;
         }
     }
@@ -207,27 +185,31 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
         }
         machine.initialize(&mut self.state, is_selected, self.context)?;
         self.forget_unseen(who);
-        machine.begin_start(&mut self.state, Some(who), &mut self.context.store);
-        self.start_instances(is_selected)?;
+        self.start(Some(who));
         self.run()
     }
 
     pub fn lose(&mut self, channel: ChannelIx, position: usize) {
-        let (_, element) = self.remove(channel, position);
+        let (.., element) = self.remove(channel, position);
         self.log_event(StepEvent::Lose { channel, element });
     }
 
+    /// Takes an element from a queue. It changes nothing if the element conflicts with siblings at a partitioned `scan`.
     pub fn take_from(&mut self, channel: ChannelIx, position: usize) -> Result<(), InterpretError> {
         let layout = &self.machine.layout;
         let Channel { id, position: argument, to, .. } = layout.channels[channel];
-        let (lane, element) = self.remove(channel, position);
-        self.lane = lane;
+        if self.conflicts_with_siblings(channel, position) {
+            return Ok(());
+        }
+        let (lane, origin, element) = self.remove(channel, position);
+        let origin = origin.unwrap_or_else(|| self.new_origin());
+        (self.lane, self.origin) = (lane, origin);
         self.log_event(StepEvent::Take { channel, element });
         match argument {
             Some(argument) => {
                 let followers = layout.followers.get(&(id, argument)).into_iter().flatten();
-                self.pending.push((id, argument, to, element));
-                self.pending.extend(followers.map(|reader| (reader.id, reader.position, to, element)));
+                self.pending.push((id, argument, to, element, origin));
+                self.pending.extend(followers.map(|reader| (reader.id, reader.position, to, element, origin)));
             }
             None => self.emit(id, to, element),
         }
@@ -235,63 +217,26 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
         self.finish_event(id, to)
     }
 
-    /// Removes an element from a queue, and returns it with its lane.
-    fn remove(&mut self, channel: ChannelIx, position: usize) -> (ValueId, ValueId) {
+    /// Removes an element from a queue, and returns it after its lane and its origin.
+    fn remove(&mut self, channel: ChannelIx, position: usize) -> (ValueId, Option<Origin>, ValueId) {
         let channel = &self.machine.layout.channels[channel];
         let (rest, item) = self.context.store.taken(self.state.0[channel.slot], position);
         self.state.0[channel.slot] = rest;
-        channel.opened(item, &self.context.store)
+        let (origin, (lane, element)) =
+            (self.context.store.unmarked(item).0, channel.opened(item, &self.context.store));
+        if origin.is_some() {
+            self.touch(channel.to);
+        }
+        (lane, origin, element)
     }
 
-    /// Runs a tick: every operator once in dependency order, then the outputs.
-    pub fn tick(&mut self, tick: TickId, instance: InstanceIx) -> Result<(), InterpretError> {
-        let layout = &self.machine.layout;
-        self.log_event(StepEvent::Tick { tick, instance });
-        self.lane = Store::UNIT;
-        if let Some(slot) = layout.due.get(&(tick, instance)) {
-            self.state.0[*slot] = Store::EMPTY;
-        }
-        let order = &layout.ticks[tick.index()].order;
-        let mut made: FxHashMap<OperatorId, Vec<ValueId>> = FxHashMap::default();
-        for id in order {
-            let operator = layout.program.operator(*id);
-            let inputs: Vec<Vec<ValueId>> =
-                operator.inputs.iter().map(|input| made.get(input).cloned().unwrap_or_default()).collect();
-            let mut results = self.with_slot(*id, instance, |evaluator, slot| op::inside(evaluator, slot, &inputs))?;
-            let shape = layout.streams[id.index()].shape;
-            if layout.operators[id.index()].order == Order::None && matches!(shape, Shape::Collection | Shape::Keyed) {
-                results.sort_unstable();
-            }
-            made.insert(*id, results);
-        }
-        for id in order.iter().filter(|id| matches!(layout.op(**id), Op::DeferTick { .. })) {
-            let inputs = [made[&layout.input(*id, 0)].clone()];
-            self.with_slot(*id, instance, |evaluator, slot| {
-                op::end_of_tick(evaluator, slot, &inputs);
-                Ok(())
-            })?;
-        }
-        let is_version = |id: &OperatorId| {
-            layout.readers[id.index()].iter().any(|exit| suki_ir::barrier::leaves_first(layout.program, exit.id))
-        };
-        let (versions, others): (Vec<&OperatorId>, Vec<_>) =
-            order.iter().partition(|id| *layout.op(**id) == Op::Max && is_version(id));
-        for id in versions.into_iter().chain(others) {
-            let leaves = |reader: &&Reader| layout.streams[reader.id.index()].clock != Some(tick);
-            for reader in layout.readers[id.index()].iter().filter(leaves) {
-                self.pending.extend(made[id].iter().map(|x| (reader.id, reader.position, instance, *x)));
-            }
-        }
-        self.run()
-    }
-
-    fn evaluator(&mut self, id: OperatorId, instance: InstanceIx) -> Evaluator<'_, 'c> {
+    pub fn evaluator(&mut self, id: OperatorId, instance: InstanceIx) -> Evaluator<'_, 'c> {
         let me = self.context.store.number(self.machine.layout.instances[instance].member.into());
         Evaluator { context: self.context, operator: &self.machine.layout.operators[id.index()], me }
     }
 
     /// Calls `work` with the state of an operator.
-    fn with_slot<T>(
+    pub fn with_slot<T>(
         &mut self,
         id: OperatorId,
         instance: InstanceIx,
@@ -306,6 +251,12 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
         Ok(result)
     }
 
+    /// Passes an element without siblings to all readers of a stream.
+    pub fn emit_new(&mut self, id: OperatorId, instance: InstanceIx, x: ValueId) {
+        self.origin = self.new_origin();
+        self.emit(id, instance, x);
+    }
+
     /// Passes an element to all readers of a stream.
     pub fn emit(&mut self, id: OperatorId, instance: InstanceIx, x: ValueId) {
         for reader in &self.machine.layout.readers[id.index()] {
@@ -313,7 +264,7 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
                 self.record_sent(reader.id, instance, instance, x);
                 self.queue((reader.id, Some(reader.position), instance, instance), x);
             } else {
-                self.pending.push((reader.id, reader.position, instance, x));
+                self.pending.push((reader.id, reader.position, instance, x, self.origin));
             }
         }
     }
@@ -331,7 +282,11 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
             return;
         }
         let lane = if channel.has_lanes { self.lane_on(channel, x) } else { Store::UNIT };
-        self.state.0[channel.slot] = channel.with(self.state.0[channel.slot], lane, x, &mut self.context.store);
+        let list = self.state.0[channel.slot];
+        self.state.0[channel.slot] = channel.with(list, (lane, self.origin), x, &mut self.context.store);
+        if channel.is_marked {
+            self.touch(channel.to);
+        }
     }
 
     /// The lane of an element on a queue that keeps the order of each sender.
@@ -353,8 +308,9 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
     pub fn run(&mut self) -> Result<(), InterpretError> {
         self.pending.reverse();
         while !self.has_diverged()
-            && let Some((id, position, instance, x)) = self.pending.pop()
+            && let Some((id, position, instance, x, origin)) = self.pending.pop()
         {
+            self.origin = origin;
             self.pushes += 1;
             if self.pushes > PUSHES_MAX {
                 return Err(InterpretError::new(format!("one step pushes more than {PUSHES_MAX} elements")));
@@ -382,7 +338,8 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
             _ => {}
         }
         if let Op::Barrier(step) = layout.op(id) {
-            self.barrier((id, *step), position, instance, x).into_iter().for_each(|x| self.emit(id, instance, x));
+            let made = self.barrier((id, *step), position, instance, x);
+            self.emit_results(id, instance, made);
             return Ok(());
         }
         if let Some(decisions) = self.decisions.as_mut().filter(|_| layout.decides(id)) {
@@ -397,6 +354,7 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
                 return Ok(());
             }
         }
+        let x = self.arrive(id, instance, x);
         let (made, grows) = self.with_slot(id, instance, |evaluator, slot| {
             let before = *slot;
             // A running value counts as changed after each element, a lattice only if it has grown.
@@ -408,10 +366,25 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
         {
             self.state.0[*slot] = self.context.store.list(&[Store::UNIT]);
         }
-        for x in made {
+        self.emit_results(id, instance, made);
+        Ok(())
+    }
+
+    /// Passes the results of an operator for one element to its readers.
+    fn emit_results(&mut self, id: OperatorId, instance: InstanceIx, made: Vec<ValueId>) {
+        let layout = &self.machine.layout;
+        let origin = match layout.op(id) {
+            Op::PersistTo { .. } => self.new_origin(),
+            Op::Unordered => self.detached(self.origin),
+            _ => self.origin,
+        };
+        // These operators may emit the results of several earlier elements at once.
+        let unpacks = layout.is_plan && matches!(layout.op(id), Op::FlatMap(_) | Op::Barrier(_));
+        let is_ranked = unpacks && origin.rank == 0 && made.len() > 1;
+        for (x, rank) in made.into_iter().zip(1..) {
+            self.origin = if is_ranked { Origin { rank, ..origin } } else { origin };
             self.emit(id, instance, x);
         }
-        Ok(())
     }
 
     /// Sends an element along a hop or move.
@@ -431,11 +404,8 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
 
     /// Delivers an element to its client at once.
     fn reply(&mut self, id: OperatorId, from: InstanceIx, x: ValueId) -> Result<(), InterpretError> {
-        let Op::Output { to, .. } = self.machine.layout.op(id) else { return Ok(()) };
-        let client = self.context.store.as_number(self.context.store.component(x, 0));
-        let clients = &self.machine.layout.at[to.index()];
-        if let Some(to) = usize::try_from(client).ok().and_then(|client| clients.get(client)) {
-            self.record_sent(id, from, *to, self.context.store.component(x, 1));
+        if let Some(to) = self.machine.receiver(id, x, &self.context.store) {
+            self.record_sent(id, from, to, self.context.store.component(x, 1));
         }
         Ok(())
     }

@@ -5,7 +5,7 @@ use super::{Machine, Outputs, State, StepEvent};
 use crate::layout::{InstanceIx, Port};
 use crate::op::lattice_grown;
 use crate::{EvalContext, Event, InterpretError, Store, ValueId};
-use suki_ir::{LocationKind, OperatorId, Ty, View};
+use suki_ir::{LocationKind, Op, OperatorId, Ty, View};
 
 impl StepExecutor<'_, '_, '_> {
     /// Sends an element to a client. The slot has what was observed (of a set or lattice), and what has not been
@@ -13,6 +13,10 @@ impl StepExecutor<'_, '_, '_> {
     pub(super) fn output(&mut self, id: OperatorId, from: InstanceIx, x: ValueId) -> Result<(), InterpretError> {
         let machine = self.machine;
         let Some(port) = machine.layout.outputs.iter().find(|port| port.id == id) else { return Ok(()) };
+        if machine.receiver(id, x, &self.context.store).is_some_and(|to| machine.is_down(&self.state, to, self.context))
+        {
+            return Ok(());
+        }
         self.log_event(StepEvent::Output { id, from, element: x });
         let slot = &mut self.state.0[port.slot];
         let store = &mut self.context.store;
@@ -45,6 +49,20 @@ impl StepExecutor<'_, '_, '_> {
             self.show(Event::Out { port: port.name.clone(), element });
         }
         Ok(())
+    }
+
+    /// Drops the outputs for the client that crashes at position `who`, if that is one.
+    pub(super) fn forget_client(&mut self, who: usize) {
+        let (machine, store) = (self.machine, &mut self.context.store);
+        for port in &machine.layout.outputs {
+            let [seen, due] = [0, 1].map(|position| {
+                let mut items = store.items(store.part(self.state.0[port.slot], position)).to_vec();
+                items.retain(|x| machine.receiver(port.id, *x, store).is_none_or(|to| !machine.is_affected(to, who)));
+                store.list(&items)
+            });
+            self.state.0[port.slot] =
+                if (seen, due) == (Store::EMPTY, Store::EMPTY) { Store::EMPTY } else { store.list(&[seen, due]) };
+        }
     }
 
     /// A restarted process loses the outputs that were not observed yet.
@@ -150,6 +168,13 @@ impl Machine<'_> {
     pub fn due(&self, state: &State, name: &str, context: &EvalContext) -> Vec<ValueId> {
         let port = self.layout.outputs.iter().find(|port| port.name == name);
         port.map_or(Vec::new(), |port| context.store.items(context.store.part(state.0[port.slot], 1)).to_vec())
+    }
+
+    /// Returns the client to which an output sends an element, if that client exists.
+    pub(super) fn receiver(&self, output: OperatorId, x: ValueId, store: &Store) -> Option<InstanceIx> {
+        let Op::Output { to, .. } = self.layout.op(output) else { return None };
+        let client = usize::try_from(store.as_number(store.component(x, 0))).ok()?;
+        self.layout.at[to.index()].get(client).copied()
     }
 
     /// The lattice type of an output: the second component of its elements.

@@ -4,13 +4,21 @@
 //! has passed since its sender, and for a keyed stream its key. Elements of one lane stay in order.
 
 use crate::layout::Channel;
+use crate::origin::Origin;
 use crate::{Store, ValueId};
 use suki_ir::Order;
 
 impl Channel {
     /// Returns the contents with one more element.
-    pub(super) fn with(&self, list: ValueId, lane: ValueId, x: ValueId, store: &mut Store) -> ValueId {
+    pub(super) fn with(
+        &self,
+        list: ValueId,
+        (lane, origin): (ValueId, Origin),
+        x: ValueId,
+        store: &mut Store,
+    ) -> ValueId {
         let x = if self.has_lanes { store.pair(lane, x) } else { x };
+        let x = if self.is_marked { store.marked(origin, x) } else { x };
         match self.order {
             Order::None => store.bag_with(list, x),
             Order::Total => store.push(list, x),
@@ -26,6 +34,7 @@ impl Channel {
 
     /// Returns the lane and the element of an item.
     pub(super) fn opened(&self, item: ValueId, store: &Store) -> (ValueId, ValueId) {
+        let item = store.unmarked(item).1;
         if self.has_lanes { (store.component(item, 0), store.component(item, 1)) } else { (Store::UNIT, item) }
     }
 

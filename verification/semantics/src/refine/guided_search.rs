@@ -112,12 +112,12 @@ impl GuidedSearch<'_, '_> {
 
     /// Whether a source run is left; if the plan is quiet, one that may be quiet too.
     fn has_match(&self, plan_state: &PlanState, context: &EvalContext) -> bool {
-        let source = self.source;
-        let rests = |candidate: &Candidate| {
-            source.is_quiet(&candidate.state, context) && source.has_shown_all(&candidate.state, context)
-        };
         let is_quiet = self.plan.is_quiet(&plan_state.state, context);
-        plan_state.candidates.iter().any(|candidate| !is_quiet || rests(candidate))
+        plan_state.candidates.iter().any(|candidate| !is_quiet || self.is_quiet(candidate, context))
+    }
+
+    fn is_quiet(&self, candidate: &Candidate, context: &EvalContext) -> bool {
+        self.source.is_quiet(&candidate.state, context) && self.source.has_shown_all(&candidate.state, context)
     }
 
     /// Takes a step of the plan, and the same decisions in the source.
@@ -142,7 +142,10 @@ impl GuidedSearch<'_, '_> {
             moved.extend(self.catch_up(candidate, context)?);
         }
         moved.truncate(CANDIDATES_MAX);
-        let candidates = self.after_events(moved, &events[usize::from(is_outside)..], context)?;
+        let mut candidates = self.after_events(moved, &events[usize::from(is_outside)..], context)?;
+        if self.plan.has_settled_losses(&state, context) {
+            candidates.retain(|candidate| self.is_quiet(candidate, context));
+        }
         Ok(PlanState { state, candidates })
     }
 

@@ -1,5 +1,5 @@
 //! Checks whether a plan refines its source: every trace of the plan is a trace of the source, and whenever the plan is
-//! quiet, the source may be quiet after the same trace.
+//! quiet, the source may be quiet after the same trace. After the crash of a client, the source must also continue from such a state.
 //!
 //! The possible source states after a trace are tracked as a set, while the plan is explored (subset construction). The
 //! observed view of each output is part of the source's machine: [`crate::Outputs::Later`].
@@ -31,8 +31,8 @@ pub type Flaw = ViolationKind;
 #[deprecated(note = "renamed to `Segment`")]
 pub type Moment = Segment;
 
-use crate::layout::is_unkeyed_choice;
-use crate::{Bounds, EvalContext, InterpretError, Machine, Outputs};
+use crate::layout::Role;
+use crate::{Bounds, EvalContext, InterpretError, Machine};
 use guided_search::{GuidedResult, GuidedSearch};
 use search::SearchResult;
 use suki_ir::{AffinityKind, LocationId, Program};
@@ -108,15 +108,6 @@ fn allowed(source: &Program, plan: &Program, wished: &[Vec<String>]) -> Vec<Vec<
     names(plan, AffinityKind::Fuse).into_iter().filter(within).collect()
 }
 
-/// The locations at which a plan splits a state that has no explicit key: the tables of a scan, or a tick.
-fn split_by_entry(plan: &Program) -> Vec<&str> {
-    let (streams, _) = suki_ir::infer(plan);
-    let at = |id: suki_ir::OperatorId| streams.get(id.index()).map(|stream| stream.at);
-    let choices = plan.operator_ids().filter(|id| at(*id).is_some() && is_unkeyed_choice(plan, &streams, *id));
-    let split = choices.filter_map(at).filter(|at| plan.parts(*at) > 1);
-    split.map(|at| plan.location(plan.family(at)).name.as_str()).collect()
-}
-
 /// Checks whether `plan` refines `source` under `bounds`: by a full search if the budget allows it, else by random
 /// schedules.
 ///
@@ -130,9 +121,9 @@ pub fn refines(
     context: &mut EvalContext,
 ) -> Result<Verdict, InterpretError> {
     let source_bounds = Bounds { fused: allowed(source, plan, &bounds.fused), ..bounds.clone() };
-    let mut source = Machine::of_source(source, source_bounds, &split_by_entry(plan), context)?;
+    let mut source = Machine::in_role(source, source_bounds, Role::SourceOf(plan), context)?;
     let plan_bounds = Bounds { views: source.views(), ..bounds.clone() };
-    let mut plan = Machine::new(plan, plan_bounds, Outputs::AtOnce, context)?;
+    let mut plan = Machine::in_role(plan, plan_bounds, Role::Plan, context)?;
     let mut found = searched(&source, &plan, budget, context)?;
     if !matches!(found, SearchResult::All { .. }) && (source.is_symmetric() || plan.is_symmetric()) {
         // Violations and schedules refer to members, so they need a search without symmetry reduction.

@@ -86,6 +86,12 @@ fn run_schedule(
         if plan.is_quiet(&state, context) && !source_states.may_be_quiet(set, context) {
             return Ok(ScheduleResult::Violated(steps));
         }
+        if plan.has_settled_losses(&state, context) {
+            let NextStates::To(quiet) = source_states.after_quiet(set, context)? else {
+                return Ok(ScheduleResult::Undecided);
+            };
+            set = quiet;
+        }
         let possible = plan.steps(&state, context);
         if possible.is_empty() {
             return Ok(ScheduleResult::Refined);

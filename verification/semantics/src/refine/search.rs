@@ -66,9 +66,15 @@ pub(super) fn search(
     let mut seen = FxHashMap::from_iter([((state, set), 0usize)]);
     let mut at = 0;
     while at < pairs.len() {
-        let (state, set) = (pairs[at].state.clone(), pairs[at].set);
+        let (state, mut set) = (pairs[at].state.clone(), pairs[at].set);
         if plan.is_quiet(&state, context) && !source_states.may_be_quiet(set, context) {
             return violated(plan, source_states, &path(&pairs, at), context);
+        }
+        if plan.has_settled_losses(&state, context) {
+            let NextStates::To(quiet) = source_states.after_quiet(set, context)? else {
+                return Ok(SearchResult::TooMany { pairs: pairs.len() });
+            };
+            set = quiet;
         }
         for step in plan.steps(&state, context) {
             let (next, events) = plan.after(&state, &step, context)?;

@@ -191,14 +191,24 @@ impl<'m, 'p> SourceStates<'m, 'p> {
         self.machine.steps(state, context).into_iter().filter(is_own)
     }
 
+    /// Returns the set after the source has been quiet in one of the states of `set`.
+    pub fn after_quiet(&mut self, set: SetId, context: &mut EvalContext) -> Result<NextStates, InterpretError> {
+        let quiet: Vec<u32> =
+            self.sets[set.0 as usize].iter().copied().filter(|id| self.is_quiet(*id, context)).collect();
+        if quiet.is_empty() { Ok(NextStates::None) } else { self.closure(quiet, context) }
+    }
+
+    /// Returns whether a state is quiet, with all outputs observed.
+    pub fn is_quiet(&self, id: u32, context: &EvalContext) -> bool {
+        self.machine.is_quiet(self.state(id), context) && self.machine.has_shown_all(self.state(id), context)
+    }
+
     /// Whether the source may be quiet in one of these states, with all outputs observed.
     pub fn may_be_quiet(&mut self, set: SetId, context: &EvalContext) -> bool {
         if let Some(known) = self.quiet_sets.get(&set) {
             return *known;
         }
-        let rests = self
-            .states_of(set)
-            .any(|state| self.machine.is_quiet(state, context) && self.machine.has_shown_all(state, context));
+        let rests = self.sets[set.0 as usize].iter().any(|id| self.is_quiet(*id, context));
         self.quiet_sets.insert(set, rests);
         rests
     }

@@ -43,18 +43,31 @@ pub(super) fn violation(
     context: &mut EvalContext,
 ) -> Result<Violation, InterpretError> {
     let mut recorder = TraceRecorder::new(plan, context)?;
+    // The lengths of the trace at which the source must be quiet.
+    let mut pauses = BTreeSet::new();
     for step in steps {
+        if plan.has_settled_losses(&recorder.state, context) {
+            pauses.insert(recorder.trace.len());
+        }
         recorder.step(step, context)?;
     }
     let mut events = std::mem::take(&mut recorder.trace);
     let NextStates::To(mut set) = source_states.start(context)? else { return Err(too_many_states()) };
     let mut followed = 0;
+    // The events that the source can follow, with `None` for each pause.
+    let mut observations = Vec::new();
     while let Some(event) = events.get(followed) {
+        if pauses.contains(&followed) {
+            let NextStates::To(quiet) = source_states.after_quiet(set, context)? else { return Err(too_many_states()) };
+            set = quiet;
+            observations.push(None);
+        }
         match source_states.follow(set, event, context)? {
             NextStates::To(next) => set = next,
             NextStates::None => break,
             NextStates::TooMany => return Err(too_many_states()),
         }
+        observations.push(Some(event.clone()));
         followed += 1;
     }
     let (flaw, plan) = match events.get(followed) {
@@ -71,7 +84,7 @@ pub(super) fn violation(
     for state in source_states.states_of(set) {
         may_show.extend(source.showable(state, context)?.iter().map(|event| event.line(&context.store)));
     }
-    let witness = source_states.witness(&events, &flaw, context)?;
+    let witness = source_states.witness(&observations, &flaw, context)?;
     let mut recorder = TraceRecorder::new(source, context)?;
     for act in &witness.run_steps {
         match act {

@@ -43,9 +43,10 @@ struct Node {
 
 impl SourceStates<'_, '_> {
     /// Returns the run with the fewest steps, each as late as possible, among those that explain the violation best.
+    /// The run is quiet where `trace` has no event.
     pub fn witness(
         &mut self,
-        trace: &[Event],
+        trace: &[Option<Event>],
         flaw: &ViolationKind,
         context: &mut EvalContext,
     ) -> Result<Witness, InterpretError> {
@@ -60,7 +61,11 @@ impl SourceStates<'_, '_> {
             }
             let mut reached = Vec::new();
             if let Some(event) = trace.get(seen) {
-                reached.extend(self.after(state, event, context)?.map(|next| (next, seen + 1, (steps, early))));
+                let next = match event {
+                    Some(event) => self.after(state, event, context)?,
+                    None => self.is_quiet(state, context).then_some(state),
+                };
+                reached.extend(next.map(|next| (next, seen + 1, (steps, early))));
             } else {
                 let (fit, next) = self.fit(state, flaw, context)?;
                 if nodes[best.1].seen < seen || fit < best.0 {
@@ -110,14 +115,14 @@ impl SourceStates<'_, '_> {
         &self,
         nodes: &[Node],
         end: usize,
-        trace: &[Event],
+        trace: &[Option<Event>],
         context: &mut EvalContext,
     ) -> Result<Vec<RunStep>, InterpretError> {
         let (mut run_steps, mut at) = (Vec::new(), end);
         while let Some(before) = nodes[at].from {
             let (from, to) = (&nodes[before], &nodes[at]);
             if from.seen < to.seen {
-                run_steps.push(RunStep::Seen(trace[from.seen].clone()));
+                run_steps.extend(trace[from.seen].clone().map(RunStep::Seen));
             } else {
                 let state = self.state(from.state);
                 for step in self.own_steps(state, context) {

@@ -124,6 +124,11 @@ pub const ROWS: &[Row] = &[
     passes("N = X.batch(T).filter(|x| x.1 > 0).max().all_ticks();").orders(),
     reads("N = X.batch(T).filter(|x| x.1 > 0).count().all_ticks().map(|x| (x, x));").orders(),
     pairs("c_# = Y.unordered().key_by(|x| x.0).count(); let N = X.unordered().batch(T).join(c_#.snapshot(T).entries()).map(|x| x.1).all_ticks();"),
+    pairs("N = X.flat_map(|x| vec![x, (x.1, x.0)]).union(Y).arrival_order().scan(|| 0, |sum, x, out| { *sum = (*sum * 3 + x.1) % 7; out.push((x.0, *sum)); });").orders(),
+    pairs("N = X.flat_map(|x| vec![x, (x.1, x.0)]).union(Y).key_by(|x| x.0).arrival_order().scan(|| 0, |sum, x, out| { *sum = (*sum * 3 + x.1) % 7; out.push((x.0, *sum)); }).values();"),
+    pairs("N = X.flat_map(|x| vec![x, (x.1, x.0)]).batch(T).count().all_ticks().map(|x| (x, x));").orders(),
+    pairs("N = X.union(X.map(|x| (x.1, x.0))).batch(T).max().all_ticks();").orders(),
+    pairs("b_# = X.batch(T); let N = b_#.all_ticks().union(b_#.count().all_ticks().map(|x| (x, x))).union(Y).arrival_order().scan(|| 0, |sum, x, out| { *sum = (*sum * 3 + x.1) % 7; out.push((x.0, *sum)); });").orders(),
 ];
 
 /// The value of a number that is missing.

@@ -30,8 +30,8 @@ pub const TRAPS: &[Mutant] = &[
         common: "tick t at a; let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1);
             clients.output(\"out\", z.map(|x| (0, x)));",
         source: "let z = x.batch(t).flat_map(|x| vec![x, x + 10]).count().all_ticks();",
-        right: "let z = x.batch(t).flat_map(|x| vec![x, x + 10]).count().all_ticks();",
-        mutant: "let z = x.flat_map(|x| vec![x, x + 10]).batch(t).count().all_ticks();",
+        right: "let z = x.flat_map(|x| vec![x, x + 10]).batch(t).count().all_ticks();",
+        mutant: "let z = x.flat_map(|x| vec![x, x + 10]).send(a).batch(t).count().all_ticks();",
         sent: &[&[1]],
         ..NONE
     },
