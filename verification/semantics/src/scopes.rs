@@ -8,7 +8,7 @@
 
 mod cuts;
 
-use crate::layout::{InstanceIx, Layout, SchedulingMode};
+use crate::layout::{InstanceIx, Layout, Role, SchedulingMode};
 use crate::limits::ROUNDS_MAX;
 use crate::op::{self, Evaluator, addresses};
 use crate::{Bounds, EvalContext, InterpretError, Value, ValueId};
@@ -59,7 +59,7 @@ impl<'p> Epochs<'p> {
     /// # Errors
     /// Fails if the program has errors, or exceeds the interpreter's limits.
     pub fn new(program: &'p Program, context: &mut EvalContext) -> Result<Self, InterpretError> {
-        let layout = Layout::of(program, &Bounds::default(), (SchedulingMode::Turns, &[]), context)?;
+        let layout = Layout::of(program, &Bounds::default(), (SchedulingMode::Turns, Role::Program), context)?;
         let tasks = (0..program.ticks.len()).map(|scope| tasks(&layout, TickId::new(scope))).collect();
         Ok(Self { layout, tasks, slots: FxHashMap::default() })
     }

@@ -124,7 +124,7 @@ fn a_watermark_from_a_tick_stays_behind_its_data() {
 #[test]
 fn recovered_elements_come_before_the_items_of_source_iter() {
     let body = "let kept = large.persist_to(\"log\");
-        let z = a.recover::<u64>(\"log\").union(a.source_iter(|| vec![1, 2])).arrival_order().DIGITS;";
+        let z = a.recover::<u64>(\"log\").union(a.source_iter(|| vec![1, 2])).unique().arrival_order().DIGITS;";
     let bounds = Bounds { crashes: vec![("a".into(), 0)], crashes_max: 1, ..numbers("in", &[7]) };
     let found = results(body, bounds);
     let with_all: BTreeSet<u64> =

@@ -41,6 +41,7 @@ fn verdict(source: &str, plan: &str, sent: &[u64], crash: Option<u32>) -> Verdic
         known!(|x: own u64| x + 1),
         known!(|x: own u64| x % 2),
         known!(|x: own(u64, u64)| x.1 % 2),
+        known!(|x: own(u64, u64)| 1 - x.1 % 2),
         known!(|x: lend u64| *x < 2),
         known!(|x: lend u64| *x == 9),
         known!(|x: lend u64| (2..9).contains(x)),
@@ -136,12 +137,15 @@ fn a_rare_event_must_not_pass_between_siblings() {
 fn a_client_must_not_send_one_request_as_two_messages() {
     let plan = |writes: &str| {
         format!(
-            "helper h of a[2]; let sent = input.filter(|x| (2..9).contains(x));
-            let z = {writes}.union(reads.exchange(h, |x| x % 2)).arrival_order().COUNT;"
+            "helper h of a[2]; let first = input.send(h, |x| x.1 % 2).map(|x| x.1).filter(|x| (2..9).contains(x));
+            {writes} let z = halves.union(reads.exchange(h, |x| x % 2)).arrival_order().COUNT;"
         )
     };
-    let twice = plan("sent.send(h, |x| x.1 % 2).union(sent.map(|x| x + 1).send(h, |x| x.1 % 2)).map(|x| x.1)");
-    let once = plan("sent.send(h, |x| x.1 % 2).map(|x| x.1).BOTH.exchange(h, |x| x % 2)");
+    let twice = plan(
+        "let second = input.send(h, |x| 1 - x.1 % 2).map(|x| x.1).filter(|x| (2..9).contains(x));
+        let halves = first.union(second.map(|x| x + 1));",
+    );
+    let once = plan("let halves = first.BOTH.exchange(h, |x| x % 2);");
     assert_refines(&source("BOTH"), &twice, &[2, 0, 1]);
     let [twice, once] = [twice, once].map(|plan| verdict(&source("BOTH"), &plan, &[2, 0, 1], Some(0)));
     assert!(matches!(once, Verdict::Proven { .. }), "{once:?}");
@@ -154,7 +158,7 @@ fn a_client_must_not_send_one_request_as_two_messages() {
 #[test]
 fn a_crashed_client_observes_nothing() {
     let source = "let z = y.union(y.map(|x| x + 1));";
-    let plan = "let z = y.union(input.map(|x| x + 1).send(a).map(|x| x.1));";
+    let plan = "let z = y.union(input.send(a).map(|x| x.1).map(|x| x + 1));";
     assert!(matches!(verdict(source, plan, &[2, 4], Some(1)), Verdict::Proven { .. }));
     assert!(verdict(source, plan, &[2, 4], Some(0)).is_violated());
 }
