@@ -57,6 +57,32 @@ fn skipping_every_check_of_behavior_fails() {
     );
 }
 
+/// The plan sends the two results of a request to a helper one by one. Only a request to each input shows that.
+#[test]
+#[ignore = "slow: builds its own program"]
+fn a_plan_that_separates_the_results_of_one_element_is_found() {
+    let program = |helper: &str, moved: &str| {
+        format!(
+            r#"process p; external clients; {helper}
+            let flips = clients.input::<u8>("flips").send(p).flat_map(|(client, _)| [(client, true); 2]);
+            let asks = clients.input::<u8>("asks").send(p).map(|(client, _)| (client, false));
+            let states: (ClientId, bool) = flips.union(asks){moved}.arrival_order()
+                .scan(|| false, |is_on, (client, is_flip), out| if is_flip {{ *is_on = !*is_on }} else {{ out.push((client, *is_on)) }});
+            clients.output("states", states.unordered());
+            workload {{ drive("flips", |_, _| 0); drive("asks", |_, _| 0); invariant("states", || (), |_, is_on| !*is_on); }}"#
+        )
+    };
+    let source = scratch("flips.ir", &program("", "")).display().to_string();
+    let plan = scratch("flips_plan.ir", &program("helper h of p[1];", ".gather(h)")).display().to_string();
+    let verdicts = |plan: &str| {
+        let run = verify(&["--message-format=json", "--compare=0", "--crash=clients", "--plan", plan, &source]);
+        let report: Value = serde_json::from_str(&run.stdout).unwrap_or_else(|error| panic!("{error}: {run:?}"));
+        ["clauses", "refinement"].map(|check| report[check]["verdict"].clone())
+    };
+    assert_eq!(verdicts(&source), ["proven", "proven"]);
+    assert_eq!(verdicts(&plan), ["proven", "violated"]);
+}
+
 #[test]
 fn an_input_without_requests_is_named() {
     let program = r#"process p; external clients;

@@ -75,6 +75,15 @@ fn siblings_stay_together_through_an_aggregate() {
     assert_eq!(orders(events, &[1, 2]), BTreeSet::from([10212, 11202, 21201, 120201]));
 }
 
+/// A tick emits one stream after the other, so its own results may come between siblings. The input 1 does not pass the tick.
+#[test]
+fn only_results_of_their_tick_come_between_siblings_on_two_paths() {
+    let events =
+        "let b = large.batch(t); let events = b.all_ticks().union(b.map(|x| x + 10).all_ticks()).union(other);";
+    let found = orders(events, &[1, 2, 3]);
+    assert!(found.contains(&203121301) && !found.contains(&203011213), "{found:?}");
+}
+
 /// The count shows that 2 and 3 were in one tick.
 #[test]
 fn elements_of_one_tick_are_no_siblings() {

@@ -13,7 +13,7 @@ fn verdict(source: &str, plan: &str, sent: &[u64], crash: Option<u32>) -> Verdic
     let step = known!(|counts: change(u64, u64), x: own u64, out: change Vec<u64>| match x {
         0 => out.push(counts.0),
         1 => out.push(10 + counts.1),
-        9 => out.extend([100 + counts.0, 110 + counts.1].into_iter().filter(|row| row % 10 > 0)),
+        9 => out.extend([100 + counts.0, 110 + counts.1].into_iter().filter(|row| ![100, 110].contains(row))),
         _ => *[&mut counts.0, &mut counts.1][x as usize % 2] += 1,
     });
     let read = |text: &str| {

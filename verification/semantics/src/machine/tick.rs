@@ -48,7 +48,7 @@ impl Tracer {
 
     /// Returns the origin of an element of a `batch` that has siblings.
     fn entering(&mut self, id: OperatorId, origin: Origin) -> Origin {
-        let bits = (0..u128::BITS).filter(|bit| origin.causes >> bit & 1 == 1).map(Ok);
+        let bits = (0..u128::BITS).filter(|bit| (origin.causes >> bit) & 1 == 1).map(Ok);
         let mut causes = 0;
         for old in bits.chain([Err((origin.element, origin.branch))]) {
             let new = self.entered.get(&(origin.run, old)).copied().unwrap_or_else(|| self.cause());
