@@ -88,8 +88,10 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
             self.take_from(channel, 0)?;
             self.run()?;
         }
-        self.update_locks();
-        self.machine.symmetry.canonical(&mut self.state, &mut self.context.store);
+        if !self.has_diverged() {
+            self.update_locks();
+            self.machine.symmetry.canonical(&mut self.state, &mut self.context.store);
+        }
         let (decisions, step_events) = (self.decisions.unwrap_or_default(), self.step_events.unwrap_or_default());
         Ok(StepResult { state: self.state, events: self.events, decisions, step_events })
     }

@@ -185,38 +185,46 @@ fn marked(list: ValueId, store: &Store) -> Vec<(Origin, ValueId)> {
 /// Removes the marks of each run that has no two siblings for one observer, and numbers the other runs and their branches in the order
 /// of their first items. States then differ only if their futures can.
 fn renumber(state: &mut State, slots: &[MarkedSlot], store: &mut Store) {
-    let mut all: Vec<(&MarkedSlot, Origin)> = Vec::new();
-    for slot in slots {
-        let mut items = marked(state.0[slot.slot], store);
-        if slot.is_bag {
-            items.sort_by_key(|(_, item)| *item);
+    let mut all: Vec<(&MarkedSlot, Origin, ValueId)> = Vec::new();
+    for slot in slots.iter().filter(|slot| state.0[slot.slot] != Store::EMPTY) {
+        let first = all.len();
+        for item in store.items(state.0[slot.slot]).iter() {
+            if let (Some(origin), item) = store.unmarked(*item) {
+                all.push((slot, origin, item));
+            }
         }
-        all.extend(items.into_iter().map(|(origin, _)| (slot, origin)));
+        if slot.is_bag {
+            all[first..].sort_by_key(|(.., item)| *item);
+        }
     }
     let (mut runs, mut branches) = (Vec::new(), vec![0]);
-    for (at, (slot, origin)) in all.iter().enumerate() {
-        let meets = |(other_slot, other): &(&MarkedSlot, Origin)| {
+    for (at, (slot, origin, _)) in all.iter().enumerate() {
+        let meets = |(other_slot, other, _): &(&MarkedSlot, Origin, ValueId)| {
             origin.is_sibling_of(*other) && slot.observers.iter().any(|it| other_slot.observers.contains(it))
         };
         if !runs.contains(&origin.run) && all[at + 1..].iter().any(meets) {
             runs.push(origin.run);
         }
     }
-    for (_, origin) in all.iter().filter(|(_, origin)| runs.contains(&origin.run)) {
-        if !branches.contains(&origin.branch) {
+    for (_, origin, _) in &all {
+        if !branches.contains(&origin.branch) && runs.contains(&origin.run) {
             branches.push(origin.branch);
         }
     }
     let number = |all: &[u32], old: u32| all.iter().position(|it| *it == old).map(|new| new as u32);
-    all.dedup_by_key(|(slot, _)| slot.slot);
-    for (slot, _) in all {
+    let renumbered =
+        |old: Origin| Some(Origin { run: number(&runs, old.run)?, branch: number(&branches, old.branch)?, ..old });
+    all.retain(|(_, origin, _)| renumbered(*origin) != Some(*origin));
+    all.dedup_by_key(|(slot, ..)| slot.slot);
+    for (slot, ..) in all {
         let mut items = store.items(state.0[slot.slot]).to_vec();
         for item in &mut items {
-            let (Some(origin), plain) = store.unmarked(*item) else { continue };
-            *item = match number(&runs, origin.run).zip(number(&branches, origin.branch)) {
-                Some((run, branch)) => store.marked(Origin { run, branch, ..origin }, plain),
-                None => plain,
-            };
+            let (Some(old), plain) = store.unmarked(*item) else { continue };
+            match renumbered(old) {
+                Some(new) if new == old => {}
+                Some(new) => *item = store.marked(new, plain),
+                None => *item = plain,
+            }
         }
         state.0[slot.slot] = if slot.is_bag { store.bag(items) } else { store.list(&items) };
     }
