@@ -91,7 +91,7 @@ pub fn client_crates(program: &str) -> [String; 2] {
 /// The simulation of one plan: all processes of a checked program in one crate, for `suki-simulator`. None if the
 /// program has no external location and does not end by itself, since nothing is observable then.
 pub fn simulation(program: &Program, types: &Types, source: Source<'_>) -> Option<Files> {
-    let plan = plan::Plan::new(program, types, source);
+    let plan = plan::Plan::new(program, types, source).simulated();
     (client::exists(&plan) || plan.is_finite()).then(|| workspace::files(&plan, Form::Simulation))
 }
 

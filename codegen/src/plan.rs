@@ -12,7 +12,7 @@ use quote::{ToTokens, quote};
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::{LocationId, Op, Operator, OperatorId, Program};
-use suki_physical::{PhysicalPlan, StateLayout, fingerprint};
+use suki_physical::{OpenOrder, PhysicalPlan, StateLayout, fingerprint};
 
 /// The input of all generators. It dereferences to the [`PhysicalPlan`], whose topology has the names of generated code.
 pub(crate) struct Plan<'a> {
@@ -33,6 +33,8 @@ pub(crate) struct Plan<'a> {
     unions_after: Vec<usize>,
     /// Whether processes count the elements of named streams.
     pub counts: bool,
+    /// The operators whose input is reordered. Only a simulation has any.
+    pub reordered: BTreeMap<OperatorId, OpenOrder>,
     layout: OnceCell<StateLayout>,
     fingerprints: OnceCell<Vec<u64>>,
     hops: OnceCell<Vec<Hop>>,
@@ -86,6 +88,7 @@ impl<'a> Plan<'a> {
             enums: enums.collect(),
             forms: Forms::of(&items),
             counts: false,
+            reordered: BTreeMap::new(),
             layout: OnceCell::new(),
             fingerprints: OnceCell::new(),
             hops: OnceCell::new(),
@@ -110,6 +113,11 @@ impl<'a> Plan<'a> {
     /// Makes the processes count elements.
     pub fn counting(self) -> Self {
         Self { counts: true, ..self }
+    }
+
+    /// Makes the processes vary the orders that the program leaves open.
+    pub fn simulated(self) -> Self {
+        Self { reordered: self.open_orders(), ..self }
     }
 
     pub fn layout(&self) -> &StateLayout {

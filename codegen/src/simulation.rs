@@ -19,7 +19,7 @@ pub(crate) const PROFILE: &str =
     "\n[profile.release]\ncodegen-units = 4\nopt-level = 2\n\n[profile.dev]\ndebug = false\n";
 /// What runs all seeds is compiled once for all programs: it may take longer.
 const SIMULATOR_PROFILE: &str = "\n[profile.dev.package.suki-simulator]\nopt-level = 1\n";
-const SIMULATOR: &str = "suki-simulator = { path = \"../simulator\" }\n";
+pub(crate) const SIMULATOR: &str = "suki-simulator = { path = \"../simulator\" }\n";
 
 /// The crate's files.
 pub(crate) fn files(plan: &Plan) -> Files {

@@ -7,6 +7,7 @@ mod audit;
 mod examples;
 mod guards;
 mod mutants;
+mod open_orders;
 mod soundness;
 #[path = "../support/mod.rs"]
 mod support;

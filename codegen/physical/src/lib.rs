@@ -4,7 +4,8 @@
 //!
 //! **Scope**: processes, channels and routes ([`Topology`]), members that come and go ([`Membership`]),
 //! incremental evaluation of ticks ([`TickPlan`]), the [`Stages`] of epochs and loops, the identity and
-//! partitioning of state ([`StateLayout`]), the hashes in handshakes and snapshots ([`fingerprint`]), and the [`manifest`].
+//! partitioning of state ([`StateLayout`]), the hashes in handshakes and snapshots ([`fingerprint`]), the orders that a
+//! simulation varies ([`OpenOrder`]), and the [`manifest`].
 //! **Out of scope**: token generation, I/O, key lineage, and the order of evaluation within a tick. The reference semantics and
 //! the certificate checker must not use this crate, because a mistake here affects both back ends and only they can reveal it.
 
@@ -14,6 +15,7 @@ mod interface;
 pub mod manifest;
 mod meanings;
 mod membership;
+mod open_orders;
 mod operators;
 mod plan;
 mod skipped;
@@ -27,6 +29,7 @@ mod topology;
 pub use channel::{Channel, Claim, Members, Parts, Route, Tag};
 pub use meanings::meanings;
 pub use membership::{Cluster, Membership};
+pub use open_orders::{OpenOrder, Siblings};
 pub use operators::{Evaluation, Storage};
 pub use plan::PhysicalPlan;
 pub use skipped::skipped_member;

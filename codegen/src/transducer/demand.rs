@@ -130,8 +130,9 @@ impl Transducer<'_> {
         *self.demand_path.borrow_mut() = Some(demand_path);
         let body = self.give(table, &[first], &Self::borrowed_pair());
         *self.demand_path.borrow_mut() = None;
-        self.values.borrow_mut().remove(&id);
         let (row, table) = (Self::row(&body), self.waiting(table));
-        quote!({ let mut #name: #ty = #fresh; for #row in #table.iter() { #body } #name })
+        let all = self.with_reordered_fold(id, quote!(for #row in #table.iter() { #body }));
+        self.values.borrow_mut().remove(&id);
+        quote!({ let mut #name: #ty = #fresh; #all #name })
     }
 }

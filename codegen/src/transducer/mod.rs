@@ -13,6 +13,7 @@ mod guard;
 mod keep;
 mod membership;
 mod omission;
+mod open_order;
 mod pipeline;
 mod running;
 mod schedule;
@@ -93,6 +94,7 @@ impl<'a> Transducer<'a> {
         let (stages, ticks): (Vec<_>, Vec<_>) = self.ticks().into_iter().partition(|tick| self.plan.is_stage(tick.id));
         let (step, emitting) = (self.step(&ticks), self.emitting_actions(&stages));
         let (methods, log_parts) = (self.methods(), self.log_parts());
+        let [shuffles, shuffles_made, shuffling] = self.shuffles();
         let staged = self.staged_methods(&emitting);
         let tick_methods = ticks.iter().chain(&stages).map(|tick| &tick.method);
         let (inputs, outputs, keep) = (self.inputs(), self.outputs(), self.keep());
@@ -119,13 +121,13 @@ impl<'a> Transducer<'a> {
 
             #[doc = " The state between two steps."]
             #[derive(Clone, Debug)]
-            pub struct State { #me_field #(#declared,)* #guards }
+            pub struct State { #me_field #(#declared,)* #guards #shuffles }
 
             impl State {
                 #[doc = #member]
                 #[allow(clippy::new_without_default)]
                 pub fn new(#me_name: MemberId<#family>) -> Self {
-                    State { #me_made #(#made,)* #guards_made }
+                    State { #me_made #(#made,)* #guards_made #shuffles_made }
                 }
 
                 #guarded
@@ -133,6 +135,7 @@ impl<'a> Transducer<'a> {
                 #staged
                 #(#tick_methods)*
                 #methods
+                #shuffling
                 #log_parts
                 #membership
             }

@@ -106,12 +106,13 @@ impl Transducer<'_> {
 
     /// Code for one reader of an element of stream `id`.
     pub(super) fn consume(&self, edge: Edge, id: OperatorId, element: &Element) -> TokenStream {
-        let code = self.consumed(edge, id, element);
+        let code =
+            self.collect_for_reordering(edge.reader, element).unwrap_or_else(|| self.consumed(edge, id, element));
         let (note, begin) = (self.note(edge.reader), self.begin(edge.reader));
         quote!(#note #begin #code)
     }
 
-    fn consumed(&self, Edge { reader, position }: Edge, id: OperatorId, element: &Element) -> TokenStream {
+    pub(super) fn consumed(&self, Edge { reader, position }: Edge, id: OperatorId, element: &Element) -> TokenStream {
         let ty = self.element_type(id);
         if self.plan.clock(reader).is_some() && schedule::is_special(self.plan.op(reader)) {
             return self.in_tick(reader, position, element, ty);

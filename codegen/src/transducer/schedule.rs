@@ -134,6 +134,11 @@ impl Schedule {
         self.ready.get(&id).copied()
     }
 
+    /// Returns the first stratum in which the result of an operator exists, whether it is a value or a stream.
+    pub fn available_at(&self, id: OperatorId) -> Option<usize> {
+        self.ready.get(&id).or_else(|| self.stratum.get(&id)).copied()
+    }
+
     /// The last stratum with any work.
     pub fn last(&self) -> usize {
         self.stratum.values().chain(self.ready.values()).copied().max().unwrap_or(0)

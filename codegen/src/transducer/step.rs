@@ -10,9 +10,11 @@ use suki_ir::{Op, OperatorId};
 
 impl Transducer<'_> {
     pub(super) fn step(&self, ticks: &[Tick]) -> TokenStream {
-        let mut body: TokenStream = self.plan.entries(self.at).into_iter().map(|id| self.arrival(id)).collect();
+        let arrival = |id| [self.arrival(id), self.finish_initial_elements(id)];
+        let mut body: TokenStream = self.plan.entries(self.at).into_iter().flat_map(arrival).collect();
         let runs: Vec<(TokenStream, TokenStream)> = ticks.iter().map(|tick| self.run(tick)).collect();
         match runs.as_slice() {
+            _ if self.has_shuffles() => body.extend(self.shuffling_loop(&runs)),
             [] => {}
             [(pending, run)] => body.extend(quote!(while #pending { #run })),
             several => {
@@ -32,28 +34,29 @@ impl Transducer<'_> {
     /// Code for one field of `Inputs`.
     fn arrival(&self, id: OperatorId) -> TokenStream {
         let (name, note) = (self.ident(id), self.note(id));
+        let begin = self.begin_siblings();
         if matches!(self.plan.op(id), Op::Interval { .. }) {
             let next = self.emit(id, &Element::owned(quote!(())));
-            return quote!(#note for _ in 0..std::mem::take(&mut inputs.#name) { #next });
+            return quote!(#note for _ in 0..std::mem::take(&mut inputs.#name) { #begin #next });
         }
         if let Op::SourceIter { items, .. } = self.plan.op(id) {
             let (items, next) = (self.call(id, "", items, &[]), self.emit(id, &Element::owned(&name)));
             return quote! {
                 #note
                 if std::mem::take(&mut inputs.#name) {
-                    for #name in #items { #next }
+                    for #name in #items { #begin #next }
                 }
             };
         }
         if let [edge] = self.readers(id).as_slice()
-            && matches!(self.plan.op(edge.reader), Op::Batch(_))
+            && self.is_plain_batch(edge.reader)
         {
             let batch = self.buffer(self.plan.names.get(edge.reader), self.element_type(id));
             let count = self.count(id, &quote!(inputs.#name.len()));
             return quote!(#note #count self.#batch.append(&mut inputs.#name););
         }
         let next = self.emit(id, &Element::owned(&name));
-        quote!(#note for #name in inputs.#name.drain(..) { #next })
+        quote!(#note for #name in inputs.#name.drain(..) { #begin #next })
     }
 
     /// The condition for running a tick, and its code.

@@ -54,6 +54,9 @@ impl Transducer<'_> {
             for id in &order {
                 strata.extend(self.release(*id, stratum));
             }
+            for id in order.iter().filter(|id| self.is_complete_at(**id, stratum + 1)) {
+                strata = self.with_reordered_fold(*id, strata);
+            }
             strata.extend(self.values_of(&order, stratum + 1));
         }
         // All buffered streams are known now; their local buffers are declared first.
@@ -83,6 +86,11 @@ impl Transducer<'_> {
             leaving: self.leaving.borrow()[before..].to_vec(),
             method: quote!(#[doc = #docs] fn #name(&mut self, #outputs: &mut Outputs) { #body }),
         }
+    }
+
+    /// Checks whether `stratum` is the first in which the result of an aggregate can be read.
+    fn is_complete_at(&self, id: OperatorId, stratum: usize) -> bool {
+        self.schedule.borrow().as_ref().and_then(|schedule| schedule.available_at(id)) == Some(stratum)
     }
 
     fn waits_locally(&self, id: OperatorId) -> bool {
@@ -270,6 +278,7 @@ impl Transducer<'_> {
         let op = self.plan.op(id);
         self.plan.is_channel(id)
             || self.plan.is_carried(id)
-            || matches!(op, Op::Batch(_) | Op::Output { .. } | Op::PersistTo { .. } | Op::Write(_))
+            || self.is_plain_batch(id)
+            || matches!(op, Op::Output { .. } | Op::PersistTo { .. } | Op::Write(_))
     }
 }

@@ -4,6 +4,7 @@ use super::data::Element;
 use super::entry::{Entry, Queue};
 use super::kept::Owned;
 use super::make::{Build, Make};
+use super::open_order::Shuffles;
 use super::process::Shared;
 use super::site::Site;
 use super::staged::Driven;
@@ -56,6 +57,7 @@ pub(super) struct Builder<'g> {
     pub entries: Vec<(OperatorId, Rc<dyn Entry>)>,
     pub kept: Vec<Owned>,
     pub driven: Driven,
+    pub shuffles: Option<Shuffles>,
     ticks: BTreeMap<TickId, Tick>,
     leaving: BTreeMap<(TickId, OperatorId), Emit>,
     pub later: Vec<(OperatorId, TickId, Later)>,
@@ -72,11 +74,16 @@ pub(super) struct Instance {
     pub stages: BTreeMap<TickId, Tick>,
     pub kept: Vec<Owned>,
     pub driven: Driven,
+    /// Present only in a simulation that reorders elements here.
+    shuffles: Option<Shuffles>,
 }
 
 impl Instance {
     /// Handles all that has come in, and runs ticks until no batch is left.
     pub fn step(&self, net: &mut Net) {
+        if let Some(shuffles) = &self.shuffles {
+            return shuffles.step(self, net);
+        }
         self.entries.iter().for_each(|(_, entry)| entry.release(net));
         while let Some(tick) = self.ticks.iter().find(|tick| tick.is_due()) {
             tick.run(net);
@@ -98,6 +105,7 @@ impl<'g> Builder<'g> {
             entries: Vec::new(),
             kept: Vec::new(),
             driven: Driven::default(),
+            shuffles: Shuffles::of(shared, at),
             ticks: BTreeMap::new(),
             leaving: BTreeMap::new(),
             later: Vec::new(),
@@ -156,6 +164,7 @@ impl<'g> Builder<'g> {
             stages,
             kept: self.kept,
             driven: self.driven,
+            shuffles: self.shuffles,
         }
     }
 

@@ -55,6 +55,7 @@ impl Executable {
             annex,
             hops,
             interface,
+            open_orders: Default::default(),
             services,
         };
         Ok(Executable { shared: Arc::new(shared), operators })

@@ -20,6 +20,7 @@ mod kept;
 mod make;
 mod network;
 mod op;
+mod open_order;
 mod pick;
 mod process;
 mod push;

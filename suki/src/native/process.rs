@@ -8,11 +8,12 @@ use super::kept::{Descriptors, Kept, Partitioner};
 use super::make::Make;
 use super::pick::{self, Picks};
 use crate::service::Phase;
+use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::{Arc, OnceLock};
 use suki_ir::state::Annex;
 use suki_ir::{Op, OperatorId, TickId};
-use suki_physical::{Partitions, PhysicalPlan, WAITING, fingerprint, role};
+use suki_physical::{OpenOrder, Partitions, PhysicalPlan, WAITING, fingerprint, role};
 use suki_runtime::keep::{KeepError, Parts, Stream};
 use suki_runtime::rejoin::Layout;
 use suki_runtime::staged::{Action, Handle, Operators};
@@ -33,6 +34,8 @@ pub(super) struct Shared {
     pub annex: OnceLock<Annex>,
     pub hops: OnceLock<&'static [Hop]>,
     pub interface: OnceLock<&'static str>,
+    /// Created by the first simulation that reorders elements.
+    pub open_orders: OnceLock<BTreeMap<OperatorId, OpenOrder>>,
     pub services: Option<crate::Services>,
 }
 

@@ -4,6 +4,7 @@ use super::builder::{Builder, Mode, Published};
 use super::data::{Element, Key};
 use super::entry::{Entry, Queue};
 use super::kept::{Kept, Saved};
+use super::open_order::{BeginSiblings, Buffer, Collect};
 use super::push::{Outlet, Push};
 use super::store::{Batch, Slot, Source, Table};
 use super::tick::{Node, Step, Work};
@@ -57,7 +58,10 @@ impl Site<'_, '_> {
 
     /// Returns the selected readers outside ticks.
     pub fn readers_where<T: Element>(&self, is_selected: fn(&Op) -> bool) -> Outlet<T> {
-        let mut readers = Vec::new();
+        let mut readers: Vec<Rc<dyn Push<T>>> = Vec::new();
+        if self.builder.shuffles.as_ref().is_some_and(|shuffles| shuffles.is_entry(self.id)) {
+            readers.push(Rc::new(BeginSiblings));
+        }
         for reader in self.builder.readers(self.id, is_selected) {
             if let Some(reader) = reader.downcast_ref::<Rc<dyn Push<T>>>() {
                 readers.push(reader.clone());
@@ -105,12 +109,18 @@ impl Site<'_, '_> {
     pub fn inlet_shared<T: Element>(&mut self, position: usize, push: Rc<dyn Push<T>>) {
         #[cfg(test)]
         let push = super::work::counted(self.id, push);
+        let buffer = self.builder.shuffles.as_ref().and_then(|shuffles| shuffles.buffer(self.id));
+        let push: Rc<dyn Push<T>> = match buffer.clone() {
+            Some(buffer) => Rc::new(Collect { buffer, next: push }),
+            None => push,
+        };
         if !self.connect_directly(position, Box::new(push.clone()))
             && let Some(source) = self.source::<T>(position)
         {
             source.read();
             self.node.steps.push(Step::Take(Box::new(move |net: &mut Net| source.feed(&*push, net))));
         }
+        self.node.steps.extend(buffer.filter(|_| self.inside.is_some()).map(Buffer::into_step));
     }
 
     /// Offers `push`, an `Rc<dyn Push<T>>`, to the argument at `position`. Returns whether that pushes its elements without a batch.

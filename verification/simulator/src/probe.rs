@@ -68,6 +68,7 @@ pub(crate) fn scope<T>(simulate: impl FnOnce() -> T) -> T {
     let result = simulate();
     IS_ACTIVE.set(false);
     NOW_MS.set(None);
+    crate::open_order::end_simulation();
     drop((SHARED.take(), VIOLATION.take()));
     result
 }

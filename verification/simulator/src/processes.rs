@@ -188,8 +188,9 @@ pub fn simulate<'a>(
     record: &mut RunRecord,
     load: &mut dyn FnMut(Start<'a, '_>) -> Box<dyn Load + 'a>,
 ) -> Result<(), Violation> {
-    let seed = record.choices.below(u32::MAX).into();
-    Scheduler::run(seed, probe::START_MS, record.trace.tracing(), |scheduler| {
+    let seed = record.choices.below(u32::MAX);
+    crate::open_order::begin_simulation(seed);
+    Scheduler::run(seed.into(), probe::START_MS, record.trace.tracing(), |scheduler| {
         let (outside, world) = (&scheduler.outside, &scheduler.outside.world);
         let schedule = Schedule::draw(record, deployment, spans_ms);
         world.conditions.set(schedule.conditions);

@@ -207,7 +207,9 @@ where
 {
     let topology = setting.topology;
     crate::probe::set_clock(0, 1_000);
-    crate::random::begin(record.choices.below(u32::MAX));
+    let number = record.choices.below(u32::MAX);
+    crate::random::begin(number);
+    crate::open_order::begin_simulation(number);
     let scenario = Scenario::draw(&mut record.choices, topology, &setting.repertoire());
     let endpoints = topology.places.len() + scenario.all_clients as usize;
     let mut simulation = Simulation {

@@ -73,6 +73,7 @@ where
     pub(super) fn replay_lazily(&mut self, place: u32, host: &mut Host) -> Result<(), Violation> {
         let (incarnation, name) = (self.incarnation(place), self.setting.topology.name(place));
         let log = &mut self.processes[place as usize].lazy;
+        crate::open_order::begin_turn(None);
         for (incarnation, entries) in &log.turns {
             host.set_incarnation(*incarnation);
             for (channel, sender, payload) in entries {

@@ -5,6 +5,7 @@ use super::Simulation;
 use super::lazy::Output;
 use crate::event_queue::Event;
 use crate::network::Message;
+use crate::open_order;
 use crate::oracle::{Oracle, Violation};
 use crate::probe;
 use crate::script::Action;
@@ -54,6 +55,7 @@ where
         let Some(host) = process.host.as_mut() else { return Ok(()) };
 
         let is_lazy = process.storage == Storage::Lazy;
+        open_order::begin_turn((!is_lazy).then_some(self.now_us));
         let again = host.turn(|receiver, frame| {
             let to = match receiver {
                 Receiver::Place(place) => topology.number(place),

@@ -1,0 +1,133 @@
+//! Code that lets a simulation reorder the input of operators (`suki_simulator::open_order`). Real processes contain none of it.
+//!
+//! Shuffles are fields of `State` that are empty between turns, so snapshots and schema fingerprints ignore them.
+
+use super::Transducer;
+use super::element::Element;
+use super::step::uses;
+use proc_macro2::{Ident, Literal, TokenStream};
+use quote::quote;
+use suki_ir::{Op, OperatorId};
+use suki_physical::{Edge, Siblings};
+
+impl Transducer<'_> {
+    /// Returns the operators outside ticks that have a shuffle here, upstream ones first.
+    fn shuffled(&self) -> impl Iterator<Item = OperatorId> + '_ {
+        let is_shuffled = |id: &OperatorId| self.plan.reordered.contains_key(id) && !self.plan.is_fed_in_tick(*id);
+        self.plan.order().filter(is_shuffled).filter(|id| self.is_here(*id))
+    }
+
+    pub(super) fn has_shuffles(&self) -> bool {
+        !self.plan.reordered.is_empty() && self.shuffled().next().is_some()
+    }
+
+    /// Checks whether an operator is a `batch` that stores its elements at once.
+    pub(super) fn is_plain_batch(&self, id: OperatorId) -> bool {
+        matches!(self.plan.op(id), Op::Batch(_)) && !self.plan.reordered.contains_key(&id)
+    }
+
+    /// Returns the name of an operator's buffer, and of the method that takes the elements from it.
+    fn shuffle(&self, id: OperatorId) -> Ident {
+        crate::print::ident(&self.plan.names.part(id, "shuffle"))
+    }
+
+    /// Returns the names of the methods that release and resume all shuffles.
+    fn shuffle_methods(&self) -> [Ident; 2] {
+        let first = self.shuffled().next().expect("the location has shuffles");
+        ["release_all", "resume_all"].map(|name| crate::print::ident(&self.plan.names.part(first, name)))
+    }
+
+    /// Returns the arguments that identify an operator and its treatment of siblings.
+    fn shuffle_arguments(&self, id: OperatorId) -> TokenStream {
+        let siblings = match self.plan.reordered[&id].siblings {
+            Siblings::Separable => quote!(Separable),
+            Siblings::Together => quote!(Together),
+            Siblings::Nested => quote!(Nested),
+        };
+        let operator = Literal::u32_unsuffixed(id.0);
+        quote!(#operator, suki_simulator::open_order::Siblings::#siblings)
+    }
+
+    /// Returns the code with which an operator handles the reordered element in the variable `step`, a name that no stream has.
+    fn consume_reordered(&self, reader: OperatorId) -> TokenStream {
+        self.consumed(Edge { reader, position: 0 }, self.plan.input(reader, 0), &Element::owned(quote!(step)))
+    }
+
+    /// Returns the code that collects an element for `reader`, if its input is reordered.
+    pub(super) fn collect_for_reordering(&self, reader: OperatorId, element: &Element) -> Option<TokenStream> {
+        self.plan.reordered.get(&reader)?;
+        let (shuffle, whole) =
+            (self.shuffle(reader), self.take(element, self.element_type(self.plan.input(reader, 0))));
+        Some(match self.plan.is_fed_in_tick(reader) {
+            true => quote!(#shuffle.push(#whole);),
+            false => {
+                quote!(if let Some(step) = self.#shuffle.offer(#whole) { self.#shuffle(step, outputs); })
+            }
+        })
+    }
+
+    /// Completes `code` of a tick, if it collects the input of the fold `id`: declares the buffer, and folds its elements at the end.
+    pub(super) fn with_reordered_fold(&self, id: OperatorId, code: TokenStream) -> TokenStream {
+        let is_reordered = self.plan.reordered.contains_key(&id) && self.plan.is_fed_in_tick(id);
+        if !is_reordered || !uses(&code, &self.shuffle(id).to_string()) {
+            return code;
+        }
+        let (shuffle, arguments, fold) = (self.shuffle(id), self.shuffle_arguments(id), self.consume_reordered(id));
+        quote! {
+            let mut #shuffle = Vec::new();
+            #code
+            suki_simulator::open_order::permute(#arguments, &mut #shuffle);
+            for step in #shuffle { #fold }
+        }
+    }
+
+    /// Returns the statement before each input of the process.
+    pub(super) fn begin_siblings(&self) -> Option<TokenStream> {
+        self.has_shuffles().then(|| quote!(suki_simulator::open_order::begin_siblings();))
+    }
+
+    /// Returns the code after the elements of the entry `id`, if these must be handled before all later entries.
+    pub(super) fn finish_initial_elements(&self, id: OperatorId) -> TokenStream {
+        let op = self.plan.op(id);
+        let is_initial = op.recovers().is_some() || matches!(op, Op::SourceIter { .. });
+        if is_initial && self.has_shuffles() { self.shuffling_loop(&[]) } else { TokenStream::new() }
+    }
+
+    /// Returns the loop that empties the shuffles and runs the ticks, each of which is given by its condition and its code.
+    pub(super) fn shuffling_loop(&self, ticks: &[(TokenStream, TokenStream)]) -> TokenStream {
+        let ticks = ticks.iter().map(|(pending, run)| quote!(if #pending { #run } else));
+        let [release, resume] = self.shuffle_methods();
+        quote!(loop { self.#release(outputs); #(#ticks)* if !self.#resume() { break; } })
+    }
+
+    /// Returns the declarations of the shuffles, their initial values, and their methods.
+    pub(super) fn shuffles(&self) -> [TokenStream; 3] {
+        if !self.has_shuffles() {
+            return Default::default();
+        }
+        let ids = Vec::from_iter(self.shuffled());
+        let names = Vec::from_iter(ids.iter().map(|id| self.shuffle(*id)));
+        let types = Vec::from_iter(ids.iter().map(|id| self.element_type(self.plan.input(*id, 0))));
+        let arguments = ids.iter().map(|id| self.shuffle_arguments(*id));
+        let may_wait = ids.iter().map(|id| self.plan.reordered[id].may_wait);
+        let bodies = ids.iter().map(|id| self.consume_reordered(*id));
+        let [release, resume] = self.shuffle_methods();
+        let methods = quote! {
+            #(fn #names(&mut self, step: #types, outputs: &mut Outputs) { #bodies })*
+
+            #[doc = " Passes on the reordered elements, except for those that wait for the ticks."]
+            fn #release(&mut self, outputs: &mut Outputs) {
+                #(for step in self.#names.release() { self.#names(step, outputs); })*
+                suki_simulator::open_order::begin_siblings();
+            }
+
+            #[doc = " Ends the waiting, and returns whether any element has waited."]
+            fn #resume(&mut self) -> bool { #(self.#names.resume())|* }
+        };
+        [
+            quote!(#(#names: suki_simulator::open_order::Shuffle<#types>,)*),
+            quote!(#(#names: suki_simulator::open_order::Shuffle::new(#arguments, #may_wait),)*),
+            methods,
+        ]
+    }
+}
