@@ -24,6 +24,11 @@ pub fn is_draining() -> bool {
     *IS_DRAINING
 }
 
+/// The environment variable that keeps the timers of a process from firing, so that draining creates no new messages.
+///
+/// Executables of 0.1.4 and earlier releases ignore it.
+pub const TIMERS_STOPPED: &str = "SUKI_TIMERS_STOPPED";
+
 /// The file in the directory of a durable process that makes it refuse clients for as long as the file exists.
 ///
 /// Until a supervisor removes it, no client depends on the state, so an upgrade can be reverted without loss.

@@ -13,8 +13,11 @@ use tokio::time::{MissedTickBehavior, interval_at, timeout};
 
 const TIMER_DELAY: Duration = Duration::from_millis(TIMER_DELAY_MS);
 
-/// Starts a task for each timer.
+/// Starts a task for each timer, unless a migration has stopped them.
 pub fn start(core: &Rc<Core>) {
+    if std::env::var_os(crate::control::TIMERS_STOPPED).is_some() {
+        return;
+    }
     let roles: Vec<u16> = core.plan.roles_at(core.me).map(|(role, _)| role).collect();
     for (index, timer) in core.plan.timers.iter().enumerate().filter(|(_, timer)| roles.contains(&timer.role)) {
         spawn_local(tick(core.clone(), index as u16, Duration::from_millis(timer.period_ms.max(1))));

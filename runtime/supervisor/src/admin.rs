@@ -3,6 +3,7 @@
 use rustix::net::{AddressFamily, SocketAddrUnix, SocketType, connect};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::os::unix::net::UnixStream;
@@ -113,6 +114,20 @@ pub(crate) fn parse_progress(body: &str) -> Option<Progress> {
 /// Returns the progress of a process in a plan change, if it responds.
 pub(crate) fn stage(socket: &Path) -> Option<StageStatus> {
     get_json(socket, "/stage")
+}
+
+/// The status of processes by name; `None` if a process does not respond.
+pub(crate) type Statuses = BTreeMap<String, Option<StageStatus>>;
+
+/// Returns whether every process of a fault domain is isolated and idle, and has received all that the others have sent to it.
+pub(crate) fn is_quiescent(domain: &Statuses) -> bool {
+    let received = |by: &str, from: &str| Some(domain.get(by)?.as_ref()?.domain.get(from)?.received);
+    domain.iter().all(|(name, status)| {
+        status.as_ref().is_some_and(|status| {
+            let has_arrived = status.domain.iter().all(|(to, session)| received(to, name) == Some(session.sent));
+            status.is_isolated && status.is_idle && has_arrived
+        })
+    })
 }
 
 fn get_json<T: DeserializeOwned>(socket: &Path, path: &str) -> Option<T> {

@@ -95,6 +95,41 @@ fn accumulators_are_neither_lost_nor_doubled() {
     }
 }
 
+const TIMED: &str = r#"
+use std::collections::BTreeMap;
+enum Event { Use(ClientId, u64), Beat }
+#[derive(Default)]
+struct Meter { beats: u64, used: BTreeMap<u64, u64> }
+process meter;
+external clients;
+let totals = clients.input::<u64>("uses").send(meter).map(|(client, user)| Event::Use(client, user))
+    .union(meter.interval(1000ms).map(|_| Event::Beat)).arrival_order()
+    .scan(|| Meter::default(), |meter, event, out| match event {
+        Event::Beat => meter.beats += 1,
+        Event::Use(client, user) => {
+            let used = meter.used.entry(user).or_insert(0);
+            *used += 1 + meter.beats / u64::MAX;
+            out.push((client, *used));
+        }
+    });
+clients.output("totals", totals.unordered());
+"#;
+
+/// With a period of a millisecond, the signals of some timer event are always in flight.
+#[test]
+#[ignore = "slow: builds its own programs"]
+fn a_timer_behind_a_barrier_does_not_prevent_a_migration() {
+    let (data, one) = (states("timed"), scratch("timed.ir", TIMED));
+    let plan = run(&mut command(&[super::path(&one), "--emit", "ir", "--max-machines", "4"])).stdout;
+    assert!(plan.contains("barrier_hold"), "{plan}");
+    let (before, after) = plan.split_once(".interval(").expect("it has a timer");
+    let several = scratch("timed4.ir", format!("{before}.interval(1ms{}", &after[after.find(')').unwrap_or(0)..]));
+    let inputs = Vec::from_iter((0..12).map(|user| json!({"port": "uses", "value": user, "wait": true})));
+    for (round, file) in (1_u64..).zip([&several, &one]) {
+        assert_eq!(played(file, &data, &inputs)["totals"], vec![json!(round); 12], "round {round}");
+    }
+}
+
 const PRICES: &str = r#"
 use std::collections::BTreeMap;
 enum Event { Ask(ClientId, u64), Raise(ClientId, u64) }

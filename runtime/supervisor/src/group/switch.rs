@@ -4,6 +4,7 @@
 //! plans share. To the others, a fault domain that is being replaced looks like a broken connection.
 
 use super::{Process, ProcessGroup};
+use crate::admin::{Statuses, is_quiescent};
 use crate::child::stop_all;
 use crate::directory::write_atomically;
 use crate::migration::commit;
@@ -15,9 +16,6 @@ use suki_runtime_base::control::{STAGE_FILE, Stage, StageStatus};
 /// The time for the first attempt to drain a fault domain. It doubles with each further attempt.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 const ATTEMPTS: u32 = 4;
-
-/// The status of processes by name; `None` if a process does not respond.
-type Statuses = BTreeMap<String, Option<StageStatus>>;
 
 impl ProcessGroup<'_> {
     /// Returns whether a switch is unfinished, so that fault domains may be running different plans.
@@ -184,15 +182,4 @@ impl ProcessGroup<'_> {
         }
         Ok(())
     }
-}
-
-/// Returns whether every process of a fault domain is isolated and idle, and has received all that the others have sent to it.
-fn is_quiescent(domain: &Statuses) -> bool {
-    let received = |by: &str, from: &str| Some(domain.get(by)?.as_ref()?.domain.get(from)?.received);
-    domain.iter().all(|(name, status)| {
-        status.as_ref().is_some_and(|status| {
-            let has_arrived = status.domain.iter().all(|(to, session)| received(to, name) == Some(session.sent));
-            status.is_isolated && status.is_idle && has_arrived
-        })
-    })
 }

@@ -6,7 +6,7 @@
 //! If a member may be missing, the nodes also run until the acceptors have forgotten these calls. That member can then catch up only by
 //! copying the migrated state.
 
-use super::drain::Running;
+use super::drain::{Running, Timers};
 use super::{Migration, StreamChanges};
 use crate::members::{Cluster, Phase, folders};
 use crate::{Error, POLL_INTERVAL, Result, admin};
@@ -70,7 +70,7 @@ impl Migration<'_> {
 
     fn run_until_ready(&self, found: &Inspection, data: &Path, attempt: u32) -> Result<()> {
         let roots = self.voters(found, data)?;
-        let mut running = self.start_together(&found.processes, data)?;
+        let mut running = self.start_together(&found.processes, data, Timers::Running)?;
         self.wait(&mut running, |socket| admin::counters(socket).is_some())?;
         let is_ready = |(child, socket): &Running| {
             !roots.contains(&child.name) || admin::members(socket).is_some_and(|it| it.has_completed(it.wanted))

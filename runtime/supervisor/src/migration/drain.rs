@@ -1,6 +1,7 @@
 //! Draining of stored state: only the executable that wrote a log can replay it, so the old processes run once more.
 
 use super::{Migration, MigrationReport, cores, files, kind, lock};
+use crate::admin::{Statuses, is_quiescent};
 use crate::child::{self, ChildProcess, stop_all};
 use crate::members::folders;
 use crate::restart::has_crashed;
@@ -9,7 +10,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use suki_runtime_base::ProcessArgs;
-use suki_runtime_base::control::{DRAINING, Inspection, StoredProcess};
+use suki_runtime_base::control::{DRAINING, Inspection, StoredProcess, TIMERS_STOPPED};
 use suki_runtime_base::rejoin::Wanted;
 
 /// The number of runs in which the old processes must become quiescent. Each lasts twice as long as the one before.
@@ -18,6 +19,16 @@ const FIRST_RUN: Duration = Duration::from_millis(200);
 /// The time that processes get to replay their logs and connect.
 const REPLAY_TIMEOUT: Duration = Duration::from_secs(600);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// The time that an isolated fault domain gets to become quiescent.
+const ISOLATION_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The treatment of timers in a run of the old processes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Timers {
+    Running,
+    Stopped,
+}
 
 /// A process with its admin socket.
 pub(super) type Running = (ChildProcess, PathBuf);
@@ -36,7 +47,7 @@ impl Migration<'_> {
             if found.restless.is_empty() {
                 break;
             }
-            let crash = self.run_together(&found.processes, data, FIRST_RUN * 2_u32.pow(attempt))?;
+            let crash = self.run_together(&found.processes, data, attempt)?;
             // After the first crash a process identifies the message, and skips it if the operator has decided so.
             if let Some(crash) = crash.filter(|_| std::mem::replace(&mut has_crashed, true)) {
                 return Err(Error::CrashWhileDraining(crash.into()));
@@ -89,14 +100,23 @@ impl Migration<'_> {
         snapshot(&self.with_new_executables(old), out).inspect_err(|_| drop(std::fs::remove_dir_all(out)))
     }
 
-    /// Runs the processes without clients for `duration`, and stops them together. Returns the crash if one panics meanwhile.
-    fn run_together(&self, processes: &[StoredProcess], data: &Path, duration: Duration) -> Result<Option<Error>> {
-        let mut running = self.start_together(processes, data)?;
+    /// Runs the processes without clients, and stops them together. Returns the crash if one panics meanwhile.
+    ///
+    /// A timer keeps creating messages, but a program may also need one to finish its work. So timers run in every other attempt.
+    fn run_together(&self, processes: &[StoredProcess], data: &Path, attempt: u32) -> Result<Option<Error>> {
+        let timers = if attempt.is_multiple_of(2) { Timers::Stopped } else { Timers::Running };
+        let mut running = self.start_together(processes, data, timers)?;
         // Lost members and those without a disk do not take part.
         let is_absent =
             |peer: &str| processes.iter().all(|process| process.name != peer.trim_end_matches(" (rerouted)"));
-        let waited =
-            self.wait(&mut running, |socket| admin::is_ready(socket, is_absent)).map(|()| std::thread::sleep(duration));
+        let waited = self.wait(&mut running, |socket| admin::is_ready(socket, is_absent)).and_then(|()| {
+            std::thread::sleep(FIRST_RUN * 2_u32.pow(attempt));
+            // One fault domain may send to another, which must then be isolated later. Successive attempts try both directions.
+            if attempt == 2 {
+                running.reverse();
+            }
+            if timers == Timers::Stopped { self.isolate_domains(&mut running) } else { Ok(()) }
+        });
         for (child, _) in &mut running {
             if child.exit_status().is_some_and(has_crashed) {
                 quarantine::request_screening(data, &child.name);
@@ -104,6 +124,34 @@ impl Migration<'_> {
             }
         }
         waited.and_then(|()| self.stop(running)).map(|()| None)
+    }
+
+    /// Isolates one fault domain after another, and waits each time until its processes have handled all of their messages.
+    ///
+    /// This also stops the timers of executables that ignore [`TIMERS_STOPPED`]. Stopping the processes would not suffice: each one
+    /// exits after a short silence, while a message may still be on its way through the others.
+    fn isolate_domains(&self, running: &mut [Running]) -> Result<()> {
+        for at in 0..running.len() {
+            // A process that reports peers in its fault domain has installed its signal handler.
+            let status = admin::stage(&running[at].1).filter(|it| !it.is_isolated && !it.domain.is_empty());
+            let Some(status) = status else { continue };
+            let first = running[at].0.name.clone();
+            let is_member = |(child, _): &&mut Running| child.name == first || status.domain.contains_key(&child.name);
+            let mut domain = Vec::from_iter(running.iter_mut().filter(is_member));
+            domain.iter_mut().for_each(|(child, _)| child.isolate());
+            let (began, mut before) = (Instant::now(), Statuses::new());
+            while began.elapsed() < ISOLATION_TIMEOUT {
+                self.context.stop.check()?;
+                let now = Statuses::from_iter(domain.iter().map(|it| (it.0.name.clone(), admin::stage(&it.1))));
+                // Processes are polled in sequence, so only an identical second round shows that nothing was sent in between.
+                if now.values().any(Option::is_none) || (now == before && is_quiescent(&now)) {
+                    break;
+                }
+                before = now;
+                std::thread::sleep(POLL_INTERVAL);
+            }
+        }
+        Ok(())
     }
 
     /// Makes each process replay its log and write a snapshot without its peers, so their logs need not be consistent.
@@ -116,7 +164,9 @@ impl Migration<'_> {
         mut on_replayed: impl FnMut(&StoredProcess, &Path),
     ) -> Result<()> {
         for batch in processes.iter().enumerate().collect::<Vec<_>>().chunks(cores()) {
-            let start = |&(number, process): &(usize, _)| self.start(process, number, data, &format!("old{number}"));
+            let start = |&(number, process): &(usize, _)| {
+                self.start(process, number, data, &format!("old{number}"), Timers::Stopped)
+            };
             let mut running = batch.iter().map(start).collect::<Result<Vec<_>>>()?;
             self.wait(&mut running, |socket| admin::counters(socket).is_some())?;
             batch.iter().zip(&running).for_each(|((_, process), (_, socket))| on_replayed(process, socket));
@@ -126,13 +176,25 @@ impl Migration<'_> {
     }
 
     /// Starts the processes so that they find each other, but no client finds them. None starts unless all have their executables.
-    pub(super) fn start_together(&self, processes: &[StoredProcess], data: &Path) -> Result<Vec<Running>> {
+    pub(super) fn start_together(
+        &self,
+        processes: &[StoredProcess],
+        data: &Path,
+        timers: Timers,
+    ) -> Result<Vec<Running>> {
         processes.iter().try_for_each(|process| executable(process, data).map(drop))?;
-        processes.iter().enumerate().map(|(number, process)| self.start(process, number, data, "old")).collect()
+        processes.iter().enumerate().map(|(number, process)| self.start(process, number, data, "old", timers)).collect()
     }
 
     /// Starts a process on `data`. It can only find peers that use the same private address directory, called `addresses`.
-    fn start(&self, process: &StoredProcess, number: usize, data: &Path, addresses: &str) -> Result<Running> {
+    fn start(
+        &self,
+        process: &StoredProcess,
+        number: usize,
+        data: &Path,
+        addresses: &str,
+        timers: Timers,
+    ) -> Result<Running> {
         let (dir, name) = (&self.context.dir, &process.name);
         let membership = dir.path().join(addresses);
         std::fs::create_dir_all(&membership).context("create", &membership)?;
@@ -152,6 +214,7 @@ impl Migration<'_> {
         let mut command = child::command(executable(process, data)?, Some(kind(process)));
         // A message in flight may violate a guard. The migration examines the state afterwards.
         command.args(args.to_args()).env(DRAINING, "1");
+        command.envs((timers == Timers::Stopped).then_some((TIMERS_STOPPED, "1")));
         let child =
             ChildProcess::spawn(name.clone(), command, dir.log(&format!("{name}/old"))).context("start", name)?;
         Ok((child, socket))
