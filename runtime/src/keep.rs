@@ -75,6 +75,9 @@ pub struct Parts<'a> {
     /// See [`Parts::copies_outside`].
     #[cfg(feature = "durable")]
     partitioned: Option<Vec<String>>,
+    /// See [`Parts::requires_equal_copies`].
+    #[cfg(feature = "durable")]
+    requires_equal_copies: bool,
     /// See [`Parts::accumulators`].
     #[cfg(feature = "durable")]
     accumulators: Vec<accumulators::Accumulator>,
@@ -108,6 +111,8 @@ impl<'a> Parts<'a> {
             omissions: None,
             #[cfg(feature = "durable")]
             partitioned: None,
+            #[cfg(feature = "durable")]
+            requires_equal_copies: false,
             #[cfg(feature = "durable")]
             accumulators: Vec::new(),
             #[cfg(feature = "durable")]
@@ -274,6 +279,7 @@ impl<'a> Parts<'a> {
         take: impl Fn(&mut T, T, &mut dyn FnMut(Share) -> bool),
     ) -> Result<(), KeepError> {
         let (partitioned, declared) = (self.partitioned.take(), std::mem::take(&mut self.accumulators));
+        let may_unite = !std::mem::take(&mut self.requires_equal_copies);
         if !self.is_migration() {
             if let (Mode::Load(from), Some(title)) = (&mut self.mode, self.stream.map(SectionHeader::from))
                 && from.is_take_over()
@@ -304,7 +310,7 @@ impl<'a> Parts<'a> {
             });
             is_known
         })?;
-        merge.reconcile_copies(state, routed);
+        merge.reconcile_copies(state, routed, may_unite);
         merge.ignore_numbers(|path| totals.has(path));
         if from.is_saved(&title)
             && let Err(why) = totals.distribute(state, &declared, own == Some(0))
@@ -321,6 +327,13 @@ impl<'a> Parts<'a> {
     #[cfg(feature = "durable")]
     pub fn copies_outside(&mut self, tables: &[&str]) {
         self.partitioned = Some(tables.iter().map(ToString::to_string).collect());
+    }
+
+    /// Declares that no plan can have partitioned other tables than those of [`Parts::copies_outside`]. If the saved states differ in
+    /// another one, their copies have diverged, and the next call of [`Parts::tables`] refuses them.
+    #[cfg(feature = "durable")]
+    pub fn requires_equal_copies(&mut self) {
+        self.requires_equal_copies = true;
     }
 
     /// Returns whether the drained state of a whole fault domain is being loaded, which may have had another plan.

@@ -92,17 +92,29 @@ pub fn recheck(name: &str, source: &Program, stored: &Program) -> Result<Option<
 }
 
 /// Returns a certificate with which the checker accepts `stored` as a plan for `source`: the `known` one, or else a new one.
-pub fn proof(source: &Program, stored: &Program, known: Option<Certificate>) -> Option<Certificate> {
+///
+/// # Errors
+/// Returns the checker's objections to the `known` certificate, if it has got that far.
+pub fn proof(source: &Program, stored: &Program, known: Option<Certificate>) -> Result<Certificate, Vec<String>> {
     if (&source.docs, &source.items, &source.workload) != (&stored.docs, &stored.items, &stored.workload) {
-        return None;
+        return Err(Vec::new());
     }
     let source = if source.is_placed() { &source.without_placement() } else { source };
     let mut options = options_of(source, stored);
     options.goal.keeps_closures = false;
-    let (request, permissions) =
-        (Request::new(source, &options).ok()?, permissions(source, &options.goal.colocate).ok()?);
-    let known = known.filter(|known| check_with(request.program(), stored, known, &permissions).is_ok());
-    known.or_else(|| find_proof(source, stored, &options).ok()?.ok())
+    let (Ok(request), Ok(permissions)) = (Request::new(source, &options), permissions(source, &options.goal.colocate))
+    else {
+        return Err(Vec::new());
+    };
+    let refusals = match known {
+        Some(known) => match check_with(request.program(), stored, &known, &permissions) {
+            Ok(_) => return Ok(known),
+            Err(refusals) => refusals,
+        },
+        None => Vec::new(),
+    };
+    let found = find_proof(source, stored, &options).ok().and_then(Result::ok);
+    found.ok_or_else(|| refusals.iter().map(ToString::to_string).collect())
 }
 
 /// Plans again to find a certificate for `stored`. If there is none, returns the best plan for `options`.

@@ -34,7 +34,7 @@ pub use operators::{Evaluation, Storage};
 pub use plan::PhysicalPlan;
 pub use skipped::skipped_member;
 pub use stages::{ControlChannel, ControlTimer, Ending, Schedule, Stages};
-pub use state::{Partitioning, State, StateLayout, WAITING, WATERMARK};
+pub use state::{Partitioning, REFUSED_KEY, State, StateLayout, WAITING, WATERMARK};
 pub use suki_ir::dataflow::Edge;
 pub use ticks::{BuildSideRule, TickOperator, TickPlan};
 pub use topology::{Log, Partitions, Process, Role, Timer, Topology, role};

@@ -5,6 +5,9 @@ use suki_ir::OperatorId;
 use suki_ir::combiner::partial_of;
 use suki_ir::state::{Meanings, copied_state, is_spread, key_text};
 
+/// The key of a [`Route`](suki_ir::state::Route) to the tables of a `scan` that no plan can partition any more.
+pub const REFUSED_KEY: &str = "|_| ()";
+
 /// The section with an operator's watermark.
 pub const WATERMARK: &str = "until";
 /// The section with the elements that wait for the next turn, after a write to a log or a send within the process.

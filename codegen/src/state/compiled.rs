@@ -19,6 +19,7 @@ pub(crate) fn annex(plan: &Plan) -> Annex {
             _ => (routes.of(id), Vec::new()),
         };
         let key = if let Share::Of(key, _) = share { Some(key.to_closure_text()) } else { None };
+        let key = key.or_else(|| routes.refused_tables(id).map(|_| suki_physical::REFUSED_KEY.into()));
         Some((id.0, Route { key, tables }))
     };
     let hops = plan.topology.channels.iter().zip(plan.hops()).map(|(channel, hop)| {

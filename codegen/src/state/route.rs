@@ -105,6 +105,11 @@ impl<'a> Routes<'a> {
             false => None,
         };
         let entries = entries.unwrap_or_else(|| self.memo.state_keys(init, step, element));
+        if let Some(tables) = self.refused_tables(id) {
+            let path = |table: &String| table.split('.').filter(|field| !field.is_empty()).map(String::from).collect();
+            let tables = tables.iter().map(|table| (path(table), Vec::new())).collect();
+            return Some((EntryKey { key: Key::whole(), tables }, Share::All));
+        }
         let share = |entry: &EntryKey| (entry.clone(), self.share(id, self.plan.input(id, 0), &entry.key));
         let shares = entries.keys.iter().filter(|_| !is_own).map(share);
         let shares: Vec<_> = shares.collect();
@@ -113,6 +118,18 @@ impl<'a> Routes<'a> {
         let known = shares.iter().enumerate().filter(|(_, (_, share))| *share != Share::Unknown);
         let known = known.min_by_key(|(_, found)| is_coarser(found)).map(|(position, _)| position);
         shares.into_iter().nth(known.unwrap_or(0))
+    }
+
+    /// Returns the tables that a wrong plan of an earlier release may have partitioned, if no plan can partition the scan any more.
+    pub fn refused_tables(&self, id: OperatorId) -> Option<Vec<String>> {
+        let Op::Scan { init, step } = self.plan.op(id) else { return None };
+        let element = self.element(self.plan.input(id, 0));
+        let is_whole = self.partitions(id).count <= 1 && !self.plan.is_keyed(id);
+        let has_std_tables = !TABLES.iter().any(|name| self.structs.contains(*name));
+        let has_no_keys =
+            || !self.is_saved_by_entry(init, step) && self.memo.state_keys(init, step, element).keys.is_empty();
+        let reader = (is_whole && has_std_tables && has_no_keys()).then(|| self.memo.subset().over(element))?;
+        reader.tables_of_refused_sharing(init.text(), step.text())
     }
 
     /// Returns whether a plan that partitions a scan copies the rest of its state, outside the tables of [`Self::entries`].
@@ -124,7 +141,8 @@ impl<'a> Routes<'a> {
             && (is_behind_barrier(self.plan.program, id)
                 || self.memo.shared_keys(init, step, element).is_some()
                 || may_copy_tables(self.plan.program, &self.plan.streams, id, &self.memo)
-                || reads_constants())
+                || reads_constants()
+                || self.refused_tables(id).is_some())
     }
 
     /// Returns whether each partition has a copy of the single map of a scan, which other plans partition and save entry by entry.

@@ -225,8 +225,10 @@ impl Transducer<'_> {
         };
         let accumulators = Vec::from_iter(routes.accumulators(id).iter().map(|words| quote!([#(#words),*])));
         let accumulators = (!accumulators.is_empty()).then(|| quote!(parts.accumulators(&[#(#accumulators),*])?;));
+        let equal = routes.refused_tables(id).map(|_| quote!(parts.requires_equal_copies();));
         let kept = quote! {
             #declared
+            #equal
             #accumulators
             suki_runtime::keep_tables!(
                 parts, self, #name,

@@ -1,6 +1,6 @@
 //! The numbers and tables of a state whose type is known only through serde.
 //!
-//! [`visit`] descends into structs and tuples. It reports numbers and the keys of collections, and ignores all other values.
+//! [`visit`] descends into structs and tuples. It reports numbers, the keys of collections, and other values as a whole.
 
 use crate::untyped::{Value, ValueError, to_value};
 use crate::{ser_compounds, ser_methods};
@@ -32,6 +32,9 @@ pub trait Visitor {
     /// Receives a number, a `bool` or a `char`.
     fn number(&mut self, _path: &[Step], _number: Value) {}
 
+    /// Receives a value that is neither a number nor a collection, and has no such field: a text, an `Option` or an enum.
+    fn other<T: Serialize + ?Sized>(&mut self, _path: &[Step], _value: &T) {}
+
     /// Receives a map, set or list. Returns whether to pass its keys to [`Visitor::key`]; otherwise it is skipped in constant time.
     fn table(&mut self, _path: &[Step]) -> bool {
         false
@@ -48,7 +51,7 @@ pub trait Visitor {
 
 /// Passes the numbers and tables of `state` to `visitor`, up to the first field that cannot be serialized.
 pub fn visit<S: Serialize, V: Visitor>(state: &S, visitor: &mut V) {
-    let _ = state.serialize(&mut Walk { visitor, path: Vec::new() });
+    let _ = Walk { visitor, path: Vec::new(), is_other: false }.value(state);
 }
 
 /// Returns the numbers of `state` that are outside its tables, with their paths.
@@ -69,6 +72,8 @@ pub fn numbers<S: Serialize>(state: &S) -> Vec<(Vec<Step>, Value)> {
 struct Walk<'a, V> {
     visitor: &'a mut V,
     path: Vec<Step>,
+    /// Whether the value that was just serialized is one for [`Visitor::other`].
+    is_other: bool,
 }
 
 type Done = Result<(), ValueError>;
@@ -76,9 +81,22 @@ type Done = Result<(), ValueError>;
 impl<V: Visitor> Walk<'_, V> {
     fn field<T: Serialize + ?Sized>(&mut self, step: Step, value: &T) -> Done {
         self.path.push(step);
-        let done = value.serialize(&mut *self);
+        let done = self.value(value);
         self.path.pop();
         done
+    }
+
+    fn value<T: Serialize + ?Sized>(&mut self, value: &T) -> Done {
+        value.serialize(&mut *self)?;
+        if std::mem::take(&mut self.is_other) {
+            self.visitor.other(&self.path, value);
+        }
+        Ok(())
+    }
+
+    fn note_other<T>(&mut self, result: T) -> T {
+        self.is_other = true;
+        result
     }
 }
 
@@ -109,9 +127,9 @@ impl<'a, 'v, V: Visitor> Serializer for &'a mut Walk<'v, V> {
         serialize_tuple(_) | serialize_tuple_struct(_, _) | serialize_struct(_, _) => Ok(Fields(self, 0));
         serialize_str(_) | serialize_bytes(_) | serialize_none() | serialize_some(_) | serialize_unit()
             | serialize_unit_struct(_) | serialize_unit_variant(_, _, _) | serialize_newtype_variant(_, _, _, _)
-            => Ok(());
-        serialize_seq(_) | serialize_map(_) | serialize_tuple_variant(_, _, _, _) | serialize_struct_variant(_, _, _, _)
-            => Ok(Ignored);
+            => self.note_other(Ok(()));
+        serialize_tuple_variant(_, _, _, _) | serialize_struct_variant(_, _, _, _) => self.note_other(Ok(Ignored));
+        serialize_seq(_) | serialize_map(_) => Ok(Ignored);
     }
 
     fn collect_seq<I: IntoIterator<Item: Serialize>>(self, elements: I) -> Done {

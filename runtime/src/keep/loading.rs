@@ -207,8 +207,9 @@ impl Loading {
         if let Some(taken) = found.filter(|taken| !conflicts.is_empty() && taken.outcome != Outcome::Refused) {
             (taken.outcome, taken.has_conflicts) = (Outcome::Refused, true);
             taken.why = format!(
-                "a wrong plan partitioned it, and its partitions cannot be merged: {}. `suki-opt upgrade` with `--drop \
-                 {}` starts it empty",
+                "a wrong plan partitioned it, and its partitions cannot be merged: {}. Nothing is lost. To keep the rest and \
+                 choose the value of a shared field, rename that field and give it `#[default(VALUE)]`. `suki-opt upgrade` \
+                 with `--drop {}` starts the whole state empty",
                 conflicts.join("; "),
                 taken.stream.name
             );

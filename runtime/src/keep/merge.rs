@@ -1,6 +1,6 @@
 //! Checks that the saved states of several parts can be merged.
 //!
-//! Under a correct plan each key lives at one part, and all parts have the same numbers outside their tables. A wrong plan leaves
+//! Under a correct plan each key lives at one part, and all parts have the same values outside their tables. A wrong plan leaves
 //! parts that disagree. Merging them would pick one value and lose the others, so the migration is refused instead.
 
 use crate::guard::{Step, Visitor, numbers, path_text, visit};
@@ -95,22 +95,25 @@ impl Merge {
 
     /// Accepts the tables that either plan copies, and completes those in `state` that only the new plan copies.
     ///
-    /// `routed` is the number of saved entries in the tables that the new plan partitions.
-    pub fn reconcile_copies<T: Serialize + DeserializeOwned>(&mut self, state: &mut T, routed: usize) {
+    /// `routed` is the number of saved entries in the tables that the new plan partitions. Unless it `may_unite` them, the old plan
+    /// has copied all other tables too.
+    pub fn reconcile_copies<T: Serialize + DeserializeOwned>(&mut self, state: &mut T, routed: usize, may_unite: bool) {
         let Some(SeenKeys { partitioned: Some(names), tables, duplicates, .. }) = &mut self.keys else { return };
         let (named, mut others): (Vec<_>, Vec<_>) =
             tables.iter().partition(|(path, _)| names.contains(&path_text(path)));
+        let diverged = others.iter().filter(|(path, table)| duplicates.contains_key(*path) && !table.is_copied());
+        let diverged: Vec<_> = diverged.copied().collect();
         let copies: Vec<usize> =
             others.iter().filter(|it| duplicates.contains_key(it.0)).map(|it| it.1.count).collect();
         others.retain(|(path, table)| self.states > 1 && table.count > 0 && !duplicates.contains_key(*path));
         let count = |tables: &[(_, &SeenTable)]| tables.iter().map(|(_, table)| table.count).sum::<usize>();
         if named.len() >= names.len() {
-            others.retain(|(path, table)| table.united(state, path).map(|united| *state = united).is_none());
+            others.retain(|(path, table)| !may_unite || table.united(state, path).map(|it| *state = it).is_none());
         } else if count(&named) + count(&others) == routed && !copies.contains(&count(&others)) {
             // serde knows a partitioned table by another name, and these entries are the ones that were routed.
             others.clear();
         }
-        self.spread = others.iter().map(|(path, _)| path_text(path)).collect();
+        self.spread = others.iter().chain(&diverged).map(|(path, _)| path_text(path)).collect();
         duplicates.retain(|path, _| names.contains(&path_text(path)) && !tables[path].is_copied());
     }
 
@@ -123,8 +126,7 @@ impl Merge {
             let initial = self.initial.iter().find(|(other, _)| other == path).map(|(_, initial)| initial);
             let is_changed = expects_initial && initial.is_some_and(|initial| !values.contains(initial));
             let listed: Vec<_> = values.iter().take(LISTED_MAX).map(Shown).collect();
-            (values.len() > 1 || is_changed)
-                .then(|| format!("the partitions changed `{}`, which all keys share, to {listed:?}", path_text(path)))
+            (values.len() > 1 || is_changed).then(|| changed(path, &listed))
         };
         let tables = filled(merged);
         let duplicates =
@@ -133,8 +135,22 @@ impl Merge {
             .spread
             .iter()
             .map(|name| format!("the partitions have different entries in `{name}`, which all keys share"));
-        self.saved.iter().filter_map(number).chain(duplicates).chain(spread).collect()
+        let other = |(path, values): (&Vec<Step>, &BTreeMap<u64, Value>)| {
+            let listed: Vec<_> = values.values().take(LISTED_MAX).map(Shown).collect();
+            (values.len() > 1).then(|| changed(path, &listed))
+        };
+        self.saved
+            .iter()
+            .filter_map(number)
+            .chain(keys.others.iter().filter_map(other))
+            .chain(duplicates)
+            .chain(spread)
+            .collect()
     }
+}
+
+fn changed(path: &[Step], values: &[Shown<'_>]) -> String {
+    format!("the partitions changed `{}`, which all keys share, to {values:?}", path_text(path))
 }
 
 /// Returns `state` with other values for some `fields`.
@@ -200,9 +216,11 @@ fn digest(value: &Value) -> u64 {
 struct SeenTable {
     /// The number of entries, including duplicates.
     count: usize,
-    /// If the new plan partitions it, the sum of the hashes of its entries in each saved state.
+    /// If the new plan copies a part of the state, the sum of the hashes of its entries in each saved state.
     digests: Vec<u64>,
-    /// Otherwise its distinct keys, with their values if it is a map.
+    /// Whether the new plan copies it.
+    is_shared: bool,
+    /// In that case its distinct keys, with their values if it is a map.
     entries: Vec<(Value, Option<Value>)>,
 }
 
@@ -236,6 +254,8 @@ struct SeenKeys {
     hashes: FxHashSet<[u64; 2]>,
     tables: BTreeMap<Vec<Step>, SeenTable>,
     duplicates: BTreeMap<Vec<Step>, Duplicates>,
+    /// The distinct values of each field that is neither a number nor a table, by their digests.
+    others: BTreeMap<Vec<Step>, BTreeMap<u64, Value>>,
 }
 
 impl SeenKeys {
@@ -252,18 +272,26 @@ impl SeenKeys {
         if let Some(sum) = table.digests.last_mut() {
             // A value that cannot be converted equals no other.
             *sum = sum.wrapping_add(hash(to_value(&value).map_or(table.count as u64, |value| digest(&value))));
-        } else if is_new && self.partitioned.is_some() {
+        }
+        if is_new && table.is_shared {
             table.entries.extend(to_value(key).ok().zip(value.map(to_value).transpose().ok()));
         }
     }
 }
 
 impl Visitor for SeenKeys {
+    fn other<T: Serialize + ?Sized>(&mut self, path: &[Step], value: &T) {
+        if let Ok(value) = to_value(&value) {
+            self.others.entry(path.to_vec()).or_default().insert(digest(&value), value);
+        }
+    }
+
     fn table(&mut self, path: &[Step]) -> bool {
         self.table = path.to_vec();
         let table = self.tables.entry(path.to_vec()).or_default();
-        if self.partitioned.as_ref().is_some_and(|names| names.contains(&path_text(path))) {
+        if let Some(names) = &self.partitioned {
             table.digests.push(0);
+            table.is_shared = !names.contains(&path_text(path));
         }
         self.bytes = format!("{}:", path_text(path)).into();
         self.path_length = self.bytes.len();

@@ -67,7 +67,8 @@ impl Stored {
         Ok(Self::parse(&text, program, flags).unwrap_or_else(|Replaced(why)| {
             ui.warning(
                 &format!("the plan in {} is replaced: {why}", data.display()),
-                "the state is migrated to a new plan; give the planning flags again to get a similar one",
+                "the state is migrated to a new plan; give the planning flags again to get a similar one. If the checker refuses \
+                 the plan, see \"Known wrong plans\" in the manual",
             );
             None
         }))
@@ -90,10 +91,13 @@ impl Stored {
             return Ok(Some(Stored { plan, flags, certificate }));
         }
         match recheck::proof(program, &plan, certificate) {
-            Some(certificate) => Ok(Some(Stored { plan, flags, certificate: Some(certificate) })),
-            None if is_same_program.is_some() => Err(Replaced("the current checker has no proof for it".into())),
+            Ok(certificate) => Ok(Some(Stored { plan, flags, certificate: Some(certificate) })),
+            Err(refusals) if is_same_program.is_some() => Err(Replaced(match refusals.first() {
+                Some(why) => format!("the current checker refuses it: {why}"),
+                None => "the current checker has no proof for it".into(),
+            })),
             // Without an origin, it may be the plan of another version.
-            None => Ok(None),
+            Err(_) => Ok(None),
         }
     }
 
@@ -184,7 +188,13 @@ mod tests {
         let text = stored().text(&program(KVS));
         let wrong = text.replace("x.1.key", "x.1.note");
         assert_ne!(wrong, text);
-        assert_eq!(is_kept(&wrong, KVS, &[]), None);
+        for words in [&[][..], &["--max-machines", "3"]] {
+            let replaced = Stored::parse(&wrong, &program(KVS), &flags(&Search::with(words))).err();
+            assert!(
+                replaced.as_ref().is_some_and(|it| it.0.contains("the current checker refuses it: ")),
+                "{replaced:?}"
+            );
+        }
     }
 
     #[test]

@@ -1,10 +1,11 @@
 //! State that a wrong plan has written is not merged, and the state of a right one is.
 
 use super::service::{Service, post};
-use super::{asked, outcomes, path, played, states};
+use super::{asked, changed, outcomes, path, played, states};
 use crate::support::runs::{runner, runs};
-use crate::support::{root, run, scratch};
+use crate::support::{Run, root, run, scratch};
 use serde_json::{Value, json};
+use std::path::{Path, PathBuf};
 
 fn ask(name: u64) -> Value {
     json!({"port": "asks", "value": {"seq": 0, "name": name}, "wait": true})
@@ -45,7 +46,7 @@ fn a_plan_that_syncs_too_little_is_replaced_with_its_data() {
     let (data, folder) = (states("unsynced"), root().join("tests/simulation/soundness"));
     let [source, plan, certificate] =
         ["synced_index.ir", "certified/synced_index.ir", "certified/synced_index.json"].map(|name| folder.join(name));
-    let read = |file: &std::path::Path| std::fs::read_to_string(file).expect("it is there");
+    let read = |file: &Path| std::fs::read_to_string(file).expect("it is there");
     let is_found = |service: &Service, item: u64, is_write: bool| {
         let request = json!({"order": item + 100, "item": item, "is_write": is_write});
         post(&service.address, &request).expect("it answers")["found"] == true
@@ -64,4 +65,81 @@ fn a_plan_that_syncs_too_little_is_replaced_with_its_data() {
     assert!((0..21).all(|item| is_found(&service, item, false) == (item < 20)));
     service.end("-INT");
     assert!(read(&plan).contains("of stores") && !read(&data.join("plan.ir")).contains("of stores"));
+}
+
+/// `close` always closes the room, so a barrier is right. [`IF_IDLE`] makes it depend on all guests.
+const ROOM: &str = r#"
+use std::collections::BTreeSet;
+enum Event { Enter(ClientId, u64), Close(ClientId) }
+#[derive(Default)]
+struct Room { guests: BTreeSet<u64>, is_closed: bool }
+fn close(room: &mut Room) { room.is_closed = true; }
+process server;
+external clients;
+#[rate(0.00001)]
+let closes = clients.input::<()>("closes").send(server).map(|(client, _)| Event::Close(client));
+let entered: (ClientId, bool) = clients.input::<u64>("enters").send(server).map(|(client, guest)| Event::Enter(client, guest))
+    .union(closes).arrival_order()
+    .scan(|| Room::default(), |room, event, out| match event {
+        Event::Enter(client, guest) => out.push((client, !room.is_closed && room.guests.insert(guest))),
+        Event::Close(client) => { close(room); out.push((client, false)) }
+    });
+clients.output("entered", entered.unordered());
+"#;
+const IF_IDLE: [(&str, &str); 1] = [("room.is_closed = true;", "if room.guests.is_empty() { room.is_closed = true; }")];
+
+fn enter(guest: u64) -> Value {
+    json!({"port": "enters", "value": guest, "wait": true})
+}
+
+/// Lets `guests` enter and then tries to close, under a plan in which each partition looks only at its own guests. The directory keeps
+/// that plan with a certificate that is not valid for it. Returns the directory and the program.
+fn after_a_wrong_close(name: &str, guests: u64) -> (PathBuf, PathBuf) {
+    let (data, right) = (states(name), suki_ir::parse(ROOM).0);
+    let plan = suki_driver::plan(&right, &suki_driver::Options::default().within(3)).expect("it has a plan");
+    assert!(suki_ir::barrier::has_barrier(plan.program()));
+    let (source, wrong) = (changed(ROOM, &IF_IDLE), changed(&plan.program().to_string(), &IF_IDLE));
+    let close = json!({"port": "closes", "value": null, "wait": true});
+    played(&scratch(&format!("{name}_plan.ir"), &wrong), &data, &Vec::from_iter((0..guests).map(enter).chain([close])));
+    let hash = suki_ir::hash_text(suki_ir::HASH_START, &suki_ir::parse(&source).0.to_string());
+    let origin =
+        json!({"program": format!("{hash:016x}"), "flags": {"max_machines": 3}, "certificate": plan.certificate()});
+    std::fs::write(data.join("plan.ir"), format!("{wrong}\n// ---- Origin, format 1: {origin}\n")).expect("it is ours");
+    (data, scratch(&format!("{name}.ir"), source))
+}
+
+/// Runs the program as an operator would after an update, and lets the guests 0 and 100 enter.
+fn resumed(source: &Path, data: &Path) -> Run {
+    let name = source.file_stem().expect("it has a name").to_string_lossy();
+    let script = scratch(&format!("{name}.jsonl"), format!("{}\n{}\n", enter(0), enter(100)));
+    let args = [path(source), "--max-machines", "3", "--data", path(data), "--script", path(&script)];
+    run(&mut runner(&args, &runs(&name)))
+}
+
+#[test]
+#[ignore = "slow: builds its own programs"]
+fn a_refused_barrier_is_replaced_with_its_data() {
+    let (data, source) = after_a_wrong_close("room_full", 30);
+    let resumed = resumed(&source, &data);
+    assert_eq!(resumed.code, 0, "{resumed:?}");
+    assert!(resumed.stderr.contains("is replaced: the current checker refuses it: "), "{resumed:?}");
+    assert!(!std::fs::read_to_string(data.join("plan.ir")).expect("it is there").contains(".barrier_hold("));
+    let again = played(&source, &data, &Vec::from_iter((0..30).chain([100, 101]).map(enter)));
+    assert_eq!(again["entered"], [vec![json!(false); 31], vec![json!(true)]].concat());
+}
+
+#[test]
+#[ignore = "slow: builds its own programs"]
+fn diverged_copies_are_refused_until_the_operator_chooses_a_value() {
+    let (data, source) = after_a_wrong_close("room_diverged", 1);
+    let (kept, refused) = (std::fs::read(data.join("plan.ir")).ok(), resumed(&source, &data));
+    assert_eq!(refused.code, 1, "{refused:?}");
+    for words in ["the partitions changed `is_closed`, which all keys share, to [false, true]", "#[default(VALUE)]"] {
+        assert!(refused.stderr.contains(words), "{refused:?}");
+    }
+    assert!(kept == std::fs::read(data.join("plan.ir")).ok() && !data.join("before").exists());
+
+    let renamed = changed(ROOM, &IF_IDLE).replace("is_closed", "is_shut");
+    let chosen = scratch("room_chosen.ir", changed(&renamed, &[("is_shut: bool", "#[default(false)] is_shut: bool")]));
+    assert_eq!(played(&chosen, &data, &[enter(0), enter(1)])["entered"], [json!(false), json!(true)]);
 }

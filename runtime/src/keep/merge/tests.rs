@@ -187,3 +187,28 @@ fn only_equal_copies_can_become_a_partitioned_table() {
     assert!(with(groups(&[1, 3], 20)).is_err());
     assert!(with(groups(&[1, 2], 21)).is_err());
 }
+
+#[test]
+fn diverged_copies_are_refused_whatever_their_type() {
+    let text = |text: &str| Some(text.to_string());
+    assert_eq!(copied("0", [text("open"), text("open")]), Ok(text("open")));
+    assert!(copied("0", [text("open"), None]).is_err_and(|why| why.contains("the partitions changed `1`")));
+    assert!(copied("0", ["open", "closed"].map(String::from)).is_err_and(|why| why.contains("\"closed\"")));
+    for other in [groups(&[7], 3), groups(&[7, 8], 2)] {
+        assert!(copied("0", [groups(&[7], 2), other]).is_err_and(|why| why.contains("different entries in `1`")));
+    }
+}
+
+#[test]
+fn a_table_that_no_plan_partitions_is_not_united() {
+    let migrated = |closed: [&[u8]; 2]| {
+        let old = [1, 2].map(|part| (groups(&[part], 1), groups(closed[usize::from(part) - 1], 1)));
+        migrate(old.into(), true, &SAME, &mut Default::default(), |state: &mut (Groups, Groups), parts| {
+            parts.copies_outside(&["0"]);
+            parts.requires_equal_copies();
+            parts.tables("sold", state, |into, from, _| *into = from).expect("the types fit");
+        })
+    };
+    assert_eq!(migrated([&[7], &[7]]), None);
+    assert!(migrated([&[7], &[]]).is_some_and(|why| why.contains("different entries in `1`")));
+}

@@ -4,7 +4,7 @@ use crate::native::pick::{Picks, owner};
 use serde::Serialize;
 use suki_ir::state::Route;
 use suki_ir::{Closure, Span};
-use suki_physical::{Partitioning, Partitions};
+use suki_physical::{Partitioning, Partitions, REFUSED_KEY};
 use suki_runtime::keep::Share;
 
 /// The partitioning of one state, with its key.
@@ -18,6 +18,8 @@ pub(in crate::native) struct Partitioner {
     pub tables: Vec<(Vec<String>, Vec<String>)>,
     /// Whether every partition has a copy of the state outside these tables.
     pub has_copies: bool,
+    /// Whether only a wrong plan of an earlier release can have partitioned the state.
+    pub is_refused: bool,
     /// Whether the state is that of a `window` behind a split file, whose elements may be at any partition.
     pub is_split_window: bool,
 }
@@ -27,8 +29,9 @@ impl Partitioner {
     pub fn new(partitioning: Partitioning, parts: Partitions, route: Option<&Route>) -> Self {
         let parts = if partitioning == Partitioning::Replicated { Partitions::ONE } else { parts };
         let Route { key, tables } = route.filter(|_| partitioning == Partitioning::ByKey).cloned().unwrap_or_default();
+        let is_refused = key.as_deref() == Some(REFUSED_KEY);
         let key = key.and_then(|text| Picks::of(&Closure::from_canonical(text, Span::NONE)));
-        Partitioner { parts, key, tables, has_copies: false, is_split_window: false }
+        Partitioner { parts, key, tables, has_copies: false, is_refused, is_split_window: false }
     }
 
     /// Whether there are several parts.

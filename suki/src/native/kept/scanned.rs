@@ -21,6 +21,9 @@ impl<S: State> Saved for Scanned<S> {
             let tables: Vec<String> = partitioner.tables.iter().map(|(table, _)| table.join(".")).collect();
             parts.copies_outside(&Vec::from_iter(tables.iter().map(String::as_str)));
         }
+        if partitioner.is_refused {
+            parts.requires_equal_copies();
+        }
         // The state before anything is taken over.
         let empty = OnceCell::new();
         let share = |one: &Value, partitioner: &Partitioner| {
