@@ -1,5 +1,5 @@
 //! Detects programs that depend on the iteration order of a hash map in their state. A restored map has another order, so
-//! replayed turns could differ from the original ones. Generated code refuses to snapshot such a state.
+//! replayed turns could differ from the original ones. Generated code saves such a state only for a migration.
 //!
 //! The analysis is based on names, and assumes a dependency when in doubt. Native operators do not use it: their state types are
 //! not available as syntax, and its false positives would reject Rust programs whose snapshots work.

@@ -72,6 +72,8 @@ pub struct Parts<'a> {
     forms: u32,
     /// The results of [`Parts::omits`] with descriptions of their states, if they are wanted.
     omissions: Option<Vec<(String, Omission)>>,
+    /// See [`Parts::reads_hash_order`].
+    pub(crate) hash_order: Option<&'static str>,
     /// See [`Parts::copies_outside`].
     #[cfg(feature = "durable")]
     partitioned: Option<Vec<String>>,
@@ -109,6 +111,7 @@ impl<'a> Parts<'a> {
             stream: None,
             forms: 0,
             omissions: None,
+            hash_order: None,
             #[cfg(feature = "durable")]
             partitioned: None,
             #[cfg(feature = "durable")]
@@ -150,6 +153,14 @@ impl<'a> Parts<'a> {
             Mode::Save(_) | Mode::Load(_) | Mode::LoadFirst(_) => {}
         }
         self.stream = Some(stream);
+    }
+
+    /// Declares that the program depends on the iteration order of a hash table in its state, as `why` explains.
+    ///
+    /// A loaded table has another order, so a snapshot cannot replay the later turns of the process that has written it. Such a
+    /// state is therefore saved only for a migration, after its last turn.
+    pub fn reads_hash_order(&mut self, why: &'static str) {
+        self.hash_order = Some(why);
     }
 
     /// Leaves out the section that [`Parts::of`] has announced, because its state is volatile. A migration discards the saved state.

@@ -4,6 +4,7 @@ pub(super) mod build;
 pub(super) mod choice;
 pub(super) mod local;
 mod page;
+pub(super) mod previous;
 pub mod report;
 pub(super) mod serve;
 mod stored;
@@ -26,7 +27,7 @@ use suki_codegen::{Manifest, rust, served};
 use suki_ir::Program;
 pub use suki_supervisor::run::Which;
 use suki_supervisor::run::{Outcome, Run, RunArgs, fixed_identity};
-use suki_supervisor::{Ending, Flush, RunDirectory, StopSignal};
+use suki_supervisor::{Ending, Flush, Migration, RunDirectory, StopSignal};
 
 /// Build a program and run all of its processes on this machine, under its workload, as a service, or until its files end
 #[derive(Debug, clap::Args)]
@@ -75,6 +76,9 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
             None => generated(args, &choice, &asked, ui)?,
         };
     let (build, context) = (began.elapsed(), &supervisor::context(folder, &asked, ui));
+    if let Some(data) = args.run.data.as_deref().filter(|data| data.is_dir()) {
+        previous::rebuild_if_needed(Migration { manifest: &manifest, context }, data, &args.file, args.build, ui)?;
+    }
     let run = Run {
         args: &args.run,
         manifest: &manifest,

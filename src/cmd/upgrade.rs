@@ -5,7 +5,7 @@ mod page;
 use super::compile::Building;
 use super::run::build::Profile;
 use super::run::choice::{Choice, Chosen, Mode};
-use super::run::{Which, local, serve};
+use super::run::{Which, local, previous, serve};
 use super::scratch::Scratch;
 use super::{generate, supervisor, workspace};
 use crate::args::Search;
@@ -163,6 +163,7 @@ impl NewProgram {
         let Built { manifest, stored, folder, .. } = self.built(file, &choice, service == Some(true), &asked, ui)?;
         let context = &supervisor::context(folder, &asked, ui);
         let (migration, stored) = (Migration { manifest: &manifest, context }, is_supervised.then_some(stored));
+        previous::rebuild_if_needed(migration, data, file, self.build, ui)?;
         Ok((upgrade::stage(migration, data, out, &self.missing.changes(), stored.as_deref())?, stored))
     }
 

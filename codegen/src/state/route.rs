@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use suki_ir::barrier::is_behind_barrier;
 use suki_ir::op::builtin_aggregate;
 use suki_ir::state::copied_side;
-use suki_ir::{Closure, Op, OperatorId, Ty};
+use suki_ir::{Closure, LocationId, Op, OperatorId, Ty};
 use suki_physical::Partitions;
 use suki_rewrites::Key;
 use suki_rewrites::barrier::{may_copy_tables, planned_accumulators, planned_keys};
@@ -130,6 +130,17 @@ impl<'a> Routes<'a> {
             || !self.is_saved_by_entry(init, step) && self.memo.state_keys(init, step, element).keys.is_empty();
         let reader = (is_whole && has_std_tables && has_no_keys()).then(|| self.memo.subset().over(element))?;
         reader.tables_of_refused_sharing(init.text(), step.text())
+    }
+
+    /// Returns whether a scan at `at` runs behind a barrier that the analysis refuses. Its accumulators are then unknown.
+    pub fn has_refused_barrier(&self, at: LocationId) -> bool {
+        let plan = self.plan;
+        let mut scans = plan.order().filter(|id| plan.at(*id) == at && matches!(plan.op(*id), Op::Scan { .. }));
+        scans.any(|id| {
+            is_behind_barrier(plan.program, id)
+                && !plan.belongs_to_barrier(id)
+                && planned_keys(plan.program, &plan.streams, id, &self.memo).is_none()
+        })
     }
 
     /// Returns whether a plan that partitions a scan copies the rest of its state, outside the tables of [`Self::entries`].

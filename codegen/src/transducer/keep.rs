@@ -36,16 +36,21 @@ impl Transducer<'_> {
     pub(super) fn keep(&self) -> TokenStream {
         let fields = self.fields.borrow();
         let types = fields.iter().map(|field| &field.ty);
-        let kept = match hash_order::used(self.plan, self.at, &quote!(#(#types)*)) {
-            Some(map) => {
-                let why = format!(
-                    "the program depends on the iteration order of {map}, a HashMap or HashSet; use a BTreeMap or BTreeSet"
-                );
+        let hash_order = hash_order::used(self.plan, self.at, &quote!(#(#types)*)).map(|map| {
+            format!(
+                "the program depends on the iteration order of {map}, a HashMap or HashSet; use a BTreeMap or BTreeSet"
+            )
+        });
+        let routes = Routes::new(self.plan);
+        let kept = match hash_order {
+            // Replicas must iterate alike, so each has to rebuild its tables by the same steps.
+            Some(why) if self.plan.is_cluster(self.at) || routes.has_refused_barrier(self.at) => {
                 quote!(Err(suki_runtime::keep::KeepError::new(#why)))
             }
-            None => {
+            hash_order => {
+                let hash_order = hash_order.map(|why| quote!(parts.reads_hash_order(#why);));
                 let form = Literal::u64_unsuffixed(self.fingerprint());
-                let (routes, owners, staged) = (Routes::new(self.plan), self.owners(), self.staged_owners());
+                let (owners, staged) = (self.owners(), self.staged_owners());
                 let kept = fields.iter().map(|field| match owners.get(&field.name) {
                     Some((id, part)) => self.keep_stream(field, *id, part, &routes),
                     None if self.is_mute_flag(&field.name) => TokenStream::new(),
@@ -62,7 +67,7 @@ impl Transducer<'_> {
                     let operator = Literal::u32_unsuffixed(id.0);
                     quote!(#descriptor parts.split_window(#operator);)
                 });
-                quote!(parts.form(#form)?; #(#kept)* #(#watermarks)* Ok(()))
+                quote!(#hash_order parts.form(#form)?; #(#kept)* #(#watermarks)* Ok(()))
             }
         };
         quote! {

@@ -3,6 +3,7 @@
 use super::lazy;
 use super::replay::Replay;
 use crate::block_file::{self, BlockFile};
+use crate::control::is_draining;
 use crate::disk::{self, File};
 use crate::folder::Folder;
 use crate::keep::{KeepError, Parts, check_complete};
@@ -35,13 +36,18 @@ pub(crate) fn open(
     }
     let folder = Folder::new(data, &net.cx.plan.name(net.cx.me));
     let incomplete = |why: KeepError| ServeError::State { path: folder.path().into(), why: why.to_string() };
-    if let Some(why) = check_complete(|parts| node.keep(parts)).map_err(incomplete)? {
+    let mut streams = Vec::new();
+    let mut parts = Parts::check(&mut streams);
+    let (savable, hash_order) = (node.keep(&mut parts), parts.hash_order);
+    let savable = hash_order.filter(|_| !is_draining()).map_or(savable, |why| Err(KeepError::new(why)));
+    if savable.is_ok()
+        && let Some(why) = check_complete(|parts| node.keep(parts)).map_err(incomplete)?
+    {
         net.cx.log.line(Level::Warn, "unchecked_state", &[("why", &why)]);
     }
     let lock = folder.lock();
     let lock = block_file::open_locked(&lock).map_err(|error| refused(&lock, error))?;
     let mut extent = folder.extent()?;
-    let savable = node.keep(&mut Parts::check(&mut Vec::new()));
     net.make_durable(node.hops());
     let started = Instant::now();
     let mut replay = Replay { node, net, recovered, head: None, turns: 0, has_same_forms: false, is_foreign: false };
@@ -97,6 +103,8 @@ pub(crate) fn open(
     }
     let writer = LogWriter::new(file, File::open(folder.path()).ok()).map_err(|error| refused(&path, error.into()))?;
     let mut settling = match savable {
+        // Its only snapshot is the final one. A second process could still be writing that after this one has restarted.
+        Ok(()) if hash_order.is_some() => Settling::new(folder, extent, head, None, u64::MAX),
         Ok(()) => Settling::new(folder, extent, head, options.settle, options.log_bytes),
         Err(why) => {
             net.cx.log.line(Level::Warn, "log_only_grows", &[("why", &why)]);
@@ -105,7 +113,8 @@ pub(crate) fn open(
     };
     // The snapshot of a closed file is missing after a change of the writer, or if a crash has interrupted it.
     let has_run = turns > 0 || extent.snapshot.is_some();
-    if let Some(settling) = settling.as_mut().filter(|_| has_run && !extent.closed().is_empty()) {
+    if let Some(settling) = settling.as_mut().filter(|_| has_run && hash_order.is_none() && !extent.closed().is_empty())
+    {
         settling.start(&net.cx.log);
     }
     writer.shared.lock().is_lazy = net.cx.storage.is_lazy();

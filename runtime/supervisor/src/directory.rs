@@ -17,6 +17,8 @@ use suki_runtime_base::file_lock::{FileLock, is_locked};
 use suki_runtime_base::{Address, ProcessArgs, data_directory};
 
 const PREFIX: &str = "suki-run-";
+/// The directory in a run directory with a newer build of the stored plan.
+const PREVIOUS: &str = "previous";
 /// The name of the load driver's executable.
 pub const CLIENT: &str = "client";
 /// The file in a data directory with the text of its plan.
@@ -126,6 +128,18 @@ impl RunDirectory {
     /// Installs the named executables from the directory `from`.
     pub fn install(&self, from: &Path, names: &[String]) -> Result<()> {
         install(from, names, &self.bin())
+    }
+
+    /// Installs a newer build of the plan that has written the data directory. A migration then uses it to replay the logs.
+    pub fn install_previous(&self, from: &Path, names: &[String]) -> Result<()> {
+        let to = self.path.join(PREVIOUS);
+        std::fs::create_dir_all(&to).context("create", &to)?;
+        install(from, names, &to)
+    }
+
+    /// Returns the directory of [`RunDirectory::install_previous`], if that was called and no switch has happened since.
+    pub(crate) fn previous(&self) -> Option<PathBuf> {
+        Some(self.path.join(PREVIOUS)).filter(|path| self.generation.get() == 0 && path.exists())
     }
 
     /// Installs executables in a new [`RunDirectory::bin`]. The previous ones remain, for processes that still run them.

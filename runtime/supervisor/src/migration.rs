@@ -10,6 +10,7 @@ pub mod files;
 mod foreign_log;
 mod members;
 pub mod provisional;
+mod rebuilt;
 mod report;
 #[cfg(test)]
 mod tests;
@@ -56,6 +57,20 @@ impl Migration<'_> {
             return Ok(MigrationReport::new(program, true));
         }
         self.check_record(data)?;
+        match self.context.dir.previous() {
+            Some(rebuilt) => self.migrate_rebuilt(&found.processes, [data, &rebuilt, out], changes),
+            None => self.migrate_stopped(found, data, out, changes),
+        }
+    }
+
+    /// Drains the stopped processes that were `found` in `data`, and migrates their state.
+    fn migrate_stopped(
+        &self,
+        found: Inspection,
+        data: &Path,
+        out: &Path,
+        changes: &StreamChanges,
+    ) -> Result<MigrationReport> {
         let found = self.catch_up_if_unreadable(found, data, changes)?;
         let found = match self.drain(found, data) {
             Ok(found) => self.catch_up(found, data, changes)?,

@@ -130,6 +130,23 @@ fn a_timer_behind_a_barrier_does_not_prevent_a_migration() {
     }
 }
 
+/// A process that iterates over a hash table takes no snapshots while it serves.
+#[test]
+#[ignore = "slow: builds its own programs"]
+fn a_hash_table_that_is_iterated_over_is_migrated() {
+    let text = include_str!("../../../optimizer/tests/cases/totals.ir").replace("BTreeMap", "HashMap");
+    let (data, one) = (states("hashed"), scratch("hashed.ir", text));
+    let plan = run(&mut command(&[super::path(&one), "--emit", "ir", "--max-machines", "3"])).stdout;
+    assert!(plan.contains("barrier_partials") && plan.contains("HashMap"), "{plan}");
+    let several = scratch("hashed3.ir", &plan);
+    let input = |port: &str, value: u64| json!({"port": port, "value": value, "wait": true});
+    let inputs: Vec<_> = (0..12).map(|page| input("visits", page)).chain([input("audits", 7)]).collect();
+    for (round, file) in (1_u64..).zip([&several, &one, &one, &several]) {
+        let expected = json!({"id": 7, "visits": 12 * round, "recent": 12, "pages": 12, "busiest": round});
+        assert_eq!(played(file, &data, &inputs)["totals"], [expected], "round {round}");
+    }
+}
+
 const PRICES: &str = r#"
 use std::collections::BTreeMap;
 enum Event { Ask(ClientId, u64), Raise(ClientId, u64) }

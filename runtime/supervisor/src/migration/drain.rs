@@ -23,6 +23,10 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The time that an isolated fault domain gets to become quiescent.
 const ISOLATION_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// The cause and the remedy if a process has stopped without a snapshot.
+const NO_SNAPSHOT: &str = "writes no snapshot when it stops; the event `log_only_grows` or `no_snapshot` in its log names the \
+                           cause. Fix that in a version with the same plan and messages, and upgrade to that version first";
+
 /// The treatment of timers in a run of the old processes.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Timers {
@@ -56,6 +60,9 @@ impl Migration<'_> {
         }
         if found.restless.is_empty() {
             return Ok(found);
+        }
+        if let Some(unsaved) = found.processes.iter().find(|process| !process.is_settled) {
+            return Err(Error::Migrate(format!("{} {NO_SNAPSHOT}", unsaved.name)));
         }
         Err(Error::NotDrained { subject: data.display().to_string(), attempts: ATTEMPTS, in_flight: found.restless })
     }
