@@ -146,7 +146,7 @@ mod tests {
 
     /// Returns the orders in which 200 seeds release `groups`. A bar marks the end of the first release, if elements have waited.
     fn orders(siblings: Siblings, may_wait: bool, groups: &[&str]) -> String {
-        let order = |number| {
+        let order = |number: u32| {
             begin_simulation(2 * number + 1);
             let mut shuffle = Shuffle::new(7, siblings, may_wait);
             for group in groups {
