@@ -72,9 +72,14 @@ pub struct Parts<'a> {
     forms: u32,
     /// The results of [`Parts::omits`] with descriptions of their states, if they are wanted.
     omissions: Option<Vec<(String, Omission)>>,
+    /// See [`Parts::reads_hash_order`].
+    pub(crate) hash_order: Option<&'static str>,
     /// See [`Parts::copies_outside`].
     #[cfg(feature = "durable")]
     partitioned: Option<Vec<String>>,
+    /// See [`Parts::requires_equal_copies`].
+    #[cfg(feature = "durable")]
+    requires_equal_copies: bool,
     /// See [`Parts::accumulators`].
     #[cfg(feature = "durable")]
     accumulators: Vec<accumulators::Accumulator>,
@@ -106,8 +111,11 @@ impl<'a> Parts<'a> {
             stream: None,
             forms: 0,
             omissions: None,
+            hash_order: None,
             #[cfg(feature = "durable")]
             partitioned: None,
+            #[cfg(feature = "durable")]
+            requires_equal_copies: false,
             #[cfg(feature = "durable")]
             accumulators: Vec::new(),
             #[cfg(feature = "durable")]
@@ -145,6 +153,14 @@ impl<'a> Parts<'a> {
             Mode::Save(_) | Mode::Load(_) | Mode::LoadFirst(_) => {}
         }
         self.stream = Some(stream);
+    }
+
+    /// Declares that the program depends on the iteration order of a hash table in its state, as `why` explains.
+    ///
+    /// A loaded table has another order, so a snapshot cannot replay the later turns of the process that has written it. Such a
+    /// state is therefore saved only for a migration, after its last turn.
+    pub fn reads_hash_order(&mut self, why: &'static str) {
+        self.hash_order = Some(why);
     }
 
     /// Leaves out the section that [`Parts::of`] has announced, because its state is volatile. A migration discards the saved state.
@@ -274,6 +290,7 @@ impl<'a> Parts<'a> {
         take: impl Fn(&mut T, T, &mut dyn FnMut(Share) -> bool),
     ) -> Result<(), KeepError> {
         let (partitioned, declared) = (self.partitioned.take(), std::mem::take(&mut self.accumulators));
+        let may_unite = !std::mem::take(&mut self.requires_equal_copies);
         if !self.is_migration() {
             if let (Mode::Load(from), Some(title)) = (&mut self.mode, self.stream.map(SectionHeader::from))
                 && from.is_take_over()
@@ -304,7 +321,7 @@ impl<'a> Parts<'a> {
             });
             is_known
         })?;
-        merge.reconcile_copies(state, routed);
+        merge.reconcile_copies(state, routed, may_unite);
         merge.ignore_numbers(|path| totals.has(path));
         if from.is_saved(&title)
             && let Err(why) = totals.distribute(state, &declared, own == Some(0))
@@ -321,6 +338,13 @@ impl<'a> Parts<'a> {
     #[cfg(feature = "durable")]
     pub fn copies_outside(&mut self, tables: &[&str]) {
         self.partitioned = Some(tables.iter().map(ToString::to_string).collect());
+    }
+
+    /// Declares that no plan can have partitioned other tables than those of [`Parts::copies_outside`]. If the saved states differ in
+    /// another one, their copies have diverged, and the next call of [`Parts::tables`] refuses them.
+    #[cfg(feature = "durable")]
+    pub fn requires_equal_copies(&mut self) {
+        self.requires_equal_copies = true;
     }
 
     /// Returns whether the drained state of a whole fault domain is being loaded, which may have had another plan.

@@ -95,6 +95,58 @@ fn accumulators_are_neither_lost_nor_doubled() {
     }
 }
 
+const TIMED: &str = r#"
+use std::collections::BTreeMap;
+enum Event { Use(ClientId, u64), Beat }
+#[derive(Default)]
+struct Meter { beats: u64, used: BTreeMap<u64, u64> }
+process meter;
+external clients;
+let totals = clients.input::<u64>("uses").send(meter).map(|(client, user)| Event::Use(client, user))
+    .union(meter.interval(1000ms).map(|_| Event::Beat)).arrival_order()
+    .scan(|| Meter::default(), |meter, event, out| match event {
+        Event::Beat => meter.beats += 1,
+        Event::Use(client, user) => {
+            let used = meter.used.entry(user).or_insert(0);
+            *used += 1 + meter.beats / u64::MAX;
+            out.push((client, *used));
+        }
+    });
+clients.output("totals", totals.unordered());
+"#;
+
+/// With a period of a millisecond, the signals of some timer event are always in flight.
+#[test]
+#[ignore = "slow: builds its own programs"]
+fn a_timer_behind_a_barrier_does_not_prevent_a_migration() {
+    let (data, one) = (states("timed"), scratch("timed.ir", TIMED));
+    let plan = run(&mut command(&[super::path(&one), "--emit", "ir", "--max-machines", "4"])).stdout;
+    assert!(plan.contains("barrier_hold"), "{plan}");
+    let (before, after) = plan.split_once(".interval(").expect("it has a timer");
+    let several = scratch("timed4.ir", format!("{before}.interval(1ms{}", &after[after.find(')').unwrap_or(0)..]));
+    let inputs = Vec::from_iter((0..12).map(|user| json!({"port": "uses", "value": user, "wait": true})));
+    for (round, file) in (1_u64..).zip([&several, &one]) {
+        assert_eq!(played(file, &data, &inputs)["totals"], vec![json!(round); 12], "round {round}");
+    }
+}
+
+/// A process that iterates over a hash table takes no snapshots while it serves.
+#[test]
+#[ignore = "slow: builds its own programs"]
+fn a_hash_table_that_is_iterated_over_is_migrated() {
+    let text = include_str!("../../../optimizer/tests/cases/totals.ir").replace("BTreeMap", "HashMap");
+    let (data, one) = (states("hashed"), scratch("hashed.ir", text));
+    let plan = run(&mut command(&[super::path(&one), "--emit", "ir", "--max-machines", "3"])).stdout;
+    assert!(plan.contains("barrier_partials") && plan.contains("HashMap"), "{plan}");
+    let several = scratch("hashed3.ir", &plan);
+    let input = |port: &str, value: u64| json!({"port": port, "value": value, "wait": true});
+    let inputs: Vec<_> = (0..12).map(|page| input("visits", page)).chain([input("audits", 7)]).collect();
+    for (round, file) in (1_u64..).zip([&several, &one, &one, &several]) {
+        let expected = json!({"id": 7, "visits": 12 * round, "recent": 12, "pages": 12, "busiest": round});
+        assert_eq!(played(file, &data, &inputs)["totals"], [expected], "round {round}");
+    }
+}
+
 const PRICES: &str = r#"
 use std::collections::BTreeMap;
 enum Event { Ask(ClientId, u64), Raise(ClientId, u64) }
