@@ -19,9 +19,11 @@ pub const MESSAGES_MAX: usize = 1 << 18;
 /// Concurrent operations on one key. With more, the result of the check is unknown.
 pub const CONCURRENT_MAX: usize = 8_192;
 
-/// Configurations of one key that are explored at the same time. With more, the result is unknown.
+/// Configurations of one key that are explored at the same time. With more, the result is unknown. Those that differ only in the
+/// unanswered operations that have taken effect count as one.
 pub const CONFIGURATIONS_MAX: usize = 4_096;
 /// Configurations that are searched for a later effect of an operation that has changed nothing so far, and may not be a read.
+/// Each unanswered operation adds as many.
 /// With more, a history without a linearization is unknown instead of violated.
 pub const LATER_EFFECTS_MAX: usize = 200;
 

@@ -52,7 +52,7 @@ enum Event<S: Spec> {
 }
 
 struct Key<S: Spec> {
-    /// None if the verdict is known; the key is then ignored.
+    /// None if the verdict is final; the key is then ignored.
     configurations: Option<Configurations<S>>,
     /// The positions of pending operations.
     pending: Vec<(u64, usize)>,
@@ -158,7 +158,7 @@ impl<S: Spec> Linearizability<S> {
         };
         if let Err(verdict) = outcome {
             if let Some(key) = self.keys.get_mut(&name) {
-                key.configurations = None;
+                key.configurations.take_if(|configurations| !configurations.can_find_violation());
             }
             self.tally.verdict.worsen(of_key(&name, verdict));
         }

@@ -6,10 +6,13 @@ mod linearizable;
 mod observe;
 mod pending;
 mod reachable;
+mod search;
 mod shared;
 mod spec;
 #[cfg(test)]
 mod tests;
+#[cfg(test)]
+mod unanswered_tests;
 mod verdict;
 mod witness;
 

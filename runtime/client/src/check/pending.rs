@@ -49,9 +49,31 @@ impl Positions {
     pub fn remove(&mut self, position: usize) {
         if self.has(position) {
             *self.word_mut(position) &= !(1 << (position % 64));
-            while self.rest.last() == Some(&0) {
-                self.rest.pop();
-            }
+            self.trim();
+        }
+    }
+
+    pub fn count(&self) -> u32 {
+        self.first.count_ones() + self.rest.iter().map(|word| word.count_ones()).sum::<u32>()
+    }
+
+    #[inline]
+    pub fn is_subset(&self, other: &Positions) -> bool {
+        self.first & !other.first == 0
+            && self.rest.len() <= other.rest.len()
+            && self.rest.iter().zip(&other.rest).all(|(own, other)| own & !other == 0)
+    }
+
+    pub fn intersect(&mut self, other: &Positions) {
+        self.first &= other.first;
+        self.rest.truncate(other.rest.len());
+        self.rest.iter_mut().zip(&other.rest).for_each(|(own, other)| *own &= other);
+        self.trim();
+    }
+
+    fn trim(&mut self) {
+        while self.rest.last() == Some(&0) {
+            self.rest.pop();
         }
     }
 

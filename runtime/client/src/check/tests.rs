@@ -92,7 +92,7 @@ fn what_changes_nothing_at_first_may_change_something_later() {
 }
 
 /// Decides linearizability by trying every order. Unanswered operations may be left out.
-fn has_order<S: Spec<Reply = u64>>(spec: &S, left: &[Operation<S::Request, u64>], state: &S::State) -> bool {
+pub(super) fn has_order<S: Spec<Reply = u64>>(spec: &S, left: &[Operation<S::Request, u64>], state: &S::State) -> bool {
     let Some((first_end, _)) = left.iter().filter_map(|operation| operation.answer).min() else { return true };
     (0..left.len()).filter(|at| left[*at].invoked <= first_end).any(|at| {
         let mut state = state.clone();
@@ -103,7 +103,7 @@ fn has_order<S: Spec<Reply = u64>>(spec: &S, left: &[Operation<S::Request, u64>]
 }
 
 /// A number that requests read, swap, overwrite, increase, or reset if it equals their argument. Only the first two return it.
-fn number() -> impl Spec<Request = (u8, u64), Reply = u64, Value = u64> {
+pub(super) fn number() -> impl Spec<Request = (u8, u64), Reply = u64, Value = u64> {
     let apply = |number: &mut u64, &(kind, argument): &(u8, u64)| {
         let before = *number;
         *number = match kind {
@@ -117,7 +117,7 @@ fn number() -> impl Spec<Request = (u8, u64), Reply = u64, Value = u64> {
     Sequential::new(|_: &(u8, u64)| Some(()), || 0, apply, |reply: &u64| Some(*reply))
 }
 
-fn verdict_of<S: Spec>(spec: S, history: Vec<Operation<S::Request, S::Reply>>) -> Verdict {
+pub(super) fn verdict_of<S: Spec>(spec: S, history: Vec<Operation<S::Request, S::Reply>>) -> Verdict {
     let mut check = Linearizability::new(spec);
     history.into_iter().for_each(|operation| check.over(operation));
     check.finish().verdict
@@ -197,10 +197,10 @@ fn too_much_concurrency_is_unknown() {
 
 #[test]
 fn ways_are_bounded() {
-    // Unanswered writes, each of which may have happened in any order before a read of a value that was never written.
-    let mut history: History = (0..40).map(|i| put(i, i + 1, None)).collect();
-    history.push(get(50, 51, 1_000));
-    assert!(matches!(verdict(history), Verdict::Unknown(_)));
+    // Each subset of these unanswered additions has another sum, and none has the one that is read.
+    let mut history: Vec<_> = (0..40).map(|i| Operation { invoked: i, request: (3, 2 << i), answer: None }).collect();
+    history.push(Operation { invoked: 50, request: (0, 0), answer: Some((51, 1)) });
+    assert!(matches!(verdict_of(number(), history), Verdict::Unknown(_)));
 }
 
 /// Simulates a correct history: `clients` send requests to registers, and each takes effect at a random moment.
