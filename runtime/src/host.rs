@@ -55,6 +55,7 @@ impl Host {
         let mut net = Net::hosted(plan, me, incarnation);
         clients.iter().for_each(|(role, client)| net.clients.meet(*role, *client));
         net.members.join(&mut net.cx, &mut net.peers, node.layout(), true);
+        net.cx.log = crate::log::Logger::of_client();
         Ok(Host { node, net, notices: Vec::new(), own: self_incarnation() })
     }
 

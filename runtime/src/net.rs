@@ -102,10 +102,10 @@ impl Net {
     }
 
     /// Sends an element to one instance. Messages to this process itself arrive in its next turn. Messages to unknown
-    /// or failed instances are dropped and counted.
+    /// or failed instances are dropped and counted, and the first one for a member that a cluster lacks is logged.
     #[inline]
     pub fn send<T: Serialize>(&mut self, channel: u16, to: Instance, value: &T) {
-        let Some(index) = self.peers.index(to) else { return self.cx.counters.dropped += 1 };
+        let Some(index) = self.peers.index(to) else { return self.cx.drop_misaddressed(to) };
         if index == self.peers.own() {
             return self.send_own(channel, value);
         }
@@ -167,7 +167,7 @@ impl Net {
 
     #[inline]
     fn send_bytes(&mut self, channel: u16, to: Instance, frame: &[u8], bytes: usize) {
-        let Some(index) = self.peers.index(to) else { return self.cx.counters.dropped += 1 };
+        let Some(index) = self.peers.index(to) else { return self.cx.drop_misaddressed(to) };
         if index == self.peers.own() {
             self.own.extend_from_slice(frame);
             self.cx.again |= !self.holds(None, channel, bytes);

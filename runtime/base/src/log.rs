@@ -1,6 +1,7 @@
 //! Structured logs: one JSON object on each line of standard error.
 
 use crate::limits::LINES_REMEMBERED_MAX;
+use crate::{Instance, Plan};
 use rustix::fs::{FlockOperation, fcntl_lock};
 use rustix::io::retry_on_intr;
 use std::cell::{Cell, RefCell};
@@ -29,6 +30,8 @@ pub struct Logger {
     is_silent: bool,
     /// What was written by [`Self::once`].
     told: BTreeSet<String>,
+    /// The clusters that [`Self::missing_member`] has reported, by their roles.
+    reported_clusters: BTreeSet<u16>,
 }
 
 thread_local! {
@@ -48,19 +51,24 @@ pub fn redirect(sink: Sink) {
 impl Logger {
     /// A logger for what closures do in the process on this thread.
     pub fn here() -> Self {
-        let process = PROCESS.with_borrow(Clone::clone);
-        Logger { process, lines: 0, lines_max: 0, is_silent: crate::environment::is_simulated(), told: BTreeSet::new() }
+        Logger { process: PROCESS.with_borrow(Clone::clone), ..Logger::of_client() }
+    }
+
+    /// Creates a logger for a client, which is no process of the program.
+    pub fn of_client() -> Self {
+        Logger { process: "a client".into(), is_silent: crate::environment::is_simulated(), ..Logger::silent() }
     }
 
     /// A logger for `process` that writes at most `lines_max` lines about refusals in each maintenance round.
     pub fn new(process: String, lines_max: u32) -> Self {
         PROCESS.set(process.clone());
-        Logger { process, lines: 0, lines_max, is_silent: false, told: BTreeSet::new() }
+        Logger { process, lines_max, is_silent: false, ..Logger::silent() }
     }
 
     /// A logger that writes nothing.
     pub fn silent() -> Self {
-        Logger { process: String::new(), lines: 0, lines_max: 0, is_silent: true, told: BTreeSet::new() }
+        let (process, told, reported_clusters) = Default::default();
+        Logger { process, lines: 0, lines_max: 0, is_silent: true, told, reported_clusters }
     }
 
     /// One line.
@@ -98,6 +106,17 @@ impl Logger {
             self.told.insert(text);
         }
         self.refusal(event, fields);
+    }
+
+    /// Warns that an element for `to` was dropped, if its cluster has no such member. Each cluster is reported once.
+    #[cold]
+    pub fn missing_member(&mut self, plan: &Plan, to: Instance) {
+        let Some(role) = plan.roles.get(to.role as usize).filter(|role| to.member >= role.members) else { return };
+        if self.reported_clusters.insert(role.family) {
+            let (cluster, member, count) = (plan.roles[role.family as usize].name, to.member, role.members);
+            let why = format!("`{cluster}` has no member {member}, because its IDs are below {count}");
+            self.line(Level::Warn, "no_such_member", &[("why", &why)]);
+        }
     }
 
     /// Something has changed, and [`Self::once`] begins anew.

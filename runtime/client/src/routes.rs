@@ -3,7 +3,9 @@
 use super::limits::REJOIN_REDIAL_MAX;
 use super::program::Program;
 use crate::{Instance, Place, Plan};
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
+use suki_runtime_base::log::Logger;
 
 /// Maps instances to the connections of a client.
 pub(super) struct Routes {
@@ -16,6 +18,7 @@ pub(super) struct Routes {
     pub can_rejoin: Vec<bool>,
     /// By connection: the [target](super::workload::Call::target) whose requests need it, if that is such a member.
     targets: Vec<Option<u32>>,
+    log: Mutex<Logger>,
 }
 
 impl Routes {
@@ -38,7 +41,7 @@ impl Routes {
         };
         let target = |(place, can_rejoin): (&Place, &bool)| (*can_rejoin && receives(place)).then_some(place.member);
         let targets = places.iter().zip(&can_rejoin).map(target).collect();
-        Routes { plan, first, places, can_rejoin, targets }
+        Routes { plan, first, places, can_rejoin, targets, log: Mutex::new(Logger::of_client()) }
     }
 
     /// Returns for each of `count` targets whether it is a `#[rejoin]` member with a link for which `is_connected` fails.
@@ -65,10 +68,13 @@ impl Routes {
         if self.can_rejoin[link] { REJOIN_REDIAL_MAX } else { usual }
     }
 
-    /// The position in `places` of the process in which an instance runs.
+    /// The position in `places` of the process in which an instance runs. Warns of a member that does not exist.
     #[inline]
     pub fn link(&self, to: Instance) -> Option<usize> {
-        let place = self.plan.place(to)?;
+        let Some(place) = self.plan.place(to) else {
+            self.log.lock().unwrap_or_else(PoisonError::into_inner).missing_member(self.plan, to);
+            return None;
+        };
         let parts = self.plan.processes[place.process as usize].parts;
         Some(self.first[place.process as usize]? + (place.member * parts + place.part) as usize)
     }

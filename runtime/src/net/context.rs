@@ -7,7 +7,7 @@ use crate::limits::{MESSAGE_BYTES, REFUSAL_LINES_PER_ROUND_MAX};
 use crate::log::{Level, Logger};
 use crate::turn_log::TurnLog;
 use crate::wire::WireError;
-use crate::{Channel, ExitReason, Flush, Place, Plan};
+use crate::{Channel, ExitReason, Flush, Instance, Place, Plan};
 use std::rc::Rc;
 use tokio::sync::Notify;
 
@@ -109,6 +109,15 @@ impl Context {
     pub fn unsendable(&mut self, channel: u16, error: &WireError) {
         let name = self.plan.channels.get(channel as usize).map_or("?", |channel| channel.name);
         self.fail(format!("an element of `{name}` cannot be sent: {error}"));
+    }
+
+    /// Drops an element for an instance that does not exist.
+    #[cold]
+    pub fn drop_misaddressed(&mut self, to: Instance) {
+        self.counters.dropped += 1;
+        if self.storage.log().is_none_or(TurnLog::is_live) {
+            self.log.missing_member(self.plan, to);
+        }
     }
 
     /// Ends the process with an error.

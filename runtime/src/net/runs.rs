@@ -94,7 +94,7 @@ impl Net {
 
     #[inline]
     fn append_to_run(&mut self, channel: u16, to: Instance, write: impl FnOnce(&mut Vec<u8>) -> Result<(), WireError>) {
-        let Some(peer) = self.peers.index(to) else { return self.cx.counters.dropped += 1 };
+        let Some(peer) = self.peers.index(to) else { return self.cx.drop_misaddressed(to) };
         self.scopes.receivers.iter_mut().filter(|it| it.0 == Some(channel)).for_each(|it| it.1.push(to.part));
         let is_open = |runs: &Vec<Run>| runs.get(peer).is_some_and(|run| run.count > 0);
         if !self.scopes.all.get(usize::from(channel)).is_some_and(is_open) {

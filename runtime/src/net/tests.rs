@@ -168,3 +168,24 @@ fn a_durable_peer_with_a_full_queue_has_time_to_come_back() {
     (0..2).for_each(|_| net.peers.check(&mut net.cx));
     assert_eq!(net.peers[1].state(), State::Failed);
 }
+
+/// Generated code and native operators send with different methods, inside and outside scopes.
+#[test]
+fn a_missing_member_is_reported_once_with_its_cluster() {
+    thread_local!(static LINES: std::cell::RefCell<Vec<String>> = const { std::cell::RefCell::new(Vec::new()) });
+    crate::log::redirect(|_, line| LINES.with_borrow_mut(|lines| lines.push(line.to_string())));
+    let senders: [fn(&mut Net, Instance); 4] = [
+        |net, to| net.send(ACCEPT, to, &7u64),
+        |net, to| net.send_encoded(ACCEPT, &[to], &|_| Ok(())),
+        |net, to| net.send_in_run(ACCEPT, to, &7u64),
+        |net, to| net.send_encoded_in_runs(ACCEPT, &[to], &|_| Ok(())),
+    ];
+    for send in senders {
+        let me = Place { process: 0, member: 0, part: 0 };
+        let mut net = Net::new(&PLAN, me, 1, Flush::Turn, Journal::hosted(&PLAN, me));
+        (1..4).for_each(|member| send(&mut net, Instance::new(1, member, 0)));
+        let lines = LINES.take();
+        assert!(matches!(&lines[..], [line] if line.contains("`follower` has no member 1")), "{lines:?}");
+        assert_eq!(net.cx.counters.dropped, 3);
+    }
+}

@@ -23,6 +23,7 @@ const SHOWN_EVENTS: &[&str] = &[
     "slow_table",
     "stale_files",
     "carried_elements",
+    "no_such_member",
 ];
 
 /// One kind of warning of one process.
@@ -58,6 +59,7 @@ impl Warning {
             "frames_too_large_at_once" => "disconnected a client: too many large messages at once".to_string(),
             "hello_refused" | "refused" => "refused a connection".to_string(),
             "ask_undecided" => "has requests without a reply, whose result is `Undecided`".to_string(),
+            "no_such_member" => "drops elements".to_string(),
             "ask_ignores_reply" => "ignores a reply".to_string(),
             "late_elements" | "time_jump" | "carried_elements" => "may have incomplete results".to_string(),
             other => other.replace('_', " "),
