@@ -96,8 +96,10 @@ impl Building {
             let live = ui.live();
             let progress = |what: &str| live.say(&format!("compiling {label}{what}"));
             progress("generated code");
-            build::build(&self.folder, &target, &flags, asked, progress).map_err(|failure| match failure {
-                build::Failure::Other(problem) => dependencies::explained(&problem.notes, sources).unwrap_or(problem),
+            build::build(&self.folder, &target, profile, &flags, asked, progress).map_err(|failure| match failure {
+                build::Failure::Cargo(lines) => dependencies::explained(&lines, sources)
+                    .unwrap_or_else(|| build::cargo_failed("the generated code", lines)),
+                build::Failure::Other(problem) => problem,
                 build::Failure::Code(complaints) => build::problem(&complaints, &self.folder, sources),
             })
         };

@@ -6,6 +6,7 @@ use super::{cache, dependencies};
 use crate::args::Form;
 use crate::problem::Problem;
 use crate::ui::Ui;
+use serde_json::Value;
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::Path;
@@ -226,9 +227,7 @@ fn run(probe: &TypeProbe, source: &Text, folder: &Path) -> Result<String, Untype
             .help("generated code is Rust: install a toolchain, https://rustup.rs")
     })?;
     if !ended.status.success() {
-        let messages = String::from_utf8_lossy(&ended.stderr);
-        let wrong = probe.diagnostics_in(&messages, &super::read::program(source).sources);
-        return Err(if wrong.is_empty() { failed_tool("rustc", &ended) } else { Untyped::Wrong(wrong) });
+        return Err(rejected(probe, source, &json_lines(&ended.stderr)).unwrap_or_else(|| failed_tool("rustc", &ended)));
     }
     printed(&program)
 }
@@ -272,29 +271,41 @@ fn run_with_crates(
     for (file, text) in [("Cargo.toml", manifest.as_str()), ("Cargo.lock", LOCK), ("probe.rs", &probe.text)] {
         std::fs::write(folder.join(file), text).map_err(|error| Problem::could_not_run(reason(&error)))?;
     }
-    let build = |flags: &[&str]| {
+    let built = build::with_dependencies(|flags| {
         let mut cargo = build::cargo_in(&folder, &target);
-        cargo.args(["--message-format", "json", "--quiet"]).args(flags).output().map_err(build::no_cargo)
-    };
-    let mut ended = build(&["--offline"])?;
-    if !ended.status.success() && String::from_utf8_lossy(&ended.stderr).contains("offline") {
-        ended = build(&[])?;
+        let ended = cargo.args(["--message-format", "json", "--quiet"]).args(flags).output();
+        let ended = ended.map_err(|error| build::Failure::Other(build::no_cargo(error)))?;
+        let lines = json_lines(&ended.stdout);
+        if ended.status.success() || lines.iter().any(|line| line["message"]["level"] == "error") {
+            return Ok((lines, ended));
+        }
+        Err(build::Failure::Cargo(String::from_utf8_lossy(&ended.stderr).lines().map(str::to_string).collect()))
+    });
+    let (lines, ended) = built.map_err(|failure| match failure {
+        build::Failure::Cargo(said) => dependencies::explained(&said, &[source])
+            .unwrap_or_else(|| build::cargo_failed("the crates that the program uses", said)),
+        build::Failure::Code(complaints) => build::problem(&complaints, &folder, &[source]),
+        build::Failure::Other(problem) => problem,
+    })?;
+    if let Some(executable) = lines.iter().find_map(|line| line["executable"].as_str()) {
+        return printed(Path::new(executable));
     }
-    let lines = String::from_utf8_lossy(&ended.stdout).into_owned();
-    let messages = lines.lines().filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
-    if let Some(executable) = messages.clone().find_map(|line| line["executable"].as_str().map(String::from)) {
-        return printed(Path::new(&executable));
+    let messages = lines.iter().filter(|line| line["reason"] == "compiler-message").map(|line| &line["message"]);
+    Err(rejected(probe, source, &messages.cloned().collect::<Vec<_>>()).unwrap_or_else(|| failed_tool("cargo", &ended)))
+}
+
+fn json_lines(output: &[u8]) -> Vec<Value> {
+    String::from_utf8_lossy(output).lines().filter_map(|line| serde_json::from_str(line).ok()).collect()
+}
+
+/// Returns the failure of the toolchain among rustc's `diagnostics`, or else the errors in the program.
+fn rejected(probe: &TypeProbe, source: &Text, diagnostics: &[Value]) -> Option<Untyped> {
+    if let Some(problem) = build::toolchain_failed(diagnostics) {
+        return Some(Untyped::Unasked(problem));
     }
-    let messages: Vec<String> =
-        messages.filter(|line| line["reason"] == "compiler-message").map(|line| line["message"].to_string()).collect();
-    let wrong = probe.diagnostics_in(&messages.join("\n"), &super::read::program(source).sources);
-    if !wrong.is_empty() {
-        return Err(Untyped::Wrong(wrong));
-    }
-    let said: Vec<String> = String::from_utf8_lossy(&ended.stderr).lines().map(str::to_string).collect();
-    let problem = dependencies::explained(&said, &[source]);
-    let other = || Problem::could_not_run("cargo could not build the crates that the program uses").notes(said.clone());
-    Err(Untyped::Unasked(problem.unwrap_or_else(other)))
+    let lines: Vec<String> = diagnostics.iter().map(Value::to_string).collect();
+    let wrong = probe.diagnostics_in(&lines.join("\n"), &super::read::program(source).sources);
+    (!wrong.is_empty()).then_some(Untyped::Wrong(wrong))
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! `suki-opt run`: a program as processes on this machine, driven, measured and checked.
 
 pub(super) mod build;
+mod cargo_config;
 pub(super) mod choice;
 pub(super) mod local;
 mod page;

@@ -29,5 +29,6 @@ mod run;
 mod serving;
 #[path = "../support/mod.rs"]
 mod support;
+mod toolchain;
 mod upgrade;
 mod verify;

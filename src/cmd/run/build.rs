@@ -1,5 +1,6 @@
 //! Compiling what was generated.
 
+use super::cargo_config;
 use crate::cmd::read::Text;
 use crate::problem::{Line, Problem};
 use serde_json::Value;
@@ -48,38 +49,75 @@ pub struct Complaint {
 pub enum Failure {
     /// The compiler does not accept the code.
     Code(Vec<Complaint>),
+    /// Cargo has failed with these lines, for example because it lacks a dependency.
+    Cargo(Vec<String>),
     /// Something else.
     Other(Problem),
 }
 
 /// Compiles the workspace in `folder` into the directory `target`, and returns the paths of its executables.
-///
-/// The first attempt is offline, so that it does not wait for the network once cargo has the dependencies.
 pub fn build(
     folder: &Path,
     target: &Path,
+    profile: Profile,
     flags: &[&str],
     asked: &StopSignal,
     mut progress: impl FnMut(&str),
 ) -> Result<Vec<PathBuf>, Failure> {
-    let offline = cargo(folder, target, &[flags, &["--offline"]].concat(), asked, &mut progress);
-    let ended = match offline {
-        Err(Ended::Code(complaints)) => return Err(Failure::Code(complaints)),
-        Err(Ended::Other(words)) if words.iter().any(|line| line.contains("offline")) => {
+    let fixed = cargo_config::fixed_semantics(folder, profile.as_str());
+    with_dependencies(|source| {
+        if source.is_empty() {
             progress("fetching dependencies");
-            cargo(folder, target, flags, asked, &mut progress)
         }
-        ended => ended,
-    };
-    match ended {
-        Ok(executables) => Ok(executables),
-        Err(Ended::Code(complaints)) => Err(Failure::Code(complaints)),
-        Err(Ended::Other(words)) => {
-            Err(Failure::Other(Problem::could_not_run("cargo could not build the generated code").notes(words)))
-        }
-        Err(Ended::Asked(word)) => Err(Failure::Other(Problem::could_not_run(word))),
-        Err(Ended::NoCargo(error)) => Err(Failure::Other(no_cargo(error))),
+        let flags: Vec<&str> = flags.iter().copied().chain(fixed.iter().chain(source).map(String::as_str)).collect();
+        cargo(folder, target, &flags, asked, &mut progress)
+    })
+}
+
+/// Calls `attempt` with the flags for each source of dependencies, until one has them all.
+///
+/// Cargo's own downloads come first, so that a build does not wait for the network. Then come the vendored sources of the current
+/// directory, which may have been made for other code, and last the network, without flags.
+pub fn with_dependencies<T>(mut attempt: impl FnMut(&[String]) -> Result<T, Failure>) -> Result<T, Failure> {
+    let offline = vec!["--offline".to_string()];
+    match attempt(&offline) {
+        Err(Failure::Cargo(lines)) if lines.iter().any(|line| line.contains("offline")) => {}
+        ended => return ended,
     }
+    let vendored = env::current_dir().map(|directory| cargo_config::replaced_sources(&directory)).unwrap_or_default();
+    if !vendored.is_empty() {
+        match attempt(&[offline, vendored].concat()) {
+            Err(Failure::Cargo(_)) => {}
+            ended => return ended,
+        }
+    }
+    attempt(&[])
+}
+
+/// Returns the error for a [`Failure::Cargo`] while building `what`.
+pub fn cargo_failed(what: &str, lines: Vec<String>) -> Problem {
+    let signs = ["no matching package", "failed to select a version", "failed to get", "failed to download", "offline"];
+    let lacks_crate = lines.iter().any(|line| signs.iter().any(|sign| line.contains(sign)));
+    let problem = Problem::could_not_run(format!("cargo could not build {what}")).notes(lines);
+    let help = "generated code needs crates from a registry; to vendor them, see \"Without a network\" in book/src/installing.md";
+    if lacks_crate { problem.help(help) } else { problem }
+}
+
+/// Returns the error for those of rustc's JSON `diagnostics` that have no source position, such as the failure of a linker.
+pub fn toolchain_failed<'a>(diagnostics: impl IntoIterator<Item = &'a Value>) -> Option<Problem> {
+    let is_cause = |diagnostic: &&Value| {
+        diagnostic["level"].as_str().is_some_and(|level| level.starts_with("error"))
+            && diagnostic["spans"].as_array().is_none_or(Vec::is_empty)
+            && !diagnostic["message"].as_str().unwrap_or_default().starts_with("aborting due to")
+    };
+    // Every crate that is being linked fails for the same reason.
+    let cause = diagnostics.into_iter().find(is_cause)?["rendered"].as_str()?;
+    let problem = Problem::could_not_run("the Rust toolchain could not build the generated code");
+    Some(
+        problem
+            .notes(cause.trim_end().lines().map(str::to_string).collect())
+            .help("check that a C linker is installed, and the `linker` and `rustflags` in Cargo's configuration"),
+    )
 }
 
 /// Returns everything outside the workspace in `folder` that affects its build: the version of rustc, and the variables and
@@ -120,24 +158,18 @@ pub fn cargo_in(folder: &Path, target: &Path) -> Command {
     command
 }
 
-enum Ended {
-    Code(Vec<Complaint>),
-    Other(Vec<String>),
-    Asked(&'static str),
-    NoCargo(std::io::Error),
-}
-
 fn cargo(
     folder: &Path,
     target: &Path,
     flags: &[&str],
     asked: &StopSignal,
     progress: &mut impl FnMut(&str),
-) -> Result<Vec<PathBuf>, Ended> {
+) -> Result<Vec<PathBuf>, Failure> {
+    let not_started = |error| Failure::Other(no_cargo(error));
     let mut command = cargo_in(folder, target);
     command.args(["--workspace", "--bins", "--message-format", "json"]).args(flags).stdout(Stdio::piped());
-    let mut cargo = ChildProcess::spawn("cargo".into(), command, folder.join("cargo.log")).map_err(Ended::NoCargo)?;
-    let (mut complaints, mut executables) = (Vec::new(), Vec::new());
+    let mut cargo = ChildProcess::spawn("cargo".into(), command, folder.join("cargo.log")).map_err(not_started)?;
+    let (mut complaints, mut executables, mut toolchain) = (Vec::new(), Vec::new(), None);
     let (lines, received) = std::sync::mpsc::channel();
     if let Some(stdout) = cargo.child.stdout.take() {
         std::thread::spawn(move || {
@@ -149,6 +181,7 @@ fn cargo(
             Ok(line) => match serde_json::from_str::<Value>(&line) {
                 Ok(message) => {
                     executables.extend(message["executable"].as_str().map(PathBuf::from));
+                    toolchain = toolchain.or_else(|| toolchain_failed([&message["message"]]));
                     read(&message, &mut complaints, progress);
                 }
                 Err(_) => continue,
@@ -158,14 +191,14 @@ fn cargo(
         }
         if let Some(word) = asked.received() {
             cargo.kill();
-            return Err(Ended::Asked(word));
+            return Err(Failure::Other(Problem::could_not_run(word)));
         }
     }
-    let status = cargo.child.wait().map_err(Ended::NoCargo)?;
+    let status = cargo.child.wait().map_err(not_started)?;
     match (status.success(), complaints.is_empty()) {
         (true, _) => Ok(executables),
-        (false, false) => Err(Ended::Code(complaints)),
-        (false, true) => Err(Ended::Other(cargo.log_tail())),
+        (false, false) => Err(Failure::Code(complaints)),
+        (false, true) => Err(toolchain.map_or_else(|| Failure::Cargo(cargo.log_tail()), Failure::Other)),
     }
 }
 
@@ -181,7 +214,6 @@ fn read(message: &Value, complaints: &mut Vec<Complaint>, progress: &mut impl Fn
                 Some((span["file_name"].as_str()?.to_string(), span["line_start"].as_u64()? as usize))
             });
             let text = message["rendered"].as_str().unwrap_or_default().trim_end().to_string();
-            // "aborting due to .." says nothing.
             if place.is_some() {
                 complaints.push(Complaint { place, text });
             }

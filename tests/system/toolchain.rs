@@ -1,0 +1,66 @@
+//! Builds under the user's Cargo configuration.
+
+use crate::support::runs::cache;
+use crate::support::{command, fresh, run};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+/// Replies whether panics unwind, and with a difference that panics if overflows are checked.
+const PROGRAM: &str = r#"process server;
+external clients;
+let numbers = clients.input::<u8>("n").send(server);
+clients.output("out", numbers.map(|(client, n)| (client, (cfg!(panic = "unwind"), n - 4))));
+"#;
+
+/// Returns a directory with the program and its script.
+fn project(name: &str) -> PathBuf {
+    let folder = fresh(name);
+    std::fs::create_dir_all(folder.join(".cargo")).expect("a folder");
+    std::fs::write(folder.join("settings.ir"), PROGRAM).expect("a file");
+    std::fs::write(folder.join("script"), r#"{"port": "n", "value": 3}"#).expect("a file");
+    folder
+}
+
+fn runner(folder: &Path, cache: &Path) -> Command {
+    let mut command = command(&["run", "settings.ir", "--plan", "source", "--build", "dev", "--script", "script"]);
+    command.current_dir(folder).env("SUKI_CACHE", cache);
+    command
+}
+
+#[test]
+fn a_global_profile_does_not_change_panics() {
+    let mut runner = runner(&project("toolchain-profile"), &cache());
+    let ran = run(runner.env("CARGO_PROFILE_DEV_PANIC", "abort").env("CARGO_PROFILE_DEV_OVERFLOW_CHECKS", "true"));
+    assert!(ran.code == 0 && ran.stdout.contains("[true,255]"), "{ran:?}");
+}
+
+#[test]
+fn a_missing_linker_is_named() {
+    let folder = project("toolchain-linker");
+    let ran = run(runner(&folder, &folder.join("cache")).env("CARGO_BUILD_RUSTFLAGS", "-Clinker=no-such-linker"));
+    assert!(ran.code == 2 && ran.stderr.contains("linker `no-such-linker` not found"), "{ran:?}");
+}
+
+/// With an empty `CARGO_HOME`, the build reaches the linker only if it has found the vendored crates.
+#[test]
+fn vendored_sources_of_the_project_are_used() {
+    let folder = project("toolchain-vendor");
+    let offline = || {
+        let mut runner = runner(&folder, &folder.join("cache"));
+        runner.env("CARGO_HOME", folder.join("home")).env("CARGO_NET_OFFLINE", "true");
+        run(runner.env("CARGO_BUILD_RUSTFLAGS", "-Clinker=no-such-linker"))
+    };
+    let ran = offline();
+    assert!(ran.code == 2 && ran.stderr.contains("\"Without a network\""), "{ran:?}");
+
+    let emitted = run(command(&["settings.ir", "--emit", "rust=code"]).current_dir(&folder).env("SUKI_CACHE", cache()));
+    assert_eq!(emitted.code, 0, "{emitted:?}");
+    let mut vendor = Command::new(env!("CARGO"));
+    vendor.args(["vendor", "--respect-source-config", "--manifest-path", "code/Cargo.toml"]);
+    let vendored = run(vendor.current_dir(&folder));
+    assert_eq!(vendored.code, 0, "{vendored:?}");
+    std::fs::write(folder.join(".cargo/config.toml"), vendored.stdout).expect("a file");
+    let ran = offline();
+    assert!(ran.stderr.contains("linker `no-such-linker` not found"), "{ran:?}");
+    std::fs::remove_dir_all(folder).expect("it is ours");
+}
