@@ -1,6 +1,6 @@
 //! `suki-opt lsp`, as an editor speaks to it.
 
-use crate::support::{command, scratch};
+use crate::support::{command, fresh, scratch};
 use serde_json::{Value, json};
 use std::collections::HashMap;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -18,12 +18,17 @@ struct Editor {
 
 impl Editor {
     fn start() -> Editor {
+        Editor::start_in(None)
+    }
+
+    /// Starts with the URI of an open folder.
+    fn start_in(folder: Option<&str>) -> Editor {
         let mut server =
             command(&["lsp"]).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("the binary is built");
         let to = server.stdin.take().expect("it is piped");
         let from = BufReader::new(server.stdout.take().expect("it is piped"));
         let mut editor = Editor { server, to, from, last: 0, said: HashMap::new() };
-        let answer = editor.ask("initialize", json!({ "processId": null, "rootUri": null, "capabilities": {} }));
+        let answer = editor.ask("initialize", json!({ "processId": null, "rootUri": folder, "capabilities": {} }));
         assert_eq!(answer["capabilities"]["positionEncoding"], "utf-16");
         editor.tell("initialized", json!({}));
         editor
@@ -231,6 +236,38 @@ fn unsaved_files_count_when_they_are_used() {
     assert_eq!(home["uri"], json!(cell), "{home}");
     editor.tell("textDocument/didClose", json!({ "textDocument": { "uri": cell } }));
     assert_eq!(editor.wrong(&cell), Vec::<String>::new(), "the file on disk counts again");
+    editor.stop();
+}
+
+#[test]
+fn a_shared_flow_is_renamed_in_all_its_users() {
+    let folder = fresh("lsp-rename");
+    std::fs::create_dir_all(folder.join("more")).expect("a folder");
+    let uri = |name: &str| format!("file://{}/{name}", folder.display());
+    let flow = "flow twice(x) { x.map(|(c, n)| (c, 2 * n)) }\n";
+    let body = "\nprocess p; external c; c.output(\"out\",\ntwice(c.input::<u64>(\"in\").send(p)));\n";
+    let user = format!("use \"shared.ir\";{body}");
+    let closed = format!("use \"../shared.ir\"; flow taken(x) {{ x.map(|x| x) }}{body}");
+    for (name, text) in [("shared.ir", flow), ("more/closed.ir", &closed), ("own.ir", &format!("{flow}{body}"))] {
+        std::fs::write(folder.join(name), text).expect("a file");
+    }
+    let mut editor = Editor::start_in(Some(&uri("")));
+    for (name, text) in [("shared.ir", flow), ("one.ir", &user), ("two.ir", &user)] {
+        editor.open(&uri(name), text);
+    }
+    let rename = |file: &str, line: u32, character: u32, name: &str| {
+        let mut request = at(&uri(file), line, character);
+        request["newName"] = name.into();
+        request
+    };
+    for request in [rename("shared.ir", 0, 6, "doubled"), rename("one.ir", 2, 1, "doubled")] {
+        let changes = editor.ask("textDocument/rename", request)["changes"].clone();
+        let mut edited: Vec<String> = changes.as_object().expect("there are some").keys().cloned().collect();
+        edited.sort();
+        assert_eq!(edited, ["more/closed.ir", "one.ir", "shared.ir", "two.ir"].map(uri));
+    }
+    let refused = editor.answer("textDocument/rename", rename("one.ir", 2, 1, "taken"));
+    assert!(refused["error"]["message"].as_str().is_some_and(|why| why.contains("closed.ir")), "{refused}");
     editor.stop();
 }
 

@@ -1,6 +1,6 @@
 //! What is answered to an editor's requests.
 
-use super::documents::{Documents, path, uri};
+use super::documents::{Documents, uri};
 use super::hover;
 use super::names::{Declared, Name, declaration, names};
 use super::plans::Plans;
@@ -97,7 +97,7 @@ fn renamed(found: &Found) -> Result<(&Name, &(usize, Name)), String> {
     }
 }
 
-/// The same program under another name; refused when it would not be the same.
+/// Renames a declaration in all programs that use its file. Fails if one of them would get an error.
 pub fn rename(documents: &Documents, asked: &RenameParams) -> Result<WorkspaceEdit, String> {
     let TextDocumentPositionParams { text_document, position } = &asked.text_document_position;
     let found = find(documents, &text_document.uri, *position).ok_or("the document is not open")?;
@@ -111,29 +111,37 @@ pub fn rename(documents: &Documents, asked: &RenameParams) -> Result<WorkspaceEd
     #[allow(clippy::mutable_key_type)]
     let mut edits: HashMap<Uri, Vec<TextEdit>> = HashMap::new();
     let mut changed: HashMap<String, String> = HashMap::new();
-    for (file, source) in found.reading.sources.files().iter().enumerate() {
-        let uses = uses(&found.reading, file, declared);
-        let Some(uri) = uri(&source.name).filter(|_| !uses.is_empty()) else { continue };
-        let edit = |bytes: &std::ops::Range<usize>| TextEdit {
-            range: range(&source.text, bytes.clone()),
-            new_text: new.into(),
-        };
-        edits.insert(uri, uses.iter().map(edit).collect());
-        let mut text = source.text.clone();
-        uses.iter().rev().for_each(|bytes| text.replace_range(bytes.clone(), new));
-        changed.insert(source.name.clone(), text);
+    let declaring = &found.reading.sources.files()[declared.0].name;
+    let others = if declared.1.flow.is_none() { documents.users(declaring, &name.text) } else { Vec::new() };
+    let readings = || std::iter::once(&found.reading).chain(&others);
+    for reading in readings() {
+        let files = reading.sources.files();
+        let Some(home) = files.iter().position(|source| source.name == *declaring) else { continue };
+        for (file, source) in files.iter().enumerate() {
+            let uses = uses(reading, file, &(home, declared.1.clone()));
+            let Some(uri) = uri(&source.name).filter(|_| !uses.is_empty()) else { continue };
+            let edit = |bytes: &std::ops::Range<usize>| TextEdit {
+                range: range(&source.text, bytes.clone()),
+                new_text: new.into(),
+            };
+            edits.insert(uri, uses.iter().map(edit).collect());
+            let mut text = source.text.clone();
+            uses.iter().rev().for_each(|bytes| text.replace_range(bytes.clone(), new));
+            changed.insert(source.name.clone(), text);
+        }
     }
-    let root = path(&text_document.uri);
-    let text = changed.get(&root).unwrap_or(&found.reading.sources.files()[0].text);
     let mut load = |name: &str| match changed.get(name) {
         Some(text) => Ok(text.clone()),
         None => documents.source(name),
     };
-    let after = suki_ir::text::read(&root, text, &mut load);
     let errors = |reading: &Reading| reading.diagnostics.iter().filter(|it| it.is_error()).count();
-    if errors(&after) > errors(&found.reading) {
-        let first = after.diagnostics.iter().find(|it| it.is_error()).map_or("", |it| it.message.as_str());
-        return Err(format!("cannot rename `{}` to `{new}`: {first}", name.text));
+    for before in readings() {
+        let root = &before.sources.files()[0];
+        let after = suki_ir::text::read(&root.name, changed.get(&root.name).unwrap_or(&root.text), &mut load);
+        if errors(&after) > errors(before) {
+            let first = after.diagnostics.iter().find(|it| it.is_error()).map_or("", |it| it.message.as_str());
+            return Err(format!("cannot rename `{}` to `{new}` in {}: {first}", name.text, root.name));
+        }
     }
     Ok(WorkspaceEdit { changes: Some(edits), ..WorkspaceEdit::default() })
 }

@@ -8,6 +8,7 @@ use lsp_types::{
     Uri,
 };
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::str::FromStr;
 use suki_ir::text::{Lexical, Reading, lexemes};
 use suki_ir::{Code, Sources, Span};
@@ -18,9 +19,24 @@ pub struct Documents {
     open: BTreeMap<String, String>,
     /// Files that the editor shows diagnostics for.
     marked: BTreeSet<String>,
+    /// The folders that the editor has open.
+    folders: Vec<PathBuf>,
 }
 
 impl Documents {
+    pub fn new(folders: Vec<PathBuf>) -> Self {
+        Documents { folders, ..Documents::default() }
+    }
+
+    /// Reads `file`, and each open text or program in the editor's folders that contains `word` and uses `file`.
+    pub fn users(&self, file: &str, word: &str) -> Vec<Reading> {
+        let on_disk = super::workspace::programs(&self.folders);
+        let paths: BTreeSet<&str> = self.open.keys().chain(&on_disk).map(String::as_str).chain([file]).collect();
+        let read = |path| Some(self.reading(path, &self.source(path).ok().filter(|text| text.contains(word))?));
+        let uses_file = |reading: &Reading| reading.sources.files().iter().any(|source| source.name == file);
+        paths.into_iter().filter_map(read).filter(uses_file).collect()
+    }
+
     /// Opens or changes a text.
     pub fn put(&mut self, uri: &Uri, text: String) {
         self.open.insert(path(uri), text);

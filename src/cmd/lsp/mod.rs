@@ -11,6 +11,7 @@ mod hover;
 mod names;
 mod plans;
 mod position;
+mod workspace;
 
 use crate::problem::Problem;
 use crate::ui::Ui;
@@ -44,8 +45,10 @@ pub fn run(_: &Args, _: &Ui) -> Result<(), Problem> {
     let broken = |what: &str, error: &dyn std::fmt::Display| Problem::could_not_run(format!("{what}: {error}"));
     let (connection, threads) = Connection::stdio();
     let capabilities = serde_json::to_value(capabilities()).map_err(|error| broken("capabilities", &error))?;
-    connection.initialize(capabilities).map_err(|error| broken("the editor sent an invalid LSP message", &error))?;
-    let end = serve(&connection);
+    let parameters = connection
+        .initialize(capabilities)
+        .map_err(|error| broken("the editor sent an invalid LSP message", &error))?;
+    let end = serve(&connection, Documents::new(workspace::folders(&parameters)));
     // The writer ends when nobody can send any more.
     drop(connection);
     threads.join().map_err(|error| broken("standard input and output", &error))?;
@@ -80,8 +83,8 @@ enum End {
     Abrupt,
 }
 
-fn serve(connection: &Connection) -> End {
-    let (mut documents, plans) = (Documents::default(), Plans::start());
+fn serve(connection: &Connection, mut documents: Documents) -> End {
+    let plans = Plans::start();
     let mut waiting: VecDeque<Message> = VecDeque::new();
     let mut is_shut_down = false;
     // When the editor is gone, the next message does not come, and nobody reads what is sent.
