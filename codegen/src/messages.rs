@@ -14,6 +14,13 @@ use syn::visit_mut::VisitMut;
 /// Derives that are added to every struct and enum, in this order, if all fields allow it.
 const ADDED: &[&str] = &["Clone", "Debug", "PartialEq", "Eq", "Hash", "PartialOrd", "Ord", "Serialize", "Deserialize"];
 
+/// The traits of serde that every program can name.
+const SERDE_TRAITS: [&str; 2] = ["Deserialize", "Serialize"];
+
+/// Attributes of types that belong to no derive.
+const BUILT_IN: &[&str] =
+    &["doc", "allow", "expect", "warn", "deny", "repr", "non_exhaustive", "must_use", "deprecated"];
+
 /// Traits that known types do not implement.
 const FORBIDDEN: &[(&str, &[&str])] = &[
     ("f32", &["Eq", "Hash", "Ord"]),
@@ -55,7 +62,9 @@ pub(crate) fn file(plan: &Plan, is_simulated: bool) -> String {
             pub use suki_runtime::ask::{AskState, Undecided};
         )
     });
-    let membership = Declared::of(plan.program).runtime.map(|names| {
+    let declared = Declared::of(plan.program);
+    let codecs = SERDE_TRAITS.iter().filter(|name| !declared.names.contains(**name)).map(|name| print::ident(name));
+    let membership = declared.runtime.map(|names| {
         let imports = names.types().map(|(ty, name)| {
             let (own, long) = (print::ident(ty.name), print::ident(ty.long_name));
             if name == ty.name { quote!(#own, #own as #long) } else { quote!(#own as #long) }
@@ -73,7 +82,7 @@ pub(crate) fn file(plan: &Plan, is_simulated: bool) -> String {
             #membership
             #connectors
             #ask
-            use ::serde::{Deserialize, Serialize};
+            use ::serde::{#(#codecs),*};
             #(#markers)*
             #(#items)*
             #network
@@ -113,6 +122,7 @@ fn with_derives(program: &Program, wire: bool) -> Vec<syn::Item> {
     let mut items = items(program);
     let forbidden = forbidden(&items);
     let implemented = implemented(&items);
+    let declared = Declared::of(program).names;
     for item in &mut items {
         if let syn::Item::Use(syn::ItemUse { attrs, .. })
         | syn::Item::Type(syn::ItemType { attrs, .. })
@@ -131,18 +141,12 @@ fn with_derives(program: &Program, wire: bool) -> Vec<syn::Item> {
             syn::Item::Enum(item) => (item.ident.to_string(), &mut item.attrs),
             _ => continue,
         };
-        let own = derives(attributes);
-        attributes.retain(|attribute| !attribute.path().is_ident("derive"));
         let fits = |derive: &str| {
             let wired = wire || !matches!(derive, "Serialize" | "Deserialize");
             let possible = !forbidden.get(&name).is_some_and(|names| names.contains(derive));
             wired && possible && !implemented.contains(&(name.clone(), derive.to_string()))
         };
-        let mut names: Vec<String> = ADDED.iter().filter(|derive| fits(derive)).map(ToString::to_string).collect();
-        names.extend(own.into_iter().filter(|name| !ADDED.contains(&name.as_str())));
-        names.sort_by_key(|name| name != "Copy");
-        let names = names.iter().map(|name| print::ident(name));
-        attributes.push(syn::parse_quote! { #[derive(#(#names),*)] });
+        merge_derives(attributes, ADDED.iter().copied().filter(|derive| fits(derive)), &declared);
     }
     if wire {
         crate::arrays::mark(&mut items);
@@ -152,6 +156,43 @@ fn with_derives(program: &Program, wire: bool) -> Vec<syn::Item> {
     }
     items.iter_mut().for_each(publish);
     items
+}
+
+/// Replaces the derives among `attributes` by one, which also has the `added` traits. `declared` has the names that the program imports.
+fn merge_derives<'a>(
+    attributes: &mut Vec<syn::Attribute>,
+    added: impl Iterator<Item = &'a str>,
+    declared: &BTreeSet<String>,
+) {
+    let is_foreign = |path: &syn::Path| {
+        path.segments.len() > 1 && !["std", "core"].iter().any(|root| path.segments[0].ident == root)
+    };
+    let mut own = derives(attributes);
+    // Plans rely on the standard equality, order and encoding, so only `Debug` may come from another crate.
+    own.retain(|(name, path)| !ADDED.contains(&name.as_str()) || (name == "Debug" && is_foreign(path)));
+    let added = added.filter(|name| own.iter().all(|(other, _)| other != name)).map(|name| {
+        let ident = print::ident(name);
+        if SERDE_TRAITS.contains(&name) && declared.contains(name) { quote!(::serde::#ident) } else { quote!(#ident) }
+    });
+    let written =
+        own.iter().map(
+            |(name, path)| {
+                if is_foreign(path) { path.to_token_stream() } else { print::ident(name).into_token_stream() }
+            },
+        );
+    let mut paths: Vec<_> = added.chain(written).collect();
+    paths.sort_by_key(|path| path.to_string() != "Copy");
+
+    // A derive must precede its helper attributes, and follow the attribute macros that the author has put before it.
+    let is_derive = |attribute: &syn::Attribute| attribute.path().is_ident("derive");
+    let first = attributes.iter().position(is_derive).unwrap_or(attributes.len());
+    attributes.retain(|attribute| !is_derive(attribute));
+    let may_be_helper = |(position, attribute): (usize, &syn::Attribute)| {
+        let is = |name: &&str| attribute.path().is_ident(name);
+        ["serde", "cfg_attr"].iter().any(is) || (position >= first && !BUILT_IN.iter().any(is))
+    };
+    let position = attributes.iter().enumerate().position(may_be_helper).unwrap_or(attributes.len());
+    attributes.insert(position, syn::parse_quote! { #[derive(#(#paths),*)] });
 }
 
 /// Traits that the program implements, by type.

@@ -47,7 +47,7 @@ impl Declared {
                 _ => continue,
             };
             own.insert(ident.to_string());
-            if derives(attributes).contains("Copy") {
+            if derives(attributes).iter().any(|(name, _)| name == "Copy") {
                 copies.insert(ident.to_string());
             }
         }
@@ -59,16 +59,17 @@ impl Declared {
     }
 }
 
-/// The last segments of all paths in an item's `#[derive(..)]` attributes.
-pub(crate) fn derives(attributes: &[syn::Attribute]) -> BTreeSet<String> {
-    let mut found = BTreeSet::new();
+/// Returns the paths in an item's `#[derive(..)]` attributes with their last segments, in the order of those.
+pub(crate) fn derives(attributes: &[syn::Attribute]) -> Vec<(String, syn::Path)> {
+    let mut found = Vec::new();
     for attribute in attributes.iter().filter(|attribute| attribute.path().is_ident("derive")) {
         // Invalid derives are reported by rustc.
         let _ = attribute.parse_nested_meta(|meta| {
-            found.extend(meta.path.segments.last().map(|last| last.ident.to_string()));
+            found.extend(meta.path.segments.last().map(|last| (last.ident.to_string(), meta.path.clone())));
             Ok(())
         });
     }
+    found.sort_by(|(one, _), (other, _)| one.cmp(other));
     found
 }
 

@@ -61,12 +61,13 @@ pub(crate) fn files(plan: &Plan, form: Form) -> Files {
     add("manifest.json".into(), manifest::of(plan).json());
     add(plan.source.name.to_string(), plan.source.text.to_string());
     let (dependencies, _) = suki_ir::dependencies(plan.program);
-    let mut named: String = dependencies.iter().map(|one| format!("{} = {}\n", one.name, one.requirement)).collect();
-    named.push_str(&connectors::dependency(plan.program));
-    // All others find them there.
-    add("messages/Cargo.toml".into(), package("messages", &format!("{SERDE}{named}")));
+    let named: String = dependencies.iter().map(|one| format!("{} = {}\n", one.name, one.requirement)).collect();
+    // Each crate with code of the program needs them, because a macro may expand to a path such as `::name::Type`.
+    let crates = if dependencies.iter().any(|one| one.name == "serde") { named } else { format!("{SERDE}{named}") };
+    let connectors = connectors::dependency(plan.program);
+    add("messages/Cargo.toml".into(), package("messages", &format!("{crates}{connectors}")));
     add("messages/src/lib.rs".into(), messages::file(plan, form == Form::Simulation));
-    add("closures/Cargo.toml".into(), format!("{}{DYNAMIC}", package("closures", &format!("{MESSAGES}{SERDE}"))));
+    add("closures/Cargo.toml".into(), format!("{}{DYNAMIC}", package("closures", &format!("{MESSAGES}{crates}"))));
     add("closures/src/lib.rs".into(), closures::file(plan));
     let code = format!("{CLOSURES}{MESSAGES}");
     for (index, process) in plan.topology.processes.iter().enumerate() {
@@ -91,7 +92,7 @@ pub(crate) fn files(plan: &Plan, form: Form) -> Files {
         );
     }
     if !matches!(form, Form::Library | Form::Closures { workload: false }) && client::exists(plan) {
-        add("client/Cargo.toml".into(), connecting("client", &format!("{code}{SERDE}")));
+        add("client/Cargo.toml".into(), connecting("client", &format!("{code}{crates}")));
         add("client/src/lib.rs".into(), client::file(plan));
         if has_processes {
             add("client/src/main.rs".into(), client::main());

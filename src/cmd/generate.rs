@@ -263,9 +263,10 @@ fn run_with_crates(
     let (name, target, folder) = (TypeProbe::CRATE_NAME, cache.join(cache::TARGET), cache.join(cache::PROBE));
     // Cargo puts the probes of all programs at one place. There it is this one until it has run.
     let _lock = cache::lock(&folder, ui)?;
+    let serde = if crates.iter().any(|line| line.starts_with("serde =")) { "" } else { "serde = \"1\"\n" };
     let manifest = format!(
         "[package]\nname = \"{name}\"\nversion = \"0.0.0\"\nedition = \"2024\"\n\n[[bin]]\nname = \"{name}\"\n\
-         path = \"probe.rs\"\n\n[workspace]\n\n[dependencies]\n{}\n",
+         path = \"probe.rs\"\n\n[workspace]\n\n[dependencies]\n{serde}{}\n",
         crates.join("\n")
     );
     for (file, text) in [("Cargo.toml", manifest.as_str()), ("Cargo.lock", LOCK), ("probe.rs", &probe.text)] {

@@ -91,3 +91,42 @@ fn a_program_and_its_plan_use_a_crate() {
         assert!(ran.code == 0 && ran.stdout.contains("0 lost, 0 duplicated, 0 wrong"), "{which}: {ran:?}");
     }
 }
+
+/// Uses serde's attributes and imports, a derive with helper attributes, and macros and generic functions of other crates.
+const ORDINARY: &str = r#"
+#[dependency("2")]
+extern crate thiserror;
+#[dependency("1")]
+extern crate serde_json;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Op { ReadOnly, AddTo(u64) }
+
+#[derive(thiserror::Error)]
+#[error("round {round} is old")]
+#[serde(deny_unknown_fields)]
+struct Refusal { round: u64 }
+
+fn text<T: Serialize>(value: &T) -> String { serde_json::to_string(value).unwrap_or_default() }
+
+process server;
+external clients;
+let answers = clients.input::<u64>("n").send(server).map(|(client, round)| {
+    let all = [json!([Op::AddTo(round)]).to_string(), text(&serde_json::json!(null)), Refusal { round }.to_string()];
+    (client, all.join(" ").replace('"', ""))
+});
+clients.output("out", answers);
+"#;
+
+#[test]
+#[ignore = "slow: builds its own program"]
+fn attributes_derives_and_macros_of_other_crates_compile() {
+    let folder = program("dependency-macros", ORDINARY);
+    std::fs::write(folder.join("script"), r#"{"port": "n", "value": 3}"#).expect("a file");
+    let arguments = ["run", "rate.ir", "--plan", "source", "--build", "dev", "--script", "script"];
+    let ran = run(command(&arguments).current_dir(&folder).env("SUKI_CACHE", cache()));
+    assert!(ran.code == 0 && ran.stdout.contains("[{add_to:3}] null round 3 is old"), "{ran:?}");
+}

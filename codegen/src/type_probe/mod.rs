@@ -3,12 +3,14 @@
 //! Only its printing runs: rustc infers the types, and `main` prints a line for each. Each statement has its own lines,
 //! so that errors of rustc can be mapped to the program.
 
+mod codecs;
 mod read;
 mod standard;
 mod statement;
 
 use crate::program_items::Declared;
 use crate::{connectors, messages};
+use codecs::Codecs;
 use quote::ToTokens;
 use statement::Statements;
 use suki_ir::dataflow::inputs_first;
@@ -128,6 +130,7 @@ pub(crate) fn lattices() -> String {
 #[derive(Clone, Debug)]
 pub struct TypeProbe {
     /// One file, to be compiled with `rustc --edition 2024` under the crate name [`TypeProbe::CRATE_NAME`] and run.
+    /// If the program has dependencies, it needs those and `serde`.
     pub text: String,
     /// By line of the text: its origin in the program.
     lines: Vec<Span>,
@@ -149,12 +152,14 @@ impl std::hash::Hash for TypeProbe {
 
 /// The type probe of a checked program.
 pub fn type_probe(program: &Program) -> TypeProbe {
-    let mut text = Text::default();
+    let (mut text, codecs, lattices) = (Text::default(), Codecs::of(program), lattices());
     text.push(Span::NONE, "mod rt {");
     text.push(Span::NONE, STREAM_TYPES);
+    text.push(Span::NONE, &codecs.implementations("struct ClientId; struct MemberId<L>;"));
     text.push(Span::NONE, "}");
     text.push(Span::NONE, "mod lattice {");
-    text.push(Span::NONE, &lattices());
+    text.push(Span::NONE, &lattices);
+    text.push(Span::NONE, &codecs.implementations(&lattices));
     text.push(Span::NONE, "}");
     text.push(Span::NONE, "mod connectors {");
     text.push(Span::NONE, connectors::PROBE);
@@ -163,6 +168,7 @@ pub fn type_probe(program: &Program) -> TypeProbe {
     text.push(Span::NONE, "use crate::connectors::*;");
     text.push(Span::NONE, "use crate::rt::{ClientId, MemberId};");
     text.push(Span::NONE, "use crate::lattice::*;");
+    text.push(Span::NONE, &codecs.imports());
     let uses = |path: &str| {
         let mut closures = program.operators.iter().flat_map(|operator| operator.op.closures());
         program.items.iter().any(|item| item.text.contains(path))
@@ -179,6 +185,7 @@ pub fn type_probe(program: &Program) -> TypeProbe {
     let runtime = Declared::of(program).runtime;
     if let Some(names) = runtime {
         text.push(Span::NONE, &names.definitions());
+        text.push(Span::NONE, &codecs.implementations(&names.definitions()));
         for (ty, name) in names.types().into_iter().filter(|(ty, name)| ty.long_name != *name) {
             text.push(Span::NONE, &format!("use self::{name} as {};", ty.long_name));
         }
@@ -190,6 +197,7 @@ pub fn type_probe(program: &Program) -> TypeProbe {
     }
     for (item, span) in messages::probe_items(program) {
         text.push(span, &item);
+        text.push(span, &codecs.implementations(&item));
     }
     text.push(Span::NONE, "pub fn main() {");
     let order = inputs_first(program, |_| true);

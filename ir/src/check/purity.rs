@@ -2,7 +2,7 @@
 
 use super::vocabulary::Vocabulary;
 use crate::{Code, Diagnostic, Program, Span};
-use proc_macro2::{Spacing, TokenStream, TokenTree};
+use proc_macro2::{Ident, Spacing, TokenStream, TokenTree};
 
 /// Words that reach outside, with what to use instead.
 const OUTSIDE: &[(&str, &str)] = &[
@@ -64,8 +64,13 @@ pub(super) fn check(program: &Program, vocabulary: &Vocabulary) -> Vec<Diagnosti
             diagnostics.extend(found.map(|found| error(found, span)));
         }
         if may_use_other_macro(text) {
-            let found = macros(text).into_iter();
-            diagnostics.extend(found.filter_map(|name| macro_diagnostic(program, vocabulary, &name, span)));
+            // The macros of other crates are trusted to be pure, as their functions are.
+            let is_foreign = |(name, root): &(String, String)| {
+                vocabulary.imported.contains(root)
+                    && (name != root || !(PRINTING.contains(&name.as_str()) || OF_THE_BUILD.contains(&name.as_str())))
+            };
+            let found = macros(text).into_iter().filter(|found| !is_foreign(found));
+            diagnostics.extend(found.filter_map(|(name, _)| macro_diagnostic(program, vocabulary, &name, span)));
         }
     }
     diagnostics
@@ -106,8 +111,8 @@ fn may_use_other_macro(text: &str) -> bool {
     })
 }
 
-/// The macros that a text uses, once each.
-fn macros(text: &str) -> Vec<String> {
+/// Returns the macros that a text uses, once each: the name, and the first segment of its path.
+fn macros(text: &str) -> Vec<(String, String)> {
     let Ok(tokens) = text.parse::<TokenStream>() else { return Vec::new() };
     let (mut found, mut streams) = (Vec::new(), vec![tokens]);
     while let Some(stream) = streams.pop() {
@@ -118,17 +123,28 @@ fn macros(text: &str) -> Vec<String> {
                 (TokenTree::Ident(name), Some(TokenTree::Punct(mark)), Some(TokenTree::Group(_)))
                     if mark.as_char() == '!' && mark.spacing() == Spacing::Alone =>
                 {
-                    found.push(name.to_string());
+                    found.push((name.to_string(), path_root(&trees[..position]).unwrap_or(name).to_string()));
                 }
                 _ => {}
             }
         }
     }
     // `return !(..)` and the like call nothing.
-    found.retain(|name| syn::parse_str::<syn::Ident>(name).is_ok());
+    found.retain(|(name, _)| syn::parse_str::<syn::Ident>(name).is_ok());
     found.sort_unstable();
     found.dedup();
     found
+}
+
+/// Returns the first segment of the path prefix, such as `a::b::`, with which `trees` end.
+fn path_root(mut trees: &[TokenTree]) -> Option<&Ident> {
+    let mut root = None;
+    while let [before @ .., TokenTree::Ident(segment), TokenTree::Punct(first), TokenTree::Punct(second)] = trees
+        && [first, second].iter().all(|punct| punct.as_char() == ':')
+    {
+        (root, trees) = (Some(segment), before);
+    }
+    root
 }
 
 /// The first use of each word: as a path that goes on, a path's end, or a keyword; a field or variable is another thing.

@@ -58,3 +58,16 @@ fn macros() {
     );
     check("let _x = requests.map(|(_, r)| { assert!(r.id != 3); vec![format!(\"{}\", r.id)] });", "");
 }
+
+#[test]
+fn macros_of_dependencies_are_known() {
+    let dependency = "#[dependency(\"1\")] extern crate serde_json;";
+    check(&format!("{dependency} let _x = requests.map(|(_, r)| serde_json::json!([r.id]).to_string());"), "");
+    check(&format!("{dependency} use serde_json::json; let _x = requests.map(|(_, r)| json!(r.id).to_string());"), "");
+    check(
+        &format!("{dependency} let _x = requests.map(|_| other::json!(1));"),
+        "S0044 unknown macro `json`
+         at |_| other::json!(1) -- not declared
+         help: the available macros are `vec!`, `matches!` and `format!`",
+    );
+}
