@@ -27,6 +27,7 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
             "ir/src/check/connector.rs::lines",
             "ir/src/check/cycle.rs::without_tick",
             "ir/src/check/element.rs::result",
+            "ir/src/check/encoding.rs::check",
             "ir/src/check/expect.rs::clock",
             "ir/src/check/expect.rs::first_value",
             "ir/src/check/expect.rs::location",

@@ -7,8 +7,8 @@ use super::memo::Memo;
 use super::place::Clock;
 use super::vocabulary::Vocabulary;
 use super::{
-    affinity, bound, connector, cycle, dead, durable, element, expect, fact, helper, import, key_type, log, loss,
-    message, observation, order, place, purity, recover, rejoin, replica, resolve, retries, scope, timer, unused,
+    affinity, bound, connector, cycle, dead, durable, element, encoding, expect, fact, helper, import, key_type, log,
+    loss, message, observation, order, place, purity, recover, rejoin, replica, resolve, retries, scope, timer, unused,
     workload,
 };
 use crate::limits::DIAGNOSTICS_MAX;
@@ -61,6 +61,7 @@ pub fn infer_by(program: &Program, vocabulary: &Vocabulary, memo: &mut Memo) -> 
     diagnostics.extend(recover::check(&graph, &places, &types));
     let data = Data::of(vocabulary);
     diagnostics.extend(message::check(&graph, &data, &types, &broken));
+    diagnostics.extend(encoding::check(&graph, vocabulary, &types));
     diagnostics.extend(key_type::check(&graph, &data, &types, &broken));
     diagnostics.extend(timer::check(&graph, &places));
     let losses = loss::losses(&graph, &places);

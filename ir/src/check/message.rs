@@ -27,7 +27,7 @@ pub(super) fn check(graph: &Graph, data: &Data, types: &[Ty], broken: &[bool]) -
 }
 
 /// What an operator sends over the network, or gets from clients.
-fn message<'t>(graph: &Graph, types: &'t [Ty], id: OperatorId) -> Option<&'t Ty> {
+pub(super) fn message<'t>(graph: &Graph, types: &'t [Ty], id: OperatorId) -> Option<&'t Ty> {
     match graph.op(id).op.kind() {
         Kind::Hop | Kind::Sink => graph.input(id, 0).map(|input| &types[input.index()]),
         Kind::Source => {

@@ -18,6 +18,7 @@ mod dead;
 mod dependency;
 mod durable;
 mod element;
+mod encoding;
 mod expect;
 mod fact;
 mod field;

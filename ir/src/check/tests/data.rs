@@ -118,3 +118,41 @@ fn messages() {
         "#,
     );
 }
+
+/// Compares the attribute for which sending a `Sent` is refused.
+#[track_caller]
+fn check_attribute(items: &str, expect: Option<&str>) {
+    let said = super::said(&format!(
+        "{items} process p; external c; c.output(\"out\", c.input::<Vec<Sent>>(\"in\").send(p));"
+    ));
+    let found = said.first().map(|line| line.split("#[serde(").nth(1).unwrap_or(line).trim_end_matches(")]`"));
+    assert_eq!(found, expect, "{items}");
+}
+
+#[test]
+fn serde_attributes_that_need_field_names_are_refused() {
+    let flat = "struct Inner { n: u8 } struct Flat { #[serde(flatten)] inner: Inner }";
+    check_attribute(&format!("{flat} enum Sent {{ One(Option<Flat>) }}"), Some("flatten"));
+    check_attribute("#[serde(untagged)] enum Sent { A(u8) }", Some("untagged"));
+    check_attribute("enum Sent { A(u8), #[serde(untagged)] B(u8) }", Some("untagged"));
+    check_attribute(r#"#[serde(tag = "t")] enum Sent { A { n: u8 } }"#, Some("tag"));
+    check_attribute(r#"#[serde(tag = "t", content = "c")] enum Sent { A(u8), B }"#, Some("tag"));
+    check_attribute(
+        r#"struct Sent { #[serde(default, skip_serializing_if = "f")] n: u8 }"#,
+        Some("skip_serializing_if"),
+    );
+    check_attribute("struct Sent { #[serde(skip_serializing)] n: u8 }", Some("skip_serializing"));
+    check_attribute("enum Sent { #[serde(skip)] A, B }", Some("skip"));
+}
+
+#[test]
+fn serde_attributes_that_work_are_accepted() {
+    let flat = "struct Inner { n: u8 } struct Flat { #[serde(flatten)] inner: Inner }";
+    check_attribute(&format!("{flat} struct Sent(u8);"), None);
+    check_attribute(&format!("{flat} struct Sent(u8, #[serde(skip)] Flat);"), None);
+    check_attribute(&format!("{flat} struct Sent(#[serde(with = \"json\")] Flat);"), None);
+    check_attribute(&format!("{flat} #[serde(from = \"u8\", into = \"u8\")] struct Sent(Flat);"), None);
+    check_attribute("struct Sent(u8, #[serde(skip_serializing, skip_deserializing)] u8);", None);
+    check_attribute(r#"#[serde(tag = "t", content = "c")] enum Sent { A(u8), B(u8, u8) }"#, None);
+    check_attribute("enum Sent { A, #[serde(skip)] B }", None);
+}
