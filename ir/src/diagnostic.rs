@@ -195,9 +195,9 @@ codes! {
     Unsendable = "S0035", Error;
     /// A message whose bytes depend on the order of a hash table.
     HashOrder = "S0036", Warning;
-    /// A location or tick in which nothing is.
+    /// A location or tick without operators, or a tick that never runs.
     UnusedPlace = "S0037", Warning;
-    /// Operators that feed only one another.
+    /// Operators that feed only one another, or deferred elements that may wait forever.
     DeadOperator = "S0038", Warning;
     /// A timer, or its beats, in one of several parts.
     PartitionedTimer = "S0039", Error;

@@ -19,6 +19,7 @@ mod pinned;
 pub mod split;
 
 pub use ends::{end_obstacle, ends, is_finite, is_poll_timer, polled_source, unclosed_windows};
+pub(crate) use gaps::filters;
 pub use gaps::{Gaps, Query, REQUESTED_WINDOWS_MAX, trailing_windows};
 pub use pinned::{feeders, interior, is_pinned, keeps_ends, sensitive_entries, unfusable};
 

@@ -8,8 +8,8 @@ use super::place::Clock;
 use super::vocabulary::Vocabulary;
 use super::{
     affinity, bound, connector, cycle, dead, durable, element, encoding, expect, fact, helper, import, key_type, log,
-    loss, message, observation, order, place, purity, recover, rejoin, replica, resolve, retries, scope, timer, unused,
-    workload,
+    loss, message, observation, order, place, purity, recover, rejoin, replica, resolve, retries, scope, stalled,
+    timer, unused, workload,
 };
 use crate::limits::DIAGNOSTICS_MAX;
 use crate::{Code, Diagnostic, LocationId, Program, Shape, Stream};
@@ -94,6 +94,7 @@ pub fn infer_by(program: &Program, vocabulary: &Vocabulary, memo: &mut Memo) -> 
     if !diagnostics.iter().any(Diagnostic::is_error) {
         diagnostics.extend(key_type::unknown(&graph, &types));
         diagnostics.extend(replica::check(&graph, &places));
+        diagnostics.extend(stalled::check(&graph, &places));
     }
 
     let mut streams = Vec::with_capacity(types.len());

@@ -47,6 +47,7 @@ mod retries;
 mod scope;
 mod shape;
 mod signature;
+mod stalled;
 mod timer;
 mod transfer;
 pub mod transparency;

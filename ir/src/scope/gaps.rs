@@ -154,7 +154,7 @@ fn trends(
 }
 
 /// Returns whether an operator may drop an element.
-fn filters(op: &Op) -> bool {
+pub(crate) fn filters(op: &Op) -> bool {
     let is_array =
         |text: &str| syn::parse_str(text).is_ok_and(|it: syn::ExprClosure| matches!(*it.body, syn::Expr::Array(_)));
     matches!(op, Op::Filter(_) | Op::FilterMap(_) | Op::AntiJoin | Op::FilterIfSome | Op::FilterIfNone)

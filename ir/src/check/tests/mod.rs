@@ -20,6 +20,7 @@ mod retries;
 mod robust;
 mod running;
 mod scopes;
+mod stalled;
 mod statement;
 mod types;
 mod vocabulary;

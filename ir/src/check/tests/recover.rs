@@ -62,6 +62,9 @@ fn state_that_a_restart_forgets() {
             at defer_tick(|| 0u64) -- receives no recovered elements
             see recover::<(ClientId, Request)>("log") -- `leader` can restart, because it recovers a log
             help: feed it the recovered elements, or prefix its name with `_` if it may restart empty
+            S0038 deferred elements of `batch.count()` may wait forever
+            at defer_tick(|| 0u64) -- `t` runs again only when more input arrives
+            help: let a timer run the tick: add `.union(leader.interval(10ms).batch(t).filter_map(|()| None))` to a collection in it
         "#,
     );
     check(
