@@ -100,7 +100,7 @@ pub fn condition(condition: Condition) -> (&'static str, &'static str) {
         }
         Condition::SiblingsTogether => (
             "a tick or scan sees all results of one element or none",
-            "unordered() after the flat_map, scan, join or union, if it may see only some of them",
+            "unordered() after the flat_map, scan or join, or on each branch of the fork, if it may see only some of them",
         ),
         Condition::CommitsCoverState => (
             "a synced result waits for all state that its input reaches",

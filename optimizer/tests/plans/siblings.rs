@@ -94,6 +94,24 @@ fn siblings_are_partitioned_only_once() {
     assert!(gain(&planned(&bank(&format!("{staged}.unordered()"), KEYED), false)) > 10.0);
 }
 
+/// Each pair of the join would show two accounts at different times.
+#[test]
+fn siblings_that_a_join_combines_stay_at_one_partition() {
+    let paired = |unordered: &str| {
+        let text = format!(
+            r#"process bank; external clients;
+            let sides: (ClientId, u64, u64, u64) = clients.input::<(u64, u64)>("in").send(bank)
+                .flat_map(|(client, (id, key))| [(client, id, key), (client, id, key + 1)]){unordered}.key_by(|it| it.2).arrival_order()
+                .scan(|| 0u64, #[cost_ns(20_000)] |n, (client, id, key), out| {{ *n += 1; out.push((client, id, key, *n)); }}).values();
+            let even = sides.filter(|it| it.2 % 2 == 0).map(|it| ((it.0, it.1), it.3));
+            let odd = sides.filter(|it| it.2 % 2 == 1).map(|it| ((it.0, it.1), it.3));
+            clients.output("out", even.join(odd).map(|((client, _), pair)| (client, pair)));"#
+        );
+        gain(&planned(&text, false))
+    };
+    assert!(paired("") < 2.0 && paired(".unordered()") > 10.0);
+}
+
 #[test]
 fn no_rare_event_passes_between_siblings() {
     let asks = [

@@ -57,7 +57,7 @@ impl Obstacle {
             ),
             Obstacle::Siblings => (
                 "must get all results of one element together, and a change of its shared state could pass between them",
-                "if it may see only some, add `.unordered()` after the `flat_map`, `scan`, `join` or `union` that yields them",
+                "if it may see only some, add `.unordered()` after the `flat_map`, `scan` or `join` that yields them, or on each branch of their fork",
             ),
             Obstacle::OpaqueResults => (
                 "has partial results to merge, whose type is not known or may not survive encoding",

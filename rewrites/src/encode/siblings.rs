@@ -24,7 +24,7 @@ type Operators = FxHashSet<OperatorId>;
 #[derive(Default)]
 pub(super) struct Siblings {
     pub streams: Operators,
-    /// Those among them that an unkeyed aggregate follows. Such an aggregate may run at partitions, but has no key.
+    /// Those among them after which one result may cover several keys: that of an unkeyed aggregate, or of a join with itself.
     aggregated: Operators,
     /// The streams whose elements cause the siblings.
     pub causes: Operators,
@@ -74,7 +74,8 @@ impl Siblings {
         if ends.is_empty() {
             return;
         }
-        let aggregating: Vec<OperatorId> = ends.iter().copied().filter(|end| paths.aggregates(*end)).collect();
+        let aggregating: Vec<OperatorId> =
+            ends.iter().copied().filter(|end| paths.aggregates(*end) || paths.is_joined_again(*end)).collect();
         self.causes.insert(cause);
         self.aggregated.extend(paths.streams_before(branches, &aggregating));
         let mut observers: BTreeMap<_, Vec<OperatorId>> = BTreeMap::new();
@@ -237,6 +238,16 @@ impl<'a> Paths<'a> {
         let is_inside = |id: OperatorId| self.encoded.streams()[id.index()].group().is_some();
         let inside = reached([end], |id| if is_inside(id) && !self.is_value(id) { self.next(id) } else { Vec::new() });
         inside.into_iter().any(|id| self.is_value(id) || self.op(id).kind() == Kind::Aggregate && !self.is_keyed(id))
+    }
+
+    /// Returns whether a join pairs the results of an observer with each other, so that one pair may show several keys.
+    fn is_joined_again(&self, end: OperatorId) -> bool {
+        let behind = reached([end], |id| self.next(id));
+        behind.iter().any(|id| {
+            matches!(self.op(*id), Op::Join { .. } | Op::CrossProduct)
+                && self.encoded.streams()[id.index()].group().is_none()
+                && self.inputs(*id)[..2].iter().all(|side| behind.contains(side))
+        })
     }
 
     fn is_keyed(&self, id: OperatorId) -> bool {

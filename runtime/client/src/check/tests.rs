@@ -103,7 +103,7 @@ pub(super) fn has_order<S: Spec<Reply = u64>>(spec: &S, left: &[Operation<S::Req
 }
 
 /// A number that requests read, swap, overwrite, increase, or reset if it equals their argument. Only the first two return it.
-pub(super) fn number() -> impl Spec<Request = (u8, u64), Reply = u64, Value = u64> {
+pub(super) fn number() -> impl Spec<Request = (u8, u64), Reply = u64, Value = u64, State = u64> {
     let apply = |number: &mut u64, &(kind, argument): &(u8, u64)| {
         let before = *number;
         *number = match kind {

@@ -100,6 +100,13 @@ fn aggregates(source: &Graph<'_>, entry: OperatorId) -> bool {
     inside.into_iter().any(|id| is_value(source, id) || source.op(id).kind() == Kind::Aggregate && !is_keyed(id))
 }
 
+/// Returns whether a join pairs the results of an observer with each other, so that one pair may show several keys.
+fn is_joined_again(source: &Graph<'_>, observer: OperatorId) -> bool {
+    let behind = reached([observer], |id| next(source, id));
+    let mut joins = behind.iter().filter(|id| matches!(source.flow(**id), Flow::Pairs | Flow::PairsUntil));
+    joins.any(|id| source.is_outside_ticks(*id) && source.inputs(*id)[..2].iter().all(|side| behind.contains(side)))
+}
+
 /// Returns the unions and the entries of ticks at which two readers of `fork` arrive by different arguments.
 ///
 /// With `keys`, readers whose filters exclude each other do not count.
@@ -229,7 +236,7 @@ impl Compared<'_, '_> {
         let is_move = |id: &OperatorId| plan.flow(*id) == Flow::Move;
         let has_key = || {
             planned.iter().all(|id| matches!(self.placing.distribution(*id), Distribution::Hash(_)))
-                && !written.iter().any(|entry| aggregates(source, *entry))
+                && !written.iter().any(|end| aggregates(source, *end) || is_joined_again(source, *end))
         };
         let keeps = |channel: OperatorId| {
             let beside = reached(first.iter().copied(), |id| onward(id).filter(move |reader| *reader != channel));
