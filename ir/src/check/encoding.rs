@@ -84,10 +84,6 @@ fn define(item: &Item, span: Span, vocabulary: &Vocabulary) -> Option<(String, D
     match item {
         Item::Struct(item) => fields.extend(&item.fields),
         Item::Enum(item) => {
-            // With `content`, the tag and the unnamed fields of a variant are a pair, which needs no names.
-            if own.has("content") && item.variants.iter().all(|it| matches!(it.fields, syn::Fields::Unnamed(_))) {
-                flaws.clear();
-            }
             let mut skipped = None;
             for variant in &item.variants {
                 let arguments = Arguments::of(&variant.attrs);

@@ -136,7 +136,7 @@ fn serde_attributes_that_need_field_names_are_refused() {
     check_attribute("#[serde(untagged)] enum Sent { A(u8) }", Some("untagged"));
     check_attribute("enum Sent { A(u8), #[serde(untagged)] B(u8) }", Some("untagged"));
     check_attribute(r#"#[serde(tag = "t")] enum Sent { A { n: u8 } }"#, Some("tag"));
-    check_attribute(r#"#[serde(tag = "t", content = "c")] enum Sent { A(u8), B }"#, Some("tag"));
+    check_attribute(r#"#[serde(tag = "t", content = "c")] enum Sent { A(u8) }"#, Some("tag"));
     check_attribute(
         r#"struct Sent { #[serde(default, skip_serializing_if = "f")] n: u8 }"#,
         Some("skip_serializing_if"),
@@ -153,6 +153,5 @@ fn serde_attributes_that_work_are_accepted() {
     check_attribute(&format!("{flat} struct Sent(#[serde(with = \"json\")] Flat);"), None);
     check_attribute(&format!("{flat} #[serde(from = \"u8\", into = \"u8\")] struct Sent(Flat);"), None);
     check_attribute("struct Sent(u8, #[serde(skip_serializing, skip_deserializing)] u8);", None);
-    check_attribute(r#"#[serde(tag = "t", content = "c")] enum Sent { A(u8), B(u8, u8) }"#, None);
     check_attribute("enum Sent { A, #[serde(skip)] B }", None);
 }

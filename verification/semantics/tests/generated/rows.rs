@@ -208,6 +208,7 @@ pub fn native_closures() -> NativeClosures {
             known!(|sum: change u64, x: own Pair| *sum += x.1).1,
         ),
         known!(|| Vec::<Value>::new()),
+        (String::from("|(_, packed)| packed"), known!(|x: own(Value, Value)| x.1).1),
         known!(|packed: change Points, partial: own Value| packed.push(partial)),
         (String::from("|partial| [partial]"), known!(|x: own Value| vec![x]).1),
     ])

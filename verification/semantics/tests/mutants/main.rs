@@ -60,6 +60,8 @@ fn native_closures() -> NativeClosures {
             out.push(*sum);
         }),
         known!(|| Vec::<u64>::new()),
+        (String::from("|(_, packed)| packed"), known!(|x: own(Value, Value)| x.1).1),
+        (String::from("|(key, _)| key.clone()"), known!(|x: own(Value, Value)| x.0).1),
         known!(|packed: change Vec<u64>, partial: own u64| packed.push(partial)),
         (String::from("|partial| [partial]"), known!(|partial: own Vec<u64>| vec![partial]).1),
         (String::from("|x| SetUnion::from_one(x)"), known!(|x: own u64| vec![x]).1),

@@ -31,7 +31,7 @@ pub const PARTITION_TOGETHER: Mutant = Mutant {
     rule: "partition-together",
     wrong: "the results of one element reach the partition of their key in messages of their own",
     common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1).unordered().flat_map(|x| vec![x, x + 10]);
-            clients.output(\"out\", y.key_by(|x| x % 2).arrival_order().scan(|| 0u64, |s, x, out| { *s += x; out.push(*s) }).values().map(|x| (0, x)));",
+            clients.output(\"out\", y.key_by(|x| x % 2).arrival_order().SUM.values().map(|x| (0, x)));",
     source: "let y = x.map(|x| x);",
     right: "helper h of a[2]; tick u at a; let y = x.map(|x| x).arrival_order().batch(u).key_by(|x| x % 2)
             .fold(|| Vec::<u64>::new(), |packed, partial| packed.push(partial)).entries().all_ticks()
