@@ -12,6 +12,9 @@ use suki_ir::{Kind, Op, OperatorId, Order, Shape, TickId};
 /// The elements of a stream in one tick.
 type Batch = Vec<(Origin, ValueId)>;
 
+/// A cause, or an element with its branch, that enters a tick.
+type Entrant = Result<u32, (u32, u32)>;
+
 /// Allocates the origins in one run of a tick.
 #[derive(Default)]
 struct Tracer {
@@ -21,7 +24,7 @@ struct Tracer {
     /// By operator, input, run and element: the element that continues it.
     continued: FxHashMap<(OperatorId, usize, u32, u32), u32>,
     /// By run, and one of its causes or an element with its branch: the cause that replaces it in this tick.
-    entered: FxHashMap<(u32, Result<u32, (u32, u32)>), u128>,
+    entered: FxHashMap<(u32, Entrant), u128>,
 }
 
 impl Tracer {

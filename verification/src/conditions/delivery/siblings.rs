@@ -11,7 +11,7 @@ use crate::packing::{KEYED_RULE, RULE};
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::combiner::{LIFT, is_exit};
-use suki_ir::{Kind, OperatorId, Order, Shape};
+use suki_ir::{Kind, LocationKind, OperatorId, Order, Shape};
 use suki_rewrites::Distribution;
 
 type Operators = BTreeSet<OperatorId>;
@@ -77,10 +77,17 @@ fn observes(source: &Graph<'_>, id: OperatorId) -> bool {
         let passes = matches!(source.flow(at), Flow::Choice | Flow::Each | Flow::Inspect);
         if passes { next(source, at) } else { Vec::new() }
     };
+    // Releases up to 0.1.4 did not extend the guarantee to keyed scans. Their plans of the library's protocols separate siblings before
+    // those of clusters, and must stay valid. The planner offers no such plan.
+    let is_checked = |at: OperatorId| {
+        let kind = &source.view.program.location(source.view.streams[at.index()].at).kind;
+        let is_exempt = shape(source, at) == Shape::Keyed && matches!(kind, LocationKind::Cluster { .. });
+        source.flow(at) == Flow::Scan && !is_exempt
+    };
     // A sequence keeps its siblings adjacent, and a tick has taken them together.
     source.is_outside_ticks(id)
         && source.inputs(id).iter().all(|input| source.view.streams[input.index()].order == Order::None)
-        && reached([id], in_order).into_iter().any(|at| source.flow(at) == Flow::Scan)
+        && reached([id], in_order).into_iter().any(is_checked)
 }
 
 /// Returns whether the entries of a keyed aggregate behind `id` are grouped again, so that one result may cover several keys.
