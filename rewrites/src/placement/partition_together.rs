@@ -1,10 +1,12 @@
 //! The results of one element that have the same key reach its partition in one message.
 
 use super::partition::can_route;
+use crate::Distribution;
 use crate::encode::Encoded;
 use crate::rule::{Apply, Demand, Means, Need, Offer, PARTITION_TOGETHER, Rule, Strength};
 use smallvec::smallvec;
 use suki_ir::Order;
+use suki_ir::projection::ANY_KEY;
 
 pub(crate) const RULE: Rule = Rule {
     name: PARTITION_TOGETHER,
@@ -23,6 +25,10 @@ pub(crate) const RULE: Rule = Rule {
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let is_bag = encoded.graph[demand.stream].data.stream().order == Order::None;
     if encoded.keeps_closures || !is_bag || !encoded.may_pack_by_key(demand.stream) || !can_route(encoded, demand) {
+        return Vec::new();
+    }
+    // The lists are grouped by their key and sent with it, but a key whose type is erased can be neither compared nor decoded.
+    if matches!(&demand.place.distribution, Distribution::Hash(key) if key.to_closure_text().contains(ANY_KEY)) {
         return Vec::new();
     }
     let senders = encoded.roles(demand.place.role.family()).iter();
