@@ -239,15 +239,14 @@ where
     let pieces = gifts.demux(replicas);
     let ticking = replicas.interval(Duration::from_millis(100))
         .scan_with::<(), (u32, News<R, Request>)>(|| (), |_, _, out| out.extend(News::beats()), arguments.clone());
-    let local = match intake {
-        Intake::Requests(_) => ticking.unordered(),
-        Intake::Sharded { local_reads, .. } => ticking.unordered().union(local_reads),
-    };
     let news = committed.map(|(_, (shard, slot, command))| (shard, News::Chosen(slot, command)))
         .union(queries.map(|(_, (shard, query))| (shard, News::Query(query))))
         .union(hints.map(|(from, (shard, hint))| (shard, News::Hint(from, hint))))
         .union(pieces.map(|(from, (shard, piece))| (shard, News::Piece(from, piece))))
-        .union(local);
+        .union(match intake {
+            Intake::Requests(_) => ticking.unordered(),
+            Intake::Sharded { local_reads, .. } => ticking.unordered().union(local_reads),
+        });
     #[rate(1.05)] #[keys(32)]
     let effects = news.key_by(news_part)
         .arrival_order()
