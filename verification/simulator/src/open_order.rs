@@ -113,7 +113,7 @@ impl<T> Shuffle<T> {
         None
     }
 
-    /// Removes the elements that go on now. Each must pass all downstream operators before the caller takes the next one.
+    /// Removes the elements that continue now. Each must pass all downstream operators before the caller takes the next one.
     pub fn release(&mut self) -> impl Iterator<Item = T> + use<T> {
         let (mut released, mut groups) = (std::mem::take(&mut self.resumed), std::mem::take(&mut self.groups));
         if !groups.is_empty()

@@ -10,7 +10,7 @@ use suki_ir::{Kind, Op, OperatorId, Order, Shape, TickId};
 /// Position in `Observers::all`.
 pub(crate) type ObserverIx = usize;
 
-/// What a lock prevents.
+/// The action that a lock prevents.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Rule {
     /// The tick does not run.
