@@ -72,8 +72,8 @@ fn a_plan_that_separates_the_results_of_one_element_is_found() {
             workload {{ drive("flips", |_, _| 0); drive("asks", |_, _| 0); invariant("states", || (), |_, is_on| !*is_on); }}"#
         )
     };
-    let source = scratch("flips.ir", &program("", "")).display().to_string();
-    let plan = scratch("flips_plan.ir", &program("helper h of p[1];", ".gather(h)")).display().to_string();
+    let source = scratch("flips.ir", program("", "")).display().to_string();
+    let plan = scratch("flips_plan.ir", program("helper h of p[1];", ".gather(h)")).display().to_string();
     let verdicts = |plan: &str| {
         let run = verify(&["--message-format=json", "--compare=0", "--crash=clients", "--plan", plan, &source]);
         let report: Value = serde_json::from_str(&run.stdout).unwrap_or_else(|error| panic!("{error}: {run:?}"));
