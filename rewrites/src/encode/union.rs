@@ -14,7 +14,11 @@ impl Encoder {
         for (input, class) in inputs.iter().zip(self.all_forgotten(inputs)) {
             // A volatile union has to stay in the plan, to carry its mark.
             let is_volatile = is_marked(&self.program, &self.graph.analysis.streams, *input);
-            let nested = self.graph[class].nodes.iter().find(|node| self.is_union(node) && !is_volatile).cloned();
+            // The paths of a fork must start at one copy of it, so a union with several readers stays a stream of its own.
+            let is_fork =
+                || self.program.operators.iter().flat_map(|it| &it.inputs).filter(|id| *id == input).count() > 1;
+            let nested = self.graph[class].nodes.iter().find(|node| self.is_union(node));
+            let nested = nested.filter(|_| !is_volatile && !is_fork()).cloned();
             // The annotation of an inner union may decide the type of its inputs.
             match nested.filter(|_| self.graph[class].data.stream().constraints.closedness != Closedness::Annotated) {
                 Some(node) => children.extend(node.children),

@@ -2,7 +2,8 @@
 
 use crate::all_refused;
 use crate::support::{Case, by};
-use suki_rewrites::Distribution;
+use suki_ir::{Closure, Span};
+use suki_rewrites::{Distribution, Key};
 
 const HEAD: &str = "process a; process b; cluster m[2]; external clients;";
 const NUMBERED: &str = "clients.output(\"out\", z.arrival_order().enumerate().map(|(n, (client, _))| (client, n)));";
@@ -38,6 +39,25 @@ fn stages_before_a_state_are_spread_by_the_sender_only() {
         ("by a client who is not the sender", stage("0"), "out of order"),
         ("clients route by a number", routed("1"), "out of order"),
     ]);
+}
+
+#[test]
+fn stages_before_a_keyed_state_may_be_spread_by_its_computed_key() {
+    let stage = |key: &str| {
+        let text = |helper: &str, exchange: &str, gather: &str| {
+            format!(
+                "{helper} let spread = clients.input::<u64>(\"in\").send(a){exchange};
+                let kept = spread.filter(|(_, n)| *n > 0); let keyed = kept.key_by(|(_, n)| *n / 2);
+                let counted = keyed{gather}.arrival_order().scan(|| 0u64, |count, (client, _), out| {{ *count += 1; out.push((client, *count)); }});
+                clients.output(\"out\", counted.values());"
+            )
+        };
+        let plan = text("helper h of a[2];", &format!(".exchange(h, {key})"), ".gather(a)");
+        let hash = Distribution::Hash(Key::Closure(Closure::from_canonical(key, Span::NONE)));
+        case(&text("", "", ""), &plan, &[("spread", hash), ("kept", Distribution::Any), ("keyed", Distribution::Any)])
+    };
+    stage("|x| x.1 / 2").accepted();
+    all_refused(vec![("by another function of the field", stage("|x| x.1 % 2"), "out of order")]);
 }
 
 #[test]

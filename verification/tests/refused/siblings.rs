@@ -53,6 +53,25 @@ fn siblings_with_one_key_travel_together() {
 }
 
 #[test]
+fn a_regrouped_union_forks_at_its_operands() {
+    let text = |helper: &str, got: &str| {
+        let others = r#"let others: (u64, u64) = clients.input::<(u64, u64)>("more").send(store).map(|(_, it)| it);"#;
+        program(helper, &format!("{others} {got}"))
+    };
+    let swapped = "let both = pairs.union(others); let swapped = both.map(|it| (it.1, it.0));";
+    let regrouped = |got: &str| {
+        let source = text("", &format!("{swapped} let got = swapped.union(both);"));
+        Case::new(&source, &text("helper aside of store[1];", &format!("{swapped} let got = {got};")), &[])
+    };
+    regrouped("swapped.union(pairs).union(others)").accepted();
+    regrouped("swapped.union(pairs.union(others))").accepted();
+    let twice = text("", "let both = pairs.union(others); let got = both.union(both);");
+    Case::new(&twice, &text("", "let got = pairs.union(pairs).union(others).union(others);"), &[]).accepted();
+    let detour = regrouped("swapped.union(pairs.gather(aside).gather(store)).union(others)");
+    all_refused(vec![("one operand takes a detour", detour, TORN)]);
+}
+
+#[test]
 fn the_lists_of_each_key_are_wired_as_expected() {
     let source = program("", "let got: (u64, u64) = pairs.flat_map(|it| [it, (it.1, it.0)]);");
     let mut packed = Case::new(&source, &source, &[]);

@@ -55,6 +55,8 @@ impl Placing<'_> {
         let is_keyed = is_keyed && self.keys.canonical_type(&self.keys.first(&self.stream(stream).element)).is_ok();
         // The fields of `id` on which elements with the same key agree.
         let mut fields = Vec::from_iter(is_keyed.then(|| vec![String::from("0")]));
+        // The whole key, as a function of the elements of `id`.
+        let mut key = is_keyed.then(|| Value::Element.field("0"));
         for _ in plan.ids() {
             let flow = plan.flow(id);
             if flow == Flow::Input {
@@ -65,8 +67,11 @@ impl Placing<'_> {
             }
             let input = self.inputs(id)[0];
             if flow.is_channel() {
-                let is_by_key =
-                    matches!(self.distribution(id), Distribution::Hash(Key::Path(path)) if fields.contains(path));
+                self.keys.over(&self.stream(id).element);
+                let is_by_key = self.hash(id).is_ok_and(|hash| {
+                    matches!(hash, Key::Path(path) if fields.contains(path))
+                        || key.as_ref().is_some_and(|key| self.keys.same_over(hash, key, hash).is_ok())
+                });
                 if let Some(merge) = merges.filter(|_| !is_by_key && !self.is_by_sender(plan, id)) {
                     return Err(reordered(merge));
                 }
@@ -78,6 +83,7 @@ impl Placing<'_> {
             }
             fields =
                 fields.into_iter().flat_map(|field| self.fields_before(plan, id, field)).take(KEY_PARTS_MAX).collect();
+            key = key.and_then(|key| Some(key.over(&self.result(plan, id)?))).filter(Value::is_known);
             id = input;
         }
         Err(reordered(id))
@@ -130,22 +136,24 @@ impl Placing<'_> {
         false
     }
 
-    /// Returns the field at `path` of an operator's result as a function of its input.
-    fn value_before(&self, plan: &Graph<'_>, id: OperatorId, mut path: Vec<String>) -> Option<Value> {
+    /// Returns the result of an operator as a function of its input. The tag of a hop is not such a function.
+    fn result(&self, plan: &Graph<'_>, id: OperatorId) -> Option<Value> {
         self.keys.over(&self.stream(*self.inputs(id).first()?).element);
-        let result = match plan.flow(id) {
+        match plan.flow(id) {
             Flow::Hop => {
-                if tags(plan, id) && (path.is_empty() || path.remove(0) != "1") {
-                    return None;
-                }
                 // The member that an element names does not arrive with it.
-                if self.op(id).name() == "demux" { Value::Element.field("1") } else { Value::Element }
+                let payload = if self.op(id).name() == "demux" { Value::Element.field("1") } else { Value::Element };
+                Some(if tags(plan, id) { Value::Tuple(vec![Value::Never, payload]) } else { payload })
             }
-            Flow::Each => self.yielded(id).ok()?,
-            Flow::Move | Flow::Inspect | Flow::Log => Value::Element,
-            _ => return None,
-        };
-        self.keys.of(&Key::Path(path), &result).ok()
+            Flow::Each => self.yielded(id).ok(),
+            Flow::Move | Flow::Inspect | Flow::Log => Some(Value::Element),
+            _ => None,
+        }
+    }
+
+    /// Returns the field at `path` of an operator's result as a function of its input.
+    fn value_before(&self, plan: &Graph<'_>, id: OperatorId, path: Vec<String>) -> Option<Value> {
+        self.keys.of(&Key::Path(path), &self.result(plan, id)?).ok()
     }
 
     /// Lists the fields of an operator's input that the field at `path` of its result contains.

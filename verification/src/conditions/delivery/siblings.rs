@@ -210,7 +210,32 @@ impl Compared<'_, '_> {
             group.0.insert(*written);
             group.1.insert(*planned);
         }
-        groups.into_values().find_map(|(written, planned)| self.follow(origin, is_fork, &written, &planned))
+        groups.into_values().find_map(|(written, planned)| {
+            let follow = |origin| self.follow(origin, is_fork, &written, &planned);
+            let found = follow(origin);
+            let is_union = |id| self.source.flow(id) == Flow::Union;
+            if !(is_fork && is_union(origin)) {
+                return found;
+            }
+            // Plans regroup unions. The paths then part at each operand of the fork.
+            let operands = reached([origin], |id| self.source.local_inputs(id).filter(move |_| is_union(id)));
+            let operands = Vec::from_iter(operands.into_iter().filter(|id| !is_union(*id)));
+            let is_regrouped = found.is_some() || self.bypasses(origin, &operands);
+            operands.into_iter().filter(|_| is_regrouped).find_map(follow)
+        })
+    }
+
+    /// Returns whether the plan computes a later union of the source from one of the `operands` of `union`, instead of from that union.
+    fn bypasses(&self, union: OperatorId, operands: &[OperatorId]) -> bool {
+        let Self { source, plan, classes, .. } = self;
+        let mut later = reached([union], |id| source.local_readers(id).filter(|id| source.flow(*id) == Flow::Union));
+        later.remove(&union);
+        let copies = plan.ids().filter(|id| operands.iter().any(|operand| classes.are_equal_bags(*operand, *id)));
+        let passes = |id: &OperatorId| {
+            matches!(plan.flow(*id), Flow::Union | Flow::Move | Flow::Unordered) && !classes.are_equal_bags(union, *id)
+        };
+        let beside = reached(copies, |id| plan.local_readers(id).filter(passes));
+        beside.iter().any(|id| later.iter().any(|written| classes.are_equal_bags(*written, *id)))
     }
 
     /// Follows the paths from `origin` to one observer, whose operators are `written` in the source and `planned` in the plan.
