@@ -22,8 +22,9 @@ use std::path::{Path, PathBuf};
 const LINES_MAX: usize = 500;
 
 /// Every crate, and which of ours it may depend on.
-const ARROWS: [(&str, &[&str]); 25] = [
-    ("ir", &[]),
+const ARROWS: [(&str, &[&str]); 26] = [
+    ("ir/names", &[]),
+    ("ir", &["suki-names"]),
     ("datalog", &["suki-ir"]),
     ("verification/subset", &["suki-ir"]),
     ("rewrites", &["suki-ir", "suki-subset"]),

@@ -30,6 +30,7 @@ mod closure;
 pub mod combiner;
 pub mod compare;
 pub mod connectors;
+mod constant;
 pub mod dataflow;
 pub mod delivery;
 mod diagnostic;

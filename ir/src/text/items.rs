@@ -1,13 +1,13 @@
 //! Rust items that pass through, and the `//!` lines.
 
 use super::bounds;
-use super::fragment::{self, Expression};
+use super::fragment;
 use super::groups::Tokens;
 use super::lex::Lexer;
 use super::names::duplicate;
 use super::reader::Reader;
 use super::split::Statement;
-use crate::{Code, Diagnostic, Item, Quoted, Span};
+use crate::{Code, Diagnostic, Item, Span};
 use std::collections::HashSet;
 use syn::visit::Visit;
 
@@ -58,9 +58,10 @@ impl Reader {
                 self.report(duplicate(&name, place, first));
             }
         }
-        if let syn::Item::Const(constant) = &item {
-            let quoted = Quoted::from_canonical(String::new(), span);
-            self.constants.declare(constant, Expression { tree: (*constant.expr).clone(), quoted, offset });
+        match &item {
+            syn::Item::Const(constant) => self.constants.declare(constant),
+            syn::Item::Type(alias) => self.constants.declare_alias(alias),
+            _ => {}
         }
         let Some(text) = format(item) else {
             self.report(Diagnostic::new(Code::Syntax, span, UNSTABLE));
@@ -86,9 +87,18 @@ pub(super) fn item_key(name: &str, is_value: bool) -> String {
 
 /// What has been imported. Several files of a program may need the same, and generated code has all of it in one place.
 #[derive(Default)]
-pub(super) struct Imports(HashSet<String>);
+pub(super) struct Imports {
+    paths: HashSet<String>,
+    /// The imported names, without those that may be modules of a crate's root, such as `std::fmt`.
+    names: HashSet<String>,
+}
 
 impl Imports {
+    /// Returns whether an item with this name would conflict with an import.
+    pub(super) fn declares(&self, name: &str) -> bool {
+        self.names.contains(name)
+    }
+
     /// The import without what has been imported before; none when nothing is left.
     fn without_known(&mut self, used: syn::ItemUse) -> Option<syn::ItemUse> {
         let root = if used.leading_colon.is_some() { "::" } else { "" };
@@ -115,14 +125,19 @@ impl Imports {
                 (all == 0 || !items.is_empty()).then_some(syn::UseTree::Group(syn::UseGroup { items, ..group }))
             }
             syn::UseTree::Name(name) => {
-                self.0.insert(format!("{before}{}", name.ident)).then_some(syn::UseTree::Name(name))
+                let word = name.ident.to_string();
+                if before.matches("::").count() > 1 || word.starts_with(char::is_uppercase) {
+                    self.names.insert(word);
+                }
+                self.paths.insert(format!("{before}{}", name.ident)).then_some(syn::UseTree::Name(name))
             }
             syn::UseTree::Rename(name) => {
+                self.names.insert(name.rename.to_string());
                 let renamed = format!("{before}{} as {}", name.ident, name.rename);
                 // Any number of traits may be imported without a name.
-                (self.0.insert(renamed) || name.rename == "_").then_some(syn::UseTree::Rename(name))
+                (self.paths.insert(renamed) || name.rename == "_").then_some(syn::UseTree::Rename(name))
             }
-            syn::UseTree::Glob(glob) => self.0.insert(format!("{before}*")).then_some(syn::UseTree::Glob(glob)),
+            syn::UseTree::Glob(glob) => self.paths.insert(format!("{before}*")).then_some(syn::UseTree::Glob(glob)),
         }
     }
 }

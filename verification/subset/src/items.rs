@@ -98,10 +98,7 @@ impl Items {
             items.data.retain(|_, data| !data.is_generic);
         }
         all.iter().for_each(|item| items.define(item));
-        // The evaluator of constants ignores casts, so only those that lose nothing may reach it.
-        let is_exact = |item: &&syn::Item| matches!(item, syn::Item::Const(constant) if !may_truncate(&constant.expr));
-        let exact: Vec<&syn::Item> = all.iter().copied().filter(is_exact).collect();
-        items.numbers.extend(suki_ir::check::constants(&exact));
+        items.numbers.extend(suki_ir::check::constants(&all));
         items
     }
 
@@ -448,20 +445,6 @@ impl Items {
             }),
             other => other.children().iter().all(|child| self.is_derived(child, floats, seen, depth)),
         }
-    }
-}
-
-/// Returns whether a constant expression may have a cast to a type that does not hold every `u64`.
-fn may_truncate(expr: &syn::Expr) -> bool {
-    match expr {
-        syn::Expr::Lit(_) | syn::Expr::Path(_) => false,
-        syn::Expr::Paren(inner) => may_truncate(&inner.expr),
-        syn::Expr::Binary(binary) => may_truncate(&binary.left) || may_truncate(&binary.right),
-        syn::Expr::Cast(cast) => {
-            let is_wide = |ty: &syn::TypePath| ["u64", "u128", "usize"].iter().any(|wide| ty.path.is_ident(wide));
-            !matches!(&*cast.ty, syn::Type::Path(ty) if is_wide(ty)) || may_truncate(&cast.expr)
-        }
-        _ => true,
     }
 }
 

@@ -227,7 +227,7 @@ impl<'a, 't> Expander<'a, 't> {
             if let Part::Let { binding, attributes } = part {
                 let mut copy = self.copy_binding(&one, binding)?;
                 if !attributes.is_empty() {
-                    self.reader.constants.bind(&one.substitution.constants, &one.substitution.items);
+                    self.reader.constants.bind(&one.substitution.constants, &one.substitution.values);
                     copy.facts = self.reader.facts(*attributes);
                     self.reader.constants.unbind();
                 }

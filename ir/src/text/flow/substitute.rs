@@ -1,54 +1,77 @@
 //! Writes the arguments of a flow into the closures, types, constants and items of its body.
+//!
+//! Substitution follows Rust's scopes. It replaces only the free occurrences of a name, and renames a local declaration that would
+//! otherwise capture a name in an argument. Everything else keeps its text, on which the fingerprints of stored state depend.
 
-use crate::membership::CHANGE;
+mod finder;
+
 use crate::text::bounds;
 use crate::text::fragment::Expression;
 use crate::text::groups::Tokens;
-use crate::text::literal::milliseconds;
 use crate::text::tokens::canonical;
 use crate::{Diagnostic, Quoted, Span};
-use proc_macro2::{TokenStream, TokenTree};
 use std::collections::{HashMap, HashSet};
-use std::ops::Range;
-use syn::visit::Visit;
+use suki_names::Code;
 
 /// What stands for the parameters of one use.
 #[derive(Default)]
 pub(super) struct Substitution {
     /// Locations: they stand in types, `MemberId<members>`.
     pub(super) locations: HashMap<String, String>,
-    /// How many members locations have: the texts of `members::COUNT` and `members::SLOTS`.
-    pub(super) counts: HashMap<String, [String; 2]>,
+    /// How many members locations have: the text and the value of `members::COUNT`, and of `members::SLOTS`.
+    pub(super) counts: HashMap<String, [(String, u32); 2]>,
     pub(super) constants: HashMap<String, Expression>,
+    /// The values of the constants that are integers. A pattern cannot contain their expressions.
+    pub(super) integers: HashMap<String, i128>,
+    /// The constants that have the name of a type, which takes precedence in a generic argument.
+    pub(super) also_types: HashSet<String>,
     pub(super) types: HashMap<String, String>,
-    /// Items of the flow whose name something else has, with their names at this use.
-    pub(super) items: HashMap<String, String>,
+    /// The new names of the flow's constants and functions whose own names are taken.
+    pub(super) values: HashMap<String, String>,
+    /// The new names of the flow's types whose own names are taken.
+    pub(super) type_names: HashMap<String, String>,
+}
+
+/// The syntax of a text.
+#[derive(Clone, Copy)]
+enum Syntax {
+    Expression,
+    Type,
+    Item,
+}
+
+impl Syntax {
+    /// Parses a text and passes it to `read`. Returns none if the text is invalid, which is reported elsewhere.
+    fn parse<T>(self, text: &str, read: impl FnOnce(Code) -> T) -> Option<T> {
+        Some(match self {
+            Syntax::Expression => read(Code::Expression(&syn::parse_str(text).ok()?)),
+            Syntax::Type => read(Code::Type(&syn::parse_str(text).ok()?)),
+            Syntax::Item => read(Code::Item(&syn::parse_str(text).ok()?)),
+        })
+    }
 }
 
 impl Substitution {
-    /// A closure with the arguments in it. A parameter that the closure binds itself is the closure's own.
+    /// A closure with the arguments in it.
     ///
     /// # Errors
-    /// When the result exceeds a limit.
+    /// Fails if the result exceeds a limit, or if an argument cannot stand where its parameter does.
     pub(super) fn closure(&self, closure: &Quoted) -> Result<Quoted, Diagnostic> {
-        self.written(closure, |finder, text| finder.expression(text))
+        self.written(closure, Syntax::Expression)
     }
 
     /// A type with the arguments in it.
     ///
     /// # Errors
-    /// When the result exceeds a limit.
+    /// Fails if the result exceeds a limit, or if an argument cannot stand where its parameter does.
     pub(super) fn ty(&self, ty: &Quoted) -> Result<Quoted, Diagnostic> {
-        self.written(ty, |finder, text| {
-            let Ok(tree) = syn::parse_str::<syn::Type>(text) else { return };
-            finder.visit_type(&tree);
-        })
+        self.written(ty, Syntax::Type)
     }
 
     /// A constant with the arguments in it.
     ///
     /// # Errors
-    /// When the result exceeds a limit.
+    /// Fails if the result exceeds a limit, or if an argument cannot stand where its parameter does.
     pub(super) fn constant(&self, constant: &Expression) -> Result<Expression, Diagnostic> {
         // One that is the argument needs no parentheses around it.
         if let syn::Expr::Path(path) = &constant.tree
@@ -58,7 +81,7 @@ impl Substitution {
             let quoted = Quoted::from_canonical(argument.quoted.text(), constant.quoted.span());
             return Ok(Expression { quoted, ..argument.clone() });
         }
-        let quoted = self.written(&constant.quoted, |finder, text| finder.expression(text))?;
+        let quoted = self.written(&constant.quoted, Syntax::Expression)?;
         match syn::parse_str(quoted.text()) {
             Ok(tree) if quoted != constant.quoted => Ok(Expression { tree, quoted, offset: None }),
             _ => Ok(constant.clone()),
@@ -68,15 +91,9 @@ impl Substitution {
     /// An item with the arguments in it.
     ///
     /// # Errors
-    /// When the result exceeds a limit.
+    /// Fails if the result exceeds a limit, or if an argument cannot stand where its parameter does.
     pub(super) fn item(&self, text: &str, span: Span) -> Result<String, Diagnostic> {
-        let text = self.replaced(text, |finder, text| {
-            let Ok(tree) = syn::parse_str::<syn::Item>(text) else { return };
-            let mut bound = Bound::default();
-            bound.visit_item(&tree);
-            finder.shadowed = bound.0;
-            finder.visit_item(&tree);
-        });
+        let text = self.replaced(text, Syntax::Item, span)?;
         if let Some(tokens) = Tokens::of_rust(&text) {
             let all = 0..tokens.list.len();
             let at = |error| Diagnostic { span, ..error };
@@ -86,30 +103,21 @@ impl Substitution {
         Ok(text)
     }
 
-    /// The text with what `find` finds replaced.
-    fn replaced(&self, text: &str, find: impl FnOnce(&mut Finder, &str)) -> String {
-        let mentioned = |name: &String| text.contains(name.as_str());
-        let (names, texts) = ([&self.locations, &self.types, &self.items], &self.constants);
-        if !names.iter().flat_map(|names| names.keys()).any(mentioned) && !texts.keys().any(mentioned) {
-            return text.to_string();
-        }
-        let mut finder = Finder { substitution: self, shadowed: HashSet::new(), found: Vec::new() };
-        find(&mut finder, text);
-        let mut found = finder.found;
-        found.sort_by_key(|(range, _)| range.start);
-        let (mut replaced, mut kept) = (String::new(), 0);
-        for (range, written) in found {
-            replaced.push_str(&text[kept..range.start]);
-            replaced.push_str(&written);
-            kept = range.end;
-        }
-        replaced.push_str(&text[kept..]);
-        replaced
+    /// Returns the name that an item of the flow has at this use, if that is another one.
+    pub(super) fn renamed(&self, name: &str) -> Option<&String> {
+        self.values.get(name).or_else(|| self.type_names.get(name))
     }
 
-    /// The fragment with what `find` finds replaced.
-    fn written(&self, quoted: &Quoted, find: impl FnOnce(&mut Finder, &str)) -> Result<Quoted, Diagnostic> {
-        let text = self.replaced(quoted.text(), find);
+    fn replaced(&self, text: &str, syntax: Syntax, span: Span) -> Result<String, Diagnostic> {
+        let names = [&self.locations, &self.types, &self.values, &self.type_names].into_iter().flat_map(HashMap::keys);
+        if !names.chain(self.constants.keys()).any(|name| text.contains(name.as_str())) {
+            return Ok(text.to_string());
+        }
+        syntax.parse(text, |code| finder::substitute(self, code, text, span)).unwrap_or_else(|| Ok(text.to_string()))
+    }
+
+    fn written(&self, quoted: &Quoted, syntax: Syntax) -> Result<Quoted, Diagnostic> {
+        let text = self.replaced(quoted.text(), syntax, quoted.span())?;
         if text == quoted.text() {
             return Ok(quoted.clone());
         }
@@ -122,244 +130,9 @@ impl Substitution {
     }
 }
 
-/// Names that patterns bind.
-#[derive(Default)]
-struct Bound(HashSet<String>);
-
-impl<'ast> Visit<'ast> for Bound {
-    fn visit_pat_ident(&mut self, pattern: &'ast syn::PatIdent) {
-        self.0.insert(pattern.ident.to_string());
-        syn::visit::visit_pat_ident(self, pattern);
-    }
-}
-
-/// Finds the words that stand for parameters, with what is to be written for them.
-struct Finder<'a> {
-    substitution: &'a Substitution,
-    shadowed: HashSet<String>,
-    found: Vec<(Range<usize>, String)>,
-}
-
-impl Finder<'_> {
-    fn expression(&mut self, text: &str) {
-        let Ok(tree) = syn::parse_str::<syn::Expr>(text) else { return };
-        let mut bound = Bound::default();
-        bound.visit_expr(&tree);
-        self.shadowed = bound.0;
-        self.visit_expr(&tree);
-    }
-
-    /// The text of the constant that a word stands for. Rust has no literals for durations, so they become milliseconds.
-    fn constant(&self, word: &syn::Ident) -> Option<String> {
-        let word = word.to_string();
-        let constant = self.substitution.constants.get(&word).filter(|_| !self.shadowed.contains(&word))?;
-        let plain = matches!(constant.tree, syn::Expr::Lit(_) | syn::Expr::Path(_) | syn::Expr::Paren(_));
-        let text = constant.quoted.text();
-        if let Ok(duration_ms) = milliseconds(text, Span::NONE) {
-            return Some(duration_ms.to_string());
-        }
-        Some(if plain { text.to_string() } else { format!("({text})") })
-    }
-
-    fn note(&mut self, word: &syn::Ident, written: String) {
-        self.found.push((word.span().byte_range(), written));
-    }
-
-    /// Notes the name of an item, if it is another one here.
-    fn item(&mut self, word: &syn::Ident) {
-        if let Some(written) = self.substitution.items.get(&word.to_string()) {
-            self.note(word, written.clone());
-        }
-    }
-
-    /// Notes the start of a path, if it is a type parameter or a renamed item.
-    fn first_segment(&mut self, word: &syn::Ident, has_more: bool) {
-        match self.substitution.types.get(&word.to_string()) {
-            // `T::new()` becomes `<Vec<u64>>::new()`.
-            Some(ty) if has_more => self.note(word, format!("<{ty}>")),
-            Some(ty) => self.note(word, ty.clone()),
-            None => self.item(word),
-        }
-    }
-
-    fn location(&mut self, word: &syn::Ident) {
-        if let Some(location) = self.substitution.locations.get(&word.to_string()) {
-            self.note(word, location.clone());
-        }
-    }
-
-    /// Notes `first::second` if it is the size of a location, `members::COUNT` or `members::SLOTS`. Returns whether it is.
-    fn count(&mut self, first: &syn::Ident, second: &syn::Ident) -> bool {
-        let counts = self.substitution.counts.get(&first.to_string());
-        let Some((counts, at)) = counts.zip(["COUNT", "SLOTS"].iter().position(|name| second == name)) else {
-            return false;
-        };
-        self.found.push((first.span().byte_range().start..second.span().byte_range().end, counts[at].clone()));
-        true
-    }
-
-    /// Checks whether a pattern binds this name. A capitalized name in a pattern refers to a constant or a unit struct instead.
-    fn is_local(&self, word: &syn::Ident) -> bool {
-        let word = word.to_string();
-        self.shadowed.contains(&word) && !word.starts_with(char::is_uppercase)
-    }
-
-    /// Words within the brackets of a macro, of which nothing is known but their neighbours.
-    fn within_macro(&mut self, stream: TokenStream) {
-        let trees: Vec<TokenTree> = stream.into_iter().collect();
-        let sign = |at: Option<usize>, c: char| {
-            let tree = at.and_then(|at| trees.get(at));
-            tree.is_some_and(|tree| matches!(tree, TokenTree::Punct(punct) if punct.as_char() == c))
-        };
-        for (at, tree) in trees.iter().enumerate() {
-            match tree {
-                TokenTree::Group(group) => self.within_macro(group.stream()),
-                TokenTree::Ident(word) => {
-                    let (one, two) = (at.checked_sub(1), at.checked_sub(2));
-                    let is_member = sign(one, '.') && !sign(two, '.') || sign(one, ':') && sign(two, ':');
-                    if is_member || sign(Some(at + 1), '!') && !sign(Some(at + 2), '=') {
-                        continue;
-                    }
-                    if sign(Some(at + 1), ':') {
-                        match trees.get(at + 3).filter(|_| sign(Some(at + 2), ':')) {
-                            Some(TokenTree::Ident(next)) if self.count(word, next) => {}
-                            Some(_) => self.first_segment(word, true),
-                            None => {}
-                        }
-                    } else if let Some(written) = self.constant(word) {
-                        self.note(word, written);
-                    } else if sign(one, '<')
-                        && matches!(two.map(|at| &trees[at]), Some(TokenTree::Ident(generic)) if takes_location(generic))
-                    {
-                        self.location(word);
-                    } else if !self.is_local(word) {
-                        self.first_segment(word, false);
-                    }
-                }
-                TokenTree::Punct(_) | TokenTree::Literal(_) => {}
-            }
-        }
-    }
-}
-
-/// Checks whether the argument of this generic type is a location.
-fn takes_location(generic: &syn::Ident) -> bool {
-    ["MemberId", CHANGE.name, CHANGE.long_name].iter().any(|name| generic == name)
-}
-
-impl<'ast> Visit<'ast> for Finder<'_> {
-    fn visit_expr_path(&mut self, path: &'ast syn::ExprPath) {
-        let segments = &path.path.segments;
-        if segments.len() == 2 && self.count(&segments[0].ident, &segments[1].ident) {
-            return;
-        }
-        let word = path.path.get_ident().filter(|_| path.qself.is_none());
-        match word.and_then(|word| Some((word, self.constant(word)?))) {
-            Some((word, written)) => self.note(word, written),
-            None if word.is_some_and(|word| self.is_local(word)) => {}
-            None => syn::visit::visit_expr_path(self, path),
-        }
-    }
-
-    /// `let f: fn(u64) = step;`: a closure needs no parentheses there.
-    fn visit_local(&mut self, local: &'ast syn::Local) {
-        let word = match local.init.as_ref().map(|init| &*init.expr) {
-            Some(syn::Expr::Path(path)) => path.path.get_ident().filter(|word| self.constant(word).is_some()),
-            _ => None,
-        };
-        let given = word.and_then(|word| Some((word, self.substitution.constants.get(&word.to_string())?)));
-        match given.filter(|(_, given)| matches!(given.tree, syn::Expr::Closure(_))) {
-            Some((word, given)) => {
-                self.visit_pat(&local.pat);
-                self.note(word, given.quoted.text().to_string());
-            }
-            None => syn::visit::visit_local(self, local),
-        }
-    }
-
-    fn visit_path(&mut self, path: &'ast syn::Path) {
-        let first = path.segments.first().filter(|_| path.leading_colon.is_none());
-        if let Some(first) = first {
-            self.first_segment(&first.ident, path.segments.len() > 1);
-        }
-        syn::visit::visit_path(self, path);
-    }
-
-    fn visit_pat_ident(&mut self, pattern: &'ast syn::PatIdent) {
-        if !self.is_local(&pattern.ident) {
-            self.item(&pattern.ident);
-        }
-        syn::visit::visit_pat_ident(self, pattern);
-    }
-
-    /// Visits the value in `#[default(..)]`. No other attribute contains code.
-    fn visit_attribute(&mut self, attribute: &'ast syn::Attribute) {
-        if attribute.path().is_ident("default")
-            && let Ok(value) = attribute.parse_args()
-        {
-            self.visit_expr(&value);
-        }
-    }
-
-    fn visit_item_struct(&mut self, item: &'ast syn::ItemStruct) {
-        self.item(&item.ident);
-        syn::visit::visit_item_struct(self, item);
-    }
-
-    fn visit_item_enum(&mut self, item: &'ast syn::ItemEnum) {
-        self.item(&item.ident);
-        syn::visit::visit_item_enum(self, item);
-    }
-
-    fn visit_item_type(&mut self, item: &'ast syn::ItemType) {
-        self.item(&item.ident);
-        syn::visit::visit_item_type(self, item);
-    }
-
-    fn visit_item_const(&mut self, item: &'ast syn::ItemConst) {
-        self.item(&item.ident);
-        syn::visit::visit_item_const(self, item);
-    }
-
-    fn visit_item_fn(&mut self, item: &'ast syn::ItemFn) {
-        self.item(&item.sig.ident);
-        syn::visit::visit_item_fn(self, item);
-    }
-
-    fn visit_field_value(&mut self, field: &'ast syn::FieldValue) {
-        let (syn::Member::Named(word), None) = (&field.member, &field.colon_token) else {
-            return syn::visit::visit_field_value(self, field);
-        };
-        // `S { k }` becomes `S { k: 3 }`.
-        if let Some(written) = self.constant(word) {
-            self.note(word, format!("{word}: {written}"));
-        }
-    }
-
-    fn visit_path_segment(&mut self, segment: &'ast syn::PathSegment) {
-        if let syn::PathArguments::AngleBracketed(list) = &segment.arguments
-            && takes_location(&segment.ident)
-        {
-            for argument in &list.args {
-                if let syn::GenericArgument::Type(syn::Type::Path(path)) = argument
-                    && let Some(word) = path.path.get_ident()
-                {
-                    self.location(word);
-                }
-            }
-        }
-        syn::visit::visit_path_segment(self, segment);
-    }
-
-    fn visit_macro(&mut self, invocation: &'ast syn::Macro) {
-        self.within_macro(invocation.tokens.clone());
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Span;
 
     #[test]
     fn arguments_are_written_where_the_parameter_is_meant() {
@@ -369,9 +142,9 @@ mod tests {
         let constants = HashMap::from([(text.to_string(), Expression { tree, quoted, offset: None })]);
         let locations = HashMap::from([("members".to_string(), "acceptors".to_string())]);
         let types = HashMap::from([("T".to_string(), "Vec<u64>".to_string())]);
-        let items = HashMap::from([("Log".to_string(), "Log2".to_string())]);
-        let counts = HashMap::from([("members".to_string(), ["(2 * F)".to_string(), "7".to_string()])]);
-        let substitution = Substitution { locations, counts, constants, types, items };
+        let type_names = HashMap::from([("Log".to_string(), "Log2".to_string())]);
+        let counts = HashMap::from([("members".to_string(), [("(2 * F)".to_string(), 2), ("7".to_string(), 7)])]);
+        let substitution = Substitution { locations, counts, constants, types, type_names, ..Substitution::default() };
         let check = |text: &str, expect: &str| {
             let closure = Quoted::from_canonical(text, Span::NONE);
             assert_eq!(substitution.closure(&closure).map(|closure| closure.text().to_string()), Ok(expect.into()));

@@ -88,7 +88,7 @@ impl Expander<'_, '_> {
                 Some(_) => Given::Name(self.copy_name(one, name)?),
                 // A function or constant of the flow may have another name in the program.
                 None => {
-                    let text = one.substitution.items.get(&name.text).unwrap_or(&name.text).clone();
+                    let text = one.substitution.renamed(&name.text).unwrap_or(&name.text).clone();
                     self.bytes += text.len();
                     Given::Name(Name { text, span: shifted(name.span, one.shift) })
                 }

@@ -3,6 +3,7 @@
 
 use super::{Expander, Meaning, Use, shifted};
 use crate::membership::{CHANGE, INCARNATION};
+use crate::text::flow::substitute::Substitution;
 use crate::text::flow::{Definition, Part};
 use crate::text::items::{format, item_key};
 use crate::text::names::Entity;
@@ -18,14 +19,27 @@ impl Expander<'_, '_> {
         for parameter in &one.definition.signature.parameters {
             let Some(Meaning::Name(name)) = one.meanings.get(&parameter.text) else { continue };
             let Some(Entity::Location(id)) = self.reader.names.get(name) else { continue };
+            let members = self.reader.program.members(id);
             let count = match &self.reader.program.location(id).kind {
                 LocationKind::Process => "1".to_string(),
                 LocationKind::Cluster { count, .. } if is_word(count.text()) => count.text().to_string(),
                 LocationKind::Cluster { count, .. } => format!("({count})"),
                 LocationKind::Helper { .. } | LocationKind::External => continue,
             };
-            let slots = self.reader.program.location(id).wishes.slots.map_or(count.clone(), |slots| slots.to_string());
+            let count = (count, members);
+            let slots = self.reader.program.location(id).wishes.slots;
+            let slots = slots.map_or(count.clone(), |slots| (slots.to_string(), slots));
             one.substitution.counts.insert(parameter.text.clone(), [count, slots]);
+        }
+        let constants = one.substitution.constants.iter();
+        for (name, argument) in constants.filter(|(_, argument)| !matches!(argument.tree, syn::Expr::Closure(_))) {
+            if let Some(value) = self.reader.constants.exact_integer(argument) {
+                one.substitution.integers.insert(name.clone(), value);
+            }
+            let is_type = self.reader.item_names.contains_key(&item_key(name, false));
+            if is_type || self.reader.imports.declares(name) || one.definition.declares(name) {
+                one.substitution.also_types.insert(name.clone());
+            }
         }
         // The library means the types of the runtime, whatever the program calls by their names.
         for ty in [CHANGE, INCARNATION].into_iter().filter(|_| one.keeps_names) {
@@ -33,33 +47,57 @@ impl Expander<'_, '_> {
                 || self.reader.names.get(ty.name).is_some_and(|entity| entity != Entity::Stream)
                 || self.definitions.iter().flatten().any(|definition| definition.declares(ty.name));
             if is_taken && !one.definition.declares(ty.name) {
-                one.substitution.items.insert(ty.name.to_string(), ty.long_name.to_string());
+                one.substitution.type_names.insert(ty.name.to_string(), ty.long_name.to_string());
             }
         }
-        for part in &one.definition.body {
-            let Part::Item { declared: Some(declared), text, span } = part else { continue };
-            let is_taken = self.reader.item_names.contains_key(&item_key(&declared.name, declared.is_value));
-            let written = one.substitution.item(text, *span);
-            if is_taken && written.is_ok_and(|text| syn::parse_str(&text).is_ok_and(|item| self.has_constant(&item))) {
-                continue;
+        self.rename_items(one);
+    }
+
+    /// Renames the items whose names are taken. A constant keeps its name if the program has the same constant.
+    fn rename_items(&self, one: &mut Use) {
+        let items = one.definition.body.iter().filter_map(|part| match part {
+            Part::Item { declared: Some(declared), text, span } => Some((declared, text, *span)),
+            _ => None,
+        });
+        let mut open: Vec<_> = items.filter(|(it, ..)| self.is_item_name_taken(&it.name, it.is_value)).collect();
+        let mut shared = Vec::new();
+        while !open.is_empty() {
+            let mut changed = Vec::new();
+            for (declared, text, span) in open {
+                let written = one.substitution.item(text, span);
+                if written.is_ok_and(|text| syn::parse_str(&text).is_ok_and(|item| self.has_constant(&item))) {
+                    shared.push((declared, text, span));
+                    continue;
+                }
+                let name = self.item_name(one, &declared.name, declared.is_value);
+                let Substitution { values, type_names, .. } = &mut one.substitution;
+                let renamed = if declared.is_value { values } else { type_names };
+                renamed.insert(declared.name.clone(), name);
+                changed.push(declared.name.as_str());
             }
-            let name = self.item_name(&declared.name, declared.is_value);
-            if name != declared.name {
-                one.substitution.items.insert(declared.name.clone(), name);
-            }
+            // Renaming an item changes the constants that use it, which may precede it.
+            (open, shared) =
+                shared.into_iter().partition(|(_, text, _)| changed.iter().any(|name| text.contains(name)));
         }
     }
 
-    /// The name, with a number behind it if something else has it.
-    fn item_name(&self, wanted: &str, is_value: bool) -> String {
+    fn is_item_name_taken(&self, name: &str, is_value: bool) -> bool {
+        self.reader.names.get(name).is_some_and(|entity| entity != Entity::Stream)
+            || self.reader.item_names.contains_key(&item_key(name, is_value))
+            || self.reader.imports.declares(name)
+    }
+
+    /// Returns `wanted` with the first number that makes it a new name.
+    fn item_name(&self, one: &Use, wanted: &str, is_value: bool) -> String {
+        let Substitution { values, type_names, .. } = &one.substitution;
         let is_taken = |name: &str| {
-            let place = self.reader.names.get(name).is_some_and(|entity| entity != Entity::Stream);
-            place || self.reader.item_names.contains_key(&item_key(name, is_value))
+            self.is_item_name_taken(name, is_value)
+                || one.definition.declares(name)
+                || values.values().chain(type_names.values()).any(|other| other == name)
         };
         let separator = if wanted.contains(char::is_lowercase) && !is_value { "" } else { "_" };
-        let numbered = (2..).map(|number| format!("{wanted}{separator}{number}"));
-        let mut names = std::iter::once(wanted.to_string()).chain(numbered);
-        names.find(|name| !is_taken(name)).unwrap_or_default()
+        let mut numbered = (2..).map(|number| format!("{wanted}{separator}{number}"));
+        numbered.find(|name| !is_taken(name)).unwrap_or_default()
     }
 
     /// Whether another use has brought the same constant.
