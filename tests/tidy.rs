@@ -46,6 +46,7 @@ const ARROWS: [(&str, &[&str]); 26] = [
         "suki",
         &[
             "suki-macros",
+            "suki-names",
             "suki-ir",
             "suki-calls",
             "suki-runtime",
@@ -56,7 +57,7 @@ const ARROWS: [(&str, &[&str]); 26] = [
             "suki-supervisor",
         ],
     ),
-    ("suki/macros", &[]),
+    ("suki/macros", &["suki-names"]),
     ("suki/examples", &[]),
     ("runtime/supervisor", &["suki-physical", "suki-runtime-base"]),
     ("deploy", &["suki-supervisor", "suki-codegen", "suki-ir", "suki-cost-model"]),

@@ -134,6 +134,26 @@ impl Quoted {
         Self { text, span: self.span }
     }
 
+    /// Returns the closure with the attribute `#[distinct(number)]`, or without that attribute.
+    ///
+    /// The attribute tells apart closures of a program in Rust that have the same text but may be different functions. It says nothing
+    /// about what a closure computes, so the fingerprints of its state ignore it.
+    ///
+    /// ```
+    /// let closure = |text| suki_ir::Closure::from_canonical(text, suki_ir::Span::NONE);
+    /// assert_eq!(closure("|x| f(x)").with_distinction(Some(2)), closure("#[distinct(2)] |x| f(x)"));
+    /// assert_eq!(closure("#[monotone] #[distinct(2)] |x| f(x)").with_distinction(None), closure("#[monotone] |x| f(x)"));
+    /// ```
+    pub fn with_distinction(&self, number: Option<usize>) -> Self {
+        const BEGIN: &str = "#[distinct(";
+        const END: &str = ")] ";
+        let (attributes, closure) = self.text.split_at(self.text.find('|').unwrap_or(0));
+        let stated = attributes.split_once(BEGIN).and_then(|(before, rest)| Some((before, rest.split_once(END)?.1)));
+        let (before, after) = stated.unwrap_or((attributes, ""));
+        let mark = number.map(|number| format!("{BEGIN}{number}{END}")).unwrap_or_default();
+        Self { text: format!("{mark}{before}{after}{closure}"), span: self.span }
+    }
+
     /// Marks the closure as that of the operator `origin`, so that it equals no closure of another operator.
     ///
     /// Rust infers types from the context, so equal text may denote different functions. The mark is a comment: it changes

@@ -3,7 +3,10 @@
 //! The macros record the source text of closures and types here. An operator finds its closures by the source position of
 //! its call.
 
+mod literal;
+
 use crate::problem::Place;
+pub use literal::Literal;
 use std::cell::RefCell;
 use std::mem::discriminant;
 use std::panic::Location;
@@ -89,7 +92,7 @@ impl Declaration {
     /// Sets the number of members. `text` is the source of the expression, and `notes` records the constants in it.
     pub fn of_members(mut self, text: &'static str, members: u64, notes: impl FnOnce()) -> Self {
         FRAMES.with_borrow_mut(|frames| {
-            frames.push(Frame { path: "", module: "", function: 0, sites: &[], taken: Vec::new(), given: Vec::new() })
+            frames.push(Frame::default());
         });
         notes();
         self.constants = FRAMES.with_borrow_mut(|frames| frames.pop().map(|frame| frame.taken).unwrap_or_default());
@@ -157,57 +160,43 @@ pub struct Taken {
 /// What is taken.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum What {
-    /// A variable, as Rust.
-    Value(String),
+    /// A variable with its type, as Rust.
+    Value(String, String),
     /// A constant with its type.
     Constant(String, String),
     /// A type parameter, as rustc calls the type.
     Type(&'static str),
-}
-
-/// A type that a closure may capture from the enclosing function. The captured value is inlined into the closure's text.
-#[diagnostic::on_unimplemented(
-    message = "a closure in a flow cannot capture a `{Self}`",
-    label = "captured from the enclosing function",
-    note = "only numbers, `bool`, `char` and `&'static str` can be captured",
-    note = "use `join` to read another stream, or `cross_singleton` to read a value in a tick"
-)]
-pub trait Literal {
-    /// As Rust.
-    fn text(&self) -> String;
-    /// Its type.
-    fn ty() -> String;
-}
-
-macro_rules! literals {
-    ($($ty:ty)*) => { $(impl Literal for $ty {
-        fn text(&self) -> String { format!("{self:?}") }
-        fn ty() -> String { stringify!($ty).to_string() }
-    })* };
-}
-literals!(u8 u16 u32 u64 u128 usize i8 i16 i32 i64 i128 isize f32 f64 bool char &'static str);
-
-impl<T: Literal, const N: usize> Literal for [T; N] {
-    fn text(&self) -> String {
-        format!("[{}]", self.iter().map(Literal::text).collect::<Vec<_>>().join(", "))
-    }
-    fn ty() -> String {
-        format!("[{}; {N}]", T::ty())
-    }
-}
-
-impl<A: Literal, B: Literal> Literal for (A, B) {
-    fn text(&self) -> String {
-        format!("({}, {})", self.0.text(), self.1.text())
-    }
-    fn ty() -> String {
-        format!("({}, {})", A::ty(), B::ty())
-    }
+    /// A constant or `static` whose value has no literal.
+    Opaque,
+    /// A variable whose value may not be known.
+    Unresolved,
+    /// The innermost block around the call that has items.
+    Block(Place),
+    /// The address of a protocol's closure arguments, which the operator passes to its step.
+    Arguments(usize),
 }
 
 /// Records the value of a variable that a closure of the call `site` captures.
 pub fn value<T: Literal>(site: u32, name: &'static str, value: &T) {
-    take(Taken { site, name, what: What::Value(value.text()) });
+    take(Taken { site, name, what: What::Value(T::ty(), value.text()) });
+}
+
+/// Records that a closure of the call `site` captures a variable whose value may not be known.
+pub fn unresolved(site: u32, name: &'static str) {
+    take(Taken { site, name, what: What::Unresolved });
+}
+
+/// Records the innermost block around the call `site` that has items.
+pub fn block(site: u32, at: Place) {
+    take(Taken { site, name: "", what: What::Block(at) });
+}
+
+/// Records that the step of the calling operator also depends on the immutable value at `address`.
+#[track_caller]
+pub(crate) fn arguments(address: usize) {
+    if let Ok(Written { site, .. }) = written(Location::caller()) {
+        take(Taken { site: site.id, name: "", what: What::Arguments(address) });
+    }
 }
 
 /// Records the type parameter `name` that a closure of the call `site` uses.
@@ -235,12 +224,13 @@ const SHARED: [&str; 4] = ["::Atomic", "::Mutex<", "::RwLock<", "::LocalKey<"];
 
 /// The fallback for other constants, and for enum variants that look like constants.
 pub trait Other {
-    /// Records nothing, unless the name refers to a mutable `static`.
+    /// Records the name, and reports a mutable `static`.
     fn note(&self, site: u32, name: &'static str);
 }
 impl<T> Other for &Constant<'_, T> {
     #[track_caller]
-    fn note(&self, _: u32, name: &'static str) {
+    fn note(&self, site: u32, name: &'static str) {
+        take(Taken { site, name, what: What::Opaque });
         let ty = std::any::type_name::<T>();
         if SHARED.iter().any(|shared| ty.contains(shared)) {
             let message = format!("a closure in a flow uses `{name}`, but each process would have its own copy");
@@ -287,14 +277,18 @@ pub(crate) struct Given {
     pub(crate) argument: &'static Argument,
     pub(crate) module: &'static str,
     pub(crate) function: &'static str,
+    owner: &'static str,
     pub(crate) taken: Vec<Taken>,
 }
 
 /// A function that builds a program, while it runs.
+#[derive(Default)]
 struct Frame {
     /// Its path.
     path: &'static str,
     module: &'static str,
+    /// See [`Written::owner`].
+    owner: &'static str,
     /// Its number among all uses of functions.
     function: usize,
     sites: &'static [Site],
@@ -325,8 +319,18 @@ pub fn enter(path: &'static str, module: &'static str, docs: &[&'static str], si
     let function = crate::lower::entered(name, docs, outer, path);
     // What is left was for functions that build nothing.
     let given = GIVEN.take().into_iter().filter(|given| given.callee == name).collect();
-    FRAMES.with_borrow_mut(|frames| frames.push(Frame { path, module, function, sites, taken: Vec::new(), given }));
+    FRAMES.with_borrow_mut(|frames| frames.push(Frame { path, module, function, sites, given, ..Frame::default() }));
     Entered(())
+}
+
+/// Records the instance of the flow function that has just been entered, given the type name of a closure in it.
+pub fn instance(closure: &'static str) {
+    FRAMES.with_borrow_mut(|frames| {
+        let Some(frame) = frames.last_mut() else { return };
+        let name = frame.path.rsplit("::").next().unwrap_or_default();
+        let end = [format!("::{name}<"), format!("::{name}::{{")].iter().filter_map(|it| closure.rfind(it)).max();
+        frame.owner = &closure[..end.unwrap_or(closure.len())];
+    });
 }
 
 /// Records a closure that is passed to the function `callee` as argument `at`.
@@ -335,7 +339,7 @@ pub fn give(site: u32, callee: &'static str, at: usize, argument: &'static Argum
         let frame = frames.last_mut()?;
         let (taken, rest) = std::mem::take(&mut frame.taken).into_iter().partition(|taken| taken.site == site);
         frame.taken = rest;
-        Some(Given { callee, at, argument, module: frame.module, function: frame.path, taken })
+        Some(Given { callee, at, argument, module: frame.module, function: frame.path, owner: frame.owner, taken })
     });
     GIVEN.with_borrow_mut(|all| all.extend(given));
 }
@@ -386,6 +390,8 @@ pub(crate) struct Written {
     pub(crate) module: &'static str,
     /// The path of the function around it.
     pub(crate) function: &'static str,
+    /// The module, function or type that contains that function, with its generic arguments.
+    pub(crate) owner: &'static str,
     pub(crate) taken: Vec<Taken>,
     /// The closures that this function was given.
     given: Vec<Given>,
@@ -397,8 +403,8 @@ impl Written {
         let argument = self.site.arguments.get(at)?;
         let given = argument.parameter.and_then(|parameter| self.given.iter().find(|given| given.at == parameter));
         Some(match given {
-            Some(Given { argument, module, function, taken, .. }) => {
-                (*argument, Self { module, function, taken: taken.clone(), ..self.clone() })
+            Some(Given { argument, module, function, owner, taken, .. }) => {
+                (*argument, Self { module, function, owner, taken: taken.clone(), ..self.clone() })
             }
             None => (argument, self.clone()),
         })
@@ -425,6 +431,13 @@ pub(crate) fn written(caller: Place) -> Result<Written, Missing> {
         }
         // They stay: some calls are two operators.
         let taken = frame.taken.iter().filter(|taken| taken.site == site.id).cloned().collect();
-        Ok(Written { site, module: frame.module, function: frame.path, taken, given: frame.given.clone() })
+        Ok(Written {
+            site,
+            module: frame.module,
+            function: frame.path,
+            owner: frame.owner,
+            taken,
+            given: frame.given.clone(),
+        })
     })
 }

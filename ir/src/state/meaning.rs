@@ -74,7 +74,8 @@ pub fn own_meaning(program: &Program, streams: &[Stream], items: &Items, id: Ope
         // Its closure says to which part an element goes.
         return start;
     }
-    op.closures().into_iter().fold(start, |hash, closure| items.hash(closure.closure().into_token_stream(), hash))
+    let closures = op.closures().into_iter().map(|closure| closure.with_distinction(None).closure());
+    closures.fold(start, |hash, closure| items.hash(closure.into_token_stream(), hash))
 }
 
 /// What the keys of a state are computed by, as far as the operator itself says so.
@@ -82,14 +83,33 @@ pub fn key_text(program: &Program, streams: &[Stream], id: OperatorId) -> String
     let operator = program.operator(id);
     let is_keyed = matches!(streams[id.index()].shape, Shape::Keyed | Shape::RunningKeyed);
     match &operator.op {
-        Op::Quorum { key, members, .. } => format!("{}, {members} votes", key.text()),
+        Op::Quorum { key, members, .. } => format!("{}, {members} votes", key.with_distinction(None)),
         op if is_keyed || matches!(op, Op::Join { .. }) => {
             let mut before = program.operator(operator.inputs[0]);
             while matches!(before.op, Op::ArrivalOrder | Op::Unordered) {
                 before = program.operator(before.inputs[0]);
             }
-            if let Op::KeyBy(key) = &before.op { key.text().to_string() } else { String::new() }
+            if let Op::KeyBy(key) = &before.op { key.with_distinction(None).to_string() } else { String::new() }
         }
         _ => String::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The same source may get the attribute in a later version, whose state must still be recognized.
+    #[test]
+    fn the_attribute_distinct_changes_neither_hashes_nor_keys() {
+        let describe = |mark: &str| {
+            let text = format!("process p; let x = p.interval(1s).key_by({mark} move |_| 0).count();");
+            let (program, errors) = crate::parse(&text);
+            assert_eq!(errors, []);
+            let (streams, count) = (crate::infer(&program).0, OperatorId(2));
+            (Meanings::of(&program, &streams).get(count), key_text(&program, &streams, count))
+        };
+        assert_eq!(describe("#[distinct(2)]"), describe(""));
+        assert_ne!(describe("#[cost_ns(2)]"), describe(""));
     }
 }

@@ -42,6 +42,8 @@ const WISHES: [(&str, &str); 7] = [
 const OF_HELPERS: [(&str, &str); 2] = [("striped", "#[striped]"), ("with_root", "#[with_root]")];
 /// What may stand on a closure.
 const HINTS: [&str; 4] = ["commutative", "idempotent", "monotone", "cost_ns"];
+/// The attribute that tells apart closures with the same text. Only the text of a program in Rust needs it.
+const DISTINCT: &str = "distinct";
 
 /// One attribute: `#[name]` or `#[name(arguments)]`.
 struct Attribute<'a> {
@@ -324,19 +326,19 @@ pub(super) fn closure_attributes(
         let path = attribute.path();
         let text = path.segments.last().map(|segment| segment.ident.to_string()).unwrap_or_default();
         let name = Name { text, span: place(path.span()) };
-        if path.segments.len() != 1 || !HINTS.contains(&name.text.as_str()) {
+        if path.segments.len() != 1 || !HINTS.contains(&name.text.as_str()) && name.text != DISTINCT {
             return Err(unknown(&name, HINTS, "a closure"));
         }
+        let has_number = name.text == "cost_ns" || name.text == DISTINCT;
         let well_written = match &attribute.meta {
-            syn::Meta::Path(_) => name.text != "cost_ns",
+            syn::Meta::Path(_) => !has_number,
             syn::Meta::List(list) => {
-                name.text == "cost_ns"
-                    && list.parse_args::<syn::LitInt>().is_ok_and(|ns| ns.base10_parse::<u64>().is_ok())
+                has_number && list.parse_args::<syn::LitInt>().is_ok_and(|ns| ns.base10_parse::<u64>().is_ok())
             }
             syn::Meta::NameValue(_) => false,
         };
         if !well_written {
-            let usage = if name.text == "cost_ns" { "#[cost_ns(50)]".into() } else { format!("#[{}]", name.text) };
+            let usage = format!("#[{}{}]", name.text, if has_number { "(50)" } else { "" });
             let error = wrong(place(attribute.span()), format!("malformed `#[{}]` attribute", name.text));
             return Err(error.help(format!("write it as `{usage}`")));
         }

@@ -1,17 +1,15 @@
-//! What a closure takes from around it, and its text with places for that.
+//! The names that a closure takes from its surroundings.
 //!
-//! The text names what is taken with [`MARK`] in front; `suki` puts values and types there when the program is built.
+//! The generated code records their values and types, and `suki` writes those into the closure's text when it builds the program.
 
 use crate::{connector, words};
-use proc_macro2::{Group, Ident, Literal, Span, TokenStream, TokenTree};
-use quote::{ToTokens, format_ident, quote, quote_spanned};
-use std::collections::BTreeSet;
+use proc_macro2::TokenStream;
+use quote::{ToTokens, quote, quote_spanned};
+use std::collections::{BTreeSet, HashMap};
+use suki_names::{Code, Event, Kind, Name, Namespace, Role, Scope, is_constant, walk};
 use syn::visit::{self, Visit};
 use syn::visit_mut::{self, VisitMut};
-use syn::{Expr, ExprClosure, GenericParam, ItemFn, Member, Path};
-
-/// What stands in front of a name whose value or type is put there later.
-pub const MARK: &str = "__suki_";
+use syn::{Expr, ExprClosure, Ident, ItemFn, Path};
 
 /// Names that every program has, and Rust's own.
 const EVERYWHERE: &[&str] = &[
@@ -58,247 +56,138 @@ const EVERYWHERE: &[&str] = &[
     "self_incarnation",
 ];
 
-/// The names that a function has.
-#[derive(Clone, Default)]
-pub struct Around {
-    /// Parameters and variables, and constants that differ from use to use.
-    pub values: BTreeSet<Ident>,
-    /// Type parameters.
-    pub types: BTreeSet<Ident>,
-    /// What `use` and items within the function declare.
-    pub items: BTreeSet<Ident>,
-}
+/// The scope at each argument of a call in a function.
+///
+/// An argument is identified by its address, which stays the same while the statements around it are rewritten.
+pub struct Scopes(HashMap<*const Expr, Scope>);
 
-impl Around {
+impl Scopes {
     pub fn of(function: &ItemFn) -> Self {
-        let mut around = Self::default();
-        around.visit_item_fn(function);
-        around.types.insert(Ident::new("Self", Span::call_site()));
-        around
-    }
-
-    /// Returns the names that are visible in the body of `closure`.
-    pub fn within(&self, closure: &ExprClosure) -> Self {
-        let mut around = self.clone();
-        visit::visit_expr_closure(&mut around, closure);
-        around
-    }
-}
-
-impl<'ast> Visit<'ast> for Around {
-    // The names that a closure binds are not visible outside it.
-    fn visit_expr_closure(&mut self, _: &'ast ExprClosure) {}
-
-    fn visit_pat_ident(&mut self, pattern: &'ast syn::PatIdent) {
-        // `None` and constants look like names.
-        if !is_constant(&pattern.ident) && pattern.ident != "None" {
-            self.values.insert(pattern.ident.clone());
-        }
-        visit::visit_pat_ident(self, pattern);
-    }
-
-    fn visit_generic_param(&mut self, parameter: &'ast GenericParam) {
-        match parameter {
-            GenericParam::Type(parameter) => self.types.insert(parameter.ident.clone()),
-            GenericParam::Const(parameter) => self.values.insert(parameter.ident.clone()),
-            GenericParam::Lifetime(_) => false,
-        };
-    }
-
-    fn visit_item(&mut self, item: &'ast syn::Item) {
-        match item {
-            syn::Item::Fn(item) => self.items.insert(item.sig.ident.clone()),
-            syn::Item::Const(item) => self.items.insert(item.ident.clone()),
-            syn::Item::Struct(item) => self.items.insert(item.ident.clone()),
-            syn::Item::Enum(item) => self.items.insert(item.ident.clone()),
-            syn::Item::Type(item) => self.items.insert(item.ident.clone()),
-            syn::Item::Use(item) => {
-                self.visit_item_use(item);
-                false
+        let mut scopes = HashMap::new();
+        walk(Code::Function(function), &mut |event, scope| {
+            if let Event::Argument(argument) = event {
+                scopes.insert(std::ptr::from_ref(argument), scope.clone());
             }
-            _ => false,
-        };
+        });
+        Self(scopes)
     }
 
-    fn visit_use_name(&mut self, name: &'ast syn::UseName) {
-        self.items.insert(name.ident.clone());
-    }
-
-    fn visit_use_rename(&mut self, name: &'ast syn::UseRename) {
-        self.items.insert(name.rename.clone());
+    /// Returns the scope at an argument of the function's own syntax tree.
+    pub fn at(&self, argument: &Expr) -> &Scope {
+        self.0.get(&std::ptr::from_ref(argument)).expect("the walk reports every argument")
     }
 }
 
 /// A closure as the optimizer reads it.
-pub struct Written {
-    /// The tokens, marked where something is taken.
-    pub text: TokenStream,
-    /// Variables that it takes.
-    pub values: Vec<Ident>,
-    /// Type parameters that it names.
-    pub types: Vec<Ident>,
-    /// Constants that it reads.
-    pub constants: Vec<Ident>,
-    /// What else it names: functions, types and modules.
-    pub names: Vec<String>,
-}
-
-/// Reads a closure, or a function in the place of one.
-pub fn read(expression: &Expr, around: &Around) -> syn::Result<Written> {
-    let mut own = Bound::default();
-    own.visit_expr(expression);
-    let mut marked = expression.clone();
-    let mut reader = Reader {
-        around,
-        own: own.0,
-        values: Set::new(),
-        types: Set::new(),
-        constants: Set::new(),
-        names: Set::new(),
-        error: None,
-    };
-    reader.visit_expr_mut(&mut marked);
-    if let Some(error) = reader.error {
-        return Err(error);
-    }
-    Ok(Written {
-        text: marked.to_token_stream(),
-        values: reader.values.into_iter().collect(),
-        types: reader.types.into_iter().collect(),
-        constants: reader.constants.into_iter().collect(),
-        names: reader.names.into_iter().collect(),
-    })
-}
-
-type Set<T> = BTreeSet<T>;
-
-/// Names that a piece of code binds itself.
 #[derive(Default)]
-struct Bound(Set<Ident>);
+pub struct Written {
+    /// Its tokens.
+    pub text: TokenStream,
+    /// The variables and const parameters whose values are recorded.
+    pub values: BTreeSet<Ident>,
+    /// The captured variables whose values may stay unknown.
+    pub unresolved: BTreeSet<Ident>,
+    /// The type parameters that it names.
+    pub types: BTreeSet<Ident>,
+    /// The constants that it reads.
+    pub constants: BTreeSet<Ident>,
+    /// The functions, types and modules that it names outside macros.
+    pub names: BTreeSet<String>,
+}
 
-impl<'ast> Visit<'ast> for Bound {
-    fn visit_pat_ident(&mut self, pattern: &'ast syn::PatIdent) {
-        // `None` and constants look like names.
-        if !pattern.ident.to_string().starts_with(char::is_uppercase) {
-            self.0.insert(pattern.ident.clone());
+/// Reads a closure, or a function in the place of one. `around` is the scope in which it stands.
+pub fn read(expression: &Expr, around: &Scope) -> syn::Result<Written> {
+    let (mut declared, mut captured) = (BTreeSet::new(), BTreeSet::new());
+    walk(Code::Expression(expression), &mut |event, _| match event {
+        Event::Name(name) if name.role.is_declaration() => drop(declared.insert(name.ident.clone())),
+        Event::Name(Name { ident, binding: None, .. }) if is_variable(ident, around) => {
+            captured.insert(std::ptr::from_ref(ident));
         }
-        visit::visit_pat_ident(self, pattern);
+        _ => {}
+    });
+    let mut refusals = Refusals { captured, error: None };
+    refusals.visit_expr(expression);
+    refusals.error.map_or(Ok(()), Err)?;
+    let mut shown = expression.clone();
+    Connectors.visit_expr_mut(&mut shown);
+    let mut written = Written { text: shown.to_token_stream(), ..Written::default() };
+    walk(Code::Expression(expression), &mut |event, _| {
+        if let Event::Name(name @ Name { binding: None, .. }) = event {
+            written.note(name, around, declared.contains(name.ident));
+        }
+    });
+    Ok(written)
+}
+
+/// Returns whether a name is a variable or const parameter of the function. A variable in capitals counts as a constant.
+pub fn is_variable(name: &Ident, around: &Scope) -> bool {
+    match around.get(&name.to_string(), Namespace::Value) {
+        Some(Kind::Parameter | Kind::Variable) => !is_constant(name),
+        Some(Kind::Generic) => true,
+        Some(Kind::Item) | None => false,
     }
 }
 
-struct Reader<'a> {
-    around: &'a Around,
-    own: Set<Ident>,
-    values: Set<Ident>,
-    types: Set<Ident>,
-    constants: Set<Ident>,
-    names: Set<String>,
+impl Written {
+    /// Records a free name. `is_rebound` says that the closure also declares this name.
+    fn note(&mut self, name: Name, around: &Scope, is_rebound: bool) {
+        let (ident, word) = (name.ident.clone(), name.ident.to_string());
+        let [as_value, as_type] = [Namespace::Value, Namespace::Type].map(|namespace| around.get(&word, namespace));
+        let is_value = name.namespace == Namespace::Value
+            || matches!(name.role, Role::GenericArgument(_)) && as_type.is_none() && as_value == Some(Kind::Generic);
+        let declaration = if is_value { as_value } else { as_type };
+        let is_captured = matches!(declaration, Some(Kind::Parameter | Kind::Variable));
+        match name.role {
+            // The macro makes the closure differ from all others.
+            Role::PossibleFormat => {}
+            _ if word == "Self" || !is_value && declaration == Some(Kind::Generic) => drop(self.types.insert(ident)),
+            // As in `let table = table.clone()`, such a variable may have any type.
+            _ if is_captured && !is_constant(&ident) && (is_rebound || word == "self") => {
+                self.unresolved.insert(ident);
+                self.import(name, declaration);
+            }
+            _ if is_value && is_variable(&ident, around) => drop(self.values.insert(ident)),
+            _ if is_value && is_constant(&ident) && !matches!(name.role, Role::Type) => {
+                self.unresolved.extend(is_captured.then(|| ident.clone()));
+                // The optimizer does not read format strings.
+                self.constants.extend((!matches!(name.role, Role::Format { .. })).then_some(ident));
+            }
+            _ => self.import(name, declaration),
+        }
+    }
+
+    /// Records a name that the text of the program must declare.
+    fn import(&mut self, name: Name, declaration: Option<Kind>) {
+        let word = name.ident.to_string();
+        let is_checked = !name.is_in_macro && !matches!(name.role, Role::Pattern | Role::Trait | Role::Import);
+        if is_checked && !EVERYWHERE.contains(&word.as_str()) {
+            // What a function declares within itself is another thing than what its module declares.
+            let within = if declaration == Some(Kind::Item) { "fn " } else { "" };
+            self.names.insert(format!("{within}{word}"));
+        }
+    }
+}
+
+/// Writes the functions that begin a connector without `suki::`.
+struct Connectors;
+
+impl VisitMut for Connectors {
+    fn visit_path_mut(&mut self, path: &mut Path) {
+        match connector::function(path).cloned() {
+            Some(function) => *path = function.into(),
+            None => visit_mut::visit_path_mut(self, path),
+        }
+    }
+}
+
+/// Finds what a closure must not do.
+struct Refusals {
+    /// The occurrences of the function's variables.
+    captured: BTreeSet<*const Ident>,
     error: Option<syn::Error>,
 }
 
-/// Whether a name is written like that of a constant.
-fn is_constant(name: &Ident) -> bool {
-    let name = name.to_string();
-    name.starts_with(char::is_uppercase) && !name.contains(char::is_lowercase)
-}
-
-impl Reader<'_> {
-    /// The variable of the function around that `name` is.
-    fn takes(&mut self, name: &Ident) -> Option<Ident> {
-        let is_taken = !self.own.contains(name) && self.around.values.contains(name);
-        is_taken.then(|| {
-            self.values.insert(name.clone());
-            format_ident!("{MARK}value_{name}")
-        })
-    }
-
-    /// Notes a name that is neither the closure's nor a variable of the function.
-    fn names(&mut self, name: &Ident) {
-        let word = name.to_string();
-        if self.own.contains(name) || EVERYWHERE.contains(&word.as_str()) || word.starts_with(MARK) {
-            return;
-        }
-        // What a function declares within itself is another thing than what its module declares.
-        let within = if self.around.items.contains(name) { "fn " } else { "" };
-        self.names.insert(format!("{within}{word}"));
-    }
-
-    /// A path in an expression or a type: its first name decides.
-    fn path(&mut self, path: &mut Path, is_type: bool) {
-        if let Some(function) = connector::function(path).cloned() {
-            *path = function.into();
-            return;
-        }
-        let is_single = path.segments.len() == 1;
-        let Some(first) = path.segments.first_mut() else { return };
-        if self.around.types.contains(&first.ident) {
-            self.types.insert(first.ident.clone());
-            let role = if is_type && is_single { "type" } else { "path" };
-            first.ident = format_ident!("{MARK}{role}_{}", first.ident);
-            return;
-        }
-        if is_single && !is_type && is_constant(&first.ident) {
-            self.constants.insert(first.ident.clone());
-            return;
-        }
-        let first = first.ident.clone();
-        self.names(&first);
-    }
-
-    /// What a macro is given: its tokens are read as they are.
-    fn tokens(&mut self, tokens: TokenStream) -> TokenStream {
-        let mut after_dot = false;
-        let mut all = Vec::new();
-        for tree in tokens {
-            let was_after_dot = std::mem::replace(&mut after_dot, false);
-            all.push(match tree {
-                TokenTree::Group(group) => {
-                    let mut inner = Group::new(group.delimiter(), self.tokens(group.stream()));
-                    inner.set_span(group.span());
-                    TokenTree::Group(inner)
-                }
-                TokenTree::Ident(name) if !was_after_dot => match self.takes(&name) {
-                    Some(marked) => TokenTree::Ident(marked),
-                    None => {
-                        if is_constant(&name) && !self.own.contains(&name) {
-                            self.constants.insert(name.clone());
-                        }
-                        TokenTree::Ident(name)
-                    }
-                },
-                TokenTree::Punct(punct) => {
-                    after_dot = punct.as_char() == '.';
-                    TokenTree::Punct(punct)
-                }
-                TokenTree::Literal(literal) => {
-                    self.literal(&literal);
-                    TokenTree::Literal(literal)
-                }
-                other => other,
-            });
-        }
-        all.into_iter().collect()
-    }
-
-    /// `"{limit}"` takes a variable without naming it as a word.
-    fn literal(&mut self, literal: &Literal) {
-        let text = literal.to_string();
-        if !text.starts_with('"') {
-            return;
-        }
-        for piece in text.replace("{{", "").split('{').skip(1) {
-            let name: String = piece.chars().take_while(|letter| letter.is_alphanumeric() || *letter == '_').collect();
-            let Ok(name) = syn::parse_str::<Ident>(&name) else { continue };
-            if !self.own.contains(&name) && self.around.values.contains(&name) {
-                let message =
-                    format!("`{name}` is captured by the closure: write `{{}}` here, and pass `{name}` as an argument");
-                self.error = Some(syn::Error::new(literal.span(), message));
-            }
-        }
-    }
-}
-
-impl Reader<'_> {
+impl Refusals {
     fn refuse(&mut self, at: &impl ToTokens, message: String) {
         let error = syn::Error::new_spanned(at, message);
         match &mut self.error {
@@ -320,7 +209,7 @@ impl Reader<'_> {
         }
         let Expr::Path(path) = base else { return };
         let Some(name) = path.path.get_ident() else { return };
-        if !self.own.contains(name) && self.around.values.contains(name) {
+        if self.captured.contains(&std::ptr::from_ref(name)) {
             let message = format!(
                 "a closure in a flow cannot modify `{name}`, because each process has its own copy: keep state in `.scan(..)` or `.fold(..)`"
             );
@@ -329,13 +218,13 @@ impl Reader<'_> {
     }
 }
 
-impl VisitMut for Reader<'_> {
-    fn visit_expr_assign_mut(&mut self, assign: &mut syn::ExprAssign) {
+impl Visit<'_> for Refusals {
+    fn visit_expr_assign(&mut self, assign: &syn::ExprAssign) {
         self.changed(&assign.left);
-        visit_mut::visit_expr_assign_mut(self, assign);
+        visit::visit_expr_assign(self, assign);
     }
 
-    fn visit_expr_binary_mut(&mut self, binary: &mut syn::ExprBinary) {
+    fn visit_expr_binary(&mut self, binary: &syn::ExprBinary) {
         use syn::BinOp::{
             AddAssign, BitAndAssign, BitOrAssign, BitXorAssign, DivAssign, MulAssign, RemAssign, SubAssign,
         };
@@ -352,111 +241,66 @@ impl VisitMut for Reader<'_> {
         ) {
             self.changed(&binary.left);
         }
-        visit_mut::visit_expr_binary_mut(self, binary);
+        visit::visit_expr_binary(self, binary);
     }
 
-    fn visit_expr_await_mut(&mut self, waits: &mut syn::ExprAwait) {
+    fn visit_expr_await(&mut self, waits: &syn::ExprAwait) {
         let message = "a closure in a flow cannot `.await`: send a request to another location, and `join` the reply";
         self.refuse(&waits.await_token, message.into());
     }
-
-    fn visit_expr_path_mut(&mut self, path: &mut syn::ExprPath) {
-        if let Some(name) = path.path.get_ident().cloned()
-            && let Some(marked) = self.takes(&name)
-        {
-            path.path = marked.into();
-            return;
-        }
-        if path.qself.is_none() {
-            self.path(&mut path.path, false);
-        }
-        visit_mut::visit_expr_path_mut(self, path);
-    }
-
-    fn visit_field_value_mut(&mut self, field: &mut syn::FieldValue) {
-        // `Vote { id }` names a field and a variable at once.
-        if let (None, Member::Named(name)) = (&field.colon_token, &field.member)
-            && !self.own.contains(name)
-            && self.around.values.contains(name)
-        {
-            field.colon_token = Some(syn::token::Colon::default());
-        }
-        visit_mut::visit_field_value_mut(self, field);
-    }
-
-    fn visit_expr_struct_mut(&mut self, literal: &mut syn::ExprStruct) {
-        self.path(&mut literal.path, true);
-        visit_mut::visit_expr_struct_mut(self, literal);
-    }
-
-    fn visit_pat_tuple_struct_mut(&mut self, pattern: &mut syn::PatTupleStruct) {
-        self.path(&mut pattern.path, true);
-        visit_mut::visit_pat_tuple_struct_mut(self, pattern);
-    }
-
-    fn visit_pat_struct_mut(&mut self, pattern: &mut syn::PatStruct) {
-        self.path(&mut pattern.path, true);
-        visit_mut::visit_pat_struct_mut(self, pattern);
-    }
-
-    fn visit_pat_ident_mut(&mut self, pattern: &mut syn::PatIdent) {
-        if is_constant(&pattern.ident) {
-            self.constants.insert(pattern.ident.clone());
-        }
-        visit_mut::visit_pat_ident_mut(self, pattern);
-    }
-
-    fn visit_type_path_mut(&mut self, path: &mut syn::TypePath) {
-        if path.qself.is_none() {
-            self.path(&mut path.path, true);
-        }
-        visit_mut::visit_type_path_mut(self, path);
-    }
-
-    fn visit_macro_mut(&mut self, call: &mut syn::Macro) {
-        call.tokens = self.tokens(std::mem::take(&mut call.tokens));
-    }
-
-    fn visit_attribute_mut(&mut self, _: &mut syn::Attribute) {}
 }
 
-/// The constants in the arguments of attributes.
-pub fn constants_in(attributes: &[syn::Attribute]) -> Vec<Ident> {
-    let mut constants = Set::new();
-    let mut streams: Vec<TokenStream> =
-        attributes.iter().filter_map(|one| Some(one.meta.require_list().ok()?.tokens.clone())).collect();
-    while let Some(stream) = streams.pop() {
-        for tree in stream {
-            match tree {
-                TokenTree::Ident(name) if is_constant(&name) => {
-                    constants.insert(name);
-                }
-                TokenTree::Group(group) => streams.push(group.stream()),
-                _ => {}
-            }
+/// Returns the constants in the arguments of attributes.
+pub fn constants_in(attributes: &[syn::Attribute]) -> BTreeSet<Ident> {
+    let lists = attributes.iter().filter_map(|attribute| attribute.meta.require_list().ok());
+    lists.flat_map(|list| constants_of(Code::Tokens(&list.tokens))).collect()
+}
+
+/// Returns the constants that code reads.
+pub fn constants_of(code: Code) -> BTreeSet<Ident> {
+    let mut constants = BTreeSet::new();
+    walk(code, &mut |event, _| {
+        if let Event::Name(Name { ident, namespace: Namespace::Value, binding: None, .. }) = event {
+            constants.extend(is_constant(ident).then(|| ident.clone()));
         }
-    }
-    constants.into_iter().collect()
-}
-
-/// The constants that an expression reads.
-pub fn constants_of(expression: &Expr) -> Vec<Ident> {
-    read(expression, &Around::default()).map(|written| written.constants).unwrap_or_default()
-}
-
-/// Tells the library the values of variables and constants, before the call `id` takes place.
-pub fn notes(constants: &[Ident], values: &[Ident], id: u32) -> TokenStream {
-    let values = values.iter().map(|name| {
-        let word = name.to_string();
-        quote_spanned!(name.span()=> ::suki::text::value(#id, #word, &#name);)
     });
+    constants
+}
+
+/// Returns the statements that record the values of constants before the call `id`.
+pub fn notes(constants: &BTreeSet<Ident>, id: u32) -> TokenStream {
     let constants = constants.iter().map(|name| {
         let word = name.to_string();
         quote_spanned! {name.span()=>
             { #[allow(unused_imports)] use ::suki::text::{Known as _, Other as _}; (&::suki::text::Constant(&#name)).note(#id, #word); }
         }
     });
-    quote!(#(#values)* #(#constants)*)
+    quote!(#(#constants)*)
+}
+
+impl Written {
+    /// Returns whether the closure may capture a variable. A constant may be a variable that is written like one.
+    pub fn may_capture(&self) -> bool {
+        !(self.values.is_empty() && self.constants.is_empty() && self.unresolved.is_empty())
+    }
+
+    /// Returns the statements that record what the closure takes from `around`, before the call `id`.
+    pub fn notes(&self, around: &Scope, id: u32) -> TokenStream {
+        let values = self.values.iter().map(|name| {
+            let word = name.to_string();
+            quote_spanned!(name.span()=> ::suki::text::value(#id, #word, &#name);)
+        });
+        let types = self.types.iter().map(|name| {
+            let word = name.to_string();
+            quote!(::suki::text::parameter::<#name>(#id, #word);)
+        });
+        let (constants, unresolved) = (notes(&self.constants, id), self.unresolved.iter().map(Ident::to_string));
+        let block = around.block_with_items().map(|span| {
+            let here = quote_spanned!(span=> ::suki::text::here());
+            quote!(::suki::text::block(#id, const { #here });)
+        });
+        quote!(#(#values)* #constants #(#types)* #(::suki::text::unresolved(#id, #unresolved);)* #block)
+    }
 }
 
 /// A closure without the hints about it, which are no attributes for rustc.

@@ -1,10 +1,11 @@
 //! `#[flow]`: a table of the calls in a function with the text of their closures, and the names and facts of `let`s.
 
 use crate::calls;
-use crate::closure::{self, Around};
+use crate::closure::{self, Scopes};
 use crate::{connector, words};
 use proc_macro2::{Span, TokenStream};
 use quote::{ToTokens, quote, quote_spanned};
+use suki_names::{Kind, Namespace};
 use syn::spanned::Spanned;
 use syn::visit_mut::{self, VisitMut};
 use syn::{Attribute, Expr, ExprMethodCall, Ident, ItemFn, Lit, Local, Pat, Stmt, parse_quote, parse_quote_spanned};
@@ -37,8 +38,8 @@ pub fn expand(arguments: &TokenStream, item: TokenStream) -> syn::Result<TokenSt
         return words::error(word.span, "a flow cannot be an `async fn`: it only describes a dataflow");
     }
     let calls = calls::expand(&function);
-    let (around, parameters) = (Around::of(&function), parameters(&function));
-    let mut reader = Reader { around, parameters, sites: Vec::new(), calls: 0, facts: Vec::new(), errors: None };
+    let (scopes, parameters) = (Scopes::of(&function), parameters(&function));
+    let mut reader = Reader { scopes, parameters, sites: Vec::new(), calls: 0, facts: Vec::new(), errors: None };
     reader.visit_block_mut(&mut function.block);
     if let Some(error) = reader.errors {
         return Err(error);
@@ -49,7 +50,9 @@ pub fn expand(arguments: &TokenStream, item: TokenStream) -> syn::Result<TokenSt
         parse_quote! {
             let _flow = {
                 static SITES: &[::suki::text::Site] = &[#(#sites),*];
-                ::suki::text::enter(::core::concat!(::core::module_path!(), "::", #name), ::core::module_path!(), &[#(#docs),*], SITES)
+                let entered = ::suki::text::enter(::core::concat!(::core::module_path!(), "::", #name), ::core::module_path!(), &[#(#docs),*], SITES);
+                ::suki::text::instance(::core::any::type_name_of_val(&|| ()));
+                entered
             };
         },
     );
@@ -74,7 +77,7 @@ pub fn docs(attributes: &[Attribute]) -> Vec<String> {
 }
 
 struct Reader {
-    around: Around,
+    scopes: Scopes,
     /// The parameters of the function, as far as they have a name.
     parameters: Vec<Option<Ident>>,
     sites: Vec<TokenStream>,
@@ -108,7 +111,7 @@ impl VisitMut for Reader {
             for argument in &mut call.args {
                 // What is done with each of several streams, say.
                 match argument {
-                    Expr::Closure(closure) => self.body(closure),
+                    Expr::Closure(closure) => self.visit_expr_mut(&mut closure.body),
                     _ => self.visit_expr_mut(argument),
                 }
             }
@@ -125,7 +128,7 @@ impl VisitMut for Reader {
         };
         let here = here(call.method.span());
         if !facts.is_empty() {
-            let (notes, inner) = (closure::notes(&closure::constants_in(&facts), &[], id), call.receiver.clone());
+            let (notes, inner) = (closure::notes(&closure::constants_in(&facts), id), call.receiver.clone());
             *call.receiver = parse_quote!({ #notes #inner });
         }
         let facts = texts(&facts);
@@ -147,9 +150,9 @@ impl VisitMut for Reader {
             match argument {
                 // A part of a program may be given closures.
                 Expr::Closure(_) if is_ours => self.give(&callee, at, argument),
-                Expr::Closure(closure) => self.body(closure),
-                Expr::Path(path) if is_ours && path.path.get_ident().is_some() => {
-                    let Some(parameter) = self.parameter(&path.path) else { continue };
+                Expr::Closure(closure) => self.visit_expr_mut(&mut closure.body),
+                Expr::Path(_) if is_ours => {
+                    let Some(parameter) = self.parameter(argument) else { continue };
                     // A type error in the argument points at the block, so the block has the argument's position.
                     let (span, inner) = (argument.span(), &*argument);
                     *argument = parse_quote_spanned!(span=> { ::suki::text::pass(#callee, #at, #parameter); #inner });
@@ -194,14 +197,6 @@ impl Reader {
         }
     }
 
-    /// Reads the body of an ordinary closure, which may build streams.
-    fn body(&mut self, closure: &mut syn::ExprClosure) {
-        let inner = self.around.within(closure);
-        let outer = std::mem::replace(&mut self.around, inner);
-        self.visit_expr_mut(&mut closure.body);
-        self.around = outer;
-    }
-
     /// Reads a `let`; gives the notes that name its streams.
     fn local(&mut self, local: &mut Local) -> Vec<Stmt> {
         let facts = words::facts(&mut local.attrs);
@@ -218,7 +213,7 @@ impl Reader {
             let error = syn::Error::new_spanned(fact, "a fact applies to a single stream: bind it in a separate `let`");
             self.fail::<()>(Err(error));
         }
-        let constants = closure::notes(&closure::constants_in(&facts), &[], 0);
+        let constants = closure::notes(&closure::constants_in(&facts), 0);
         let (facts, conditions) = (texts(&facts), local.attrs.iter().filter(|one| one.path().is_ident("cfg")));
         let conditions: Vec<&Attribute> = conditions.collect();
         let note = |name: Ident| {
@@ -257,21 +252,23 @@ impl Reader {
         }
     }
 
-    /// Which parameter of the function a name is.
-    fn parameter(&self, path: &syn::Path) -> Option<usize> {
-        let name = path.get_ident()?;
+    /// Returns the position of the function's parameter that an argument is.
+    fn parameter(&self, argument: &Expr) -> Option<usize> {
+        let Expr::Path(path) = argument else { return None };
+        let is_visible =
+            |name: &&Ident| self.scopes.at(argument).get(&name.to_string(), Namespace::Value) == Some(Kind::Parameter);
+        let name = path.path.get_ident().filter(is_visible)?;
         self.parameters.iter().position(|parameter| parameter.as_ref() == Some(name))
     }
 
     /// The entry of an argument. What a closure takes from the function is noted with its value before the call.
     fn argument(&mut self, id: u32, argument: &mut Expr, counts: bool) -> TokenStream {
         let here = here(argument.span());
-        let is_function = matches!(argument, Expr::Path(path) if !self.is_variable(&path.path));
+        // Places and streams are variables; functions are not.
+        let is_variable = |name| closure::is_variable(name, self.scopes.at(argument));
+        let is_function = matches!(&*argument, Expr::Path(path) if !path.path.get_ident().is_some_and(is_variable));
         if !(matches!(argument, Expr::Closure(_)) || is_function || counts && is_constant(argument)) {
-            let parameter = match argument {
-                Expr::Path(path) => self.parameter(&path.path),
-                _ => None,
-            };
+            let parameter = self.parameter(argument);
             self.visit_expr_mut(argument);
             let parameter = parameter
                 .map_or_else(|| quote!(::core::option::Option::None), |at| quote!(::core::option::Option::Some(#at)));
@@ -288,34 +285,20 @@ impl Reader {
     /// The entry of an argument that is written as `text`.
     fn entry(&mut self, id: u32, argument: &mut Expr, text: &Expr) -> TokenStream {
         let here = here(argument.span());
-        let written = closure::read(text, &self.around);
+        let written = closure::read(text, self.scopes.at(argument));
         let Some(written) = self.fail(written) else { return TokenStream::new() };
-        // A constant may be a variable that is written like one.
+        let notes = written.notes(self.scopes.at(argument), id);
         if let Expr::Closure(closure) = argument
-            && !(written.values.is_empty() && written.constants.is_empty())
+            && written.may_capture()
         {
             closure.capture = Some(parse_quote!(move));
         }
-        let (values, types) = (&written.values, &written.types);
-        let notes = closure::notes(&written.constants, values, id);
-        let types = types.iter().map(|name| {
-            let word = name.to_string();
-            quote!(::suki::text::parameter::<#name>(#id, #word);)
-        });
-        let notes = quote!(#notes #(#types)*);
         if !notes.is_empty() {
             let inner = &*argument;
             *argument = parse_quote!({ #notes #inner });
         }
         let (text, names) = (written.text.to_string(), &written.names);
         quote!(::suki::text::Argument { text: #text, names: &[#(#names),*], parameter: ::core::option::Option::None, at: #here })
-    }
-
-    fn is_variable(&self, path: &syn::Path) -> bool {
-        path.get_ident().is_some_and(|name| {
-            // Places and streams are variables; functions are not.
-            self.around.values.contains(name) || !self.around.items.contains(name) && name == "self"
-        })
     }
 }
 

@@ -164,7 +164,7 @@ fn location(name: &Ident, choices: &Choices, members: Option<&Expr>) -> TokenStr
         None => (quote!(IsProcess), quote!(impl ::suki::Process for #name {}), TokenStream::new()),
         Some(members) => {
             let text = members.to_token_stream().to_string();
-            let notes = notes(&constants_of(members), &[], 0);
+            let notes = notes(&constants_of(suki_names::Code::Expression(members)), 0);
             let count = quote!(.of_members(#text, (#members) as u64, || { #notes }));
             let slots = slots.as_ref().unwrap_or(members);
             let role = match rejoins {

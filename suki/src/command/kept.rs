@@ -6,7 +6,7 @@ use crate::native::{Executable, Unbound};
 use std::path::Path;
 use suki_ir::compare::compare;
 use suki_ir::state::{Annex, CHECKER_VERSION, plan_file, split_plan_file};
-use suki_ir::{Operator, Program};
+use suki_ir::{Op, Operator, Program};
 use suki_runtime::log;
 
 /// How many differences are told.
@@ -40,7 +40,7 @@ impl Kept {
         executable.annex().map_or_else(|| text.clone(), |annex| annex.appended_to(&text))
     }
 
-    /// Reads the plan like [`Kept::read`], and has `suki-opt` check it again if its stamp is stale or a library protocol has changed.
+    /// Reads the plan like [`Kept::read`], and has `suki-opt` check it again if its stamp is stale or a release has changed the text.
     ///
     /// Stores the result: the same plan with a new stamp, or a new plan. Without `suki-opt` the plan is used unchecked, with a
     /// warning.
@@ -49,8 +49,14 @@ impl Kept {
         let Some((planned, kept)) = Self::parse_file(&path)? else { return Ok(None) };
         let stamp = kept.annex.as_ref().and_then(|annex| annex.stamp.as_ref());
         let is_stale = stamp.is_none_or(|stamp| stamp.checker < CHECKER_VERSION);
-        let needs_check = if planned == flow.program { is_stale } else { may_differ_in_library(&planned, flow) };
-        if needs_check && let Some(checked) = plan::recheck(&path, &Self::text(flow, &kept.plan.to_string()))? {
+        let is_respelled = planned != flow.program && differs_only_in_lowering(&planned, &flow.program);
+        let needs_check =
+            is_respelled || if planned == flow.program { is_stale } else { may_differ_in_library(&planned, flow) };
+        let stored = || {
+            let items = if is_respelled { &flow.program.items } else { &kept.plan.items };
+            Self::text(flow, &Program { items: items.clone(), ..kept.plan.clone() }.to_string())
+        };
+        if needs_check && let Some(checked) = plan::recheck(&path, &stored())? {
             let text = format!("{}{}", if kept.is_default { DEFAULT } else { "" }, Self::text(flow, &checked));
             if let Err(error) = plan::store(&path, &text) {
                 log::plain(&format!(
@@ -132,7 +138,31 @@ fn may_differ_in_library(planned: &Program, flow: &Flow) -> bool {
         place.zip(library.as_ref()).is_some_and(|(place, library)| Path::new(place.file()).starts_with(library))
     };
     let (of_library, own): (Vec<_>, Vec<_>) = flow.program.operators.iter().partition(is_library);
-    !of_library.is_empty() && own.iter().all(|operator| planned.operators.iter().any(|old| old.op == operator.op))
+    let planned: Vec<Op> = planned.operators.iter().map(|operator| unmarked(&operator.op)).collect();
+    !of_library.is_empty() && own.iter().all(|operator| planned.contains(&unmarked(&operator.op)))
+}
+
+/// Returns whether `planned` is the program `now`, except for its imports, missing constants and `#[distinct]` attributes. Earlier
+/// releases lowered the same source in that way.
+fn differs_only_in_lowering(planned: &Program, now: &Program) -> bool {
+    let bare = |program: &Program| {
+        let mut bare = Program { items: Vec::new(), ..program.clone() };
+        bare.operators.iter_mut().for_each(|operator| operator.op = unmarked(&operator.op));
+        bare
+    };
+    let is_among = |items: &Program, others: &Program, exempt: &[&str]| {
+        items
+            .items
+            .iter()
+            .all(|item| exempt.iter().any(|word| item.text.starts_with(word)) || others.items.contains(item))
+    };
+    bare(planned) == bare(now) && is_among(planned, now, &["use "]) && is_among(now, planned, &["use ", "const "])
+}
+
+fn unmarked(op: &Op) -> Op {
+    let mut op = op.clone();
+    op.closures_mut().into_iter().for_each(|closure| *closure = closure.with_distinction(None));
+    op
 }
 
 /// What has changed since the plan was made, a line each.
@@ -160,4 +190,21 @@ fn differences(planned: &Program, now: &Program) -> String {
 pub(super) fn refused(unbound: &[Unbound]) -> Failure {
     let lines: Vec<String> = unbound.iter().map(|one| format!("  {one}")).collect();
     Failure::new(format!("cannot run the plan:\n{}", lines.join("\n")), AGAIN)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_new_imports_constants_and_marks_count_as_another_lowering() {
+        let program = |items: &str, closure: &str| {
+            suki_ir::parse(&format!("{items} process p; let x = p.interval(1s).map({closure});")).0
+        };
+        let planned = program("use crate::g; const A: u8 = 1;", "|_| f(A)");
+        let check = |items, closure| differs_only_in_lowering(&planned, &program(items, closure));
+        assert!(check("use crate::f; const A: u8 = 1; const B: u8 = 2;", "#[distinct(2)] |_| f(A)"));
+        assert!(!check("use crate::g; const A: u8 = 2;", "|_| f(A)"));
+        assert!(!check("use crate::g; const A: u8 = 1;", "|_| g(A)"));
+    }
 }

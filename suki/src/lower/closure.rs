@@ -2,7 +2,9 @@
 //!
 //! Names in a closure mean what they mean in its module. Two closures with one text in two modules may call two functions:
 //! what the second module calls has the module's name in front. One text with two result types gets its type written.
+//! Closures that may still differ are marked by [`Identities`].
 
+use super::identity::{self, Identities, Identity};
 use super::instances::LIBRARY;
 use super::items::is_standard;
 use super::places::argument;
@@ -15,9 +17,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::limits::MEMBERS_MAX;
 use suki_ir::membership::{CHANGE, INCARNATION};
 use suki_ir::{Closure, Op, Quoted, Span};
-
-/// What stands in front of a name whose value or type is put there: as `suki-macros` writes it.
-const MARK: &str = "__suki_";
 
 /// What a closure takes and gives.
 #[derive(Clone, Copy, Debug)]
@@ -48,6 +47,9 @@ pub(crate) struct Naming {
     names: BTreeMap<&'static str, &'static str>,
     /// By text and what it takes: what the closure gives.
     meanings: BTreeMap<(String, &'static str), &'static str>,
+    /// The names of constants whose values are not known.
+    opaque: BTreeSet<&'static str>,
+    identities: Identities,
 }
 
 impl Naming {
@@ -63,14 +65,25 @@ impl Naming {
     }
 
     /// Whether another constant with this name was there before.
-    fn is_other(&self, taken: &Taken) -> bool {
+    pub(super) fn is_other(&self, taken: &Taken) -> bool {
         let What::Constant(ty, value) = &taken.what else { return false };
-        self.constants.iter().any(|(name, of, is)| *name == taken.name && (of, is) != (ty, value))
+        self.opaque.contains(taken.name)
+            || self.constants.iter().any(|(name, of, is)| *name == taken.name && (of, is) != (ty, value))
+    }
+
+    /// Imports a constant of `module` whose value is not known. Returns its path instead if a known constant has its name.
+    pub(super) fn opaque(&mut self, name: &'static str, module: &str, is_in_macro: bool) -> Option<String> {
+        if self.constants.iter().any(|(known, ..)| *known == name) {
+            return Some(format!("{module}::{name}"));
+        }
+        self.opaque.insert(name);
+        self.imported.extend((!is_in_macro).then(|| name.to_string()));
+        None
     }
 
     /// A constant expression: as it is written, or its value.
     pub fn constant(&mut self, text: &str, taken: &[Taken], value: u64) -> String {
-        let tokens = text.parse::<TokenStream>().ok().filter(|tokens| !tokens.is_empty() && !text.contains(MARK));
+        let tokens = text.parse::<TokenStream>().ok().filter(|tokens| !tokens.is_empty());
         match tokens {
             Some(tokens) if !taken.iter().any(|taken| self.is_other(taken)) && is_known(&tokens, taken) => {
                 self.note(taken);
@@ -81,13 +94,15 @@ impl Naming {
     }
 }
 
-/// Whether all names in an expression are known constants.
+/// Returns whether an expression has only known constants, and operators that the language evaluates.
 fn is_known(tokens: &TokenStream, taken: &[Taken]) -> bool {
     const TYPES: [&str; 5] = ["as", "usize", "u64", "u32", "i32"];
+    let constants = || taken.iter().filter(|taken| matches!(taken.what, What::Constant(..)));
     tokens.clone().into_iter().all(|tree| match tree {
-        TokenTree::Ident(name) => TYPES.iter().any(|ty| name == ty) || taken.iter().any(|taken| name == taken.name),
+        TokenTree::Ident(name) => TYPES.iter().any(|ty| name == ty) || constants().any(|taken| name == taken.name),
         TokenTree::Group(group) => is_known(&group.stream(), taken),
-        TokenTree::Punct(_) | TokenTree::Literal(_) => true,
+        TokenTree::Punct(sign) => "+-*/%".contains(sign.as_char()),
+        TokenTree::Literal(_) => true,
     })
 }
 
@@ -113,14 +128,24 @@ impl<'a> Texts<'a> {
 
     /// The closure that is the argument at `at`.
     pub fn closure(&mut self, at: usize, signature: Signature) -> Closure {
-        let closure = self.read(at, signature.parameters);
+        let (closure, identity) = self.read(at, signature.parameters);
         let mut text = closure.text().to_string();
         if self.written.as_ref().is_some_and(|written| written.module.starts_with(LIBRARY)) {
             // What they name follows from what they take and give.
             [signature.takes, signature.gives].into_iter().for_each(|ty| drop(self.naming.types.text(ty)));
             text = printed(self.naming.types.instances.closure(text.parse().unwrap_or_default()));
         }
-        Closure::from_canonical(self.unambiguous(text, signature), closure.span())
+        let closure = Closure::from_canonical(self.unambiguous(text, signature), closure.span());
+        // An initializer does not see the arguments of a protocol.
+        let taken = self.written.iter().flat_map(|written| &written.taken).map(|taken| &taken.what);
+        let arguments = taken.filter(|_| signature.parameters > 0).find(|what| matches!(what, What::Arguments(_)));
+        let identity = identity.map(|identity| format!("{identity} {} {arguments:?}", signature.gives));
+        self.distinguish(closure, signature.takes, identity)
+    }
+
+    /// Returns the closure with a text that no closure of another `identity` has, if it `takes` the same type.
+    pub fn distinguish(&mut self, closure: Closure, takes: &'static str, identity: Identity) -> Closure {
+        self.naming.identities.distinguish(closure, takes, identity)
     }
 
     /// Where the argument at `at` is, if its text is not known.
@@ -129,14 +154,15 @@ impl<'a> Texts<'a> {
         argument.text.is_empty().then_some(argument.at)
     }
 
-    pub(super) fn read(&mut self, at: usize, parameters: usize) -> Closure {
+    pub(super) fn read(&mut self, at: usize, parameters: usize) -> (Closure, Identity) {
+        let unknown = (Closure::from_canonical("|_| ()", self.span), None);
         let found = self.written.as_ref().and_then(|written| written.argument(at));
-        let Some((argument_at, written)) = found else { return Closure::from_canonical("|_| ()", self.span) };
-        let Some(tokens) = argument_at.text.parse::<TokenStream>().ok().filter(|tokens| !tokens.is_empty()) else {
+        let Some((argument_at, written)) = found else { return unknown };
+        if argument_at.text.is_empty() {
             let message = "the source of this closure is not available";
             self.problems.push(Problem::new(argument_at.at, message, "write the closure inline, not in a variable"));
-            return Closure::from_canonical("|_| ()", self.span);
-        };
+            return unknown;
+        }
         let mut others = BTreeMap::new();
         for name in argument_at.names {
             let other = self.qualified(name, &written);
@@ -144,12 +170,12 @@ impl<'a> Texts<'a> {
             self.naming.imported.insert(bare.trim_start_matches("fn ").to_string());
             others.extend(other);
         }
-        let put = Put { written: &written, naming: self.naming, others };
-        let tokens = put.tokens(tokens);
-        self.naming.note(&written.taken);
-        let tokens = self.naming.types.places(tokens);
+        let (text, identity) = identity::resolve(argument_at.text, &written, &others, self.naming);
+        let own: Vec<Taken> = written.taken.into_iter().filter(|taken| !self.naming.is_other(taken)).collect();
+        self.naming.note(&own);
+        let tokens = self.naming.types.places(text.parse().unwrap_or_default());
         let tokens = if is_closure(&tokens) { tokens } else { called(&tokens, parameters) };
-        Closure::from_canonical(printed(tokens), argument(self.span, at))
+        (Closure::from_canonical(printed(tokens), argument(self.span, at)), identity)
     }
 
     /// The number that is the argument at `at`, as it is written.
@@ -177,7 +203,7 @@ impl<'a> Texts<'a> {
 
     /// The closure of a clause. The types of its parameters are those of ports, which the text knows.
     pub fn clause(&mut self, at: usize, signature: Signature) -> Closure {
-        let closure = self.read(at, signature.parameters);
+        let (closure, _) = self.read(at, signature.parameters);
         let Some(parsed) = closure.parsed() else { return closure };
         let mut parsed = (*parsed).clone();
         for input in &mut parsed.inputs {
@@ -308,76 +334,4 @@ fn joined(tokens: TokenStream) -> TokenStream {
         other => other.clone(),
     };
     trees.iter().enumerate().map(join).collect()
-}
-
-/// Puts values and types where a closure has taken them.
-struct Put<'a> {
-    written: &'a Written,
-    naming: &'a mut Naming,
-    /// Names that mean something else here than elsewhere.
-    others: BTreeMap<&'static str, String>,
-}
-
-impl Put<'_> {
-    fn tokens(mut self, tokens: TokenStream) -> TokenStream {
-        self.all(tokens)
-    }
-
-    fn all(&mut self, tokens: TokenStream) -> TokenStream {
-        let trees: Vec<TokenTree> = tokens.into_iter().collect();
-        let punct = |at: Option<usize>, sign: char| {
-            at.and_then(|at| trees.get(at))
-                .is_some_and(|tree| matches!(tree, TokenTree::Punct(punct) if punct.as_char() == sign))
-        };
-        let mut made = TokenStream::new();
-        for (at, tree) in trees.iter().enumerate() {
-            match tree {
-                TokenTree::Group(group) => {
-                    let inner = self.all(group.stream());
-                    made.extend([TokenTree::Group(Group::new(group.delimiter(), inner))]);
-                }
-                TokenTree::Ident(name) => {
-                    let is_field = punct(at.checked_sub(1), '.');
-                    // `name: value`, but not `name::item`.
-                    let is_label = matches!(trees.get(at + 1), Some(TokenTree::Punct(next)) if next.as_char() == ':' && next.spacing() == Spacing::Alone);
-                    let is_inner = punct(at.checked_sub(1), ':') && punct(at.checked_sub(2), ':');
-                    let is_meant = !is_field && !is_inner && (!is_label || name.to_string().starts_with(MARK));
-                    match self.put(&name.to_string()).filter(|_| is_meant) {
-                        Some(text) => {
-                            made.extend(text.parse::<TokenStream>().unwrap_or_else(|_| quote!(#name)));
-                        }
-                        _ => made.extend([tree.clone()]),
-                    }
-                }
-                _ => made.extend([tree.clone()]),
-            }
-        }
-        made
-    }
-
-    /// What stands for a name.
-    fn put(&mut self, name: &str) -> Option<String> {
-        if let Some(marked) = name.strip_prefix(MARK) {
-            let (role, name) = marked.split_once('_')?;
-            let taken = self
-                .written
-                .taken
-                .iter()
-                .find(|taken| taken.name == name && matches!(taken.what, What::Value(_)) == (role == "value"))?;
-            return Some(match &taken.what {
-                What::Value(value) | What::Constant(_, value) if value.starts_with('-') => format!("({value})"),
-                What::Value(value) | What::Constant(_, value) => value.clone(),
-                What::Type(path) => {
-                    let ty = self.naming.types.text(path)?;
-                    let is_simple = ty.chars().all(|letter| letter.is_alphanumeric() || letter == '_');
-                    if role == "type" || is_simple { ty } else { format!("<{ty}>") }
-                }
-            });
-        }
-        let constant = self.written.taken.iter().find(|taken| taken.name == name && self.naming.is_other(taken));
-        if let Some(Taken { what: What::Constant(_, value), .. }) = constant {
-            return Some(value.clone());
-        }
-        self.others.get(name).cloned()
-    }
 }

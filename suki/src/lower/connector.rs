@@ -14,7 +14,8 @@ impl Texts<'_> {
             self.problems.push(Problem::new(at, message, help));
             return None;
         }
-        Some(self.read(0, 0))
+        let (connector, identity) = self.read(0, 0);
+        Some(self.distinguish(connector, "", identity))
     }
 
     /// `x.through::<T>(program(..))`, with `#[pure]` or without.

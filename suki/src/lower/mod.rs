@@ -5,6 +5,7 @@ mod build;
 mod closure;
 mod connector;
 mod encoding;
+mod identity;
 mod instances;
 mod items;
 mod names;

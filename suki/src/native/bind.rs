@@ -154,9 +154,10 @@ impl Source<'_> {
             _ => {}
         }
         let mut candidates = self.candidates(plan, id, inputs);
-        // Of two functions with one text the one with the same name is meant.
+        // Without a plan, each operator runs its own closures. Otherwise the operator with the same name is preferred.
+        let own = std::ptr::eq(plan, self.physical).then_some(id);
         let name = &plan.program.operator(id).name;
-        candidates.sort_by_key(|other| self.physical.program.operator(*other).name != *name);
+        candidates.sort_by_key(|other| (Some(*other) != own, self.physical.program.operator(*other).name != *name));
         if let Some(found) = candidates.first() {
             return Some(self.makes[found.index()].clone());
         }

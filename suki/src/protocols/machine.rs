@@ -45,6 +45,12 @@ pub(super) fn with<T>(arguments: &Arguments, run: impl FnOnce() -> T) -> T {
     result
 }
 
+/// Makes the closure of the calling operator differ from its copies in other uses of the protocol, which have other `arguments`.
+#[track_caller]
+fn identify(arguments: &Arguments) {
+    crate::text::arguments(Arc::as_ptr(arguments).addr());
+}
+
 impl<T: Data, P: Place> Stream<T, P> {
     /// Builds a `key_by` whose closure can look up `arguments` with [`given`].
     #[track_caller]
@@ -53,6 +59,7 @@ impl<T: Data, P: Place> Stream<T, P> {
         key: impl Fn(&T) -> K + Send + Sync + 'static,
         arguments: Arguments,
     ) -> Keyed<K, T, P> {
+        identify(&arguments);
         self.key_by(move |element| with(&arguments, || key(element)))
     }
 
@@ -64,12 +71,14 @@ impl<T: Data, P: Place> Stream<T, P> {
         step: impl Fn(&mut S, T, &mut Vec<U>) + Send + Sync + 'static,
         arguments: Arguments,
     ) -> Stream<U, P> {
+        identify(&arguments);
         self.scan(init, step_with(step, arguments))
     }
 
     /// Builds a `filter` whose closure can look up `arguments` with [`given`].
     #[track_caller]
     pub(super) fn filter_with(self, f: impl Fn(&T) -> bool + Send + Sync + 'static, arguments: Arguments) -> Self {
+        identify(&arguments);
         self.filter(move |element| with(&arguments, || f(element)))
     }
 
@@ -80,6 +89,7 @@ impl<T: Data, P: Place> Stream<T, P> {
         f: impl Fn(T) -> U + Send + Sync + 'static,
         arguments: Arguments,
     ) -> Stream<U, P> {
+        identify(&arguments);
         self.map(move |element| with(&arguments, || f(element)))
     }
 }
@@ -93,6 +103,7 @@ impl<K: Key, V: Data, P: Place> Keyed<K, V, P> {
         step: impl Fn(&mut S, V, &mut Vec<U>) + Send + Sync + 'static,
         arguments: Arguments,
     ) -> Keyed<K, U, P> {
+        identify(&arguments);
         self.scan(init, step_with(step, arguments))
     }
 }

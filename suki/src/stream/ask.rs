@@ -55,7 +55,13 @@ impl<T: Data, L: Location> Stream<T, L> {
         let scan = |texts: &mut lower::Texts| {
             let build = texts.closure(3, Signature::of::<(u64, T), Request>(2));
             let id = texts.closure(4, Signature::of::<Reply, u64>(1));
-            ask::scan([&texts.ty::<Request>(), &texts.ty::<Reply>()], target, [&build, &id], build.span())
+            let mut scan =
+                ask::scan([&texts.ty::<Request>(), &texts.ty::<Reply>()], target, [&build, &id], build.span());
+            // The step contains both closures without their attributes.
+            if let Op::Scan { step, .. } = &mut scan {
+                *step = texts.distinguish(step.clone(), std::any::type_name::<T>(), Some(format!("{build} {id}")));
+            }
+            scan
         };
         let make = native::scan::<_, _, (T, Result<Reply, Undecided>)>(AskState::default, step);
         let results: Stream<(T, Result<Reply, Undecided>), L> = lower::operator(at, &[events.id()], make, scan);

@@ -21,6 +21,7 @@ mod epochs;
 mod errors;
 mod freeing;
 mod guards;
+mod identity;
 mod members;
 mod outside;
 mod plans;

@@ -28,13 +28,6 @@ fn fact_of_two(leader: Leader, clients: Clients) {
 }
 
 #[suki::flow]
-fn hidden_in_a_text(leader: Leader, clients: Clients) {
-    let limit = 7;
-    let requests = clients.input::<u64>("requests").send(leader);
-    requests.inspect(|(_, id)| format!("{id} of {limit}")); //~ `limit` is captured by the closure: write `{}` here, and pass `limit` as an argument
-}
-
-#[suki::flow]
 fn counted_in_a_variable(leader: Leader, clients: Clients) {
     let requests = clients.input::<u64>("requests").send(leader);
     let mut total = 0;
