@@ -65,7 +65,7 @@ pub fn uses(program: &Program) -> Vec<Use> {
     for item in program.items.iter().filter(|item| is_there(&item.text)) {
         if let Ok(file) = syn::parse_file(&item.text) {
             finder.span = item.span;
-            finder.hidden = hidden(|names| names.visit_file(&file));
+            finder.hidden = hidden(suki_names::Code::File(&file));
             finder.visit_file(&file);
         }
     }
@@ -178,7 +178,7 @@ impl Finder {
                 && let Some(parsed) = closure.parsed()
             {
                 self.span = closure.span();
-                self.hidden = hidden(|names| names.visit_expr_closure(&parsed));
+                self.hidden = hidden(suki_names::Code::Closure(&parsed));
                 self.visit_expr_closure(&parsed);
             }
         }
@@ -231,21 +231,10 @@ fn common_name(name: &syn::Ident) -> Option<&'static str> {
     [LINES, STDOUT].into_iter().find(|function| name == function)
 }
 
-/// Collects the variables that are named like a connector.
-pub(crate) struct Variables(Vec<&'static str>);
-
-impl Visit<'_> for Variables {
-    fn visit_pat_ident(&mut self, pattern: &syn::PatIdent) {
-        self.0.extend(common_name(&pattern.ident));
-        visit::visit_pat_ident(self, pattern);
-    }
-}
-
-/// Returns the functions that a variable hides anywhere in the code that `visit` walks.
-pub(crate) fn hidden(visit: impl FnOnce(&mut Variables)) -> Vec<&'static str> {
-    let mut variables = Variables(Vec::new());
-    visit(&mut variables);
-    variables.0
+/// Returns the functions that `code` never means, because its own variables or items shadow every use of their names.
+pub(crate) fn hidden(code: suki_names::Code) -> Vec<&'static str> {
+    let free = suki_names::free_names(code);
+    [LINES, STDOUT].into_iter().filter(|function| !free.contains(*function)).collect()
 }
 
 /// The function that a connector begins with: of `csv("a").separator(';')` it is `csv`.

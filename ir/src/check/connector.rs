@@ -17,7 +17,7 @@ pub(super) fn check(program: &Program, vocabulary: &Vocabulary) -> Vec<Diagnosti
     for item in program.items.iter().filter(|item| is_there(&item.text)) {
         if let Some(file) = parsed(&item.text) {
             reader.span = item.span;
-            reader.hidden = hidden(|names| names.visit_file(&file));
+            reader.hidden = hidden(suki_names::Code::File(&file));
             reader.visit_file(&file);
         }
     }
@@ -28,7 +28,7 @@ pub(super) fn check(program: &Program, vocabulary: &Vocabulary) -> Vec<Diagnosti
                 && let Some(parsed) = closure.parsed()
             {
                 reader.span = closure.span();
-                reader.hidden = hidden(|names| names.visit_expr_closure(&parsed));
+                reader.hidden = hidden(suki_names::Code::Closure(&parsed));
                 reader.visit_expr_closure(&parsed);
             }
         }

@@ -1,7 +1,4 @@
 //! Names in Rust code: each is declared by the program, imported by it, or there for every program.
-//!
-//! Scopes are not followed: a name that is bound anywhere in a piece of code counts as bound in all of it. So nothing
-//! that is sound is refused, and rustc, which follows them, finds the rest.
 
 use super::vocabulary::{Vocabulary, parsed};
 use crate::connectors::ALL_FUNCTIONS;
@@ -9,6 +6,7 @@ use crate::membership::CHANGE;
 use crate::suggest::closest;
 use crate::{Code, Diagnostic, Program, Span};
 use std::collections::BTreeSet;
+use suki_names::{Event, Role, walk};
 use syn::visit::{self, Visit};
 
 /// Values that need no declaration.
@@ -56,12 +54,12 @@ pub(super) enum Missing {
 
 /// The names in a closure that are nowhere.
 pub(super) fn in_closure(vocabulary: &Vocabulary, closure: &syn::ExprClosure) -> Vec<Missing> {
-    missing(vocabulary, |finder| finder.visit_expr_closure(closure))
+    missing(vocabulary, suki_names::Code::Closure(closure), |finder| finder.visit_expr_closure(closure))
 }
 
 /// The names in a type that are nowhere.
 pub(super) fn in_type(vocabulary: &Vocabulary, ty: &syn::Type) -> Vec<Missing> {
-    missing(vocabulary, |finder| finder.visit_type(ty))
+    missing(vocabulary, suki_names::Code::Type(ty), |finder| finder.visit_type(ty))
 }
 
 /// Reports the names in items that are nowhere.
@@ -72,36 +70,52 @@ pub(super) fn check(program: &Program, vocabulary: &Vocabulary) -> Vec<Diagnosti
     }
     for item in &program.items {
         let Some(file) = parsed(&item.text) else { continue };
-        let missing = missing(vocabulary, |finder| finder.visit_file(&file));
+        let missing = missing(vocabulary, suki_names::Code::File(&file), |finder| finder.visit_file(&file));
         diagnostics.extend(missing.iter().map(|missing| report(vocabulary, item.span, missing)));
     }
     diagnostics
 }
 
-fn missing(vocabulary: &Vocabulary, visit: impl FnOnce(&mut Finder)) -> Vec<Missing> {
+/// Returns the free names of `code` that the program lacks. `visit` shows the same code to the finder.
+fn missing(vocabulary: &Vocabulary, code: suki_names::Code, visit: impl FnOnce(&mut Finder)) -> Vec<Missing> {
     if vocabulary.is_open {
         return Vec::new();
     }
     let change = vocabulary.runtime_names().map(|names| [names.change, CHANGE.long_name]);
     let mut finder = Finder { change, ..Finder::default() };
     visit(&mut finder);
-    let Finder { bound, binds_all, used, .. } = finder;
-    if binds_all {
+    let (mut free, mut in_patterns, mut has_glob) = (BTreeSet::new(), BTreeSet::new(), false);
+    // The other checks compare names as they are spelled, so `r#a` must not pass for `a`.
+    let mut declared = BTreeSet::new();
+    walk(code, &mut |event, _| match event {
+        Event::Name(name) if name.role.is_declaration() => {
+            declared.insert(name.ident.to_string());
+        }
+        Event::Name(name) if name.binding.is_none() && !name.is_in_macro => {
+            // An unknown name in a pattern is a variable, despite its capitals.
+            let names = if matches!(name.role, Role::Pattern) { &mut in_patterns } else { &mut free };
+            names.insert(name.ident.to_string());
+        }
+        Event::Glob => has_glob = true,
+        _ => {}
+    });
+    if has_glob {
         return Vec::new();
     }
+    let is_local = |name: &String| declared.contains(name) && !free.contains(name) || in_patterns.contains(name);
     let is_there = |missing: &Missing| match missing {
-        Missing::Value(name) => bound.contains(name) || vocabulary.has_value(name),
-        Missing::Type(name) => bound.contains(name) || vocabulary.has_type(name),
-        Missing::Location(name) => bound.contains(name) || vocabulary.locations.contains(name),
+        Missing::Value(name) => is_local(name) || vocabulary.has_value(name),
+        Missing::Type(name) => is_local(name) || vocabulary.has_type(name),
+        Missing::Location(name) => is_local(name) || vocabulary.locations.contains(name),
         Missing::Variant { of, name } => {
-            bound.contains(of)
+            is_local(of)
                 || !vocabulary.enums.contains_key(of)
                 || vocabulary.variant(of, name).is_some()
                 || vocabulary.associated.contains(&(of.clone(), name.clone()))
                 || vocabulary.methods.get(of).is_some_and(|methods| methods.contains_key(name))
         }
     };
-    used.into_iter().filter(|missing| !is_there(missing)).collect()
+    finder.used.into_iter().filter(|missing| !is_there(missing)).collect()
 }
 
 impl Vocabulary {
@@ -122,12 +136,9 @@ impl Vocabulary {
     }
 }
 
-/// Collects names that are bound and names that are used.
+/// Collects the names that must be declared, with the kind of each declaration.
 #[derive(Default)]
 struct Finder {
-    bound: BTreeSet<String>,
-    /// Whether a `use ..::*` may bind any name.
-    binds_all: bool,
     used: BTreeSet<Missing>,
     /// The names of the runtime's `Change`, whose argument is a location like that of `MemberId`.
     change: Option<[&'static str; 2]>,
@@ -150,11 +161,6 @@ impl Finder {
 }
 
 impl<'ast> Visit<'ast> for Finder {
-    fn visit_pat_ident(&mut self, pattern: &'ast syn::PatIdent) {
-        self.bound.insert(pattern.ident.to_string());
-        visit::visit_pat_ident(self, pattern);
-    }
-
     fn visit_pat_tuple_struct(&mut self, pattern: &'ast syn::PatTupleStruct) {
         self.value(&pattern.path);
         visit::visit_pat_tuple_struct(self, pattern);
@@ -201,40 +207,6 @@ impl<'ast> Visit<'ast> for Finder {
             return;
         }
         visit::visit_path_segment(self, segment);
-    }
-
-    fn visit_generic_param(&mut self, parameter: &'ast syn::GenericParam) {
-        match parameter {
-            syn::GenericParam::Type(parameter) => self.bound.insert(parameter.ident.to_string()),
-            syn::GenericParam::Const(parameter) => self.bound.insert(parameter.ident.to_string()),
-            syn::GenericParam::Lifetime(_) => false,
-        };
-        visit::visit_generic_param(self, parameter);
-    }
-
-    /// Within functions, too.
-    fn visit_item(&mut self, item: &'ast syn::Item) {
-        match item {
-            syn::Item::Fn(item) => self.bound.insert(item.sig.ident.to_string()),
-            syn::Item::Const(item) => self.bound.insert(item.ident.to_string()),
-            syn::Item::Struct(item) => self.bound.insert(item.ident.to_string()),
-            syn::Item::Enum(item) => self.bound.insert(item.ident.to_string()),
-            syn::Item::Type(item) => self.bound.insert(item.ident.to_string()),
-            _ => false,
-        };
-        visit::visit_item(self, item);
-    }
-
-    fn visit_use_name(&mut self, name: &'ast syn::UseName) {
-        self.bound.insert(name.ident.to_string());
-    }
-
-    fn visit_use_rename(&mut self, name: &'ast syn::UseRename) {
-        self.bound.insert(name.rename.to_string());
-    }
-
-    fn visit_use_glob(&mut self, _: &'ast syn::UseGlob) {
-        self.binds_all = true;
     }
 
     /// What a macro makes of its tokens is its own affair.
