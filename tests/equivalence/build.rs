@@ -106,8 +106,14 @@ impl Build {
 
     /// Runs one program in a process of its own, and returns what it prints.
     pub fn run(&self, number: usize, case: &Case) -> Result<String, String> {
+        let properties = case.properties.iter().map(ToString::to_string);
+        self.run_with(number, &Vec::from_iter(std::iter::once(case.seed.to_string()).chain(properties)))
+    }
+
+    /// Runs one program with these arguments after its number, and returns what it prints.
+    pub fn run_with(&self, number: usize, arguments: &[String]) -> Result<String, String> {
         let mut batch = Command::new(self.0.join("batch"));
-        batch.current_dir(&self.0).args([number.to_string(), case.seed.to_string()]).args(&case.properties);
+        batch.current_dir(&self.0).arg(number.to_string()).args(arguments);
         let ended = batch.output().expect("it has been built");
         let printed = String::from_utf8_lossy(&ended.stdout).into_owned();
         match ended.status.code() {

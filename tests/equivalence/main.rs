@@ -9,8 +9,11 @@ mod generated;
 mod generator;
 #[path = "harness/laws.rs"]
 mod laws;
+mod names;
 mod native;
 mod planning;
+#[path = "../differential/harness/random.rs"]
+mod random;
 
 use campaign::{Campaign, Trial};
 use std::path::Path;
