@@ -22,8 +22,9 @@ use std::path::{Path, PathBuf};
 const LINES_MAX: usize = 500;
 
 /// Every crate, and which of ours it may depend on.
-const ARROWS: [(&str, &[&str]); 25] = [
-    ("ir", &[]),
+const ARROWS: [(&str, &[&str]); 26] = [
+    ("ir/names", &[]),
+    ("ir", &["suki-names"]),
     ("datalog", &["suki-ir"]),
     ("verification/subset", &["suki-ir"]),
     ("rewrites", &["suki-ir", "suki-subset"]),
@@ -45,6 +46,7 @@ const ARROWS: [(&str, &[&str]); 25] = [
         "suki",
         &[
             "suki-macros",
+            "suki-names",
             "suki-ir",
             "suki-calls",
             "suki-runtime",
@@ -55,7 +57,7 @@ const ARROWS: [(&str, &[&str]); 25] = [
             "suki-supervisor",
         ],
     ),
-    ("suki/macros", &[]),
+    ("suki/macros", &["suki-names"]),
     ("suki/examples", &[]),
     ("runtime/supervisor", &["suki-physical", "suki-runtime-base"]),
     ("deploy", &["suki-supervisor", "suki-codegen", "suki-ir", "suki-cost-model"]),

@@ -1,0 +1,67 @@
+//! The comparison of a saved key closure with the current one.
+
+/// Returns whether `saved` and `current` are the text of the same key closure.
+///
+/// Rust programs of releases up to 0.1.4 saved a placeholder for some captured values, and it matches any value.
+pub(super) fn is_same_key(saved: &str, current: &str) -> bool {
+    let mut pieces = between_placeholders(saved).into_iter();
+    let (first, last) = (pieces.next().unwrap_or_default(), pieces.next_back());
+    let Some(last) = last else { return saved == current };
+    let inner = current.strip_prefix(first).and_then(|rest| rest.strip_suffix(last));
+    let is_value = |text: &str| !text.is_empty() && !text.contains(char::is_whitespace);
+    let after = |rest, piece| str::split_once(rest, piece).filter(|(value, _)| is_value(value)).map(|(_, rest)| rest);
+    saved == current || inner.and_then(|inner| pieces.try_fold(inner, after)).is_some_and(is_value)
+}
+
+/// Splits a key at its placeholders: the names of floats that are not finite, and variables that occur only as the end of a range.
+fn between_placeholders(key: &str) -> Vec<&str> {
+    let is_letter = |letter: char| letter.is_alphanumeric() || letter == '_';
+    let mut words = Vec::new();
+    let mut start = 0;
+    for piece in key.split_inclusive(|letter| !is_letter(letter)) {
+        words.push((start, piece.trim_end_matches(|letter| !is_letter(letter))));
+        start += piece.len();
+    }
+    let ends_range =
+        |at: usize, word: &str| key[..at].ends_with("..") && !key[at + word.len()..].starts_with(['(', ':', '!']);
+    let is_placeholder = |word: &str| {
+        let mut occurrences = words.iter().filter(|(_, other)| *other == word);
+        let is_variable = word.starts_with(|letter: char| letter.is_lowercase() || letter == '_');
+        if ["inf", "NaN"].contains(&word) {
+            occurrences.all(|(at, _)| !key[..*at].ends_with('.'))
+        } else {
+            is_variable && occurrences.all(|(at, _)| ends_range(*at, word))
+        }
+    };
+    let (mut pieces, mut copied) = (Vec::new(), 0);
+    for (at, word) in words.iter().filter(|(_, word)| is_placeholder(word)) {
+        pieces.push(&key[copied..*at]);
+        copied = at + word.len();
+    }
+    pieces.push(&key[copied..]);
+    pieces
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_placeholders_of_earlier_releases_match_a_value() {
+        for (saved, current, is_same) in [
+            ("|x| x.key", "|x| x.key", true),
+            ("|x| x.key", "|x| x.shop", false),
+            ("|x| x[..__suki_value_n].to_vec()", "|x| x[..3].to_vec()", true),
+            ("|x| x[..__suki_value_n].to_vec()", "|x| x[..3].len()", false),
+            ("|x| vec![(0..n).nth(*x), (1..n).nth(*x)]", "|x| vec![(0..12).nth(*x), (1..12).nth(*x)]", true),
+            ("|x| x.min(inf) as u8", "|x| x.min(f64::INFINITY) as u8", true),
+            ("|x| x.inf", "|x| x.sup", false),
+            ("|(n, x)| x[..n].to_vec()", "|(n, x)| x[..3].to_vec()", false),
+            ("|x| x[..N].to_vec()", "|x| x[..3].to_vec()", false),
+            ("|x| x[..half(x)].to_vec()", "|x| x[..third(x)].to_vec()", false),
+            ("|x| x[..2].to_vec()", "|x| x[..3].to_vec()", false),
+        ] {
+            assert_eq!(is_same_key(saved, current), is_same, "`{saved}` and `{current}`");
+        }
+    }
+}
