@@ -141,6 +141,9 @@ pub struct Shown {
     pub steps: u64,
     /// How often each kind of fault struck.
     pub faults: BTreeMap<String, u64>,
+    /// The number of seeds whose linearizability could not be decided after a burst.
+    #[serde(default)]
+    pub undecided: u64,
     /// What was wrong.
     pub violations: Vec<Violated>,
     /// What happened in the first seed, where that was asked for.

@@ -1,12 +1,11 @@
 //! Where the parts of a state come from: the snapshot of the same process, or those of another version of the program, or of
 //! another plan.
 
-mod key_text;
-
 use crate::keep::accumulators::{self, Accumulator};
 use crate::keep::sections::Saved;
 use crate::keep::{CLIENTS_FORM, FORM, GUARDED, KeepError, SectionHeader, Stream};
 use crate::msgpack;
+use crate::stored::closure_text::is_same_closure;
 use crate::stored::report::{Outcome, StateMigration};
 use serde::de::DeserializeOwned;
 
@@ -307,7 +306,7 @@ impl Loading {
                 format!("`{}` is now `{}`", old.entry, taken.stream.entry)
             };
             format!("{types}: {error}")
-        } else if entries > 0 && !key_text::is_same_key(&old.key, &taken.stream.key) {
+        } else if entries > 0 && !is_same_closure(&old.key, &taken.stream.key) {
             format!("its key was `{}` and is now `{}`", old.key, taken.stream.key)
         } else if !is_known {
             "it cannot be partitioned: its location's partitions receive elements by a different key than its own"

@@ -40,9 +40,10 @@ impl Render for Report {
 impl Report {
     /// Formats the result as one line, without the description of a violation.
     pub fn summary(&self) -> String {
-        let Report { program, plan, shown: Shown { seeds, steps, violations, .. }, .. } = self;
+        let Report { program, plan, shown: Shown { seeds, steps, undecided, violations, .. }, .. } = self;
         let shown = match violations.first() {
             None if self.checks.checked.is_empty() => "nothing was checked".to_string(),
+            None if *undecided > 0 => format!("no violations, {} undecided after a burst", grouped(*undecided)),
             None => "no violations".to_string(),
             Some(violated) => format!("seed {}: {}", violated.seed, violated.oracle),
         };

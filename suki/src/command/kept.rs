@@ -8,6 +8,7 @@ use suki_ir::compare::compare;
 use suki_ir::state::{Annex, CHECKER_VERSION, plan_file, split_plan_file};
 use suki_ir::{Op, Operator, Program};
 use suki_runtime::log;
+use suki_runtime::stored::closure_text::is_same_closure;
 
 /// How many differences are told.
 const DIFFERENCES_MAX: usize = 8;
@@ -142,8 +143,8 @@ fn may_differ_in_library(planned: &Program, flow: &Flow) -> bool {
     !of_library.is_empty() && own.iter().all(|operator| planned.contains(&unmarked(&operator.op)))
 }
 
-/// Returns whether `planned` is the program `now`, except for its imports, missing constants and `#[distinct]` attributes. Earlier
-/// releases lowered the same source in that way.
+/// Returns whether `planned` is the program `now`, except for its imports, missing constants, placeholders for captured values and
+/// `#[distinct]` attributes. Earlier releases lowered the same source in that way.
 fn differs_only_in_lowering(planned: &Program, now: &Program) -> bool {
     let bare = |program: &Program| {
         let mut bare = Program { items: Vec::new(), ..program.clone() };
@@ -156,7 +157,12 @@ fn differs_only_in_lowering(planned: &Program, now: &Program) -> bool {
             .iter()
             .all(|item| exempt.iter().any(|word| item.text.starts_with(word)) || others.items.contains(item))
     };
-    bare(planned) == bare(now) && is_among(planned, now, &["use "]) && is_among(now, planned, &["use ", "const "])
+    let (mut old, new) = (bare(planned), bare(now));
+    for (old, new) in old.operators.iter_mut().zip(&new.operators) {
+        let pairs = old.op.closures_mut().into_iter().zip(new.op.closures());
+        pairs.filter(|(old, new)| is_same_closure(old.text(), new.text())).for_each(|(old, new)| *old = new.clone());
+    }
+    old == new && is_among(planned, now, &["use "]) && is_among(now, planned, &["use ", "const "])
 }
 
 fn unmarked(op: &Op) -> Op {
@@ -197,7 +203,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_new_imports_constants_and_marks_count_as_another_lowering() {
+    fn only_new_imports_constants_captures_and_marks_count_as_another_lowering() {
         let program = |items: &str, closure: &str| {
             suki_ir::parse(&format!("{items} process p; let x = p.interval(1s).map({closure});")).0
         };
@@ -206,5 +212,6 @@ mod tests {
         assert!(check("use crate::f; const A: u8 = 1; const B: u8 = 2;", "#[distinct(2)] |_| f(A)"));
         assert!(!check("use crate::g; const A: u8 = 2;", "|_| f(A)"));
         assert!(!check("use crate::g; const A: u8 = 1;", "|_| g(A)"));
+        assert!(differs_only_in_lowering(&program("", "|_| vec![0..k]"), &program("", "|_| vec![0..3]")));
     }
 }

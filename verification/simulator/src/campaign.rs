@@ -8,7 +8,7 @@ use crate::limits::{PROCESS_STEP_COST, SEEDS_PER_PROCESS_SEED, SEEDS_PER_TURN};
 use crate::oracle::{Oracle, Violation};
 use crate::processes::{self, Companions, Deployment, Requests};
 use crate::program::SimulatedProgram;
-use crate::report::{FailedSeed, Report};
+use crate::report::{FailedSeed, Findings, Report};
 use crate::script::{self, Ending, Replay, Script};
 use crate::shrink::{FailingRun, shrink};
 use crate::simulation::{RunRecord, Setting, simulate};
@@ -54,7 +54,8 @@ where
     P::Request: 'static,
     P::Reply: 'static,
 {
-    finish(simulate_with(simulated, Companions { callees, successor: None }, program, spec, host::arguments()))
+    let (companions, program) = (Companions { callees, successor: None }, erased::shared_program::<P, S>(program));
+    finish(start(simulated, companions, &program, &|| erased::spec(spec()), host::arguments().collect()))
 }
 
 /// Runs a campaign. It is not generic, so that it is compiled with this crate.
@@ -64,21 +65,21 @@ fn start(
     program: &ErasedProgram<dyn ProgramObject + Sync>,
     spec: &(dyn Fn() -> ErasedSpec + Sync),
     arguments: Vec<String>,
-) -> Result<Report, String> {
+) -> Result<Findings, String> {
     campaign(simulated, companions, program, &spec, read_flags(arguments.into_iter(), simulated, program)?)
 }
 
 /// Prints a report or an error in the flags, and returns the exit code.
-pub(crate) fn finish(report: Result<Report, String>) -> ExitCode {
-    let report = match report {
-        Ok(report) => report,
+pub(crate) fn finish(findings: Result<Findings, String>) -> ExitCode {
+    let findings = match findings {
+        Ok(findings) => findings,
         Err(error) => {
             host::say(&error);
             return ExitCode::from(2);
         }
     };
-    host::say(&serde_json::to_string(&report).unwrap_or_default());
-    ExitCode::from(u8::from(!report.violations.is_empty()))
+    host::say(&serde_json::to_string(&findings).unwrap_or_default());
+    ExitCode::from(u8::from(!findings.report.violations.is_empty()))
 }
 
 /// Simulates a program within another program, such as a test. `arguments` are the flags of [`main`].
@@ -124,6 +125,7 @@ where
         &|| erased::spec(spec()),
         arguments.collect(),
     )
+    .map(Findings::into_report)
 }
 
 /// Parses the flags, and refuses a check that could never run.
@@ -148,7 +150,7 @@ pub(crate) fn campaign<P, S>(
     program: &P,
     spec: &(impl Fn() -> S + Sync),
     flags: Flags,
-) -> Result<Report, String>
+) -> Result<Findings, String>
 where
     P: Program + Sync,
     S: Spec<Request = P::Request, Reply = P::Reply>,
@@ -167,37 +169,39 @@ where
 }
 
 /// Runs the campaign of each level that applies, until one fails.
-pub(crate) fn run_levels(flags: &Flags, deployment: &Deployment<'_>, [elements, processes]: [Run<'_>; 2]) -> Report {
+pub(crate) fn run_levels(flags: &Flags, deployment: &Deployment<'_>, [elements, processes]: [Run<'_>; 2]) -> Findings {
     let can_occur = |kind, level| deployment.features.can_occur(kind, level);
     let whole =
         |flags: &Flags| run_campaign(flags, PROCESS_STEP_COST, |kind| can_occur(kind, Level::Processes), processes);
     if deployment.level == Level::Processes {
         return whole(flags);
     }
-    let mut report = run_campaign(flags, 1, |kind| can_occur(kind, Level::Elements), elements);
+    let Findings { mut report, undecided } = run_campaign(flags, 1, |kind| can_occur(kind, Level::Elements), elements);
     if deployment.level == Level::Both && report.violations.is_empty() {
-        let more = whole(&Flags { seeds: flags.seeds.div_ceil(SEEDS_PER_PROCESS_SEED), trace: false, ..flags.clone() });
+        let more =
+            whole(&Flags { seeds: flags.seeds.div_ceil(SEEDS_PER_PROCESS_SEED), trace: false, ..flags.clone() }).report;
         more.faults.into_iter().for_each(|(kind, count)| *report.faults.entry(kind).or_default() += count);
         (report.steps, report.violations) = (report.steps + more.steps, more.violations);
         report.violations.iter_mut().for_each(|failed| failed.why.push_str(" (at the level of processes)"));
     }
-    report
+    Findings { report, undecided }
 }
 
 /// Simulates one seed.
 type Run<'a> = &'a (dyn Fn(&mut RunRecord) -> Result<(), Violation> + Sync);
 
 /// Implements a campaign, given the faults that `can_occur` and the simulation of one seed.
-fn run_campaign(flags: &Flags, step_cost: u64, can_occur: impl Fn(FaultKind) -> bool, run: Run<'_>) -> Report {
+fn run_campaign(flags: &Flags, step_cost: u64, can_occur: impl Fn(FaultKind) -> bool, run: Run<'_>) -> Findings {
     keep_messages();
-    let shared = Mutex::new(Progress { next: 0, end: flags.seeds, failed: None, report: Report::default() });
+    let shared = Mutex::new(Progress { next: 0, end: flags.seeds, failed: None, findings: Findings::default() });
     let fault_counts = Mutex::new(FaultCounts::default());
     std::thread::scope(|scope| {
         for _ in 0..flags.jobs.max(1) {
             scope.spawn(|| run_seeds(run, flags.first_seed, &shared, &fault_counts));
         }
     });
-    let Progress { failed, mut report, .. } = shared.into_inner().unwrap_or_else(|poisoned| poisoned.into_inner());
+    let Progress { failed, findings: Findings { mut report, undecided }, .. } =
+        shared.into_inner().unwrap_or_else(|poisoned| poisoned.into_inner());
     let fault_counts = fault_counts.into_inner().unwrap_or_else(|poisoned| poisoned.into_inner());
     let kinds = FaultKind::ALL.into_iter().filter(|kind| can_occur(*kind));
     report.faults = kinds.map(|kind| (kind.as_str(), fault_counts.of(kind))).collect();
@@ -210,7 +214,7 @@ fn run_campaign(flags: &Flags, step_cost: u64, can_occur: impl Fn(FaultKind) -> 
     };
     // The caller's thread may have an async runtime, within which no other can run.
     std::thread::scope(|scope| drop(scope.spawn(explain)));
-    report
+    Findings { report, undecided }
 }
 
 /// Returns the message of the last panic in a simulated program on this thread.
@@ -240,7 +244,7 @@ struct Progress {
     end: u64,
     /// The lowest seed that has failed so far.
     failed: Option<FirstFailure>,
-    report: Report,
+    findings: Findings,
 }
 
 struct FirstFailure {
@@ -250,7 +254,7 @@ struct FirstFailure {
 }
 
 fn run_seeds(run: Run<'_>, first_seed: u64, shared: &Mutex<Progress>, fault_counts: &Mutex<FaultCounts>) {
-    let (mut seeds, mut steps, mut all) = (0, 0, FaultCounts::default());
+    let (mut seeds, mut steps, mut undecided, mut all) = (0, 0, 0, FaultCounts::default());
     loop {
         let (from, to) = {
             let mut shared = lock(shared);
@@ -264,6 +268,7 @@ fn run_seeds(run: Run<'_>, first_seed: u64, shared: &Mutex<Progress>, fault_coun
         for seed in (from..to).map(|seed| first_seed.wrapping_add(seed)) {
             let done = attempt(run, RunRecord::new(Choices::of_seed(seed), Trace::default()));
             (seeds, steps) = (seeds + 1, steps + done.record.steps);
+            undecided += u64::from(done.record.is_undecided);
             all.add(&done.record.fault_counts);
             if let Err(violation) = done.ended {
                 let failing = FailingRun { choices: done.record.choices.into_taken(), steps: done.record.steps };
@@ -278,8 +283,9 @@ fn run_seeds(run: Run<'_>, first_seed: u64, shared: &Mutex<Progress>, fault_coun
         }
     }
     let mut shared = lock(shared);
-    shared.report.seeds += seeds;
-    shared.report.steps += steps;
+    shared.findings.report.seeds += seeds;
+    shared.findings.report.steps += steps;
+    shared.findings.undecided += undecided;
     lock(fault_counts).add(&all);
 }
 

@@ -309,13 +309,11 @@ where
     /// Checks the history of all operations.
     ///
     /// # Errors
-    /// The history is not linearizable, or that could not be decided. The latter is accepted if it `has_burst`: the check is exponential in
-    /// the number of concurrent operations on a key.
-    pub fn finish(&self, has_burst: bool) -> Result<(), Violation> {
+    /// The history is not linearizable, or that could not be decided.
+    pub fn finish(&self) -> Result<(), Violation> {
         match self.history.verdict() {
             Verdict::Holds => Ok(()),
             Verdict::Violated(why) => Err(Violation::new(Oracle::Linearizable, why)),
-            Verdict::Unknown(_) if has_burst => Ok(()),
             Verdict::Unknown(why) => Err(Violation::new(Oracle::Unknown, format!("linearizable: {why}"))),
         }
     }

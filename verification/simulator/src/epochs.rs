@@ -16,7 +16,7 @@ use crate::limits::{FAULTS_MAX, STEPS_MAX};
 use crate::oracle::{Oracle, Violation};
 use crate::processes::{self, Companions, Deployment};
 use crate::program::SimulatedProgram;
-use crate::report::Report;
+use crate::report::{Findings, Report};
 use crate::simulation::RunRecord;
 use crate::topology::Topology;
 use crate::trace::Trace;
@@ -43,7 +43,7 @@ const SLOW_TURN_MS: u64 = 400;
 
 /// Implements the `main` of a generated simulation, like [`main`](crate::main).
 pub fn main(simulated: &SimulatedProgram) -> ExitCode {
-    finish(simulate(simulated, host::arguments()))
+    finish(campaign(simulated, host::arguments()))
 }
 
 /// Simulates seed after seed. `arguments` are the flags of [`main`].
@@ -51,6 +51,10 @@ pub fn main(simulated: &SimulatedProgram) -> ExitCode {
 /// # Errors
 /// Fails if a flag is wrong.
 pub fn simulate(simulated: &SimulatedProgram, arguments: impl Iterator<Item = String>) -> Result<Report, String> {
+    campaign(simulated, arguments).map(Findings::into_report)
+}
+
+fn campaign(simulated: &SimulatedProgram, arguments: impl Iterator<Item = String>) -> Result<Findings, String> {
     let flags = Flags::read(arguments, simulated.plan).map_err(|error| format!("{error}\n\n{USAGE}"))?;
     if !flags.survives.is_empty() || !flags.bounded.is_empty() {
         return Err("--survives and --bounded need clients, and the program has none".into());

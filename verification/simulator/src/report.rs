@@ -19,6 +19,28 @@ pub struct Report {
     pub trace: Vec<String>,
 }
 
+/// A report, and what it leaves unverified.
+#[derive(Debug, Default, Serialize)]
+pub(crate) struct Findings {
+    #[serde(flatten)]
+    pub report: Report,
+    /// The number of seeds whose linearizability could not be decided after a burst.
+    pub undecided: u64,
+}
+
+impl Findings {
+    /// Returns the report, after a warning on standard error if it has undecided seeds.
+    pub fn into_report(self) -> Report {
+        if self.undecided > 0 {
+            let seeds = self.undecided;
+            suki_runtime::log::plain(&format!(
+                "warning: linearizability is undecided after a burst, for {seeds} of the seeds"
+            ));
+        }
+        self.report
+    }
+}
+
 /// A seed that fails.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct FailedSeed {

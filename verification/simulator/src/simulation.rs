@@ -99,6 +99,8 @@ pub struct RunRecord {
     pub steps: u64,
     /// How often each kind of fault occurred.
     pub fault_counts: FaultCounts,
+    /// Whether a burst has left the linearizability of the history undecided.
+    pub is_undecided: bool,
     /// The script that the run follows. Only the level of elements has scripts.
     pub replay: Option<Replay>,
     /// The actions so far, while they are recorded.
@@ -110,8 +112,8 @@ pub struct RunRecord {
 impl RunRecord {
     /// Creates the record of a run that has not begun.
     pub fn new(choices: Choices, trace: Trace) -> Self {
-        let (steps, fault_counts, replay, recording, recorded) = Default::default();
-        RunRecord { choices, trace, steps, fault_counts, replay, recording, recorded }
+        let (steps, fault_counts, is_undecided, replay, recording, recorded) = Default::default();
+        RunRecord { choices, trace, steps, fault_counts, is_undecided, replay, recording, recorded }
     }
 
     /// Creates the record of a run that follows a script.
@@ -331,7 +333,14 @@ where
     fn complete(&mut self) -> Result<(), Violation> {
         self.run()?;
         self.logs_agree()?;
-        self.clients.finish(self.record.fault_counts.of(FaultKind::Burst) > 0)
+        match self.clients.finish() {
+            // The check is exponential in the number of concurrent operations on a key. The campaign reports the number of such seeds.
+            Err(Violation { oracle: Oracle::Unknown, .. }) if self.record.fault_counts.of(FaultKind::Burst) > 0 => {
+                self.record.is_undecided = true;
+                Ok(())
+            }
+            verdict => verdict,
+        }
     }
 
     /// Runs until all requests are answered and the system is quiet.

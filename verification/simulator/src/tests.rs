@@ -223,6 +223,10 @@ fn simulated(bug: Bug) -> SimulatedProgram {
 }
 
 fn run(bug: Bug, flags: &str) -> Report {
+    findings(bug, flags).report
+}
+
+fn findings(bug: Bug, flags: &str) -> crate::report::Findings {
     let flags = Flags::read(flags.split_whitespace().map(str::to_string), &PLAN).expect("they are right");
     campaign(&simulated(bug), Default::default(), &Clients, &register, flags).expect("it asks no program")
 }
@@ -297,6 +301,13 @@ fn a_run_that_is_not_shrunk_ends_at_the_reply_that_conflicts() {
         count += 1;
     }
     assert!(count >= 5, "{count}");
+}
+
+#[test]
+fn histories_that_a_burst_leaves_undecided_are_counted() {
+    let undecided = |faults| findings(Bug::None, &format!("--seeds 100 --faults {faults}")).undecided;
+    assert!(undecided("burst") > 0);
+    assert_eq!(undecided("delay"), 0);
 }
 
 /// The store drops what exceeds 64 requests in a turn, so the burst shrinks to 65.

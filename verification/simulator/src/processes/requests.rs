@@ -150,7 +150,7 @@ impl<P: Program, S: Spec<Request = P::Request, Reply = P::Reply>> Load for Reque
     }
 
     fn finish(&mut self, _: &[Host<'_>]) -> Result<(), Violation> {
-        self.clients.finish(false)
+        self.clients.finish()
     }
 
     fn explain(&self, violation: Violation, trace: &mut Trace) -> Violation {

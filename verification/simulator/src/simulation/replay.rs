@@ -25,7 +25,7 @@ where
         if script.ending == Ending::Stop {
             self.advance_to(script.end_us, script, &mut timers)?;
             // The check is exponential in the number of unanswered requests.
-            return if self.clients.all_waiting() > REPLAY_WAITING_MAX { Ok(()) } else { self.clients.finish(false) };
+            return if self.clients.all_waiting() > REPLAY_WAITING_MAX { Ok(()) } else { self.clients.finish() };
         }
         self.resume(timers);
         self.complete()

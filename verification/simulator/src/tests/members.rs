@@ -222,7 +222,7 @@ fn run(plan: &'static Plan, bug: Bug, flags: &str) -> Report {
         claims: Box::new(|_, _| Vec::new()),
     };
     let flags = Flags::read(flags.split_whitespace().map(str::to_string), plan).expect("the flags are valid");
-    campaign(&simulated, Default::default(), &Clients(plan), &register, flags).expect("it asks no program")
+    campaign(&simulated, Default::default(), &Clients(plan), &register, flags).expect("it asks no program").report
 }
 
 /// Asserts that one of `oracles` finds a bug, and that the trace contains `traced`.

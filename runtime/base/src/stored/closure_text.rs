@@ -1,9 +1,9 @@
-//! The comparison of a saved key closure with the current one.
+//! The comparison of a stored closure with the current one.
 
-/// Returns whether `saved` and `current` are the text of the same key closure.
+/// Returns whether `saved` and `current` are the text of the same closure.
 ///
 /// Rust programs of releases up to 0.1.4 saved a placeholder for some captured values, and it matches any value.
-pub(super) fn is_same_key(saved: &str, current: &str) -> bool {
+pub fn is_same_closure(saved: &str, current: &str) -> bool {
     let mut pieces = between_placeholders(saved).into_iter();
     let (first, last) = (pieces.next().unwrap_or_default(), pieces.next_back());
     let Some(last) = last else { return saved == current };
@@ -13,32 +13,32 @@ pub(super) fn is_same_key(saved: &str, current: &str) -> bool {
     saved == current || inner.and_then(|inner| pieces.try_fold(inner, after)).is_some_and(is_value)
 }
 
-/// Splits a key at its placeholders: the names of floats that are not finite, and variables that occur only as the end of a range.
-fn between_placeholders(key: &str) -> Vec<&str> {
+/// Splits a closure at its placeholders: the names of floats that are not finite, and variables that occur only as the end of a range.
+fn between_placeholders(text: &str) -> Vec<&str> {
     let is_letter = |letter: char| letter.is_alphanumeric() || letter == '_';
     let mut words = Vec::new();
     let mut start = 0;
-    for piece in key.split_inclusive(|letter| !is_letter(letter)) {
+    for piece in text.split_inclusive(|letter| !is_letter(letter)) {
         words.push((start, piece.trim_end_matches(|letter| !is_letter(letter))));
         start += piece.len();
     }
     let ends_range =
-        |at: usize, word: &str| key[..at].ends_with("..") && !key[at + word.len()..].starts_with(['(', ':', '!']);
+        |at: usize, word: &str| text[..at].ends_with("..") && !text[at + word.len()..].starts_with(['(', ':', '!']);
     let is_placeholder = |word: &str| {
         let mut occurrences = words.iter().filter(|(_, other)| *other == word);
         let is_variable = word.starts_with(|letter: char| letter.is_lowercase() || letter == '_');
         if ["inf", "NaN"].contains(&word) {
-            occurrences.all(|(at, _)| !key[..*at].ends_with('.'))
+            occurrences.all(|(at, _)| !text[..*at].ends_with('.'))
         } else {
             is_variable && occurrences.all(|(at, _)| ends_range(*at, word))
         }
     };
     let (mut pieces, mut copied) = (Vec::new(), 0);
     for (at, word) in words.iter().filter(|(_, word)| is_placeholder(word)) {
-        pieces.push(&key[copied..*at]);
+        pieces.push(&text[copied..*at]);
         copied = at + word.len();
     }
-    pieces.push(&key[copied..]);
+    pieces.push(&text[copied..]);
     pieces
 }
 
@@ -61,7 +61,7 @@ mod tests {
             ("|x| x[..half(x)].to_vec()", "|x| x[..third(x)].to_vec()", false),
             ("|x| x[..2].to_vec()", "|x| x[..3].to_vec()", false),
         ] {
-            assert_eq!(is_same_key(saved, current), is_same, "`{saved}` and `{current}`");
+            assert_eq!(is_same_closure(saved, current), is_same, "`{saved}` and `{current}`");
         }
     }
 }
