@@ -70,6 +70,8 @@ pub use serve::{install_panic_hook, run, run_embedded, serve, serve_compiled};
 #[cfg(feature = "simulation")]
 #[doc(hidden)]
 pub use suki_runtime_base::faults;
+#[doc(hidden)]
+pub use suki_runtime_base::stored::closure_text::is_same_closure;
 pub use suki_runtime_base::{
     Address, AddressError, Change, Channel, ClientId, CpuAccount, ExitReason, Flush, Hop, Incarnation, Instance,
     JournalError, Log, LogKey, MemberId, Membership, MembershipError, Options, Place, Plan, Process, ProcessArgs,

@@ -86,7 +86,9 @@ impl Analysis<'_> {
             return is_observed.then_some(OpenOrder { siblings: Siblings::Separable, may_wait });
         }
         let is_open = input.order == Order::None && !self.delivery.by_sender[plan.input(id, 0).index()];
-        (is_open && !self.is_bypassed(id, &delayed)).then(|| {
+        // A log is replayed in order, even through a union.
+        let is_replayed = || self.upstream(id).iter().any(|source| plan.op(*source).recovers().is_some());
+        (is_open && !is_replayed() && !self.is_bypassed(id, &delayed)).then(|| {
             let siblings = if self.is_nested(id) { Siblings::Nested } else { Siblings::Together };
             OpenOrder { siblings, may_wait }
         })
@@ -207,6 +209,12 @@ mod tests {
     fn the_order_of_each_sender_is_not_open() {
         assert_eq!(at_x(&format!("let x = requests.flat_map(|it| [it, it]).arrival_order(); {SCAN}")), None);
         assert_eq!(at_x("let x = requests.batch(t); let replies = x.all_ticks();"), None);
+    }
+
+    #[test]
+    fn the_order_of_a_log_is_not_open() {
+        let entries = r#"requests.persist_to("log").union(p.recover::<(ClientId, u64)>("log"))"#;
+        assert_eq!(at_x(&format!("let x = {entries}.arrival_order(); {SCAN}")), None);
     }
 
     #[test]

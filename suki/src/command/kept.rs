@@ -7,8 +7,7 @@ use std::path::Path;
 use suki_ir::compare::compare;
 use suki_ir::state::{Annex, CHECKER_VERSION, plan_file, split_plan_file};
 use suki_ir::{Op, Operator, Program};
-use suki_runtime::log;
-use suki_runtime::stored::closure_text::is_same_closure;
+use suki_runtime::{is_same_closure, log};
 
 /// How many differences are told.
 const DIFFERENCES_MAX: usize = 8;
