@@ -77,13 +77,22 @@ impl Routes<'_> {
             Op::Batch(_) | Op::AllTicks | Op::Persist | Op::Delta | Op::AntiJoin => Value::Element,
             op if op.kind() == Kind::Effect => Value::Element,
             Op::Join { .. } if is_in_group_key => Value::Element,
+            Op::Scan { step, .. } if input.shape != Shape::Keyed => {
+                let results = self.subset.over(&input.element).pushed_for(step.text(), &Value::Element).ok()?;
+                let mut copied = results.into_iter().map(|result| path(&field(result, &key)));
+                return copied.next()?.filter(|first| copied.all(|other| other.as_ref() == Some(first)));
+            }
             op if matches!(op, Op::Scan { .. }) || op.kind() == Kind::Aggregate => {
                 (is_in_group_key && input.shape == Shape::Keyed).then_some(Value::Element)?
             }
             op => self.subset.over(&input.element).yielded(op, Value::Element)?,
         };
-        path(&key.iter().fold(made, |value, name| value.field(name)))
+        path(&field(made, &key))
     }
+}
+
+fn field(value: Value, path: &[String]) -> Value {
+    path.iter().fold(value, |value, name| value.field(name))
 }
 
 fn path(value: &Value) -> Option<Path> {
@@ -114,6 +123,8 @@ mod tests {
     fn only_a_copied_routing_key_stays_in_its_process() {
         check(".filter(|x| x.1 > 0).map(|(a, b)| (a, b * 3))", true);
         check(".union(pairs).key_by(|x| x.0).entries()", true);
+        check(".arrival_order().scan(|| 0u64, |sum, (a, b), out| { *sum += b; out.push((a, *sum)); })", true);
+        check(".arrival_order().scan(|| 0u64, |_, (a, b), out| { out.push((a, b)); out.push((b, a)); })", false);
         check(".map(|(a, b)| (b, a))", false);
         check(".map(|(a, b)| (a + 1, b))", false);
         check(".union(pairs.exchange(g, |x| x.1.clone()))", false);

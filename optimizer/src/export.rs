@@ -3,17 +3,20 @@
 //! That crate is no dependency, because it enables `preserve_order` of `serde_json` for every crate in the same build.
 
 use crate::alternatives::inspect;
-use crate::saturate::Saturated;
+use crate::saturate::{Saturated, located_class};
 use crate::{Failure, Goal};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use suki_cost_model::{Profile, Target};
 use suki_ir::{LocationId, Op, Program};
+use suki_rewrites::facts::Facts;
+use suki_rewrites::language::Head;
 use suki_rewrites::{Distribution, Logical, Place, Role};
 
 /// An e-graph with its logical classes, `stream-N`, and its located ones, `site-N`.
 ///
-/// The first node of a site names its place and its stream. Each other node is a rule that provides the stream there. All nodes
+/// The first node of a site names its place and its stream. Each other node has the name of the rule that has added it, and reads
+/// that stream and the sites of its inputs. All nodes
 /// have the format's default cost, because the cost of a plan is no sum over its nodes.
 #[derive(Debug, Default, Serialize)]
 pub struct SerializedEGraph {
@@ -46,22 +49,31 @@ pub fn egraph(program: &Program, profile: &Profile, target: &Target, goal: &Goal
 
 impl SerializedEGraph {
     fn of(Saturated { encoded, space, .. }: &Saturated) -> Self {
-        let stream = |class: &egg::Id| format!("stream-{}", encoded.graph.find(*class));
-        let site = |index: &usize| format!("site-{index}");
-        let mut graph = Self { root_eclasses: space.roots.iter().map(site).collect(), ..Self::default() };
-        for class in encoded.graph.classes() {
-            let nodes = class.nodes.iter().filter_map(|node| {
-                Some((label(encoded.program(), encoded.logical(node)?), node.children.iter().map(stream).collect()))
+        let (graph, program) = (&encoded.graph, encoded.program());
+        let name = |class: &egg::Id| match graph[*class].data {
+            Facts::Logical(_) => format!("stream-{}", graph.find(*class)),
+            Facts::Located(..) => format!("site-{}", graph.find(*class)),
+        };
+        let roots = space.roots.iter().filter_map(|root| located_class(encoded, &space.sites[*root]));
+        let mut serialized = Self { root_eclasses: roots.map(|root| name(&root)).collect(), ..Self::default() };
+        let rules: BTreeMap<_, _> = encoded.implementations().collect();
+        let at = |id| place(program, &graph.analysis.payloads.place(id));
+        for class in graph.classes() {
+            let r#type = match &class.data {
+                Facts::Logical(facts) => facts.inferred.to_string(),
+                Facts::Located(id, _) => at(*id),
+            };
+            let nodes = class.nodes.iter().map(|node| {
+                let op = match (node.head, encoded.logical(node)) {
+                    (_, Some(logical)) => label(program, logical),
+                    (Head::At(id), _) => format!("at {}", at(id)),
+                    _ => rules[node].to_string(),
+                };
+                (op, node.children.iter().map(name).collect())
             });
-            graph.add_class(stream(&class.id), class.data.stream().inferred.to_string(), nodes);
+            serialized.add_class(name(&class.id), r#type, nodes);
         }
-        for (index, located) in space.sites.iter().enumerate() {
-            let place = place(encoded.program(), &located.place);
-            let demand = (format!("at {place}"), vec![stream(&located.stream)]);
-            let choices = located.choices.iter().map(|it| (it.rule.to_string(), it.needs.iter().map(site).collect()));
-            graph.add_class(site(&index), place, std::iter::once(demand).chain(choices));
-        }
-        graph
+        serialized
     }
 
     /// Adds a class, given the label and the operand classes of each node.

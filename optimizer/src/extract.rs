@@ -27,6 +27,7 @@ mod scope;
 pub(crate) mod staircase;
 mod step;
 mod sweep;
+mod undivided;
 mod undoable_tally;
 
 use crate::goal::{Constraints, Interrupt};
@@ -88,7 +89,7 @@ impl Extracted {
 #[allow(deprecated, reason = "it fills the fields of released versions")]
 pub fn extract(relaxation: &Relaxation, task: &Task) -> Option<Extracted> {
     use crate::bound_checker::{Case, Claim, Proof};
-    let Staircase { steps, bounds, has_withheld, ended } = Staircase::of(relaxation, task, true)?;
+    let Staircase { steps, bounds, has_withheld, ended, .. } = Staircase::of(relaxation, task, true)?;
     let (constraints, budget) = (&task.constraints, relaxation.problem.machines.instances_max.into());
     let (position, score, ()) = choose(steps.iter(), constraints, |step| Some((steps[step].found.score.clone(), ())))?;
     let (shape, bound) = (&steps[position].found.shape, bounds.figure(constraints, budget));

@@ -6,6 +6,7 @@ mod candidate;
 
 mod fusions;
 mod given;
+mod numbering;
 mod price;
 mod refused;
 mod report;
@@ -193,6 +194,7 @@ fn optimize_with(
     let conditions = purpose.conditions();
     let mut fusions = fusions(program, goal, conditions)?;
     let rates = inference.read(program, |items, _| rates_by(program, &streams, items, profile));
+    let colocated = fusions.concat();
     let fusable = fusions::without_declared_keys(program, &fusions);
     // Advice encodes the program again for each lifted condition, and the analysis of a large `scan` is slow.
     let barriers = OnceCell::new();
@@ -206,7 +208,7 @@ fn optimize_with(
         let mut encoded = encode_with_combiners(program, &streams, conditions, combiners);
         (encoded.keeps_closures, encoded.has_gateway) = (goal.keeps_closures, target.has_gateway());
         encoded.checks_overflow = goal.checks_overflow;
-        encoded.fusable.clone_from(&fusable);
+        (encoded.colocated, encoded.fusable) = (colocated.clone(), fusable.clone());
         let rate = |id| rates.of(id).total;
         encoded.use_barriers(barriers.get_or_init(|| encoded.find_barriers(&rate)));
         encoded.share_partial_results(&rate);

@@ -1,11 +1,8 @@
-//! The driver: a work-list over egg's e-graph, algebra first, then placement by demand.
+//! Equality saturation: a work list over egg's e-graph, which applies the algebraic rules first, and then the placement rules.
 //!
-//! `Runner` searches everything in every iteration; here a class is looked at when it is new or when one of its
-//! children has changed, and a demand once, unless a key is asked for that could serve a demand without a key, too.
-//!
-//! A demand names its class: no rule and no congruence merges two of them, since each located node says where it is.
-//! So the located classes are kept as the sites that extraction reads, and egg's e-graph holds the logical ones.
-//! `tests/brute_force/runner.rs` keeps both in egg, under `Runner`, and is what this driver is compared with.
+//! egg's `Runner` would search the whole e-graph in every iteration. Here a logical class is visited when it is new or a child has
+//! changed, and a located class once, or again when its stream is demanded by a new key. `tests/brute_force/runner.rs` checks that
+//! both find the same nodes.
 
 mod algebra;
 mod armed;
@@ -13,18 +10,20 @@ mod ground;
 mod placement;
 
 pub use ground::ground;
+pub(crate) use placement::located_class;
 
 use crate::stop::Stop;
 use armed::Armed;
 use egg::Id;
 use rustc_hash::FxHashSet;
 use serde::Serialize;
+use std::rc::Rc;
 use suki_rewrites::encode::Encoded;
-use suki_rewrites::language::PlaceId;
+use suki_rewrites::facts::Facts;
 use suki_rewrites::limits::NODES_MAX;
 use suki_rewrites::rule::{Derived, Need, Rule};
 use suki_rewrites::rules;
-use suki_rewrites::space::{Choice, Site, SiteIndex, Space};
+use suki_rewrites::space::Space;
 use suki_rewrites::spread::Shared;
 
 /// A saturated e-graph.
@@ -43,6 +42,13 @@ pub struct Saturated {
     pub stop: Stop,
     /// How much of each location of the program was worked off, in the order of the locations.
     pub coverage: Vec<Coverage>,
+}
+
+impl Saturated {
+    /// Returns the sites of a plan with `numbered` helpers, or else those of the e-graph.
+    pub(crate) fn space_or<'a>(&'a self, numbered: &'a Option<Rc<Space>>) -> &'a Space {
+        numbered.as_deref().unwrap_or(&self.space)
+    }
 }
 
 /// How many of the streams of a location the rules were asked about at all the places that they lead to.
@@ -75,10 +81,7 @@ pub fn saturate_by(rules: &[Rule], encoded: Encoded, nodes_max: usize) -> Satura
         nodes_max,
         work: 0,
         derivations: Vec::new(),
-        demands: Vec::new(),
-        sites: Vec::new(),
-        choices: 0,
-        found: Vec::new(),
+        inadmissible: FxHashSet::default(),
         shared: Shared::default(),
         queue: Vec::new(),
         stop: Stop::Saturated,
@@ -87,11 +90,9 @@ pub fn saturate_by(rules: &[Rule], encoded: Encoded, nodes_max: usize) -> Satura
     driver.algebra();
     driver.encoded.settle();
     let roots = driver.placement();
-    let located: usize = driver.sites.iter().map(|site| 1 + site.choices.len()).sum();
-    let nodes = driver.encoded.graph.total_size() + located;
-    let classes = driver.encoded.graph.number_of_classes() + driver.sites.len();
+    let (nodes, classes) = (driver.encoded.graph.total_number_of_nodes(), driver.encoded.graph.number_of_classes());
     let coverage = driver.coverage();
-    let mut space = Space { sites: driver.sites, roots };
+    let mut space = Space::of(&driver.encoded, &roots);
     ground(&mut space);
     if driver.encoded.keep_siblings_together(&mut space) {
         ground(&mut space);
@@ -114,16 +115,11 @@ struct Driver<'a> {
     /// What the algebra has looked at, over and over: classes, and what rules derived.
     work: usize,
     derivations: Vec<(&'static str, Derived)>,
-    /// By stream the places that it was asked for at, each with its site, or [`placement::NOWHERE`].
-    demands: Vec<Vec<(PlaceId, u32)>>,
-    sites: Vec<Site>,
-    /// Choices at all sites.
-    choices: usize,
-    /// Room for those of the site that is worked off.
-    found: Vec<Choice>,
+    /// The demands for streams at places where they cannot be.
+    inadmissible: FxHashSet<Need>,
     shared: Shared,
     /// Sites to look at, the newest first: what was just made is near.
-    queue: Vec<(SiteIndex, Need, placement::Asked)>,
+    queue: Vec<(Id, Need, placement::Trigger)>,
     stop: Stop,
     /// Streams at which a limit was reached.
     cut_short: FxHashSet<Id>,
@@ -135,7 +131,8 @@ impl Driver<'_> {
         let cut_short: FxHashSet<Id> = self.cut_short.iter().map(|stream| graph.find(*stream)).collect();
         let mut found = vec![(0, 0); self.encoded.program().locations.len()];
         for class in graph.classes() {
-            let (streams, explored) = &mut found[class.data.stream().family.index()];
+            let Facts::Logical(facts) = &class.data else { continue };
+            let (streams, explored) = &mut found[facts.family.index()];
             *streams += 1;
             *explored += usize::from(!cut_short.contains(&class.id));
         }

@@ -3,8 +3,9 @@
 use egg::Id;
 use rustc_hash::FxHashMap;
 use suki_cost_model::{Rate, Rates, element_bytes};
-use suki_ir::{Op, Ty};
+use suki_ir::{LocationId, LocationKind, Op, Ty};
 use suki_rewrites::encode::Encoded;
+use suki_rewrites::facts::Facts;
 use suki_rewrites::language::Node;
 use suki_rewrites::limits::COMBINED_DEPTH_MAX;
 use suki_rewrites::{HopKind, Logical};
@@ -44,7 +45,9 @@ impl Volumes {
         }
         let mut volumes = Self { known: volumes, combiners: Vec::new(), work: FxHashMap::default() };
         // What a stream must be comes before what it may be taken to be.
-        while volumes.spread(encoded) {}
+        let logical = encoded.graph.classes().filter(|class| matches!(class.data, Facts::Logical(_)));
+        let logical: Vec<Id> = logical.map(|class| class.id).collect();
+        while volumes.spread(encoded, &logical) {}
         volumes
     }
 
@@ -69,10 +72,10 @@ impl Volumes {
 
     /// Fills in streams next to known ones, and where nothing else is known supposes that operators drop nothing; whether
     /// any was.
-    fn spread(&mut self, encoded: &Encoded) -> bool {
+    fn spread(&mut self, encoded: &Encoded, classes: &[Id]) -> bool {
         // By how sure they are: what must hold, then the input and the result of maps, then those of other stages.
         let (mut found, mut guessed) = (Vec::new(), [const { Vec::new() }; 4]);
-        for class in encoded.graph.classes() {
+        for class in classes.iter().map(|class| &encoded.graph[*class]) {
             for node in &class.nodes {
                 match encoded.logical(node) {
                     // What is sent in place of more: the receiver sees as many as the sender sends.
@@ -81,6 +84,7 @@ impl Volumes {
                         let copies = if fans { encoded.program().members(*to).max(1) } else { 1 };
                         let senders = encoded.program().members(*from).max(1);
                         found.extend(self.sent(encoded, (class.id, node), copies, senders));
+                        found.extend(self.arrived(encoded, (class.id, node), (*from, copies)));
                     }
                     Some(head @ (Logical::Forget | Logical::Stateless(_))) => {
                         let (child, below) = self.known(encoded, node.children[0]);
@@ -111,6 +115,7 @@ impl Volumes {
                         found.extend(self.selected(encoded, class.id, node));
                     }
                     Some(Logical::Union | Logical::Keyed(_)) => {
+                        found.extend(self.united(encoded, class.id, node));
                         found.extend(self.selected(encoded, class.id, node));
                         found.extend(self.reordered(encoded, class.id, node));
                     }
@@ -143,6 +148,23 @@ impl Volumes {
         Some((child, Volume { rate: Rate { total, hottest }, bytes: arrives.bytes }))
     }
 
+    /// Returns the volume that a network operator of the e-graph delivers, if only its input is known.
+    fn arrived(
+        &self,
+        encoded: &Encoded,
+        (this, hop): (Id, &Node),
+        (from, copies): (LocationId, u32),
+    ) -> Option<(Id, Volume)> {
+        let Volume { rate, bytes } =
+            self.known(encoded, hop.children[0]).1.filter(|_| !self.known.contains_key(&this))?;
+        let is_tagged = encoded.program().location(from).kind != LocationKind::Process;
+        let tag = if is_tagged { element_bytes(&encoded.vocabulary, &Ty::path("MemberId")) } else { 0.0 };
+        Some((
+            this,
+            Volume { rate: Rate { total: rate.total * f64::from(copies), hottest: rate.total }, bytes: bytes + tag },
+        ))
+    }
+
     /// What is sent when senders combine it as its receiver does: each sends no more than leaves the receiver in the end.
     fn combined(&self, encoded: &Encoded, this: Id, combine: &Node) -> Vec<(Id, Volume)> {
         let Some(in_the_end) = self.known.get(&this) else { return Vec::new() };
@@ -171,6 +193,16 @@ impl Volumes {
             stream = run.children[0];
         }
         Vec::new()
+    }
+
+    /// Returns the volume of a union of which only the inputs are known.
+    fn united(&self, encoded: &Encoded, this: Id, union: &Node) -> Option<(Id, Volume)> {
+        (encoded.logical(union) == Some(&Logical::Union) && !self.known.contains_key(&this)).then_some(())?;
+        let inputs: Vec<Volume> =
+            union.children.iter().map(|child| self.known(encoded, *child).1).collect::<Option<_>>()?;
+        let sum = |figure: fn(&Volume) -> f64| inputs.iter().map(figure).sum();
+        let rate = Rate { total: sum(|it| it.rate.total), hottest: sum(|it| it.rate.hottest) };
+        Some((this, Volume { rate, bytes: inputs.iter().map(|it| it.bytes).fold(0.0, f64::max) }))
     }
 
     /// Estimates `join(x, z)` in `join(join(x, z), y)`. It assumes that an element of `x` finds as many partners in `y` as it does in

@@ -8,6 +8,7 @@
 //! each `scan` and tick. The rule offers nothing until [`Encoded::use_barriers`] has been called with that result.
 
 mod obstacle;
+mod operands;
 mod scan;
 mod sequencer;
 mod tick;
@@ -27,6 +28,7 @@ use crate::space::{Choice, Site};
 use crate::{Distribution, Logical, Role, Sort, unsupported};
 use egg::Id;
 use obstacle::Obstacle;
+use std::cell::LazyCell;
 use suki_ir::{LocationId, Op, OperatorId, Program, Stream, TickId};
 
 /// The name of the rule.
@@ -58,6 +60,8 @@ pub struct Barriers {
     pub(crate) ticks: Vec<SharedTick>,
     /// The scans without a barrier, then the ticks without one. A tick is named by its first operator that reads a value.
     obstacles: Vec<(OperatorId, Obstacle)>,
+    /// The predicted rate of each stream of the source.
+    rates: Vec<f64>,
 }
 
 impl Barriers {
@@ -142,7 +146,8 @@ impl Encoded {
     ///
     /// Call this before saturation. The result also serves later encodings of the same program.
     pub fn find_barriers(&self, rate: &dyn Fn(OperatorId) -> f64) -> Barriers {
-        let (finder, mut found) = (Finder::new(self, rate), Barriers::default());
+        let rates = self.program().operator_ids().map(rate).collect();
+        let (finder, mut found) = (Finder::new(self, rate), Barriers { rates, ..Barriers::default() });
         for id in self.program().operator_ids().filter(|id| matches!(finder.op(*id), Op::Scan { .. })) {
             match finder.scan(id) {
                 Ok(shared) => found.scans.extend(shared),
@@ -161,13 +166,33 @@ impl Encoded {
     /// Lets plans use `barriers`, which were found in this program.
     pub fn use_barriers(&mut self, barriers: &Barriers) {
         let ticks = barriers.ticks.iter().filter(|tick| self.can_sequence(&tick.rare));
-        // A barrier that needs new code remains if there is no other, so that the rule reports the reason.
-        let scans = barriers.scans.chunk_by(|one, other| one.scan == other.scan).filter_map(|all| {
-            let safe = all.iter().filter(|it| !(self.checks_overflow && it.may_overflow) || self.keeps_closures);
-            safe.min_by_key(|it| self.keeps_closures && it.needs_new_code()).cloned()
-        });
-        let obstacles = barriers.obstacles.clone();
-        self.barriers = Barriers { scans: scans.collect(), ticks: ticks.cloned().collect(), obstacles };
+        let scans = barriers.scans.chunk_by(|one, other| one.scan == other.scan).filter_map(|all| self.usable(all));
+        let (obstacles, rates) = (barriers.obstacles.clone(), barriers.rates.clone());
+        self.barriers = Barriers { scans: scans.collect(), ticks: ticks.cloned().collect(), obstacles, rates };
+    }
+
+    /// Returns the first of a scan's barriers that plans can use.
+    ///
+    /// A barrier that needs new code remains if there is no other, so that the rule reports the reason.
+    fn usable(&self, all: &[SharedScan]) -> Option<SharedScan> {
+        let safe = all.iter().filter(|it| !(self.checks_overflow && it.may_overflow) || self.keeps_closures);
+        safe.min_by_key(|it| self.keeps_closures && it.needs_new_code()).cloned()
+    }
+
+    /// Matches the scans that have had no `union` in their input class again, after the algebraic rules may have added one.
+    pub(crate) fn match_derived_unions(&mut self) {
+        let rate = |id: OperatorId| self.barriers.rates[id.index()];
+        let finder = LazyCell::new(|| Finder::new(self, &rate));
+        let (mut scans, mut obstacles) = (Vec::new(), Vec::new());
+        for (id, obstacle) in self.barriers.obstacles.iter().copied() {
+            match if obstacle == Obstacle::NoUnion { finder.scan(id) } else { Err(obstacle) } {
+                Ok(found) => scans.extend(self.usable(&found)),
+                Err(obstacle) => obstacles.push((id, obstacle)),
+            }
+        }
+        drop(finder);
+        self.barriers.scans.extend(scans);
+        self.barriers.obstacles = obstacles;
     }
 
     /// Adds the barriers of ticks whose shared values change seldom only behind a combiner. `rate` is that of [`Self::find_barriers`].

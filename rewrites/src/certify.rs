@@ -39,6 +39,8 @@ pub fn certify(
             }
             Means::Move | Means::Widen | Means::Refer(_) => continue,
         };
+        let barrier = encoded.shared_scan(space.sites[site].stream).filter(|_| choice.rule == crate::barrier::NAME);
+        barrier.iter().flat_map(|scan| &scan.derived_union).for_each(|union| writer.justify(union));
         for node in writer.nodes(space.sites[site].stream, head) {
             writer.justify(&node);
         }

@@ -14,6 +14,7 @@ mod lazy;
 pub(crate) mod live_fields;
 pub(crate) mod logs;
 mod merges;
+mod motion;
 mod observed;
 mod placement_index;
 mod rejection;
@@ -72,6 +73,9 @@ pub struct Encoded {
     pub has_gateway: bool,
     /// The groups of locations whose helpers may be fused, so that a `send` by an unchanged key stays in its process.
     pub fusable: Vec<Vec<LocationId>>,
+    /// The groups of locations that may be fused.
+    #[doc(hidden)]
+    pub colocated: Vec<Vec<LocationId>>,
     /// The items of the program.
     pub vocabulary: Vocabulary,
     /// Types whose equality is written by hand, which makes them no keys.
@@ -85,6 +89,9 @@ pub struct Encoded {
     /// A source with scopes, until [`Self::settle`] analyzes them under the final settings.
     unsettled: Option<Program>,
     pub(crate) scopes: Option<crate::epochs::Scopes>,
+    /// The name of the rule that has added each located node, by the node's ID.
+    pub(crate) offered_by: Vec<&'static str>,
+    motion: motion::Motion,
     asked: FxHashMap<(Role, Id), Vec<PlaceId>>,
     /// The streams for which a rule has rejected a demand, with the reasons.
     rejected: RefCell<FxHashSet<(Id, Rejection)>>,
@@ -126,6 +133,12 @@ impl Encoded {
             Head::Logical(id) => Some(self.graph.analysis.payloads.logical(id)),
             _ => None,
         }
+    }
+
+    /// Lists the logical classes with a node that reads the logical class `stream`.
+    pub(crate) fn readers(&self, stream: Id) -> impl Iterator<Item = Id> {
+        let is_logical = |parent: &Id| matches!(self.graph.id_to_node(*parent).head, Head::Logical(_));
+        self.graph[stream].parents().filter(is_logical).map(|parent| self.graph.find(parent))
     }
 
     /// Returns the canonical class of an operator's stream, if some output needs it.
@@ -285,6 +298,7 @@ pub fn encode_with_combiners(
     encoder.graph.analysis.vocabulary = Some(Rc::new(encoder.vocabulary.clone()));
     let lineage = &encoder.graph.analysis.lineage;
     let edges = Edges::of(&encoder.program, streams, lineage, &encoder.constraints, conditions);
+    let motion = motion::Motion::of(&encoder.program, streams, &encoder.vocabulary, &encoder.variables);
     let mut encoded = Encoded {
         written: encoder.graph.nodes().len(),
         graph: encoder.graph,
@@ -296,6 +310,7 @@ pub fn encode_with_combiners(
         checks_overflow: false,
         has_gateway: false,
         fusable: Vec::new(),
+        colocated: Vec::new(),
         own_equality: own_equality(&encoder.program),
         transparency: Transparency::of(&encoder.program, &encoder.vocabulary),
         transparent: Known::default(),
@@ -308,6 +323,8 @@ pub fn encode_with_combiners(
         is_inside: encoder.is_inside,
         unsettled,
         scopes: None,
+        offered_by: Vec::new(),
+        motion,
         asked: FxHashMap::default(),
         rejected: RefCell::default(),
         before: Known::default(),

@@ -138,13 +138,12 @@ impl Analysis<Node> for Context {
                 let constraints = if *logical == Logical::Forget { facts.constraints } else { Constraints::default() };
                 Facts::Logical(StreamFacts { keys, kept: None, arrives, pared, inferred, constraints, ..facts })
             }
-            Head::At(place) => Facts::Located(place, Some(graph.find(node.children[0]))),
-            // The demand that names the class says which stream it is.
-            Head::Execute(place, _)
+            Head::At(place)
+            | Head::Execute(place, _)
             | Head::Refer(place, _)
             | Head::Enter(_, place, _)
             | Head::Move(_, place)
-            | Head::Widen(_, place) => Facts::Located(place, None),
+            | Head::Widen(_, place) => Facts::Located(place, node.children.first().map(|stream| graph.find(*stream))),
         }
     }
 

@@ -25,22 +25,26 @@ impl LogicalId {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct PlaceId(u32);
 
-/// The head of an e-node. [`Head::Logical`] is of sort D, all others are of sort S.
+/// The head of an e-node.
+///
+/// A [`Head::Logical`] node belongs to a *logical class* of equal streams. Every other node belongs to a *located class*: one stream
+/// at one place. The first child of such a node is its logical class, so congruence never merges two located classes. Its further
+/// children are the located classes that it reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Head {
-    /// A logical operator; children are D.
+    /// A logical operator, whose children are logical classes.
     Logical(LogicalId),
-    /// A demand: its D child, materialised there. It names the class and is never extracted.
+    /// The specification of a located class: any behavior of the stream, distributed as the place says. It is never extracted.
     At(PlaceId),
-    /// A logical operator, executed there; children are S.
+    /// A logical operator that runs at the place.
     Execute(PlaceId, LogicalId),
-    /// A hop of one S child at the first place to the second; the head names the hop.
+    /// A network operator, from the first place to the second.
     Enter(PlaceId, PlaceId, LogicalId),
-    /// One S child at the first place, moved within its family to the second.
+    /// An exchange from the first place to the second, within one fault domain. Between two fused locations it is a queue.
     Move(PlaceId, PlaceId),
-    /// One S child at the first place seen at the second, which asks for less.
+    /// The stream at the first place, used at the second, whose distribution is less specific.
     Widen(PlaceId, PlaceId),
-    /// The feedback variable, read there. No children: its definition is demanded beside it.
+    /// A feedback variable that is read at the place. It reads its definition, which may depend on it.
     Refer(PlaceId, OperatorId),
 }
 

@@ -78,3 +78,7 @@ pub(crate) const ACCUMULATING_SHARE_MIN: f64 = 0.001;
 pub(crate) const GATHERING_SHARE: f64 = 0.000_25;
 /// The number of declared keys up to which a plan may copy a table that it could partition.
 pub(crate) const FEW_KEYS_MAX: u64 = 1_000;
+/// The bytes that an operator must add to each element before it is tried behind a network operator.
+pub(crate) const WIDENING_BYTES_MIN: u64 = 32;
+/// The stateless operators that may stand between a `union` and a `scan` with a barrier.
+pub(crate) const BARRIER_STAGES_MAX: usize = 8;

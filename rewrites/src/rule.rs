@@ -51,6 +51,9 @@ pub struct Rule {
     pub apply: Apply,
 }
 
+/// The name of the rule that replaces a channel between colocated locations by a queue.
+#[doc(hidden)]
+pub const FUSE: &str = "fuse";
 /// The name of the rule that sends a sequence between helpers with the same key.
 pub const SEND_BY_KEY: &str = "send-by-key";
 /// The name of the rule that gathers the results of one element in one message.

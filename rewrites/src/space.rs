@@ -1,8 +1,11 @@
-//! The located part of a saturated e-graph, laid out for extraction: sites and the ways to fill them.
+//! The located classes of a saturated e-graph, as arrays for extraction.
 
-use crate::Place;
-use crate::rule::Means;
+use crate::encode::Encoded;
+use crate::language::{Head, Node};
+use crate::rule::{Demand, FUSE, Means, Offer};
+use crate::{Logical, Place, Role};
 use egg::Id;
+use rustc_hash::FxHashMap;
 use smallvec::SmallVec;
 use std::rc::Rc;
 
@@ -16,6 +19,94 @@ pub struct Space {
     pub sites: Vec<Site>,
     /// The sites that a plan must fill: one for each sink.
     pub roots: Vec<SiteIndex>,
+}
+
+impl Space {
+    /// Reads the located classes of an e-graph.
+    ///
+    /// Sites and choices are in the order in which they were added, because ties between plans depend on it.
+    #[doc(hidden)]
+    pub fn of(encoded: &Encoded, roots: &[Id]) -> Self {
+        let graph = &encoded.graph;
+        let (mut sites, mut index) = (Vec::new(), FxHashMap::default());
+        let nodes = || graph.nodes().iter().enumerate().map(|(position, node)| (Id::from(position), node));
+        for (id, node) in nodes() {
+            if let Head::At(place) = node.head {
+                index.insert(graph.find(id), sites.len());
+                let (place, stream) = (graph.analysis.payloads.place(place), graph.find(node.children[0]));
+                sites.push(Site { place, stream, choices: Vec::with_capacity(graph[id].nodes.len() - 1) });
+            }
+        }
+        let site_of = |class: &Id| index[&graph.find(*class)];
+        for (id, node) in nodes().filter(|(_, node)| !matches!(node.head, Head::Logical(_) | Head::At(_))) {
+            let (site, needs): (_, Needs) = (site_of(&id), node.children[1..].iter().map(site_of).collect());
+            let means = means(encoded, node, needs.first().map(|need| sites[*need].stream));
+            // An exchange between two unpartitioned helpers reads its own class. Extraction adds it when it numbers the helpers.
+            if matches!(means, Means::Refer(_)) || !needs.contains(&site) {
+                sites[site].choices.push(Choice { means, needs, rule: encoded.offered_by[usize::from(id)] });
+            }
+        }
+        Self { sites, roots: roots.iter().map(site_of).collect() }
+    }
+}
+
+/// Returns the implementation that a located node stands for. `input` is the logical class of its first operand.
+fn means(encoded: &Encoded, node: &Node, input: Option<Id>) -> Means {
+    match node.head {
+        Head::Execute(_, id) => Means::Execute(id),
+        Head::Enter(.., id) => Means::Enter(id),
+        Head::Widen(..) => Means::Widen,
+        Head::Refer(_, variable) => Means::Refer(variable),
+        // A plan writes the queue between fused locations as the network operator that it replaces.
+        Head::Move(..) if input != Some(encoded.graph.find(node.children[0])) => {
+            let hop =
+                encoded.graph[node.children[0]].nodes.iter().find_map(|hop| match (hop.head, encoded.logical(hop)) {
+                    (Head::Logical(id), Some(Logical::Hop { .. }))
+                        if input == Some(encoded.graph.find(hop.children[0])) =>
+                    {
+                        Some(id)
+                    }
+                    _ => None,
+                });
+            Means::Enter(hop.expect("only `fuse` moves a stream out of its fault domain"))
+        }
+        Head::Move(..) => Means::Move,
+        Head::Logical(_) | Head::At(_) => unreachable!("the node implements nothing"),
+    }
+}
+
+impl Encoded {
+    /// Unites a located class with a node that `rule` offers. Of two rules that offer the same node, the first counts.
+    #[doc(hidden)]
+    pub fn implement(&mut self, class: Id, node: Node, rule: &'static str) {
+        let added = self.graph.add(node);
+        if self.graph.union(class, added) {
+            self.offered_by.resize(usize::from(added), "");
+            self.offered_by.push(rule);
+        }
+    }
+
+    /// Lists the located nodes that implement a class, each with the name of the rule that has added it.
+    #[doc(hidden)]
+    pub fn implementations(&self) -> impl Iterator<Item = (&Node, &'static str)> {
+        self.graph.nodes().iter().zip(self.offered_by.iter().copied()).filter(|(_, rule)| !rule.is_empty())
+    }
+}
+
+impl Offer {
+    /// Returns the node that meets `demand` in this way, given the located class of each need.
+    #[doc(hidden)]
+    pub fn node(&self, demand: &Demand, needs: impl IntoIterator<Item = Id>) -> Node {
+        let (from, to) = (|| self.needs[0].place, demand.place_id);
+        let head = match self.means {
+            Means::Execute(id) => Head::Execute(to, id),
+            Means::Enter(id) => Head::Enter(from(), to, id),
+            Means::Move => Head::Move(from(), to),
+            Means::Widen => Head::Widen(from(), to),
+            Means::Refer(variable) => Head::Refer(to, variable),
+        };
+        Node { head, children: std::iter::once(demand.stream).chain(needs).collect() }
+    }
 }
 
 /// One class of sort S: a stream at a place.
@@ -44,6 +135,18 @@ pub struct Choice {
 pub type Needs = SmallVec<[SiteIndex; 2]>;
 
 impl Choice {
+    /// Returns the rule that a certificate names for the choice at `role`. Fusion is a declaration of the plan, so a queue has the rule
+    /// of the channel that it replaces.
+    #[doc(hidden)]
+    pub fn certified_rule(&self, role: Role) -> &'static str {
+        match role {
+            _ if self.rule != FUSE => self.rule,
+            Role::Home(_) => "enter",
+            Role::Solo(..) => "decouple",
+            Role::Split(..) => "partition",
+        }
+    }
+
     /// The sites that must be filled before this one: none for a feedback variable.
     pub fn strong_needs(&self) -> &[SiteIndex] {
         match self.means {

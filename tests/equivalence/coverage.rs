@@ -14,6 +14,9 @@ use suki_ir::{Kind, Op, Operator, OperatorId, Program};
 /// A test for an operator of a plan.
 type Mark = fn(&Program, &Operator) -> bool;
 
+/// A test for a whole plan.
+type Shape = fn(&Program) -> bool;
+
 /// The kinds of barriers, each with an operator that only its plans have.
 const BARRIERS: [(&str, Mark); 6] = [
     ("with results of rare events", |_, it| it.op == Op::Barrier(Step::Mute)),
@@ -26,6 +29,25 @@ const BARRIERS: [(&str, Mark); 6] = [
         it.op.tick().is_some_and(|id| plan.tick(id).name.starts_with("sequencer_"))
     }),
     ("with a maximum", |_, it| it.op == Op::Barrier(Step::Raise)),
+];
+
+/// The transformations that a certificate does not name, each with a test for a plan.
+const SHAPES: [(&str, Shape); 3] = [
+    ("rule decouple with three helpers", |plan| {
+        let singles =
+            |at| plan.location_ids().filter(|it| *it != at && plan.family(*it) == at && plan.parts(*it) == 1).count();
+        plan.location_ids().any(|at| singles(at) >= 3)
+    }),
+    ("rule combine-before-send before a union", |plan| {
+        plan.operators.iter().flat_map(|it| &it.name).any(|name| name.contains("_partial_"))
+    }),
+    ("rule push-down from right to left", |plan| {
+        let widens = |it: &&Operator| it.op.closures().iter().any(|closure| closure.text().contains("; 25]; 20]"));
+        plan.operators
+            .iter()
+            .filter(widens)
+            .any(|it| plan.operator(it.inputs[0]).op.kind() == Kind::Hop && it.name.is_none())
+    }),
 ];
 
 /// Returns all features.
@@ -41,7 +63,13 @@ pub fn required() -> BTreeSet<String> {
     let fragments = FRAGMENTS.iter().flat_map(|it| if it.role == "table" { it.lines.clone() } else { vec![it.name] });
     let fragments = fragments.map(|name| format!("fragment {name}"));
     let barriers = BARRIERS.map(|(kind, _)| format!("barrier {kind}"));
-    operators.chain(attributes).chain(rules).chain(barriers).chain(fragments).collect()
+    operators
+        .chain(attributes)
+        .chain(rules)
+        .chain(barriers)
+        .chain(SHAPES.map(|(name, _)| name.into()))
+        .chain(fragments)
+        .collect()
 }
 
 /// Returns whether a feature is a rule or a kind of barrier, and so describes the planner.
@@ -67,6 +95,7 @@ pub fn features(case: &Case, checked: &CheckedPlan, versions: &[(Program, String
     let plan = checked.program();
     let barriers = BARRIERS.iter().filter(|(_, is_mark)| plan.operators.iter().any(|it| is_mark(plan, it)));
     found.extend(barriers.map(|(kind, _)| format!("barrier {kind}")));
+    found.extend(SHAPES.iter().filter(|(_, is_shape)| is_shape(plan)).map(|(name, _)| name.to_string()));
     for (program, text) in versions {
         found.extend(program.operators.iter().map(|operator| format!("operator {}", operator.op.name())));
         found.extend(text.split("#[").skip(1).map(|rest| format!("attribute {}", word(rest))));

@@ -68,6 +68,10 @@ struct Tree<'a> {
     copied: Option<OperatorId>,
     /// Whether the root is a `send`, before which the combiner runs.
     is_at_sender: bool,
+    /// The nested unions that yield the root, if a copy of the combiner runs before the `send` of each operand.
+    unions: Vec<OperatorId>,
+    /// That `send` and the last operator of each operand, from left to right.
+    operands: Vec<[OperatorId; 2]>,
 }
 
 impl<'a> Tree<'a> {
@@ -138,17 +142,17 @@ pub fn apply(source: &Program, plan: &Program, certificate: &Certificate) -> Res
             .parts
             .keys()
             .chain(&tree.batches)
+            .chain(&tree.unions)
             .chain(tree.parts.is_empty().then_some(&tree.reader))
             .all(|id| rewritten.insert(*id))
         {
             return Err(refuse(index, "an operator belongs to two combiners"));
         }
-        match ticks.next() {
-            Some(tick) if tick.name.starts_with(suki_ir::combiner::TICK_PREFIX) => {
-                builder.add(&tree, &tick.name, &conditions.subset)
-            }
-            _ => return Err(refuse(index, "the plan has no tick for the combiner")),
-        }
+        let names = (0..tree.operands.len().max(1)).map(|_| ticks.next().map(|tick| tick.name.as_str()));
+        let names = names.map(|name| name.filter(|name| name.starts_with(suki_ir::combiner::TICK_PREFIX)));
+        let names =
+            names.collect::<Option<Vec<_>>>().ok_or_else(|| refuse(index, "the plan has no tick for the combiner"))?;
+        builder.add(&tree, &names, &conditions.subset);
         aggregates.extend(tree.aggregates.iter().map(|aggregate| aggregate.id));
         rest.terms.truncate(group[0].left as usize);
         index += group.len();
@@ -312,6 +316,8 @@ impl<'a> Conditions<'a> {
             batches,
             copied: None,
             is_at_sender: false,
+            unions: Vec::new(),
+            operands: Vec::new(),
         };
         if open.len() == 1 && self.has_watermark(tree.reader).is_ok() {
             is_lawful(&self.subset, stream)?;

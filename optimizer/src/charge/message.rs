@@ -7,7 +7,7 @@ use suki_cost_model::{
     link_delay_ns, op_ns, turn_calls, whole_key_ns,
 };
 use suki_ir::{Closure, LocationId, Op, Program, Span};
-use suki_rewrites::rule::Means;
+use suki_rewrites::rule::{FUSE, Means, SEND_BY_KEY};
 use suki_rewrites::space::{Choice, Site, Space};
 use suki_rewrites::{Distribution, HopKind, Key, Logical, Role, lineage};
 
@@ -208,6 +208,18 @@ impl Charges {
             charge.for_each_part_of = replicas;
         }
         Some(charge)
+    }
+
+    /// Returns whether a choice fits this way of fusing locations. A queue needs both ends in one process, and then replaces the channel.
+    pub(crate) fn admits(&self, space: &Space, site: &Site, choice: &Choice) -> bool {
+        let is_fused = || self.share_process(space.sites[choice.needs[0]].place.role, site.place.role);
+        let replaces =
+            |queue: &Choice| queue.rule == FUSE && (&queue.means, &queue.needs) == (&choice.means, &choice.needs);
+        match choice.means {
+            Means::Enter(_) if choice.rule == FUSE => is_fused(),
+            Means::Enter(_) if choice.rule != SEND_BY_KEY => !(is_fused() && site.choices.iter().any(replaces)),
+            _ => true,
+        }
     }
 
     fn share_process(&self, one: Role, other: Role) -> bool {

@@ -2,6 +2,7 @@
 
 use super::Task;
 use super::sweep::{Scored, sweep};
+use super::undivided::Undivided;
 use crate::bound::{Effort, Resources};
 use crate::goal::{Constraints, Objective};
 use crate::limits::LABELS_MAX;
@@ -57,6 +58,8 @@ pub(crate) struct Staircase {
     pub has_withheld: bool,
     /// The reason why the steps may fall short of the bounds.
     pub ended: Stop,
+    /// The plans that may gain from several unpartitioned helpers.
+    pub undivided: Vec<Undivided>,
 }
 
 impl Bounds {

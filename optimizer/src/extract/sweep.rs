@@ -6,6 +6,7 @@
 mod best;
 mod coupling;
 
+pub(super) use best::Best;
 pub(crate) use best::Scored;
 
 use super::Task;
@@ -16,13 +17,14 @@ use super::labels::Pruning;
 use super::partition::Partition;
 use super::scope::Context;
 use super::staircase::{Bounds, LOOSE, Staircase, Step};
+use super::undivided::undivided;
 use crate::goal::{Interrupt, Objective};
 use crate::limits::{FORMS_MAX, GAIN_MIN, GAP_TOLERANCE, LARGE_STREAMS_MIN, MEDIUM_STREAMS_MIN, SWEPT_MACHINES_MAX};
-use crate::problem::{Channels, Form, IdVec, Plan, SiteId};
+use crate::problem::{Channels, Form, IdVec, Plan, Problem, SiteId};
 use crate::relaxation::{Mask, NsPrices, Relaxation};
 use crate::score::{Processes, Score};
 use crate::stop::Stop;
-use best::{Best, Shape};
+use best::Shape;
 use coupling::Combinations;
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -107,8 +109,7 @@ pub(super) fn sweep(
     let mut steps = vec![Step::new(problem, plain.score.machines, plain.clone())];
     let mut bounds = Bounds::of(relaxation, task);
     let last_swept = score.machines + SWEPT_MACHINES_MAX;
-    let next = |level: &u64| Some(if *level < last_swept { level + 1 } else { level + 1 + level / 128 });
-    for level in std::iter::successors(Some(0), next).take_while(|level| *level <= budget + LOOKAHEAD) {
+    for level in levels(score.machines).take_while(|level| *level <= budget + LOOKAHEAD) {
         let is_swept = level <= last_swept && !sweep.is_cancelled();
         let mut bound_per_s = if is_swept { sweep.bound_per_s(level as usize) } else { f64::INFINITY };
         if level >= plain.score.machines {
@@ -140,9 +141,8 @@ pub(super) fn sweep(
     if tightens && is_complete && !task.constraints.needs_latency() && !problem.machines.is_one_box {
         sweep.tighten(&mut bounds, last.per_s, budget);
     }
-    let count = steps.len();
-    let gain_min = if problem.machines.is_one_box { HELPER_GAIN_MIN_ON_ONE_BOX } else { HELPER_GAIN_MIN };
-    steps.retain(|step| step.found.shape.is_plain || is_worth(task, gain_min, &plain.score, &step.found.score));
+    let (count, undivided) = (steps.len(), undivided(relaxation, &steps));
+    steps.retain(|step| step.found.shape.is_plain || is_worth(problem, task, &plain.score, &step.found.score));
     let mut frontiers = sweep.first.iter().flat_map(|first| &first.decomposition.frontiers);
     let ended = match frontiers.all(Frontier::is_complete) {
         _ if sweep.is_cancelled() => Stop::Time,
@@ -150,7 +150,14 @@ pub(super) fn sweep(
         _ => Stop::LocalOptimum,
     };
     let is_exact = sweep.whole.is_some() || sweep.labels_max == 0;
-    Some((Staircase { has_withheld: steps.len() < count, steps, bounds, ended }, !is_exact))
+    Some((Staircase { has_withheld: steps.len() < count, steps, bounds, ended, undivided }, !is_exact))
+}
+
+/// Lists the numbers of machines that get a plan, for a program that needs `fewest`. Very large numbers are skipped in part.
+pub(super) fn levels(fewest: u64) -> impl Iterator<Item = u64> {
+    std::iter::successors(Some(0), move |level| {
+        Some(level + 1 + if *level < fewest + SWEPT_MACHINES_MAX { 0 } else { level / 128 })
+    })
 }
 
 /// Starts a new number of machines from the last step, and offers the shapes of the latest ones with more partitions.
@@ -162,7 +169,8 @@ fn resume(best: &mut Best, steps: &[Step]) {
 }
 
 /// Returns whether a plan with helpers gains enough over the best one without.
-fn is_worth(task: &Task, helper_gain_min: f64, plain: &Score, other: &Score) -> bool {
+pub(super) fn is_worth(problem: &Problem, task: &Task, plain: &Score, other: &Score) -> bool {
+    let helper_gain_min = if problem.machines.is_one_box { HELPER_GAIN_MIN_ON_ONE_BOX } else { HELPER_GAIN_MIN };
     match task.constraints.objective {
         _ if !plain.keeps(&task.constraints) => true,
         Objective::Latency => other.latency_ns * GAIN_MIN <= plain.latency_ns,
@@ -182,7 +190,7 @@ fn without_helpers(relaxation: &Relaxation) -> Option<Plan> {
 }
 
 /// Returns a plan that runs at partitions all that it can, with little work.
-fn at_partitions(relaxation: &Relaxation) -> Option<Plan> {
+pub(super) fn at_partitions(relaxation: &Relaxation) -> Option<Plan> {
     let problem = relaxation.problem;
     let mut mask = relaxation.possible.clone();
     let is_aside =

@@ -13,11 +13,12 @@ use crate::saturate::Saturated;
 use crate::score::Score;
 use crate::stop::Stop;
 use egg::Id;
+use std::rc::Rc;
 use suki_cost_model::{Assumption, Estimate, annotate_by, estimate_within};
 use suki_ir::scope::keeps_ends;
 use suki_ir::{Diagnostic, LocationId, OperatorId, Program, Span, Stream};
 use suki_rewrites::certify::certify;
-use suki_rewrites::space::Selection;
+use suki_rewrites::space::{Selection, Space};
 use suki_rewrites::{Certificate, Origin};
 
 /// The program as it is written, which is a plan as well.
@@ -39,6 +40,8 @@ pub(super) struct Candidate {
 /// What a candidate was made of.
 pub(super) struct MadeOf {
     pub selection: Selection,
+    /// The sites that `selection` refers to, unless they are those of the e-graph.
+    pub numbered: Option<Rc<Space>>,
     /// By operator of the plan its stream in the e-graph, where it is one.
     pub streams: Vec<Option<Id>>,
 }
@@ -202,9 +205,12 @@ impl Choice<'_> {
     }
 
     fn report(&self, written: Written, extraction: ExtractionReport, before: &Estimate) -> Candidate {
-        let Saturated { nodes, classes, stop, coverage, encoded, space, .. } = &self.saturated;
+        let Saturated { nodes, classes, stop, coverage, encoded, .. } = &self.saturated;
         let egraph = EGraphReport { nodes: *nodes, classes: *classes, stop: *stop, coverage: coverage.clone() };
-        let rewriting = written.made_of.as_ref().and_then(|it| encoded.rewriting_of(space, &it.selection));
+        let rewriting = written
+            .made_of
+            .as_ref()
+            .and_then(|it| encoded.rewriting_of(self.saturated.space_or(&it.numbered), &it.selection));
         let mut candidate = written.report((egraph, extraction), (self.goal.objective, self.machines_max), before);
         for (operator, name) in rewriting.iter().flat_map(|it| &it.rewritten.keyed) {
             let sentence =
@@ -218,7 +224,7 @@ impl Choice<'_> {
     /// merges partial results where they are made, or gives one partition to a helper that needs several.
     fn write(&self, step: &Step, fusion: &Fusion, source: &AsWritten<'_>) -> Option<Written> {
         let encoded = &self.saturated.encoded;
-        let (space, derivations) = (&self.saturated.space, &self.saturated.derivations);
+        let (space, derivations) = (self.saturated.space_or(&fusion.numbered), &self.saturated.derivations);
         let selection = &step.found.shape.plan.selection(&fusion.problem);
         let combiners = encoded.rewriting_of(space, selection).map_or(Vec::new(), |it| it.numbers.clone());
         if sends_copies(encoded, space, selection)
@@ -246,7 +252,8 @@ impl Choice<'_> {
             decoded.streams = vec![None; decoded.program.operators.len()];
         }
         let (profile, carried) = (self.profile, fusion.traffic.volumes.carried(&decoded.streams));
-        let made_of = Some(MadeOf { selection: selection.clone(), streams: decoded.streams });
+        let made_of =
+            Some(MadeOf { selection: selection.clone(), numbered: fusion.numbered.clone(), streams: decoded.streams });
         let (mut plan, fused) = (decoded.program, fusion.fused.len());
         self.inference.of(&plan.clone(), |streams, diagnostics, items| {
             if diagnostics.iter().any(Diagnostic::is_error) {

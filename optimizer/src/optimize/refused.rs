@@ -76,7 +76,7 @@ impl Forbidden {
             let stream = operator.and_then(|id| made_of.streams.get(id.index()).copied().flatten());
             self.placements.push((rule, stream.and_then(|stream| written(&saturated.encoded, stream))));
         }
-        let (encoded, space) = (&saturated.encoded, &saturated.space);
+        let (encoded, space) = (&saturated.encoded, saturated.space_or(&made_of.numbered));
         let has_forbidden = || {
             let mut chosen =
                 made_of.selection.sites().filter_map(|site| Some((site, made_of.selection.at(space, site)?)));
@@ -116,7 +116,7 @@ impl Forbidden {
 
     fn forbids(&self, encoded: &Encoded, site: &Site, choice: &Choice) -> bool {
         let is_of = |id: &OperatorId| class(encoded, *id) == Some(encoded.graph.find(site.stream));
-        let mut placements = self.placements.iter().filter(|(rule, _)| rule == choice.rule);
+        let mut placements = self.placements.iter().filter(|(rule, _)| rule == choice.certified_rule(site.place.role));
         !matches!(site.place.role, Role::Home(_)) && placements.any(|(_, stream)| stream.as_ref().is_none_or(is_of))
     }
 }

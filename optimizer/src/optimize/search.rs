@@ -5,6 +5,7 @@
 //! for all plans.
 
 use super::fusions::helper_fusions;
+use super::numbering::Numbering;
 use super::traffic::Traffic;
 use super::{Choice, Purpose};
 use crate::charge::{Charges, NetworkWeights, Prices, state_packed_sizes};
@@ -24,7 +25,7 @@ use suki_cost_model::{Calls, Flush, KeySpread, edge, estimate_by};
 use suki_ir::LocationId;
 use suki_rewrites::decode::{Decoded, Layout, decode_around};
 use suki_rewrites::epochs::Draft;
-use suki_rewrites::space::Selection;
+use suki_rewrites::space::{self, Selection, Site, Space};
 
 /// The weights of sending and receiving relative to computing, for targets whose network may be the bottleneck.
 const NETWORK_WEIGHTS: [(f64, f64); 5] = [(0.0, 0.0), (2.0, 0.0), (0.0, 2.0), (64.0, 0.0), (0.0, 64.0)];
@@ -44,6 +45,8 @@ pub(super) struct Fusion {
     pub piggyback: Vec<Id>,
     pub traffic: Rc<Traffic>,
     pub problem: Problem,
+    /// The sites of the problem if they are those of one plan with numbered helpers, instead of those of the e-graph.
+    pub numbered: Option<Rc<Space>>,
     charges: Charges,
 }
 
@@ -58,7 +61,7 @@ pub(super) struct Found {
 impl Choice<'_> {
     /// Returns a plan as a program, with the partitions of `score` and the declarations of its helpers, and its scopes alone.
     pub(super) fn decode(&self, fusion: &Fusion, selection: &Selection, score: &Score) -> (Decoded, Option<Draft>) {
-        let Saturated { encoded, space, .. } = &self.saturated;
+        let (encoded, space) = (&self.saturated.encoded, self.saturated.space_or(&fusion.numbered));
         let host = |role| fusion.charges.role(role).map(HostId::new);
         let roles = selection.sites().map(|site| space.sites[site].place.role);
         let parts = roles.filter_map(|role| Some((role, score.parts[host(role)?]))).collect();
@@ -100,11 +103,16 @@ impl Choice<'_> {
                 &NETWORK_WEIGHTS[..if self.networks_may_bind(&grouping.traffic) { NETWORK_WEIGHTS.len() } else { 1 }];
             let mut tightest: Option<Bounds> = None;
             for (sends, receives) in weights.iter().copied() {
-                let fusion = Rc::new(self.fusion(&grouping, NetworkWeights { sends, receives }));
-                for found in
-                    unlimited.iter().chain([&constraints]).filter_map(|it| self.staircase(&fusion, it, tightens))
-                {
-                    steps.extend(found.steps.into_iter().map(|step| (step, fusion.clone())));
+                let network = NetworkWeights { sends, receives };
+                let fusion = Rc::new(self.fusion(&grouping, network));
+                for constraints in unlimited.iter().chain([&constraints]) {
+                    let search = |relaxation: &Relaxation, task: &Task| Staircase::of(relaxation, task, tightens);
+                    let Some(mut found) = self.solve(&fusion, constraints, search) else { continue };
+                    let numbered = self.with_numbered_helpers((&grouping, network, &fusion), &found, constraints);
+                    if !numbered.is_empty() {
+                        self.solve(&fusion, constraints, |relaxation, task| found.allow_any_helpers(relaxation, task));
+                    }
+                    steps.extend(found.steps.into_iter().map(|step| (step, fusion.clone())).chain(numbered));
                     tightest.get_or_insert_with(|| found.bounds.clone()).tighten(&found.bounds);
                     has_withheld |= found.has_withheld;
                     if ended != Stop::Time && found.ended != Stop::LocalOptimum {
@@ -131,7 +139,38 @@ impl Choice<'_> {
         Some(Found { steps, bounds: bounds?, has_withheld, ended })
     }
 
-    fn staircase(&self, fusion: &Fusion, constraints: &Constraints, tightens: bool) -> Option<Staircase> {
+    /// Returns the steps with several unpartitioned helpers for a location that are faster than those `found` for the e-graph's problem.
+    fn with_numbered_helpers(
+        &self,
+        (grouping, network, fusion): (&Grouping, NetworkWeights, &Fusion),
+        found: &Staircase,
+        constraints: &Constraints,
+    ) -> Vec<(Step, Rc<Fusion>)> {
+        let Saturated { encoded, space, .. } = &self.saturated;
+        if !fusion.fused.is_empty() || encoded.program().has_scopes() {
+            return Vec::new();
+        }
+        let prices = self.prices(&grouping.traffic, &fusion.piggyback, network);
+        let price = |site: &Site, choice: &space::Choice| {
+            let charges = fusion.charges.of_choice(space, &prices, site, choice).into_iter();
+            charges.map(|charge| (fusion.charges.roles[charge.role], charge)).collect()
+        };
+        let mut steps = Vec::new();
+        for base in &found.undivided {
+            let (selection, spare) =
+                (base.plan.selection(&fusion.problem), u64::from(self.machines_max).saturating_sub(base.machines));
+            for numbered in Numbering::new(&self.saturated, &selection).plans(&price, spare) {
+                let fusion = Rc::new(self.priced(grouping, network, Some(Rc::new(numbered))));
+                let faster = self
+                    .solve(&fusion, constraints, |relaxation, task| found.faster_steps(relaxation, task, base.level));
+                steps.extend(faster.into_iter().map(|step| (step, fusion.clone())));
+            }
+        }
+        steps
+    }
+
+    /// Calls `search` with the problem of `fusion` and the task for these constraints.
+    fn solve<T>(&self, fusion: &Fusion, constraints: &Constraints, search: impl FnOnce(&Relaxation, &Task) -> T) -> T {
         let relaxation = Relaxation::of(&fusion.problem);
         let latency_ns = |plan: &Plan, score: &Score| {
             if self.purpose.is_hypothetical() {
@@ -144,30 +183,38 @@ impl Choice<'_> {
             })
         };
         let (interrupt, exact_work_max) = (self.goal.interrupt.as_ref(), self.goal.prove.into());
-        Staircase::of(
-            &relaxation,
-            &Task { constraints: *constraints, latency_ns: &latency_ns, interrupt, exact_work_max },
-            tightens,
-        )
+        search(&relaxation, &Task { constraints: *constraints, latency_ns: &latency_ns, interrupt, exact_work_max })
     }
 
     /// Builds the problem of one grouping.
-    pub(super) fn fusion(&self, Grouping { fused, helpers, traffic }: &Grouping, network: NetworkWeights) -> Fusion {
-        let Saturated { encoded, space, .. } = &self.saturated;
-        let (volumes, rates, most_per_s) = (&traffic.volumes, &traffic.rates, THROUGHPUT_MAX);
-        let piggyback = self.piggyback(fused);
-        let (target, flush, machines_max) = (self.target, self.goal.flush, self.machines_max);
-        let prices = Prices { encoded, volumes, rates, target, flush, most_per_s, piggyback: &piggyback, network };
+    pub(super) fn fusion(&self, grouping: &Grouping, network: NetworkWeights) -> Fusion {
+        self.priced(grouping, network, None)
+    }
+
+    fn prices<'p>(&'p self, traffic: &'p Traffic, piggyback: &'p [Id], network: NetworkWeights) -> Prices<'p> {
+        let (encoded, target, flush) = (&self.saturated.encoded, self.target, self.goal.flush);
+        let Traffic { volumes, rates, .. } = traffic;
+        Prices { encoded, volumes, rates, target, flush, most_per_s: THROUGHPUT_MAX, piggyback, network }
+    }
+
+    /// Builds the problem of one grouping for the sites of the e-graph, or for those of a `numbered` plan.
+    fn priced(&self, grouping: &Grouping, network: NetworkWeights, numbered: Option<Rc<Space>>) -> Fusion {
+        let Grouping { fused, helpers, traffic } = grouping;
+        let (encoded, space) = (&self.saturated.encoded, self.saturated.space_or(&numbered));
+        let (piggyback, machines_max) = (self.piggyback(fused), self.machines_max);
+        let prices = self.prices(traffic, &piggyback, network);
         let charges = Charges::with_fused_helpers(space, encoded.program(), fused, helpers);
         let needs_latency = Constraints::from(self.goal).needs_latency() || self.has_slow_cycles();
         let source =
             Source { prices: &prices, space, charges: &charges, machines_max, sends_once: true, needs_latency };
-        let mut problem = Problem::restricted(&source, &|site, choice| traffic.admits(&self.saturated, site, choice));
+        let mut problem = Problem::restricted(&source, &|site, choice| {
+            numbered.is_some() || traffic.admits(&self.saturated, site, choice)
+        });
         for (host, _) in charges.roles.iter().enumerate().filter(|(_, role)| traffic.unskewed.contains(&role.family()))
         {
             problem.keys[HostId::new(host)] = KeySpread::default();
         }
-        Fusion { fused: fused.to_vec(), piggyback, traffic: traffic.clone(), problem, charges }
+        Fusion { fused: fused.to_vec(), piggyback, traffic: traffic.clone(), problem, numbered, charges }
     }
 
     /// Returns whether the network takes longer for the largest message than its ends do.

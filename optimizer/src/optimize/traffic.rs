@@ -147,14 +147,13 @@ impl Choice<'_> {
             for (id, class) in combiner.partials() {
                 volumes.set(class, Volume { rate: rates.of(id), bytes: rates.bytes[id.index()] });
             }
-            let operators = combiner.operators(encoded.program()).map(|id| combiner.program().0.operator(id));
-            let work = operators.flat_map(|operator| {
-                operator
-                    .inputs
-                    .iter()
-                    .map(|input| (rates.of(*input), op_ns(self.target, self.goal.flush, &operator.op)))
-            });
-            volumes.work.insert(combiner.results(), work.collect());
+            for (results, operators) in combiner.ticks(encoded.program()) {
+                let work = operators.into_iter().map(|id| combiner.program().0.operator(id)).flat_map(|operator| {
+                    let each_ns = op_ns(self.target, self.goal.flush, &operator.op);
+                    operator.inputs.iter().map(move |input| (rates.of(*input), each_ns))
+                });
+                volumes.work.insert(results, work.collect());
+            }
         }
         // A tick does not pay for the operators that have moved into a combiner.
         for id in encoded.program().operator_ids().filter(|id| encoded.streams()[id.index()].clock.is_some()) {

@@ -113,7 +113,7 @@ impl Problem {
             let here = problem.site(stream, host, tie_break_cost(site), is_copied);
             let is_strange = sent.as_ref().is_some_and(|sent| !sent.contains(&encoded.graph.find(site.stream)));
             for choice in &site.choices {
-                if !admits(site, choice) {
+                if !(charges.admits(space, site, choice) && admits(site, choice)) {
                     // No plan can use a way that needs its own site.
                     problem.way(Means::Move, [here], &[], &[]);
                     continue;

@@ -83,18 +83,19 @@ impl Driver<'_> {
                 let Apply::Algebra(apply) = rule.apply else { continue };
                 let derived = apply(&mut self.encoded, &node);
                 self.work += 1 + derived.len();
-                derived.into_iter().for_each(|derived| self.learn(rule, class, derived));
+                derived.into_iter().for_each(|derived| self.learn(rule, derived));
             }
         }
     }
 
-    fn learn(&mut self, rule: &Rule, class: Id, derived: Derived) {
+    fn learn(&mut self, rule: &Rule, derived: Derived) {
         if !self.encoded.may_rewrite(&derived) {
             return;
         }
         let graph = &mut self.encoded.graph;
-        let right = graph.add(derived.right.outer.clone());
-        if graph.union(class, right) {
+        // One side is the matched node. A rule that runs from right to left has made the left one.
+        let [left, right] = [&derived.left, &derived.right].map(|side| graph.add(side.outer.clone()));
+        if graph.union(left, right) {
             self.derivations.push((rule.name, derived));
         }
     }

@@ -1,139 +1,112 @@
-//! The located part: demands, worked off one by one.
+//! The located classes: each demand adds one, and the placement rules add its implementations.
 
 use super::Driver;
 use crate::stop::Stop;
 use egg::Id;
-use suki_rewrites::rule::{Apply, Means, Need, Offer};
-use suki_rewrites::space::{Choice, Needs, Site, SiteIndex};
-use suki_rewrites::{Distribution, Logical, Role, Sorts, admissible};
+use smallvec::{SmallVec, smallvec};
+use suki_rewrites::language::{Head, Node};
+use suki_rewrites::rule::{Apply, Means, Need};
+use suki_rewrites::space::Site;
+use suki_rewrites::{Distribution, Encoded, Logical, Role, Sorts, admissible};
 
-/// In place of a site: the stream cannot be there.
-pub(super) const NOWHERE: u32 = u32::MAX;
-
-/// More than nearly all programs have.
-const SITES_PER_STREAM: usize = 8;
-
-/// Why a site is looked at.
+/// The reason why a located class is on the work list.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Asked {
+pub(super) enum Trigger {
     /// It is new.
-    First,
-    /// Somebody asks for the same stream by a key, which could serve a demand without a key, too.
-    ByAnotherKey,
+    New,
+    /// Its stream has been demanded by another key, which could also serve a demand without a key.
+    NewKey,
+}
+
+/// Returns the node that specifies a located class.
+fn specification(need: Need) -> Node {
+    Node { head: Head::At(need.place), children: smallvec![need.stream] }
+}
+
+/// Returns the class of a site.
+pub(crate) fn located_class(encoded: &Encoded, site: &Site) -> Option<Id> {
+    encoded.graph.lookup(specification(encoded.need(site.place.role, site.place.distribution.clone(), site.stream)))
 }
 
 impl Driver<'_> {
-    /// Works off all demands, from the sinks on; the sites of the sinks.
-    pub(super) fn placement(&mut self) -> Vec<SiteIndex> {
-        // To grow is to copy; room that nobody uses costs nothing.
-        self.sites.reserve(SITES_PER_STREAM * self.encoded.graph.number_of_classes());
+    /// Applies the placement rules to all demands, beginning with the outputs. Returns the located classes of the outputs.
+    pub(super) fn placement(&mut self) -> Vec<Id> {
         let sinks = self.encoded.sinks.clone();
         let roots = sinks.into_iter().filter_map(|sink| {
             let stream = self.encoded.graph.find(sink);
-            let home = Role::Home(self.root_family(stream));
-            self.demand(self.encoded.need(home, Distribution::One, stream), None)
+            let root = Role::Home(self.destination(stream));
+            self.demand(self.encoded.need(root, Distribution::One, stream), None)
         });
-        let roots: Vec<SiteIndex> = roots.collect();
-        while let Some((site, need, asked)) = self.queue.pop() {
-            self.meet(site, need, asked);
+        let roots: Vec<Id> = roots.collect();
+        while let Some((class, need, trigger)) = self.queue.pop() {
+            self.implement(class, need, trigger);
         }
+        self.encoded.graph.rebuild();
+        self.encoded.graph.analysis.learnt = Vec::new();
         roots
     }
 
-    /// Outputs are demanded outside, a log that nothing reads at its home.
-    fn root_family(&self, stream: Id) -> suki_ir::LocationId {
-        let outside = self.encoded.graph[stream].nodes.iter().find_map(|node| match self.encoded.logical(node) {
+    /// Returns the clients of an output, or the location of an effect whose results are not read.
+    fn destination(&self, stream: Id) -> suki_ir::LocationId {
+        let clients = self.encoded.graph[stream].nodes.iter().find_map(|node| match self.encoded.logical(node) {
             Some(Logical::Sink { op: suki_ir::Op::Output { to, .. }, .. }) => Some(*to),
             _ => None,
         });
-        outside.unwrap_or_else(|| self.encoded.graph[stream].data.stream().family)
+        clients.unwrap_or_else(|| self.encoded.graph[stream].data.stream().family)
     }
 
-    /// The site of a demand; none when the stream cannot be there. `widened` is the site of the same stream, if that is who
-    /// asks, and takes what is spread by a key for spread.
-    fn demand(&mut self, need: Need, widened: Option<SiteIndex>) -> Option<SiteIndex> {
+    /// Returns the located class of a demand, or `None` if the stream cannot be there.
+    ///
+    /// `widened` is the class that makes the demand, if it has the same stream without a key.
+    fn demand(&mut self, need: Need, widened: Option<Id>) -> Option<Id> {
         let need = Need { stream: self.encoded.graph.find(need.stream), ..need };
-        if let Some(site) = self.asked(need) {
-            return site;
+        let known = self.encoded.graph.lookup(specification(need));
+        if known.is_some() || self.inadmissible.contains(&need) {
+            return known;
         }
         let demand = self.encoded.demand(need);
         if !admissible(&self.encoded, &demand) || self.shared.is_useless(&self.encoded, &demand) {
-            self.answer(need, None);
+            self.inadmissible.insert(need);
             return None;
         }
-        // At the limit the program as it is written is still worked off, so that there is a plan.
-        let nodes = self.encoded.graph.nodes().len() + self.sites.len() + self.choices;
-        if nodes > self.nodes_max && !matches!(demand.place.role, Role::Home(_)) {
+        // At the limit, streams are still placed at root processes, so that there is a plan.
+        if self.encoded.graph.nodes().len() > self.nodes_max && !matches!(demand.place.role, Role::Home(_)) {
             self.stop = Stop::Nodes;
             self.cut_short.insert(demand.stream);
             return None;
         }
-        let site = self.sites.len();
-        self.answer(need, Some(site));
-        self.queue.push((site, need, Asked::First));
+        let class = self.encoded.graph.add(specification(need));
+        self.queue.push((class, need, Trigger::New));
         if self.encoded.ask(&demand) {
             let any = self.encoded.need(demand.place.role, Distribution::Any, demand.stream);
-            let site = self.asked(any).flatten().filter(|any| Some(*any) != widened);
-            self.queue.extend(site.map(|site| (site, any, Asked::ByAnotherKey)));
+            let other = self.encoded.graph.lookup(specification(any)).filter(|other| Some(*other) != widened);
+            self.queue.extend(other.map(|other| (other, any, Trigger::NewKey)));
         }
-        self.sites.push(Site { place: demand.place, stream: demand.stream, choices: Vec::new() });
-        Some(site)
+        Some(class)
     }
 
-    /// What was answered when somebody asked for a stream at a place.
-    fn asked(&self, need: Need) -> Option<Option<SiteIndex>> {
-        let places = self.demands.get(usize::from(need.stream))?;
-        let (_, site) = places.iter().find(|(other, _)| *other == need.place)?;
-        Some((*site != NOWHERE).then_some(*site as SiteIndex))
-    }
-
-    fn answer(&mut self, need: Need, site: Option<SiteIndex>) {
-        let stream = usize::from(need.stream);
-        if self.demands.len() <= stream {
-            self.demands.resize_with(stream + 1, Vec::new);
-        }
-        self.demands[stream].push((need.place, site.map_or(NOWHERE, |site| site as u32)));
-    }
-
-    /// Adds to a site every choice that a rule offers.
-    fn meet(&mut self, site: SiteIndex, need: Need, asked: Asked) {
+    /// Unites a located class with each implementation that a rule offers.
+    fn implement(&mut self, class: Id, need: Need, trigger: Trigger) {
         let demand = self.encoded.demand(need);
-        let sorts = match asked {
-            Asked::First => self.sorts(demand.stream),
-            // To rules that look at operators the keys of other demands do not matter.
-            Asked::ByAnotherKey => Sorts::default(),
+        let sorts = match trigger {
+            Trigger::New => self.sorts(demand.stream),
+            // The rules for particular operators do not depend on the keys of other demands.
+            Trigger::NewKey => Sorts::default(),
         };
-        // Found in a room that is there already, so that what is kept takes no more than it needs.
-        let mut choices = std::mem::take(&mut self.found);
-        choices.append(&mut self.sites[site].choices);
         for rule in self.armed.by(sorts).iter() {
             let Apply::Placement(apply) = rule.apply else { continue };
             for offer in apply(&self.encoded, &demand) {
-                let Some(choice) = self.choice(site, rule.name, offer) else { continue };
-                // What is made of itself is never made.
-                let is_made = matches!(choice.means, Means::Refer(_)) || !choice.needs.contains(&site);
-                if is_made && !choices.contains(&choice) {
-                    choices.push(choice);
-                    self.choices += 1;
-                }
+                let widened = (offer.means == Means::Widen).then_some(class);
+                let needs = offer.needs.iter().map(|need| self.demand(*need, widened));
+                let Some(needs) = needs.collect::<Option<SmallVec<[Id; 2]>>>() else { continue };
+                self.encoded.implement(class, offer.node(&demand, needs), rule.name);
             }
         }
-        let kept = &mut self.sites[site].choices;
-        kept.reserve_exact(choices.len());
-        kept.append(&mut choices);
-        self.found = choices;
     }
 
-    /// The sorts of operators that yield a stream.
+    /// Returns the sorts of the operators that yield a stream.
     fn sorts(&self, stream: Id) -> Sorts {
         let nodes = &self.encoded.graph[stream].nodes;
         nodes.iter().filter_map(|node| self.encoded.logical(node).map(Logical::sort)).collect()
-    }
-
-    /// What a rule offers a site, if all that it needs can be had.
-    fn choice(&mut self, site: SiteIndex, rule: &'static str, offer: Offer) -> Option<Choice> {
-        let widened = (offer.means == Means::Widen).then_some(site);
-        let needs = offer.needs.into_iter().map(|need| self.demand(need, widened)).collect::<Option<Needs>>()?;
-        Some(Choice { rule, means: offer.means, needs })
     }
 }

@@ -15,17 +15,14 @@ use suki_rewrites::{encode, rules};
 fn naive(mut encoded: Encoded) -> Encoded {
     loop {
         let mut changed = false;
-        let classes: Vec<(Id, Vec<Node>)> =
-            encoded.graph.classes().map(|class| (class.id, class.nodes.clone())).collect();
-        for (class, node) in
-            classes.into_iter().flat_map(|(class, nodes)| nodes.into_iter().map(move |node| (class, node)))
-        {
+        let nodes: Vec<Node> = encoded.graph.classes().flat_map(|class| class.nodes.clone()).collect();
+        for node in nodes {
             for rule in rules() {
                 let Apply::Algebra(apply) = rule.apply else { continue };
                 for derived in apply(&mut encoded, &node) {
                     if encoded.may_rewrite(&derived) {
-                        let right = encoded.graph.add(derived.right.outer);
-                        changed |= encoded.graph.union(class, right);
+                        let [left, right] = [derived.left, derived.right].map(|side| encoded.graph.add(side.outer));
+                        changed |= encoded.graph.union(left, right);
                     }
                 }
             }

@@ -7,16 +7,16 @@ use egg::{Applier, EGraph, Id, PatternAst, Rewrite, Runner, SearchMatches, Searc
 use egg::{Subst, Symbol, Var};
 use smallvec::smallvec;
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 use suki_optimizer::saturate::{ground, saturate};
 use suki_rewrites::encode::Encoded;
 use suki_rewrites::facts::{Context, Graph};
 use suki_rewrites::language::{Children, Head, Node};
 use suki_rewrites::rule::{Apply, Demand, Means, Need, Offer, Rule};
-use suki_rewrites::space::{Choice, Site, Space};
+use suki_rewrites::space::{Site, Space};
 use suki_rewrites::spread::Shared;
-use suki_rewrites::{Distribution, Logical, Place, Role, admissible, encode, rules};
+use suki_rewrites::{Distribution, Logical, Role, admissible, encode, rules};
 
 thread_local! {
     /// What rules see beside the e-graph, which is the runner's meanwhile.
@@ -59,7 +59,7 @@ impl Applier<Node, Context> for OfTable {
         let before = graph.number_of_classes() + graph.total_size();
         whole(graph, |encoded, shared| match self.0.apply {
             Apply::Algebra(apply) => derive(encoded, class, apply),
-            Apply::Placement(apply) => meet(encoded, shared, class, apply),
+            Apply::Placement(apply) => meet(encoded, shared, class, (self.0.name, apply)),
             Apply::Process => {}
         });
         if graph.number_of_classes() + graph.total_size() == before { Vec::new() } else { vec![class] }
@@ -71,32 +71,22 @@ fn derive(encoded: &mut Encoded, class: Id, apply: fn(&mut Encoded, &Node) -> Ve
         if matches!(node.head, Head::Logical(_)) {
             for derived in apply(encoded, &node) {
                 if encoded.may_rewrite(&derived) {
-                    let right = encoded.graph.add(derived.right.outer);
-                    encoded.graph.union(class, right);
+                    let [left, right] = [derived.left, derived.right].map(|side| encoded.graph.add(side.outer));
+                    encoded.graph.union(left, right);
                 }
             }
         }
     }
 }
 
-fn meet(encoded: &mut Encoded, shared: &mut Shared, class: Id, apply: fn(&Encoded, &Demand) -> Vec<Offer>) {
+type Placement = fn(&Encoded, &Demand) -> Vec<Offer>;
+
+fn meet(encoded: &mut Encoded, shared: &mut Shared, class: Id, (rule, apply): (&'static str, Placement)) {
     let Some(demand) = demand_of(encoded, class) else { return };
     for offer in apply(encoded, &demand) {
         let needs: Option<Children> = offer.needs.iter().map(|need| ask(encoded, shared, *need)).collect();
         let Some(needs) = needs else { continue };
-        let to = demand.place_id;
-        let from = offer.needs.first().map(|need| need.place);
-        let head = match (offer.means, from) {
-            (Means::Execute(logical), _) => Head::Execute(to, logical),
-            (Means::Enter(logical), Some(from)) => Head::Enter(from, to, logical),
-            (Means::Move, Some(from)) => Head::Move(from, to),
-            (Means::Widen, Some(from)) => Head::Widen(from, to),
-            (Means::Refer(variable), _) => Head::Refer(to, variable),
-            (means, None) => panic!("{means:?} of nothing"),
-        };
-        let children = if head.is_reference() { Children::new() } else { needs };
-        let node = encoded.graph.add(Node { head, children });
-        encoded.graph.union(class, node);
+        encoded.implement(class, offer.node(&demand, needs), rule);
     }
 }
 
@@ -164,47 +154,11 @@ fn by_runner(encoded: Encoded) -> (Encoded, Space) {
         .collect();
     encoded.graph.rebuild();
     let encoded = run(encoded, |rule| matches!(rule.apply, Apply::Placement(_)));
-    let space = space(&encoded, &roots);
-    (encoded, space)
-}
-
-/// The located classes, laid out like those of the driver.
-fn space(encoded: &Encoded, roots: &[Id]) -> Space {
-    let graph = &encoded.graph;
-    let located: Vec<(Id, Demand)> =
-        graph.classes().filter_map(|class| Some((class.id, demand_of(encoded, class.id)?))).collect();
-    let index: BTreeMap<Id, usize> = located.iter().enumerate().map(|(index, (class, _))| (*class, index)).collect();
-    let at = |place: &Place, stream: Id| {
-        located.iter().position(|(_, demand)| *demand.place == *place && demand.stream == stream)
-    };
-    let mut sites = Vec::new();
-    for (class, demand) in &located {
-        let mut choices = Vec::new();
-        for node in &graph[*class].nodes {
-            let means = match node.head {
-                Head::Execute(_, logical) => Means::Execute(logical),
-                Head::Enter(_, _, logical) => Means::Enter(logical),
-                Head::Move(..) => Means::Move,
-                Head::Widen(..) => Means::Widen,
-                Head::Refer(_, variable) => Means::Refer(variable),
-                Head::At(_) | Head::Logical(_) => continue,
-            };
-            let needs = match means {
-                Means::Refer(variable) => {
-                    let definition = graph.find(encoded.definition(variable).expect("a definition"));
-                    at(&demand.place, definition).into_iter().collect()
-                }
-                _ => node.children.iter().map(|child| index[&graph.find(*child)]).collect(),
-            };
-            choices.push(Choice { rule: "", means, needs });
-        }
-        sites.push(Site { place: demand.place.clone(), stream: demand.stream, choices });
-    }
-    let mut space = Space { sites, roots: roots.iter().map(|root| index[&graph.find(*root)]).collect() };
+    let mut space = Space::of(&encoded, &roots);
     ground(&mut space);
     encoded.keep_siblings_together(&mut space);
     ground(&mut space);
-    space
+    (encoded, space)
 }
 
 /// A choice in words that do not depend on who found it.

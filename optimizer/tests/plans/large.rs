@@ -96,7 +96,8 @@ fn rules_without_end_are_stopped() {
         let rules: Vec<Rule> = placement.copied().chain([Rule { name: "others", apply, ..*fuse }]).collect();
         let found = saturate_by(&rules, encode(&program, &streams), NODES_MAX);
         assert_eq!(found.stop, stop);
-        assert!(found.encoded.graph.nodes().len() < ALGEBRA_NODES_MIN + 100, "{}", found.encoded.graph.nodes().len());
+        let logical = found.encoded.graph.nodes().iter().filter(|node| found.encoded.logical(node).is_some()).count();
+        assert!(logical < ALGEBRA_NODES_MIN + 100, "{logical}");
         assert!(found.coverage.iter().any(|location| location.explored < location.streams), "{:?}", found.coverage);
         assert!(found.space.roots.iter().all(|root| !found.space.sites[*root].choices.is_empty()));
     }

@@ -37,7 +37,7 @@ fn one_saturation_yields_a_plan_with_all_mechanisms() {
 #[test]
 fn both_sides_of_a_scope_are_checked() {
     forged(ALL, ["|row| row.1)", "|row| program(\"wc\").call::<u64>(&row))"], "external program");
-    forged(ALL, ["*n > 99", "7 / *n > 99"], "panic");
+    forged(ALL, ["n / 3", "3 / n"], "panic");
     let Outcome { plan, certificate, streams, .. } = planned(ALL, false);
     let refuses = |change: &dyn Fn(&mut suki_ir::Program), reason: &str| {
         let mut plan = plan.clone();
@@ -45,7 +45,7 @@ fn both_sides_of_a_scope_are_checked() {
         let refusals = check(&read(ALL).0, &plan, &certificate).expect_err(reason);
         assert!(refusals.iter().any(|it| it.to_string().contains(reason)), "{refusals:#?}\n{plan}");
     };
-    let [inner, outer] = ["ids", "scores"].map(|name| streams[named(&plan, name).index()].at);
+    let [inner, outer] = ["ids", "events"].map(|name| streams[named(&plan, name).index()].at);
     let share_helper = |plan: &mut suki_ir::Program| {
         for operator in &mut plan.operators {
             if let Op::Exchange { to, .. } = &mut operator.op

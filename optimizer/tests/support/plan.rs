@@ -111,3 +111,12 @@ pub fn operators_at(outcome: &Outcome, at: LocationId, fits: impl Fn(&Op) -> boo
     let here = |id: &OperatorId| fits(&plan.operator(*id).op) && runs_at(plan, streams, *id) == at;
     plan.operator_ids().filter(here).collect()
 }
+
+/// Plans a program for so many machines with one write for each turn, and requires that the checker accepts the plan.
+#[track_caller]
+pub fn checked(text: &str, machines: u32) -> Outcome {
+    let outcome = Ask { flush: Flush::Turn, ..Ask::machines(machines) }.of(text);
+    let verdict = suki_verification::check(&read(text).0, &outcome.plan, &outcome.certificate);
+    assert_eq!(verdict.err(), None, "\n{text}\n{}", outcome.plan);
+    outcome
+}

@@ -44,6 +44,34 @@ pub(crate) fn all_nodes(encoded: &Encoded, class: Id) -> Vec<(Node, Rc<Logical>)
     nodes.collect()
 }
 
+/// Lists the stateless operators that yield `stream`, and that may gain by running behind its reader.
+pub(crate) fn delayable(encoded: &Encoded, stream: Id) -> Vec<Node> {
+    if !encoded.graph[stream].nodes.iter().any(|node| encoded.may_gain_by_delay(node)) || encoded.is_frozen(stream) {
+        return Vec::new();
+    }
+    let stages = nodes(encoded, stream).into_iter().map(|(node, _)| node);
+    stages.filter(|stage| encoded.may_gain_by_delay(stage) && !encoded.is_frozen(stage.children[0])).collect()
+}
+
+/// Adds the network operator `hop` for another `input`, and returns the new node with its class.
+///
+/// Returns `None` if the results of `hop` must come straight from it.
+pub(crate) fn send_instead(encoded: &mut Encoded, hop: &Node, input: Id) -> Option<(Node, Id)> {
+    let class = encoded.graph.lookup(hop.clone())?;
+    let is_definition = encoded.definitions.iter().any(|(_, definition)| encoded.graph.find(*definition) == class);
+    (!is_definition && !encoded.is_frozen(class)).then_some(())?;
+    let early = Node { head: hop.head, children: [input].into_iter().collect() };
+    let class = add_typed(encoded, early.clone());
+    Some((early, class))
+}
+
+/// Adds a node whose element type follows from its inputs, so that its keys and its size are known.
+pub(crate) fn add_typed(encoded: &mut Encoded, node: Node) -> Id {
+    let class = encoded.graph.add(node);
+    update(encoded, class, |facts| facts.element = Rc::new(facts.element.merged(&facts.inferred)));
+    class
+}
+
 /// Whether a class has a node that `is` the one: to be asked before closures are read, which takes longer.
 pub(crate) fn has(encoded: &Encoded, class: Id, is: impl Fn(&Logical) -> bool) -> bool {
     encoded.graph[class].nodes.iter().any(|node| encoded.logical(node).is_some_and(&is))

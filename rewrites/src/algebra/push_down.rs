@@ -5,13 +5,13 @@ use crate::condition::Condition;
 use crate::encode::{Constraints, Encoded};
 use crate::language::Node;
 use crate::limits::HOPS_PER_STREAM_MAX;
-use crate::rule::{Apply, Rule, Strength};
-use crate::{Logical, Sort, algebra};
+use crate::rule::{Apply, Derived, Rule, Strength};
+use crate::{HopKind, Logical, Sort, algebra};
 use egg::Id;
 use suki_ir::check::Closedness;
 use suki_ir::membership::SELF_INCARNATION;
 use suki_ir::op::ResultOrder;
-use suki_ir::{Op, Order};
+use suki_ir::{LocationKind, Op, Order};
 
 pub(crate) const RULE: Rule = Rule {
     name: "push-down",
@@ -31,9 +31,27 @@ pub(crate) const RULE: Rule = Rule {
         Condition::TransparentTypes,
         Condition::TotalClosures,
     ],
-    armed_by: &[Sort::Stateless],
-    apply: Apply::Algebra(|encoded, node| equalities::apply("push-down", encoded, node)),
+    armed_by: &[Sort::Stateless, Sort::Hop],
+    apply: Apply::Algebra(apply),
 };
+
+/// Derives the equality from either side. From the right, it adds the left side, and checks the conditions there.
+fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
+    let Some(Logical::Hop { kind, from, .. }) = encoded.logical(node) else {
+        return equalities::apply(RULE.name, encoded, node);
+    };
+    if *kind == HopKind::Demux || encoded.program().location(*from).kind != LocationKind::Process {
+        return Vec::new();
+    }
+    let mut derived = Vec::new();
+    for stage in algebra::delayable(encoded, node.children[0]) {
+        if let Some((_, arrived)) = algebra::send_instead(encoded, node, stage.children[0]) {
+            let left = Node { head: stage.head, children: [arrived].into_iter().collect() };
+            derived.extend(equalities::apply(RULE.name, encoded, &left));
+        }
+    }
+    derived
+}
 
 pub(crate) fn may_cross(encoded: &Encoded, found: &mut Match) -> bool {
     crosses(encoded, &algebra::ops(encoded, found.root())[0])

@@ -4,11 +4,12 @@ use super::push_down::crosses;
 use crate::algebra::{Match, equalities};
 use crate::condition::Condition;
 use crate::encode::Encoded;
+use crate::language::Node;
 use crate::lineage::Value;
 use crate::lineage::remaining::{look, remaining, tagged};
-use crate::rule::{Apply, Rule, Strength};
-use crate::{Sort, algebra};
-use suki_ir::Op;
+use crate::rule::{Apply, Derived, Rule, Side, Strength};
+use crate::{HopKind, Logical, Sort, algebra};
+use suki_ir::{Closure, LocationKind, Op, Span};
 
 pub(crate) const RULE: Rule = Rule {
     name: "push-down-tagged",
@@ -25,9 +26,49 @@ pub(crate) const RULE: Rule = Rule {
         Condition::TransparentTypes,
         Condition::TotalClosures,
     ],
-    armed_by: &[Sort::Stateless],
-    apply: Apply::Algebra(|encoded, node| equalities::apply("push-down-tagged", encoded, node)),
+    armed_by: &[Sort::Stateless, Sort::Hop],
+    apply: Apply::Algebra(apply),
 };
+
+fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
+    let Some(Logical::Hop { kind, from, .. }) = encoded.logical(node) else {
+        return equalities::apply(RULE.name, encoded, node);
+    };
+    if *kind == HopKind::Demux || !matches!(encoded.program().location(*from).kind, LocationKind::Cluster { .. }) {
+        return Vec::new();
+    }
+    algebra::delayable(encoded, node.children[0]).into_iter().filter_map(|stage| delay(encoded, node, stage)).collect()
+}
+
+/// Derives the equality from right to left: the receiver runs the `stage` that the senders of `hop` run.
+fn delay(encoded: &mut Encoded, hop: &Node, stage: Node) -> Option<Derived> {
+    let [sent] = algebra::stages(encoded, &stage)? else { return None };
+    let late = with_sender(sent).filter(|_| encoded.graph.analysis.lineage.subset().can_bind(SENDER))?;
+    let holds = crosses(encoded, sent)
+        && before(std::slice::from_ref(&late)).is_some_and(|(_, keeps_id)| keeps_id)
+        && algebra::is_transparent(encoded, &stage);
+    let (early, arrived) = holds.then(|| algebra::send_instead(encoded, hop, stage.children[0]))??;
+    encoded.are_total(std::slice::from_ref(&late), arrived).then_some(())?;
+    let left = Node { head: encoded.intern(Logical::Stateless(vec![late])), children: [arrived].into_iter().collect() };
+    Some(Derived { left: Side::over(left, Side::leaf(early)), right: Side::over(hop.clone(), Side::leaf(stage)) })
+}
+
+/// The parameter that [`with_sender`] adds.
+const SENDER: &str = "sender";
+
+/// Returns the operator that does to the payload of a `(MemberId, T)` what `stage` does to a `T`.
+fn with_sender(stage: &Op) -> Option<Op> {
+    let (Op::Map(f) | Op::Filter(f)) = stage else { return None };
+    let parsed = f.parsed().filter(|it| it.attrs.is_empty() && matches!(it.output, syn::ReturnType::Default))?;
+    let (pattern, body) = (parsed.inputs.first()?, &parsed.body);
+    (!matches!(pattern, syn::Pat::Type(_) | syn::Pat::Reference(_)) && !f.text().contains(SENDER)).then_some(())?;
+    let (sender, closure) =
+        (quote::format_ident!("{SENDER}"), |it| Closure::from_canonical(suki_ir::text::tokens(it), Span::NONE));
+    Some(match stage {
+        Op::Map(_) => Op::Map(closure(quote::quote!(|(#sender, #pattern)| (#sender, #body)))),
+        _ => Op::Filter(closure(quote::quote!(|(_, #pattern)| #body))),
+    })
+}
 
 /// Defines the stages that the sender runs instead, if they send less. `KEEPS_ID` is whether the result has the sender's ID.
 pub(crate) fn defines_sent<const KEEPS_ID: bool>(encoded: &Encoded, found: &mut Match) -> bool {

@@ -1,11 +1,14 @@
 //! Barriers for a `scan` that reads a union of frequent and rare events, in their order of arrival.
 
+use super::operands::Operand;
 use super::{Finder, Obstacle, require};
 use crate::encode::{Encoded, Observed, reached};
+use crate::language::Node;
 use crate::limits::{ACCUMULATING_SHARE_MIN, FEW_KEYS_MAX, GATHERING_SHARE};
 use crate::lineage::{Entries, Memo};
 use crate::rule::{Demand, Need};
 use crate::{Distribution, Rejection};
+use egg::Id;
 use std::rc::Rc;
 use suki_ir::{Closure, Fact, Kind, Op, OperatorId, Order, Program, Shape, Span, Stream};
 use suki_subset::{Accumulator, Gathering, Passed, Sharing, Value};
@@ -14,12 +17,16 @@ use suki_subset::{Accumulator, Gathering, Passed, Sharing, Value};
 #[derive(Clone, Debug)]
 pub(crate) struct SharedScan {
     pub scan: OperatorId,
-    /// The `arrival_order` before it, and the union before that.
+    /// The `arrival_order` before it, and the input of that, whose class has a union.
     pub order: OperatorId,
     pub union: OperatorId,
-    /// The operands of the union.
+    /// That union, if an algebraic rule has derived it.
+    pub derived_union: Option<Node>,
+    /// The streams of the source from which its operands are computed.
     pub frequent: Vec<OperatorId>,
     pub rare: Vec<OperatorId>,
+    /// The classes of the frequent and then the rare operands, where they differ from those streams.
+    derived: Vec<Option<Id>>,
     pub results: Results,
     /// Whether it has accumulators, and whether one may overflow where the source does not.
     accumulates: bool,
@@ -70,11 +77,8 @@ pub fn may_copy_tables(program: &Program, streams: &[Stream], scan: OperatorId, 
         && lineage.divisions(init, step, element, &[]).any(|(sharing, _)| sharing.copies_all_tables())
 }
 
-/// An operand of a union, with the forms of its elements.
-type Operand = (OperatorId, Vec<Value>);
-
 fn forms<'a>(operands: impl IntoIterator<Item = &'a Operand>) -> Vec<Value> {
-    operands.into_iter().flat_map(|(_, forms)| forms.clone()).collect()
+    operands.into_iter().flat_map(|operand| operand.forms.clone()).collect()
 }
 
 impl Finder<'_> {
@@ -83,21 +87,18 @@ impl Finder<'_> {
         let (Op::Scan { init, step }, stream) = (self.op(scan), &self.streams[scan.index()]) else {
             return Err(Obstacle::NothingShared);
         };
-        let only = |id: OperatorId, op: Op| {
-            Some(self.inputs(id)[0])
-                .filter(|it| *self.op(*it) == op && self.has_one_reader(*it))
-                .ok_or(Obstacle::NoUnion)
-        };
+        let private_input = |id: OperatorId| Some(self.inputs(id)[0]).filter(|it| self.has_one_reader(*it));
         require(stream.shape == Shape::Collection, Obstacle::NothingShared)?;
-        let order = only(scan, Op::ArrivalOrder)?;
-        let union = only(order, Op::Union)?;
+        let order = private_input(scan).filter(|it| *self.op(*it) == Op::ArrivalOrder).ok_or(Obstacle::NoUnion)?;
+        let union = private_input(order).ok_or(Obstacle::NoUnion)?;
+        let (node, operands) = self.union(union).ok_or(Obstacle::NoUnion)?;
+        let derived_union = Some(node).filter(|_| *self.op(union) != Op::Union);
         require(!self.may_restart_apart(stream.at), Obstacle::Restarts)?;
         // Nothing is rarer than an idle stream, and the analysis of a large step is slow.
         require((self.rate)(union) > 0.0, Obstacle::NotRare)?;
         let (lineage, element) = (self.lineage, &self.streams[order.index()].element);
         let needs_barrier = lineage.shared_keys(init, step, element).is_some();
         require(needs_barrier || may_copy_tables(self.program, self.streams, scan, lineage), Obstacle::NothingShared)?;
-        let operands = lineage.subset().operands(self.program, self.streams, union);
         let offered = |preferred: &[Value]| {
             let all = lineage.divisions(init, step, element, preferred).map(|(sharing, _)| sharing);
             let useful = all.filter(|sharing| needs_barrier || sharing.copies_all_tables());
@@ -108,13 +109,14 @@ impl Finder<'_> {
             |id: OperatorId| (self.rate)(id) >= ACCUMULATING_SHARE_MIN * (self.rate)(union) && !self.is_timed(id);
         let mut found = offered(&[]);
         if found.iter().flatten().all(|it| it.rare.iter().copied().any(is_busy)) {
-            found.extend(offered(&forms(operands.iter().filter(|(id, _)| is_busy(*id)))));
+            found.extend(offered(&forms(operands.iter().filter(|it| is_busy(it.written)))));
         }
         let first_obstacle = found.iter().find_map(|it| it.as_ref().err().copied());
         let cost = |it: &SharedScan| {
             self.total_rate(&it.rare) + f64::from(it.gathers()) * GATHERING_SHARE * self.total_rate(&it.frequent)
         };
         let mut found: Vec<SharedScan> = found.into_iter().flatten().collect();
+        found.iter_mut().for_each(|it| it.derived_union.clone_from(&derived_union));
         found.sort_by(|one, other| cost(one).total_cmp(&cost(other)));
         require(!found.is_empty(), first_obstacle.unwrap_or(Obstacle::NothingShared))?;
         require(!self.encoded.observes_siblings(order), Obstacle::Siblings)?;
@@ -129,10 +131,12 @@ impl Finder<'_> {
         operands: &[Operand],
         proposed: &Sharing<'_>,
     ) -> Result<SharedScan, Obstacle> {
-        let is_frequent = |(id, forms): &&Operand| forms.iter().all(|it| proposed.is_keyed(it)) && !self.is_timed(*id);
+        let is_frequent =
+            |it: &&Operand| it.forms.iter().all(|form| proposed.is_keyed(form)) && !self.is_timed(it.written);
         let (frequent, rare): (Vec<_>, Vec<_>) = operands.iter().partition(is_frequent);
         let events = [&frequent, &rare].map(|all| forms(all.iter().copied()));
-        let [frequent, rare] = [frequent, rare].map(|all| Vec::from_iter(all.iter().map(|(id, _)| *id)));
+        let derived = frequent.iter().chain(&rare).map(|it| it.derived).collect();
+        let [frequent, rare] = [frequent, rare].map(|all| Vec::from_iter(all.iter().map(|it| it.written)));
         let (sharing, keys) =
             division((self.program, self.streams, self.lineage), scan, &events).ok_or(Obstacle::MixedOperand)?;
         let results = self.results([scan, order], &sharing, &events[1])?;
@@ -140,7 +144,19 @@ impl Finder<'_> {
         require(self.total_rate(&rare) <= self.total_rate(&frequent), Obstacle::Reversed)?;
         require(self.total_rate(&rare) < self.total_rate(&frequent), Obstacle::NotRare)?;
         let (accumulates, may_overflow) = (!sharing.accumulators().is_empty(), sharing.may_overflow());
-        Ok(SharedScan { scan, order, union, frequent, rare, results, accumulates, may_overflow, keys })
+        Ok(SharedScan {
+            scan,
+            order,
+            union,
+            derived_union: None,
+            frequent,
+            rare,
+            derived,
+            results,
+            accumulates,
+            may_overflow,
+            keys,
+        })
     }
 
     fn results(
@@ -170,9 +186,10 @@ impl Finder<'_> {
 
     /// Returns the forms of the events in the busiest operand of the `union` that a scan reads, if it reads one.
     pub(super) fn frequent_forms(&self, scan: OperatorId) -> Vec<Value> {
-        let union = self.inputs(self.inputs(scan)[0]).first().filter(|id| *self.op(**id) == Op::Union);
-        let operands = union.into_iter().flat_map(|id| self.lineage.subset().operands(self.program, self.streams, *id));
-        operands.max_by(|one, other| (self.rate)(one.0).total_cmp(&(self.rate)(other.0))).unzip().1.unwrap_or_default()
+        let union = self.inputs(self.inputs(scan)[0]).first().and_then(|input| self.union(*input));
+        let operands = union.into_iter().flat_map(|(_, operands)| operands);
+        let busiest = operands.max_by(|one, other| (self.rate)(one.written).total_cmp(&(self.rate)(other.written)));
+        busiest.map(|operand| operand.forms).unwrap_or_default()
     }
 
     /// Returns whether a stream has the events of a timer, which stay at the root process.
@@ -217,16 +234,16 @@ impl SharedScan {
             encoded.reject(demand, Rejection::NewClosure);
             return Vec::new();
         }
-        let class = |id: &OperatorId| encoded.classes[id.index()].map(|class| encoded.graph.find(class));
-        let role = demand.place.role;
-        let rare: Option<Vec<Need>> =
-            self.rare.iter().filter_map(class).map(|it| encoded.announced(role, it)).collect();
+        let operands = self.frequent.iter().chain(&self.rare).zip(&self.derived);
+        let classes: Vec<Id> = operands.filter_map(|(id, derived)| derived.or(encoded.class(*id))).collect();
+        let (role, (frequent, rare)) = (demand.place.role, classes.split_at(self.frequent.len()));
+        let rare: Option<Vec<Need>> = rare.iter().map(|it| encoded.announced(role, *it)).collect();
         let Some(rare) = rare else { return Vec::new() };
         let needs = self.keys.keys.iter().map(|entry| {
             let spread =
                 if entry.tables.is_empty() { Distribution::Any } else { Distribution::Hash(entry.key.clone()) };
-            let frequent = self.frequent.iter().filter_map(class);
-            let frequent = frequent.map(|class| encoded.need(role, spread.clone(), encoded.without_order(class)));
+            let frequent =
+                frequent.iter().map(|class| encoded.need(role, spread.clone(), encoded.without_order(*class)));
             frequent.chain(rare.iter().copied()).collect()
         });
         needs.collect()

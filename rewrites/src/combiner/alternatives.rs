@@ -33,8 +33,9 @@ pub struct Alternative {
     rates: PartialRates,
     /// The program with only this combiner, to which no rule is applied. All IDs here refer to it.
     pub(crate) written: Encoded,
-    pub(crate) exit: OperatorId,
-    /// The operators from the exit up to the consumers, with their classes.
+    /// The `all_ticks` of each of its ticks.
+    pub(crate) exits: Vec<OperatorId>,
+    /// The operators from the exits up to the consumers, with their classes.
     pub(crate) partials: BTreeMap<OperatorId, Id>,
     /// The class of each consumer, with the operator that reads partial results there.
     consumers: Vec<(Id, OperatorId)>,
@@ -49,6 +50,8 @@ pub struct Rewriting {
     /// The positions of the combiners in [`Encoded::combiners`].
     pub numbers: Vec<usize>,
     pub(crate) combiners: Vec<Combiner>,
+    /// The streams of the source that each new tick reads.
+    pub(crate) inputs: Vec<Vec<OperatorId>>,
     pub(crate) encoded: Encoded,
     /// The operator of that program for each class that a combiner adds or changes.
     pub(crate) operators: FxHashMap<Id, OperatorId>,
@@ -79,16 +82,8 @@ impl Combiners {
             let mut written = encode_with(&program, &suki_ir::infer(&program).0, conditions);
             written.settle();
             let (partials, consumers, ordered) = Default::default();
-            let (combiner, rates, exit) = (combiner.clone(), rates(combiner), exits[0]);
-            written.is_needed(exit).then_some(Alternative {
-                combiner,
-                rates,
-                written,
-                exit,
-                partials,
-                consumers,
-                ordered,
-            })
+            let (combiner, rates, is_needed) = (combiner.clone(), rates(combiner), written.is_needed(exits[0]));
+            is_needed.then_some(Alternative { combiner, rates, written, exits, partials, consumers, ordered })
         });
         Self { source: source.clone(), all: all.collect(), rewritings: RefCell::default() }
     }
@@ -105,9 +100,9 @@ impl Alternative {
         (self.written.program(), self.written.streams())
     }
 
-    /// Returns the class of the partial results as they leave the combiner.
+    /// Returns the class of the partial results as they leave the combiner, or its first tick if it has several.
     pub fn results(&self) -> Id {
-        self.partials[&self.exit]
+        self.partials[&self.exits[0]]
     }
 
     /// Lists the operators of [`Self::program`] that carry partial results outside ticks, with their classes.
@@ -117,15 +112,26 @@ impl Alternative {
 
     /// Lists the operators of [`Self::program`] that compute the partial results.
     pub fn operators(&self, source: &Program) -> impl Iterator<Item = OperatorId> {
-        let inputs = self.combiner.inputs(source);
-        let before =
-            |id| self.written.program().operator(id).inputs.iter().copied().filter(|it| !inputs.contains(it)).collect();
-        reached([self.exit], before).into_iter()
+        self.ticks(source).into_iter().flat_map(|(_, operators)| operators)
+    }
+
+    /// Lists the class of the results of each tick, with the operators of [`Self::program`] that compute them.
+    #[doc(hidden)]
+    pub fn ticks(&self, source: &Program) -> Vec<(Id, Vec<OperatorId>)> {
+        let tick = |(exit, inputs): (&OperatorId, Vec<OperatorId>)| {
+            let before = |id| {
+                self.written.program().operator(id).inputs.iter().copied().filter(|it| !inputs.contains(it)).collect()
+            };
+            (self.partials[exit], reached([*exit], before).into_iter().collect())
+        };
+        self.exits.iter().zip(self.combiner.inputs(source)).map(tick).collect()
     }
 
     /// Returns whether an operator of the source lies between the inputs and the aggregates.
     pub fn replaces(&self, id: OperatorId) -> bool {
-        let is_moved = || self.written.streams()[id.index()].clock == self.tick();
+        let is_moved = || {
+            self.written.streams()[id.index()].clock == self.tick(0) || self.combiner.hoist.passed().any(|it| *it == id)
+        };
         self.combiner.tree.contains(&id) && !self.combiner.aggregates.contains_key(&id) || is_moved()
     }
 
@@ -149,6 +155,7 @@ impl Alternative {
         let [(_, consumer)] = self.consumers[..] else { return false };
         let source = encoded.program();
         self.ordered.is_empty()
+            && self.exits.len() == 1
             && self.written.streams()[consumer.index()].clock.is_none()
             && source.consumers()[consumer.index()].len() == 1
             && encoded.rare_events().flatten().all(|id| self.in_place_of(source, *id).is_none())
@@ -183,8 +190,8 @@ needs.any(|need| self.carries(need.stream) && need.place.distribution != Distrib
         self.partials.values().any(|class| *class == stream)
     }
 
-    fn tick(&self) -> Option<suki_ir::TickId> {
-        self.written.streams()[self.written.program().operator(self.exit).inputs[0].index()].clock
+    fn tick(&self, number: usize) -> Option<suki_ir::TickId> {
+        self.written.streams()[self.written.program().operator(self.exits[number]).inputs[0].index()].clock
     }
 
     /// Returns the head that an operator has in the program with the combiner, interned in `encoded`.
@@ -193,18 +200,19 @@ needs.any(|need| self.carries(need.stream) && need.place.distribution != Distrib
         Some(encoded.intern(self.written.logical(&self.written.graph[class].nodes[0])?.clone()))
     }
 
-    /// Adds the class of the exit, or of an operator behind it.
+    /// Adds the class of an exit, or of an operator behind one.
     fn add_partial(&mut self, encoded: &mut Encoded, id: OperatorId) -> Option<Id> {
         if let Some(class) = self.partials.get(&id) {
             return Some(*class);
         }
         let facts = self.written.graph[self.written.class(id)?].data.stream().clone();
-        let class = if id == self.exit {
+        let class = if self.exits.contains(&id) {
             encoded.add_opaque(Op::AllTicks, facts.family)
         } else {
-            let input = self.add_partial(encoded, self.written.program().operator(id).inputs[0])?;
+            let inputs = self.written.program().operator(id).inputs.clone();
+            let children = inputs.into_iter().map(|input| self.add_partial(encoded, input)).collect::<Option<_>>()?;
             let head = self.head(encoded, id)?;
-            encoded.graph.add(Node { head, children: [input].into_iter().collect() })
+            encoded.graph.add(Node { head, children })
         };
         algebra::update(encoded, class, |own| *own = facts);
         self.partials.insert(id, class);
@@ -297,15 +305,19 @@ impl Encoded {
         let rewritten = insert(&self.combiners.source, self.streams(), &combiners, &rates)
             .expect("each combiner is valid, and they share no operator");
         let mut operators = FxHashMap::default();
-        for (it, exit) in chosen().zip(&rewritten.exits) {
+        let mut inputs = Vec::new();
+        for it in chosen() {
+            let exit = rewritten.exits[inputs.len()];
+            inputs.extend(it.combiner.inputs(&self.combiners.source));
             // The new operators of a combiner follow those of the earlier ones.
-            let shifted = |id: OperatorId| if self.is_added(id) { OperatorId(id.0 + exit.0 - it.exit.0) } else { id };
+            let shifted =
+                |id: OperatorId| if self.is_added(id) { OperatorId(id.0 + exit.0 - it.exits[0].0) } else { id };
             let merging = it.combiner.merging().filter_map(|id| Some((self.class(id)?, id)));
             let all = it.partials().map(|(id, class)| (class, id)).chain(it.consumers.iter().copied()).chain(merging);
             operators.extend(all.map(|(class, id)| (class, shifted(id))));
         }
         let encoded = encode_with(&rewritten.program, &suki_ir::infer(&rewritten.program).0, self.conditions);
-        Rewriting { rewritten, numbers: numbers.to_vec(), combiners, encoded, operators }
+        Rewriting { rewritten, numbers: numbers.to_vec(), combiners, inputs, encoded, operators }
     }
 
     /// Returns the class that a barrier shares as its rare events `id`, in a plan with the combiners at these positions.
@@ -324,13 +336,14 @@ impl Rewriting {
 
 /// Offers to run a combiner at the demanded place.
 pub(super) fn offer(encoded: &Encoded, demand: &Demand) -> Option<Offer> {
-    let it = encoded.combiners().iter().find(|it| it.results() == demand.stream)?;
+    let exit_of = |it: &Alternative| it.exits.iter().position(|exit| it.partials.get(exit) == Some(&demand.stream));
+    let (it, number) = encoded.combiners().iter().find_map(|it| Some((it, exit_of(it)?)))?;
     let fits = match demand.place.role {
         Role::Home(_) | Role::Solo(..) => true,
-        Role::Split(..) => demand.place.distribution == Distribution::Any && it.written.is_stateless(it.tick()?),
+        Role::Split(..) => demand.place.distribution == Distribution::Any && it.written.is_stateless(it.tick(number)?),
     };
     let (head, ..) = operators(encoded, demand).next().filter(|_| fits)?;
     let inputs: Option<Vec<Id>> =
-        it.combiner.inputs(encoded.program()).into_iter().map(|id| encoded.class(id)).collect();
+        it.combiner.inputs(encoded.program())[number].iter().map(|id| encoded.class(*id)).collect();
     Some(in_place(demand, head, &inputs?))
 }

@@ -3,9 +3,11 @@
 //! Existing operators keep their IDs, and new ones are appended. Certificates refer to these IDs, so the checker builds the same
 //! operators in the same order.
 
+use super::hoist::{Branch, Hoist, move_to_sender};
 use super::{Combiner, Merge, path, selects};
+use crate::encode::reached;
 use crate::lineage::Memo;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use suki_ir::combiner::{KEYED_SUM, LIFT, PARTIAL_SUFFIX, REKEY, SUM, TICK_PREFIX, ZERO};
 use suki_ir::{Closure, Diagnostic, Fact, Op, Operator, OperatorId, Program, Span, Stream, Tick, TickId, Ty};
@@ -26,7 +28,7 @@ pub struct PartialRates {
 pub struct Rewritten {
     /// The program.
     pub program: Program,
-    /// The `all_ticks` operator of each combiner.
+    /// The `all_ticks` operator of each new tick. A combiner before a `union` has one for each operand, and any other has one.
     pub exits: Vec<OperatorId>,
     /// The keyed aggregates that are combined, with their names.
     pub keyed: Vec<(OperatorId, String)>,
@@ -85,12 +87,61 @@ impl Builder<'_> {
         self.operator(id).facts.extend(rate.map(Fact::Rate));
     }
 
-    fn add(&mut self, combiner: &Combiner, rates: PartialRates) {
-        let (source, root) = (self.source, combiner.root);
+    /// Declares the next tick at the location of `root`, and returns it with its name.
+    fn tick(&mut self, root: OperatorId) -> (TickId, String) {
         let name = self.fresh(format!("{TICK_PREFIX}{}", self.rewritten.exits.len() + 1));
         let ticks = &mut self.rewritten.program.ticks;
-        let tick = TickId::new(ticks.len());
         ticks.push(Tick::new(name.clone(), self.streams[root.index()].at));
+        (TickId::new(ticks.len() - 1), name)
+    }
+
+    /// Moves the combiner `tick` from behind `unions` to the sender of the first branch, and copies it to the other senders.
+    fn distribute(&mut self, unions: &[OperatorId], branches: &[Branch], tick: TickId, [entry, exit]: [OperatorId; 2]) {
+        let (root, program) = (unions[0], &mut self.rewritten.program);
+        let before = |id: OperatorId| if id == entry { Vec::new() } else { program.operator(id).inputs.clone() };
+        let inside = BTreeSet::from_iter(reached([exit], before));
+        let readers = program.operators.iter_mut().flat_map(|it| &mut it.inputs);
+        readers.filter(|input| **input == exit).for_each(|input| *input = root);
+        let mut received = BTreeMap::new();
+        for (number, branch) in branches.iter().enumerate() {
+            let (hop, last) = (branch[0], branch[branch.len() - 1]);
+            let (tick, [entry, exit]) =
+                if number == 0 { (tick, [entry, exit]) } else { self.copy(&inside, root, [entry, exit]) };
+            self.operator(entry).inputs = vec![last];
+            let channel = move_to_sender(&mut self.rewritten.program, self.streams, (hop, tick));
+            received.insert(last, channel.into_iter().flatten().fold(exit, |input, op| self.push(op, &[input])));
+        }
+        for union in unions {
+            let inputs = self.operator(*union).inputs.iter().map(|id| *received.get(id).unwrap_or(id)).collect();
+            *self.operator(*union) = Operator::new(Op::Union, inputs);
+        }
+    }
+
+    /// Copies the operators `inside` a combiner to a new tick. Returns that tick, and the copies of its entry and its exit.
+    fn copy(
+        &mut self,
+        inside: &BTreeSet<OperatorId>,
+        root: OperatorId,
+        ends: [OperatorId; 2],
+    ) -> (TickId, [OperatorId; 2]) {
+        let ((tick, _), first) = (self.tick(root), self.rewritten.program.operators.len());
+        let copies: BTreeMap<_, _> = inside.iter().copied().zip((first..).map(OperatorId::new)).collect();
+        for id in inside {
+            let mut copy = self.operator(*id).clone();
+            copy.inputs.iter_mut().for_each(|input| *input = *copies.get(input).unwrap_or(input));
+            copy.name = copy.name.map(|name| self.fresh(format!("{name}_{}", self.rewritten.exits.len() + 1)));
+            copy.facts.retain(crate::epochs::is_estimate);
+            self.rewritten.program.operators.push(copy);
+        }
+        let [entry, exit] = ends.map(|id| copies[&id]);
+        self.operator(entry).op = Op::Batch(tick);
+        self.rewritten.exits.push(exit);
+        (tick, [entry, exit])
+    }
+
+    fn add(&mut self, combiner: &Combiner, rates: PartialRates) {
+        let (source, root) = (self.source, combiner.root);
+        let (tick, name) = self.tick(root);
         let entry = self.push(Op::Batch(tick), &[root]);
         let stays = |id: &OperatorId| matches!(source.operator(*id).op, Op::Batch(_) | Op::Persist);
         // The facts of a `batch` speak of elements, which it no longer carries.
@@ -150,6 +201,9 @@ impl Builder<'_> {
             self.merge(*id, merge, input);
         }
         combiner.hoist.apply(&mut self.rewritten.program, self.streams, tick, [entry, exit, arrived]);
+        if let Hoist::Operands { unions, branches } = &combiner.hoist {
+            self.distribute(unions, branches, tick, [entry, exit]);
+        }
         if combiner.aggregates.is_empty() {
             let inputs = &mut self.operator(combiner.readers[0]).inputs;
             inputs.pop();

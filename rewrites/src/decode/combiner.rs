@@ -33,7 +33,7 @@ impl Decoder<'_> {
                 let number = rewriting.rewritten.exits.iter().position(|exit| *exit == id)?;
                 let source = self.encoded.program();
                 self.plan.ticks[source.ticks.len() + number].at = self.helpers.location(role);
-                self.copies.extend(rewriting.combiners[number].inputs(source).into_iter().zip(inputs.iter().copied()));
+                self.copies.extend(rewriting.inputs[number].iter().copied().zip(inputs.iter().copied()));
                 let rule = if role.is_split() { split_stateless_tick::RULE.name } else { region::RULE.name };
                 self.copy_tree(&rewriting, id, (rule, &spread, None))
             }

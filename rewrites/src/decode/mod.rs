@@ -374,7 +374,7 @@ impl Decoder<'_> {
             HopKind::Broadcast => Op::Broadcast { to, key },
             HopKind::Demux => Op::Demux { to, key },
         };
-        let id = self.push(choice.rule, op, vec![input], self.spread(site));
+        let id = self.push(choice.certified_rule(place.role), op, vec![input], self.spread(site));
         let stream = self.space.sites[site].stream;
         self.assign_name(id, stream, false);
         let ends = [place.role, self.space.sites[choice.needs[0]].place.role];

@@ -30,14 +30,13 @@ impl Names {
         }
         // A stream without its order has the same elements.
         let forgotten = |class: &Id| {
-            let parents = encoded.graph[*class].parents().map(|parent| encoded.graph.find(parent));
             let is_without = |parent: &Id| {
                 let nodes = &encoded.graph[*parent].nodes;
                 nodes.iter().any(|node| {
                     encoded.logical(node) == Some(&Logical::Forget) && encoded.graph.find(node.children[0]) == *class
                 })
             };
-            parents.into_iter().find(is_without)
+            encoded.readers(*class).find(is_without)
         };
         let without: Vec<_> = by_class.iter().filter_map(|(class, of)| Some((forgotten(class)?, of.clone()))).collect();
         for (class, of) in without {

@@ -61,7 +61,9 @@ impl Restricted {
             let has_siblings = |id| combiner.written.classes_of(id).any(|class| siblings.contains(&class));
             for (id, class) in combiner.partials().filter(|(id, _)| has_siblings(*id)) {
                 found.siblings.insert(class);
-                found.merged_siblings.extend(combiner.written.has_merged_siblings(combiner.exit, id).then_some(class));
+                found
+                    .merged_siblings
+                    .extend(combiner.written.has_merged_siblings(combiner.exits[0], id).then_some(class));
             }
         }
         found
@@ -76,11 +78,13 @@ impl Encoded {
     /// their common hop would travel on a channel of its own. So do the readers at the borders of volatile streams.
     pub fn may_rewrite(&self, derived: &Derived) -> bool {
         let Side { outer, .. } = &derived.left;
-        let is_read = |class: Id| {
-            let mut children = derived.left.below().into_iter().chain([outer]).flat_map(|node| &node.children);
-            children.any(|child| self.graph.find(*child) == self.graph.find(class))
-        };
-        !self.frozen.iter().copied().any(is_read)
+        !derived.left.below().into_iter().chain([outer]).flat_map(|node| &node.children).any(|it| self.is_frozen(*it))
+    }
+
+    /// Returns whether the readers of a stream must stay as they are written.
+    pub(crate) fn is_frozen(&self, stream: Id) -> bool {
+        let stream = self.graph.find(stream);
+        self.frozen.iter().any(|class| self.graph.find(*class) == stream)
     }
 
     /// Finds the paths that the promises restrict, and the classes whose readers [`Self::may_rewrite`] leaves alone.
@@ -237,7 +241,7 @@ impl Encoded {
             };
             self.graph[*reader].nodes.iter().any(is_it)
         };
-        self.graph[class].parents().map(|parent| self.graph.find(parent)).filter(forgets).chain([class])
+        self.readers(class).filter(forgets).chain([class])
     }
 }
 
@@ -252,7 +256,7 @@ fn first_items(encoded: &Encoded) -> FxHashSet<Id> {
         if !carrying.insert(class) {
             continue;
         }
-        for reader in graph[class].parents().map(|parent| graph.find(parent)) {
+        for reader in encoded.readers(class) {
             let reads = |node: &&Node| node.children.iter().any(|child| graph.find(*child) == class);
             for node in graph[reader].nodes.iter().filter(reads) {
                 let Some(logical) = encoded.logical(node) else { continue };

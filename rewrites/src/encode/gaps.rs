@@ -109,8 +109,7 @@ fn up_to_hop(encoded: &Encoded, first: Id, hop: OperatorId) -> FxHashSet<Id> {
             node.children.iter().any(|child| graph.find(*child) == class)
                 && !matches!(encoded.logical(node), Some(Logical::Hop { from, .. }) if Some(*from) == last)
         };
-        let readers = graph[class].parents().map(|parent| graph.find(parent));
-        readers.filter(|reader| graph[*reader].nodes.iter().any(continues)).collect()
+        encoded.readers(class).filter(|reader| graph[*reader].nodes.iter().any(continues)).collect()
     })
 }
 

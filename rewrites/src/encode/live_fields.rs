@@ -8,7 +8,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use suki_ir::check::Vocabulary;
-use suki_ir::{LocationKind, Op, OperatorId, Program, Shape, Stream, Ty};
+use suki_ir::{Fact, LocationKind, Op, Operator, OperatorId, Program, Shape, Stream, Ty};
 
 type Path = Vec<String>;
 
@@ -32,6 +32,17 @@ pub(super) fn live_fields(program: &Program, streams: &[Stream], vocabulary: &Vo
         }
     }
     kept
+}
+
+/// Returns the approximate size in bytes of each operator's elements, or the size that the program declares.
+pub(super) fn widths(program: &Program, streams: &[Stream], vocabulary: &Vocabulary) -> Vec<u64> {
+    let reader = Reader { program, streams, vocabulary, widths: RefCell::default() };
+    let width = |(operator, stream): (&Operator, &Stream)| {
+        let declared =
+            operator.facts.iter().find_map(|fact| if let Fact::Bytes(bytes) = fact { Some(*bytes) } else { None });
+        declared.unwrap_or_else(|| reader.width(&stream.element))
+    };
+    program.operators.iter().zip(streams).map(width).collect()
 }
 
 /// The type of what is picked of elements of type `element`.

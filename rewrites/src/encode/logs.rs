@@ -82,10 +82,8 @@ fn first(encoded: &Encoded, recovered: impl Iterator<Item = Id>) -> FxHashSet<Id
         nodes.flat_map(|node| &node.children).map(|child| graph.find(*child)).collect()
     };
     let local = |class| inputs(class, |logical| !matches!(logical, Logical::Hop { .. }));
-    let carrying = reached(recovered, |class| {
-        let readers = graph[class].parents().map(|parent| graph.find(parent));
-        readers.filter(|reader| local(*reader).contains(&class)).collect()
-    });
+    let carrying =
+        reached(recovered, |class| encoded.readers(class).filter(|reader| local(*reader).contains(&class)).collect());
     let chooses = |logical: &Logical| matches!(logical, Logical::ArrivalOrder { .. } | Logical::Trigger { .. });
     &reached(carrying.iter().flat_map(|class| inputs(*class, chooses)), local) & &carrying
 }

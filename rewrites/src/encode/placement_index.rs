@@ -80,5 +80,6 @@ impl Encoded {
             stateless: (0..program.ticks.len()).map(TickId::new).filter(is_stateless).collect(),
             roles: (0..self.program().locations.len()).map(|family| self.roles_of(LocationId::new(family))).collect(),
         };
+        self.match_derived_unions();
     }
 }

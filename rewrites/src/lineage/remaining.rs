@@ -85,7 +85,11 @@ fn over_kept(f: &Closure, taking: Taking, seen: &Value, kept: &Value) -> Option<
     // Those of the parameter are all replaced, so that what is rewritten twice is spelled as if it were rewritten once.
     let x = name(text, &parts::names(&f)?);
     let body = parts::over(&f, taking, &mut |path| match seen.at(path) {
-        Value::Field(part) => Some(at(&x, &position(kept, &part)?)),
+        Value::Field(part) => Some(match position(kept, &part)? {
+            // Only the access to a field dereferences the parameter by itself.
+            whole if whole.is_empty() && matches!(taking, Taking::Reference) => syn::parse_quote!((*#x)),
+            path => at(&x, &path),
+        }),
         // To make it anew would move it.
         _ => None,
     })?;
@@ -212,6 +216,8 @@ mod tests {
         check(kept, &["filter |(c, _)| *c == ME", "map |(_, r)| r.id"], "filter |x| x.0 == ME; map |x| x.1");
         check(kept, &["filter |(c, _)| known(c)", "map |(_, r)| r.id"], "filter |x| known((&x.0)); map |x| x.1");
         check(kept, &["filter |(_, r)| r.id > 3"], "?");
+        check("|x| x.1", &["map |(_, n)| n", "filter |n| *n > 3"], "filter |x| (*x) > 3");
+        check("|x| x.1", &["map |(_, r)| r", "filter |r| r.id > 3"], "filter |x| x.id > 3");
         let asked = ["filter |(_, r)| matches!(r.id, 1..=3)", "flat_map |(c, r)| vec![(c, r.id), (c, 0)]"];
         check(kept, &asked, "filter |x| matches!(x.1, 1..=3); flat_map |x| vec![(x.0, x.1), (x.0, 0)]");
         check(kept, &["map |(c, r)| matches!(r.id, c)"], "?");

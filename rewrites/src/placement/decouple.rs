@@ -29,7 +29,8 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let mut offers = arrivals(encoded, demand);
     let facts = encoded.graph[demand.stream].data.stream();
     if outside_ticks(encoded, facts) {
-        let gives = |role| role != demand.place.role && leaves_whole(encoded, facts.order, role);
+        // The role stands for any number of helpers, so it may also get the stream from itself.
+        let gives = |role| leaves_whole(encoded, facts.order, role);
         offers.extend(moved(encoded, demand, gives));
     }
     offers

@@ -4,7 +4,7 @@ use crate::condition::Condition;
 use crate::encode::Encoded;
 use crate::placement::{keys, may_send, operators, within_group_key};
 use crate::rule::{Apply, Demand, Means, Need, Offer, Rule, Strength};
-use crate::{Distribution, HopKind, Key, Logical, Rejection, Role, Sort};
+use crate::{Distribution, Logical, Rejection, Role, Sort};
 use egg::Id;
 use smallvec::smallvec;
 use suki_ir::{LocationId, LocationKind, Order};
@@ -41,24 +41,12 @@ fn leaves_gaps(encoded: &Encoded, from: LocationId, sent: Id, demand: &Demand) -
         }
 }
 
-/// Returns whether `from` may partition `sent` by the demanded key already, and would then save messages in a fused helper.
-fn may_align(encoded: &Encoded, from: LocationId, sent: Id, demand: &Demand) -> bool {
-    let Distribution::Hash(key @ Key::Path(_)) = &demand.place.distribution else { return false };
-    let (to, sent) = (demand.place.role.family(), encoded.graph.find(sent));
-    from != to
-        && encoded.fusable.iter().any(|group| group.contains(&from) && group.contains(&to))
-        && encoded.program().location(from).kind == LocationKind::Process
-        && (!encoded.keeps_senders(sent)
-            || encoded.observed(sent).fields().contains(key)
-            || encoded.sender_keys(sent).contains(key))
-}
-
 /// All ways in which a hop can arrive at the demanded place.
 pub(crate) fn arrivals(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let mut offers = Vec::new();
     let order = encoded.graph[demand.stream].data.stream().order;
     for (id, logical, children) in operators(encoded, demand) {
-        let Logical::Hop { from, kind, .. } = logical else { continue };
+        let Logical::Hop { from, .. } = logical else { continue };
         if leaves_gaps(encoded, *from, children[0], demand) {
             encoded.reject(demand, Rejection::Gaps);
             continue;
@@ -90,11 +78,8 @@ pub(crate) fn arrivals(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         let anywhere = !encoded.conditions.hold(Condition::StateInFamily);
         let own = encoded.roles(demand.place.role.family()).iter();
         let own = own.filter(|(role, _)| anywhere && *role == demand.place.role);
-        let needs = senders.clone().chain(own).map(|(_, place)| Need { place: *place, stream: children[0] });
-        let is_aligned = *kind == HopKind::Send && may_align(encoded, *from, children[0], demand);
-        let aligned = senders.filter(|(role, _)| is_aligned && role.is_split());
-        let aligned = aligned.map(|(role, _)| encoded.need(*role, demand.place.distribution.clone(), children[0]));
-        offers.extend(needs.chain(aligned).map(|need| Offer { means: Means::Enter(id), needs: smallvec![need] }));
+        let needs = senders.chain(own).map(|(_, place)| Need { place: *place, stream: children[0] });
+        offers.extend(needs.map(|need| Offer { means: Means::Enter(id), needs: smallvec![need] }));
     }
     offers
 }

@@ -122,8 +122,7 @@ pub(crate) fn argument(encoded: &Encoded, batch: OperatorId, stream: Id) -> Opti
     let is_argument = |node: &Node| {
         encoded.logical(node) == Some(&Logical::Argument { batch }) && encoded.graph.find(node.children[0]) == stream
     };
-    let parents = encoded.graph[stream].parents().map(|parent| encoded.graph.find(parent));
-    parents.into_iter().find(|parent| encoded.graph[*parent].nodes.iter().any(is_argument))
+    encoded.readers(stream).find(|parent| encoded.graph[*parent].nodes.iter().any(is_argument))
 }
 
 /// The operators beside `batch` that are still inside when `stream` enters by it.

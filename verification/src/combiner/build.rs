@@ -38,9 +38,10 @@ impl<'a> Builder<'a> {
         ops.into_iter().fold(input, |input, op| self.push(op, &[input]))
     }
 
-    pub fn add(&mut self, tree: &Tree<'_>, name: &str, subset: &Subset) {
+    /// Writes the combiner of a tree. `names` has the name of its tick, or one name for each operand of a union.
+    pub fn add(&mut self, tree: &Tree<'_>, names: &[&str], subset: &Subset) {
         let (source, tick) = (self.source, TickId::new(self.program.ticks.len()));
-        self.program.ticks.push(Tick::new(name, self.streams[tree.root.index()].at));
+        self.program.ticks.push(Tick::new(names[0], self.streams[tree.root.index()].at));
         let entry = self.push(Op::Batch(tick), &[tree.root]);
         if tree.aggregates.is_empty() {
             let copied = tree.copied.map_or(Op::Max, |id| source.operator(id).op.clone());
@@ -103,6 +104,10 @@ impl<'a> Builder<'a> {
             }
         }
         tree.hoist(&mut self.program, self.streams, tick, [entry, exit, arrived]);
+        if !tree.unions.is_empty() {
+            self.exits.extend(tree.distribute(&mut self.program, self.streams, (tick, names), [entry, exit]));
+            self.changed.extend(&tree.unions);
+        }
     }
 
     fn partial_type(&self, aggregate: &Aggregate<'_>) -> &'a Ty {

@@ -159,7 +159,11 @@ impl Placing<'_> {
         const OBSERVED: &str = "the order of its events or results is observable";
         let (source, readers) = (self.source, self.source.consumers());
         let [scan] = readers[order.index()][..] else { return Err(OBSERVED.into()) };
-        require(source.operator(source.operator(order).inputs[0]).op == Op::Union, OBSERVED)?;
+        // A union discards the order of each sender, and stateless operators do not restore it.
+        let input = |id: &OperatorId| source.operator(*id).inputs.first().copied();
+        let is_stage = |id: &OperatorId| source.operator(*id).op.kind() == Kind::Stateless;
+        let mut stages = std::iter::successors(input(&order), input).take_while(is_stage);
+        require(stages.any(|id| source.operator(id).op == Op::Union), OBSERVED)?;
         require(matches!(source.operator(scan).op, Op::Scan { .. }), OBSERVED)?;
         let is_member = matches!(source.location(self.written[scan.index()].at).kind, LocationKind::Cluster { .. });
         let in_order = LazyCell::new(|| read_in_order(logic));

@@ -110,3 +110,34 @@ fn partial_results_must_stay_in_order() {
     certificate.placements.push(Placement { rule: "partition".into(), distribution: Distribution::Hash(by_value) });
     assert_refused(&source, &plan, &certificate, "may overtake one another");
 }
+
+#[test]
+fn each_operand_of_a_union_needs_a_private_and_reliable_send() {
+    const UNITED: &str = r#"
+        process a; process b; process p; external clients; tick t at p;
+        let left = clients.input::<u64>("a").send(a).map(|(_, n)| n).unordered().send(p);
+        let right = clients.input::<u64>("b").send(b).map(|(_, n)| n).unordered().send(p);
+        let odd = right.filter(|n| *n % 2 == 1);
+        let total = left.union(odd).count().snapshot(t);
+        clients.output("out", p.interval(1s).batch(t).cross_singleton(total).map(|(_, n)| (ClientId::new(0), *n)).all_ticks());"#;
+    let target = Target::shipped("emulated-cluster").expect("it is shipped");
+    let goal = Goal { flush: Flush::Turn, machines_max: Some(3), ..Goal::default() };
+    let outcome = optimize(&parse(UNITED), &Profile::default(), &target, &goal).expect("there is a plan");
+    let (plan, certificate) = (&outcome.plan, &outcome.certificate);
+    assert_eq!((plan.ticks.len(), check(&parse(UNITED), plan, certificate).err()), (3, None), "{plan}");
+    for (from, to, reason) in [
+        ("let right", "#[lossy] let right", "does more than pass"),
+        ("*n % 2 == 1", "7 / *n == 1", "may panic"),
+        (
+            ".map(|(_, n)| n).unordered().send(p);\n        let odd",
+            ".map(|(_, n)| n).send(p).unique();\n        let odd",
+            "does not come from a `send`",
+        ),
+    ] {
+        assert_refused(&parse(&UNITED.replace(from, to)), plan, certificate, reason);
+    }
+    let mut shared = parse(UNITED);
+    let odd = shared.operator_ids().find(|id| shared.operator(*id).name.as_deref() == Some("odd"));
+    shared.operators.push(Operator::new(Op::Unique, vec![odd.expect("it is named")]));
+    assert_refused(&shared, plan, certificate, "an operator that is no aggregate");
+}

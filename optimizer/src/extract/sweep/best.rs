@@ -29,7 +29,7 @@ pub(crate) struct Scored {
 }
 
 /// The best of the shapes that are offered.
-pub(super) struct Best<'a> {
+pub(in crate::extract) struct Best<'a> {
     relaxation: &'a Relaxation<'a>,
     task: &'a Task<'a>,
     processes: &'a Processes,
