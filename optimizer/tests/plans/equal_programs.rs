@@ -182,11 +182,12 @@ fn members_send_the_input_of_a_map_that_widens_it() {
         #[balanced] let ids = clients.input::<(MemberId<front>, u64)>("ids").demux(front);
         let out = $.arrival_order().scan(|| 0u64, |last, (_, (c, page)), out| { *last = last.wrapping_mul(31) ^ page[0][0]; out.push((c, *last)); });
         clients.output("out", out);"#;
-    check_forms(
-        text,
-        [&format!("ids.{WIDEN}.send(back)"), "ids.send(back).map(|(from, (c, n))| (from, (c, [[n; 25]; 20])))"],
-        3.0,
-    );
+    let text = format!("fn page(n: u64) -> [[u64; 25]; 20] {{ [[n; 25]; 20] }} {text}");
+    let forms = [
+        "ids.map(|(c, n)| (c, page(n))).send(back)",
+        "ids.send(back).map(|(from, (c, n))| (from, (c, page(n))))",
+    ];
+    check_forms(&text, forms, 3.0);
 }
 
 #[test]

@@ -9,7 +9,7 @@ use crate::language::Node;
 use crate::limits::WIDENING_BYTES_MIN;
 use rustc_hash::FxHashSet;
 use suki_ir::check::Vocabulary;
-use suki_ir::{Kind, Op, OperatorId, Program, Stream};
+use suki_ir::{Kind, Op, OperatorId, Program, Stream, Ty};
 
 pub(super) struct Motion {
     /// The operators before a network operator that have a declared cost or widen their elements, and those between the two.
@@ -30,8 +30,11 @@ impl Motion {
             reached(program.operator_ids().filter(is_hop), |id| inputs(id).iter().copied().filter(passes).collect());
         let (widths, readers) = (live_fields::widths(program, streams, vocabulary), program.consumers());
         let is_heavy = |id: &OperatorId| {
-            let widens =
-                |input: &OperatorId| widths[id.index()] >= widths[input.index()].saturating_add(WIDENING_BYTES_MIN);
+            let arrays = |id: &OperatorId| unmeasured_arrays(&streams[id.index()].element);
+            let widens = |input: &OperatorId| {
+                widths[id.index()] >= widths[input.index()].saturating_add(WIDENING_BYTES_MIN)
+                    || arrays(id) > arrays(input)
+            };
             is_stateless(id) && *op(*id) != Op::Union && (op(*id).states_cost() || inputs(*id).iter().all(widens))
         };
         let heavy = program.operator_ids().filter(|id| sent.contains(id)).filter(is_heavy);
@@ -49,6 +52,16 @@ impl Motion {
             }
         }
         Self { delayed: delayed.into_iter().filter(is_stateless).map(|id| op(id).clone()).collect(), before_scan }
+    }
+}
+
+/// Counts the arrays of unknown length in a type. Each of them may be large.
+fn unmeasured_arrays(ty: &Ty) -> usize {
+    match ty {
+        Ty::Array(item, length) => usize::from(length.is_none()) + unmeasured_arrays(item),
+        Ty::Ref(item) => unmeasured_arrays(item),
+        Ty::Tuple(items) | Ty::Path(_, items) => items.iter().map(unmeasured_arrays).sum(),
+        Ty::Unknown => 0,
     }
 }
 
