@@ -15,7 +15,7 @@ use suki_cost_model::{Estimate, Flush, Profile, Target, estimate};
 use suki_ir::{
     AffinityKind, Diagnostic, Fact, Kind, LocationKind, Op, Operator, OperatorId, Order, Program, Shape, Stream,
 };
-use suki_rewrites::condition::{Condition, Conditions};
+use suki_rewrites::language::condition::{Condition, Conditions};
 
 /// A change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

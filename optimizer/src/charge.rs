@@ -12,10 +12,10 @@ use crate::volume::Volumes;
 use egg::Id;
 use suki_cost_model::{Flush, KeySpread, Rate, Rates, Target, op_ns};
 use suki_ir::{LocationId, LocationKind, Op, OperatorId, Program, TickId};
-use suki_rewrites::encode::Encoded;
-use suki_rewrites::rule::Means;
-use suki_rewrites::space::{Choice, Site, Space};
-use suki_rewrites::{Distribution, Logical, Role, ticks};
+use suki_rewrites::analyses::space::{Choice, Site, Space};
+use suki_rewrites::analyses::{Encoded, ticks};
+use suki_rewrites::language::Means;
+use suki_rewrites::{Distribution, Logical, Role};
 
 /// CPU that a choice costs one role, per unit of workload.
 #[derive(Clone, Copy, Debug, PartialEq)]

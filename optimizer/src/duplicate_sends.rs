@@ -3,9 +3,9 @@
 use egg::{Id, Language};
 use rustc_hash::{FxHashMap, FxHashSet};
 use suki_ir::LocationId;
-use suki_rewrites::encode::Encoded;
-use suki_rewrites::rule::Means;
-use suki_rewrites::space::{Selection, Space};
+use suki_rewrites::analyses::Encoded;
+use suki_rewrites::analyses::space::{Selection, Space};
+use suki_rewrites::language::Means;
 use suki_rewrites::{HopKind, Logical};
 
 /// Returns whether a hop leaves its fault domain, so that a crash of the sender may lose its message. Clients crash too.

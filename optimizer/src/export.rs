@@ -9,7 +9,7 @@ use serde::Serialize;
 use std::collections::BTreeMap;
 use suki_cost_model::{Profile, Target};
 use suki_ir::{LocationId, Op, Program};
-use suki_rewrites::facts::Facts;
+use suki_rewrites::analyses::facts::Facts;
 use suki_rewrites::language::Head;
 use suki_rewrites::{Distribution, Logical, Place, Role};
 

@@ -34,11 +34,11 @@ use refused::Forbidden;
 use std::cell::OnceCell;
 use suki_cost_model::{Estimate, Flush, Profile, Rates, Target, estimate_by, piggyback, rates_by};
 use suki_ir::{Affinity, AffinityKind, Diagnostic, Fact, LocationId, OperatorId, Program, Span};
-use suki_rewrites::combiner::{Combiners, RATE_MIN, Scope};
-use suki_rewrites::condition::Conditions;
-use suki_rewrites::encode::encode_with_combiners;
+use suki_rewrites::analyses::combiner::{Combiners, RATE_MIN, Scope};
+use suki_rewrites::analyses::encode::encode_with_combiners;
+use suki_rewrites::language::condition::Conditions;
 use suki_rewrites::limits::NODES_MAX;
-use suki_rewrites::rule::Rule;
+use suki_rewrites::rules::Rule;
 use suki_rewrites::{rules, unsupported};
 
 /// Why there is no plan.

@@ -22,7 +22,7 @@ pub use order::Order;
 
 use rustc_hash::FxHashMap;
 use std::ops::Range;
-use suki_rewrites::space::{Selection, SiteIndex};
+use suki_rewrites::analyses::space::{Selection, SiteIndex};
 
 /// Everything that extraction may choose from, with what it costs.
 #[derive(Clone, Debug, Default)]

@@ -18,13 +18,14 @@ use egg::Id;
 use rustc_hash::FxHashSet;
 use serde::Serialize;
 use std::rc::Rc;
-use suki_rewrites::encode::Encoded;
-use suki_rewrites::facts::Facts;
+use suki_rewrites::analyses::Encoded;
+use suki_rewrites::analyses::facts::Facts;
+use suki_rewrites::analyses::space::Space;
+use suki_rewrites::analyses::spread::Shared;
+use suki_rewrites::language::{Derived, Need};
 use suki_rewrites::limits::NODES_MAX;
-use suki_rewrites::rule::{Derived, Need, Rule};
 use suki_rewrites::rules;
-use suki_rewrites::space::Space;
-use suki_rewrites::spread::Shared;
+use suki_rewrites::rules::Rule;
 
 /// A saturated e-graph.
 pub struct Saturated {

@@ -1,42 +1,26 @@
-//! The rules: D-terms and located streams in one e-graph, the rule table, certificates.
+//! The e-graph of a distributed program, and the rules that rewrite it.
 //!
-//! **Scope**: the two sorts of the e-graph ([`language`], [`facts`]), programs to D-terms ([`encode()`]), what
-//! closures do to keys ([`lineage`]), every rule ([`rules`]), the plans of programs with [`epochs`], what a plan proves
-//! itself with ([`Certificate`]).
-//! **Out of scope**: which demands are worked on when, what a plan costs and which one is chosen (`suki-optimizer`);
-//! whether a certificate is right (`suki-verification`, which shares no code with the rules).
+//! **Scope**: four layers. Each depends only on those before it:
+//!
+//! 1. [`language`] defines the e-nodes: logical operators, and their implementations at a place.
+//! 2. [`analyses`] [encodes](encode()) a program, and derives the facts that rules may assume.
+//! 3. [`rules`](mod@rules) has the decoupling, partitioning, fusion and algebraic rules, and [their table](rules()).
+//! 4. [`decode`] turns the extracted nodes into a plan, and writes its [`Certificate`].
+//!
+//! **Out of scope**: scheduling the rules and extracting the plan (`suki-optimizer`), and checking the certificate
+//! (`suki-verification`, which shares no code with the rules).
 
-mod algebra;
-pub mod barrier;
-mod certificate;
-pub mod certify;
-pub mod combiner;
-pub mod condition;
+pub mod analyses;
 pub mod decode;
-pub mod dependency;
-pub mod encode;
-pub mod epochs;
-pub mod facts;
-mod key;
+mod deprecated;
 pub mod language;
 pub mod limits;
-pub mod lineage;
-mod logical;
-mod place;
-mod placement;
-mod planned;
-pub mod rule;
-pub mod space;
-pub mod spread;
-pub mod ticks;
+pub mod rules;
 
-pub use certificate::{Certificate, FORMAT_VERSION, Instance, Origin, Placement, Term};
-pub use encode::{Encoded, Rejection, encode};
-pub use key::Key;
-pub use logical::{HopKind, Logical, Sort, Sorts};
-pub use place::{Distribution, Place, Role};
-pub use placement::admissible;
-#[allow(deprecated, reason = "the old name goes on to work")]
-pub use planned::unplanned;
-pub use planned::unsupported;
-pub use rule::{Rule, rules};
+pub use analyses::encode::{encode, unsupported};
+pub use analyses::{Encoded, Rejection};
+#[allow(deprecated)]
+pub use deprecated::*;
+pub use language::{Certificate, FORMAT_VERSION, Instance, Origin, Placement, Term};
+pub use language::{Distribution, HopKind, Key, Logical, Place, Role, Sort, Sorts};
+pub use rules::{Rule, admissible, rules};

@@ -2,9 +2,9 @@
 #![allow(missing_docs)]
 
 use suki_ir::{Diagnostic, Order, infer, parse};
-use suki_rewrites::dependency::{determines, image};
+use suki_rewrites::analyses::dependency::{determines, image};
+use suki_rewrites::analyses::facts::{Dependency, StreamFacts};
 use suki_rewrites::encode;
-use suki_rewrites::facts::{Dependency, StreamFacts};
 
 const PROGRAM: &str = r#"
     process a; process b; cluster m[3]; external clients;

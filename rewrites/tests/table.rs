@@ -2,9 +2,9 @@
 #![allow(missing_docs)]
 
 use std::collections::BTreeSet;
-use suki_rewrites::condition::{Condition, Conditions};
-use suki_rewrites::rule::{Apply, Strength};
+use suki_rewrites::language::condition::{Condition, Conditions};
 use suki_rewrites::rules;
+use suki_rewrites::rules::{Apply, Strength};
 
 #[test]
 fn every_rule_says_what_it_is() {

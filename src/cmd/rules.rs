@@ -2,7 +2,7 @@
 
 use crate::problem::Problem;
 use crate::ui::Ui;
-use suki_rewrites::rule::rules;
+use suki_rewrites::rules::rules;
 
 /// List the rewrite rules with their conditions, justifications and theorems
 #[derive(Debug, clap::Args)]

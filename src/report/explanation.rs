@@ -5,7 +5,7 @@ use serde::Serialize;
 use suki_driver::CheckedPlan;
 use suki_driver::explain::{self, Placed, UnknownPlace, Unreadable};
 use suki_ir::Sources;
-use suki_rewrites::rule::{Rule, rules};
+use suki_rewrites::rules::{Rule, rules};
 
 /// Why a plan is as it is.
 #[derive(Serialize)]

@@ -12,9 +12,10 @@ use suki_ir::connectors::written_name;
 use suki_ir::view::Picture;
 use suki_ir::{Kind, Op, OperatorId, Sources};
 use suki_optimizer::{Objective, Stop};
-use suki_rewrites::condition::Condition;
-use suki_rewrites::lineage::Unknown;
-use suki_rewrites::{Rejection, barrier, combiner};
+use suki_rewrites::Rejection;
+use suki_rewrites::analyses::lineage::Unknown;
+use suki_rewrites::analyses::{barrier, combiner};
+use suki_rewrites::language::condition::Condition;
 
 /// The changes after which a barrier needs no new closure.
 const BARRIER_IN_RUST: &str = "keep totals in a separate `fold` or `count`; bring all rare events in by one stream, and let all of \

@@ -6,7 +6,7 @@ use suki_driver::CheckedPlan;
 use suki_ir::connectors::written_name;
 use suki_ir::{Op, OperatorId, Program};
 use suki_optimizer::alternatives::{Alternative, Change};
-use suki_rewrites::condition::Condition;
+use suki_rewrites::language::condition::Condition;
 
 /// A change with what it would bring.
 #[derive(Debug, Serialize)]

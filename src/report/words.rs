@@ -2,7 +2,7 @@
 
 use suki_ir::{Op, Program};
 use suki_optimizer::RuleUse;
-use suki_rewrites::condition::Condition;
+use suki_rewrites::language::condition::Condition;
 
 /// Rules whose uses say the same to a reader: what an operator needs to be where it is.
 const ORDINARY: &str = "implement";

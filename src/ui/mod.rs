@@ -35,7 +35,7 @@ use std::io::{ErrorKind, IsTerminal, Write};
 use std::time::Instant;
 use suki_ir::limits::DIAGNOSTICS_MAX;
 use suki_ir::{Diagnostic, Page, Severity, Sources};
-use suki_rewrites::rule::Rule;
+use suki_rewrites::rules::Rule;
 
 /// Something that a command has found, for each kind of reader.
 pub trait Render {

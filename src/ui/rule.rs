@@ -1,7 +1,7 @@
 //! A rule of the rule table, for people.
 
 use super::paint::Paint;
-use suki_rewrites::rule::{Rule, Strength};
+use suki_rewrites::rules::{Rule, Strength};
 
 /// For people.
 pub fn page(rule: &Rule, paint: Paint) -> String {

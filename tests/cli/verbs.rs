@@ -52,7 +52,7 @@ fn rules_are_shown_with_their_theorems() {
     }
     let short = suki_opt(&["rules", "--message-format", "short"]).stdout;
     assert!(
-        short.contains("gather: equal: at(root, one, x) = the channels from at(helper, d, x) [gather]\n"),
+        short.contains("gather: equal: at(root, one, x) => the channels from at(helper, d, x) [gather]\n"),
         "{short}"
     );
     let json = suki_opt(&["rules", "--message-format", "json"]).stdout;

@@ -15,8 +15,8 @@ use suki_ir::state::copied_side;
 use suki_ir::{Closure, LocationId, Op, OperatorId, Ty};
 use suki_physical::Partitions;
 use suki_rewrites::Key;
-use suki_rewrites::barrier::{may_copy_tables, planned_accumulators, planned_keys};
-use suki_rewrites::lineage::{EntryKey, Memo, TABLES, prefixed};
+use suki_rewrites::analyses::barrier::{may_copy_tables, planned_accumulators, planned_keys};
+use suki_rewrites::analyses::lineage::{EntryKey, Memo, TABLES, prefixed};
 use suki_subset::{Unknown, Value};
 use traced::Traced;
 

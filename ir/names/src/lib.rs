@@ -1,6 +1,6 @@
 //! Lexical scopes of Rust code.
 //!
-//! [`walk`] reports each name in a fragment of code together with the [`Scope`] at that point, which says whether the fragment itself
+//! **Scope**: [`walk`] reports each name in a fragment of code together with the [`Scope`] at that point, which says whether the fragment itself
 //! declares the name. Any other name is *free*. The expansion of flows, the checks of programs and `#[suki::flow]` all use this walk.
 //!
 //! ```
@@ -10,7 +10,7 @@
 //! assert_eq!(Vec::from_iter(free_names(Code::Expression(&closure))), ["LIMIT", "weight"]);
 //! ```
 //!
-//! Three things cannot be decided from a fragment alone:
+//! **Out of scope**: three things that cannot be decided from a fragment alone:
 //!
 //! - A name in a pattern may be a new variable or a constant. The walk follows Rust's naming conventions.
 //! - A macro outside the standard library may do anything with its tokens. The walk reads them as expressions where it can.

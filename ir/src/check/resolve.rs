@@ -6,7 +6,7 @@ use crate::membership::CHANGE;
 use crate::suggest::closest;
 use crate::{Code, Diagnostic, Program, Span};
 use std::collections::BTreeSet;
-use suki_names::{Event, Role, walk};
+use suki_names::{Event, Namespace, Role, walk};
 use syn::visit::{self, Visit};
 
 /// Values that need no declaration.
@@ -84,7 +84,8 @@ fn missing(vocabulary: &Vocabulary, code: suki_names::Code, visit: impl FnOnce(&
     let change = vocabulary.runtime_names().map(|names| [names.change, CHANGE.long_name]);
     let mut finder = Finder { change, ..Finder::default() };
     visit(&mut finder);
-    let (mut free, mut in_patterns, mut has_glob) = (BTreeSet::new(), BTreeSet::new(), false);
+    let (mut free_values, mut free_types) = (BTreeSet::new(), BTreeSet::new());
+    let (mut in_patterns, mut has_glob) = (BTreeSet::new(), false);
     // The other checks compare names as they are spelled, so `r#a` must not pass for `a`.
     let mut declared = BTreeSet::new();
     walk(code, &mut |event, _| match event {
@@ -92,8 +93,12 @@ fn missing(vocabulary: &Vocabulary, code: suki_names::Code, visit: impl FnOnce(&
             declared.insert(name.ident.to_string());
         }
         Event::Name(name) if name.binding.is_none() && !name.is_in_macro => {
-            // An unknown name in a pattern is a variable, despite its capitals.
-            let names = if matches!(name.role, Role::Pattern) { &mut in_patterns } else { &mut free };
+            let names = match (name.role, name.namespace) {
+                // An unknown name in a pattern is a variable, despite its capitals.
+                (Role::Pattern, _) => &mut in_patterns,
+                (_, Namespace::Value) => &mut free_values,
+                _ => &mut free_types,
+            };
             names.insert(name.ident.to_string());
         }
         Event::Glob => has_glob = true,
@@ -102,13 +107,15 @@ fn missing(vocabulary: &Vocabulary, code: suki_names::Code, visit: impl FnOnce(&
     if has_glob {
         return Vec::new();
     }
-    let is_local = |name: &String| declared.contains(name) && !free.contains(name) || in_patterns.contains(name);
+    let is_local = |name: &String, free: &BTreeSet<String>| {
+        declared.contains(name) && !free.contains(name) || in_patterns.contains(name)
+    };
     let is_there = |missing: &Missing| match missing {
-        Missing::Value(name) => is_local(name) || vocabulary.has_value(name),
-        Missing::Type(name) => is_local(name) || vocabulary.has_type(name),
-        Missing::Location(name) => is_local(name) || vocabulary.locations.contains(name),
+        Missing::Value(name) => is_local(name, &free_values) || vocabulary.has_value(name),
+        Missing::Type(name) => is_local(name, &free_types) || vocabulary.has_type(name),
+        Missing::Location(name) => is_local(name, &free_types) || vocabulary.locations.contains(name),
         Missing::Variant { of, name } => {
-            is_local(of)
+            is_local(of, &free_types)
                 || !vocabulary.enums.contains_key(of)
                 || vocabulary.variant(of, name).is_some()
                 || vocabulary.associated.contains(&(of.clone(), name.clone()))

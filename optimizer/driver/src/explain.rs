@@ -14,7 +14,7 @@ use suki_optimizer::alternatives::{
     Alternative, Change, alternative, colocations, facts, laws, settings, statements, throughputs_under,
 };
 use suki_optimizer::{Objective, Stop};
-use suki_rewrites::condition::{Condition, Conditions};
+use suki_rewrites::language::condition::{Condition, Conditions};
 
 /// A change that gains less than this is not worth telling.
 const GAIN_MIN: f64 = 1.02;

@@ -9,7 +9,8 @@ use suki_ir::projection::selects_by_variant;
 use suki_ir::{Closure, Kind, OperatorId, Program};
 use suki_optimizer::limits::GAIN_MIN;
 use suki_optimizer::{Goal, Objective};
-use suki_rewrites::{Distribution, Key, barrier, combiner, rules};
+use suki_rewrites::analyses::{barrier, combiner};
+use suki_rewrites::{Distribution, Key, rules};
 
 /// A rewrite that needs a closure which the program does not have.
 #[derive(Clone, Debug, PartialEq)]

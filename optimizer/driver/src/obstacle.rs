@@ -7,9 +7,10 @@ use suki_cost_model::{Bound, KeySpread, role_includes};
 use suki_ir::compare::twins;
 use suki_ir::{Fact, LocationId, OperatorId};
 use suki_optimizer::Objective;
-use suki_rewrites::condition::Condition;
-use suki_rewrites::lineage::Unknown;
-use suki_rewrites::{Rejection, combiner};
+use suki_rewrites::Rejection;
+use suki_rewrites::analyses::combiner;
+use suki_rewrites::analyses::lineage::Unknown;
+use suki_rewrites::language::condition::Condition;
 
 /// The rate, relative to that of the busiest operator at the bottleneck, from which an operator counts as busy.
 const BUSY_SHARE_MIN: f64 = 0.1;

@@ -9,8 +9,9 @@ use suki_ir::view::Picture;
 use suki_ir::{Op, OperatorId, Program, Shape};
 use suki_optimizer::alternatives::inspect;
 use suki_optimizer::saturate::Saturated;
-use suki_rewrites::lineage::{Memo, Unknown};
-use suki_rewrites::{Rejection, combiner};
+use suki_rewrites::Rejection;
+use suki_rewrites::analyses::combiner;
+use suki_rewrites::analyses::lineage::{Memo, Unknown};
 
 /// An expression or operator of the source that prevents partitioning.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -6,10 +6,11 @@ use std::rc::Rc;
 use suki_cost_model::{LogCost, MessageCost, Peer, Profile, Rate, element_bytes, op_ns, rates};
 use suki_ir::barrier::{Step, has_barrier};
 use suki_ir::{Fact, Kind, Op, OperatorId, Program, Stream, Ty};
+use suki_rewrites::analyses::barrier;
+use suki_rewrites::analyses::space::{Choice, Site, Space};
+use suki_rewrites::language::Means;
 use suki_rewrites::limits::{RAISES_RATE, RARE_RATE_STEPS};
-use suki_rewrites::rule::Means;
-use suki_rewrites::space::{Choice, Site, Space};
-use suki_rewrites::{Distribution, Logical, Place, barrier};
+use suki_rewrites::{Distribution, Logical, Place};
 
 /// The least rate of signals. Sizing recognizes a barrier by their charge, so it must not be zero.
 const SIGNALS_MIN: f64 = 1e-12;

@@ -4,9 +4,9 @@ use super::{Charge, Charges, Prices};
 use crate::volume::Volumes;
 use suki_cost_model::{Rate, op_ns};
 use suki_ir::{Fact, Kind, LocationKind, Op, TickId};
+use suki_rewrites::analyses::space::{Choice, Site, Space};
 use suki_rewrites::decode::Decoded;
-use suki_rewrites::rule::{GATHER_TOGETHER, PARTITION_TOGETHER, SEND_BY_KEY};
-use suki_rewrites::space::{Choice, Site, Space};
+use suki_rewrites::language::{GATHER_TOGETHER, PARTITION_TOGETHER, SEND_BY_KEY};
 
 /// A negligible charge whose sums are exact. Sizing gives two partitions to a helper whose partitions each pay for every partition.
 const SEVERAL_PARTS_NS: f64 = 1.0 / (1u64 << 30) as f64;

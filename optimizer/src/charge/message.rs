@@ -7,9 +7,10 @@ use suki_cost_model::{
     link_delay_ns, op_ns, turn_calls, whole_key_ns,
 };
 use suki_ir::{Closure, LocationId, Op, Program, Span};
-use suki_rewrites::rule::{FUSE, Means, SEND_BY_KEY};
-use suki_rewrites::space::{Choice, Site, Space};
-use suki_rewrites::{Distribution, HopKind, Key, Logical, Role, lineage};
+use suki_rewrites::analyses::lineage;
+use suki_rewrites::analyses::space::{Choice, Site, Space};
+use suki_rewrites::language::{FUSE, Means, SEND_BY_KEY};
+use suki_rewrites::{Distribution, HopKind, Key, Logical, Role};
 
 /// The cost that each field of a key adds: too little to decide anything but which of two equal keys is the narrower.
 const KEY_FIELD_NS: f64 = 0.001;

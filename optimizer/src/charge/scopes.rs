@@ -4,10 +4,11 @@ use super::{Charge, Charges, Prices};
 use suki_cost_model::scopes::{dealing_ns, work_ns};
 use suki_cost_model::{Rate, op_ns};
 use suki_ir::{Op, OperatorId};
-use suki_rewrites::epochs::{FILE_NAME, Form};
-use suki_rewrites::rule::Means;
-use suki_rewrites::space::{Choice, Site, Space};
-use suki_rewrites::{Role, combiner};
+use suki_rewrites::Role;
+use suki_rewrites::analyses::combiner;
+use suki_rewrites::analyses::epochs::{FILE_NAME, Form};
+use suki_rewrites::analyses::space::{Choice, Site, Space};
+use suki_rewrites::language::Means;
 
 /// The cost of the markers at each end of a channel, per unit of workload. Epochs are assumed to be long, so it only decides between
 /// otherwise equal plans: for fewer channels, and for those outside loops.

@@ -9,7 +9,7 @@ use crate::outcome::Outcome;
 use crate::saturate::Saturated;
 use crate::score::Score;
 use suki_ir::LocationId;
-use suki_rewrites::condition::Conditions;
+use suki_rewrites::language::condition::Conditions;
 
 impl Choice<'_> {
     /// Returns the outcome if the purpose of the search needs no plan. Otherwise removes the `fusions` that it does not need.

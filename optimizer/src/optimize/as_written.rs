@@ -1,7 +1,7 @@
 //! The program itself as a plan: everything stays where it is written.
 
 use suki_ir::{Kind, Op, OperatorId, Program, Stream};
-use suki_rewrites::{Certificate, Distribution, FORMAT_VERSION, Origin, Placement, encode};
+use suki_rewrites::{Certificate, Distribution, FORMAT_VERSION, Origin, Placement, analyses};
 
 /// Why a program without errors, whose `streams` are those of inference, may replace itself.
 pub fn certificate_as_written(program: &Program, streams: &[Stream]) -> Certificate {

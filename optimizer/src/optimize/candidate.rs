@@ -17,8 +17,8 @@ use std::rc::Rc;
 use suki_cost_model::{Assumption, Estimate, annotate_by, estimate_within};
 use suki_ir::scope::keeps_ends;
 use suki_ir::{Diagnostic, LocationId, OperatorId, Program, Span, Stream};
-use suki_rewrites::certify::certify;
-use suki_rewrites::space::{Selection, Space};
+use suki_rewrites::analyses::space::{Selection, Space};
+use suki_rewrites::decode::certify;
 use suki_rewrites::{Certificate, Origin};
 
 /// The program as it is written, which is a plan as well.
@@ -233,7 +233,7 @@ impl Choice<'_> {
             return None;
         }
         let (mut decoded, scopes) = self.decode(fusion, selection, &step.found.score);
-        if suki_rewrites::barrier::is_degenerate(&decoded) || encoded.gathers_siblings(&decoded) {
+        if suki_rewrites::decode::is_degenerate(&decoded) || encoded.gathers_siblings(&decoded) {
             return None;
         }
         let is_copy = |it: &&Origin| {

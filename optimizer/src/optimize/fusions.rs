@@ -6,8 +6,8 @@ use crate::groupings::groupings;
 use crate::limits::FUSIONS_MAX;
 use suki_cost_model::KeySpread;
 use suki_ir::{AffinityKind, LocationId, LocationKind, Program, Stream};
-use suki_rewrites::condition::{Condition, Conditions};
-use suki_rewrites::encode::opaque_hops;
+use suki_rewrites::analyses::opaque_hops;
+use suki_rewrites::language::condition::{Condition, Conditions};
 
 /// Lists up to [`FUSIONS_MAX`] ways of fusing locations that the author or the goal allows, beginning with none.
 ///

@@ -16,9 +16,8 @@ use stages::{Chain, Edge, Stages};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use suki_ir::{LocationId, LocationKind};
-use suki_rewrites::language::{Head, Node};
-use suki_rewrites::rule::Means;
-use suki_rewrites::space::{Choice, Needs, Selection, Site, SiteIndex, Space};
+use suki_rewrites::analyses::space::{Choice, Needs, Selection, Site, SiteIndex, Space};
+use suki_rewrites::language::{Head, Means, Node};
 use suki_rewrites::{Distribution, Place, Role};
 
 /// The rules that move a stream to an unpartitioned helper, and from there to the root process.

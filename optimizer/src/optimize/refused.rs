@@ -4,10 +4,10 @@ use super::candidate::MadeOf;
 use crate::outcome::Outcome;
 use crate::saturate::{Saturated, ground};
 use suki_ir::{LocationId, OperatorId};
-use suki_rewrites::encode::Encoded;
-use suki_rewrites::rule::{Apply, Rule};
-use suki_rewrites::space::{Choice, Site};
-use suki_rewrites::{Certificate, Role, combiner};
+use suki_rewrites::analyses::space::{Choice, Site};
+use suki_rewrites::analyses::{Encoded, combiner};
+use suki_rewrites::rules::{Apply, Rule};
+use suki_rewrites::{Certificate, Role};
 
 /// Something that speaks against a candidate.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -23,9 +23,9 @@ use egg::Id;
 use std::rc::Rc;
 use suki_cost_model::{Calls, Flush, KeySpread, edge, estimate_by};
 use suki_ir::LocationId;
-use suki_rewrites::decode::{Decoded, Layout, decode_around};
-use suki_rewrites::epochs::Draft;
-use suki_rewrites::space::{self, Selection, Site, Space};
+use suki_rewrites::analyses::space;
+use suki_rewrites::analyses::space::{Selection, Site, Space};
+use suki_rewrites::decode::{Decoded, Draft, Layout, decode_around};
 
 /// The weights of sending and receiving relative to computing, for targets whose network may be the bottleneck.
 const NETWORK_WEIGHTS: [(f64, f64); 5] = [(0.0, 0.0), (2.0, 0.0), (0.0, 2.0), (64.0, 0.0), (0.0, 64.0)];

@@ -13,11 +13,12 @@ use suki_cost_model::limits::{RESTATED_MAX, RESTATED_STEPS};
 use suki_cost_model::{Estimate, KeySpread, Rate, Rates, Target, ignores_keys, op_ns, rates_by};
 use suki_ir::{Kind, LocationId, OperatorId, Program, Shape, Stream};
 use suki_rewrites::Distribution;
-use suki_rewrites::combiner::{Combiner, PartialRates};
-use suki_rewrites::epochs::Draft;
+use suki_rewrites::analyses::combiner::{Combiner, PartialRates};
+use suki_rewrites::analyses::space;
+use suki_rewrites::analyses::space::Site;
+use suki_rewrites::decode::Draft;
+use suki_rewrites::language::Means;
 use suki_rewrites::limits::RATE_STEPS;
-use suki_rewrites::rule::Means;
-use suki_rewrites::space::{self, Site};
 
 /// The assumed number of distinct keys in a full batch.
 pub(super) const KEYS_PER_BATCH: f64 = 1_000.0;

@@ -12,9 +12,9 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use suki_cost_model::limits::LATENCY_RATE_MIN;
 use suki_cost_model::{Flush, Gateway, IdleRoot, Isolation, KeySpread, Target};
 use suki_ir::{Kind, Op, Program};
-use suki_rewrites::encode::Encoded;
-use suki_rewrites::space::{Choice, Site, Space};
-use suki_rewrites::{Distribution, Logical, Role, epochs, lineage, rule};
+use suki_rewrites::analyses::space::{Choice, Site, Space};
+use suki_rewrites::analyses::{Encoded, epochs, lineage};
+use suki_rewrites::{Distribution, Logical, Role, rules};
 
 /// What a problem is made of.
 #[derive(Clone, Copy)]

@@ -4,7 +4,7 @@ use super::StreamId;
 use egg::Id;
 use suki_cost_model::Rates;
 use suki_ir::{Fact, OperatorId};
-use suki_rewrites::encode::Encoded;
+use suki_rewrites::analyses::Encoded;
 
 /// A cycle that says how much may be under way around it.
 #[derive(Clone, Debug, PartialEq)]

@@ -5,8 +5,9 @@ use crate::limits::{ALGEBRA_GROWTH_MAX, ALGEBRA_NODES_MIN, ALGEBRA_WORK_MAX};
 use crate::stop::Stop;
 use egg::Id;
 use suki_rewrites::Logical;
-use suki_rewrites::facts::Graph;
-use suki_rewrites::rule::{Apply, Derived, Rule};
+use suki_rewrites::analyses::facts::Graph;
+use suki_rewrites::language::Derived;
+use suki_rewrites::rules::{Apply, Rule};
 
 /// The classes that are to be looked at: those that are new or changed, and all who read them.
 #[derive(Default)]

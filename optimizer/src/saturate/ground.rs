@@ -1,8 +1,8 @@
 //! What can be filled at all.
 
 use crate::lists::Lists;
-use suki_rewrites::rule::Means;
-use suki_rewrites::space::{Choice, SiteIndex, Space};
+use suki_rewrites::analyses::space::{Choice, SiteIndex, Space};
+use suki_rewrites::language::Means;
 
 /// Drops choices that no finite plan can use.
 pub fn ground(space: &mut Space) {

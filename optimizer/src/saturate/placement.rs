@@ -4,9 +4,9 @@ use super::Driver;
 use crate::stop::Stop;
 use egg::Id;
 use smallvec::{SmallVec, smallvec};
-use suki_rewrites::language::{Head, Node};
-use suki_rewrites::rule::{Apply, Means, Need};
-use suki_rewrites::space::Site;
+use suki_rewrites::analyses::space::Site;
+use suki_rewrites::language::{Head, Means, Need, Node};
+use suki_rewrites::rules::Apply;
 use suki_rewrites::{Distribution, Encoded, Logical, Role, Sorts, admissible};
 
 /// The reason why a located class is on the work list.

@@ -6,9 +6,9 @@ use crate::support::{EXAMPLES, example, read};
 use egg::Id;
 use std::collections::BTreeMap;
 use suki_optimizer::saturate::saturate;
-use suki_rewrites::encode::Encoded;
+use suki_rewrites::analyses::Encoded;
 use suki_rewrites::language::{Head, Node};
-use suki_rewrites::rule::Apply;
+use suki_rewrites::rules::Apply;
 use suki_rewrites::{encode, rules};
 
 /// Applies every rule of algebra to every node until nothing changes.

@@ -29,14 +29,13 @@ use suki_optimizer::relaxation::{Mask, NsPrices, Relaxation};
 use suki_optimizer::saturate::{Saturated, saturate, saturate_by};
 use suki_optimizer::score::Tally;
 use suki_optimizer::volume::Volumes;
-use suki_rewrites::certify::certify;
-use suki_rewrites::decode::{Layout, decode};
-use suki_rewrites::encode::Encoded;
-use suki_rewrites::language::{Head, Node};
-use suki_rewrites::limits::NODES_MAX;
-use suki_rewrites::rule::{
-    Apply, Demand, Derived, GATHER_TOGETHER, Means, Need, Offer, PARTITION_TOGETHER, Rule, SEND_BY_KEY,
+use suki_rewrites::analyses::Encoded;
+use suki_rewrites::decode::{Layout, certify, decode};
+use suki_rewrites::language::{
+    Demand, Derived, GATHER_TOGETHER, Head, Means, Need, Node, Offer, PARTITION_TOGETHER, SEND_BY_KEY,
 };
+use suki_rewrites::limits::NODES_MAX;
+use suki_rewrites::rules::{Apply, Rule};
 use suki_rewrites::{Distribution, Key, Logical, Role, encode, rules};
 use suki_verification::check;
 
@@ -441,7 +440,7 @@ fn plans(mutant: &Mutant) -> (usize, Vec<String>) {
 #[test]
 fn every_rule_has_a_mutant_and_every_mutant_is_killed() {
     // The mutants of the rules that add operators are in `verification/tests/refused/{barriers,channels}.rs`.
-    let elsewhere = [suki_rewrites::barrier::NAME, SEND_BY_KEY, GATHER_TOGETHER, PARTITION_TOGETHER];
+    let elsewhere = [suki_rewrites::analyses::barrier::NAME, SEND_BY_KEY, GATHER_TOGETHER, PARTITION_TOGETHER];
     let of_table: Vec<&str> = rules().iter().map(|rule| rule.name).filter(|name| !elsewhere.contains(name)).collect();
     let mut with_mutant: Vec<&str> = MUTANTS
         .iter()

@@ -10,12 +10,12 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use suki_optimizer::saturate::{ground, saturate};
-use suki_rewrites::encode::Encoded;
-use suki_rewrites::facts::{Context, Graph};
-use suki_rewrites::language::{Children, Head, Node};
-use suki_rewrites::rule::{Apply, Demand, Means, Need, Offer, Rule};
-use suki_rewrites::space::{Site, Space};
-use suki_rewrites::spread::Shared;
+use suki_rewrites::analyses::Encoded;
+use suki_rewrites::analyses::facts::{Context, Graph};
+use suki_rewrites::analyses::space::{Site, Space};
+use suki_rewrites::analyses::spread::Shared;
+use suki_rewrites::language::{Children, Demand, Head, Means, Need, Node, Offer};
+use suki_rewrites::rules::{Apply, Rule};
 use suki_rewrites::{Distribution, Logical, Role, admissible, encode, rules};
 
 thread_local! {
@@ -66,7 +66,7 @@ impl Applier<Node, Context> for OfTable {
     }
 }
 
-fn derive(encoded: &mut Encoded, class: Id, apply: fn(&mut Encoded, &Node) -> Vec<suki_rewrites::rule::Derived>) {
+fn derive(encoded: &mut Encoded, class: Id, apply: fn(&mut Encoded, &Node) -> Vec<suki_rewrites::language::Derived>) {
     for node in encoded.graph[class].nodes.clone() {
         if matches!(node.head, Head::Logical(_)) {
             for derived in apply(encoded, &node) {

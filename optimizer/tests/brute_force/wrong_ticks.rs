@@ -2,9 +2,8 @@
 
 use smallvec::smallvec;
 use suki_ir::Op;
-use suki_rewrites::encode::Encoded;
-use suki_rewrites::language::{Head, Node};
-use suki_rewrites::rule::{Demand, Derived, Means, Offer, Side};
+use suki_rewrites::analyses::Encoded;
+use suki_rewrites::language::{Demand, Derived, Head, Means, Node, Offer, Side};
 use suki_rewrites::{Distribution, Key, Logical};
 
 /// Two results of one element are counted in its tick; one copy of an element of a tick is enough.

@@ -6,7 +6,7 @@ use suki_cost_model::{Flush, Profile};
 use suki_ir::{OperatorId, Program};
 use suki_optimizer::Goal;
 use suki_optimizer::alternatives::{Alternative, Change, alternative, changes, laws};
-use suki_rewrites::condition::Condition;
+use suki_rewrites::language::condition::Condition;
 
 const COUNTER: &str = r#"
     struct Request { key: u64, by: u64 }

@@ -7,7 +7,7 @@ use suki_cost_model::Flush;
 use suki_ir::Op;
 use suki_ir::delivery::Delivery;
 use suki_optimizer::Outcome;
-use suki_rewrites::combiner::{Scope, find};
+use suki_rewrites::analyses::combiner::{Scope, find};
 
 const HEAD: &str = r#"
     struct Event { user: u64, value: u64, delta: i64 }

@@ -7,7 +7,7 @@ use suki_cost_model::Flush;
 use suki_ir::check::Vocabulary;
 use suki_ir::{Op, Program};
 use suki_optimizer::certificate_as_written;
-use suki_rewrites::epochs::Space;
+use suki_rewrites::analyses::epochs::Space;
 use suki_rewrites::{Certificate, Distribution, Key};
 use suki_verification::check;
 

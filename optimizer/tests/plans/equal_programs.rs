@@ -183,10 +183,8 @@ fn members_send_the_input_of_a_map_that_widens_it() {
         let out = $.arrival_order().scan(|| 0u64, |last, (_, (c, page)), out| { *last = last.wrapping_mul(31) ^ page[0][0]; out.push((c, *last)); });
         clients.output("out", out);"#;
     let text = format!("fn page(n: u64) -> [[u64; 25]; 20] {{ [[n; 25]; 20] }} {text}");
-    let forms = [
-        "ids.map(|(c, n)| (c, page(n))).send(back)",
-        "ids.send(back).map(|(from, (c, n))| (from, (c, page(n))))",
-    ];
+    let forms =
+        ["ids.map(|(c, n)| (c, page(n))).send(back)", "ids.send(back).map(|(from, (c, n))| (from, (c, page(n))))"];
     check_forms(&text, forms, 3.0);
 }
 
@@ -204,7 +202,8 @@ fn colocated_tables_with_one_key_scale_like_one_process() {
 
 #[test]
 fn each_sender_of_a_union_aggregates_its_own_elements() {
-    let aggregates = ["max()", "count()", "filter(|n| *n > 3).fold(|| 0u64, #[commutative] |sum, n| *sum += n)"];
+    let aggregates =
+        ["max()", "count()", "filter(|n| *n > 3).reduce(#[commutative] #[associative] |all, n| *all |= n)"];
     for aggregate in aggregates {
         let outcome = checked(
             &format!(

@@ -5,7 +5,7 @@ use crate::support::{example, read};
 use suki_cost_model::Flush;
 use suki_ir::{AffinityKind, Fact, LocationId, Operator};
 use suki_optimizer::{Failure, Goal, Outcome, fusions};
-use suki_rewrites::condition::{Condition, Conditions};
+use suki_rewrites::language::condition::{Condition, Conditions};
 
 fn fused(outcome: &Outcome) -> Vec<Vec<String>> {
     let name = |id: &LocationId| outcome.plan.location(*id).name.clone();

@@ -4,8 +4,8 @@ use egg::Id;
 use suki_ir::{LocationId, OperatorId};
 use suki_optimizer::lists::Lists;
 use suki_optimizer::saturate::ground;
-use suki_rewrites::rule::Means;
-use suki_rewrites::space::{Choice, Site, Space};
+use suki_rewrites::analyses::space::{Choice, Site, Space};
+use suki_rewrites::language::Means;
 use suki_rewrites::{Distribution, Place, Role};
 
 /// Sites, by site its choices, by choice whether it reads a variable and what it needs; and what is left of them.

@@ -8,10 +8,10 @@ use suki_ir::{Closure, Op, Span};
 use suki_optimizer::limits::ALGEBRA_NODES_MIN;
 use suki_optimizer::saturate::{Saturated, saturate, saturate_by, saturate_within};
 use suki_optimizer::{Goal, Stop, optimize};
-use suki_rewrites::encode::Encoded;
-use suki_rewrites::language::Node;
+use suki_rewrites::analyses::Encoded;
+use suki_rewrites::language::{Derived, Node, Side};
 use suki_rewrites::limits::NODES_MAX;
-use suki_rewrites::rule::{Apply, Derived, Rule, Side};
+use suki_rewrites::rules::{Apply, Rule};
 use suki_rewrites::{Logical, Role, encode, rules};
 
 fn saturated(text: &str) -> Saturated {

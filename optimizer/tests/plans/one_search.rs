@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use suki_cost_model::{Flush, Profile};
 use suki_ir::Op;
 use suki_optimizer::{Outcome, optimize_by};
-use suki_rewrites::rule::Apply;
+use suki_rewrites::rules::Apply;
 use suki_rewrites::{Rule, Sort, rules};
 use suki_verification::check;
 

@@ -4,7 +4,7 @@ use crate::sequences::{checked, planned};
 use crate::support::plan::{Ask, gain};
 use suki_cost_model::Flush;
 use suki_optimizer::Outcome;
-use suki_rewrites::rule::{GATHER_TOGETHER, SEND_BY_KEY};
+use suki_rewrites::language::{GATHER_TOGETHER, SEND_BY_KEY};
 
 const HEAD: &str = r#"use std::collections::BTreeMap;
     process a; process b; process c; cluster m[2]; external clients;"#;

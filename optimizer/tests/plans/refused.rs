@@ -9,9 +9,9 @@ use suki_optimizer::{
     Check, Failure, Objection, Outcome, RefusedCandidate, Stop, certificate_as_written, optimize, optimize_by,
     optimize_checked,
 };
-use suki_rewrites::encode::Encoded;
-use suki_rewrites::language::Node;
-use suki_rewrites::rule::{Apply, Derived, Rule, Side};
+use suki_rewrites::analyses::Encoded;
+use suki_rewrites::language::{Derived, Node, Side};
+use suki_rewrites::rules::{Apply, Rule};
 use suki_rewrites::{Logical, rules, unsupported};
 use suki_verification::{Refusal, check};
 

@@ -5,8 +5,8 @@ use crate::support::plan::gain;
 use suki_ir::projection::ANY_KEY;
 use suki_ir::{Closure, Kind, Op};
 use suki_optimizer::Outcome;
-use suki_rewrites::barrier;
-use suki_rewrites::rule::PARTITION_TOGETHER;
+use suki_rewrites::analyses::barrier;
+use suki_rewrites::language::PARTITION_TOGETHER;
 
 /// Returns a program in which each transfer has two `halves`, which are pairs of an account and an amount.
 fn bank(halves: &str, replies: &str) -> String {

@@ -60,7 +60,7 @@ fn keyed_streams_do_not_prevent_a_barrier() {
     let text = &spellings(include_str!("../spellings/barrier.txt"))[0];
     let has_barrier = |from: &str, to: &str| {
         let rules = planned(&text.replace(from, to), false).rules;
-        text.contains(from) && rules.iter().any(|rule| rule.name == suki_rewrites::barrier::NAME)
+        text.contains(from) && rules.iter().any(|rule| rule.name == suki_rewrites::analyses::barrier::NAME)
     };
     let counted = "key_by(|(_, user)| *user).arrival_order()
         .scan(|| 0u64, |n, (c, user), out| { *n += 1; out.push(Event::Use(c, user)); }).values()";
@@ -73,7 +73,7 @@ fn keyed_streams_do_not_prevent_a_barrier() {
         let asked = clients.input::<u64>("reads").send(p).batch(t).cross_singleton(most);
         clients.output("most", asked.map(#[cost_ns(5000)] |((c, _), most)| (c, *most)).all_ticks());"#;
     let has_barrier =
-        |text: &str| planned(text, false).rules.iter().any(|rule| rule.name == suki_rewrites::barrier::NAME);
+        |text: &str| planned(text, false).rules.iter().any(|rule| rule.name == suki_rewrites::analyses::barrier::NAME);
     assert!(has_barrier(tick) && !has_barrier(&tick.replace(".persist()", "")));
 }
 

@@ -4,10 +4,10 @@ use super::read;
 use egg::Id;
 use suki_ir::{LocationId, Program};
 use suki_optimizer::saturate::{Saturated, saturate};
-use suki_rewrites::condition::{Condition, Conditions};
-use suki_rewrites::encode::encode_with;
-use suki_rewrites::rule::Means;
-use suki_rewrites::space::{Choice, Site, Space};
+use suki_rewrites::analyses::encode::encode_with;
+use suki_rewrites::analyses::space::{Choice, Site, Space};
+use suki_rewrites::language::Means;
+use suki_rewrites::language::condition::{Condition, Conditions};
 use suki_rewrites::{Distribution, Key, Logical, Role};
 
 /// Everything that some plan of a program could contain.

@@ -2,8 +2,8 @@
 
 use super::Trap;
 use crate::support::world::{World, home};
-use suki_rewrites::condition::Condition;
-use suki_rewrites::rule::Means;
+use suki_rewrites::language::Means;
+use suki_rewrites::language::condition::Condition;
 
 const TEXT: &str = r#"
     process server; external clients;

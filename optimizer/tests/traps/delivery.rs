@@ -2,8 +2,8 @@
 
 use super::Trap;
 use crate::support::world::{World, by, home, split};
-use suki_rewrites::condition::Condition;
-use suki_rewrites::rule::Means;
+use suki_rewrites::language::Means;
+use suki_rewrites::language::condition::Condition;
 
 /// Numbers the writes of all clients. The stage before may be spread.
 const WRITES: &str = r#"

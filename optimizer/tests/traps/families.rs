@@ -2,7 +2,7 @@
 
 use super::Trap;
 use crate::support::world::{home, split};
-use suki_rewrites::condition::Condition;
+use suki_rewrites::language::condition::Condition;
 
 const BEATS: &str = r#"
     process a; cluster m[3]; external clients;

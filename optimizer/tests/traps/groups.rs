@@ -2,8 +2,8 @@
 
 use super::Trap;
 use crate::support::world::{World, home, split};
-use suki_rewrites::condition::Condition;
-use suki_rewrites::rule::Means;
+use suki_rewrites::language::Means;
+use suki_rewrites::language::condition::Condition;
 
 const WHOLE: &[Condition] = &[Condition::TickGroupWhole];
 
@@ -114,7 +114,8 @@ pub fn traps() -> Vec<Trap> {
             text: PAIRS,
             conditions: WHOLE,
             wrong: |world| {
-                let moved = |site: &suki_rewrites::space::Site| site.choices.iter().any(|c| c.means == Means::Move);
+                let moved =
+                    |site: &suki_rewrites::analyses::space::Site| site.choices.iter().any(|c| c.means == Means::Move);
                 world.executions("own").iter().any(|(_, choice)| world.needs(choice).any(moved))
             },
         },

@@ -73,7 +73,7 @@ const INVENTORY: &[(&str, &[Shown])] = &[
         "13 lineage through unions and branches",
         &[
             Text("verification/tests/refused/rows.rs", "a union of two distributions"),
-            Text("rewrites/src/lineage/tests.rs", "fn branches_must_agree()"),
+            Text("rewrites/src/analyses/lineage/tests.rs", "fn branches_must_agree()"),
         ],
     ),
     ("14 order per key", &[Trap("two deposits of one account, partitioned by amount")]),

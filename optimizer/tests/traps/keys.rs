@@ -2,7 +2,7 @@
 
 use super::Trap;
 use crate::support::world::{by, hashed};
-use suki_rewrites::condition::Condition;
+use suki_rewrites::language::condition::Condition;
 
 pub fn traps() -> Vec<Trap> {
     vec![

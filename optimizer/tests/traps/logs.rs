@@ -1,7 +1,7 @@
 //! Logs that are recovered. Their conditions have no names: each trap is a small change of a program whose log is split.
 
 use crate::support::world::{World, split};
-use suki_rewrites::rule::Means;
+use suki_rewrites::language::Means;
 
 const BANK: &str = r#"
     process bank; external clients;

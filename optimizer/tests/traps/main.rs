@@ -19,9 +19,9 @@ mod shares;
 mod state;
 mod ticks;
 
-use suki_rewrites::condition::Condition;
-use suki_rewrites::rule::Apply;
+use suki_rewrites::language::condition::Condition;
 use suki_rewrites::rules;
+use suki_rewrites::rules::Apply;
 use support::world::World;
 
 /// A counter-example.

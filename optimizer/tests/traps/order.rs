@@ -2,9 +2,9 @@
 
 use super::Trap;
 use crate::support::world::{by, hashed, home, split};
-use suki_rewrites::condition::Condition;
-use suki_rewrites::rule::Means;
-use suki_rewrites::space::Site;
+use suki_rewrites::analyses::space::Site;
+use suki_rewrites::language::Means;
+use suki_rewrites::language::condition::Condition;
 
 const SEQUENCE: &str = r#"
     process a; process b; external clients;

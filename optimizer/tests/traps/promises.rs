@@ -3,8 +3,8 @@
 use super::Trap;
 use crate::support::world::{World, home};
 use suki_ir::Op;
-use suki_rewrites::condition::Condition;
-use suki_rewrites::rule::Means;
+use suki_rewrites::language::Means;
+use suki_rewrites::language::condition::Condition;
 
 const SECRET: &str = r#"
     struct Account { user: u64, #[serde(skip)] password: u64 }
@@ -174,7 +174,7 @@ fn memory() -> Vec<Trap> {
                 clients.output("out", readings.map(|(_, (client, n))| (client, n % 16)).unique());
             "#,
             |world| {
-                let is_whole = |(site, choice): (&suki_rewrites::space::Site, _)| {
+                let is_whole = |(site, choice): (&suki_rewrites::analyses::space::Site, _)| {
                     let inferred = &world.saturated.encoded.graph[site.stream].data.stream().inferred;
                     let is_unique = world.logical(choice) == Some(&suki_rewrites::Logical::Keyed(Op::Unique));
                     is_unique && inferred.to_string() == "(ClientId, u64)" && reads_hop(world, choice)
@@ -186,7 +186,7 @@ fn memory() -> Vec<Trap> {
 }
 
 /// Whether a choice at the members reads the broadcast itself, before any map.
-fn reads_hop(world: &World, choice: &suki_rewrites::space::Choice) -> bool {
+fn reads_hop(world: &World, choice: &suki_rewrites::analyses::space::Choice) -> bool {
     let encoded = &world.saturated.encoded;
     let broadcast =
         encoded.program().operator_ids().find(|id| encoded.program().operator(*id).op.name() == "broadcast");

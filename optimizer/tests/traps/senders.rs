@@ -4,8 +4,8 @@ use super::Trap;
 use crate::support::world::{World, by};
 use suki_ir::Op;
 use suki_rewrites::Logical;
-use suki_rewrites::condition::Condition;
-use suki_rewrites::rule::Means;
+use suki_rewrites::language::Means;
+use suki_rewrites::language::condition::Condition;
 
 const LOOP: &str = r#"
     process a; process b; cluster m[3]; external clients;
@@ -32,8 +32,9 @@ fn runs_at(world: &World, location: &str, fits: fn(&Op) -> bool) -> bool {
 }
 
 fn is_referred_by_replicas(world: &World) -> bool {
-    let is_replicated =
-        |site: &suki_rewrites::space::Site| site.place.distribution == suki_rewrites::Distribution::Replicated;
+    let is_replicated = |site: &suki_rewrites::analyses::space::Site| {
+        site.place.distribution == suki_rewrites::Distribution::Replicated
+    };
     world.choices().any(|(site, choice)| matches!(choice.means, Means::Refer(_)) && is_replicated(site))
 }
 

@@ -4,7 +4,7 @@ use super::Trap;
 use crate::support::world::{World, split};
 use suki_ir::Op;
 use suki_rewrites::Logical;
-use suki_rewrites::condition::Condition;
+use suki_rewrites::language::condition::Condition;
 
 /// The receiver takes a bag, but after a crash of the sender it must have the numbers up to some number.
 const NUMBERS: &str = r#"

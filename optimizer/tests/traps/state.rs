@@ -2,7 +2,7 @@
 
 use super::Trap;
 use crate::support::world::{by, hashed, split};
-use suki_rewrites::condition::Condition;
+use suki_rewrites::language::condition::Condition;
 use suki_rewrites::{Distribution, Key};
 
 const JOIN: &str = r#"

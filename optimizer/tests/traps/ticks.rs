@@ -3,9 +3,9 @@
 use super::Trap;
 use crate::support::world::{hashed, split};
 use suki_ir::Op;
-use suki_rewrites::condition::Condition;
+use suki_rewrites::analyses::space::Site;
 use suki_rewrites::language::Node;
-use suki_rewrites::space::Site;
+use suki_rewrites::language::condition::Condition;
 use suki_rewrites::{Distribution, Logical};
 
 /// One sender writes k1, then k2; a client that sees the answer for k2 must not read the old k1.

@@ -1,9 +1,9 @@
 //! Writes the operators of barriers.
 
 use super::{Decoder, Wire};
-use crate::barrier::{Flow, NAME, Results, SharedScan, SharedTick};
+use crate::analyses::barrier::{Flow, NAME, Results, SharedScan, SharedTick};
+use crate::analyses::space::{Choice, SiteIndex};
 use crate::limits::{RAISES_RATE, RARE_RATE_STEPS};
-use crate::space::{Choice, SiteIndex};
 use crate::{Distribution, Placement};
 use std::collections::BTreeMap;
 use suki_ir::barrier::Step;
@@ -227,4 +227,11 @@ impl Decoder<'_> {
     fn planned(&self, written: OperatorId) -> Option<OperatorId> {
         self.origins.iter().find(|origin| origin.source == written).map(|origin| origin.plan)
     }
+}
+
+/// Returns whether `split-behind-barrier` has placed something at a helper that got only one partition. Such a plan is useless, and not valid.
+pub fn is_degenerate(decoded: &super::Decoded) -> bool {
+    decoded.placements.iter().any(|placement| {
+        placement.rule == crate::analyses::barrier::NAME && placement.distribution == Distribution::One
+    })
 }

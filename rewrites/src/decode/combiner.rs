@@ -1,10 +1,10 @@
 //! Copies the operators that combiners add or change from the rewritten source.
 
 use super::{Decoder, Wire};
-use crate::combiner::Rewriting;
-use crate::placement::{region, stateless};
-use crate::space::{Choice, SiteIndex};
-use crate::ticks::split_stateless_tick;
+use crate::analyses::combiner::Rewriting;
+use crate::analyses::space::{Choice, SiteIndex};
+use crate::rules::decoupling::{region, stateless};
+use crate::rules::partitioning::split_stateless_tick;
 use crate::{Distribution, Logical};
 use egg::Id;
 use std::rc::Rc;

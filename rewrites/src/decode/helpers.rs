@@ -1,7 +1,8 @@
 //! The helper locations of a plan.
 
-use crate::space::{Selection, Space};
-use crate::{Role, epochs};
+use crate::Role;
+use crate::analyses::epochs;
+use crate::analyses::space::{Selection, Space};
 use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::{Location, LocationId, LocationKind, Program};
 

@@ -1,7 +1,9 @@
 //! From a selection back to a program: a plan is an `.ir` text like any other.
 
 mod barrier;
+mod certify;
 mod combiner;
+mod draft;
 mod helpers;
 mod names;
 mod packing;
@@ -10,12 +12,15 @@ mod scopes;
 mod sequencer;
 mod variables;
 
-use crate::combiner::Rewriting;
-use crate::encode::Encoded;
-use crate::epochs::Draft;
+pub use barrier::is_degenerate;
+pub use certify::certify;
+pub use draft::Draft;
+
+use crate::analyses::Encoded;
+use crate::analyses::combiner::Rewriting;
+use crate::analyses::space::{Choice, Selection, SiteIndex, Space};
+use crate::language::{Means, SEND_BY_KEY};
 use crate::limits::RATE_STEPS;
-use crate::rule::{Means, SEND_BY_KEY};
-use crate::space::{Choice, Selection, SiteIndex, Space};
 use crate::{Distribution, HopKind, Key, Logical, Origin, Placement, Role};
 use egg::Id;
 use helpers::Helpers;
@@ -161,7 +166,7 @@ impl Decoder<'_> {
             let needs = self.choice(site).strong_needs();
             let missing: Vec<SiteIndex> = needs.iter().copied().filter(|need| !self.done.contains_key(need)).collect();
             // A barrier writes its own operands, each directly before its channel.
-            if missing.is_empty() || self.choice(site).rule == crate::barrier::NAME {
+            if missing.is_empty() || self.choice(site).rule == crate::analyses::barrier::NAME {
                 let wire = self.fill(site);
                 self.done.insert(site, wire);
                 stack.pop();
@@ -264,7 +269,7 @@ impl Decoder<'_> {
         }
         let (distribution, encoded) = (self.spread(site), self.encoded);
         if let Some(scan) =
-            encoded.shared_scan(self.space.sites[site].stream).filter(|_| choice.rule == crate::barrier::NAME)
+            encoded.shared_scan(self.space.sites[site].stream).filter(|_| choice.rule == crate::analyses::barrier::NAME)
         {
             inputs = vec![self.events(scan, &inputs, &distribution)];
         }

@@ -1,7 +1,7 @@
 //! Names and facts of the source, for the streams of a plan that are the same.
 
-use crate::encode::Encoded;
-use crate::encode::logs::reached;
+use crate::analyses::Encoded;
+use crate::analyses::logs::reached;
 use crate::{Logical, Origin};
 use egg::Id;
 use rustc_hash::{FxHashMap, FxHashSet};

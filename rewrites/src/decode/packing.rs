@@ -2,8 +2,8 @@
 
 use super::{Decoder, Wire};
 use crate::Distribution;
-use crate::combiner::closure;
-use crate::rule::{GATHER_TOGETHER, PARTITION_TOGETHER};
+use crate::analyses::combiner::closure;
+use crate::language::{GATHER_TOGETHER, PARTITION_TOGETHER};
 use suki_ir::combiner::LIFT;
 use suki_ir::packing::{PUSH, ROUTE, TICK_PREFIX, UNPACK_PAIR};
 use suki_ir::{Op, Tick, TickId};
@@ -51,5 +51,16 @@ impl Decoder<'_> {
             (operator.op, operator.inputs) = (Op::FlatMap(closure(unpack)), vec![input]);
             self.placements[channel.index()].rule = rule.into();
         }
+    }
+}
+
+impl crate::Encoded {
+    /// Returns whether a plan moves siblings to a helper that got only one partition. That partitions no state, so it is not valid.
+    pub fn gathers_siblings(&self, decoded: &super::Decoded) -> bool {
+        let plan = &decoded.program;
+        plan.operators.iter().zip(&decoded.streams).any(|(operator, stream)| {
+            matches!(operator.op, Op::Exchange { to, .. } if plan.parts(to) == 1)
+                && stream.is_some_and(|stream| self.has_siblings(stream))
+        })
     }
 }

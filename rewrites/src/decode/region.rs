@@ -1,9 +1,10 @@
 //! Tick groups: their bodies are written where the group lives.
 
 use super::{Decoder, Wire};
+use crate::analyses::space::{Choice, SiteIndex};
+use crate::analyses::ticks;
 use crate::language::Node;
-use crate::space::{Choice, SiteIndex};
-use crate::ticks::{self, split_by_key};
+use crate::rules::partitioning::split_by_key;
 use crate::{Distribution, Logical};
 use egg::Id;
 use rustc_hash::FxHashMap;

@@ -1,9 +1,9 @@
 //! Copies the operators of scopes from their [`Draft`], and connects them to the rest of the plan at root processes.
 
 use super::{Decoder, Wire};
-use crate::epochs::Draft;
-use crate::placement::{region, source};
-use crate::space::SiteIndex;
+use crate::analyses::space::SiteIndex;
+use crate::decode::Draft;
+use crate::rules::decoupling::{region, source};
 use egg::Id;
 use rustc_hash::FxHashMap;
 use suki_ir::{Kind, OperatorId};

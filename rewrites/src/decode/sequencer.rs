@@ -1,8 +1,8 @@
 //! Writes the tick that puts several streams of rare events on one channel. The checker expects exactly these operators.
 
 use super::Decoder;
-use crate::barrier::SEQUENCER_PREFIX;
-use crate::combiner::closure;
+use crate::analyses::barrier::SEQUENCER_PREFIX;
+use crate::analyses::combiner::closure;
 use suki_ir::combiner::LIFT;
 use suki_ir::{Op, OperatorId, Tick, TickId};
 

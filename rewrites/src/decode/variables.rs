@@ -1,8 +1,8 @@
 //! Writes the network operators that define feedback variables.
 
 use super::{Decoder, Wire};
-use crate::rule::Means;
-use crate::space::{Choice, SiteIndex};
+use crate::analyses::space::{Choice, SiteIndex};
+use crate::language::Means;
 use suki_ir::{Fact, OperatorId};
 
 impl Decoder<'_> {

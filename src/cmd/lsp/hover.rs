@@ -7,7 +7,7 @@ use suki_driver::CheckedPlan;
 use suki_ir::compare::twins;
 use suki_ir::view::in_short;
 use suki_ir::{LocationId, LocationKind, OperatorId, Order, Program, Retries, Stream};
-use suki_rewrites::rule::rules;
+use suki_rewrites::rules::rules;
 
 /// Characters of a type.
 const TYPE_CHARACTERS_MAX: usize = 200;

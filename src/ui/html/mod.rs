@@ -13,7 +13,7 @@ use suki_driver::front::Point;
 use suki_driver::{CheckedPlan, CostedProgram};
 use suki_ir::compare::twins;
 use suki_rewrites::Rule;
-use suki_rewrites::rule::rules;
+use suki_rewrites::rules::rules;
 
 const FRAME: &str = include_str!("page.html");
 const STYLE: &str = include_str!("style.css");

@@ -119,7 +119,7 @@ Qed.
 (** Copies are removed at either end of a hop. Of what is sent, all arrives before a crash or some of it: whatever the
     receiver then has on one side, it has on the other for some crash. *)
 (** rule: unique-early *)
-(** statement: unique(hop(x)) = hop(unique(x)) *)
+(** statement: unique(hop(x)) => hop(unique(x)) *)
 (** condition: the network operator is send or broadcast, not from clients, and neither end recovers *)
 (** needs: none *)
 Theorem unique_early {A} (eq_dec : forall a b : A, {a = b} + {a <> b}) (x : list A) :
@@ -159,7 +159,7 @@ Qed.
     some of those that a sender keeps. Points: the joins of some joins are the joins of some points, and the join of any
     points is one that a sender has on its way if it merges them first. *)
 (** rule: combine-early *)
-(** statement: combine(p(hop(x))) = combine(p(hop(combine(x)))) *)
+(** statement: combine(p(hop(x))) => combine(p(hop(combine(x)))) *)
 (** condition: combine is unique or merge; p only drops the sender's ID, or does nothing (the theorem needs this only for merge); the network operator is send or broadcast, not from clients, and neither end recovers *)
 (** needs: none *)
 Theorem combine_early {A B L} (dec_a : forall a b : A, {a = b} + {a <> b}) (dec_b : forall a b : B, {a = b} + {a <> b})

@@ -125,7 +125,7 @@ Proof. split; discriminate. Qed.
     partial values of one version merge to the value of the source. *)
 (** rule: split-behind-barrier *)
 (** kind: refines *)
-(** statement: hold(step at each partition of (at(L, d, frequent), at(L, replicated, rare))) refines step(frequent, rare) *)
+(** statement: step(frequent, rare) => hold(step at each partition of (at(L, d, frequent), at(L, replicated, rare))) *)
 (** condition: frequent events only read the shared state, access the entries of one key, and add to accumulators; rare events have one order, compute the shared state from itself, change each entry by itself, and only emit accumulators and aggregates of entries, whose parts are merged for each version; or the shared state is a maximum; each result is held until all partitions have the state that it depends on *)
 (** needs: none *)
 Theorem split_behind_barrier {T E R A} (f : steps T E R A) init owner n reached stable :

@@ -20,7 +20,7 @@ Proof. intros H. induction b as [|a b IH]; intros s t; simpl; auto. now rewrite 
     no commutativity is needed, each sender's order is kept, and a tick with a partial result is a tick with elements. *)
 (** rule: combine-before-send *)
 (** kind: refines *)
-(** statement: merge(all_ticks(aggregate(batch(x)))) refines aggregate(x) *)
+(** statement: aggregate(x) => merge(all_ticks(aggregate(batch(x)))) *)
 (** condition: x is unordered or a watermark; the aggregate is count, max, min, an associative reduce, or a fold whose results can be merged *)
 (** needs: none *)
 Theorem combine_before_send {S A} (init : S) (step : S -> A -> S) merge (batches : list (list A)) :
@@ -105,7 +105,7 @@ Proof. induction ts as [|b ts IH]; simpl; auto. now rewrite IH. Qed.
     several inputs, [I] is the sum of their types. *)
 (** rule: split-stateless-tick *)
 (** kind: refines *)
-(** statement: a tick at each partition of at(L, any, x) refines one tick of x *)
+(** statement: one tick of x => a tick at each partition of at(L, any, x) *)
 (** condition: the group has one batch or is a combiner, keeps nothing from tick to tick, and its input and outputs are unordered *)
 (** needs: none *)
 Theorem split_stateless_tick {I O} (body : list I -> list O) n (ts : family (list I)) x :

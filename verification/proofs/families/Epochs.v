@@ -67,7 +67,7 @@ Qed.
     [all_ticks], which concatenate times; the vote for another round; [sort]. A [group] keeps its order, so operators by key may
     observe it. A keyed [scan] is one on the concatenated times, and [delta] is an [anti_join] with the previous time. *)
 (** rule: split-epoch *)
-(** statement: in each epoch, op(x, ..) is the union of op over the partitions of x, .. *)
+(** statement: op(x, ..) in an epoch => the union of op over the partitions of x, .. *)
 (** condition: op is stateless, union, sort or cross_singleton with number(), carries elements to later times, or enters or leaves a loop; or it is join, anti_join, unique, delta or keyed, and its inputs are partitioned by its key *)
 (** needs: none *)
 Theorem split_epoch {A B C} (mine : nat -> bool) (k : A -> nat) (l : B -> nat) (m : C -> nat) :
@@ -117,7 +117,7 @@ Fixpoint collected {B} (order : list nat) (queues : nat -> list B) : list B :=
 (** The conjuncts are: parsing each block from the initial state; judging the times block by block; collecting late blocks or
     formatted rows. *)
 (** rule: split-file *)
-(** statement: a file is the concatenation of its blocks, whichever partitions parse or format them *)
+(** statement: a file => the concatenation of its blocks, whichever partitions parse or format them *)
 (** condition: a block ends with a row; one watermark gets the times of all blocks in order; ordered rows are collected in the order in which they were dealt *)
 (** needs: none *)
 Theorem split_file {S A B} (next : S -> A -> S) (emit : S -> A -> list B) :

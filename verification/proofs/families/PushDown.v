@@ -13,7 +13,7 @@ Proof. apply filter_filter. Qed.
 
 (** A filter before a map that keeps what it looks at. *)
 (** rule: filter-before-map *)
-(** statement: filter(p, map(f, x)) = map(f, filter(p . f, x)) *)
+(** statement: filter(p, map(f, x)) => map(f, filter(p . f, x)) *)
 (** condition: none *)
 (** needs: none *)
 Theorem filter_before_map {A B} (f : A -> B) (p : B -> bool) x : filter p (map f x) =
@@ -48,7 +48,7 @@ Proof.
 Qed.
 
 (** rule: filter-before-join *)
-(** statement: filter(p, join(x, y)) = join(filter(q, x), y), and the same for y *)
+(** statement: filter(p, join(x, y)) => join(filter(q, x), y), and the same for y *)
 (** condition: p reads only the key and one side's value, as q does *)
 (** needs: none *)
 Theorem filter_before_join {V W} (p : keyed (V * W) -> bool) (x : list (keyed V)) (y : list (keyed W)) :
@@ -93,7 +93,7 @@ Proof.
 Qed.
 
 (** rule: reorder-joins *)
-(** statement: join(join(x, y), z) = map(regroup, join(join(x, z), y)), and the same with the sides of a join swapped *)
+(** statement: join(join(x, y), z) => map(regroup, join(join(x, z), y)), and the same with the sides of a join swapped *)
 (** condition: none *)
 (** needs: none *)
 Theorem reorder_joins {U V W} (x : list (keyed U)) (y : list (keyed V)) (z : list (keyed W)) :
@@ -132,7 +132,7 @@ Qed.
 Definition project {V V'} (f : V -> V') (e : keyed V) : keyed V' := (fst e, f (snd e)).
 
 (** rule: project-before-join *)
-(** statement: map(f, join(x, y)) = join(map(g, x), map(h, y)) *)
+(** statement: map(f, join(x, y)) => join(map(g, x), map(h, y)) *)
 (** condition: f preserves the key, and keeps the same fields of each side's value as g and h *)
 (** needs: none *)
 Theorem project_before_join {V V' W W'} (g : V -> V') (h : W -> W') (x : list (keyed V)) (y : list (keyed W)) :
@@ -154,7 +154,7 @@ Proof. discriminate. Qed.
 
 (** What has a key of its own has no duplicates to remove. *)
 (** rule: unique-elimination *)
-(** statement: unique(x) = x *)
+(** statement: unique(x) => x *)
 (** condition: a key of the elements has no duplicates *)
 (** needs: none *)
 Theorem unique_elimination {A} (eq_dec : forall a b : A, {a = b} + {a <> b}) (key : A -> Code) x :

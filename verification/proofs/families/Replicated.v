@@ -10,7 +10,7 @@ Section Replicated.
 
   (** Each left element finds all its partners wherever it is. *)
   (** rule: implement-join-replicated *)
-  (** statement: at(L, any, join(x, y)) = join at L of at(L, any, x), at(L, replicated, y) *)
+  (** statement: at(L, any, join(x, y)) => join at L of at(L, any, x), at(L, replicated, y) *)
   (** condition: one side is partitioned *)
   (** needs: none *)
   Theorem implement_join_replicated {V W} n s t (x : list (keyed V)) (y : list (keyed W)) :
@@ -35,7 +35,7 @@ Section Replicated.
   Qed.
 
   (** rule: implement-cross-replicated *)
-  (** statement: at(L, any, cross_product(x, y)) = cross_product at L of at(L, any, x), at(L, replicated, y) *)
+  (** statement: at(L, any, cross_product(x, y)) => cross_product at L of at(L, any, x), at(L, replicated, y) *)
   (** condition: one side is partitioned *)
   (** needs: none *)
   Theorem implement_cross_replicated {A B} n s t (x : list A) (y : list B) :

@@ -43,7 +43,7 @@ Proof.
 Qed.
 
 (** rule: map-across-batch *)
-(** statement: batch(map(f, x)) = map(f, batch(x)) *)
+(** statement: batch(map(f, x)) => map(f, batch(x)) *)
 (** condition: the stream is a sequence or a bag *)
 (** needs: none *)
 Theorem map_across_batch {A B} (f : A -> B) (o : order A) (o' : order B) x : same_order o o' ->
@@ -153,7 +153,7 @@ Qed.
 
 (** A group that is stutter invariant yields the same from both. *)
 (** rule: filter-across-batch *)
-(** statement: batch(filter_map(f, x)) = filter_map(f, batch(x)) *)
+(** statement: batch(filter_map(f, x)) => filter_map(f, batch(x)) *)
 (** condition: the stream is a sequence or a bag; in a tick without input, the group emits nothing and its state is unchanged *)
 (** needs: stutter-invariant *)
 Theorem filter_across_batch {A B St O} (f : A -> option B) (body : St -> list B -> St * list O) (s0 : St) (o : order A)
@@ -185,7 +185,7 @@ Proof. split; reflexivity. Qed.
 Definition all_ticks {A} (ts : list (list A)) : list A := concat ts.
 
 (** rule: stateless-across-all-ticks *)
-(** statement: all_ticks(stateless(p, x)) = stateless(p, all_ticks(x)) *)
+(** statement: all_ticks(stateless(p, x)) => stateless(p, all_ticks(x)) *)
 (** condition: none *)
 (** needs: none *)
 Theorem stateless_across_all_ticks {A B} (p : stages A B) ts : all_ticks (map (stateless p) ts) =

@@ -43,7 +43,7 @@ Proof.
 Qed.
 
 (** rule: fuse-stateless *)
-(** statement: stateless(b, stateless(a, x)) = stateless(a ++ b, x) *)
+(** statement: stateless(b, stateless(a, x)) => stateless(a ++ b, x) *)
 (** condition: none *)
 (** needs: none *)
 Theorem fuse_stateless {A B C} (a : stages A B) (b : stages B C) (x : list A) :
@@ -52,7 +52,7 @@ Proof. induction a; simpl; auto. Qed.
 
 (** What a run computes of an element it may compute of a part of it, when that part has all that it reads. *)
 (** rule: project-early *)
-(** statement: stateless(p, x) = stateless(q, map(f, x)) *)
+(** statement: stateless(p, x) => stateless(q, map(f, x)) *)
 (** condition: p is f followed by q *)
 (** needs: none *)
 Theorem project_early {A B C} (p : stages A C) (f : A -> B) (q : stages B C) (x : list A) :
@@ -64,7 +64,7 @@ Proof. intros E. rewrite !stateless_each. induction x as [|a x IH]; simpl; auto.
 Definition forgets {A} (o : order A) (x y : list A) : Prop := exists z, same o x z /\ Permutation z y.
 
 (** rule: forget-early *)
-(** statement: forget(stateless(p, x)) = stateless(p, forget(x)) *)
+(** statement: forget(stateless(p, x)) => stateless(p, forget(x)) *)
 (** condition: none *)
 (** needs: none *)
 Theorem forget_early {A B} (p : stages A B) (o : order A) (o' : order B) (x y : list A) :

@@ -6,7 +6,7 @@ Import ListNotations.
 Set Implicit Arguments.
 
 (** rule: forget-before-hop *)
-(** statement: forget(hop(x)) = hop(forget(x)) *)
+(** statement: forget(hop(x)) => hop(forget(x)) *)
 (** condition: the network operator is a send from a process; x has its order from an arrival_order that nothing else reads, through such sends and operators with at most one output per input; no end of these sends recovers; from the first scan on, the elements of each key stay in order *)
 (** needs: gaps-unobservable *)
 Theorem forget_before_hop {A} (sequences : list (tagged A) -> Prop) alive x y :
@@ -112,7 +112,7 @@ Qed.
     has delivered a prefix: [c i] are the inputs whose results take channel [i], which their key determines. *)
 (** rule: send-by-key *)
 (** kind: refines *)
-(** statement: at(helpers of B, hash k, hop(x)) = the channels from at(helpers of A, hash k, x), interleaved *)
+(** statement: at(helpers of B, hash k, hop(x)) => the channels from at(helpers of A, hash k, x), interleaved *)
 (** condition: x is a sequence, and both helpers have several partitions; if A is a process, x is sent as forget-before-hop requires *)
 (** needs: gaps-unobservable *)
 Theorem send_by_key hash {A} n m (k : A -> Code) : 0 < n -> 0 < m ->

@@ -168,7 +168,7 @@ Section Keyed.
       that every part sees, the same holds for every schedule of the parts, each of which is one of the whole
       ([schedule_exists]). *)
   (** rule: implement-quorum *)
-  (** statement: at(L, hash k, quorum(g, n, x)) = quorum(g, n) at L of at(L, hash (k . g), x) *)
+  (** statement: at(L, hash k, quorum(g, n, x)) => quorum(g, n) at L of at(L, hash (k . g), x) *)
   (** condition: the distribution is a function of the quorum key, by its fields or by a functional dependency; the quorum key is canonical; a watermark is replicated *)
   (** needs: canonical-key, key-determined, watermark-everywhere *)
   Theorem implement_quorum {T M} n (g : T -> Code) needed (f : Code -> Code) (k d : vote T -> Code)
@@ -245,7 +245,7 @@ Section Keyed.
 
   (** [scan] in one instance; a keyed one also where each key's elements are at one part. Maps: see [Shares]. *)
   (** rule: implement-scan *)
-  (** statement: at(L, d, scan(x)) = scan at L of at(L, d, x) *)
+  (** statement: at(L, d, scan(x)) => scan at L of at(L, d, x) *)
   (** condition: d is one instance; or the stream is keyed and d hashes a function of its key, which is canonical; or the state consists of tables, and d hashes a key shared by all entries that an element accesses, or a field of its results that copies this key *)
   (** needs: canonical-key, key-determined, order-on-wire *)
   Theorem implement_scan {S V W} n (step : S -> V -> S * list W) (init : S) (k : keyed V -> Code) (f : Code -> Code)
@@ -281,7 +281,7 @@ Section Keyed.
   Proof. intros C. induction 1; simpl; intros c; auto; [now rewrite C | congruence]. Qed.
 
   (** rule: implement-running *)
-  (** statement: at(L, hash k, fold(x)) = fold at L of at(L, hash k, x) *)
+  (** statement: at(L, hash k, fold(x)) => fold at L of at(L, hash k, x) *)
   (** condition: there is one value per key; k is a function of that key, which is canonical *)
   (** needs: canonical-key *)
   Theorem implement_running {S V} n (step : S -> V -> S) (init : S) (f : Code -> Code)
@@ -328,7 +328,7 @@ Section Keyed.
   (** The oracle [w] is one machine, or one machine for each key: that of the part where the key is. Where a stream has no
       key, see [Shares]. *)
   (** rule: implement-arrival-order *)
-  (** statement: at(L, d, arrival_order(w, x)) = arrival_order(w) at L of at(L, d, x) *)
+  (** statement: at(L, d, arrival_order(w, x)) => arrival_order(w) at L of at(L, d, x) *)
   (** condition: d is one instance; or d hashes a canonical key, which is a function of the stream's own key if it has one *)
   (** needs: canonical-key, one-oracle-one-machine *)
   Theorem implement_arrival_order n (f : Code -> Code) (equal : Code -> Code -> bool) : 0 < n ->
@@ -365,7 +365,7 @@ Section Keyed.
       source program, for every assignment of elements to ticks. What a timer has beaten is what its home's crash let
       it. *)
   (** rule: implement-region *)
-  (** statement: at(L, one, region(body, x, ..)) = region(body) at L of at(L, one, x), .. *)
+  (** statement: at(L, one, region(body, x, ..)) => region(body) at L of at(L, one, x), .. *)
   (** condition: the whole tick group and its oracles are in one instance, which is the root process if the group reads a timer *)
   (** needs: tick-group-whole, timer-stays *)
   Theorem implement_region {A B St} n (body : St -> (nat -> list A) -> St * list B) (init : St)

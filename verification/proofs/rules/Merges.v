@@ -23,7 +23,7 @@ Section Merges.
 
   (** rule: split-merge *)
   (** kind: refines *)
-  (** statement: at(helpers, any, merge(x)) = merge at each partition of at(helpers, any, x) *)
+  (** statement: at(helpers, any, merge(x)) => merge at each partition of at(helpers, any, x) *)
   (** condition: the result takes a single path without a cycle to an output that is observed as a lattice, through reliable sends, unions, merges, and maps that only add or remove a tag *)
   (** needs: readers-distribute *)
   Theorem split_merge n (s : family L) x bottom : readers_distribute eqv merge merge' read -> Permutation (whole n s) x ->

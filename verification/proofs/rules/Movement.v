@@ -69,7 +69,7 @@ Section Movement.
   Qed.
 
   (** rule: gather *)
-  (** statement: at(root, one, x) = the channels from at(helper, d, x) *)
+  (** statement: at(root, one, x) => the channels from at(helper, d, x) *)
   (** condition: the stream is unordered or comes from one instance; it is not replicated *)
   (** needs: order-on-wire *)
   Theorem gather {A} n (d : distribution A) o s x y :
@@ -80,7 +80,7 @@ Section Movement.
   (** The home gets what arrived before its domain failed; each element names the member of the source program. What is
       sent from a part of the sender's family is what the sender's home would have sent. *)
   (** rule: enter *)
-  (** statement: at(root of B, one, hop(x)) = the channel from at(L, d, x), L in the sender's fault domain *)
+  (** statement: at(root of B, one, hop(x)) => the channel from at(L, d, x), L in the sender's fault domain *)
   (** condition: an ordered stream, or each of its keys, is sent by one instance *)
   (** needs: order-on-wire, state-in-family *)
   Theorem enter {A} n (d : distribution A) o s x y (alive sent sent_by_part : A -> bool) (member : nat) :
@@ -138,7 +138,7 @@ Section Movement.
       key of which [k] is a function. A sequence has an order for each [k]: see [Shares]. Clients, crashes: as in
       [decouple]. *)
   (** rule: partition *)
-  (** statement: at(helpers of A, hash k, x) = the channels from at(L, d, x), each element to the partition of its k *)
+  (** statement: at(helpers of A, hash k, x) => the channels from at(L, d, x), each element to the partition of its k *)
   (** condition: as for decouple; k is readable and canonical; a sequence comes from one instance; a per-key order is chosen where it is used, not earlier *)
   (** needs: canonical-key, clients-do-not-change, order-on-wire, state-in-family *)
   Theorem partition {A} n m (d : distribution A) o s x (t : family A) (k : A -> Code) (equal : A -> A -> bool)
@@ -190,7 +190,7 @@ Section Movement.
 
   (** Every part gets all of it: from one instance, or from parts among which each key is at one. *)
   (** rule: replicate *)
-  (** statement: at(helpers, replicated, x) = a channel to each partition from at(L, one, x) *)
+  (** statement: at(helpers, replicated, x) => a channel to each partition from at(L, one, x) *)
   (** condition: x is deterministic given its oracles, which do not move *)
   (** needs: none *)
   Theorem replicate {A} n m (d : distribution A) o s x (t : family A) :
@@ -206,7 +206,7 @@ Section Movement.
   Qed.
 
   (** rule: widen *)
-  (** statement: at(helpers, any, x) = at(helpers, hash k, x) *)
+  (** statement: at(helpers, any, x) => at(helpers, hash k, x) *)
   (** condition: none *)
   (** needs: none *)
   Theorem widen {A} n (k : A -> Code) o s x : held n (Hash k) o s x -> held n Any o s x.
@@ -217,7 +217,7 @@ Section Movement.
   (** A client gets what all that have the stream send it; it sees the declared collection. Where parts are told by the
       client, what it sees of a sequence is one: see [Shares]. *)
   (** rule: implement-sink *)
-  (** statement: output(x) = output at L of at(L, d, x) *)
+  (** statement: output(x) => output at L of at(L, d, x) *)
   (** condition: L is in the fault domain of x; an ordered output is sent by one instance, or by one per key or client *)
   (** needs: order-on-wire *)
   Theorem implement_sink {A} n (d : distribution A) o s x seen :
@@ -257,7 +257,7 @@ Section Movement.
       would
       arrive ([alive_b]). *)
   (** rule: fuse *)
-  (** statement: hop from A to B = a queue, when A and B share a process *)
+  (** statement: hop from A to B => a queue in the process that A and B share *)
   (** condition: the author allows it with `colocate` or `--colocate`, and no `separate` forbids it; A and B crash together; the queue remains a buffer *)
   (** needs: author-allows-fusion *)
   Theorem fuse {A} (x : list A) (alive_a alive_b : A -> bool) (steps : list (queue_step A)) :
@@ -318,7 +318,7 @@ Section Movement.
       yields, in each approximation, the variable at (L, d); and equal definitions have equal approximations. What a hop may
       lose is a choice [w]: at one instance it is that of the program, and partitions lose what it does. *)
   (** rule: refer *)
-  (** statement: at(L, d, variable c) = the stream that the definition of c yields at (L, d) *)
+  (** statement: at(L, d, variable c) => the stream that the definition of c yields at (L, d) *)
   (** condition: the definition is required at the same place; it is a network operator, which buffers; a lossy one sends each element to one instance *)
   (** needs: one-oracle-one-machine *)
   Theorem refer {A} n (d : distribution A) (o : order A) (F : list A -> list A) (F_at : family A -> family A)

@@ -18,7 +18,7 @@ Qed.
     the same results in each tick, in whole groups. For a scan, there is one tick. *)
 (** rule: gather-together *)
 (** kind: refines *)
-(** statement: at(L, one, x) = flatten of the channels from a list of each batch of at(helpers, d, x) *)
+(** statement: at(L, one, x) => flatten of the channels from a list of each batch of at(helpers, d, x) *)
 (** condition: as for gather *)
 (** needs: none *)
 Theorem gather_together {A} n (batches : family (list (list A))) (ticks : list (list (list (list A)))) :
@@ -35,7 +35,7 @@ Qed.
 (** A message has the results of one batch that have one key, which [has_key] selects. The partition of that key takes whole groups of them. *)
 (** rule: partition-together *)
 (** kind: refines *)
-(** statement: at(helpers, hash k, x) = flatten of the channels from a list for each k of each batch of at(L, d, x) *)
+(** statement: at(helpers, hash k, x) => flatten of the channels from a list for each k of each batch of at(L, d, x) *)
 (** condition: as for partition *)
 (** needs: none *)
 Theorem partition_together {A} (has_key : A -> bool) n (batches : family (list (list A)))

@@ -36,7 +36,7 @@ Section Placement.
   (** A source is its history, and it is where the source program has it. Of [n] machines that could run it, one does.
       *)
   (** rule: implement-source *)
-  (** statement: at(root, source) = source at root *)
+  (** statement: at(root, source) => source at root *)
   (** condition: the source runs at its root process *)
   (** needs: one-oracle-one-machine *)
   Theorem implement_source {A} n (o : order A) (home : nat) (sources : nat -> unit -> list A) (source : unit -> list A)
@@ -57,7 +57,7 @@ Section Placement.
   Definition persist_to {A} (x : list A) : logged A := Logged x x.
 
   (** rule: implement-persist *)
-  (** statement: at(L, d, persist_to(x)) = persist_to at L of at(L, d, x) *)
+  (** statement: at(L, d, persist_to(x)) => persist_to at L of at(L, d, x) *)
   (** condition: d is not replicated; a location that recovers writes at its root process, or according to split-log *)
   (** needs: none *)
   Theorem implement_persist {A} n d (o : order A) s x : d <> Replicated -> held n d o s x ->
@@ -72,7 +72,7 @@ Section Placement.
 
   (** People are shown what each part has, where it is. *)
   (** rule: implement-inspect *)
-  (** statement: at(L, d, inspect(x)) = inspect at L of at(L, d, x) *)
+  (** statement: at(L, d, inspect(x)) => inspect at L of at(L, d, x) *)
   (** condition: d is not replicated; ready runs at the root process *)
   (** needs: none *)
   Theorem implement_inspect {A} n d (o : order A) (line : A -> nat) s x : d <> Replicated -> held n d o s x ->
@@ -92,7 +92,7 @@ Section Placement.
       the
       one answer [w] of its oracle. *)
   (** rule: implement-whole *)
-  (** statement: at(L, one, whole(x, ..)) = whole at L of at(L, one, x), .. *)
+  (** statement: at(L, one, whole(x, ..)) => whole at L of at(L, one, x), .. *)
   (** condition: one instance *)
   (** needs: one-oracle-one-machine *)
   Theorem implement_whole {A B W} n (whole_op : W -> (nat -> list A) -> list B) (inputs : nat -> order A) (o : order B)
@@ -131,7 +131,7 @@ Section Placement.
   (** Where the result defines a feedback variable, the rule is not used: see [counter_refer] for what that would
       allow. *)
   (** rule: implement-stateless *)
-  (** statement: at(L, d, stateless(p, x)) = stateless(p) at L of at(L, d', x) *)
+  (** statement: at(L, d, stateless(p, x)) => stateless(p) at L of at(L, d', x) *)
   (** condition: d' is d; if d hashes the key k, d' hashes k pulled back through the closures; a feedback variable is still defined by a network operator *)
   (** needs: none *)
   Theorem implement_stateless {A B} n (p : stages A B) d' d (o : order A) (o' : order B) s x :
@@ -156,7 +156,7 @@ Section Placement.
   Definition union {A} (xs : list (list A)) : list A := concat xs.
 
   (** rule: implement-union *)
-  (** statement: at(L, d, union(x, ..)) = union at L of at(L, d, x), .. *)
+  (** statement: at(L, d, union(x, ..)) => union at L of at(L, d, x), .. *)
   (** condition: all inputs have the same distribution; replicated inputs are never mixed with others *)
   (** needs: none *)
   Theorem implement_union {A} n (d : distribution A) (inputs : list (order A * family A * list A)) :
@@ -282,7 +282,7 @@ Section Placement.
   (** The parts are told by [k] on the left and [k'] on the right, both functions of the join key, and the same one. The
       parts' watermarks are those of one schedule of the whole ([schedule_exists]). *)
   (** rule: implement-join *)
-  (** statement: at(L, hash k, join(x, y)) = join at L of at(L, hash k, x), at(L, hash k, y) *)
+  (** statement: at(L, hash k, join(x, y)) => join at L of at(L, hash k, x), at(L, hash k, y) *)
   (** condition: k is a function of the join key, the same on both sides; the join key is canonical; a watermark is replicated *)
   (** needs: canonical-key, key-determined, same-key-both-sides, watermark-everywhere *)
   Theorem implement_join {V W M} n (k : keyed V -> Code) (k' : keyed W -> Code) (f g : Code -> Code)
@@ -352,7 +352,7 @@ Section Placement.
     Qed.
 
     (** rule: implement-unique *)
-    (** statement: at(L, hash k, unique(x)) = unique at L of at(L, hash k, x) *)
+    (** statement: at(L, hash k, unique(x)) => unique at L of at(L, hash k, x) *)
     (** condition: k is a canonical key of the element *)
     (** needs: canonical-key *)
     Theorem implement_unique n (k code : A -> Code) (equal : A -> A -> bool) (f : Code -> Code) o s x :

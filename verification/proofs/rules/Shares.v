@@ -74,7 +74,7 @@ Qed.
     that log, its keys in their order. *)
 (** rule: split-log *)
 (** kind: refines *)
-(** statement: at(helpers, hash k, recover(l)) = each partition recovers its own log l *)
+(** statement: at(helpers, hash k, recover(l)) => each partition recovers its own log l *)
 (** condition: the same helpers write l, partitioned by the same k; no other location observes its order; recovered elements are not exchanged before an order is chosen *)
 (** needs: none *)
 Theorem split_log hash {A} n (k : A -> Code) s x (kept : nat -> nat) : 0 < n -> held hash n (Hash k) NoOrder s x ->

@@ -231,7 +231,7 @@ Section KeyedTick.
   (** What a keyed group does, the group that it came from may do. *)
   (** rule: split-by-key *)
   (** kind: refines *)
-  (** statement: tick t[k] refines tick t *)
+  (** statement: tick t => tick t[k] *)
   (** condition: the group is stutter invariant for each key; each of its folds is per key; no other location observes the order of its inputs *)
   (** needs: none *)
   Theorem split_by_key s0 : keyed_group s0 ≼ group o keyed_body (fun _ => s0).

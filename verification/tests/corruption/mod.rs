@@ -3,7 +3,7 @@
 use suki_cost_model::{Profile, Target};
 use suki_ir::{LocationKind, Op, OperatorId, Program, parse};
 use suki_optimizer::{Goal, optimize};
-use suki_rewrites::lineage::{key_of, pull_back};
+use suki_rewrites::analyses::lineage::{key_of, pull_back};
 use suki_rewrites::{Certificate, Distribution, Key};
 use suki_verification::{Permissions, slice};
 

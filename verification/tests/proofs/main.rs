@@ -9,8 +9,8 @@ mod source;
 use link::Row;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
-use suki_rewrites::condition::Condition;
-use suki_rewrites::rule::rules;
+use suki_rewrites::language::condition::Condition;
+use suki_rewrites::rules::rules;
 
 /// The table, as it is exported.
 fn exported() -> Vec<Row> {

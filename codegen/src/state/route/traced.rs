@@ -4,8 +4,8 @@ use super::Routes;
 use std::slice;
 use suki_ir::{Op, OperatorId, Ty};
 use suki_rewrites::Key;
+use suki_rewrites::analyses::lineage::{Memo, without_computations};
 use suki_rewrites::limits::KEY_CASES_MAX;
-use suki_rewrites::lineage::{Memo, without_computations};
 use suki_subset::limits::VALUE_MAX;
 use suki_subset::{Passed, Type, Value};
 

@@ -25,6 +25,11 @@ fn names_in_closures() {
 }
 
 #[test]
+fn a_variable_may_have_the_name_of_a_location_or_type_beside_it() {
+    check("fn f(_: MemberId<leader>, n: u64) -> u64 { let (leader, u64) = (n, 1); leader + u64 }", "");
+}
+
+#[test]
 fn types_and_variants() {
     check(
         "let _x = clients.input::<Requst>(\"more\").send(leader);",

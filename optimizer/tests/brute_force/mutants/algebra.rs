@@ -2,9 +2,8 @@
 
 use suki_ir::{Closure, LocationKind, Op, Span};
 use suki_rewrites::Logical;
-use suki_rewrites::encode::Encoded;
-use suki_rewrites::language::{Head, Node};
-use suki_rewrites::rule::{Derived, Side};
+use suki_rewrites::analyses::Encoded;
+use suki_rewrites::language::{Derived, Head, Node, Side};
 
 /// The stages of a node of one stage, and the nodes that its child is.
 fn below(encoded: &Encoded, node: &Node) -> Option<(Op, Vec<(Node, Logical)>)> {

@@ -8,7 +8,7 @@ pub fn is_same_closure(saved: &str, current: &str) -> bool {
     let (first, last) = (pieces.next().unwrap_or_default(), pieces.next_back());
     let Some(last) = last else { return saved == current };
     let inner = current.strip_prefix(first).and_then(|rest| rest.strip_suffix(last));
-    let is_value = |text: &str| !text.is_empty() && !text.contains(char::is_whitespace);
+    let is_value = |text: &str| text.split_whitespace().count() == 1;
     let after = |rest, piece| str::split_once(rest, piece).filter(|(value, _)| is_value(value)).map(|(_, rest)| rest);
     saved == current || inner.and_then(|inner| pieces.try_fold(inner, after)).is_some_and(is_value)
 }
@@ -22,8 +22,9 @@ fn between_placeholders(text: &str) -> Vec<&str> {
         words.push((start, piece.trim_end_matches(|letter| !is_letter(letter))));
         start += piece.len();
     }
-    let ends_range =
-        |at: usize, word: &str| text[..at].ends_with("..") && !text[at + word.len()..].starts_with(['(', ':', '!']);
+    let ends_range = |at: usize, word: &str| {
+        text[..at].trim_end().ends_with("..") && !text[at + word.len()..].starts_with(['(', ':', '!'])
+    };
     let is_placeholder = |word: &str| {
         let mut occurrences = words.iter().filter(|(_, other)| *other == word);
         let is_variable = word.starts_with(|letter: char| letter.is_lowercase() || letter == '_');
@@ -35,7 +36,7 @@ fn between_placeholders(text: &str) -> Vec<&str> {
     };
     let (mut pieces, mut copied) = (Vec::new(), 0);
     for (at, word) in words.iter().filter(|(_, word)| is_placeholder(word)) {
-        pieces.push(&text[copied..*at]);
+        pieces.push(text[copied..*at].trim_end());
         copied = at + word.len();
     }
     pieces.push(&text[copied..]);
@@ -55,6 +56,8 @@ mod tests {
             ("|x| x[..__suki_value_n].to_vec()", "|x| x[..3].len()", false),
             ("|x| vec![(0..n).nth(*x), (1..n).nth(*x)]", "|x| vec![(0..12).nth(*x), (1..12).nth(*x)]", true),
             ("|x| x.min(inf) as u8", "|x| x.min(f64::INFINITY) as u8", true),
+            ("|_| vec![0.. n]", "|_| vec![0.. 12]", true),
+            ("|_| vec![0..n]", "|_| vec![0.. 12]", true),
             ("|x| x.inf", "|x| x.sup", false),
             ("|(n, x)| x[..n].to_vec()", "|(n, x)| x[..3].to_vec()", false),
             ("|x| x[..N].to_vec()", "|x| x[..3].to_vec()", false),

@@ -239,10 +239,9 @@ fn accepted_plans_refine_their_sources() {
     let mut counted = campaign(200, [7; 32]);
     check_shapes(&mut counted).unwrap_or_else(|error| panic!("{error}"));
     // The module `scopes` covers the rule for epochs.
-    let names = suki_rewrites::rules()
-        .iter()
-        .map(|rule| rule.name)
-        .filter(|name| ![suki_rewrites::epochs::NAME, suki_rewrites::epochs::FILE_NAME].contains(name));
+    let names = suki_rewrites::rules().iter().map(|rule| rule.name).filter(|name| {
+        ![suki_rewrites::analyses::epochs::NAME, suki_rewrites::analyses::epochs::FILE_NAME].contains(name)
+    });
     let missing: Vec<&str> = names.filter(|name| !counted.rules.contains_key(*name)).collect();
     assert!(missing.is_empty(), "rules in no plan: {missing:?}\n{counted:#?}");
     assert!(counted.proven * 2 > counted.plans, "{counted:#?}");

@@ -4,12 +4,11 @@ use std::collections::BTreeMap;
 use suki_ir::{Affinity, AffinityKind, Fact, LocationId, Program, Span};
 use suki_meaning::Choices;
 use suki_optimizer::saturate::{Saturated, saturate};
-use suki_rewrites::certify::certify;
-use suki_rewrites::combiner::{Combiner, Combiners, PartialRates, Scope};
-use suki_rewrites::condition::Conditions;
-use suki_rewrites::decode::{Layout, decode};
-use suki_rewrites::space::{Selection, Space};
-use suki_rewrites::{Role, encode};
+use suki_rewrites::analyses::combiner::{Combiner, Combiners, PartialRates, Scope};
+use suki_rewrites::analyses::space::{Selection, Space};
+use suki_rewrites::decode::{Layout, certify, decode};
+use suki_rewrites::language::condition::Conditions;
+use suki_rewrites::{Role, analyses};
 
 /// A program's plans.
 pub struct Plans<'p> {

@@ -8,7 +8,7 @@ use suki_ir::check::Vocabulary;
 use suki_ir::{Op, Program};
 use suki_meaning::{Choices, EvalContext, Recorded, Seeded, Value, evaluate};
 use suki_optimizer::{Goal, certificate_as_written, optimize};
-use suki_rewrites::epochs::Space;
+use suki_rewrites::analyses::epochs::Space;
 
 /// Statements in an epoch. `X` and `Y` are earlier streams, `N` is the new one, and `R` a loop. `HOP` stands for a round trip or
 /// for nothing.

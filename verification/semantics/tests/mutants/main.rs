@@ -105,8 +105,11 @@ fn verdict(mutant: &Mutant, plan: &str, context: &mut EvalContext) -> Result<Ver
 fn each_rule_has_a_mutant_and_each_mutant_is_killed() {
     // The refinement check has no scopes. The forged plans with epochs are in `optimizer/tests/plans/epochs.rs`.
     let names = suki_rewrites::rules().iter().map(|rule| rule.name);
-    let rules: Vec<&str> =
-        names.filter(|name| ![suki_rewrites::epochs::NAME, suki_rewrites::epochs::FILE_NAME].contains(name)).collect();
+    let rules: Vec<&str> = names
+        .filter(|name| {
+            ![suki_rewrites::analyses::epochs::NAME, suki_rewrites::analyses::epochs::FILE_NAME].contains(name)
+        })
+        .collect();
     let have: BTreeSet<&str> = RULES.iter().map(|mutant| mutant.rule).collect();
     let missing: Vec<_> = rules.iter().filter(|rule| !have.contains(*rule)).collect();
     assert!(missing.is_empty(), "rules without a mutant: {missing:?}");

@@ -1,0 +1,247 @@
+//! Constraints on rewriting that the meaning of streams does not show: inferred types, lossy encodings, panics and freed state.
+//!
+//! The rules are proved for total functions with fixed types and for hops that change no value. This module finds the operators of a
+//! program for which Rust gives less, and the facts on which a join relies to free its pairs.
+
+use super::Encoded;
+use crate::Logical;
+use crate::language::Node;
+use crate::language::condition::{Condition, Conditions};
+use crate::limits::IMPLIED_FACTS_MAX;
+use egg::Id;
+use rustc_hash::FxHashMap;
+use std::rc::Rc;
+use suki_ir::check::transparency::{Cause, Opaque};
+use suki_ir::check::{Closedness, Memo, Transparency, Vocabulary, closedness, operators_that_free, stage_type};
+use suki_ir::{Fact, Kind, LocationId, Op, OperatorId, Program, Stream, Ty, is_enumerate};
+use suki_subset::{Passed, Reader};
+
+/// The constraints on one stream.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Constraints {
+    /// The origin of its type.
+    pub closedness: Closedness,
+    /// Whether a plan computes it once only. Each copy of an open stream would have its type inferred from its own readers.
+    pub is_single: bool,
+    /// Whether a join or a quorum frees its state because of a fact that is stated of this stream.
+    pub has_needed_fact: bool,
+    /// Whether it is the result of a join that frees each pair.
+    pub frees_pairs: bool,
+}
+
+impl Constraints {
+    /// Combines the constraints of two equal streams.
+    pub(crate) fn and(self, other: Self) -> Self {
+        Self {
+            closedness: self.closedness.max(other.closedness),
+            is_single: self.is_single || other.is_single,
+            has_needed_fact: self.has_needed_fact || other.has_needed_fact,
+            frees_pairs: self.frees_pairs || other.frees_pairs,
+        }
+    }
+}
+
+/// Finds the constraints on each operator of `program`.
+pub(super) fn constraints(program: &Program, vocabulary: &Vocabulary, conditions: Conditions) -> Vec<Constraints> {
+    let mut found = vec![Constraints::default(); program.operators.len()];
+    if conditions.hold(Condition::ClosedTypes) {
+        let closedness = closedness(program, vocabulary, &mut Memo::default());
+        for ((found, closedness), readers) in found.iter_mut().zip(closedness).zip(program.consumers()) {
+            found.closedness = closedness;
+            found.is_single = closedness == Closedness::Open && readers.len() > 1;
+        }
+    }
+    let may_free = program.operators.iter().any(|operator| matches!(operator.op, Op::Join { .. } | Op::Quorum { .. }));
+    if may_free && conditions.hold(Condition::StateIsFreed) {
+        let frees = operators_that_free(program);
+        let mut open: Vec<OperatorId> = program.operator_ids().filter(|id| frees[id.index()]).collect();
+        let mut is_upstream = vec![false; found.len()];
+        while let Some(id) = open.pop() {
+            if !std::mem::replace(&mut is_upstream[id.index()], true) {
+                let operator = program.operator(id);
+                found[id.index()].has_needed_fact = operator.facts.iter().any(is_key);
+                found[id.index()].frees_pairs = frees[id.index()] && matches!(operator.op, Op::Join { .. });
+                // No key of the inputs is known of the result of these.
+                let forgets = matches!(operator.op, Op::Union | Op::FlatMap(_) | Op::Quorum { .. } | Op::Scan { .. })
+                    || operator.op.kind() == Kind::Aggregate;
+                if !forgets || frees[id.index()] || is_enumerate(&operator.op) {
+                    open.extend(&operator.inputs);
+                }
+            }
+        }
+        release_implied_facts(program, &frees, &mut found);
+    }
+    found
+}
+
+fn is_key(fact: &Fact) -> bool {
+    matches!(fact, Fact::Unique(_) | Fact::Fd { .. })
+}
+
+/// Releases the facts without which the same operators free their state, the latest first. Each attempt infers the program again.
+fn release_implied_facts(program: &Program, frees: &[bool], found: &mut [Constraints]) {
+    // No rule bypasses a hop from clients.
+    let is_inner = |at: &usize| {
+        program.operators[*at].inputs.iter().any(|input| !matches!(program.operator(*input).op, Op::Input { .. }))
+    };
+    let stated: Vec<usize> = (0..found.len()).rev().filter(|at| found[*at].has_needed_fact).filter(is_inner).collect();
+    let mut without = program.clone();
+    for at in stated.into_iter().take(IMPLIED_FACTS_MAX) {
+        without.operators[at].facts.retain(|fact| !is_key(fact));
+        if operators_that_free(&without) == frees {
+            found[at].has_needed_fact = false;
+        } else {
+            without.operators[at].facts.clone_from(&program.operators[at].facts);
+        }
+    }
+}
+
+/// Returns whether a closure of the operator decides its result type, and its term has no origin of its own.
+fn decides_type(op: &Op) -> bool {
+    matches!(op, Op::Map(_) | Op::FilterMap(_) | Op::FlatMap(_) | Op::KeyBy(_))
+        || matches!(op, Op::Scan { .. } | Op::Fold { .. } | Op::Quorum { .. })
+}
+
+/// Returns the operators that are not closed and have the text of another operator, in ascending order.
+fn twins_by(program: &Program, is_closed: impl Fn(OperatorId) -> bool) -> Vec<OperatorId> {
+    let mut by_text: FxHashMap<Op, Vec<OperatorId>> = FxHashMap::default();
+    for id in program.operator_ids().filter(|id| decides_type(&program.operator(*id).op)) {
+        let mut op = program.operator(id).op.clone();
+        op.forget_cost();
+        by_text.entry(op).or_default().push(id);
+    }
+    let mut twins: Vec<OperatorId> = by_text.into_values().filter(|all| all.len() > 1).flatten().collect();
+    twins.retain(|id| !is_closed(*id));
+    twins.sort();
+    twins
+}
+
+/// Returns the operators that may compute different functions although they have the text of another operator.
+///
+/// A certificate gives the origin of each, so that the checker keeps them apart.
+pub fn twins(program: &Program) -> Vec<OperatorId> {
+    let closedness = std::cell::LazyCell::new(|| closedness(program, &Vocabulary::of(program), &mut Memo::default()));
+    twins_by(program, |id| closedness[id.index()] == Closedness::Closed)
+}
+
+/// Marks the closures of twins with their origin, so that the e-graph does not merge them. Returns the closedness of each operator
+/// whose own closure leaves its type undecided.
+pub(super) fn mark_twins(program: &mut Program, constraints: &[Constraints]) -> FxHashMap<Op, Closedness> {
+    for id in twins_by(program, |id| constraints[id.index()].closedness == Closedness::Closed) {
+        if let Some(closure) = program.operators[id.index()].op.closures_mut().into_iter().next() {
+            *closure = closure.with_origin(id);
+        }
+    }
+    let all = program.operators.iter().zip(constraints);
+    let undecided = all.filter(|(operator, own)| own.closedness != Closedness::Closed && decides_type(&operator.op));
+    undecided.map(|(operator, own)| (operator.op.clone(), own.closedness)).collect()
+}
+
+/// Returns an operator outside ticks that no output needs, but that reads a needed open stream and so may decide its type.
+pub(super) fn unneeded_reader(
+    program: &Program,
+    streams: &[Stream],
+    constraints: &[Constraints],
+    classes: &[Option<Id>],
+) -> Option<OperatorId> {
+    let is_open =
+        |id: &OperatorId| classes[id.index()].is_some() && constraints[id.index()].closedness == Closedness::Open;
+    let is_unneeded = |id: &OperatorId| classes[id.index()].is_none() && streams[id.index()].group().is_none();
+    program.operator_ids().filter(is_unneeded).find(|id| program.operator(*id).inputs.iter().any(is_open))
+}
+
+/// Returns whether `conditions` let a plan send a type with this flaw. An unknown type calls for an annotation, not for a declaration.
+fn permits(conditions: Conditions, flaw: Option<Opaque>) -> bool {
+    flaw.is_none_or(|flaw| {
+        !conditions.hold(if flaw.cause == Cause::Unknown {
+            Condition::ClosedTypes
+        } else {
+            Condition::TransparentTypes
+        })
+    })
+}
+
+/// Returns the ends of the hops whose elements may change in transit. Within one process, a hop does not encode its elements.
+pub fn opaque_hops(program: &Program, conditions: Conditions) -> Vec<[LocationId; 2]> {
+    let (streams, transparency) = (suki_ir::infer(program).0, Transparency::of(program, &Vocabulary::of(program)));
+    let hops = program.operators.iter().zip(&streams).filter(|(operator, _)| operator.op.kind() == Kind::Hop);
+    let opaque = hops.filter(|(_, stream)| !permits(conditions, transparency.check_channel(&stream.element).err()));
+    opaque.filter_map(|(hop, stream)| Some([streams[hop.inputs.first()?.index()].at, stream.at])).collect()
+}
+
+impl Encoded {
+    /// Returns the constraints on a stream.
+    pub fn constraints(&self, stream: Id) -> Constraints {
+        self.graph[stream].data.stream().constraints
+    }
+
+    /// Returns whether a plan may send the stream where the program does not.
+    pub(crate) fn is_transparent(&self, stream: Id) -> bool {
+        self.is_transparent_type(self.checked_type(stream))
+    }
+
+    /// Returns whether the key of an element is the same before and after encoding.
+    pub(crate) fn is_routable(&self, stream: Id) -> bool {
+        self.is_transparent(stream) || self.transparency.check(self.checked_type(stream)).is_ok()
+    }
+
+    /// Returns the element type as the checker knows it, which is no more of an open stream than inference does.
+    fn checked_type(&self, stream: Id) -> &Rc<Ty> {
+        let facts = self.graph[stream].data.stream();
+        if facts.constraints.closedness == Closedness::Open { &facts.element } else { &facts.inferred }
+    }
+
+    /// Returns whether values of a type survive encoding.
+    pub(crate) fn is_transparent_type(&self, ty: &Rc<Ty>) -> bool {
+        self.transparent.get(ty, || permits(self.conditions, self.transparency.check_channel(ty).err()))
+    }
+
+    /// Returns whether stateless operators cannot panic on any value of the type of `input`.
+    pub(crate) fn are_total(&self, stages: &[Op], input: Id) -> bool {
+        let element = self.graph[input].data.stream().inferred.clone();
+        let is_total = |stage: &Op, element: &Ty| {
+            let reader = self.graph.analysis.lineage.subset().over(element);
+            let passed =
+                if matches!(stage, Op::Filter(_) | Op::KeyBy(_)) { Passed::ByReference } else { Passed::ByValue };
+            let may_overflow = self.keeps_closures || self.checks_overflow;
+            let check = if may_overflow { Reader::total_with_overflow_checks } else { Reader::total };
+            stage.closures().iter().all(|closure| check(&reader, closure.text(), passed).is_ok())
+        };
+        let find = || {
+            let next = |ty: Ty, stage| is_total(stage, &ty).then(|| stage_type(&self.vocabulary, stage, &ty));
+            stages.iter().try_fold((*element).clone(), next).is_some()
+        };
+        !self.conditions.hold(Condition::TotalClosures) || self.total.get(&(stages.to_vec(), element.clone()), find)
+    }
+
+    /// Returns whether a node reads an open stream, whose type it may decide.
+    pub(crate) fn reads_open(&self, node: &Node) -> bool {
+        node.children.iter().any(|child| self.constraints(*child).closedness == Closedness::Open)
+    }
+
+    /// Returns how far the closure of a stateless operator decides its own result type.
+    pub(crate) fn closedness(&self, op: &Op) -> Closedness {
+        self.undecided.get(op).copied().unwrap_or_default()
+    }
+
+    /// Returns whether an algebraic rule may move or rewrite a node: it is closed, and reads no open stream.
+    pub(crate) fn is_closed(&self, node: &Node) -> bool {
+        let stages = match self.logical(node) {
+            Some(Logical::Stateless(stages)) => stages.as_slice(),
+            Some(Logical::InTick(op)) => std::slice::from_ref(op),
+            _ => &[],
+        };
+        !self.reads_open(node) && stages.iter().all(|stage| self.closedness(stage) == Closedness::Closed)
+    }
+
+    /// Returns whether a plan may do without the stream, and so without its annotation and its facts.
+    pub(crate) fn may_bypass(&self, stream: Id) -> bool {
+        let constraints = self.constraints(stream);
+        constraints.closedness == Closedness::Closed && !constraints.has_needed_fact
+    }
+
+    /// Adds constraints to a stream.
+    pub(crate) fn constrain(&mut self, stream: Id, more: Constraints) {
+        crate::analyses::update(self, stream, |facts| facts.constraints = facts.constraints.and(more));
+    }
+}

@@ -1,0 +1,101 @@
+//! What is wanted where: places by number, and what has been asked for.
+
+use super::Encoded;
+use super::Rejection;
+use crate::language::condition::Condition;
+use crate::language::{Demand, LogicalId, Need, PlaceId};
+use crate::language::{Means, Offer};
+use crate::limits::HELPERS_PER_FAMILY;
+use crate::{Distribution, Key, Place, Role};
+use egg::Id;
+use smallvec::smallvec;
+use suki_ir::{LocationId, LocationKind, Op};
+
+impl Encoded {
+    /// A stream wanted at a place.
+    pub fn need(&self, role: Role, distribution: Distribution, stream: Id) -> Need {
+        Need { place: self.graph.analysis.payloads.intern_place(Place { role, distribution }), stream }
+    }
+
+    /// The roles in which the streams of a family may be, each with the place of a stream that is spread over its parts in
+    /// whatever way: all of it at a role of one part.
+    pub(crate) fn roles(&self, family: LocationId) -> &[(Role, PlaceId)] {
+        &self.settled.roles[family.index()]
+    }
+
+    /// [`Self::roles`], looked up.
+    pub(super) fn roles_of(&self, family: LocationId) -> Vec<(Role, PlaceId)> {
+        let helpers = match self.program().location(family).kind {
+            LocationKind::External => 0,
+            _ => HELPERS_PER_FAMILY,
+        };
+        let solo = (0..helpers).map(|helper| (Role::Solo(family, helper), Distribution::One));
+        let split = (0..helpers).map(|helper| (Role::Split(family, helper), Distribution::Any));
+        let all = std::iter::once((Role::Home(family), Distribution::One)).chain(solo).chain(split);
+        let place = |(role, distribution)| (role, Place { role, distribution });
+        all.map(place).map(|(role, place)| (role, self.graph.analysis.payloads.intern_place(place))).collect()
+    }
+
+    /// What rules are asked when something is needed.
+    pub fn demand(&self, need: Need) -> Demand {
+        Demand { place: self.graph.analysis.payloads.place(need.place), place_id: need.place, stream: need.stream }
+    }
+
+    /// Where the input of stateless stages must be spread by a key for their result to be where it is demanded; none where
+    /// that cannot be read.
+    pub(crate) fn before(
+        &self,
+        demand: &Demand,
+        operator: LogicalId,
+        key: &Key,
+        stages: &[Op],
+        input: Id,
+    ) -> Option<PlaceId> {
+        self.before.get(&(demand.place_id, operator, input), || {
+            let element = &self.graph[input].data.stream().element;
+            let distribution = Distribution::Hash(self.graph.analysis.lineage.routing_key(key, stages, element)?);
+            Some(self.graph.analysis.payloads.intern_place(Place { role: demand.place.role, distribution }))
+        })
+    }
+
+    /// The places at the role where the stream has been asked for by a key.
+    pub fn asked_by_key(&self, role: Role, stream: Id) -> &[PlaceId] {
+        self.asked.get(&(role, stream)).map_or(&[], Vec::as_slice)
+    }
+
+    /// Remembers that the stream is asked for; whether that is news for whoever does not mind the key.
+    pub fn ask(&mut self, demand: &Demand) -> bool {
+        if !matches!(demand.place.distribution, Distribution::Hash(_)) {
+            return false;
+        }
+        let places = self.asked.entry((demand.place.role, demand.stream)).or_default();
+        let news = !places.contains(&demand.place_id);
+        if news {
+            places.push(demand.place_id);
+        }
+        news
+    }
+}
+
+/// The demanded stream, moved from each role of the demand's family that `gives` it. Running values, lattice streams and
+/// those that others must not overtake are read where they are made.
+pub(crate) fn moved(encoded: &Encoded, demand: &Demand, gives: impl Fn(Role) -> bool) -> impl Iterator<Item = Offer> {
+    let stays =
+        encoded.graph[demand.stream].data.stream().stays && encoded.conditions.hold(Condition::OneOracleOneMachine);
+    let rejection = || match encoded.promise_against_move(demand) {
+        Some(Condition::SiblingsTogether) if encoded.keeps_closures && encoded.is_beside_packing(demand.stream) => {
+            Some(Rejection::NewPacking)
+        }
+        Some(promise) => Some(Rejection::Promise(promise)),
+        None => (!encoded.is_transparent(demand.stream)).then_some(Rejection::OpaqueType),
+    };
+    let stays = stays || encoded.stays_with_log(demand.stream) || encoded.is_within_scope(demand);
+    // A stream that can be packed is no obstacle.
+    let stays = stays || !encoded.keeps_closures && encoded.may_pack(demand.stream);
+    let stays = stays || rejection().inspect(|reason| encoded.reject(demand, *reason)).is_some();
+    let (is_sent_in_place, to) = (encoded.is_sent_in_place(demand.stream), demand.place.role);
+    let may_give = move |role: Role| !(stays || is_sent_in_place && (role.is_split() || to.is_split())) && gives(role);
+    let roles = encoded.roles(to.family()).iter().filter(move |(role, _)| may_give(*role));
+    roles
+        .map(|(_, place)| Offer { means: Means::Move, needs: smallvec![Need { place: *place, stream: demand.stream }] })
+}

@@ -1,0 +1,157 @@
+//! The encoder, which turns a program into the logical classes of an e-graph.
+//!
+//! Feedback is cut at network operators: each one that lies on a cycle becomes a variable with one definition. So does each one that
+//! may lose elements, because the streams behind it are functions of the elements that have arrived. The exchanges of a plan disappear,
+//! and helpers stand for their fault domain, so a plan encodes to the logic of its source.
+
+mod declared;
+mod encoder;
+pub(super) mod structure;
+mod union;
+mod unsupported;
+
+pub use structure::variables;
+pub use unsupported::unsupported;
+
+use super::placement_index::PlacementIndex;
+use super::{Encoded, constraints, live_fields, motion};
+use crate::analyses::combiner::Combiners;
+use crate::analyses::facts::{Context, Graph};
+use crate::analyses::lineage::Known;
+use crate::analyses::ticks::Edges;
+use crate::language::condition::Conditions;
+use encoder::Encoder;
+use rustc_hash::{FxHashMap, FxHashSet};
+use std::cell::RefCell;
+use std::rc::Rc;
+use structure::{own_equality, recovering, ticks};
+use suki_ir::check::{Transparency, Vocabulary};
+use suki_ir::delivery::Delivery;
+use suki_ir::{Kind, Program, Stream};
+
+/// Encodes `program`, whose `streams` are those that [`suki_ir::infer`] found without errors.
+///
+/// ```
+/// let (program, _) = suki_ir::parse(
+///     r#"
+///     process server;
+///     external clients;
+///     let requests = clients.input::<u64>("requests").send(server);
+///     clients.output("replies", requests);
+///     "#,
+/// );
+/// let (streams, _) = suki_ir::infer(&program);
+/// let encoded = suki_rewrites::encode(&program, &streams);
+/// assert_eq!(encoded.sinks.len(), 1);
+/// // input, hop, sink
+/// assert_eq!(encoded.graph.number_of_classes(), 3);
+/// ```
+pub fn encode(program: &Program, streams: &[Stream]) -> Encoded {
+    encode_with(program, streams, Conditions::all())
+}
+
+/// Encodes with some conditions dropped: for tests that show what they are for.
+pub fn encode_with(program: &Program, streams: &[Stream], conditions: Conditions) -> Encoded {
+    encode_with_combiners(program, streams, conditions, Combiners::default())
+}
+
+/// Encodes a program whose plans may use `combiners`, which were found in it.
+pub fn encode_with_combiners(
+    program: &Program,
+    streams: &[Stream],
+    conditions: Conditions,
+    combiners: Combiners,
+) -> Encoded {
+    let vocabulary = Vocabulary::of(program);
+    let constraints = constraints::constraints(program, &vocabulary, conditions);
+    let is_inside = suki_ir::scope::interior(program, streams);
+    let unsettled = is_inside.contains(&true).then(|| program.clone());
+    let mut program = program.clone();
+    let undecided = constraints::mark_twins(&mut program, &constraints);
+    let program = Rc::new(program);
+    let mut encoder = Encoder {
+        graph: Graph::new(Context::new(program.clone(), streams)),
+        kept: live_fields::live_fields(&program, streams, &vocabulary),
+        types: FxHashSet::default(),
+        distinct: combiners.merging(),
+        variables: variables(&program, streams)
+            .into_iter()
+            .zip(&is_inside)
+            .map(|(is_cut, inside)| is_cut && !inside)
+            .collect(),
+        is_inside,
+        ticks: ticks(&program, streams),
+        delivery: Delivery::of(&program, streams),
+        classes: vec![None; program.operators.len()],
+        definitions: Vec::new(),
+        constraints,
+        conditions,
+        vocabulary,
+        program,
+    };
+    let consumers = encoder.program.consumers();
+    let mut sinks = Vec::new();
+    for id in encoder.program.operator_ids() {
+        let op = &encoder.program.operator(id).op;
+        let unread_effect =
+            op.kind() == Kind::Effect && consumers[id.index()].is_empty() && streams[id.index()].group().is_none();
+        if op.kind() == Kind::Sink || unread_effect {
+            sinks.push(encoder.build(id));
+        }
+    }
+    let mut pinned = encoder.pinned_roots();
+    pinned.retain(|class| !sinks.contains(class));
+    sinks.extend(pinned);
+    encoder.define_variables();
+    while let Some(id) = constraints::unneeded_reader(&encoder.program, streams, &encoder.constraints, &encoder.classes)
+    {
+        sinks.push(encoder.build(id));
+        encoder.define_variables();
+    }
+    encoder.graph.rebuild();
+    encoder.graph.analysis.vocabulary = Some(Rc::new(encoder.vocabulary.clone()));
+    let lineage = &encoder.graph.analysis.lineage;
+    let edges = Edges::of(&encoder.program, streams, lineage, &encoder.constraints, conditions);
+    let motion = motion::Motion::of(&encoder.program, streams, &encoder.vocabulary, &encoder.variables);
+    let mut encoded = Encoded {
+        written: encoder.graph.nodes().len(),
+        graph: encoder.graph,
+        classes: encoder.classes,
+        sinks,
+        definitions: encoder.definitions,
+        conditions,
+        keeps_closures: false,
+        checks_overflow: false,
+        has_gateway: false,
+        fusable: Vec::new(),
+        colocated: Vec::new(),
+        own_equality: own_equality(&encoder.program),
+        transparency: Transparency::of(&encoder.program, &encoder.vocabulary),
+        transparent: Known::default(),
+        total: Known::default(),
+        undecided,
+        vocabulary: encoder.vocabulary,
+        edges,
+        barriers: Default::default(),
+        combiners,
+        is_inside: encoder.is_inside,
+        unsettled,
+        scopes: None,
+        offered_by: Vec::new(),
+        motion,
+        asked: FxHashMap::default(),
+        rejected: RefCell::default(),
+        before: Known::default(),
+        passed: FxHashMap::default(),
+        recovering: recovering(&encoder.program),
+        delivery: encoder.delivery,
+        siblings: Default::default(),
+        commits: Default::default(),
+        frozen: Vec::new(),
+        free_sends: Vec::new(),
+        settled: PlacementIndex::default(),
+    };
+    encoded.restrict_delivery();
+    encoded.find_free_sends();
+    encoded
+}

@@ -1,0 +1,182 @@
+//! What of a program its terms are made by: boundaries of ticks, hops on cycles, effects.
+
+use crate::analyses::facts::Context;
+use petgraph::graph::{DiGraph, NodeIndex};
+use rustc_hash::FxHashSet;
+use std::collections::BTreeSet;
+use std::rc::Rc;
+use suki_ir::check::parsed_items;
+use suki_ir::op::{Ticks, Timing};
+use suki_ir::{Kind, LocationId, Op, OperatorId, Program, Stream, Ty};
+
+/// The types for which some item implements equality, order or hashing by hand.
+pub(in crate::analyses) fn own_equality(program: &Program) -> BTreeSet<String> {
+    let mut found = BTreeSet::new();
+    let files = parsed_items(program);
+    for item in files.iter().flatten().flat_map(|file| &file.items) {
+        let syn::Item::Impl(block) = item else { continue };
+        let Some((_, path, _)) = &block.trait_ else { continue };
+        let by_hand = path
+            .segments
+            .last()
+            .is_some_and(|last| ["PartialEq", "Eq", "PartialOrd", "Ord", "Hash"].iter().any(|name| last.ident == name));
+        if let (true, syn::Type::Path(ty)) = (by_hand, &*block.self_ty)
+            && let Some(last) = ty.path.segments.last()
+        {
+            found.insert(last.ident.to_string());
+        }
+    }
+    found
+}
+
+/// The boundary operators of one tick domain, each ascending.
+#[derive(Clone, Debug, Default)]
+pub(super) struct TickOperators {
+    pub batches: Vec<OperatorId>,
+    pub outputs: Vec<OperatorId>,
+    pub deferred: Vec<OperatorId>,
+}
+
+/// How an operator takes part in the boundary of a tick group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Crossing {
+    /// It brings a stream into the tick.
+    Enters,
+    /// It yields what an earlier tick has made.
+    Kept,
+    /// It takes a stream out of the tick.
+    Leaves,
+}
+
+/// How the operator takes part in the boundary of a tick group, if it does.
+pub(crate) fn crossing(program: &Program, streams: &[Stream], id: OperatorId) -> Option<Crossing> {
+    let operator = program.operator(id);
+    let properties = operator.op.properties();
+    match properties.ticks {
+        Ticks::Enter => Some(Crossing::Enters),
+        // A value of the tick's own atomic region is made of all the ticks before.
+        Ticks::Read => match streams[operator.inputs[0].index()].atomic {
+            Some(tick) if operator.op.tick() == Some(tick) => Some(Crossing::Kept),
+            _ => Some(Crossing::Enters),
+        },
+        Ticks::Leave | Ticks::EndAtomic => Some(Crossing::Leaves),
+        Ticks::Inside => (properties.timing == Timing::Later).then_some(Crossing::Kept),
+        Ticks::Any | Ticks::Both | Ticks::Outside | Ticks::LeaveAtomic => None,
+    }
+}
+
+/// Those of each tick domain.
+pub(super) fn ticks(program: &Program, streams: &[Stream]) -> Vec<TickOperators> {
+    let mut ticks = vec![TickOperators::default(); program.ticks.len()];
+    for id in program.operator_ids() {
+        let Some(crossing) = crossing(program, streams, id) else { continue };
+        let tick = match crossing {
+            Crossing::Enters | Crossing::Kept => streams[id.index()].clock,
+            Crossing::Leaves => streams[program.operator(id).inputs[0].index()].group(),
+        };
+        let Some(tick) = tick.map(|tick| &mut ticks[tick.index()]) else { continue };
+        match crossing {
+            Crossing::Enters => tick.batches.push(id),
+            Crossing::Kept => tick.deferred.push(id),
+            Crossing::Leaves => tick.outputs.push(id),
+        }
+    }
+    ticks
+}
+
+/// Which operators are variables: hops that may lose elements, since what arrives is a choice of theirs; and hops on a
+/// cycle, where feedback is cut. First cycles of operators; then, of what is left, those through a tick, since what leaves
+/// it depends on all that enters it.
+pub fn variables(program: &Program, streams: &[Stream]) -> Vec<bool> {
+    let count = program.operators.len();
+    let mut cut: Vec<bool> = program.operator_ids().map(|id| program.may_lose(streams, id)).collect();
+    for through_ticks in [false, true] {
+        let graph = dependences(program, streams, &cut, through_ticks);
+        for component in petgraph::algo::kosaraju_scc(&graph) {
+            if component.len() > 1 || graph.contains_edge(component[0], component[0]) {
+                // Ticks stand behind the operators.
+                for index in component.into_iter().map(|node| node.index()).filter(|index| *index < count) {
+                    cut[index] |= program.operators[index].op.kind() == Kind::Hop;
+                }
+            }
+        }
+    }
+    cut
+}
+
+/// What each operator depends on, but for those that are `cut`. With `through_ticks` the ticks stand behind the operators:
+/// each depends on all that enters it, whatever leaves it on the tick, and what one tick keeps for the next is no edge.
+pub(crate) fn dependences(program: &Program, streams: &[Stream], cut: &[bool], through_ticks: bool) -> DiGraph<(), ()> {
+    let count = program.operators.len();
+    let mut graph = DiGraph::new();
+    let nodes: Vec<NodeIndex> = (0..count + program.ticks.len()).map(|_| graph.add_node(())).collect();
+    for id in program.operator_ids() {
+        let crossing = crossing(program, streams, id);
+        let waits = crossing == Some(Crossing::Kept);
+        let enters = waits || crossing == Some(Crossing::Enters);
+        for input in &program.operator(id).inputs {
+            if !(cut[id.index()] || through_ticks && waits) {
+                graph.add_edge(nodes[input.index()], nodes[id.index()], ());
+            }
+            let entered = streams[id.index()].group().filter(|_| through_ticks && enters);
+            if let Some(tick) = entered {
+                graph.add_edge(nodes[input.index()], nodes[count + tick.index()], ());
+            }
+            let leaves = through_ticks && crossing == Some(Crossing::Leaves);
+            if let Some(tick) = streams[input.index()].group().filter(|_| leaves) {
+                graph.add_edge(nodes[count + tick.index()], nodes[id.index()], ());
+            }
+        }
+    }
+    graph
+}
+
+/// The operator as its source has it: helpers stand for their family and keys of hops are gone.
+pub(in crate::analyses) fn home_op(program: &Program, op: &Op) -> Op {
+    match op {
+        Op::Send { to, .. } => Op::Send { to: program.family(*to), key: None },
+        Op::Broadcast { to, .. } => Op::Broadcast { to: program.family(*to), key: None },
+        Op::Demux { to, .. } => Op::Demux { to: program.family(*to), key: None },
+        Op::RecoverPart { element, log, at, .. } => {
+            Op::Recover { element: element.clone(), log: log.clone(), at: program.family(*at) }
+        }
+        other => other.clone(),
+    }
+}
+
+/// Locations that come back with their logs after a crash.
+pub(in crate::analyses) fn recovering(program: &Program) -> FxHashSet<LocationId> {
+    program.operators.iter().filter_map(|operator| operator.op.recovers()).map(|(_, at)| program.family(at)).collect()
+}
+
+/// The one copy of a type that all streams share.
+pub(in crate::analyses) fn shared(types: &mut FxHashSet<Rc<Ty>>, ty: Ty) -> Rc<Ty> {
+    types.get(&ty).cloned().unwrap_or_else(|| {
+        let ty = Rc::new(ty);
+        types.insert(ty.clone());
+        ty
+    })
+}
+
+/// Returns whether a scan whose state may be partitioned or shared makes the stream, with nothing but stateless operators since.
+pub(in crate::analyses) fn is_made_by_entry(context: &Context, mut id: OperatorId) -> bool {
+    for _ in 0..context.program.operators.len() {
+        let operator = context.program.operator(id);
+        match (&operator.op, operator.inputs.first()) {
+            (Op::Scan { init, step }, Some(input)) => {
+                let ordered = context.program.operator(*input);
+                let may_share =
+                    ordered.op == Op::ArrivalOrder && context.program.operator(ordered.inputs[0]).op == Op::Union;
+                return may_share
+                    || !context
+                        .lineage
+                        .table_keys(init, step, &context.streams[input.index()].element)
+                        .keys
+                        .is_empty();
+            }
+            (op, Some(input)) if op.kind() == Kind::Stateless && *op != Op::Union => id = *input,
+            _ => return false,
+        }
+    }
+    false
+}

@@ -1,0 +1,73 @@
+//! What the rules do not speak of.
+
+use crate::analyses::dependences;
+use suki_ir::{Kind, Op, OperatorId, Program, Stream};
+
+/// Returns the first operator that keeps a program out of the e-graph. No rule speaks of a tick that hears again of what it has caused
+/// without leaving the location, or of a `defer_tick` on a cycle that no stream of a tick enters.
+///
+/// ```
+/// let text = "process p; tick t at p; let beats = p.interval(1s); let seen = beats.batch(t).max().all_ticks();
+///     let again = seen.batch(t).count().all_ticks();";
+/// let (program, _) = suki_ir::parse(text);
+/// let (streams, _) = suki_ir::infer(&program);
+/// let found = suki_rewrites::unsupported(&program, &streams).unwrap();
+/// assert_eq!(program.operator(found).op.name(), "batch");
+/// ```
+pub fn unsupported(program: &Program, streams: &[Stream]) -> Option<OperatorId> {
+    let is_tickless = |id: &OperatorId| {
+        matches!(program.operator(*id).op, Op::DeferTick { .. })
+            && streams[id.index()].group().or(streams[id.index()].scope).is_none()
+    };
+
+    program.operator_ids().find(is_tickless).or_else(|| looped_tick(program, streams))
+}
+
+/// Where a tick hears of itself: feedback variables are hops, and this loop has none.
+fn looped_tick(program: &Program, streams: &[Stream]) -> Option<OperatorId> {
+    let hops: Vec<bool> = program.operators.iter().map(|operator| operator.op.kind() == Kind::Hop).collect();
+    let graph = dependences(program, streams, &hops, true);
+    let mut component_of = vec![0; graph.node_count()];
+    for (number, component) in petgraph::algo::kosaraju_scc(&graph).into_iter().enumerate() {
+        component.into_iter().for_each(|node| component_of[node.index()] = number);
+    }
+    let hears_itself = |id: &OperatorId| {
+        let operator = program.operator(*id);
+        let Some(tick) = operator.op.tick() else { return false };
+        let own = component_of[hops.len() + tick.index()];
+        operator.inputs.iter().any(|input| component_of[input.index()] == own)
+    };
+    program.operator_ids().find(hears_itself)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[track_caller]
+    fn check(body: &str, expect: Option<&str>) {
+        let text = format!("process a; tick t at a; tick u at a; external clients;\n{body}");
+        let (program, diagnostics) = suki_ir::parse(&text);
+        assert!(diagnostics.is_empty(), "{diagnostics:?}");
+        let (streams, _) = suki_ir::infer(&program);
+        let found = unsupported(&program, &streams).map(|id| program.operator(id).op.name());
+        assert_eq!(found, expect, "{body}");
+    }
+
+    #[test]
+    fn ticks_that_hear_of_themselves() {
+        let x = "let x = clients.input::<u64>(\"in\").send(a); let y = x.batch(t).max().all_ticks();";
+        check(&format!("{x} let z = y.batch(t).count().all_ticks();"), Some("batch"));
+        check(&format!("{x} let z = y.batch(u).max().all_ticks().batch(t).count().all_ticks();"), Some("batch"));
+        check(&format!("{x} let z = y.count().snapshot(t).all_ticks();"), Some("snapshot"));
+        check(&format!("{x} let z = y.batch(u).count().all_ticks();"), None);
+        check(&format!("{x} let z = y.send(a).batch(t).count().all_ticks();"), None);
+        check(&format!("{x} let z = x.batch(t).defer_tick().all_ticks();"), None);
+    }
+
+    #[test]
+    fn cycles_that_belong_to_no_tick() {
+        let cycle = "let next = round.map(|n| n + 1); let round: u64 = next.defer_tick(|| 0u64);";
+        check(&format!("{cycle} let rounds = round.all_ticks();"), Some("defer_tick"));
+    }
+}

@@ -1,0 +1,144 @@
+//! The operators of scopes in the e-graph.
+//!
+//! Each operator is a class without children, so no equality applies to it. Its offers name its inputs. They use only root processes
+//! and one more [`helper`] of each location, which does no work outside scopes.
+
+use super::{Choice, FILE_NAME, Space, Step};
+use crate::analyses::space::Selection;
+use crate::analyses::{Encoded, combiner, space};
+use crate::language::{Demand, LogicalId, Means};
+use crate::{Distribution, HopKind, Key, Logical, Role};
+use egg::Id;
+use rustc_hash::FxHashMap;
+use std::collections::BTreeMap;
+use suki_ir::{LocationId, Op, OperatorId, Program};
+
+/// Returns the role of the partitions that run the scopes of a location.
+pub fn helper(family: LocationId) -> Role {
+    Role::Split(family, crate::limits::HELPERS_PER_FAMILY)
+}
+
+/// The classes that one operator of a scope can have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Form {
+    /// Its result, at the location where the source has it.
+    Written,
+    /// Its result at the sender of the preceding `send`.
+    Early,
+    /// The elements that it carries to the next epoch or round. They define its result, as for a feedback variable.
+    Carried,
+    /// The blocks of its file, which the root process deals to the partitions.
+    Blocks,
+}
+
+/// The operators of the scopes of one program.
+pub(crate) struct Scopes {
+    pub space: Space<'static>,
+    pub classes: BTreeMap<(OperatorId, Form), Id>,
+    operators: FxHashMap<Id, (OperatorId, Form)>,
+    /// The head of each network operator, and of the channel to itself by which an operator carries elements.
+    pub channels: FxHashMap<OperatorId, LogicalId>,
+    pub readers: Vec<Vec<OperatorId>>,
+}
+
+/// Returns the inputs that must be wherever an operator of a scope runs. All others are at the root process in every plan.
+pub(crate) fn adjacent_inputs<'a>(program: &'a Program, is_inside: &[bool], id: OperatorId) -> &'a [OperatorId] {
+    let operator = program.operator(id);
+    let is_feed =
+        |id: &OperatorId| is_inside[id.index()] && !matches!(program.operator(*id).op, Op::AllTicks | Op::Late);
+    match suki_ir::scope::entered(&operator.op) {
+        Some(scope) if program.tick_kind(scope).is_epoch() && !operator.inputs.iter().all(is_feed) => &[],
+        // Late elements appear where their `window` runs, which need not be where its results are.
+        None if operator.op == Op::Late => adjacent_inputs(program, is_inside, operator.inputs[0]),
+        _ => &operator.inputs,
+    }
+}
+
+impl Encoded {
+    /// Analyzes the scopes of `source`, and adds the classes of their other forms.
+    pub(crate) fn add_scopes(&mut self, source: &Program) {
+        let vocabulary = self.vocabulary.clone().open();
+        let space =
+            Space::of(source, self.streams(), &vocabulary, self.keeps_closures || self.checks_overflow).into_owned();
+        let (mut classes, mut channels) = (BTreeMap::new(), FxHashMap::default());
+        let family = |id: OperatorId| source.family(space.streams[id.index()].at);
+        for id in Vec::from_iter(source.operator_ids().filter(|id| self.is_inside[id.index()])) {
+            let op = space.op(id);
+            let is_carried = matches!(op, Op::NextRound | Op::DeferTick { .. });
+            classes.extend(self.class(id).map(|class| ((id, Form::Written), class)));
+            if let Some(hop) = space.crossed_by(Step { id, is_partial: false }) {
+                classes.insert((id, Form::Early), self.add_opaque(op.clone(), family(space.inputs(hop)[0])));
+            } else if is_carried || matches!(op, Op::Read { .. }) {
+                classes.insert(
+                    (id, if is_carried { Form::Carried } else { Form::Blocks }),
+                    self.add_opaque(op.clone(), family(id)),
+                );
+            }
+            if let Some(kind) = HopKind::of(op).or(is_carried.then_some(HopKind::Send)) {
+                let hop = Logical::Hop { kind, from: family(space.inputs(id)[0]), to: family(id) };
+                channels.insert(id, self.graph.analysis.payloads.intern_logical(hop));
+            }
+        }
+        let operators = classes.iter().map(|(operator, class)| (*class, *operator)).collect();
+        self.scopes = Some(Scopes { space, classes, operators, channels, readers: source.consumers() });
+    }
+
+    /// Returns the operator of a scope that a class stands for.
+    pub fn scoped(&self, stream: Id) -> Option<(OperatorId, Form)> {
+        self.scopes.as_ref()?.operators.get(&stream).copied()
+    }
+
+    /// Returns the key by which a stream of a scope is routed to partitions that need no particular one.
+    pub fn spreading_key(&self, stream: Id) -> Option<&Key> {
+        self.scopes.as_ref()?.space.allowed[self.scoped(stream)?.0.index()].spreading_key.as_ref()
+    }
+
+    /// Lists the classes of the operators of scopes.
+    pub fn scoped_classes(&self) -> impl Iterator<Item = (OperatorId, Form, Id)> + '_ {
+        self.scopes.iter().flat_map(|scopes| &scopes.classes).map(|((id, form), class)| (*id, *form, *class))
+    }
+
+    /// Returns whether only the rules for scopes may meet a demand. A stream that leaves a scope is ordinary from its root process on.
+    pub(crate) fn is_within_scope(&self, demand: &Demand) -> bool {
+        self.scoped(demand.stream).is_some() && {
+            let role = demand.place.role;
+            matches!(role, Role::Home(_)) || role == helper(role.family())
+        }
+    }
+}
+
+impl Scopes {
+    /// Reads the decisions about scopes off a selection.
+    pub fn choice(&self, space: &space::Space, selection: &Selection) -> Choice {
+        let mut found =
+            Choice { helpers: self.space.source.location_ids().collect(), has_keys: true, ..Choice::default() };
+        for (site, choice) in
+            selection.sites().filter_map(|site| Some((&space.sites[site], selection.at(space, site)?)))
+        {
+            let Some((id, form)) = self.operators.get(&site.stream).copied() else { continue };
+            let input = choice.needs.first().map(|need| &*space.sites[*need].place);
+            let (whole, partial) = (Step { id, is_partial: false }, Step { id, is_partial: true });
+            match (choice.rule, &choice.means, input) {
+                (FILE_NAME, ..) => _ = found.formatted.insert(id),
+                (combiner::NAME, means, Some(input)) => {
+                    found.combined.insert(id);
+                    found.early.extend(matches!(means, Means::Enter(_)).then_some(partial));
+                    found.split.extend(input.role.is_split().then_some(partial));
+                }
+                (super::NAME, Means::Widen, Some(crate::Place { distribution: Distribution::Hash(key), .. })) => {
+                    found.spreading_keys.insert(id, key.clone());
+                    continue;
+                }
+                (_, Means::Execute(_) | Means::Refer(_), _) => {
+                    found.early.extend((form == Form::Early).then_some(whole))
+                }
+                _ => continue,
+            }
+            found.split.extend(site.place.role.is_split().then_some(whole));
+            if let Distribution::Hash(key) = &site.place.distribution {
+                found.keys.insert(id, key.clone());
+            }
+        }
+        self.space.repaired(found)
+    }
+}

@@ -1,0 +1,55 @@
+//! Partitioning keys in epochs. All of them consist of fields, so Rust programs can route by them too.
+
+use crate::Key;
+use crate::analyses::lineage;
+use crate::analyses::lineage::Memo;
+use suki_ir::{Op, Shape, Stream, Ty};
+use suki_subset::{Subset, Value};
+
+/// The parameter of the closure that computes a key.
+pub(crate) const PARAMETER: &str = "x";
+
+/// Returns the key of a keyed stream, and of the inputs of a `join`.
+pub(crate) fn first() -> Key {
+    Key::Path(vec!["0".into()])
+}
+
+/// Returns whether elements of type `element` that agree on `key` certainly reach the same partition.
+pub(crate) fn is_hashable(subset: &Subset, element: &Ty, key: &Key) -> bool {
+    applied(key, &Value::Element).is_some_and(|value| subset.over(element).hashable(&value).is_ok())
+        && subset.can_serialize_key(element, || key.to_closure_text())
+}
+
+/// Returns a key that distributes a stream: the whole element if it can be hashed, or else its first field that can.
+pub(crate) fn spreading(subset: &Subset, stream: &Stream) -> Option<Key> {
+    let fields = match &stream.element {
+        Ty::Tuple(items) => (0..items.len()).map(|index| index.to_string()).collect(),
+        Ty::Path(name, _) => subset.fields_of(name),
+        Ty::Unknown | Ty::Array(..) | Ty::Ref(_) => Vec::new(),
+    };
+    let whole = (stream.shape == Shape::Collection).then(Key::whole);
+    let mut keys = whole.into_iter().chain(fields.into_iter().map(|field| Key::Path(vec![field])));
+    keys.find(|key| is_hashable(subset, &stream.element, key))
+}
+
+/// Returns the key of an input of `op` that equals `key` of the elements that `op` makes of it.
+pub(crate) fn pulled_back(memo: &Memo, op: &Op, element: &Ty, key: &Key) -> Option<Key> {
+    let before = match op {
+        Op::Filter(_) | Op::Entries | Op::Unordered | Op::Union | Op::DeferTick { .. } => key.clone(),
+        Op::Batch(_) | Op::AllTicks | Op::NextRound | Op::Persist | Op::Sort | Op::Unique | Op::Delta => key.clone(),
+        Op::Map(_) | Op::FilterMap(_) | Op::KeyBy(_) | Op::Keys | Op::Values => {
+            memo.pull_back_typed(key, std::slice::from_ref(op), element)?
+        }
+        _ => return None,
+    };
+    // A constant is no key, because it fills one partition.
+    (!lineage::fields(&before)?.is_empty() && is_hashable(memo.subset(), element, &before)).then_some(before)
+}
+
+fn applied(key: &Key, element: &Value) -> Option<Value> {
+    match key {
+        Key::Path(path) => Some(path.iter().fold(element.clone(), |value, name| value.field(name))),
+        Key::Tuple(items) => items.iter().map(|item| applied(item, element)).collect::<Option<_>>().map(Value::tuple),
+        Key::Closure(_) => None,
+    }
+}

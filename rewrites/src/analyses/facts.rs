@@ -1,0 +1,396 @@
+//! The e-graph's analysis: facts about classes. Every fact is about histories, so equal terms share all of them.
+
+use crate::analyses::Constraints;
+use crate::analyses::dependency::{Fields, confirmed_image, keys_image};
+use crate::analyses::lineage::{Known, Memo, Value};
+use crate::language::{Head, Node, Payloads, PlaceId};
+use crate::{HopKind, Logical};
+use egg::{Analysis, DidMerge, EGraph, Id};
+use std::rc::Rc;
+use suki_ir::check::{Vocabulary, stage_type};
+use suki_ir::op::{ResultOrder, Timing};
+use suki_ir::{LocationId, LocationKind, Op, OperatorId, Order, Program, Stream, TickId, Ty};
+
+/// The e-graph with its facts.
+pub type Graph = EGraph<Node, Context>;
+
+/// What the analysis needs to see: payloads and the program.
+#[derive(Clone, Debug)]
+pub struct Context {
+    /// All payloads.
+    pub payloads: Payloads,
+    /// What closures have been read to be.
+    pub lineage: Memo,
+    /// The source program.
+    pub program: Rc<Program>,
+    /// What inference found for each operator of it.
+    pub streams: Rc<Vec<Stream>>,
+    /// The type of elements of which nothing is known.
+    pub unknown: Rc<Ty>,
+    /// Classes that are new or have changed, until somebody takes them: whoever applies rules looks at these again.
+    pub learnt: Vec<Id>,
+    /// The items by which derived streams are typed; none while the program itself is encoded, whose types are known.
+    pub(crate) vocabulary: Option<Rc<Vocabulary>>,
+    /// The fault domain of each operator that only plans have. Their IDs follow those of the source.
+    pub(crate) added: Vec<LocationId>,
+    /// Result types of stateless operators, by operator and input type.
+    stage_types: Known<(Op, Rc<Ty>), Rc<Ty>>,
+}
+
+impl Context {
+    /// Nothing is known yet but the program.
+    pub fn new(program: Rc<Program>, streams: &[Stream]) -> Self {
+        Self {
+            payloads: Payloads::default(),
+            lineage: Memo::of(&program),
+            program,
+            streams: Rc::new(streams.to_vec()),
+            unknown: Rc::new(Ty::Unknown),
+            learnt: Vec::new(),
+            vocabulary: None,
+            added: Vec::new(),
+            stage_types: Known::default(),
+        }
+    }
+}
+
+/// Facts about a class.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Facts {
+    /// A logical stream.
+    Logical(StreamFacts),
+    /// A located stream: its place and the logical stream that it is.
+    Located(PlaceId, Option<Id>),
+}
+
+/// Facts about a logical stream.
+#[derive(Clone, Debug, PartialEq)]
+pub struct StreamFacts {
+    /// The fault domain in which it arises.
+    pub family: LocationId,
+    /// The tick it belongs to.
+    pub clock: Option<TickId>,
+    /// The order that its history has.
+    pub order: Order,
+    /// Whether it is a running value or grows like a lattice, so that no operator moves it within a family.
+    pub stays: bool,
+    /// Whether it carries beats of a timer that no state has absorbed yet.
+    pub timed: bool,
+    /// The element type as far as it is known.
+    pub element: Rc<Ty>,
+    /// The element type that inference would find in a plan. Unlike `element`, it is known of derived streams, too; it decides
+    /// whether they can be sent, and affects no estimate.
+    pub inferred: Rc<Ty>,
+    /// Properties that rules must preserve besides the meaning.
+    pub constraints: Constraints,
+    /// Functional dependencies between fields, at most [`crate::limits::DEPENDENCIES_MAX`].
+    pub dependencies: Vec<Dependency>,
+    /// Sets of fields on which no two elements agree, at most [`crate::limits::KEYS_PER_STREAM_MAX`]. Then no element
+    /// comes twice.
+    pub keys: Vec<Fields>,
+    /// The parts of its elements that the program reads, where it is worth to send no more. No fact but a hint, on which
+    /// no condition rests.
+    pub kept: Option<Rc<Value>>,
+    /// Whether some of it has come by a hop, with nothing but stateless operators since: these might be before the hop.
+    /// A hint like `kept`.
+    pub arrives: bool,
+    /// Whether a rule has already left no more of its elements than what is read: to leave still less would spare nothing,
+    /// and the rules would never come to an end. A hint like `kept`.
+    pub pared: bool,
+}
+
+/// `determinant -> dependent`: elements that agree on the first agree on the second.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Dependency {
+    /// Paths of fields.
+    pub determinant: Vec<Vec<String>>,
+    /// A path of fields.
+    pub dependent: Vec<String>,
+}
+
+impl Facts {
+    /// The facts of a logical stream.
+    ///
+    /// # Panics
+    /// When the class is of sort S.
+    pub fn stream(&self) -> &StreamFacts {
+        match self {
+            Facts::Logical(facts) => facts,
+            Facts::Located(..) => panic!("expected a logical class, found a located one"),
+        }
+    }
+}
+
+impl Analysis<Node> for Context {
+    type Data = Facts;
+
+    fn make(graph: &mut Graph, node: &Node, _id: Id) -> Facts {
+        match node.head {
+            Head::Logical(id) => {
+                let logical = graph.analysis.payloads.logical(id);
+                let facts = logical_facts(graph, logical, &node.children);
+                let passed_on = matches!(logical, Logical::Stateless(_) | Logical::Forget | Logical::Union);
+                let arrives = matches!(logical, Logical::Hop { .. }) || (passed_on && facts.arrives);
+                let keys = keys(graph, logical, &node.children);
+                let pared = is_pared(graph, logical, &node.children);
+                let inferred = inferred(graph, logical, &node.children);
+                // A stream without its order is yielded by the same operator of a plan.
+                let constraints = if *logical == Logical::Forget { facts.constraints } else { Constraints::default() };
+                Facts::Logical(StreamFacts { keys, kept: None, arrives, pared, inferred, constraints, ..facts })
+            }
+            Head::At(place)
+            | Head::Execute(place, _)
+            | Head::Refer(place, _)
+            | Head::Enter(_, place, _)
+            | Head::Move(_, place)
+            | Head::Widen(_, place) => Facts::Located(place, node.children.first().map(|stream| graph.find(*stream))),
+        }
+    }
+
+    fn modify(graph: &mut Graph, class: Id) {
+        graph.analysis.learnt.push(class);
+    }
+
+    fn merge(&mut self, a: &mut Facts, b: Facts) -> DidMerge {
+        match (a, b) {
+            (Facts::Logical(a), Facts::Logical(b)) => merge_streams(a, b),
+            (Facts::Located(place, stream), Facts::Located(other, demanded)) => {
+                assert_eq!(*place, other, "one class has two placements");
+                let known = match (*stream, demanded) {
+                    (Some(a), Some(b)) => Some(a.min(b)),
+                    (a, b) => a.or(b),
+                };
+                let changed = DidMerge(known != *stream, known != demanded);
+                *stream = known;
+                changed
+            }
+            _ => panic!("one class has both a logical and a located stream"),
+        }
+    }
+}
+
+fn merge_streams(a: &mut StreamFacts, b: StreamFacts) -> DidMerge {
+    assert_eq!((a.family, a.clock), (b.family, b.clock), "one history is in two fault domains or clocks");
+    if *a == b {
+        return DidMerge(false, false);
+    }
+    let before = a.clone();
+    a.order = a.order.max(b.order);
+    a.stays |= b.stays;
+    a.timed |= b.timed;
+    if a.element != b.element {
+        a.element = Rc::new(a.element.merged(&b.element));
+    }
+    if a.inferred != b.inferred {
+        a.inferred = Rc::new(a.inferred.merged(&b.inferred));
+    }
+    a.constraints = a.constraints.and(b.constraints);
+    for dependency in &b.dependencies {
+        if !a.dependencies.contains(dependency) && a.dependencies.len() < crate::limits::DEPENDENCIES_MAX {
+            a.dependencies.push(dependency.clone());
+        }
+    }
+    a.dependencies.sort();
+    for key in &b.keys {
+        if !a.keys.contains(key) && a.keys.len() < crate::limits::KEYS_PER_STREAM_MAX {
+            a.keys.push(key.clone());
+        }
+    }
+    a.keys.sort();
+    a.arrives |= b.arrives;
+    a.pared |= b.pared;
+    if a.kept.is_none() {
+        a.kept.clone_from(&b.kept);
+    }
+    DidMerge(*a != before, *a != b)
+}
+
+fn logical_facts(graph: &Graph, logical: &Logical, children: &[Id]) -> StreamFacts {
+    let program = &graph.analysis.program;
+    let child = |index: usize| graph[children[index]].data.stream();
+    let make = |family, clock, order| StreamFacts {
+        family,
+        clock,
+        order,
+        stays: false,
+        timed: false,
+        element: graph.analysis.unknown.clone(),
+        inferred: graph.analysis.unknown.clone(),
+        constraints: Constraints::default(),
+        dependencies: Vec::new(),
+        keys: Vec::new(),
+        kept: None,
+        arrives: false,
+        pared: false,
+    };
+    match logical {
+        Logical::Source { origin, .. } if origin.index() >= program.operators.len() => {
+            make(graph.analysis.added[origin.index() - program.operators.len()], None, Order::None)
+        }
+        Logical::Source { origin, op }
+            if op.kind() != suki_ir::Kind::Source
+                || suki_ir::scope::is_pinned(program, &graph.analysis.streams, *origin) =>
+        {
+            let stream = &graph.analysis.streams[origin.index()];
+            make(program.family(stream.at), None, stream.order)
+        }
+        Logical::Source { op, .. } => {
+            let known = op.properties();
+            let order = if known.order == ResultOrder::Total { Order::Total } else { Order::None };
+            let at = op.stands_at().unwrap_or(LocationId(0));
+            StreamFacts { timed: known.timing == Timing::Beats, ..make(at, None, order) }
+        }
+        // Known of a variable is only what its hop guarantees whatever it carries.
+        Logical::Variable { origin } => {
+            let to = program.operator(*origin).op.target().map_or(LocationId(0), |to| program.family(to));
+            make(to, None, Order::None)
+        }
+        Logical::Hop { kind, from, to } => {
+            let from_process = matches!(program.location(*from).kind, LocationKind::Process);
+            let order = match (from_process, child(0).order, kind) {
+                // Each member gets one key.
+                (true, Order::PerKey, HopKind::Demux) => Order::Total,
+                (true, order, _) => order,
+                (false, ..) => Order::None,
+            };
+            let dependencies = match (from_process, kind) {
+                (false, _) => Vec::new(),
+                (true, HopKind::Send | HopKind::Broadcast) => child(0).dependencies.clone(),
+                // The member that an element names does not arrive with it.
+                (true, HopKind::Demux) => crate::analyses::dependency::image(&child(0).dependencies, &Op::Values),
+            };
+            StreamFacts { dependencies, stays: child(0).stays, ..make(*to, None, order) }
+        }
+        Logical::Stateless(stages) => stateless_facts(&graph.analysis, child(0), stages),
+        Logical::Union => {
+            let any = |is: fn(&StreamFacts) -> bool| (0..children.len()).any(|index| is(child(index)));
+            let (timed, arrives) = (any(|child| child.timed), any(|child| child.arrives));
+            StreamFacts { timed, arrives, stays: any(|child| child.stays), ..make(child(0).family, None, Order::None) }
+        }
+        Logical::Keyed(_) | Logical::Whole(Op::CrossProduct) => make(child(0).family, None, Order::None),
+        Logical::Whole(_) => StreamFacts { stays: true, ..make(child(0).family, None, Order::None) },
+        Logical::Forget => StreamFacts { order: Order::None, ..child(0).clone() },
+        Logical::Scan { .. } => StreamFacts {
+            timed: false,
+            element: graph.analysis.unknown.clone(),
+            dependencies: Vec::new(),
+            ..child(0).clone()
+        },
+        Logical::ArrivalOrder { keyed, .. } => {
+            let order = if *keyed { Order::PerKey } else { Order::Total };
+            StreamFacts { order, ..child(0).clone() }
+        }
+        Logical::Deal { .. } => {
+            StreamFacts { element: graph.analysis.unknown.clone(), dependencies: Vec::new(), ..child(0).clone() }
+        }
+        Logical::Effect { .. } => child(0).clone(),
+        Logical::Region { tick, .. } => make(program.family(program.tick(*tick).at), Some(*tick), Order::None),
+        Logical::Trigger { batch } => make(child(0).family, tick_of(graph, *batch), Order::None),
+        Logical::Project { .. } => {
+            StreamFacts { element: child(0).element.clone(), ..make(child(0).family, None, child(0).order) }
+        }
+        Logical::Argument { batch: origin } | Logical::Deferred { defer: origin } => {
+            let tick = tick_of(graph, *origin);
+            let at = tick.map_or(LocationId(0), |tick| program.family(program.tick(tick).at));
+            make(at, tick, Order::None)
+        }
+        Logical::InTick(Op::FirstTick(tick)) => make(program.family(program.tick(*tick).at), Some(*tick), Order::Total),
+        // What order it has is known of the source's operators only.
+        Logical::InTick(_) => make(child(0).family, child(0).clock, Order::None),
+        Logical::Sink { .. } => child(0).clone(),
+    }
+}
+
+/// The element type of a node that a rule may derive.
+pub(crate) fn inferred(graph: &Graph, logical: &Logical, children: &[Id]) -> Rc<Ty> {
+    let context = &graph.analysis;
+    let child = |index: usize| graph[children[index]].data.stream().inferred.clone();
+    match (logical, &context.vocabulary) {
+        (Logical::Forget, _) => child(0),
+        (Logical::Union | Logical::Project { .. }, Some(_)) => child(0),
+        (Logical::Keyed(Op::Unique) | Logical::Whole(Op::Merge), Some(_)) => child(0),
+        (Logical::Stateless(stages), Some(vocabulary)) => stages.iter().fold(child(0), |input, stage| {
+            context.stage_types.get(&(stage.clone(), input.clone()), || Rc::new(stage_type(vocabulary, stage, &input)))
+        }),
+        (Logical::Hop { kind: HopKind::Send | HopKind::Broadcast, from, .. }, Some(_)) => {
+            let from = context.program.location(*from);
+            let sender = match from.kind {
+                LocationKind::Cluster { .. } => Ty::Path("MemberId".into(), vec![Ty::path(&from.name)]),
+                LocationKind::External => Ty::path("ClientId"),
+                LocationKind::Process | LocationKind::Helper { .. } => return child(0),
+            };
+            Rc::new(Ty::Tuple(vec![sender, (*child(0)).clone()]))
+        }
+        _ => context.unknown.clone(),
+    }
+}
+
+/// The keys that an operator's result has by itself, or keeps from its input.
+fn keys(graph: &Graph, logical: &Logical, children: &[Id]) -> Vec<Fields> {
+    let of_input = children.first().and_then(|child| match &graph[*child].data {
+        Facts::Logical(facts) => Some(facts.keys.clone()),
+        Facts::Located(..) => None,
+    });
+    let kept = kept_keys(&graph.analysis, logical, of_input.unwrap_or_default());
+    let unique = matches!(logical, Logical::Keyed(Op::Unique | Op::Quorum { .. }));
+    kept.into_iter().chain(unique.then(|| vec![Vec::new()])).collect()
+}
+
+/// The keys of an operator's first input that its result still has.
+pub(crate) fn kept_keys(context: &Context, logical: &Logical, keys: Vec<Fields>) -> Vec<Fields> {
+    match logical {
+        Logical::Forget | Logical::ArrivalOrder { .. } | Logical::Effect { .. } | Logical::Keyed(Op::Unique) => keys,
+        Logical::Stateless(stages) => stages.iter().fold(keys, |keys, stage| keys_image(keys, stage, &context.lineage)),
+        Logical::Hop { kind: HopKind::Send | HopKind::Broadcast, from, .. }
+            if context.program.location(*from).kind == LocationKind::Process =>
+        {
+            keys
+        }
+        _ => Vec::new(),
+    }
+}
+
+fn is_pared(graph: &Graph, logical: &Logical, children: &[Id]) -> bool {
+    let passed_on = match logical {
+        Logical::Stateless(stages) => stages.iter().all(|stage| matches!(stage, Op::Filter(_))),
+        Logical::Hop { .. } | Logical::Forget | Logical::Union => true,
+        _ => false,
+    };
+    passed_on && children.iter().all(|child| graph[*child].data.stream().pared)
+}
+
+fn tick_of(graph: &Graph, inside: OperatorId) -> Option<TickId> {
+    let named = graph.analysis.program.operator(inside).op.tick();
+    named.or(graph.analysis.streams[inside.index()].clock)
+}
+
+fn stateless_facts(context: &Context, input: &StreamFacts, stages: &[Op]) -> StreamFacts {
+    let mut facts = input.clone();
+    for stage in stages {
+        facts.order = match stage.properties().order {
+            ResultOrder::Same => facts.order,
+            ResultOrder::PerKey => facts.order.min(Order::PerKey),
+            // No stateless operator makes an order.
+            ResultOrder::None | ResultOrder::Total | ResultOrder::Chosen => Order::None,
+            ResultOrder::Hop | ResultOrder::Exchange => Order::None,
+            ResultOrder::Gather | ResultOrder::Replicate => Order::None,
+        };
+        if !matches!(stage, Op::Filter(_) | Op::Entries | Op::Unordered) {
+            facts.dependencies = confirmed_image(&facts.dependencies, stage, &context.lineage, &facts.element);
+            facts.element = context.unknown.clone();
+        }
+    }
+    facts
+}
+
+impl HopKind {
+    /// The kind of a hop operator.
+    pub fn of(op: &Op) -> Option<HopKind> {
+        match op {
+            Op::Send { .. } => Some(HopKind::Send),
+            Op::Broadcast { .. } => Some(HopKind::Broadcast),
+            Op::Demux { .. } => Some(HopKind::Demux),
+            _ => None,
+        }
+    }
+}

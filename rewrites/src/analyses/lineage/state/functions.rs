@@ -1,0 +1,356 @@
+//! The functions and methods of a program, as the untyped reader of states sees them.
+
+use rustc_hash::{FxHashMap, FxHashSet};
+use std::rc::Rc;
+use suki_ir::Program;
+use syn::visit::Visit;
+
+/// Functions by their names, as far as their bodies can be followed.
+#[derive(Clone, Debug, Default)]
+pub struct Functions {
+    /// By type, or none for a function by itself, and name.
+    by_path: FxHashMap<(Option<String>, String), Rc<Function>>,
+    /// By name alone; none where several types have one of that name: the text of a closure does not show its types.
+    methods: FxHashMap<String, Option<(String, Rc<Function>)>>,
+    /// Types that may have other methods, by traits.
+    with_traits: FxHashSet<String>,
+    /// Structs, and variants as `Event::Put`, without type parameters.
+    constructors: FxHashSet<String>,
+    constants: FxHashSet<String>,
+    /// Those whose values are copied.
+    numbers: FxHashSet<String>,
+    /// Fields of structs and variants: whether all of that name are texts.
+    texts: FxHashMap<String, bool>,
+    /// Enums without type parameters, with their variants.
+    enums: FxHashMap<String, Vec<String>>,
+    /// All functions, by type and name, whatever they change.
+    procedures: FxHashMap<(Option<String>, String), Rc<Procedure>>,
+    /// Structs with a derived `Default`.
+    by_default: FxHashMap<String, syn::Fields>,
+    /// Whether the items may give `clone` and the like another meaning: the checker reads no closure then.
+    is_opaque: bool,
+    /// Whether there was a program to read.
+    is_read: bool,
+}
+
+/// A function whose result is a value of its arguments.
+#[derive(Debug)]
+pub(super) struct Function {
+    /// `self` first, for a method.
+    pub parameters: Vec<syn::Pat>,
+    /// Which of them are references.
+    pub borrows: Vec<bool>,
+    pub body: syn::Expr,
+}
+
+/// Any function.
+#[derive(Debug)]
+pub(super) struct Procedure {
+    /// The type that it is of.
+    pub of: Option<String>,
+    /// `self` first, for a method.
+    pub parameters: Vec<syn::Pat>,
+    pub body: syn::Block,
+}
+
+/// Types whose values are copied.
+pub(super) const COPIED: [&str; 14] =
+    ["u8", "u16", "u32", "u64", "u128", "usize", "i8", "i16", "i32", "i64", "i128", "isize", "bool", "char"];
+/// What the readers take for the identity, or for an option.
+const TRUSTED: [&str; 4] = ["clone", "to_owned", "then_some", "then"];
+/// The traits behind these, and behind `*x`.
+const TRUSTED_TRAITS: [&str; 4] = ["Clone", "ToOwned", "Deref", "DerefMut"];
+/// Traits whose methods take references, so that those of the type itself come first.
+const BESIDE_OWN: [&str; 10] =
+    ["PartialEq", "Eq", "Hash", "PartialOrd", "Ord", "Debug", "Display", "Default", "From", "Lattice"];
+/// Methods that a value has by traits that every program uses, before any of its own that takes a reference.
+const OF_ANY_VALUE: [&str; 5] = ["into", "try_into", "max", "min", "clamp"];
+
+impl Functions {
+    /// Those of the items of `program`.
+    pub fn of(program: &Program) -> Self {
+        let mut functions = Self { is_read: true, ..Self::default() };
+        for item in suki_ir::check::parsed_items(program) {
+            match item {
+                Some(file) => file.items.iter().for_each(|item| functions.read(item)),
+                None => functions.is_opaque = true,
+            }
+        }
+        functions
+    }
+
+    /// Whether closures over these items cannot be read at all.
+    pub(super) fn is_opaque(&self) -> bool {
+        self.is_opaque
+    }
+
+    /// Whether a path means a struct or a variant of the program, or one of an option.
+    pub(super) fn makes(&self, path: &syn::Path) -> bool {
+        let names: Vec<String> = path.segments.iter().map(|segment| segment.ident.to_string()).collect();
+        let name = names.join("::");
+        self.constructors.contains(&name) || matches!(name.as_str(), "Some" | "None" | "Option::Some" | "Option::None")
+    }
+
+    /// Whether it is the name of a constant number.
+    pub(super) fn is_number(&self, name: &syn::Path) -> bool {
+        name.get_ident().is_some_and(|name| self.numbers.contains(&name.to_string()))
+    }
+
+    /// Whether it is the name of a constant.
+    pub(super) fn is_constant(&self, name: &str) -> bool {
+        self.constants.contains(name)
+    }
+
+    /// The function that a path means: `of`, `Add::key`.
+    pub(super) fn at(&self, path: &syn::Path) -> Option<&Rc<Function>> {
+        let names: Vec<String> = path.segments.iter().map(|segment| segment.ident.to_string()).collect();
+        match names.as_slice() {
+            [name] => self.by_path.get(&(None, name.clone())),
+            [of, name] => self.by_path.get(&(Some(of.clone()), name.clone())),
+            _ => None,
+        }
+    }
+
+    /// Returns for each parameter of the function at `path` whether it is a reference.
+    pub(in crate::analyses::lineage) fn borrows(&self, path: &syn::Path) -> Option<&[bool]> {
+        Some(&self.at(path)?.borrows)
+    }
+
+    /// Whether a function always yields a result, by its arguments alone.
+    pub(super) fn is_total(&self, function: &Function) -> bool {
+        self.is_read && super::total::is_total(self, &function.body, 0)
+    }
+
+    /// The method of that name.
+    pub(super) fn method(&self, name: &str) -> Option<&Rc<Function>> {
+        let (of, function) = self.methods.get(name)?.as_ref()?;
+        (!self.with_traits.contains(of)).then_some(function)
+    }
+
+    /// A function, or one of a type, whatever it changes.
+    pub(super) fn procedure(&self, of: Option<&str>, name: &str) -> Option<&Rc<Procedure>> {
+        let is_clear = of.is_none_or(|of| !self.with_traits.contains(of) && !OF_ANY_VALUE.contains(&name));
+        self.procedures.get(&(of.map(str::to_string), name.to_string())).filter(|_| is_clear)
+    }
+
+    /// The method of that name, if one type has one.
+    pub(super) fn only_procedure(&self, name: &str) -> Option<&Rc<Procedure>> {
+        let mut all = self.procedures.iter().filter(|((of, known), _)| of.is_some() && known == name);
+        let ((of, _), _) = all.next().filter(|_| self.methods.contains_key(name))?;
+        if all.next().is_some() { None } else { self.procedure(of.as_deref(), name) }
+    }
+
+    /// Whether some type of the program has a method of that name.
+    pub(super) fn has_method(&self, name: &str) -> bool {
+        self.methods.contains_key(name)
+    }
+
+    /// Whether the items of a program are known.
+    pub(super) fn is_read(&self) -> bool {
+        self.is_read
+    }
+
+    /// Whether all fields called `name` are texts.
+    pub(super) fn is_text(&self, name: &str) -> bool {
+        self.texts.get(name).is_some_and(|is_text| *is_text)
+    }
+
+    /// The variants of an enum.
+    pub(super) fn variants(&self, of: &str) -> Option<&Vec<String>> {
+        self.enums.get(of)
+    }
+
+    /// Whether it is the name of a struct.
+    pub(super) fn is_struct(&self, name: &str) -> bool {
+        self.constructors.contains(name)
+    }
+
+    /// The fields of a struct that `default` makes of those of their types.
+    pub(super) fn derives_default(&self, of: &str) -> Option<&syn::Fields> {
+        self.by_default.get(of)
+    }
+
+    fn read(&mut self, item: &syn::Item) {
+        match item {
+            syn::Item::Type(_) => {}
+            syn::Item::Const(item) => {
+                let is_copied = |ty: &syn::Type| matches!(ty, syn::Type::Path(ty) if COPIED.iter().any(|name| ty.path.is_ident(name)));
+                self.numbers.extend(is_copied(&item.ty).then(|| item.ident.to_string()));
+                self.constants.insert(item.ident.to_string());
+            }
+            syn::Item::Struct(item) if item.generics.params.is_empty() => {
+                self.note_texts(&item.fields);
+                self.constructors.insert(item.ident.to_string());
+                if derives_default(&item.attrs) {
+                    self.by_default.insert(item.ident.to_string(), item.fields.clone());
+                }
+            }
+            syn::Item::Enum(item) if item.generics.params.is_empty() => {
+                let name = |variant: &syn::Variant| format!("{}::{}", item.ident, variant.ident);
+                self.constructors.extend(item.variants.iter().map(name));
+                let variants = item.variants.iter().map(|variant| variant.ident.to_string());
+                self.enums.insert(item.ident.to_string(), variants.collect());
+                item.variants.iter().for_each(|variant| self.note_texts(&variant.fields));
+            }
+            // A crate brings nothing but its own name.
+            syn::Item::Struct(_) | syn::Item::Enum(_) | syn::Item::ExternCrate(_) => {}
+            syn::Item::Fn(item) => {
+                let found = function(&item.sig, &item.block);
+                self.add_procedure(None, &item.sig, &item.block);
+                self.by_path.extend(found.map(|found| ((None, item.sig.ident.to_string()), found)));
+            }
+            syn::Item::Impl(block) => self.read_impl(block),
+            syn::Item::Use(item) => self.is_opaque |= brings_anything(&item.tree, true),
+            syn::Item::Trait(item) => {
+                for function in &item.items {
+                    let syn::TraitItem::Fn(function) = function else { continue };
+                    self.note_method(&function.sig.ident.to_string(), None);
+                }
+            }
+            _ => self.is_opaque = true,
+        }
+    }
+
+    fn note_texts(&mut self, fields: &syn::Fields) {
+        for field in fields {
+            let Some(name) = &field.ident else { continue };
+            let is_text = matches!(&field.ty, syn::Type::Path(ty) if ty.path.is_ident("String"));
+            *self.texts.entry(name.to_string()).or_insert(true) &= is_text;
+        }
+    }
+
+    fn read_impl(&mut self, block: &syn::ItemImpl) {
+        let last = |path: &syn::Path| path.segments.last().map(|segment| segment.ident.to_string());
+        let implemented = block.trait_.as_ref().and_then(|(_, path, _)| last(path));
+        self.is_opaque |= implemented.as_ref().is_some_and(|name| TRUSTED_TRAITS.contains(&name.as_str()));
+        let of = match &*block.self_ty {
+            syn::Type::Path(ty) => last(&ty.path),
+            _ => None,
+        };
+        if let (Some(of), Some(name)) = (&of, &implemented) {
+            let is_any = block.generics.type_params().any(|parameter| parameter.ident == of);
+            self.is_opaque |= is_any;
+            if !BESIDE_OWN.contains(&name.as_str()) {
+                self.with_traits.insert(of.clone());
+            }
+        }
+        for item in &block.items {
+            let syn::ImplItem::Fn(item) = item else { continue };
+            let name = item.sig.ident.to_string();
+            let is_generic = block.generics.type_params().next().is_some();
+            let own = of.as_ref().filter(|_| implemented.is_none() && !is_generic);
+            let makes = implemented.as_ref().is_some_and(|name| name == "Default");
+            if let Some(of) = of.as_ref().filter(|_| !is_generic && (implemented.is_none() || makes)) {
+                self.add_procedure(Some(of), &item.sig, &item.block);
+            }
+            let found = own.and_then(|of| Some((of, function(&item.sig, &item.block)?)));
+            let method = found.as_ref().filter(|_| item.sig.receiver().is_some());
+            let method = method.map(|(of, found)| ((*of).clone(), found.clone()));
+            self.note_method(&name, method);
+            self.by_path.extend(found.map(|(of, found)| ((Some(of.clone()), name), found)));
+        }
+    }
+
+    fn add_procedure(&mut self, of: Option<&String>, signature: &syn::Signature, body: &syn::Block) {
+        if signature.asyncness.is_none() && signature.unsafety.is_none() {
+            let (of, name) = (of.cloned(), signature.ident.to_string());
+            let procedure = Procedure { of: of.clone(), parameters: parameters(signature), body: body.clone() };
+            self.procedures.insert((of, name), Rc::new(procedure));
+        }
+    }
+
+    fn note_method(&mut self, name: &str, found: Option<(String, Rc<Function>)>) {
+        self.is_opaque |= TRUSTED.contains(&name);
+        let found = found.filter(|_| !OF_ANY_VALUE.contains(&name) && !self.methods.contains_key(name));
+        self.methods.insert(name.to_string(), found);
+    }
+}
+
+/// Whether a `use` may bring names that are not written; those of the standard library are known.
+fn brings_anything(tree: &syn::UseTree, is_first: bool) -> bool {
+    match tree {
+        syn::UseTree::Path(path) => {
+            let is_known = is_first && ["std", "core", "alloc"].iter().any(|name| path.ident == name);
+            !is_known && brings_anything(&path.tree, false)
+        }
+        syn::UseTree::Name(_) | syn::UseTree::Rename(_) => false,
+        syn::UseTree::Glob(_) => true,
+        syn::UseTree::Group(group) => group.items.iter().any(|tree| brings_anything(tree, is_first)),
+    }
+}
+
+/// A function that changes none of its arguments.
+fn function(signature: &syn::Signature, body: &syn::Block) -> Option<Rc<Function>> {
+    struct Mutable(bool);
+    impl Visit<'_> for Mutable {
+        fn visit_receiver(&mut self, receiver: &syn::Receiver) {
+            self.0 |= receiver.mutability.is_some();
+            syn::visit::visit_receiver(self, receiver);
+        }
+
+        fn visit_type_impl_trait(&mut self, _: &syn::TypeImplTrait) {
+            self.0 = true;
+        }
+
+        fn visit_type_trait_object(&mut self, _: &syn::TypeTraitObject) {
+            self.0 = true;
+        }
+
+        fn visit_type_reference(&mut self, reference: &syn::TypeReference) {
+            // A printed call borrows an argument at most once.
+            self.0 |= reference.mutability.is_some() || matches!(*reference.elem, syn::Type::Reference(_));
+            syn::visit::visit_type_reference(self, reference);
+        }
+    }
+    // Methods of a type parameter are those of its traits.
+    let is_generic = signature.generics.type_params().next().is_some();
+    let mut mutable = Mutable(is_generic || signature.asyncness.is_some() || signature.unsafety.is_some());
+    mutable.visit_signature(signature);
+    // What `Self` makes has another name outside.
+    let names_self = |path: &syn::Path| path.segments.iter().any(|segment| segment.ident == "Self");
+    if mutable.0 || mentions(body, &names_self) {
+        return None;
+    }
+    let borrows = |argument: &syn::FnArg| match argument {
+        syn::FnArg::Receiver(receiver) => receiver.reference.is_some(),
+        syn::FnArg::Typed(typed) => matches!(&*typed.ty, syn::Type::Reference(_)),
+    };
+    let (parameters, borrows) = (parameters(signature), signature.inputs.iter().map(borrows).collect());
+    let body = syn::ExprBlock { attrs: Vec::new(), label: None, block: body.clone() };
+    Some(Rc::new(Function { parameters, borrows, body: syn::Expr::Block(body) }))
+}
+
+fn parameters(signature: &syn::Signature) -> Vec<syn::Pat> {
+    let parameter = |argument: &syn::FnArg| match argument {
+        syn::FnArg::Receiver(_) => syn::parse_quote!(self),
+        syn::FnArg::Typed(typed) => (*typed.pat).clone(),
+    };
+    signature.inputs.iter().map(parameter).collect()
+}
+
+fn derives_default(attributes: &[syn::Attribute]) -> bool {
+    let is_default = |attribute: &syn::Attribute| {
+        let mut found = false;
+        // Others are not read: what follows them is not found either.
+        let _ = attribute.parse_nested_meta(|meta| {
+            found |= meta.path.is_ident("Default");
+            Ok(())
+        });
+        found
+    };
+    attributes.iter().any(|attribute| attribute.path().is_ident("derive") && is_default(attribute))
+}
+
+/// Whether some path in `body` is one that `is` says yes to.
+fn mentions(body: &syn::Block, is: &dyn Fn(&syn::Path) -> bool) -> bool {
+    struct Paths<'a>(&'a dyn Fn(&syn::Path) -> bool, bool);
+    impl<'ast> Visit<'ast> for Paths<'_> {
+        fn visit_path(&mut self, path: &'ast syn::Path) {
+            self.1 |= (self.0)(path);
+            syn::visit::visit_path(self, path);
+        }
+    }
+    let mut paths = Paths(is, false);
+    paths.visit_block(body);
+    paths.1
+}

@@ -1,0 +1,159 @@
+//! The located classes of a saturated e-graph, as arrays for extraction.
+
+use crate::analyses::Encoded;
+use crate::language::{FUSE, Head, Means, Node};
+use crate::{Logical, Place, Role};
+use egg::Id;
+use rustc_hash::FxHashMap;
+use smallvec::SmallVec;
+use std::rc::Rc;
+
+/// The position of a site in [`Space::sites`].
+pub type SiteIndex = usize;
+
+/// Everything that extraction may choose from.
+#[derive(Clone, Debug, Default)]
+pub struct Space {
+    /// All located streams that some demand led to.
+    pub sites: Vec<Site>,
+    /// The sites that a plan must fill: one for each sink.
+    pub roots: Vec<SiteIndex>,
+}
+
+impl Space {
+    /// Reads the located classes of an e-graph.
+    ///
+    /// Sites and choices are in the order in which they were added, because ties between plans depend on it.
+    #[doc(hidden)]
+    pub fn of(encoded: &Encoded, roots: &[Id]) -> Self {
+        let graph = &encoded.graph;
+        let (mut sites, mut index) = (Vec::new(), FxHashMap::default());
+        let nodes = || graph.nodes().iter().enumerate().map(|(position, node)| (Id::from(position), node));
+        for (id, node) in nodes() {
+            if let Head::At(place) = node.head {
+                index.insert(graph.find(id), sites.len());
+                let (place, stream) = (graph.analysis.payloads.place(place), graph.find(node.children[0]));
+                sites.push(Site { place, stream, choices: Vec::with_capacity(graph[id].nodes.len() - 1) });
+            }
+        }
+        let site_of = |class: &Id| index[&graph.find(*class)];
+        for (id, node) in nodes().filter(|(_, node)| !matches!(node.head, Head::Logical(_) | Head::At(_))) {
+            let (site, needs): (_, Needs) = (site_of(&id), node.children[1..].iter().map(site_of).collect());
+            let means = means(encoded, node, needs.first().map(|need| sites[*need].stream));
+            // An exchange between two unpartitioned helpers reads its own class. Extraction adds it when it numbers the helpers.
+            if matches!(means, Means::Refer(_)) || !needs.contains(&site) {
+                sites[site].choices.push(Choice { means, needs, rule: encoded.offered_by[usize::from(id)] });
+            }
+        }
+        Self { sites, roots: roots.iter().map(site_of).collect() }
+    }
+}
+
+/// Returns the implementation that a located node stands for. `input` is the logical class of its first operand.
+fn means(encoded: &Encoded, node: &Node, input: Option<Id>) -> Means {
+    match node.head {
+        Head::Execute(_, id) => Means::Execute(id),
+        Head::Enter(.., id) => Means::Enter(id),
+        Head::Widen(..) => Means::Widen,
+        Head::Refer(_, variable) => Means::Refer(variable),
+        // A plan writes the queue between fused locations as the network operator that it replaces.
+        Head::Move(..) if input != Some(encoded.graph.find(node.children[0])) => {
+            let hop =
+                encoded.graph[node.children[0]].nodes.iter().find_map(|hop| match (hop.head, encoded.logical(hop)) {
+                    (Head::Logical(id), Some(Logical::Hop { .. }))
+                        if input == Some(encoded.graph.find(hop.children[0])) =>
+                    {
+                        Some(id)
+                    }
+                    _ => None,
+                });
+            Means::Enter(hop.expect("only `fuse` moves a stream out of its fault domain"))
+        }
+        Head::Move(..) => Means::Move,
+        Head::Logical(_) | Head::At(_) => unreachable!("the node implements nothing"),
+    }
+}
+
+impl Encoded {
+    /// Unites a located class with a node that `rule` offers. Of two rules that offer the same node, the first counts.
+    #[doc(hidden)]
+    pub fn implement(&mut self, class: Id, node: Node, rule: &'static str) {
+        let added = self.graph.add(node);
+        if self.graph.union(class, added) {
+            self.offered_by.resize(usize::from(added), "");
+            self.offered_by.push(rule);
+        }
+    }
+
+    /// Lists the located nodes that implement a class, each with the name of the rule that has added it.
+    #[doc(hidden)]
+    pub fn implementations(&self) -> impl Iterator<Item = (&Node, &'static str)> {
+        self.graph.nodes().iter().zip(self.offered_by.iter().copied()).filter(|(_, rule)| !rule.is_empty())
+    }
+}
+
+/// One class of sort S: a stream at a place.
+#[derive(Clone, Debug)]
+pub struct Site {
+    /// The place.
+    pub place: Rc<Place>,
+    /// The class of the stream, of sort D.
+    pub stream: Id,
+    /// The ways to fill it, in a fixed order.
+    pub choices: Vec<Choice>,
+}
+
+/// One way to fill a site.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Choice {
+    /// What is done.
+    pub means: Means,
+    /// The sites that it reads. For [`Means::Refer`] the definition, which may come later than the site.
+    pub needs: Needs,
+    /// The rule that offered it: last, since choices of one site are compared, and this takes longest.
+    pub rule: &'static str,
+}
+
+/// The sites that a choice reads: nearly always one or two.
+pub type Needs = SmallVec<[SiteIndex; 2]>;
+
+impl Choice {
+    /// Returns the rule that a certificate names for the choice at `role`. Fusion is a declaration of the plan, so a queue has the rule
+    /// of the channel that it replaces.
+    #[doc(hidden)]
+    pub fn certified_rule(&self, role: Role) -> &'static str {
+        match role {
+            _ if self.rule != FUSE => self.rule,
+            Role::Home(_) => "enter",
+            Role::Solo(..) => "decouple",
+            Role::Split(..) => "partition",
+        }
+    }
+
+    /// The sites that must be filled before this one: none for a feedback variable.
+    pub fn strong_needs(&self) -> &[SiteIndex] {
+        match self.means {
+            Means::Refer(_) => &[],
+            _ => &self.needs,
+        }
+    }
+}
+
+/// What a plan picks: the choice at each site that it uses.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Selection {
+    /// By site: the position in [`Site::choices`]; none where the plan has nothing.
+    pub chosen: Vec<Option<usize>>,
+}
+
+impl Selection {
+    /// The choice at a site that the plan uses.
+    pub fn at<'a>(&self, space: &'a Space, site: SiteIndex) -> Option<&'a Choice> {
+        self.chosen[site].map(|choice| &space.sites[site].choices[choice])
+    }
+
+    /// The sites that the plan uses, ascending.
+    pub fn sites(&self) -> impl Iterator<Item = SiteIndex> + '_ {
+        (0..self.chosen.len()).filter(|site| self.chosen[*site].is_some())
+    }
+}

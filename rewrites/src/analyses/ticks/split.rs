@@ -1,0 +1,232 @@
+//! Tick groups that can be split by a key: whatever meets in a tick has the same key.
+
+use crate::Key;
+use crate::analyses::keys::within_group_key;
+use crate::analyses::ticks::idle::is_stutter_invariant;
+use crate::analyses::{Encoded, keys};
+use crate::limits::{FIELDS_MAX, SPLITS_PER_TICK_MAX};
+use egg::Id;
+use rustc_hash::FxHashMap;
+use std::collections::VecDeque;
+use suki_ir::{Kind, Op, OperatorId, Order, Shape, TickId, Ty};
+
+/// One way to split a group: the key of the elements of each of its streams.
+#[derive(Clone, Debug, Default)]
+pub struct Split(FxHashMap<Id, Key>);
+
+impl Split {
+    /// The key of a stream of the group; none where it cannot be told.
+    pub fn key(&self, encoded: &Encoded, stream: Id) -> Option<&Key> {
+        self.0.get(&encoded.graph.find(stream))
+    }
+}
+
+/// The ways to split a tick group. It must be stutter invariant: then it is so key by key.
+pub fn splits(encoded: &Encoded, tick: TickId) -> Vec<Split> {
+    if !is_stutter_invariant(encoded.program(), encoded.streams(), &encoded.graph.analysis.lineage, tick) {
+        return Vec::new();
+    }
+    let unkeyed: Vec<OperatorId> = encoded.shared_tick(tick).into_iter().flat_map(|shared| shared.unkeyed()).collect();
+    let is_inside = |id: &OperatorId| {
+        encoded.streams()[id.index()].group() == Some(tick) && encoded.is_needed(*id) && !unkeyed.contains(id)
+    };
+    let readers = encoded.program().consumers();
+    let group = Group { encoded, readers, inside: encoded.program().operator_ids().filter(is_inside).collect() };
+    if !group.inside.iter().all(|id| group.is_keyed(*id)) {
+        return Vec::new();
+    }
+    // Whoever keeps something for a key says by which the group can be split.
+    let Some(anchor) = group.inside.iter().copied().find(|id| group.has_group_key(*id)) else { return Vec::new() };
+    let candidates = group.paths(&encoded.streams()[anchor.index()].element);
+    let splits = candidates.into_iter().filter_map(|key| group.spread(anchor, key));
+    let splits = splits.filter(|split| group.stays_in_step(split));
+    // A shared value shows the order of requests with different keys, so each sender must keep to one partition.
+    let requests = encoded.shared_tick(tick).map_or_else(Vec::new, |shared| shared.requests(encoded.program()));
+    let splits = splits.filter(|split| requests.iter().all(|batch| group.keeps_senders_together(split, *batch)));
+    splits.take(SPLITS_PER_TICK_MAX).collect()
+}
+
+struct Group<'a> {
+    encoded: &'a Encoded,
+    /// By operator, who reads its result.
+    readers: Vec<Vec<OperatorId>>,
+    inside: Vec<OperatorId>,
+}
+
+impl Group<'_> {
+    fn op(&self, id: OperatorId) -> &Op {
+        &self.encoded.program().operator(id).op
+    }
+
+    /// Whether the operator yields for a key only what its inputs have for that key.
+    fn is_keyed(&self, id: OperatorId) -> bool {
+        let shape = self.encoded.streams()[id.index()].shape;
+        match self.op(id) {
+            _ if !matches!(shape, Shape::Collection | Shape::Keyed) => false,
+            Op::Batch(_) => !self.hears_in_order(id),
+            Op::Persist | Op::Delta | Op::AntiJoin | Op::Unique | Op::Join { until: None } => true,
+            Op::DeferTick { init: None } => true,
+            Op::Snapshot(_) => self.is_by_key(id),
+            // Behind a barrier, the value is no part of the group.
+            Op::CrossSingleton | Op::FilterIfSome | Op::FilterIfNone => {
+                !self.inside.contains(&self.encoded.program().operator(id).inputs[1])
+            }
+            Op::Scan { .. } => shape == Shape::Keyed,
+            op => matches!(op.kind(), Kind::Stateless | Kind::Aggregate),
+        }
+    }
+
+    /// Whether what enters is a sequence that others may know: whoever has seen what came of its last element has an answer that
+    /// is made of those before it, whatever their keys are. An order that is decided for this tick alone tells nobody anything.
+    fn hears_in_order(&self, batch: OperatorId) -> bool {
+        let program = self.encoded.program();
+        let mut at = program.operator(batch).inputs[0];
+        if self.encoded.streams()[at.index()].order != Order::Total {
+            return false;
+        }
+        loop {
+            let operator = program.operator(at);
+            let is_read_elsewhere = self.readers[at.index()].len() > 1;
+            match operator.op {
+                _ if is_read_elsewhere => return true,
+                Op::ArrivalOrder => return false,
+                ref op if matches!(op.kind(), Kind::Stateless | Kind::Effect) => at = operator.inputs[0],
+                _ => return true,
+            }
+        }
+    }
+
+    /// Whether a snapshot is of a value for each key, and of none that the group's own ticks make.
+    fn is_by_key(&self, id: OperatorId) -> bool {
+        let read = self.encoded.program().operator(id).inputs[0];
+        let stream = &self.encoded.streams()[read.index()];
+        stream.shape == Shape::RunningKeyed && stream.atomic.is_none()
+    }
+
+    /// Whether entries that are fed by one stream want it by one key: else it would reach them on several channels.
+    fn stays_in_step(&self, split: &Split) -> bool {
+        let (encoded, program) = (self.encoded, self.encoded.program());
+        encoded.bundles().filter(|bundle| bundle.ends.iter().any(|end| self.inside.contains(end))).all(|bundle| {
+            let at_root = |end: &OperatorId| {
+                let mut key = split.key(encoded, encoded.classes[end.index()]?)?.clone();
+                let mut id = program.operator(*end).inputs[0];
+                while !bundle.roots.contains(&id) {
+                    let input = program.operator(id).inputs[0];
+                    if self.op(id).kind() == Kind::Stateless {
+                        let (stage, element) =
+                            (std::slice::from_ref(self.op(id)), &encoded.streams()[input.index()].element);
+                        key = encoded.graph.analysis.lineage.pull_back_confirmed(&key, stage, element)?;
+                    }
+                    id = input;
+                }
+                Some(key)
+            };
+            let keys: Vec<Option<Key>> = bundle.ends.iter().map(at_root).collect();
+            keys.iter().all(|key| key.is_some() && *key == keys[0])
+        })
+    }
+
+    /// Returns whether a `batch` is partitioned by the sender, or has no order for each sender.
+    fn keeps_senders_together(&self, split: &Split, batch: OperatorId) -> bool {
+        let (encoded, input) = (self.encoded, self.encoded.program().operator(batch).inputs[0]);
+        let (Some(inside), Some(outside)) = (encoded.classes[batch.index()], encoded.classes[input.index()]) else {
+            return true;
+        };
+        !encoded.has_sender_order(input)
+            || split.key(encoded, inside).is_some_and(|key| encoded.sender_keys(outside).contains(key))
+    }
+
+    fn has_group_key(&self, id: OperatorId) -> bool {
+        matches!(self.op(id), Op::Join { .. } | Op::AntiJoin | Op::Scan { .. }) || self.op(id).kind() == Kind::Aggregate
+    }
+
+    /// The keys of all streams when that of `anchor` is `key`; none when two of them do not agree.
+    fn spread(&self, anchor: OperatorId, key: Key) -> Option<Split> {
+        let mut found: FxHashMap<OperatorId, Key> = FxHashMap::from_iter([(anchor, key)]);
+        let mut open = VecDeque::from([anchor]);
+        while let Some(id) = open.pop_front() {
+            let key = found[&id].clone();
+            for (position, input) in self.encoded.program().operator(id).inputs.iter().enumerate() {
+                if !self.inside.contains(input) {
+                    continue;
+                }
+                match (self.before(id, position, &key), found.get(input)) {
+                    (Some(before), None) => {
+                        found.insert(*input, before);
+                        open.push_back(*input);
+                    }
+                    (Some(before), Some(known)) if before == *known => {}
+                    // Beside a boundary, what has no key can leave.
+                    (None, None) if self.encoded.edges.contains(id) => {}
+                    _ => return None,
+                }
+            }
+            for reader in self.inside.iter().copied().filter(|reader| !found.contains_key(reader)).collect::<Vec<_>>() {
+                let inputs = &self.encoded.program().operator(reader).inputs;
+                let Some(position) = inputs.iter().position(|input| *input == id) else { continue };
+                let element = &self.encoded.streams()[reader.index()].element;
+                let after = self
+                    .paths(element)
+                    .into_iter()
+                    .find(|after| self.before(reader, position, after).is_some_and(|before| before == key));
+                match after {
+                    Some(after) => {
+                        found.insert(reader, after);
+                        open.push_back(reader);
+                    }
+                    None if self.encoded.edges.contains(reader) => {}
+                    None => return None,
+                }
+            }
+        }
+        let all = self.inside.iter().all(|id| found.contains_key(id) || self.encoded.edges.contains(*id));
+        let by_class = found
+            .into_iter()
+            .filter_map(|(id, key)| Some((self.encoded.graph.find(self.encoded.classes[id.index()]?), key)));
+        all.then(|| Split(by_class.collect()))
+    }
+
+    /// The key of an input, given that of the result.
+    fn before(&self, id: OperatorId, position: usize, key: &Key) -> Option<Key> {
+        let op = self.op(id);
+        let element = &self.encoded.streams()[self.encoded.program().operator(id).inputs[position].index()].element;
+        let is_key = |path: &[String]| {
+            keys::type_at(self.encoded, element, path).is_some_and(|ty| keys::is_key(self.encoded, &ty))
+        };
+        let is_by_group = || within_group_key(key) && is_key(&["0".to_string()]);
+        match op {
+            Op::Unique if !is_key(&[]) => None,
+            Op::Union | Op::Unique | Op::Persist | Op::Delta | Op::DeferTick { .. } => Some(key.clone()),
+            Op::FilterIfSome | Op::FilterIfNone => Some(key.clone()),
+            // The keys to leave out come by themselves.
+            Op::AntiJoin | Op::CrossSingleton if position == 1 || *op == Op::CrossSingleton => match key {
+                Key::Path(path) if path.first().is_some_and(|name| name == "0") => Some(Key::Path(path[1..].to_vec())),
+                _ => None,
+            },
+            Op::Join { .. } | Op::AntiJoin | Op::Scan { .. } => is_by_group().then(|| key.clone()),
+            op if op.kind() == Kind::Aggregate => is_by_group().then(|| key.clone()),
+            op if op.kind() == Kind::Stateless => {
+                self.encoded.graph.analysis.lineage.pull_back_confirmed(key, std::slice::from_ref(op), element)
+            }
+            _ => None,
+        }
+    }
+
+    /// The element and its fields, as far as they are keys.
+    fn paths(&self, element: &Ty) -> Vec<Key> {
+        let mut open = VecDeque::from([(Vec::new(), element.clone())]);
+        let mut found = Vec::new();
+        while let Some((path, ty)) = open.pop_front() {
+            if found.len() == FIELDS_MAX {
+                break;
+            }
+            open.extend(
+                keys::fields(self.encoded, &ty).into_iter().map(|(name, ty)| ([path.clone(), vec![name]].concat(), ty)),
+            );
+            if keys::is_key(self.encoded, &ty) {
+                found.push(Key::Path(path));
+            }
+        }
+        found
+    }
+}

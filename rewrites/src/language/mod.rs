@@ -1,0 +1,23 @@
+//! The terms of the e-graph, and the data that rules exchange. This layer depends on no other.
+//!
+//! A [`Node`] belongs to a *logical class* of equal streams, or to a *located class*: one stream at one [`Place`]. An algebraic rule
+//! [derives](Derived) equal logical terms. A placement rule answers a [`Demand`] for a located class with [offers](Offer).
+
+mod certificate;
+pub mod condition;
+mod demand;
+mod equality;
+mod key;
+mod logical;
+mod node;
+mod place;
+mod rule_names;
+
+pub use certificate::{Certificate, FORMAT_VERSION, Instance, Origin, Placement, Term};
+pub use demand::{Demand, Means, Need, Offer};
+pub use equality::{Derived, Side};
+pub use key::Key;
+pub use logical::{HopKind, Logical, Sort, Sorts};
+pub use node::{Children, Head, LogicalId, Node, Payloads, PlaceId};
+pub use place::{Distribution, Place, Role};
+pub use rule_names::{FUSE, GATHER_TOGETHER, PARTITION_TOGETHER, SEND_BY_KEY};

@@ -1,0 +1,14 @@
+//! The names of the rules that extraction and decoding treat specially.
+
+/// The name of the rule that replaces a channel between colocated locations by a queue.
+#[doc(hidden)]
+pub const FUSE: &str = "fuse";
+
+/// The name of the rule that sends a sequence between helpers with the same key.
+pub const SEND_BY_KEY: &str = "send-by-key";
+
+/// The name of the rule that gathers the results of one element in one message.
+pub const GATHER_TOGETHER: &str = "gather-together";
+
+/// The name of the rule that partitions the results of one element with one message for each key.
+pub const PARTITION_TOGETHER: &str = "partition-together";

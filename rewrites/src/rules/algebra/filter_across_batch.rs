@@ -1,0 +1,26 @@
+//! Filters enter a tick group later than what they are applied to: what they drop need not come.
+
+use crate::Sort;
+use crate::analyses::Encoded;
+use crate::language::condition::Condition;
+use crate::language::{Derived, Node};
+use crate::rules::{Apply, Rule, Strength};
+use suki_ir::Op;
+
+pub(crate) const RULE: Rule = Rule {
+    name: "filter-across-batch",
+    strength: Strength::Equal,
+    statement: "batch(filter_map(f, x)) => filter_map(f, batch(x))",
+    condition: "the stream is a sequence or a bag; in a tick without input, the group emits nothing and its state is unchanged",
+    reason: "A dropped element can only trigger a tick, and no output reveals whether it did.",
+    counter_example: "A tick that counts the remaining elements emits 0 for a dropped element, but nothing if that \
+         element never arrives.",
+    theorem: "filter_across_batch",
+    conditions: &[Condition::StutterInvariant],
+    armed_by: &[Sort::InTick, Sort::Trigger],
+    apply: Apply::Algebra(apply),
+};
+
+fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
+    super::tick_entry::enter_later(encoded, node, |op| matches!(op, Op::Filter(_) | Op::FilterMap(_)))
+}

@@ -1,0 +1,42 @@
+//! What a filter drops need not be joined.
+
+use crate::Sort;
+use crate::analyses::Encoded;
+use crate::analyses::lineage::Value;
+use crate::analyses::lineage::remaining::look;
+use crate::language::condition::Condition;
+use crate::rules::algebra::{Match, equalities};
+use crate::rules::{Apply, Rule, Strength, algebra};
+use suki_ir::Op;
+
+pub(crate) const RULE: Rule = Rule {
+    name: "filter-before-join",
+    strength: Strength::Equal,
+    statement: "filter(p, join(x, y)) => join(filter(q, x), y), and the same for y",
+    condition: "p reads only the key and one side's value, as q does; outside the theorem: p cannot panic, and the join \
+                does not free its pairs",
+    reason: "If p drops an element with one partner, it drops it with every partner.",
+    counter_example: "filter(|(_, (bid, ask))| bid >= ask): whether a bid passes depends on its partner.",
+    theorem: "filter_before_join",
+    conditions: &[Condition::ClosedTypes, Condition::StateIsFreed, Condition::TotalClosures],
+    armed_by: &[Sort::Stateless],
+    apply: Apply::Algebra(|encoded, node| equalities::apply("filter-before-join", encoded, node)),
+};
+
+/// In a join that frees its pairs, the partners of dropped elements would stay forever.
+pub(crate) fn retains_pairs(encoded: &Encoded, found: &mut Match) -> bool {
+    !encoded.constraints(found.input()).frees_pairs
+}
+
+/// Defines the filter for the input `SIDE`, if that is the first one with all fields that the filter reads.
+pub(crate) fn defines_early<const SIDE: usize>(encoded: &Encoded, found: &mut Match) -> bool {
+    let [Op::Filter(f)] = algebra::ops(encoded, found.root()) else { return false };
+    (0..SIDE).all(|side| look(&element(side), f).is_none())
+        && found.define("early", look(&element(SIDE), f).map(Op::Filter))
+}
+
+/// What a pair `(K, (A, B))` has of the element of one side.
+pub(super) fn element(side: usize) -> Value {
+    let value = Value::argument().field("1").field(&side.to_string());
+    Value::Tuple(vec![Value::argument().field("0"), value])
+}

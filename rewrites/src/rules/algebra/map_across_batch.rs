@@ -1,0 +1,24 @@
+//! Maps enter a tick group later than what they are applied to.
+
+use crate::Sort;
+use crate::analyses::Encoded;
+use crate::language::{Derived, Node};
+use crate::rules::{Apply, Rule, Strength};
+use suki_ir::Op;
+
+pub(crate) const RULE: Rule = Rule {
+    name: "map-across-batch",
+    strength: Strength::Equal,
+    statement: "batch(map(f, x)) => map(f, batch(x))",
+    condition: "the stream is a sequence or a bag",
+    reason: "Each element has one result, in the same tick as the element, so the group ticks as before.",
+    counter_example: "With flat_map outside, two results of one element may arrive in two ticks, each of which counts one.",
+    theorem: "map_across_batch",
+    conditions: &[],
+    armed_by: &[Sort::InTick, Sort::Trigger],
+    apply: Apply::Algebra(apply),
+};
+
+fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
+    super::tick_entry::enter_later(encoded, node, |op| matches!(op, Op::Map(_)))
+}

@@ -1,0 +1,62 @@
+//! Only what is read further on is kept.
+
+use crate::analyses::Encoded;
+use crate::analyses::facts::Facts;
+use crate::analyses::lineage::Value;
+use crate::analyses::live_fields::parts_type;
+use crate::language::Node;
+use crate::rules::algebra::{Match, equalities};
+use crate::rules::{Apply, Rule, Strength, algebra};
+use crate::{Logical, Sort};
+use egg::Id;
+use smallvec::smallvec;
+use std::rc::Rc;
+use suki_ir::Op;
+
+pub(crate) const RULE: Rule = Rule {
+    name: "project-early",
+    strength: Strength::Equal,
+    statement: "stateless(p, x) => stateless(q, map(f, x))",
+    condition: "p is f followed by q",
+    reason: "A function that reads only some fields of an element is a function of those fields.",
+    counter_example: "map(|(a, b)| a + b) after map(|(a, b)| a): the sum needs the dropped field.",
+    theorem: "project_early",
+    conditions: &[],
+    armed_by: &[Sort::Stateless],
+    apply: Apply::Algebra(|encoded, node| equalities::apply("project-early", encoded, node)),
+};
+
+/// All who read a stream share what they read together, so that it can be sent once.
+pub(crate) fn defines_keep_and_rest(encoded: &Encoded, found: &mut Match) -> bool {
+    let (stages, lineage) = (algebra::ops(encoded, found.root()), &encoded.graph.analysis.lineage);
+    let input = encoded.graph[found.input()].data.stream();
+    let is_pared = |class| algebra::is_pared(encoded, class);
+    let pares = stages.len() == 1 && encoded.graph.lookup(found.root().clone()).is_some_and(is_pared);
+    input.kept.as_ref().filter(|_| !pares && !input.pared).is_some_and(|kept| {
+        found.define("rest", lineage.remaining(kept, stages).unwrap_or_default())
+            && found.define("keep", lineage.keep(kept).map(Op::Map))
+    })
+}
+
+/// Gives the projected stream its type.
+pub(crate) fn annotate(encoded: &mut Encoded, found: &Match, _: Id) {
+    if let Some(kept) = encoded.graph[found.input()].data.stream().kept.clone() {
+        project(encoded, found.input(), &kept);
+    }
+}
+
+/// The stream of what is `kept` of the elements of a stream, with its class.
+pub(super) fn project(encoded: &mut Encoded, stream: Id, kept: &Value) -> Option<(Node, Id)> {
+    let kept_only = encoded.graph.analysis.lineage.keep(kept)?;
+    let head = encoded.intern(Logical::Stateless(vec![Op::Map(kept_only)]));
+    let node = Node { head, children: smallvec![stream] };
+    let class = encoded.graph.add(node.clone());
+    crate::analyses::update(encoded, class, |facts| facts.pared = true);
+    let element = parts_type(&encoded.vocabulary, &encoded.graph[stream].data.stream().element, kept);
+    let Facts::Logical(mut facts) = encoded.graph[class].data.clone() else { return None };
+    if !facts.element.agrees(&element) || *facts.element != facts.element.merged(&element) {
+        facts.element = Rc::new(element);
+        encoded.graph.set_analysis_data(class, Facts::Logical(facts));
+    }
+    Some((node, class))
+}

@@ -1,0 +1,105 @@
+//! Stateless operators cross a hop from a cluster, whose elements arrive with the sender's id.
+
+use super::push_down::crosses;
+use crate::analyses::Encoded;
+use crate::analyses::lineage::Value;
+use crate::analyses::lineage::remaining::{look, remaining, tagged};
+use crate::language::condition::Condition;
+use crate::language::{Derived, Node, Side};
+use crate::rules::algebra::{Match, equalities};
+use crate::rules::{Apply, Rule, Strength, algebra};
+use crate::{HopKind, Logical, Sort};
+use suki_ir::{Closure, LocationKind, Op, Span};
+
+pub(crate) const RULE: Rule = Rule {
+    name: "push-down-tagged",
+    strength: Strength::Equal,
+    statement: "stateless(p, hop(x)) = hop(stateless(q, x)), optionally without the sender's ID",
+    condition: "the sender is a cluster; p applies q to the payload, and keeps or drops the sender's ID; otherwise as for \
+                push-down",
+    reason: "Each element from a member arrives separately, tagged with that member's ID regardless of its value.",
+    counter_example: "filter(|(from, n)| from.index() < n): the tag that the filter reads does not exist at the sender.",
+    theorem: "push_down_tagged",
+    conditions: &[
+        Condition::OneOutputPerInput,
+        Condition::OwnIdStays,
+        Condition::TransparentTypes,
+        Condition::TotalClosures,
+    ],
+    armed_by: &[Sort::Stateless, Sort::Hop],
+    apply: Apply::Algebra(apply),
+};
+
+fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
+    let Some(Logical::Hop { kind, from, .. }) = encoded.logical(node) else {
+        return equalities::apply(RULE.name, encoded, node);
+    };
+    if *kind == HopKind::Demux || !matches!(encoded.program().location(*from).kind, LocationKind::Cluster { .. }) {
+        return Vec::new();
+    }
+    algebra::delayable(encoded, node.children[0]).into_iter().filter_map(|stage| delay(encoded, node, stage)).collect()
+}
+
+/// Derives the equality from right to left: the receiver runs the `stage` that the senders of `hop` run.
+fn delay(encoded: &mut Encoded, hop: &Node, stage: Node) -> Option<Derived> {
+    let [sent] = algebra::stages(encoded, &stage)? else { return None };
+    let late = with_sender(sent).filter(|_| encoded.graph.analysis.lineage.subset().can_bind(SENDER))?;
+    let holds = crosses(encoded, sent)
+        && before(std::slice::from_ref(&late)).is_some_and(|(_, keeps_id)| keeps_id)
+        && algebra::is_transparent(encoded, &stage);
+    let (early, arrived) = holds.then(|| algebra::send_instead(encoded, hop, stage.children[0]))??;
+    encoded.are_total(std::slice::from_ref(&late), arrived).then_some(())?;
+    let left = Node { head: encoded.intern(Logical::Stateless(vec![late])), children: [arrived].into_iter().collect() };
+    Some(Derived { left: Side::over(left, Side::leaf(early)), right: Side::over(hop.clone(), Side::leaf(stage)) })
+}
+
+/// The parameter that [`with_sender`] adds.
+const SENDER: &str = "sender";
+
+/// Returns the operator that does to the payload of a `(MemberId, T)` what `stage` does to a `T`.
+fn with_sender(stage: &Op) -> Option<Op> {
+    let (Op::Map(f) | Op::Filter(f)) = stage else { return None };
+    let parsed = f.parsed().filter(|it| it.attrs.is_empty() && matches!(it.output, syn::ReturnType::Default))?;
+    let (pattern, body) = (parsed.inputs.first()?, &parsed.body);
+    (!matches!(pattern, syn::Pat::Type(_) | syn::Pat::Reference(_)) && !f.text().contains(SENDER)).then_some(())?;
+    let (sender, closure) =
+        (quote::format_ident!("{SENDER}"), |it| Closure::from_canonical(suki_ir::text::tokens(it), Span::NONE));
+    Some(match stage {
+        Op::Map(_) => Op::Map(closure(quote::quote!(|(#sender, #pattern)| (#sender, #body)))),
+        _ => Op::Filter(closure(quote::quote!(|(_, #pattern)| #body))),
+    })
+}
+
+/// Defines the stages that the sender runs instead, if they send less. `KEEPS_ID` is whether the result has the sender's ID.
+pub(crate) fn defines_sent<const KEEPS_ID: bool>(encoded: &Encoded, found: &mut Match) -> bool {
+    let (stages, input) = (algebra::ops(encoded, found.root()).to_vec(), found.node("hop").children[0]);
+    let Some((sent, keeps_id)) = encoded.graph.analysis.lineage.before_hop.get(&stages, || before(&stages)) else {
+        return false;
+    };
+    keeps_id == KEEPS_ID
+        && sent.iter().all(|stage| crosses(encoded, stage))
+        && sent.iter().any(|stage| algebra::sends_less(encoded, input, stage))
+        && found.define("sent", sent)
+}
+
+pub(crate) fn defines_payload(encoded: &Encoded, found: &mut Match) -> bool {
+    found.define("payload", encoded.graph.analysis.lineage.keep(&value()).map(Op::Map))
+}
+
+/// What has been sent, of `(MemberId, T)`.
+fn value() -> Value {
+    Value::argument().field("1")
+}
+
+/// What the sender may do instead, and whether the sender's id is still wanted behind it.
+fn before(stages: &[Op]) -> Option<(Vec<Op>, bool)> {
+    let found = match stages {
+        [Op::Filter(f)] => (vec![Op::Filter(look(&value(), f)?)], true),
+        [Op::Map(f)] => match tagged(f) {
+            Some(inner) => (remaining(&value(), &[Op::Map(inner)])?, true),
+            None => (remaining(&value(), stages)?, false),
+        },
+        _ => (remaining(&value(), stages)?, false),
+    };
+    Some(found).filter(|(sent, _)| !sent.is_empty())
+}

@@ -1,0 +1,58 @@
+//! The search that `map-across-batch` and `filter-across-batch` share.
+
+use crate::analyses::Encoded;
+use crate::language::{Derived, Head, Logical, Node, Side};
+use crate::rules::algebra;
+use egg::Id;
+use smallvec::smallvec;
+use suki_ir::{Op, OperatorId};
+
+/// Operators beside a `batch` that `fits` says yes to, applied before it: to what enters, and to what makes the group
+/// tick.
+pub(crate) fn enter_later(encoded: &mut Encoded, node: &Node, fits: fn(&Op) -> bool) -> Vec<Derived> {
+    match encoded.logical(node) {
+        Some(&Logical::Trigger { batch }) => {
+            let next = next_inside(encoded, batch, node.children[0]).filter(|(op, _)| fits(op));
+            let derive = |(_, stage)| {
+                let left = Side::leaf(node.clone());
+                Derived { left, right: over(encoded, node.head, stage) }
+            };
+            next.map(derive).into_iter().collect()
+        }
+        Some(Logical::InTick(op)) if fits(op) => {
+            let (op, mut derived) = (op.clone(), Vec::new());
+            for (argument, head) in algebra::nodes(encoded, node.children[0]) {
+                let Logical::Argument { batch } = &*head else { continue };
+                let next = next_inside(encoded, *batch, argument.children[0]).filter(|(next, _)| *next == op);
+                if let Some((_, stage)) = next {
+                    let right = over(encoded, argument.head, stage);
+                    derived.push(Derived { left: Side::over(node.clone(), Side::leaf(argument)), right });
+                }
+            }
+            derived
+        }
+        _ => Vec::new(),
+    }
+}
+
+fn over(encoded: &mut Encoded, head: Head, stage: Node) -> Side {
+    let stream = encoded.graph.add(stage.clone());
+    Side::over(Node { head, children: smallvec![stream] }, Side::leaf(stage))
+}
+
+/// The operator that `stream`, which enters by `batch`, comes to first inside: by itself, and applied before.
+fn next_inside(encoded: &mut Encoded, batch: OperatorId, stream: Id) -> Option<(Op, Node)> {
+    let input = encoded.program().operator(batch).inputs[0];
+    let mut before = encoded.graph.find(encoded.classes[input.index()]?);
+    for id in encoded.edges.beside(batch).to_vec() {
+        let op = encoded.program().operator(id).op.clone();
+        let head = encoded.intern(Logical::Stateless(vec![op.clone()]));
+        let stage = Node { head, children: smallvec![before] };
+        if before == encoded.graph.find(stream) {
+            return Some((op, stage));
+        }
+        let after = encoded.graph.add(stage);
+        before = encoded.graph.find(after);
+    }
+    None
+}

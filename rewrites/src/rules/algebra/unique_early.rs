@@ -1,0 +1,38 @@
+//! What is there twice is sent once.
+
+use crate::analyses::Encoded;
+use crate::language::condition::Condition;
+use crate::rules::algebra::{Match, equalities};
+use crate::rules::{Apply, Rule, Strength};
+use crate::{HopKind, Logical, Sort};
+use suki_ir::{LocationKind, Order};
+
+pub(crate) const RULE: Rule = Rule {
+    name: "unique-early",
+    strength: Strength::Equal,
+    statement: "unique(hop(x)) => hop(unique(x))",
+    condition: "the network operator is send or broadcast, not from clients, and neither end recovers; outside the \
+                theorem: the type is transparent",
+    reason: "All elements from one sender carry the same ID, so duplicates are the same at both ends.",
+    counter_example: "A request that is retried after its receiver crashed is a duplicate only to the sender.",
+    theorem: "unique_early",
+    conditions: &[Condition::TransparentTypes],
+    armed_by: &[Sort::Keyed],
+    apply: Apply::Algebra(|encoded, node| equalities::apply("unique-early", encoded, node)),
+};
+
+pub(crate) fn may_have_duplicates(encoded: &Encoded, found: &mut Match) -> bool {
+    encoded.graph[found.input()].data.stream().keys.is_empty()
+}
+
+pub(crate) fn has_same_duplicates_at_sender(encoded: &Encoded, found: &mut Match) -> bool {
+    let hop = found.node("hop");
+    let Some(&Logical::Hop { kind: HopKind::Send | HopKind::Broadcast, from, to }) = encoded.logical(hop) else {
+        return false;
+    };
+    encoded.program().location(from).kind != LocationKind::External
+// A unique reads no order: the hop may have forgotten one.
+&& encoded.graph[hop.children[0]].data.stream().order == Order::None
+&& ![from, to].iter().any(|end| encoded.recovers(*end))
+&& encoded.is_transparent(found.input())
+}

@@ -1,0 +1,87 @@
+//! A hop arrives at the home of the fault domain that it enters.
+
+use crate::analyses::keys::within_group_key;
+use crate::analyses::{Encoded, keys};
+use crate::language::condition::Condition;
+use crate::language::{Demand, Means, Need, Offer};
+use crate::rules::placement::{may_send, operators};
+use crate::rules::{Apply, Rule, Strength};
+use crate::{Distribution, Logical, Rejection, Role, Sort};
+use egg::Id;
+use smallvec::smallvec;
+use suki_ir::{LocationId, LocationKind, Order};
+
+pub(crate) const RULE: Rule = Rule {
+    name: "enter",
+    strength: Strength::Equal,
+    statement: "at(root of B, one, hop(x)) => the channel from at(L, d, x), L in the sender's fault domain",
+    condition: "an ordered stream, or each of its keys, is sent by one instance",
+    reason: "A send is the identity on histories, and every partition sends under the member ID of the source program.",
+    counter_example: "An ordered stream that two partitions send arrives interleaved.",
+    theorem: "enter",
+    conditions: &[Condition::OrderOnWire, Condition::StateInFamily],
+    armed_by: &[Sort::Hop],
+    apply: Apply::Placement(apply),
+};
+
+fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
+    if matches!(demand.place.role, Role::Home(_)) { arrivals(encoded, demand) } else { Vec::new() }
+}
+
+/// Returns whether a crash of `from` could leave the partitions that receive `sent` with gaps that the program cannot have.
+fn leaves_gaps(encoded: &Encoded, from: LocationId, sent: Id, demand: &Demand) -> bool {
+    let Distribution::Hash(key) = &demand.place.distribution else { return false };
+    let to = demand.place.role.family();
+    let is_from_process = from != to && encoded.program().location(from).kind == LocationKind::Process;
+    is_from_process
+        && encoded.conditions.hold(Condition::GapsUnobservable)
+        && match encoded.graph[sent].data.stream().order {
+            Order::Total => encoded.needs_single_channel(from, to),
+            Order::PerKey => !within_group_key(key),
+            // The plan has discarded the order of a scan's results.
+            Order::None => encoded.is_sent_in_place(sent),
+        }
+}
+
+/// All ways in which a hop can arrive at the demanded place.
+pub(crate) fn arrivals(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
+    let mut offers = Vec::new();
+    let order = encoded.graph[demand.stream].data.stream().order;
+    for (id, logical, children) in operators(encoded, demand) {
+        let Logical::Hop { from, .. } = logical else { continue };
+        if leaves_gaps(encoded, *from, children[0], demand) {
+            encoded.reject(demand, Rejection::Gaps);
+            continue;
+        }
+        let external = matches!(encoded.program().location(*from).kind, LocationKind::External);
+        let changes_clients = external && !matches!(demand.place.role, Role::Home(_));
+        if changes_clients
+            && !encoded.is_routed(demand.stream)
+            && encoded.conditions.hold(Condition::ClientsDoNotChange)
+        {
+            encoded.reject(demand, Rejection::FixedAddress);
+            continue;
+        }
+        // An application builds the client library with its own profile.
+        if external
+            && let Distribution::Hash(key) = &demand.place.distribution
+            && keys::may_overflow(encoded, &encoded.graph[demand.stream].data.stream().element, key)
+        {
+            continue;
+        }
+        // A member's own order is kept where some state depends on it.
+        let sent = encoded.graph[children[0]].data.stream().order;
+        let order = if encoded.keeps_senders(demand.stream) { sent } else { order };
+        let senders = encoded.roles(*from).iter().filter(|(role, _)| may_send(encoded, order, *role));
+        // What an instance sends to itself is not encoded, unless a helper is involved.
+        let stays_home = *from == demand.place.role.family() && !encoded.is_transparent(demand.stream);
+        let senders = senders.filter(|(role, _)| !stays_home || [*role, demand.place.role] == [Role::Home(*from); 2]);
+        // Where state may be in any family, so may the sender.
+        let anywhere = !encoded.conditions.hold(Condition::StateInFamily);
+        let own = encoded.roles(demand.place.role.family()).iter();
+        let own = own.filter(|(role, _)| anywhere && *role == demand.place.role);
+        let needs = senders.chain(own).map(|(_, place)| Need { place: *place, stream: children[0] });
+        offers.extend(needs.map(|need| Offer { means: Means::Enter(id), needs: smallvec![need] }));
+    }
+    offers
+}

@@ -1,0 +1,28 @@
+//! What people are shown of a stream is shown where the stream is.
+
+use crate::analyses::Encoded;
+use crate::language::{Demand, Offer};
+use crate::rules::placement::effect;
+use crate::rules::{Apply, Rule, Strength};
+use crate::{Role, Sort};
+use suki_ir::Op;
+
+pub(crate) const RULE: Rule = Rule {
+    name: "implement-inspect",
+    strength: Strength::Equal,
+    statement: "at(L, d, inspect(x)) => inspect at L of at(L, d, x)",
+    condition: "d is not replicated; ready runs at the root process",
+    reason: "Each element is printed once, by the partition that holds it, and passes through unchanged.",
+    counter_example: "If the stream is replicated, every partition prints each element.",
+    theorem: "implement_inspect",
+    conditions: &[],
+    armed_by: &[Sort::Effect],
+    apply: Apply::Placement(apply),
+};
+
+fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
+    if matches!(demand.place.role, Role::Home(_)) {
+        return effect(encoded, demand, |op| matches!(op, Op::Inspect(_) | Op::Ready), true);
+    }
+    effect(encoded, demand, |op| matches!(op, Op::Inspect(_)), true)
+}

@@ -1,0 +1,62 @@
+//! A tick group moves whole or not at all.
+
+use crate::analyses::Encoded;
+use crate::language::condition::Condition;
+use crate::language::{Demand, LogicalId, Offer};
+use crate::rules::placement::{execute, in_place, operators};
+use crate::rules::{Apply, Rule, Strength};
+use crate::{Distribution, Logical, Sort};
+use suki_ir::Kind;
+
+pub(crate) const RULE: Rule = Rule {
+    name: "implement-region",
+    strength: Strength::Equal,
+    statement: "at(L, one, region(body, x, ..)) => region(body) at L of at(L, one, x), ..",
+    condition: "the whole tick group and its oracles are in one instance, which is the root process if the group reads a timer",
+    reason: "Simultaneous events remain simultaneous; only the arrival times of inputs change, and these are unobservable.",
+    counter_example: "One sender writes k1, then k2; a client sees the reply for k2, then reads the old k1 from another instance.",
+    theorem: "implement_region",
+    conditions: &[Condition::TickGroupWhole, Condition::TimerStays],
+    armed_by: &[Sort::Region, Sort::Trigger, Sort::Project, Sort::InTick, Sort::Argument, Sort::Deferred],
+    apply: Apply::Placement(apply),
+};
+
+fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
+    let mut offers = Vec::new();
+    let split = demand.place.distribution != Distribution::One;
+    if split && encoded.conditions.hold(Condition::TickGroupWhole) {
+        return offers;
+    }
+    for (id, logical, children) in operators(encoded, demand) {
+        if !encoded.conditions.hold(Condition::TickGroupWhole) {
+            offers.extend(split_region(encoded, demand, id));
+        }
+        match logical {
+            // The bodies belong to the group and have no place of their own.
+            Logical::Region { batches, .. } => {
+                offers.push(execute(id, children[..batches.len()].iter().map(|stream| demand.beside(*stream))));
+            }
+            Logical::Trigger { .. } => offers.push(execute(id, [demand.beside(children[0])])),
+            Logical::Project { .. } => offers.push(execute(id, [demand.beside(children[1])])),
+            _ => {}
+        }
+    }
+    offers
+}
+
+/// Without the condition: each operator of a group wherever it is demanded, in a tick of its own.
+fn split_region(encoded: &Encoded, demand: &Demand, id: LogicalId) -> Option<Offer> {
+    let (_, logical, children) = operators(encoded, demand).find(|(known, ..)| *known == id)?;
+    let inside = match logical {
+        Logical::InTick(_) | Logical::Argument { .. } => children.to_vec(),
+        Logical::Deferred { defer: origin } => {
+            let operator = encoded.program().operator(*origin);
+            // What the tick before left behind depends on itself.
+            let delayed = operator.op.kind() == Kind::InTick;
+            if delayed { Vec::new() } else { vec![encoded.classes[operator.inputs[0].index()]?] }
+        }
+        Logical::Project { .. } => vec![children[0]],
+        _ => return None,
+    };
+    Some(in_place(demand, id, &inside))
+}

@@ -1,0 +1,36 @@
+//! Sources stay where they are.
+
+use crate::analyses::Encoded;
+use crate::language::condition::Condition;
+use crate::language::{Demand, Offer};
+use crate::rules::placement::{in_place, operators};
+use crate::rules::{Apply, Rule, Strength};
+use crate::{Logical, Role, Sort};
+
+pub(crate) const RULE: Rule = Rule {
+    name: "implement-source",
+    strength: Strength::Equal,
+    statement: "at(root, source) => source at root",
+    condition: "the source runs at its root process",
+    reason: "This is the source program's own placement.",
+    counter_example: "A timer in n partitions fires n times.",
+    theorem: "implement_source",
+    conditions: &[Condition::OneOracleOneMachine],
+    armed_by: &[Sort::Source],
+    apply: Apply::Placement(apply),
+};
+
+fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
+    let anywhere = !encoded.conditions.hold(Condition::OneOracleOneMachine);
+    if !matches!(demand.place.role, Role::Home(_)) && !anywhere || encoded.scoped(demand.stream).is_some() {
+        return Vec::new();
+    }
+    let sources = operators(encoded, demand).filter_map(|(id, logical, _)| match logical {
+        // A log that could be elsewhere is written where it is recovered.
+        Logical::Source { origin, .. } if !encoded.is_added(*origin) => {
+            Some(in_place(demand, id, encoded.split_log(*origin).as_slice()))
+        }
+        _ => None,
+    });
+    sources.collect()
+}

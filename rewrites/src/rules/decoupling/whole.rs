@@ -1,0 +1,33 @@
+//! Running values, lattices, products and choices are made in one piece.
+
+use crate::analyses::Encoded;
+use crate::language::condition::Condition;
+use crate::language::{Demand, Offer};
+use crate::rules::placement::{in_place, operators};
+use crate::rules::{Apply, Rule, Strength};
+use crate::{Distribution, Logical, Role, Sort};
+
+pub(crate) const RULE: Rule = Rule {
+    name: "implement-whole",
+    strength: Strength::Equal,
+    statement: "at(L, one, whole(x, ..)) => whole at L of at(L, one, x), ..",
+    condition: "one instance",
+    reason: "The operator sees all of its inputs, wherever they were gathered.",
+    counter_example: "A count in two partitions: each counts half, and a reader of either gets half.",
+    theorem: "implement_whole",
+    conditions: &[Condition::OneOracleOneMachine],
+    armed_by: &[Sort::Whole, Sort::Deal],
+    apply: Apply::Placement(apply),
+};
+
+fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
+    let anywhere = !encoded.conditions.hold(Condition::OneOracleOneMachine);
+    if demand.place.distribution != Distribution::One && !anywhere {
+        return Vec::new();
+    }
+    let wholes = operators(encoded, demand).filter(|(_, logical, _)| match logical {
+        Logical::Deal { op, .. } => matches!(demand.place.role, Role::Home(_)) || !encoded.program().needs_root(op),
+        other => matches!(other, Logical::Whole(_)),
+    });
+    wholes.map(|(id, _, children)| in_place(demand, id, children)).collect()
+}

@@ -1,0 +1,3 @@
+//! The rule that runs two locations in one process.
+
+pub mod fuse;

@@ -1,0 +1,98 @@
+//! The rules and their table. This layer reads the [language](crate::language) and the [analyses](crate::analyses).
+//!
+//! Each rule is one module in the folder of its group:
+//!
+//! - `algebra` unites equal logical terms.
+//! - `decoupling` runs an operator in a process of its choice, and connects the processes.
+//! - `partitioning` runs an operator on many processes, and divides its input among them.
+//! - `fusion` replaces a channel by a queue in one process.
+//!
+//! No rule reads the table, which is the only place where one can be registered.
+
+pub(crate) mod algebra;
+pub(crate) mod decoupling;
+mod fusion;
+pub(crate) mod partitioning;
+pub(crate) mod placement;
+mod rejections;
+mod rule;
+
+pub use placement::admissible;
+pub use rule::{Apply, Rule, Strength};
+
+macro_rules! table {
+    ($($group:ident::$rule:ident,)*) => {
+        const RULES: &[Rule] = &[$($group::$rule::RULE),*];
+        const GROUPS: &[&str] = &[$(stringify!($group)),*];
+    };
+}
+
+// Of two plans that cost the same, extraction prefers the one whose rule comes first.
+table! {
+    algebra::fuse_stateless,
+    algebra::push_down,
+    algebra::push_down_tagged,
+    algebra::forget_early,
+    algebra::forget_before_hop,
+    algebra::project_early,
+    algebra::project_before_join,
+    algebra::filter_before_join,
+    algebra::filter_before_map,
+    algebra::reorder_joins,
+    algebra::stateless_before_union,
+    algebra::unique_elimination,
+    algebra::unique_early,
+    algebra::combine_early,
+    algebra::map_across_batch,
+    algebra::filter_across_batch,
+    algebra::stateless_across_all_ticks,
+    decoupling::source,
+    // Before stateless operators: of two plans that cost the same, the one that leaves them in their tick.
+    decoupling::region,
+    decoupling::stateless,
+    decoupling::union,
+    partitioning::join,
+    partitioning::join_replicated,
+    partitioning::quorum,
+    partitioning::unique,
+    partitioning::scan,
+    partitioning::arrival_order,
+    decoupling::whole,
+    partitioning::merge,
+    partitioning::running,
+    partitioning::cross_replicated,
+    decoupling::persist,
+    partitioning::recover,
+    decoupling::inspect,
+    partitioning::split_by_key,
+    partitioning::split_stateless_tick,
+    partitioning::split_behind_barrier,
+    decoupling::sink,
+    decoupling::variable,
+    decoupling::enter,
+    decoupling::decouple,
+    partitioning::partition,
+    partitioning::partition_together,
+    partitioning::send_by_key,
+    partitioning::gather,
+    partitioning::gather_together,
+    partitioning::replicate,
+    partitioning::widen,
+    partitioning::combine_before_send,
+    partitioning::split_epoch,
+    partitioning::split_file,
+    fusion::fuse,
+}
+
+/// Returns all rules, the algebraic ones first.
+pub fn rules() -> &'static [Rule] {
+    RULES
+}
+
+impl Rule {
+    /// Returns `"decoupling"`, `"partitioning"`, `"fusion"` or `"algebra"`, or `None` for a rule that is not in the table.
+    #[doc(hidden)]
+    pub fn group(&self) -> Option<&'static str> {
+        Some(GROUPS[RULES.iter().position(|rule| rule.name == self.name)?])
+    }
+}

@@ -1,0 +1,25 @@
+//! A product with a side that every part has.
+
+use crate::analyses::Encoded;
+use crate::language::{Demand, Offer};
+use crate::rules::placement::beside_replicas;
+use crate::rules::{Apply, Rule, Strength};
+use crate::{Logical, Sort};
+use suki_ir::Op;
+
+pub(crate) const RULE: Rule = Rule {
+    name: "implement-cross-replicated",
+    strength: Strength::Equal,
+    statement: "at(L, any, cross_product(x, y)) => cross_product at L of at(L, any, x), at(L, replicated, y)",
+    condition: "one side is partitioned",
+    reason: "Each left element is at one partition, where it meets every right element.",
+    counter_example: "With both sides partitioned, only the pairs within one partition are produced.",
+    theorem: "implement_cross_replicated",
+    conditions: &[],
+    armed_by: &[Sort::Whole],
+    apply: Apply::Placement(apply),
+};
+
+fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
+    beside_replicas(encoded, demand, |logical| *logical == Logical::Whole(Op::CrossProduct))
+}

@@ -1,0 +1,32 @@
+//! Back to the home.
+
+use crate::Role;
+use crate::analyses::{Encoded, moved};
+use crate::language::condition::Condition;
+use crate::language::{Demand, Offer};
+use crate::rules::placement::leaves_whole;
+use crate::rules::{Apply, Rule, Strength};
+use suki_ir::LocationKind;
+
+pub(crate) const RULE: Rule = Rule {
+    name: "gather",
+    strength: Strength::Equal,
+    statement: "at(root, one, x) => the channels from at(helper, d, x)",
+    condition: "the stream is unordered or comes from one instance; it is not replicated",
+    reason: "Together, the partitions carry the same bag.",
+    counter_example: "Gathering replicas yields every element once per replica.",
+    theorem: "gather",
+    conditions: &[Condition::OrderOnWire],
+    armed_by: &[],
+    apply: Apply::Placement(apply),
+};
+
+fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
+    let Role::Home(family) = demand.place.role else { return Vec::new() };
+    let facts = encoded.graph[demand.stream].data.stream();
+    if matches!(encoded.program().location(family).kind, LocationKind::External) || facts.clock.is_some() {
+        return Vec::new();
+    }
+    let gives = |role| role != demand.place.role && leaves_whole(encoded, facts.order, role);
+    moved(encoded, demand, gives).collect()
+}

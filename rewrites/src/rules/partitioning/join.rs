@@ -1,0 +1,83 @@
+//! A join is split by its key.
+
+use crate::analyses::{Encoded, keys};
+use crate::language::condition::Condition;
+use crate::language::{Demand, Offer};
+use crate::rules::partitioning::widen;
+use crate::rules::placement::{execute, in_place, is_by_group, operators};
+use crate::rules::{Apply, Rule, Strength};
+use crate::{Distribution, Key, Logical, Sort};
+use egg::Id;
+use suki_ir::Op;
+
+pub(crate) const RULE: Rule = Rule {
+    name: "implement-join",
+    strength: Strength::Equal,
+    statement: "at(L, hash k, join(x, y)) => join at L of at(L, hash k, x), at(L, hash k, y)",
+    condition: "k is a function of the join key, the same on both sides; the join key is canonical; a \
+                watermark is replicated",
+    reason: "Two elements match only if their keys are equal, and equal keys have equal hashes.",
+    counter_example: "Partitioning the left side by one half of the key and the right side by the other separates matching elements.",
+    theorem: "implement_join",
+    conditions: &[
+        Condition::KeyDetermined,
+        Condition::SameKeyBothSides,
+        Condition::WatermarkEverywhere,
+        Condition::CanonicalKey,
+    ],
+    armed_by: &[Sort::Keyed],
+    apply: Apply::Placement(apply),
+};
+
+fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
+    let mut offers = Vec::new();
+    for (id, logical, children) in operators(encoded, demand) {
+        let Logical::Keyed(Op::Join { .. }) = logical else { continue };
+        let element = &encoded.graph[demand.stream].data.stream().element;
+        // The key of the result may have a known type although that of one side has none.
+        let has_key = |side: &Id| keys::has_key_at(encoded, *side, &["0"]);
+        match &demand.place.distribution {
+            Distribution::Hash(_) if !children[..2].iter().all(has_key) => {}
+            Distribution::One => offers.push(in_place(demand, id, children)),
+            Distribution::Hash(key)
+                if is_by_group(encoded, demand, key) || !encoded.conditions.hold(Condition::KeyDetermined) =>
+            {
+                offers.push(split(encoded, demand, id, children, key, key));
+                if !encoded.conditions.hold(Condition::SameKeyBothSides) {
+                    let others = keys::candidates(encoded, element, &["0"]);
+                    offers.extend(others.iter().map(|other| split(encoded, demand, id, children, key, other)));
+                }
+            }
+            Distribution::Any => {
+                offers.extend(widen::by_group(encoded, demand, &["0"]));
+                if !encoded.conditions.hold(Condition::KeyDetermined) {
+                    offers.extend(widen::by_group(encoded, demand, &["1", "0"]));
+                }
+            }
+            Distribution::Hash(_) | Distribution::Replicated => {}
+        }
+    }
+    offers
+}
+
+fn split(
+    encoded: &Encoded,
+    demand: &Demand,
+    id: crate::language::LogicalId,
+    inputs: &[Id],
+    left: &Key,
+    right: &Key,
+) -> Offer {
+    let role = demand.place.role;
+    let mut needs = vec![
+        encoded.need(role, Distribution::Hash(left.clone()), inputs[0]),
+        encoded.need(role, Distribution::Hash(right.clone()), inputs[1]),
+    ];
+    needs.extend(inputs.get(2).map(|watermark| encoded.need(role, watermark_distribution(encoded), *watermark)));
+    execute(id, needs)
+}
+
+/// How a watermark reaches the parts of a split operator.
+pub(crate) fn watermark_distribution(encoded: &Encoded) -> Distribution {
+    if encoded.conditions.hold(Condition::WatermarkEverywhere) { Distribution::Replicated } else { Distribution::Any }
+}

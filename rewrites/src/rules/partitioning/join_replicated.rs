@@ -1,0 +1,31 @@
+//! A join with a side that every part has.
+
+use crate::analyses::Encoded;
+use crate::language::condition::Condition;
+use crate::language::{Demand, Offer};
+use crate::rules::placement::beside_replicas;
+use crate::rules::{Apply, Rule, Strength};
+use crate::{Logical, Sort};
+use suki_ir::Op;
+
+pub(crate) const RULE: Rule = Rule {
+    name: "implement-join-replicated",
+    strength: Strength::Equal,
+    statement: "at(L, any, join(x, y)) => join at L of at(L, any, x), at(L, replicated, y)",
+    condition: "one side is partitioned; outside the theorem: the join does not free its pairs",
+    reason: "Each left element is at one partition, and finds all its matches there.",
+    counter_example: "With both sides replicated, each partition emits every pair. With neither, some pairs never meet.",
+    theorem: "implement_join_replicated",
+    conditions: &[Condition::StateIsFreed],
+    armed_by: &[Sort::Keyed],
+    apply: Apply::Placement(apply),
+};
+
+/// Not where keys are forgotten at a watermark: each part would have to forget them at the same time.
+fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
+    // A replicated element meets its partner at one part, and the others would keep it forever.
+    if encoded.constraints(demand.stream).frees_pairs {
+        return Vec::new();
+    }
+    beside_replicas(encoded, demand, |logical| matches!(logical, Logical::Keyed(Op::Join { until: None })))
+}

@@ -1,0 +1,63 @@
+//! Partitioning: helpers of one role, one for each bucket of a key.
+
+use crate::analyses::{Encoded, keys, moved};
+use crate::language::condition::Condition;
+use crate::language::{Demand, Offer};
+use crate::rules::decoupling::enter::arrivals;
+use crate::rules::placement::leaves_whole;
+use crate::rules::{Apply, Rule, Strength};
+use crate::{Distribution, Key, Rejection};
+use suki_ir::Order;
+
+pub(crate) const RULE: Rule = Rule {
+    name: "partition",
+    strength: Strength::Equal,
+    statement: "at(helpers of A, hash k, x) => the channels from at(L, d, x), each element to the partition of its k",
+    condition: "as for decouple; k is readable and canonical; a sequence comes from one instance; a per-key order is \
+                chosen where it is used, not earlier",
+    reason: "Together, the partitions carry the same bag.",
+    counter_example: "Two deposits, ordered per account but routed by amount, reach their account in the wrong order.",
+    theorem: "partition",
+    conditions: &[
+        Condition::OrderOnWire,
+        Condition::StateInFamily,
+        Condition::ClientsDoNotChange,
+        Condition::CanonicalKey,
+        Condition::TransparentTypes,
+    ],
+    armed_by: &[],
+    apply: Apply::Placement(apply),
+};
+
+/// Returns whether a channel can spread the stream as it is demanded.
+pub(crate) fn can_route(encoded: &Encoded, demand: &Demand) -> bool {
+    let Distribution::Hash(key) = &demand.place.distribution else { return false };
+    let element = &encoded.graph[demand.stream].data.stream().element;
+    let is_any_routing = encoded.carries_partial_joins(demand.stream) && *key == Key::whole();
+    if !demand.place.role.is_split() || !(is_any_routing || keys::spreads(encoded, element, key)) {
+        return false;
+    }
+    // The sender computes the key before encoding, and the part needs the key of the decoded element.
+    let is_routable = encoded.is_routable(demand.stream);
+    if !is_routable {
+        encoded.reject(demand, Rejection::OpaqueType);
+    }
+    is_routable
+}
+
+fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
+    if !can_route(encoded, demand) {
+        return Vec::new();
+    }
+    let facts = encoded.graph[demand.stream].data.stream();
+    let mut offers = arrivals(encoded, demand);
+    let moves = |role| match facts.order {
+        Order::None => true,
+        Order::PerKey => !encoded.conditions.hold(Condition::OrderOnWire),
+        Order::Total => leaves_whole(encoded, facts.order, role),
+    };
+    if facts.clock.is_none() {
+        offers.extend(moved(encoded, demand, moves));
+    }
+    offers
+}

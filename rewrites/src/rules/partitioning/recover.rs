@@ -1,0 +1,34 @@
+//! Logs by key: each part recovers what it has written.
+
+use crate::analyses::{Encoded, keys};
+use crate::language::{Demand, Offer};
+use crate::rules::placement::{in_place, operators};
+use crate::rules::{Apply, Rule, Strength};
+use crate::{Distribution, Logical, Sort};
+
+pub(crate) const RULE: Rule = Rule {
+    name: "split-log",
+    strength: Strength::Refines,
+    statement: "at(helpers, hash k, recover(l)) => each partition recovers its own log l",
+    condition: "the same helpers write l, partitioned by the same k; no other location observes its order; recovered \
+                elements are not exchanged before an order is chosen",
+    reason: "A fault domain fails as a unit, so its logs are recovered together. Their concatenation is a log of the \
+             source that preserves the order per key.",
+    counter_example: "Written by client and recovered by account: after a restart, an account lacks the deposits that \
+                      other partitions stored. Numbered before being written: a crash leaves number 5 without 4.",
+    theorem: "split_log",
+    conditions: &[],
+    armed_by: &[Sort::Source],
+    apply: Apply::Placement(apply),
+};
+
+fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
+    let Distribution::Hash(key) = &demand.place.distribution else { return Vec::new() };
+    let element = &encoded.graph[demand.stream].data.stream().element;
+    let offers = operators(encoded, demand).filter_map(|(id, logical, _)| {
+        let Logical::Source { origin, .. } = logical else { return None };
+        let written = encoded.split_log(*origin)?;
+        keys::spreads(encoded, element, key).then(|| in_place(demand, id, &[written]))
+    });
+    offers.collect()
+}

@@ -1,0 +1,26 @@
+//! To every part.
+
+use crate::Distribution;
+use crate::analyses::{Encoded, moved};
+use crate::language::{Demand, Offer};
+use crate::rules::{Apply, Rule, Strength};
+
+pub(crate) const RULE: Rule = Rule {
+    name: "replicate",
+    strength: Strength::Equal,
+    statement: "at(helpers, replicated, x) => a channel to each partition from at(L, one, x)",
+    condition: "x is deterministic given its oracles, which do not move",
+    reason: "Every partition sees the same history, and its consumers must allow for that.",
+    counter_example: "An oracle on a replicated stream would choose separately at each partition.",
+    theorem: "replicate",
+    conditions: &[],
+    armed_by: &[],
+    apply: Apply::Placement(apply),
+};
+
+fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
+    if !demand.place.role.is_split() || demand.place.distribution != Distribution::Replicated {
+        return Vec::new();
+    }
+    moved(encoded, demand, |role| !role.is_split() || role == demand.place.role).collect()
+}

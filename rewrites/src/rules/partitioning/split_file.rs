@@ -1,0 +1,19 @@
+//! Lets partitions parse or format the blocks of a file.
+
+use super::split_epoch::{self, Request};
+use crate::Sort;
+use crate::analyses::epochs::FILE_NAME;
+use crate::rules::{Apply, Rule};
+
+pub(crate) const RULE: Rule = Rule {
+    name: FILE_NAME,
+    statement: "a file => the concatenation of its blocks, whichever partitions parse or format them",
+    condition: "a block ends with a row; one watermark gets the times of all blocks in order; ordered rows are collected \
+                in the order in which they were dealt; outside the theorem: an input only feeds the epochs of a finite program",
+    reason: "Rows are parsed and formatted independently.",
+    counter_example: "A partition with its own watermark accepts a late element.",
+    theorem: "split_file",
+    armed_by: &[Sort::Source],
+    apply: Apply::Placement(|encoded, demand| Request::of(encoded, demand).map_or(Vec::new(), Request::formatted_rows)),
+    ..split_epoch::RULE
+};

@@ -1,0 +1,71 @@
+//! What is spread by a key is spread.
+
+use crate::analyses::{Encoded, keys};
+use crate::language::condition::Condition;
+use crate::language::{Demand, Means, Need, Offer};
+use crate::rules::placement::{operators, outside_ticks};
+use crate::rules::{Apply, Rule, Strength};
+use crate::{Distribution, Key, Logical};
+use smallvec::smallvec;
+use suki_ir::Order;
+
+pub(crate) const RULE: Rule = Rule {
+    name: "widen",
+    strength: Strength::Equal,
+    statement: "at(helpers, any, x) => at(helpers, hash k, x)",
+    condition: "none",
+    reason: "A consumer that accepts any distribution also accepts a distribution by key.",
+    counter_example: "No counterexample: the theorem has no condition.",
+    theorem: "widen",
+    conditions: &[],
+    armed_by: &[],
+    apply: Apply::Placement(apply),
+};
+
+/// The demand met by the same stream spread by the group key at `path` of its elements, or by a field of it.
+pub(crate) fn by_group(encoded: &Encoded, demand: &Demand, path: &[&str]) -> Vec<Offer> {
+    let element = &encoded.graph[demand.stream].data.stream().element;
+    let by = |key| encoded.need(demand.place.role, Distribution::Hash(key), demand.stream);
+    keys::candidates(encoded, element, path).into_iter().map(|key| offer(by(key))).collect()
+}
+
+fn offer(need: Need) -> Offer {
+    Offer { means: Means::Widen, needs: smallvec![need] }
+}
+
+/// Offers to partition by the element, by its owner, so that a client uses one partition, and by every key that another
+/// operator demands of this stream at this role. An ordered key or sender stays in one partition. The first of several offers
+/// with equal cost wins.
+fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
+    // A tick group is placed as a whole, so none of its parts stands in for another. Partial results must stay in order.
+    if demand.place.distribution != Distribution::Any
+        || encoded.is_within_scope(demand)
+        || encoded.is_partial(demand.stream)
+        || !outside_ticks(encoded, encoded.graph[demand.stream].data.stream())
+    {
+        return Vec::new();
+    }
+    let (role, stream) = (demand.place.role, demand.stream);
+    if encoded.graph[stream].data.stream().order == Order::PerKey && encoded.conditions.hold(Condition::OrderOnWire) {
+        // Those that make an order for each key offer that by themselves.
+        let makes = |logical: &Logical| matches!(logical, Logical::Scan { .. } | Logical::ArrivalOrder { .. });
+        if !operators(encoded, demand).any(|(_, logical, _)| makes(logical)) {
+            return by_group(encoded, demand, &["0"]);
+        }
+    }
+    let by = |key| encoded.need(role, Distribution::Hash(key), stream);
+    if encoded.keeps_senders(stream) {
+        let keys = encoded.sender_keys(stream).into_iter().chain(encoded.observed(stream).fields().iter().cloned());
+        return keys.map(|key| offer(by(key))).collect();
+    }
+    let is_key = keys::is_key(encoded, &encoded.graph[stream].data.stream().element);
+    let whole = (is_key || encoded.carries_partial_joins(stream)).then(|| by(Key::whole()));
+    let client = encoded.client_key(stream).map(by);
+    let asked = encoded.asked_by_key(role, stream).iter().map(|place| Need { place: *place, stream });
+    let asked = asked.filter(|need| Some(*need) != client);
+    // A client that sends to its own part has one connection. Elsewhere elements spread better, since some clients say more.
+    let either = if encoded.is_routed(stream) { [client, whole] } else { [whole, client] };
+    let member = encoded.member_key(stream).map(by).filter(|need| !either.contains(&Some(*need)));
+    let asked = asked.filter(|need| Some(*need) != member);
+    member.into_iter().chain(either.into_iter().flatten()).chain(asked).map(offer).collect()
+}
