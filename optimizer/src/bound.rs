@@ -1,18 +1,18 @@
-//! A lower bound on the time per unit of workload, by Lagrangian relaxation with multiplicative weights. It takes linear time,
-//! and stands in where a fault domain is too large for the bound of [`extract`](crate::extract).
+//! A lower bound on the *period*, the time per unit of workload, by Lagrangian relaxation with multiplicative weights. It takes linear
+//! time, and is the fallback where a fault domain is too large for the bound of [`extract`](crate::extract).
 //!
-//! A plan is as slow as its busiest instance. That is a maximum over many processes, which no dynamic program can minimise.
-//! So every resource gets a price instead: each process that has one part, the machines that are left for helpers, all
-//! machines, and all cores. For fixed prices the cost of a plan is a sum over what it does, and the cheapest way to fill every
-//! site is found in one pass ([`relaxation`](crate::relaxation)).
+//! A plan is as slow as its busiest instance. That is a maximum over many processes, which does not decompose by subterm. So every
+//! *resource* gets a price instead: each unpartitioned process, the machines that are left for partitions (the *pool*), all machines,
+//! and all cores. For fixed prices the cost of a plan is a sum over its ways, and one pass finds the cheapest way to fill every site
+//! ([`relaxation`](crate::relaxation)).
 //!
-//! Why this bounds all plans: in a period `T` a resource has time `T` times its capacity, and no plan uses more of any. So the
-//! priced work of every plan is at most `T` times the priced capacity, and `T` is at least the least priced work divided by the
-//! priced capacity. That holds for all prices; numbers of parts are relaxed to fractions.
+//! This bounds every plan. In a period `T`, a plan can use at most `T` times the capacity of each resource. Its priced work is
+//! therefore at most `T` times the priced capacity, so `T` is at least the least priced work divided by the priced capacity. That holds
+//! for all prices. Numbers of partitions are relaxed to fractions.
 //!
-//! Good prices make the bound high. Each round raises the prices of what the cheapest plan has used most, by a factor that is
-//! exponential in its use. Then each resource is tried by itself, and what
-//! each family has to do at least is rounded up to whole machines (`bound/whole.rs`).
+//! Good prices make the bound tight. Each round multiplies the price of each resource by a factor that is exponential in its use by the
+//! cheapest plan. Then each resource is priced alone, and the least work of each fault domain is rounded up to whole machines
+//! (`bound/whole.rs`).
 
 mod whole;
 
@@ -20,53 +20,53 @@ use crate::problem::{ConsumerId, HostId, Id, IdVec, Plan, Problem, Slot, SlotId}
 use crate::relaxation::{Mask, NsPrices, Relaxation, Table};
 use crate::score::Tally;
 
-/// The number of ways after which no further round starts.
+/// The number of visited ways after which no further round starts.
 const BOUND_WORK_MAX: u64 = 4_000_000;
 /// The number of rounds that run regardless of that limit.
 const BOUND_ROUNDS_MIN: usize = 6;
-/// How fast shares are learnt.
+/// The learning rate for shares.
 const SHARE_STEP: f64 = 0.3;
-/// How sure it is that who reads something in a known plan reads it in the best.
+/// The learning rate for a known plan. It is high because the consumers in that plan are likely to be in the best plan too.
 const KNOWN_STEP: f64 = 6.0;
 
-/// How much is done for a bound.
+/// Limits on the effort for computing a bound.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Effort {
-    /// Rounds of multiplicative weights.
+    /// The number of rounds of multiplicative weights.
     pub rounds: usize,
-    /// Rounds for each single resource, after those.
+    /// The number of further rounds for each resource alone.
     pub tightening_rounds: usize,
-    /// Rounds without a better bound after which there are no more.
+    /// The number of consecutive rounds without a better bound after which the iteration stops.
     pub idle_rounds_max: usize,
 }
 
 impl Effort {
-    /// For proofs.
+    /// The effort of a thorough search, as with `--prove`.
     pub const FULL: Self = Self { rounds: 200, tightening_rounds: 40, idle_rounds_max: usize::MAX };
-    /// For a figure that is near.
+    /// The default effort, which gives a slightly weaker bound.
     pub const BRIEF: Self = Self { rounds: 60, tightening_rounds: 10, idle_rounds_max: 12 };
 }
 
-/// What proves a bound: prices, and who pays for what is shared.
+/// The Lagrange multipliers from which a bound follows: the prices of resources, and the shares of streams with several consumers.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Multipliers {
     /// The prices.
     pub prices: NsPrices,
-    /// By consumer, its share of what it reads.
+    /// For each consumer, its share of the cost of the stream that it reads.
     pub shares: IdVec<ConsumerId, f64>,
 }
 
-/// A bound with what it was found by.
+/// A bound with the multipliers that produced it.
 pub struct Bound {
-    /// No plan needs less time for a unit of workload; 0 when nothing binds.
+    /// A lower bound on the period of every plan, or 0 if no resource limits it.
     pub period_ns: f64,
-    /// What proves it.
+    /// The multipliers from which the bound follows, unless a cycle determines it.
     pub proof: Multipliers,
-    /// The prices that prove most by themselves.
+    /// The multipliers that give the highest bound without rounding to whole machines.
     pub multipliers: Multipliers,
-    /// The best for each resource by itself: what proves most where something is decided.
+    /// The best multipliers for each resource that was priced alone. The first are those for all machines.
     pub of_one: Vec<Multipliers>,
-    /// The plans met on the way, as starts for the search.
+    /// The cheapest plans of the rounds of multiplicative weights, without consecutive duplicates.
     pub plans: Vec<Plan>,
 }
 
@@ -83,7 +83,7 @@ impl Best {
     }
 }
 
-/// Whether rounds still make a bound better.
+/// A counter of the rounds that have not improved the bound.
 struct Progress {
     bound_ns: f64,
     idle_rounds: usize,
@@ -95,9 +95,9 @@ impl Progress {
         Self { bound_ns: 0.0, idle_rounds: 0, idle_rounds_max }
     }
 
-    /// Counts a round after which the bound is `bound_ns`; whether too many have brought nothing.
-    fn is_over(&mut self, bound_ns: f64) -> bool {
-        /// Less does not count as better.
+    /// Records a round that ended with the bound `bound_ns`. Returns whether too many consecutive rounds have failed to improve it.
+    fn has_stalled(&mut self, bound_ns: f64) -> bool {
+        /// The least relative increase that counts as an improvement.
         const STEP: f64 = 1e-3;
         self.idle_rounds += 1;
         if bound_ns > self.bound_ns * (1.0 + STEP) {
@@ -107,28 +107,29 @@ impl Progress {
     }
 }
 
-/// How a slot counts for a resource.
+/// The weight with which a slot uses a resource.
 #[derive(Clone, Copy, Debug)]
 pub struct Weight {
-    /// For each nanosecond at the hottest member.
+    /// The use per nanosecond at the hottest member.
     pub hottest: f64,
-    /// For each nanosecond over all members.
+    /// The use per nanosecond summed over all members.
     pub total: f64,
 }
 
-/// What is priced: one resource for each process of one part, then the machines left for helpers, all machines, cores.
+/// The priced resources. They are numbered in this order: one for each host (used only for unpartitioned processes), the pool of
+/// machines that are left for partitions, all machines, and all cores.
 pub struct Resources<'a> {
     relaxation: &'a Relaxation<'a>,
-    /// Machines that every plan has for hosts of one part.
+    /// The number of machines that every plan has for unpartitioned hosts.
     certain: f64,
     /// The number of those that no partition can use. Root processes may share theirs.
     reserved: f64,
-    /// By slot the resources that it keeps busy, at least, as a part of what there is of them.
+    /// For each slot, the resources that it uses, each with a lower bound on that use as a fraction of the capacity.
     of_slots: IdVec<SlotId, Vec<(u32, Weight)>>,
 }
 
 impl<'a> Resources<'a> {
-    /// The resources of a problem.
+    /// Returns the resources of a problem.
     pub fn of(relaxation: &'a Relaxation<'a>) -> Self {
         let certain = relaxation.problem.machines_certain(&relaxation.order) as f64;
         let reserved = if relaxation.problem.root_of.is_empty() { certain } else { 0.0 };
@@ -141,7 +142,7 @@ impl<'a> Resources<'a> {
         self.relaxation.problem
     }
 
-    /// Whether there may be machines for a plan at all.
+    /// Returns whether the budget covers the machines that every plan needs.
     pub fn suffice(&self) -> bool {
         self.certain <= f64::from(self.problem().machines.instances_max)
     }
@@ -150,7 +151,7 @@ impl<'a> Resources<'a> {
         self.problem().hosts.len()
     }
 
-    /// What there is of each.
+    /// Returns the number of machines that are left for partitions.
     fn pool(&self) -> f64 {
         (f64::from(self.problem().machines.instances_max) - self.reserved).max(0.0)
     }
@@ -168,25 +169,25 @@ impl<'a> Resources<'a> {
         }
     }
 
-    /// The resources that can bind.
+    /// Returns the resources that can limit the throughput.
     pub fn binding(&self) -> Vec<usize> {
         (0..self.hosts() + 3).filter(|resource| self.binds(*resource)).collect()
     }
 
-    /// Prices by resource.
+    /// Converts one weight per resource to prices.
     pub fn prices(&self, weights: &[f64]) -> NsPrices {
         let (host, rest) = weights.split_at(self.hosts());
         NsPrices { host: host.to_vec().into(), pool: rest[0], machine: rest[1], cores: rest[2] }
     }
 
-    /// Only one resource has a price.
+    /// Returns prices that are 1 for `resource` and 0 for all others.
     pub fn prices_of_one(&self, resource: usize) -> NsPrices {
         let mut weights = vec![0.0; self.hosts() + 3];
         weights[resource] = 1.0;
         self.prices(&weights)
     }
 
-    /// What all resources together are worth in a time of 1.
+    /// Returns the priced capacity of all resources per unit of time.
     fn capacity(&self, prices: &NsPrices) -> f64 {
         let machines = self.problem().machines;
         let all = f64::from(machines.instances_max);
@@ -194,19 +195,18 @@ impl<'a> Resources<'a> {
             + prices.cores * machines.cores
     }
 
-    /// The cheapest way to fill every site, and the period that no plan is below because of it; infinite when there is
-    /// no plan.
+    /// Returns the cheapest way to fill every site, and the resulting lower bound on the period. That is infinite if there is no plan.
     pub fn solve(&self, multipliers: &Multipliers, mask: &Mask) -> (Table, f64) {
         let (table, least) = self.cheapest(multipliers, mask);
         (table, self.period_ns(&multipliers.prices, least))
     }
 
-    /// The period that no plan is below when every plan costs `least`.
+    /// Returns the lower bound on the period that follows if every plan costs at least `least`.
     pub fn period_ns(&self, prices: &NsPrices, least: f64) -> f64 {
         (least / self.capacity(prices)).max(0.0)
     }
 
-    /// The cheapest way to fill every site, and what every plan costs at least.
+    /// Returns the cheapest way to fill every site, and a lower bound on the priced cost of every plan.
     pub fn cheapest(&self, Multipliers { prices, shares }: &Multipliers, mask: &Mask) -> (Table, f64) {
         let slots = self.relaxation.of_one_part(prices);
         let table = self.relaxation.solve(&slots, mask, shares);
@@ -214,7 +214,7 @@ impl<'a> Resources<'a> {
         (table, least)
     }
 
-    /// The fewest instances with which all that costs `least` is done once in `period_ns`.
+    /// Returns a lower bound on the instances that can do work of the priced cost `least` in `period_ns`.
     pub fn instances(&self, prices: &NsPrices, least: f64, period_ns: f64) -> f64 {
         let share = self.problem().machines.share;
         let fixed = share * (prices.host.iter().sum::<f64>() - prices.pool * self.reserved)
@@ -223,7 +223,7 @@ impl<'a> Resources<'a> {
         if each > 0.0 { ((least / period_ns - fixed) / each).max(0.0) } else { 0.0 }
     }
 
-    /// By slot the resources that it keeps busy when hosts have one part each, as a part of what there is of them.
+    /// Returns for each slot the resources that it uses if every host has one partition, as fractions of their capacities.
     fn weights(&self) -> IdVec<SlotId, Vec<(u32, Weight)>> {
         let (problem, hosts) = (self.problem(), self.hosts() as u32);
         let parts = IdVec::filled(1.0, hosts as usize);
@@ -245,7 +245,7 @@ impl<'a> Resources<'a> {
         problem.slots.entries().map(of_slot).collect()
     }
 
-    /// How long each resource is busy per unit of workload, at least.
+    /// Returns a lower bound on the time for which each resource is busy per unit of workload.
     fn uses(&self, plan: &Plan) -> Vec<f64> {
         let tally = Tally::of(self.problem(), plan);
         let mut uses = vec![0.0; self.hosts() + 3];
@@ -258,7 +258,8 @@ impl<'a> Resources<'a> {
         uses
     }
 
-    /// Makes dear what a plan uses most, and lets those pay for a stream who have it.
+    /// Performs one multiplicative update. It raises the prices of the resources that `plan` uses most, and shifts shares to the
+    /// consumers in `plan`.
     pub fn learn(&self, multipliers: &mut Multipliers, plan: &Plan, step: f64) {
         let Multipliers { prices, shares } = multipliers;
         self.relaxation.sharing.learn(self.problem(), shares, plan, SHARE_STEP);
@@ -277,12 +278,12 @@ impl<'a> Resources<'a> {
         (prices.pool, prices.machine, prices.cores) = (prices.pool / sum, prices.machine / sum, prices.cores / sum);
     }
 
-    /// Bounds the period of all plans. Who reads what in a plan that is `known` pays for it from the start.
+    /// Bounds the period of all plans with [`Effort::FULL`]. The initial shares favor the consumers in the `known` plan.
     pub fn bound(&self, known: Option<&Plan>) -> Bound {
         self.bound_with(known, Effort::FULL)
     }
 
-    /// The same with as much effort as is wanted.
+    /// Bounds the period of all plans like [`bound`](Self::bound), with the given effort.
     pub fn bound_with(&self, known: Option<&Plan>, effort: Effort) -> Bound {
         let mask = Mask::all(self.problem());
         let mut shares = self.relaxation.sharing.equal();
@@ -299,17 +300,17 @@ impl<'a> Resources<'a> {
             if self.relaxation.work() > limit && round >= BOUND_ROUNDS_MIN {
                 break;
             }
-            let Some(plan) = self.try_one(&mut best, &now, &mask) else { break };
+            let Some(plan) = self.evaluate(&mut best, &now, &mask) else { break };
             self.learn(&mut now, &plan, 0.5 / (1.0 + round as f64 / 20.0));
-            if progress.is_over(best.period_ns) {
+            if progress.has_stalled(best.period_ns) {
                 break;
             }
             if plans.last() != Some(&plan) {
                 plans.push(plan);
             }
         }
-        // A better one, if some resource gives it by itself. All machines together come first, since what they have to do
-        // at least counts for whole machines, too.
+        // A single resource may give a better bound. The resource of all machines comes first, because its shares are also used for
+        // rounding to whole machines.
         let machines = self.hosts() + 1;
         let limit = self.relaxation.work() + BOUND_WORK_MAX / 2;
         let mut of_one = Vec::new();
@@ -324,9 +325,9 @@ impl<'a> Resources<'a> {
                 if self.relaxation.work() > limit && round >= BOUND_ROUNDS_MIN {
                     break;
                 }
-                let Some(plan) = self.try_one(&mut best_of_one, &now, &mask) else { break };
+                let Some(plan) = self.evaluate(&mut best_of_one, &now, &mask) else { break };
                 self.relaxation.sharing.learn(self.problem(), &mut now.shares, &plan, SHARE_STEP);
-                if progress.is_over(best_of_one.period_ns) {
+                if progress.has_stalled(best_of_one.period_ns) {
                     break;
                 }
             }
@@ -346,8 +347,8 @@ impl<'a> Resources<'a> {
         }
     }
 
-    /// Takes multipliers if they bound better than the best, and yields the plan that they suggest.
-    fn try_one(&self, best: &mut Best, now: &Multipliers, mask: &Mask) -> Option<Plan> {
+    /// Stores `now` in `best` if it gives a higher bound. Returns the cheapest plan under `now`.
+    fn evaluate(&self, best: &mut Best, now: &Multipliers, mask: &Mask) -> Option<Plan> {
         let (table, period_ns) = self.solve(now, mask);
         if period_ns > best.period_ns {
             best.period_ns = period_ns;

@@ -1,8 +1,7 @@
-//! The bound, checked: whether a proof shows what it claims.
+//! A checker for proofs of bounds.
 //!
-//! Nothing of how the proof was found is believed: not the order of sites, not the oracle, not who was taken to pay for
-//! what. Costs that the search finds are lowered wherever some way costs less, until there is none, and shares are checked
-//! by looking at who reads what.
+//! The checker does not trust the search that found a proof: neither its order of sites, nor its dynamic program, nor its assignment of
+//! shares. It lowers the costs from the search to a fixed point, and validates the shares against the readers of each stream.
 
 use crate::bound::Multipliers;
 use crate::goal::Constraints;
@@ -16,7 +15,7 @@ use crate::score::Tally;
 use rustc_hash::FxHashMap;
 use std::collections::VecDeque;
 
-/// One decision about plans.
+/// A condition that selects a subset of the plans.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Decision {
     /// The operator of a stream runs at this site, if at all.
@@ -25,49 +24,49 @@ pub enum Decision {
     Fills(SiteId, WayId),
 }
 
-/// Why there is nothing better in one part of all plans.
+/// The argument that a subset of the plans contains none that is better than the claim.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Case {
-    /// By cases: decisions of which one must hold, each with the position of its case.
+    /// A case split: decisions of which at least one must hold, each with the position of its case.
     Divided(Vec<(Decision, u32)>),
-    /// By what is sure of all its plans, or by multipliers.
+    /// A leaf, which is refuted by the properties of all its plans, or by the multipliers at this position.
     Closed(Option<u32>),
 }
 
-/// Why there is nothing better.
+/// A proof that no plan is better than a [`Claim`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Proof {
     /// All multipliers.
     pub multipliers: Vec<Multipliers>,
-    /// By need of the problem the consumer that pays; [`ConsumerId::NONE`] where a way passes its own charge on whole.
+    /// For each need of the problem, the consumer that pays for it, or [`ConsumerId::NONE`] if the way pays its full cost.
     pub payers: Vec<ConsumerId>,
-    /// By definition of the problem the consumer that its feedback variables are.
+    /// For each of the problem's definitions, the consumer that stands for its feedback variables.
     pub variables: Vec<ConsumerId>,
-    /// By consumer its party: one that excludes all others of the party.
+    /// The *party* of each consumer. The consumers of one party are mutually exclusive.
     pub parties: IdVec<ConsumerId, u32>,
-    /// All cases, that of all plans first.
+    /// All cases. The first covers all plans.
     pub cases: Vec<Case>,
 }
 
-/// What no plan is better than in everything.
+/// A combination of period, latency and machines that no plan improves on in every respect.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Claim {
-    /// Time for a unit of workload.
+    /// The time per unit of workload.
     pub period_ns: f64,
-    /// From request to answer.
+    /// The time from a request to its response.
     pub latency_ns: f64,
-    /// Instances.
+    /// The number of instances.
     pub machines: u64,
 }
 
-/// Figures that differ by less are the same.
+/// The relative difference below which two values count as equal.
 const SAME: f64 = 1e-6;
 
-/// Whether the proof shows that no plan that keeps to `constraints` stays below `claim`: in less time for a unit of workload,
-/// with less latency, and with no more machines.
+/// Checks that `proof` rules out every plan that meets `constraints` and beats `claim`, with a shorter period, a lower latency and no
+/// more machines.
 ///
 /// # Errors
-/// What does not follow.
+/// Returns a description of the first step of the proof that is invalid.
 pub fn replay(problem: &Problem, constraints: &Constraints, proof: &Proof, claim: &Claim) -> Result<(), &'static str> {
     let readers = readers(problem);
     let relaxation = Relaxation::of(problem);
@@ -77,7 +76,7 @@ pub fn replay(problem: &Problem, constraints: &Constraints, proof: &Proof, claim
     checker.shares()?;
     let mut open = vec![(0, Mask::all(problem))];
     while let Some((position, allowed)) = open.pop() {
-        let allowed = checker.without_lost(allowed);
+        let allowed = checker.without_unfillable(allowed);
         match proof.cases.get(position as usize).ok_or("a case is missing")? {
             Case::Closed(multipliers) => checker.close(&allowed, *multipliers)?,
             Case::Divided(cases) => {
@@ -95,11 +94,11 @@ struct Checker<'a> {
     constraints: &'a Constraints,
     proof: &'a Proof,
     claim: &'a Claim,
-    /// By stream, who makes what of it.
+    /// For each stream, the streams that are computed from it.
     readers: FxHashMap<StreamId, Vec<StreamId>>,
     /// The sites that may read each site.
     read_by: Lists,
-    /// Machines that every plan has for hosts of one part.
+    /// The number of machines that every plan has for unpartitioned hosts.
     certain: f64,
 }
 
@@ -118,7 +117,7 @@ fn readers(problem: &Problem) -> FxHashMap<StreamId, Vec<StreamId>> {
     readers
 }
 
-/// By site the sites that have a way to read it.
+/// Returns for each site the sites with a way that reads it.
 fn read_by(problem: &Problem) -> Lists {
     Lists::of(problem.sites.len(), || {
         let ways = problem.sites.ids().flat_map(|site| problem.ways(site).map(move |way| (site, way)));
@@ -139,7 +138,7 @@ impl Checker<'_> {
         ways.filter(|(_, way)| self.problem.means(*way).runs())
     }
 
-    /// Whether one of the decisions holds of every plan.
+    /// Checks that every allowed plan satisfies one of the decisions.
     fn covers(&self, allowed: &Mask, cases: &[(Decision, u32)]) -> Result<(), &'static str> {
         let holds = |found: Decision| cases.iter().any(|(decision, _)| *decision == found);
         let all = match cases.first() {
@@ -169,11 +168,11 @@ impl Checker<'_> {
         allowed
     }
 
-    /// Without all that needs what no plan can have.
-    fn without_lost(&self, mut allowed: Mask) -> Mask {
+    /// Returns `allowed` without the ways that need an unfillable site.
+    fn without_unfillable(&self, mut allowed: Mask) -> Mask {
         loop {
             let mut lost = IdVec::filled(f64::INFINITY, self.problem.sites.len());
-            self.settle_ways(&allowed, &mut lost, |lost, way| {
+            self.relax_ways(&allowed, &mut lost, |lost, way| {
                 self.problem.strong_needs(way).iter().map(|need| lost[*need]).fold(0.0, f64::max)
             });
             let mut changed = false;
@@ -190,20 +189,20 @@ impl Checker<'_> {
     }
 
     fn close(&self, allowed: &Mask, multipliers: Option<u32>) -> Result<(), &'static str> {
-        if self.is_refuted_for_sure(allowed) || self.is_slow(allowed) || self.is_held_up(allowed) {
+        if self.is_trivially_refuted(allowed) || self.exceeds_latency(allowed) || self.is_limited_by_cycle(allowed) {
             return Ok(());
         }
         let multipliers = multipliers.and_then(|position| self.proof.multipliers.get(position as usize));
         match multipliers {
-            Some(multipliers) if self.is_dear(allowed, multipliers) => Ok(()),
-            Some(multipliers) if self.is_crowded(allowed, &multipliers.shares) => Ok(()),
+            Some(multipliers) if self.exceeds_capacity(allowed, multipliers) => Ok(()),
+            Some(multipliers) if self.exceeds_machines(allowed, &multipliers.shares) => Ok(()),
             Some(_) => Err("the multipliers do not rule out a better plan"),
             None => Err("the proof does not rule out a better plan"),
         }
     }
 
-    /// Whether what every plan has is no plan, or already too much.
-    fn is_refuted_for_sure(&self, allowed: &Mask) -> bool {
+    /// Returns whether the ways that every allowed plan must choose are already invalid, or too expensive for the claim.
+    fn is_trivially_refuted(&self, allowed: &Mask) -> bool {
         let problem = self.problem;
         let (mut tally, mut seen) = (Tally::new(problem), IdVec::filled(WayId::NONE, problem.sites.len()));
         let mut runs: FxHashMap<StreamId, u32> = FxHashMap::default();
@@ -230,15 +229,15 @@ impl Checker<'_> {
             || tally.parts_within(problem, limit_ns, self.claim.machines).is_none()
     }
 
-    /// Whether every answer takes too long.
-    fn is_slow(&self, allowed: &Mask) -> bool {
+    /// Returns whether every allowed plan has at least the claimed latency.
+    fn exceeds_latency(&self, allowed: &Mask) -> bool {
         if !self.constraints.needs_latency() {
             return false;
         }
         let problem = self.problem;
         let mut arrival = IdVec::filled(f64::INFINITY, problem.sites.len());
         let is_rare = |site: SiteId| problem.is_rare[self.stream(site)];
-        self.settle_ways(allowed, &mut arrival, |arrival, way| {
+        self.relax_ways(allowed, &mut arrival, |arrival, way| {
             let (delay_ns, waits) = problem.delay(way);
             let count = if let Waits::All(count) = waits { count.into() } else { usize::MAX };
             let needs = problem.needs(way).iter().take(count).filter(|need| !is_rare(**need));
@@ -250,20 +249,20 @@ impl Checker<'_> {
         roots.filter(|at_ns| at_ns.is_finite()).fold(0.0, f64::max) >= self.claim.latency_ns * (1.0 - SAME)
     }
 
-    /// Whether what may be under way around a cycle is too little for so much.
-    fn is_held_up(&self, allowed: &Mask) -> bool {
+    /// Returns whether a cycle's limit on elements in flight rules out a shorter period than the claimed one.
+    fn is_limited_by_cycle(&self, allowed: &Mask) -> bool {
         let cycles_ns = self.relaxation.cycles_ns(|_, way| allowed.allows(way));
         cycles_ns > 0.0 && cycles_ns >= self.claim.period_ns * (1.0 - SAME)
     }
 
-    /// Lowers the figures of all sites to that of their least way until none changes.
-    fn settle_ways(
+    /// Lowers the value of each site to the minimum over its allowed ways, until a fixed point is reached.
+    fn relax_ways(
         &self,
         allowed: &Mask,
         figures: &mut IdVec<SiteId, f64>,
         of_way: impl Fn(&IdVec<SiteId, f64>, WayId) -> f64,
     ) {
-        self.settle(figures, |figures, site| {
+        self.relax(figures, |figures, site| {
             let ways = self.problem.ways(site).filter(|way| allowed.allows(*way));
             let least = ways.map(|way| of_way(figures, way)).fold(f64::INFINITY, f64::min);
             let figure = &mut figures[site];
@@ -275,9 +274,9 @@ impl Checker<'_> {
         });
     }
 
-    /// Lowers something of each site until nothing changes; `lower` says whether it did. Whoever has read what is lower
-    /// now is looked at again, before others read it in turn.
-    fn settle<T>(&self, all: &mut IdVec<SiteId, T>, lower: impl Fn(&mut IdVec<SiteId, T>, SiteId) -> bool) {
+    /// Applies `lower` to the sites until a fixed point is reached. `lower` returns whether it changed the site. The readers of a
+    /// changed site are updated before the pass reaches further sites.
+    fn relax<T>(&self, all: &mut IdVec<SiteId, T>, lower: impl Fn(&mut IdVec<SiteId, T>, SiteId) -> bool) {
         let mut waiting = VecDeque::new();
         for reached in all.ids() {
             waiting.push_back(reached);
@@ -293,8 +292,8 @@ impl Checker<'_> {
         }
     }
 
-    /// Whether all that is to do, at the given prices, is more than can be done in the time.
-    fn is_dear(&self, allowed: &Mask, Multipliers { prices, shares }: &Multipliers) -> bool {
+    /// Returns whether the least priced work reaches the priced capacity of the claimed period.
+    fn exceeds_capacity(&self, allowed: &Mask, Multipliers { prices, shares }: &Multipliers) -> bool {
         let problem = self.problem;
         let paid = self.least(allowed, shares, |host| {
             let own = if host.is_split { prices.pool * f64::from(host.members) } else { prices.host[host.process] };
@@ -306,14 +305,14 @@ impl Checker<'_> {
         paid >= (machines.share * there + prices.cores * machines.cores) * self.claim.period_ns * (1.0 - SAME)
     }
 
-    /// Whether there are too few machines for what each domain has to do, since none works for two.
-    fn is_crowded(&self, allowed: &Mask, shares: &IdVec<ConsumerId, f64>) -> bool {
+    /// Returns whether the domains need more machines than claimed, given that no machine serves two of them.
+    fn exceeds_machines(&self, allowed: &Mask, shares: &IdVec<ConsumerId, f64>) -> bool {
         let domains = Domains::of(self.problem);
         let works_ns = domains.figures(|first| {
             let own = OwnWorks::of(self.problem, &domains, first);
-            // The search says at once what it found, and what does not follow is lowered.
+            // Start from the values of the search, and lower any that are too high.
             let mut works = self.relaxation.works(&own, allowed, shares);
-            self.settle(&mut works, |works, site| {
+            self.relax(&mut works, |works, site| {
                 let mut is_lower = false;
                 for way in self.problem.ways(site).filter(|way| allowed.allows(*way)) {
                     let found = self.relaxation.works_of(works, &own, way, (&self.proof.payers, shares));
@@ -327,7 +326,7 @@ impl Checker<'_> {
         domains.instances(&works_ns, limit_ns) > self.claim.machines as f64
     }
 
-    /// The least that a plan pays when a nanosecond has a price at each host.
+    /// Returns a lower bound on the cost of every allowed plan, given the price of a nanosecond at each host.
     fn least(&self, allowed: &Mask, shares: &IdVec<ConsumerId, f64>, price: impl Fn(&Host) -> SlotPrice) -> f64 {
         let (problem, proof) = (self.problem, self.proof);
         let ones = IdVec::filled(1.0, problem.hosts.len());
@@ -340,11 +339,11 @@ impl Checker<'_> {
         let own = |way: WayId| cost(problem.amounts(way), &slots);
         let sending = |way: WayId| cost(problem.sending(way), &slots);
         let share = |payer: ConsumerId| if payer == ConsumerId::NONE { 1.0 } else { shares[payer] };
-        // What feedback variables pay for getting their definition.
+        // The cost that feedback variables pay for receiving their definition at each site.
         let mut arrival = IdVec::filled(0.0, problem.sites.len());
         for (stream, payer) in problem.definitions.iter().zip(&proof.variables) {
             let mut found = IdVec::filled(f64::INFINITY, problem.sites.len());
-            self.settle_ways(allowed, &mut found, |found, way| match problem.means(way) {
+            self.relax_ways(allowed, &mut found, |found, way| match problem.means(way) {
                 Means::Hop => own(way) - sending(way),
                 Means::Move => own(way) + found[problem.needs(way)[0]],
                 Means::Run | Means::Refer => f64::INFINITY,
@@ -354,7 +353,7 @@ impl Checker<'_> {
         }
         let needs = |cost: &IdVec<SiteId, f64>, way: WayId| -> f64 {
             let needs = problem.needs_range(way).zip(problem.needs(way));
-            // Nothing of what cannot be had is still not to be had.
+            // An unfillable input stays infinitely expensive, even at a share of 0.
             needs
                 .map(|(at, need)| {
                     let cost = cost[*need];
@@ -362,9 +361,9 @@ impl Checker<'_> {
                 })
                 .sum()
         };
-        // The search says at once what it found, and what does not follow is lowered.
+        // Start from the values of the search, and lower any that are too high.
         let mut cost = self.relaxation.solve(&slots, allowed, shares).cost;
-        self.settle_ways(allowed, &mut cost, |cost, way| {
+        self.relax_ways(allowed, &mut cost, |cost, way| {
             own(way)
                 + if problem.means(way) == Means::Refer {
                     problem.needs(way).iter().map(|need| arrival[*need]).sum()
@@ -382,9 +381,9 @@ impl Checker<'_> {
         roots + definitions.sum::<f64>()
     }
 
-    /// Whether in no plan those who read a stream pay more than it costs.
+    /// Checks that the consumers of a stream never pay more than its cost in any plan.
     fn shares(&self) -> Result<(), &'static str> {
-        // By consumer what it makes, what it reads, and how often at once.
+        // For each consumer: the stream that it produces, the stream that it reads, and how often one operator reads that.
         let mut consumers: IdVec<ConsumerId, Option<(StreamId, StreamId, f64)>> =
             IdVec::filled(None, self.proof.parties.len());
         let problem = self.problem;
@@ -393,7 +392,7 @@ impl Checker<'_> {
                 for (at, need) in problem.needs_range(way).zip(problem.needs(way)) {
                     let payer = self.proof.payers[at];
                     if payer == ConsumerId::NONE {
-                        // Whoever reads what was moved pays its share of all.
+                        // An exchange passes on its full cost, of which the reading operator then pays a share.
                         if problem.means(way).runs() {
                             return Err("an operator has no declared cost share");
                         }
@@ -443,17 +442,17 @@ impl Checker<'_> {
         Ok(())
     }
 
-    /// Whether no plan needs both `one` and `other` of `stream`: whoever needs them reads one or the other.
+    /// Returns whether no plan needs both consumers `one` and `other` of `stream`, because their common reader uses only one at a time.
     fn exclude(&self, stream: StreamId, one: StreamId, other: StreamId) -> bool {
-        let [one, other] = [one, other].map(|made| self.way_up(stream, made));
+        let [one, other] = [one, other].map(|made| self.reader_chain(stream, made));
         one.iter().any(|(meet, by)| {
             let also = other.iter().find(|(also, _)| also == meet);
             also.is_some_and(|(_, also)| also != by && !self.reads_both(*meet, *by, *also))
         })
     }
 
-    /// From what is made of a stream on, as long as there is one reader: each stream with what it is made of.
-    fn way_up(&self, stream: StreamId, made: StreamId) -> Vec<(StreamId, StreamId)> {
+    /// Follows the chain of sole readers from `made`, a consumer of `stream`. Returns each stream of the chain with its input.
+    fn reader_chain(&self, stream: StreamId, made: StreamId) -> Vec<(StreamId, StreamId)> {
         let mut way = vec![(made, stream)];
         while let Some((last, _)) = way.last().copied()
             && way.len() < 16

@@ -61,7 +61,7 @@ impl Task<'_> {
 pub struct Extracted {
     /// The plan.
     pub plan: Plan,
-    /// Its figures.
+    /// The predicted performance of the plan.
     pub score: Score,
     /// A throughput that no plan within the budget and the latency limit exceeds.
     pub bound_per_s: f64,

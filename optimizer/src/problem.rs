@@ -1,7 +1,11 @@
-//! What extraction chooses from, in numbers: no names, no rules, no e-graph.
+//! The input of extraction: a purely numeric problem, without names, rules or the e-graph.
 //!
-//! A plan fills the roots in one of their ways each, and so every site that a chosen way needs. What a way costs is
-//! added up in *slots*: all CPU of one host that more parts change alike.
+//! A *site* is a located class: a stream at one place, with one distribution. A *way* is one of its nodes, and its *needs* are the
+//! sites that it reads. To *fill* a site is to choose one of its ways. A [`Plan`] fills every root, and every site that a chosen way
+//! needs.
+//!
+//! The CPU time of the chosen ways is summed in *slots*. A [`Slot`] holds all the work of one [`Host`] that scales in the same manner
+//! with the numbers of partitions, so these numbers can be chosen after the plan.
 
 mod calls;
 mod certain;
@@ -24,10 +28,10 @@ use rustc_hash::FxHashMap;
 use std::ops::Range;
 use suki_rewrites::space::{Selection, SiteIndex};
 
-/// Everything that extraction may choose from, with what it costs.
+/// All sites and ways that extraction may choose from, with their costs.
 #[derive(Clone, Debug, Default)]
 pub struct Problem {
-    /// Where work is done.
+    /// The locations and helpers that can run operators.
     pub hosts: IdVec<HostId, Host>,
     /// The key distribution of each host. If it is empty, all are even.
     pub keys: IdVec<HostId, suki_cost_model::KeySpread>,
@@ -38,54 +42,55 @@ pub struct Problem {
     pub(crate) idle_roots: IdVec<HostId, suki_cost_model::IdleRoot>,
     /// The number of clients that a slot of calls with clients pays for.
     pub(crate) clients: f64,
-    /// For each host that may need several partitions, the slot that shows it, and that pays for the signals of a barrier.
+    /// For each host that may need several partitions, the slot that indicates this need and pays for the signals of a barrier.
     pub(crate) signals: Vec<SlotId>,
     /// The helpers of scopes, which have at least two partitions.
     pub(crate) scope_helpers: Vec<HostId>,
     /// The definitions that carry elements to the next epoch or round. They stay at their site, and so keep their key.
     pub(crate) carried: Vec<StreamId>,
-    /// The ways of grouping aligned hosts, each group of which may save calls by having equally many partitions.
+    /// The candidate groupings of aligned hosts. The hosts of a group may save system calls by having equally many partitions.
     pub(crate) ties: Vec<Vec<Vec<HostId>>>,
-    /// What costs are added up in.
+    /// The slots in which costs are summed.
     pub slots: IdVec<SlotId, Slot>,
-    /// The streams at their places.
+    /// The sites, each of which is a stream at one place.
     pub sites: IdVec<SiteId, Site>,
-    /// By stream: whether its operator runs in one place only.
+    /// For each stream, whether its operator may run in one place only.
     pub is_single: IdVec<StreamId, bool>,
-    /// By stream: whether its operator does more than to pass elements through.
+    /// For each stream, whether its operator does more than pass elements through.
     pub has_state: IdVec<StreamId, bool>,
-    /// By stream: whether elements are too rare to be part of the median latency.
+    /// For each stream, whether its elements are too rare to affect the median latency.
     pub is_rare: IdVec<StreamId, bool>,
     /// The sites that every plan fills.
     pub roots: Vec<SiteId>,
-    /// Streams that every plan has, at whichever site, since feedback variables read them.
+    /// The streams that every plan computes at some site, because feedback variables read them.
     pub definitions: Vec<StreamId>,
-    /// The cycles that say how much may be under way around them.
+    /// The cycles that limit their number of elements in flight.
     pub cycles: Vec<Cycle>,
-    /// What there is.
+    /// The available machines.
     pub machines: Machines,
-    /// By site its position in the space that the problem was made of. The site of a gateway comes after these.
+    /// For each site, its index in the space from which the problem was built. The site of a gateway comes last, and has no entry.
     in_space: IdVec<SiteId, u32>,
     ways: IdVec<WayId, Way>,
     needs: Vec<SiteId>,
     amounts: Vec<Amount>,
     slot_of: FxHashMap<Slot, SlotId>,
-    /// By slot the part of it that is paid at least when hosts have one part.
+    /// For each slot, a lower bound on the fraction of it that is paid when every host has one partition. Only shared calls have less
+    /// than 1.
     left: IdVec<SlotId, f64>,
 }
 
-/// What there is to run on.
+/// The machines that are available to a plan.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Machines {
-    /// Instances that a plan may use.
+    /// The maximum number of instances in a plan.
     pub instances_max: u32,
-    /// Of one core, for one instance.
+    /// The share of one core that an instance can use.
     pub share: f64,
-    /// Cores of one machine.
+    /// The number of cores of one machine.
     pub cores: f64,
-    /// Whether all instances share one machine.
+    /// True if all instances share one machine.
     pub is_one_box: bool,
-    /// Nanoseconds for a unit of workload that no plan needs less than.
+    /// A lower bound on the *period* of every plan: the time per unit of workload, in nanoseconds.
     pub period_ns_min: f64,
 }
 
@@ -100,75 +105,77 @@ impl Default for Machines {
 pub struct Host {
     /// The host whose processes it shares: itself, unless locations are fused.
     pub process: HostId,
-    /// The location whose fault domain it is in.
+    /// The location whose fault domain contains this host.
     pub family: u32,
-    /// Whether it is that location, and no helper.
+    /// True for the root process of that location, and false for a helper.
     pub is_home: bool,
-    /// Members of its family.
+    /// The number of members of that location.
     pub members: u32,
-    /// Whether it may have several parts.
+    /// True if the host may have several partitions.
     pub is_split: bool,
 }
 
-/// CPU of one host that more parts change alike.
+/// An accumulator for the CPU time of one host that scales in the same manner with the numbers of partitions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Slot {
-    /// Whose it is.
+    /// The host that spends the time.
     pub host: HostId,
-    /// It is paid once for each part of this host; or [`HostId::NONE`].
+    /// The host for each of whose partitions the time is paid once, or [`HostId::NONE`].
     pub each_part_of: HostId,
-    /// Every part pays it, instead of all parts sharing it.
+    /// True if every partition pays the time in full. Otherwise the partitions share it.
     pub every_part: bool,
-    /// It is saved, divided by the parts, instead of paid: what a part sends to itself stays in its process.
+    /// True if the time is a saving, which is divided by the number of partitions. Messages from a partition to itself stay in its
+    /// process.
     pub is_kept: bool,
-    /// It is for calls that messages share: less than what it adds up to.
+    /// The system calls that the time pays for, if messages share them. The real cost may then be less than the sum of the amounts.
     pub shared: Option<SharedCalls>,
 }
 
-/// A stream at a place.
+/// A located class as extraction sees it: a stream at one place, with one distribution.
 #[derive(Clone, Copy, Debug)]
 pub struct Site {
     /// The stream.
     pub stream: StreamId,
-    /// The place's host; [`HostId::NONE`] at clients.
+    /// The host of the place, or [`HostId::NONE`] at clients.
     pub host: HostId,
-    /// How far from plain the place is: of equal plans the plainer one is taken.
+    /// A penalty for helpers and for the fields of a partitioning key. Among equally good plans, the one with the lowest sum wins.
     pub tie_break_cost: u32,
-    /// Whether every part has all of the stream.
+    /// True if the stream is replicated to every partition.
     pub is_copied: bool,
     first: u32,
     end: u32,
 }
 
-/// What a way to fill a site does.
+/// The action by which a way fills its site.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Means {
     /// Runs the stream's operator.
     Run,
-    /// Runs it, and it is a hop.
+    /// Runs the stream's operator, which is a network operator.
     Hop,
-    /// Has the stream from another place.
+    /// Takes the stream from another of its sites, usually by an exchange.
     Move,
-    /// Reads a feedback variable: the need is its definition.
+    /// Reads a feedback variable. The way needs a site of the variable's definition.
     Refer,
 }
 
 impl Means {
-    /// Whether the stream's own operator runs.
+    /// Returns whether the stream's own operator runs.
     pub fn runs(self) -> bool {
         matches!(self, Means::Run | Means::Hop)
     }
 }
 
-/// What an operator has had when it yields its first element.
+/// The inputs that an operator waits for before it emits its first element.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Waits {
     /// An element of any of its needs.
     Any,
-    /// An element of each of as many of its needs.
+    /// An element of each of its first needs, of which this is the number.
     All(u8),
 }
 
+/// One node of a site. `needs` and `amounts` are the start offsets of its entries in the problem's vectors of those names.
 #[derive(Clone, Copy, Debug)]
 struct Way {
     means: Means,
@@ -176,35 +183,35 @@ struct Way {
     delay_ns: f64,
     needs: u32,
     amounts: u32,
-    /// From here on amounts are for sending.
+    /// The offset at which its amounts for sending start.
     sends: u32,
 }
 
-/// CPU per unit of workload.
+/// The CPU time that a way adds to one slot, per unit of workload.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Amount {
-    /// Where it is added up.
+    /// The slot that is charged.
     pub slot: SlotId,
-    /// At the hottest member.
+    /// The time at the hottest (busiest) member of the location.
     pub hottest_ns: f64,
-    /// Over all members.
+    /// The time summed over all members.
     pub total_ns: f64,
 }
 
 impl Problem {
-    /// Nothing to choose from yet.
+    /// Creates a problem without streams or sites.
     pub fn new(hosts: Vec<Host>, machines: Machines) -> Self {
         Self { hosts: hosts.into(), machines, ..Self::default() }
     }
 
-    /// Adds a stream: whether its operator runs in one place only, and whether it does more than to pass elements through.
+    /// Adds a stream. See [`is_single`](Self::is_single), [`has_state`](Self::has_state) and [`is_rare`](Self::is_rare) for the flags.
     pub fn stream(&mut self, is_single: bool, has_state: bool, is_rare: bool) -> StreamId {
         self.is_single.push(is_single);
         self.has_state.push(has_state);
         self.is_rare.push(is_rare)
     }
 
-    /// The slot of that kind.
+    /// Returns the ID of `slot`, and adds the slot if it is new.
     pub fn slot(&mut self, slot: Slot) -> SlotId {
         *self.slot_of.entry(slot).or_insert_with(|| {
             self.left.push(1.0);
@@ -212,7 +219,8 @@ impl Problem {
         })
     }
 
-    /// How often a slot is paid at least when hosts have so many parts, all parts of its own together.
+    /// Returns a lower bound on how many times a slot is paid, summed over the partitions of its host. `parts` has the number of
+    /// partitions of each host. The result is negative for a saving.
     pub fn times(&self, slot: SlotId, parts: &IdVec<HostId, f64>) -> f64 {
         let Slot { host, each_part_of, every_part, is_kept, shared } = self.slots[slot];
         let own = parts[host];
@@ -225,14 +233,14 @@ impl Problem {
         })
     }
 
-    /// Adds a site, whose ways follow by [`way`](Self::way) before the next site.
+    /// Adds a site. Its ways must be added with [`way`](Self::way) before the next site.
     pub fn site(&mut self, stream: StreamId, host: HostId, tie_break_cost: u32, is_copied: bool) -> SiteId {
         let first = self.ways.len() as u32;
         self.in_space.push(self.sites.len() as u32);
         self.sites.push(Site { stream, host, tie_break_cost, is_copied, first, end: first })
     }
 
-    /// Adds a way to fill the latest site. Sites that it needs may come later.
+    /// Adds a way to the last site. The sites that it needs may be added later.
     pub fn way(&mut self, means: Means, needs: impl IntoIterator<Item = SiteId>, own: &[Amount], sending: &[Amount]) {
         let way = Way {
             means,
@@ -250,80 +258,81 @@ impl Problem {
         }
     }
 
-    /// Says how long an element takes through the latest way, at least, and what it waits for.
+    /// Sets the minimum delay of an element in the last way, and the inputs that the way waits for.
     pub fn takes(&mut self, delay_ns: f64, waits: Waits) {
         if let Some(way) = self.ways.last_mut() {
             (way.delay_ns, way.waits) = (delay_ns, waits);
         }
     }
 
-    /// How long an element takes through a way, at least, and what it waits for.
+    /// Returns the minimum delay of an element in a way, and the inputs that the way waits for.
     pub fn delay(&self, way: WayId) -> (f64, Waits) {
         let Way { delay_ns, waits, .. } = self.ways[way];
         (delay_ns, waits)
     }
 
-    /// Ways of all sites together.
+    /// Returns the total number of ways.
     pub fn ways_count(&self) -> usize {
         self.ways.len()
     }
 
-    /// All of them.
+    /// Returns the ways of all sites.
     pub fn all_ways(&self) -> Ids<WayId> {
         self.ways.ids()
     }
 
-    /// Needs of all ways together.
+    /// Returns the total number of needs of all ways.
     pub fn needs_count(&self) -> usize {
         self.needs.len()
     }
 
-    /// The ways to fill a site.
+    /// Returns the ways to fill a site.
     pub fn ways(&self, site: SiteId) -> Ids<WayId> {
         let site = &self.sites[site];
         Ids::of(site.first as usize..site.end as usize)
     }
 
-    /// What a way does.
+    /// Returns the action of a way.
     pub fn means(&self, way: WayId) -> Means {
         self.ways[way].means
     }
 
-    /// Where the needs of a way are among all needs.
+    /// Returns the positions of a way's needs among the needs of all ways.
     pub fn needs_range(&self, way: WayId) -> Range<usize> {
         let end = self.ways.get(way.index() + 1).map_or(self.needs.len(), |next| next.needs as usize);
         self.ways[way].needs as usize..end
     }
 
-    /// The sites that a way reads.
+    /// Returns the sites that a way reads.
     pub fn needs(&self, way: WayId) -> &[SiteId] {
         &self.needs[self.needs_range(way)]
     }
 
-    /// The sites that must be filled before: none for a feedback variable.
+    /// Returns the sites that must be filled before a way can be used. A read of a feedback variable has none, since it may close a
+    /// cycle.
     pub fn strong_needs(&self, way: WayId) -> &[SiteId] {
         if self.means(way) == Means::Refer { &[] } else { self.needs(way) }
     }
 
-    /// What a way costs.
+    /// Returns the costs of a way.
     pub fn amounts(&self, way: WayId) -> &[Amount] {
         let end = self.ways.get(way.index() + 1).map_or(self.amounts.len(), |next| next.amounts as usize);
         &self.amounts[self.ways[way].amounts as usize..end]
     }
 
-    /// What of that is for sending.
+    /// Returns those costs of a way that are for sending.
     pub fn sending(&self, way: WayId) -> &[Amount] {
         let Way { amounts, sends, .. } = self.ways[way];
         &self.amounts(way)[(sends - amounts) as usize..]
     }
 
-    /// The site, and the way to fill it, that a choice of the space has become.
+    /// Returns the site and way that correspond to a choice of the space.
     pub fn choice(&self, site: SiteIndex, choice: usize) -> Option<(SiteId, WayId)> {
         let here = SiteId::new(self.in_space.iter().position(|in_space| *in_space as usize == site)?);
         self.ways(here).nth(choice).map(|way| (here, way))
     }
 
-    /// The families of all hosts, ascending.
+    /// Returns the locations of all hosts, in ascending order and without duplicates.
     pub fn families(&self) -> Vec<u32> {
         let mut families: Vec<u32> = self.hosts.iter().map(|host| host.family).collect();
         families.sort_unstable();
@@ -331,7 +340,7 @@ impl Problem {
         families
     }
 
-    /// By stream its sites.
+    /// Returns the sites of each stream.
     pub fn sites_of_streams(&self) -> IdVec<StreamId, Vec<SiteId>> {
         let mut sites = IdVec::filled(Vec::new(), self.is_single.len());
         for (id, site) in self.sites.entries() {
@@ -341,17 +350,17 @@ impl Problem {
     }
 }
 
-/// What a plan picks: by site the way; [`WayId::NONE`] where it has nothing.
+/// The chosen way for each site, or [`WayId::NONE`] for a site that the plan does not use.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Plan(pub IdVec<SiteId, WayId>);
 
 impl Plan {
-    /// The sites that it uses, ascending, with their ways.
+    /// Returns the used sites in ascending order, each with its way.
     pub fn used(&self) -> impl Iterator<Item = (SiteId, WayId)> + '_ {
         self.0.entries().map(|(site, way)| (site, *way)).filter(|(_, way)| *way != WayId::NONE)
     }
 
-    /// The same in the words of the space that the problem was made of.
+    /// Converts the plan to a selection in the space from which the problem was built.
     pub fn selection(&self, problem: &Problem) -> Selection {
         let mut chosen = vec![None; problem.in_space.len()];
         for (site, way) in self.used().filter(|(site, _)| site.index() < problem.in_space.len()) {
@@ -360,7 +369,7 @@ impl Plan {
         Selection { chosen }
     }
 
-    /// Whether some site is read only by way of itself, without a feedback variable between.
+    /// Returns whether some site depends on itself other than through a feedback variable.
     pub fn is_cyclic(&self, problem: &Problem) -> bool {
         const NEW: u8 = 0;
         const OPEN: u8 = 1;
@@ -375,7 +384,7 @@ impl Plan {
             path.push((start, 0));
             while let Some((site, next)) = path.last_mut() {
                 let way = self.0[*site];
-                // What is not filled yet leads nowhere.
+                // An unfilled site has no dependencies.
                 let needs = if way == WayId::NONE { &[] } else { problem.strong_needs(way) };
                 let Some(need) = needs.get(*next) else {
                     state[*site] = DONE;

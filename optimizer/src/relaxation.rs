@@ -1,16 +1,16 @@
 //! The cheapest way to fill every site under given prices: the subproblem of the Lagrangian relaxation in
 //! [`bound`](crate::bound), solved by dynamic programming in linear time.
 //!
-//! Sites are filled in topological order, each in the way whose own cost and needs cost least. Sites that can read one another
-//! are tried again until nothing changes.
+//! Sites are filled in topological order, each with the way that minimizes its own cost plus that of its needs. Within a strongly
+//! connected component, the ways are evaluated until a fixed point is reached.
 //!
-//! A stream that several consumers read is paid once, but a dynamic program meets it once for each of them. So its cost is
-//! charged to them in shares that add up to one. Each consumer runs once at least, so that what is charged is at most the
-//! cost: the sum over the roots bounds every plan from below, whatever the shares are. Shares are multipliers as prices are:
-//! good ones charge the consumers that good plans have, and the bound learns them ([`sharing`](crate::sharing)).
+//! A plan pays once for a stream with several consumers, but the dynamic program counts it once for each of them. Its cost is therefore
+//! charged to them in *shares* that add up to one. Each consumer runs at least once, so the charges never exceed the real cost, and the
+//! sum over the roots is a lower bound on every plan for any shares. Like prices, shares are Lagrange multipliers. Good ones charge the
+//! consumers that occur in good plans, and the bound learns them ([`sharing`](crate::sharing)).
 //!
-//! What this yields is a bound and a plan. The plan may run an operator in several places that may run in one only; the search
-//! repairs that, branch and bound decides it by cases.
+//! The result is a bound and a plan. The plan may duplicate an operator that must run in one place only. Extraction repairs that by
+//! [pinning](Relaxation::pin) the operator to one site and solving again.
 
 pub mod domain_loads;
 mod rounds;
@@ -21,39 +21,39 @@ use crate::problem::{
 use crate::sharing::Sharing;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// What a nanosecond costs.
+/// The price of a nanosecond of each resource.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NsPrices {
-    /// At the hottest member of each process, by host; used for hosts of one part.
+    /// For each unpartitioned host, the price of time at the hottest member of its process.
     pub host: IdVec<HostId, f64>,
-    /// Summed over all members, of hosts whose number of parts is free: the price of a machine that is left for them.
+    /// The price of the machines that are left for partitioned hosts. It applies to all members of those hosts.
     pub pool: f64,
-    /// Summed over all members of all hosts: the price of any machine.
+    /// The price of any machine. It applies to all members of all hosts.
     pub machine: f64,
-    /// Summed over everything: the price of a core.
+    /// The price of a core. It applies to the total CPU time.
     pub cores: f64,
 }
 
-/// What a nanosecond costs in a slot.
+/// The price of a nanosecond in one slot.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct SlotPrice {
-    /// At the hottest member.
+    /// The price of time at the hottest member.
     pub hottest: f64,
-    /// Over all members.
+    /// The price of time summed over all members.
     pub total: f64,
 }
 
-/// What may be chosen, by way.
+/// The set of ways that may be chosen.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Mask(pub IdVec<WayId, bool>);
 
 impl Mask {
-    /// Everything may.
+    /// Returns the mask that allows every way.
     pub fn all(problem: &Problem) -> Self {
         Self(IdVec::filled(true, problem.ways_count()))
     }
 
-    /// Whether a way may be chosen.
+    /// Returns whether a way may be chosen.
     pub fn allows(&self, way: WayId) -> bool {
         self.0[way]
     }
@@ -72,47 +72,47 @@ impl Mask {
 /// The cheapest way at every site.
 #[derive(Clone, Debug, Default)]
 pub struct Table {
-    /// By site.
+    /// The least cost of filling each site.
     pub cost: IdVec<SiteId, f64>,
-    /// By site; [`WayId::NONE`] where nothing is allowed.
+    /// The cheapest way for each site, or [`WayId::NONE`] if the site cannot be filled.
     pub way: IdVec<SiteId, WayId>,
-    /// By way: its own cost, without what it needs.
+    /// The cost of each way, without that of its needs.
     own: IdVec<WayId, f64>,
-    /// By site: the least that it costs to have its stream arrive there, without sending it and what the hop carries.
-    /// Of streams that feedback variables read.
+    /// For each site of a stream that feedback variables read, their share of the least cost of receiving the stream there. It excludes
+    /// the costs of sending the stream and of computing it.
     arrival: IdVec<SiteId, f64>,
 }
 
-/// A problem with what of it does not change between solutions.
+/// A problem with the precomputed tables that do not depend on prices.
 pub struct Relaxation<'a> {
     /// The problem.
     pub problem: &'a Problem,
-    /// Who pays for what.
+    /// The consumers among which the cost of each stream is shared.
     pub sharing: Sharing,
-    /// By stream its sites.
+    /// The sites of each stream.
     pub sites: IdVec<StreamId, Vec<SiteId>>,
-    /// By stream all ways that run its operator, each with its site.
+    /// For each stream, all ways that run its operator, each with its site.
     pub runs: IdVec<StreamId, Vec<(SiteId, WayId)>>,
-    /// In which order they are filled.
+    /// The order in which sites are filled.
     pub order: Order,
-    /// By way whether it reads a site that can read its own.
+    /// For each way, whether it is *circular*: it reads a site in the group (strongly connected component) of its own site.
     pub is_circular: IdVec<WayId, bool>,
-    /// By group all its other ways, each with its site.
-    plain: Vec<Vec<(SiteId, WayId)>>,
-    /// By group its ways that read the group itself, each with its site: only these can become cheaper once all are known.
+    /// For each group, the ways that are not circular, each with its site.
+    acyclic: Vec<Vec<(SiteId, WayId)>>,
+    /// For each group, the circular ways, each with its site. Only these can become cheaper after their first evaluation.
     circular: Vec<Vec<(SiteId, WayId)>>,
-    /// By site the positions of those of these ways that read it.
+    /// For each site, the positions in `circular` of the ways of its group that read it.
     circular_readers: IdVec<SiteId, Vec<u32>>,
-    /// By definition of the problem the ways in which its stream gets somewhere, each with its site.
+    /// For each of the problem's definitions, the network operators and exchanges that deliver its stream, each with its site.
     arriving: Vec<Vec<(SiteId, WayId)>>,
-    /// What can be had.
+    /// The ways whose needs can all be filled.
     pub possible: Mask,
-    /// Ways looked at so far: what the search is limited by, since it is the same on every machine.
+    /// The number of ways and labels visited so far. It limits the effort for a bound, since unlike time it is the same on every machine.
     work: AtomicU64,
 }
 
 impl<'a> Relaxation<'a> {
-    /// Prepares a problem.
+    /// Precomputes the tables for a problem.
     pub fn of(problem: &'a Problem) -> Self {
         let order = Order::of(problem);
         let circular: Vec<_> = order.groups().map(|group| circular(problem, &order, group)).collect();
@@ -123,15 +123,15 @@ impl<'a> Relaxation<'a> {
         }
         let mut is_circular = IdVec::filled(false, problem.ways_count());
         circular.iter().flatten().for_each(|(_, way)| is_circular[*way] = true);
-        let plain = |group: &[SiteId]| {
+        let acyclic = |group: &[SiteId]| {
             let ways = group.iter().flat_map(|site| problem.ways(*site).map(move |way| (*site, way)));
             ways.filter(|(_, way)| !is_circular[*way]).collect()
         };
-        let plain = order.groups().map(plain).collect();
+        let acyclic = order.groups().map(acyclic).collect();
         let (sharing, sites) = (Sharing::of(problem), problem.sites_of_streams());
-        let of_means = |sites: &Vec<SiteId>, is_meant: &dyn Fn(Means) -> bool| -> Vec<(SiteId, WayId)> {
+        let of_means = |sites: &Vec<SiteId>, accepts: &dyn Fn(Means) -> bool| -> Vec<(SiteId, WayId)> {
             let ways = sites.iter().flat_map(|site| problem.ways(*site).map(move |way| (*site, way)));
-            ways.filter(|(_, way)| is_meant(problem.means(*way))).collect()
+            ways.filter(|(_, way)| accepts(problem.means(*way))).collect()
         };
         let runs = sites.iter().map(|sites| of_means(sites, &Means::runs)).collect();
         let arrives = |means: Means| matches!(means, Means::Hop | Means::Move);
@@ -144,7 +144,7 @@ impl<'a> Relaxation<'a> {
             runs,
             order,
             is_circular,
-            plain,
+            acyclic,
             arriving,
             circular,
             circular_readers,
@@ -156,33 +156,33 @@ impl<'a> Relaxation<'a> {
         relaxation
     }
 
-    /// Ways looked at so far.
+    /// Returns the number of ways and labels visited so far.
     pub fn work(&self) -> u64 {
         self.work.load(Ordering::Relaxed)
     }
 
-    /// Counts a look at so many ways.
+    /// Adds `ways` to the number of visited ways.
     pub fn count(&self, ways: usize) {
         self.work.fetch_add(ways as u64, Ordering::Relaxed);
     }
 
-    /// Counts a look at everything.
+    /// Counts one pass over all ways.
     pub fn count_pass(&self) {
         self.count(self.problem.ways_count());
     }
 
-    /// Only sites of one group can read one another in a circle.
+    /// Returns the strongly connected component of a site. Only sites of the same group can form a cycle.
     pub fn group(&self, site: SiteId) -> u32 {
         self.order.group[site]
     }
 
-    /// The ways of a site's group that read the group itself, each with its site.
+    /// Returns the circular ways of a site's group, each with its site.
     pub fn circular(&self, site: SiteId) -> &[(SiteId, WayId)] {
         &self.circular[self.group(site) as usize]
     }
 
-    /// Has every way tried that sites of one group can be filled in at once. `circular` are those of their ways that read the
-    /// group itself, in the same order.
+    /// Calls `fill` for each way of `sites` that is not circular. The sites must belong to one group, and `circular` must list their
+    /// circular ways in the same order.
     pub fn fill_at_once<'c>(
         &self,
         sites: &[SiteId],
@@ -199,7 +199,7 @@ impl<'a> Relaxation<'a> {
         }
     }
 
-    /// Solves for the cheapest ways.
+    /// Computes the cheapest allowed way for every site.
     pub fn solve(&self, slots: &IdVec<SlotId, SlotPrice>, mask: &Mask, shares: &IdVec<ConsumerId, f64>) -> Table {
         self.count_pass();
         let count = self.problem.sites.len();
@@ -214,7 +214,7 @@ impl<'a> Relaxation<'a> {
         table
     }
 
-    /// Takes a way for a site if it is cheaper than what was there; whether it is.
+    /// Chooses `way` for `site` if it is allowed and cheaper than the current one. Returns whether it did.
     fn fill(
         &self,
         table: &mut Table,
@@ -233,7 +233,7 @@ impl<'a> Relaxation<'a> {
         is_cheaper
     }
 
-    /// By slot what a nanosecond there costs when hosts have so many parts.
+    /// Returns the price of a nanosecond in each slot. `parts` has the number of partitions of each host.
     pub fn slot_prices(&self, prices: &NsPrices, parts: &IdVec<HostId, f64>) -> IdVec<SlotId, SlotPrice> {
         let of_slot = |(position, slot): (SlotId, &Slot)| {
             let host = &self.problem.hosts[slot.host];
@@ -245,19 +245,19 @@ impl<'a> Relaxation<'a> {
         self.problem.slots.entries().map(of_slot).collect()
     }
 
-    /// The same with one part of each host.
+    /// Returns the price of a nanosecond in each slot if every host has one partition.
     pub fn of_one_part(&self, prices: &NsPrices) -> IdVec<SlotId, SlotPrice> {
         self.slot_prices(prices, &IdVec::filled(1.0, self.problem.hosts.len()))
     }
 
-    /// What it costs to fill a way's site in that way.
+    /// Returns the cost of filling a site with `way`, including its shares of its needs.
     pub fn way_cost(&self, table: &Table, way: WayId, shares: &IdVec<ConsumerId, f64>) -> f64 {
         table.own[way] + self.needs_cost(table, way, shares)
     }
 
     #[inline]
     fn needs_cost(&self, table: &Table, way: WayId, shares: &IdVec<ConsumerId, f64>) -> f64 {
-        // A reader receives its copy of the hop; sending, and what the hop carries, is paid by the variable.
+        // A reader pays for receiving its copy. The feedback variable pays for sending the stream and for computing it.
         if self.problem.means(way) == Means::Refer {
             return self.problem.needs(way).iter().map(|need| table.arrival[*need]).sum();
         }
@@ -265,7 +265,7 @@ impl<'a> Relaxation<'a> {
         needs
             .map(|(need, payer)| {
                 let (share, cost) = (self.share(*payer, shares), table.cost[*need]);
-                // Nothing of what cannot be had is still not to be had.
+                // An unfillable input stays infinitely expensive, even at a share of 0.
                 if cost.is_finite() { share * cost } else { f64::INFINITY }
             })
             .sum()
@@ -275,7 +275,8 @@ impl<'a> Relaxation<'a> {
         if payer == ConsumerId::NONE { 1.0 } else { shares[payer] }
     }
 
-    /// What a feedback variable pays of the arrival of its definition; nothing where some plan does without it.
+    /// Returns for each site the share that a feedback variable pays for receiving its definition there. It is 0 for a definition that
+    /// some plan does not have.
     fn arrivals(
         &self,
         own: &IdVec<WayId, f64>,
@@ -292,7 +293,7 @@ impl<'a> Relaxation<'a> {
                 for (site, way) in arriving.iter().filter(|(_, way)| mask.allows(*way)) {
                     let cost = match self.problem.means(*way) {
                         Means::Move => arrival[self.problem.needs(*way)[0]] + own[*way],
-                        // What a hop costs does not depend on what is there already.
+                        // The cost of a network operator does not depend on other sites, so one evaluation suffices.
                         _ if is_first => own[*way] - cost(self.problem.sending(*way), slots),
                         _ => continue,
                     };
@@ -309,7 +310,8 @@ impl<'a> Relaxation<'a> {
         arrival
     }
 
-    /// A lower bound on the priced cost of every plan: all sinks, and what feedback variables are defined by.
+    /// Returns a lower bound on the priced cost of every plan: the cost of the roots, plus that of the definitions of feedback
+    /// variables.
     pub fn bound(
         &self,
         slots: &IdVec<SlotId, SlotPrice>,
@@ -327,7 +329,7 @@ impl<'a> Relaxation<'a> {
         roots + definitions.sum::<f64>()
     }
 
-    /// The plan that has the given ways wherever it needs a site; none when some site cannot be filled.
+    /// Returns the plan that results from following `ways` from the roots, or `None` if it reaches a site without a way.
     pub fn plan(&self, ways: &IdVec<SiteId, WayId>) -> Option<Plan> {
         let mut plan = Plan(IdVec::filled(WayId::NONE, ways.len()));
         let mut stack = self.problem.roots.clone();
@@ -345,7 +347,7 @@ impl<'a> Relaxation<'a> {
         Some(plan)
     }
 
-    /// The streams whose operators must run in one place and run in several, each with these.
+    /// Returns the streams whose operators must run in one place but run in several, each with those sites.
     pub fn multiply_placed(&self, plan: &Plan) -> Vec<(StreamId, Vec<SiteId>)> {
         let mut runs: Vec<(StreamId, SiteId)> = self.running(plan);
         runs.sort_unstable();
@@ -353,7 +355,7 @@ impl<'a> Relaxation<'a> {
         multiply_placed.map(|places| (places[0].0, places.iter().map(|(_, site)| *site).collect())).collect()
     }
 
-    /// The streams of a plan whose operators run in one place only, each with a site where its operator runs.
+    /// Returns each stream whose operator must run in one place, once for each site at which `plan` runs it.
     pub fn running(&self, plan: &Plan) -> Vec<(StreamId, SiteId)> {
         let running = plan.used().filter(|(_, way)| self.problem.means(*way).runs());
         let streams = running.map(|(site, _)| (self.problem.sites[site].stream, site));
@@ -367,13 +369,14 @@ impl<'a> Relaxation<'a> {
         }
     }
 
-    /// Forbids all ways that need what cannot be had. A feedback variable leads to a site without adding up what that
-    /// costs, so that nothing else would tell.
+    /// Forbids all ways that need an unfillable site. Costs alone would not exclude them, because a read of a feedback variable does
+    /// not include the cost of its definition.
     pub fn cut(&self, mask: &mut Mask) {
         loop {
             self.count_pass();
-            let had = self.had(mask);
-            let is_lost = |way: &WayId| mask.allows(*way) && self.problem.needs(*way).iter().any(|need| !had[*need]);
+            let fillable = self.fillable(mask);
+            let is_lost =
+                |way: &WayId| mask.allows(*way) && self.problem.needs(*way).iter().any(|need| !fillable[*need]);
             let lost: Vec<WayId> = self.problem.all_ways().filter(is_lost).collect();
             if lost.is_empty() {
                 return;
@@ -382,26 +385,26 @@ impl<'a> Relaxation<'a> {
         }
     }
 
-    /// By site whether it can be filled, when all feedback variables can.
-    fn had(&self, mask: &Mask) -> IdVec<SiteId, bool> {
-        let mut had = IdVec::filled(false, self.problem.sites.len());
+    /// Returns for each site whether it can be filled, assuming that all feedback variables can.
+    fn fillable(&self, mask: &Mask) -> IdVec<SiteId, bool> {
+        let mut fillable = IdVec::filled(false, self.problem.sites.len());
         for group in self.order.groups() {
             let mut changed = true;
             while std::mem::take(&mut changed) {
                 for site in group {
                     let mut ways = self.problem.ways(*site).filter(|way| mask.allows(*way));
-                    let is_had = |way: WayId| self.problem.strong_needs(way).iter().all(|need| had[*need]);
-                    if !had[*site] && ways.any(is_had) {
-                        had[*site] = true;
+                    let is_usable = |way: WayId| self.problem.strong_needs(way).iter().all(|need| fillable[*need]);
+                    if !fillable[*site] && ways.any(is_usable) {
+                        fillable[*site] = true;
                         changed = group.len() > 1;
                     }
                 }
             }
         }
-        had
+        fillable
     }
 
-    /// The cheapest way to fill every site when what a plan already has costs nothing more. Ties go to the plan.
+    /// Returns the cheapest way for every site if the ways of `plan` are free. Ties are resolved in favor of the plan.
     pub fn solve_beside(&self, slots: &IdVec<SlotId, SlotPrice>, plan: &Plan, mask: &Mask) -> IdVec<SiteId, WayId> {
         self.count_pass();
         let count = plan.0.len();
@@ -438,13 +441,13 @@ fn circular(problem: &Problem, order: &Order, group: &[SiteId]) -> Vec<(SiteId, 
     ways.filter(|(_, way)| problem.strong_needs(*way).iter().any(of_group)).collect()
 }
 
-/// Whether a figure is less than another by more than rounding: what pays a share of itself gets cheaper for ever, by less
-/// and less.
+/// Returns whether `figure` is less than `other` by more than a rounding error. Without this tolerance, a site that pays a share of its
+/// own cost would keep getting cheaper by ever smaller amounts.
 pub(crate) fn is_less(figure: f64, other: f64) -> bool {
     figure < other * (1.0 - 1e-12) - 1e-9
 }
 
-/// What amounts cost.
+/// Returns the total price of `amounts`.
 pub(crate) fn cost(amounts: &[Amount], slots: &IdVec<SlotId, SlotPrice>) -> f64 {
     let each = |amount: &Amount| {
         let SlotPrice { hottest, total } = slots[amount.slot];

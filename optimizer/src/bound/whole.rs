@@ -1,7 +1,7 @@
-//! The bound in whole machines.
+//! The bound that results from rounding to whole machines.
 //!
-//! Prices may give a family half a machine, and a plan may not. So what each family has to do at least is rounded up to
-//! whole instances: that many are needed, however the others fare.
+//! The relaxation may give a fault domain half a machine, but a plan cannot. The least work of each domain is therefore rounded up to
+//! whole instances, which it needs regardless of the other domains.
 
 use super::Resources;
 use crate::problem::{ConsumerId, Domains, IdVec};
@@ -9,12 +9,12 @@ use crate::relaxation::Mask;
 use crate::relaxation::domain_loads::{LANES, OwnWorks};
 
 impl Resources<'_> {
-    /// The period that no plan is below, since it would take more machines than there are.
+    /// Returns a lower bound on the period: any shorter one would need more machines than the budget. It is found by bisection.
     pub(super) fn period_in_whole_machines_ns(&self, shares: &IdVec<ConsumerId, f64>) -> f64 {
         let (domains, machines) = (Domains::of(self.problem()), self.problem().machines);
         let works_ns = self.works_ns(&domains, shares);
         let suffice = |limit_ns: f64| domains.instances(&works_ns, limit_ns) <= f64::from(machines.instances_max);
-        // In so much time each family needs one machine for each member.
+        // With this much time, each domain needs only one machine per member.
         let mut high: f64 = works_ns.iter().sum();
         let mut low = high / f64::from(machines.instances_max.max(1));
         if !low.is_normal() || !suffice(high) {
@@ -27,13 +27,13 @@ impl Resources<'_> {
         low / machines.share
     }
 
-    /// Instances that every plan has with which a unit of workload takes no more than so long.
+    /// Returns a lower bound on the instances of any plan whose period is at most `period_ns_max`.
     pub fn instances_in_whole(&self, shares: &IdVec<ConsumerId, f64>, period_ns_max: f64) -> f64 {
         let domains = Domains::of(self.problem());
         domains.instances(&self.works_ns(&domains, shares), period_ns_max * self.problem().machines.share)
     }
 
-    /// By domain what its instances have to do at least, all together, in nanoseconds per unit of workload.
+    /// Returns for each domain a lower bound on the total work of its instances, in nanoseconds per unit of workload.
     fn works_ns(&self, domains: &Domains, shares: &IdVec<ConsumerId, f64>) -> Vec<f64> {
         let mask = Mask::all(self.problem());
         domains.figures(|first| {

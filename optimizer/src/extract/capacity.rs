@@ -1,4 +1,4 @@
-//! The test whether a partial placement can still reach a given throughput with a given number of instances.
+//! Pruning of partial placements that cannot reach a given throughput with a given number of instances.
 //!
 //! The work of a label, plus the least work that its open demands cause, must fit into the instances. Few labels pass if the
 //! throughput is near the optimum, so the dynamic program completes for domains that are otherwise too large for it.
@@ -29,7 +29,7 @@ fn share(scope: &Scope, alternative: &Alternative, need: Need) -> f64 {
     if refers { 0.0 } else { need.share.into() }
 }
 
-/// Returns a share of some work. No share makes an impossible site possible.
+/// Returns a share of some work. Infinite work, which marks an unfillable site, stays infinite even for a share of 0.
 fn part_of(work_ns: f64, share: f64) -> f64 {
     if work_ns.is_finite() { work_ns * share } else { work_ns }
 }

@@ -1,4 +1,4 @@
-//! Local search on a complete plan, which corrects what the frontiers do not see: the coupling between domains, and the
+//! Hill climbing on a complete plan. It corrects for two effects that the frontiers ignore: the coupling between domains, and the
 //! placement of rare streams.
 
 use super::decomposition::cheapest_beside;
@@ -11,10 +11,10 @@ use crate::score::{Processes, Score};
 
 /// The exponent that makes the sum of the loads a smooth substitute for their maximum.
 const SHARPNESS: i32 = 32;
-/// The relative change below which two figures are equal.
+/// The relative change below which two loads count as equal.
 const NOISE: f64 = 1e-9;
 
-/// The purpose of a climb.
+/// The objective of a local search.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Aim {
     /// Relieve the busiest processes.

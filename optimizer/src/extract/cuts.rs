@@ -1,4 +1,5 @@
-//! Placements of a domain that is too large for the dynamic program, by cutting its dataflow into consecutive sections.
+//! A heuristic for domains that are too large for the dynamic program. It divides the dataflow into consecutive sections, whose
+//! boundaries are the *cuts*.
 //!
 //! Each section prefers one host. Work elsewhere gets a higher price, one linear pass finds a cheap placement at these
 //! prices, and the cuts are moved until the loads are balanced.
@@ -52,7 +53,8 @@ impl Cuts {
         Self { loads, has_kind: std::array::from_fn(|wanted| metric.hosts.iter().any(|host| kind(*host) == wanted)) }
     }
 
-    /// Returns placements that suit `count` instances for each member. Beyond a few, it skips counts whose cuts would hardly differ.
+    /// Returns placements for `count` instances per member. Above 6 it skips counts that are not powers of two, since their cuts would
+    /// hardly differ.
     pub fn placements(&self, scope: &Scope, count: usize) -> Vec<Placement> {
         let singles = |count: usize| (0..count).map(|kind| (kind, 1));
         let mut layouts: Vec<Layout> = Vec::new();

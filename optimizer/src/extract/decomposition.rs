@@ -15,6 +15,7 @@ use rustc_hash::FxHashMap;
 /// The price of work at a host that no chosen placement uses.
 const UNUSED_PRICE: f64 = 1e6;
 
+/// A problem that is divided into domains, with the frontier of each.
 pub(super) struct Decomposition<'a> {
     relaxation: &'a Relaxation<'a>,
     context: Context<'a>,
@@ -98,7 +99,7 @@ impl<'a> Decomposition<'a> {
         Allotment { per_s, instances }
     }
 
-    /// Returns a throughput that no plan with so many machines exceeds.
+    /// Returns an upper bound on the throughput of plans with the given number of machines.
     pub fn bound_per_s(&mut self, machines: usize) -> f64 {
         let target = self.relaxation.problem.machines;
         let total_ns = || self.frontiers.iter().map(Frontier::least_total_ns).fold(0.0, |sum, ns| sum + ns);
@@ -106,9 +107,9 @@ impl<'a> Decomposition<'a> {
         self.allot(machines, |row| row.bound_per_s).per_s.min(of_cores)
     }
 
-    /// Returns a bound for so many machines that is at least `per_s`, from the placements that may be faster than that.
+    /// Returns an upper bound for `machines` that is at least `per_s`, from the placements that may be faster than that.
     ///
-    /// Only the domain with the least room is solved again. It gets the machines that the others do not need for `per_s`.
+    /// Only the domain with the least headroom is solved again. It gets the machines that the others do not need for `per_s`.
     pub fn bound_above(
         &mut self,
         per_s: f64,
@@ -187,7 +188,7 @@ impl<'a> Decomposition<'a> {
     }
 }
 
-/// Returns the cheapest way to fill each site, if the sites of `plan` are free and other hosts than its own are avoided.
+/// Returns the cheapest way to fill each site, if the sites of `plan` are free and hosts that it does not use are avoided.
 pub(super) fn cheapest_beside(relaxation: &Relaxation, plan: &Plan, mask: &Mask) -> IdVec<SiteId, WayId> {
     let problem = relaxation.problem;
     let mut of_hosts = IdVec::filled(UNUSED_PRICE, problem.hosts.len());

@@ -1,4 +1,5 @@
-//! The ways to fill the demanded sites of one node: where its operator runs, and how the result reaches each reader.
+//! Enumeration of *fillings*. A filling decides the demanded sites of one node: where its operator runs, and how the result reaches
+//! each reader.
 
 use super::metric::Cost;
 use super::scope::{Alternative, Fill, Scope};

@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 const ENTRIES_MAX: usize = 3;
 /// The share of a row's best throughput below which a placement is not kept.
 const ENTRY_SHARE_MIN: f64 = 0.85;
-/// The number of extra messages up to which placements are told apart by their delay.
+/// The number of extra messages up to which placements are distinguished by their delay.
 pub(super) const DETOURS_MAX: u32 = 4;
 
 /// A placement in a row.
@@ -27,7 +27,8 @@ pub(super) struct Entry {
     pub placement: usize,
     /// The throughput with unpartitioned neighbors.
     pub per_s: f64,
-    /// About how many more messages it sends in sequence than the quickest placement, or 0 if latency does not count.
+    /// The approximate number of sequential messages beyond those of the placement with the least delay, or 0 if latency does not
+    /// count.
     pub detours: u32,
 }
 
@@ -35,12 +36,12 @@ pub(super) struct Entry {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Row {
     pub bound_per_s: f64,
-    /// The fastest first.
+    /// The best placements, in descending order of throughput.
     pub entries: Vec<Entry>,
 }
 
 impl Row {
-    /// Returns the fastest entry with at most so many detours.
+    /// Returns the fastest entry with at most `detours` extra messages.
     pub fn best(&self, detours: u32) -> Option<&Entry> {
         self.entries.iter().find(|entry| entry.detours <= detours)
     }
@@ -108,7 +109,7 @@ impl Sketch {
 }
 
 /// Returns the positions of the sketches that fit `instances`, each with its bound, the highest first.
-fn by_promise<'s>(
+fn sorted_by_bound<'s>(
     problem: &Problem,
     sketches: impl Iterator<Item = &'s Sketch>,
     instances: usize,
@@ -119,7 +120,7 @@ fn by_promise<'s>(
     order
 }
 
-/// Returns the throughput of a tally with so many instances, if it exceeds `per_s`.
+/// Returns the throughput of a tally with the given number of instances, if it exceeds `per_s`.
 fn exceeding(problem: &Problem, tally: &Tally, instances: usize, per_s: f64) -> Option<f64> {
     if per_s > 0.0 {
         tally.parts_within(problem, 1e9 / per_s * problem.machines.share * (1.0 - 1e-9), instances as u64)?;
@@ -127,7 +128,8 @@ fn exceeding(problem: &Problem, tally: &Tally, instances: usize, per_s: f64) -> 
     Some(tally.score_within(problem, &Constraints::THROUGHPUT, instances as u64).per_s).filter(|found| *found > per_s)
 }
 
-/// Returns a bound for a scope with so many instances that is at least `per_s`, or `None` if that takes too many labels.
+/// Returns an upper bound, no less than `per_s`, on the throughput of a scope with the given number of instances. Returns `None` if
+/// that takes too many labels.
 pub(super) fn bound_within(
     scope: &Scope,
     (per_s, instances): (f64, usize),
@@ -168,7 +170,7 @@ impl<'a> Frontier<'a> {
         self.cuts.is_none()
     }
 
-    /// Returns whether the domain has processes, which that of clients has not.
+    /// Returns whether the domain has processes. A domain of clients has none.
     pub fn has_hosts(&self) -> bool {
         !self.scope.metric.hosts.is_empty()
     }
@@ -181,7 +183,7 @@ impl<'a> Frontier<'a> {
         self.lower_bounds.iter().flatten().map(|(cost, _)| total_ns(cost)).reduce(f64::min).unwrap_or(0.0)
     }
 
-    /// Returns the row for at most so many instances.
+    /// Returns the row for at most `instances` instances.
     pub fn row(&mut self, instances: usize) -> &Row {
         while self.rows.len() <= instances / self.stride {
             let count = self.rows.len();
@@ -214,7 +216,7 @@ impl<'a> Frontier<'a> {
         entries
     }
 
-    /// Returns a few placements that reach `per_s` with so many instances and do less work than `current`, the leanest first.
+    /// Returns a few placements that reach `per_s` with `instances` and do less work than `current`, in ascending order of work.
     pub fn leaner(&self, current: usize, instances: usize, per_s: f64) -> Vec<usize> {
         let problem = self.scope.metric.problem;
         let work = |position: &usize| self.placements[*position].cost.work;
@@ -233,7 +235,7 @@ impl<'a> Frontier<'a> {
         let Some(bounds) = &self.lower_bounds else { return f64::INFINITY };
         let metric = &self.scope.metric;
         let mut best = self.rows.last().map_or(0.0, |row| row.bound_per_s);
-        for (promise, position) in by_promise(metric.problem, bounds.iter().map(|(_, sketch)| sketch), instances) {
+        for (promise, position) in sorted_by_bound(metric.problem, bounds.iter().map(|(_, sketch)| sketch), instances) {
             if promise <= best {
                 break;
             }
@@ -251,7 +253,7 @@ impl<'a> Frontier<'a> {
         let least_ns = self.placements.iter().map(delay_ns).fold(f64::INFINITY, f64::min);
         let mut groups: BTreeMap<(u64, u32), Vec<Entry>> = BTreeMap::new();
         let mut best = [0.0f64; DETOURS_MAX as usize + 1];
-        for (promise, position) in by_promise(problem, self.sketches.iter(), instances) {
+        for (promise, position) in sorted_by_bound(problem, self.sketches.iter(), instances) {
             let placement = &self.placements[position];
             let detours = (((delay_ns(placement) - least_ns) / self.detour_ns).round() as u32).min(DETOURS_MAX);
             let group = groups.entry((placement.cost.hosts, detours)).or_default();

@@ -1,31 +1,32 @@
-//! A plan that changes step by step: each change costs as much as it changes, and can be taken back.
+//! A plan that supports incremental changes. Each change takes time proportional to its size, and can be undone.
 
 use super::undoable_tally::UndoableTally;
 use crate::problem::{IdVec, Means, Plan, Problem, SiteId, StreamId, WayId};
 use crate::relaxation::Relaxation;
 
-/// A plan with what it comes to.
+/// A mutable plan with its costs. Sites are reference counted: one is filled when it gets its first reader, and emptied when it loses
+/// its last.
 pub struct IncrementalPlan<'a> {
     relaxation: &'a Relaxation<'a>,
-    /// By site its way.
+    /// The chosen way for each site.
     pub ways: IdVec<SiteId, WayId>,
-    /// What the ways come to.
+    /// The total cost of the chosen ways.
     pub totals: UndoableTally,
-    /// By site how it is filled when nothing better is known.
+    /// For each site, the way to use if it has none whose needs are already filled.
     pub fallback: IdVec<SiteId, WayId>,
-    /// By site how many read it.
+    /// The number of readers of each site.
     readers: IdVec<SiteId, u32>,
-    /// By stream how often its operator runs, of those that run in one place only.
+    /// For each stream whose operator may run in one place only, the number of places where it runs.
     runs: IdVec<StreamId, u32>,
-    /// How many of these run more than once.
+    /// The number of those streams that run in more than one place.
     multiple: u32,
-    log: Vec<Before>,
-    /// Whether somebody reads what cannot be had.
-    is_lost: bool,
+    log: Vec<Undo>,
+    /// True if a chosen way needs a site that cannot be filled.
+    has_unfillable_site: bool,
 }
 
-/// What was there before a change.
-enum Before {
+/// An entry of the undo log, with the value before a change.
+enum Undo {
     Way(SiteId, WayId),
     Readers(SiteId, u32),
     Runs(StreamId, u32),
@@ -44,7 +45,7 @@ impl<'a> IncrementalPlan<'a> {
             runs: IdVec::filled(0, problem.is_single.len()),
             multiple: 0,
             log: Vec::new(),
-            is_lost: false,
+            has_unfillable_site: false,
         };
         problem.roots.iter().for_each(|root| draft.readers[*root] += 1);
         for (site, way) in plan.used() {
@@ -59,32 +60,32 @@ impl<'a> IncrementalPlan<'a> {
         self.relaxation.problem
     }
 
-    /// Keeps all changes.
+    /// Commits all changes, so that they can no longer be undone.
     pub fn settle(&mut self) {
         self.log.clear();
         self.totals.settle();
     }
 
-    /// Takes back all changes since the last that were kept.
+    /// Undoes all changes since the last commit.
     pub fn undo(&mut self) {
         while let Some(before) = self.log.pop() {
             match before {
-                Before::Way(site, way) => self.ways[site] = way,
-                Before::Readers(site, readers) => self.readers[site] = readers,
-                Before::Runs(stream, runs) => self.set_runs(stream, runs),
+                Undo::Way(site, way) => self.ways[site] = way,
+                Undo::Readers(site, readers) => self.readers[site] = readers,
+                Undo::Runs(stream, runs) => self.set_runs(stream, runs),
             }
         }
-        self.is_lost = false;
+        self.has_unfillable_site = false;
         self.totals.undo(self.relaxation.problem);
     }
 
-    /// Fills a used site in another way, with all that follows; false when that is no plan.
+    /// Fills a used site in another way, and updates its inputs. Returns whether the result is a valid plan.
     pub fn switch(&mut self, site: SiteId, way: WayId) -> bool {
         self.replace(site, way);
-        self.is_plan()
+        self.is_valid()
     }
 
-    /// Runs the operator of a stream at `to` instead of at `from`; false when that is no plan.
+    /// Runs the operator of a stream at `to` instead of `from`. Returns whether the result is a valid plan.
     pub fn relocate(&mut self, from: SiteId, (to, way): (SiteId, WayId)) -> bool {
         let problem = self.problem();
         let stream = problem.sites[from].stream;
@@ -92,8 +93,8 @@ impl<'a> IncrementalPlan<'a> {
             let mut ways = problem.ways(site).filter(|way| problem.means(*way) == Means::Move);
             ways.find(|way| problem.needs(*way) == [to]).filter(|way| draft.ways[site] != *way)
         };
-        // Held, so that it stays while its readers come.
-        self.take(to, Some(way));
+        // Hold a temporary reference, so that the site stays filled while its readers are redirected.
+        self.acquire(to, Some(way));
         if self.ways[to] != way {
             self.replace(to, way);
         }
@@ -109,26 +110,27 @@ impl<'a> IncrementalPlan<'a> {
             self.replace(from, way);
         }
         self.release(to);
-        self.is_plan()
+        self.is_valid()
     }
 
-    /// Whether what changed runs in one place and leads to itself nowhere.
-    fn is_plan(&self) -> bool {
-        !self.is_lost
+    /// Returns whether the uncommitted changes leave no needed site unfilled, duplicate no operator that must be single, and add no
+    /// cycle.
+    fn is_valid(&self) -> bool {
+        !self.has_unfillable_site
             && (self.multiple == 0 || self.multiply_placed().next().is_none())
-            && self.log.iter().all(|before| !matches!(before, Before::Way(site, _) if self.leads_to_itself(*site)))
+            && self.log.iter().all(|before| !matches!(before, Undo::Way(site, _) if self.is_on_cycle(*site)))
     }
 
-    /// The streams whose operators must run in one place, and run in several since the last change that was kept.
+    /// Returns the streams whose operators must run in one place, but run in several after the uncommitted changes.
     pub fn multiply_placed(&self) -> impl Iterator<Item = StreamId> + '_ {
         self.log.iter().filter_map(|before| match before {
-            Before::Runs(stream, _) if self.runs[*stream] > 1 => Some(*stream),
+            Undo::Runs(stream, _) if self.runs[*stream] > 1 => Some(*stream),
             _ => None,
         })
     }
 
-    /// Only sites that can read one another can be on a cycle.
-    fn leads_to_itself(&self, start: SiteId) -> bool {
+    /// Returns whether `start` depends on itself. A cycle lies within one strongly connected component, so only that is searched.
+    fn is_on_cycle(&self, start: SiteId) -> bool {
         let (problem, group) = (self.problem(), self.relaxation.group(start));
         if self.ways[start] == WayId::NONE || !self.relaxation.is_circular[self.ways[start]] {
             return false;
@@ -153,22 +155,22 @@ impl<'a> IncrementalPlan<'a> {
         let (problem, before) = (self.problem(), self.ways[site]);
         self.clear(site);
         self.put(site, way);
-        problem.needs(way).iter().for_each(|need| self.take(*need, None));
+        problem.needs(way).iter().for_each(|need| self.acquire(*need, None));
         problem.needs(before).iter().for_each(|need| self.release(*need));
     }
 
-    /// One more reads a site; it is filled if it was empty.
-    fn take(&mut self, site: SiteId, way: Option<WayId>) {
+    /// Adds a reader to a site. An empty site is filled, with `way` if one is given, and so are its inputs.
+    fn acquire(&mut self, site: SiteId, way: Option<WayId>) {
         // Most are filled already, and need no list.
         let mut stack = Vec::new();
         let mut next = Some((site, way));
         while let Some((site, way)) = next.take().or_else(|| stack.pop()) {
-            self.log.push(Before::Readers(site, self.readers[site]));
+            self.log.push(Undo::Readers(site, self.readers[site]));
             self.readers[site] += 1;
             if self.ways[site] == WayId::NONE {
                 let way = way.unwrap_or_else(|| self.best(site));
                 if way == WayId::NONE {
-                    self.is_lost = true;
+                    self.has_unfillable_site = true;
                     continue;
                 }
                 self.put(site, way);
@@ -177,12 +179,12 @@ impl<'a> IncrementalPlan<'a> {
         }
     }
 
-    /// One less reads a site; it is emptied when nobody does.
+    /// Removes a reader from a site. A site without readers is emptied, and releases its inputs.
     fn release(&mut self, site: SiteId) {
         let mut stack = Vec::new();
         let mut next = Some(site);
         while let Some(site) = next.take().or_else(|| stack.pop()) {
-            self.log.push(Before::Readers(site, self.readers[site]));
+            self.log.push(Undo::Readers(site, self.readers[site]));
             self.readers[site] -= 1;
             if self.readers[site] == 0 && self.ways[site] != WayId::NONE {
                 stack.extend(self.problem().needs(self.ways[site]));
@@ -191,7 +193,7 @@ impl<'a> IncrementalPlan<'a> {
         }
     }
 
-    /// The way to fill an empty site.
+    /// Returns the way for an empty site: the cheapest whose needs are already filled, or else the fallback.
     fn best(&self, site: SiteId) -> WayId {
         let problem = self.problem();
         let stream = problem.sites[site].stream;
@@ -205,7 +207,7 @@ impl<'a> IncrementalPlan<'a> {
     }
 
     fn put(&mut self, site: SiteId, way: WayId) {
-        self.log.push(Before::Way(site, self.ways[site]));
+        self.log.push(Undo::Way(site, self.ways[site]));
         self.ways[site] = way;
         self.totals.change(self.relaxation.problem, (site, way), true);
         self.count_run(site, way, 1);
@@ -213,7 +215,7 @@ impl<'a> IncrementalPlan<'a> {
 
     fn clear(&mut self, site: SiteId) {
         let way = std::mem::replace(&mut self.ways[site], WayId::NONE);
-        self.log.push(Before::Way(site, way));
+        self.log.push(Undo::Way(site, way));
         self.totals.change(self.relaxation.problem, (site, way), false);
         self.count_run(site, way, -1);
     }
@@ -222,7 +224,7 @@ impl<'a> IncrementalPlan<'a> {
         let problem = self.problem();
         let stream = problem.sites[site].stream;
         if problem.is_single[stream] && problem.means(way).runs() {
-            self.log.push(Before::Runs(stream, self.runs[stream]));
+            self.log.push(Undo::Runs(stream, self.runs[stream]));
             self.set_runs(stream, self.runs[stream].wrapping_add_signed(sign));
         }
     }

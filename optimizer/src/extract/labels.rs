@@ -33,13 +33,13 @@ const REFUTATION_WORK_MAX: usize = 1_000_000;
 /// The labels that the dynamic program may drop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Pruning {
-    /// None, because costs do not capture the goal. It gives up if there are too many.
+    /// No labels, because costs do not capture the goal. The search gives up if there are too many.
     Nothing,
-    /// Dominated ones. It gives up if there are too many others.
+    /// Dominated labels. The search gives up if there are too many others.
     Dominated,
-    /// Also those that are nearly equal to another. It gives up if there are still too many.
+    /// Dominated labels, and those that are nearly equal to another. The search gives up if there are still too many.
     Similar,
-    /// As many as necessary.
+    /// As many labels as necessary.
     Any,
 }
 
@@ -53,7 +53,7 @@ pub(super) struct Placement {
 #[derive(Default)]
 pub(super) struct Solution {
     pub placements: Vec<Placement>,
-    /// Costs of which one is at most that of any placement of the domain, or `None` if labels were discarded.
+    /// A set of costs such that every placement of the domain costs at least one of them, or `None` if labels were discarded.
     pub lower_bounds: Option<Vec<Cost>>,
     /// The number of labels that were created.
     pub work: usize,
@@ -65,6 +65,7 @@ struct Trail {
     earlier: Option<Rc<Trail>>,
 }
 
+/// A partial placement with its cost.
 #[derive(Default)]
 struct Label {
     state: usize,
@@ -74,6 +75,7 @@ struct Label {
     trail: Option<Rc<Trail>>,
 }
 
+/// The sites that a partial placement demands and has not filled yet.
 struct State {
     /// The demanded sites, ascending.
     open: Vec<u32>,
@@ -105,7 +107,7 @@ struct Solver<'a> {
 
 /// Solves a scope with at most `labels_max` labels. Returns `None` if it gives up or is interrupted.
 ///
-/// With a `capacity`, the result has and bounds only the placements that it admits.
+/// With a `capacity`, the result contains and bounds only the placements that fit into it.
 pub(super) fn solve<'a>(
     scope: &'a Scope<'a>,
     capacity: Option<&'a Capacity<'a>>,
@@ -259,8 +261,8 @@ impl Solver<'_> {
         self.labels = kept.labels;
     }
 
-    /// Keeps the labels that promise the least total work: some for each distribution of that work over the hosts, and some for
-    /// each bucket.
+    /// Keeps the labels with the least estimated total work: some for each distribution of that work over the hosts, and some for each
+    /// bucket.
     fn discard(&mut self, completion: &[f64]) {
         self.is_bound = false;
         let axes = &self.scope.metric.axes;

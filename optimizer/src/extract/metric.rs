@@ -30,7 +30,7 @@ pub(super) struct Cost {
     pub tie_break: u64,
 }
 
-/// A coordinate that adds up.
+/// An additive coordinate of a [`Cost`].
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Axis {
     /// The CPU time of the hottest member in a slot.
@@ -41,7 +41,7 @@ pub(super) enum Axis {
     Delay,
 }
 
-/// A connection.
+/// A connection whose messages share system calls. A [`Cost`] records only whether it is busy.
 struct Link {
     slot: SlotId,
     /// The least amount that makes the connection busy.
@@ -54,6 +54,7 @@ struct Link {
     weight: f64,
 }
 
+/// The coordinate of a [`Cost`] to which a slot is charged.
 #[derive(Clone, Copy)]
 enum Target {
     /// A slot of another domain.
@@ -221,7 +222,7 @@ impl<'a> Metric<'a> {
         self.hosts.binary_search(&host).map_or(0, |position| 1 << (position % u64::BITS as usize))
     }
 
-    /// Returns whether every host has a bit of its own. Otherwise costs bound nothing.
+    /// Returns whether every host has a bit of its own. Otherwise costs are not valid lower bounds.
     pub fn is_faithful(&self) -> bool {
         self.hosts.len() <= u64::BITS as usize
     }
@@ -239,8 +240,9 @@ impl<'a> Metric<'a> {
             as u64
     }
 
-    /// Returns the figure by which placements are discarded: their work, in which that of a root process beside the partitions of a scope
-    /// counts once for each of them. Such an operator runs in one place only, so local search would seldom move it there.
+    /// Returns the key by which placements are ranked for discarding: their work, in which that of a root process beside the partitions
+    /// of a scope counts once for each partition. Such an operator runs in one place only, so local search would seldom move it to
+    /// them.
     pub fn burden(&self, cost: &Cost) -> f64 {
         let has_scopes = self.problem.scope_helpers.iter().any(|host| self.hosts.contains(host));
         let is_undivided =
@@ -331,7 +333,7 @@ impl<'a> Metric<'a> {
         work_ns
     }
 
-    /// Returns a tally that no placement with at least this cost is below.
+    /// Returns a lower bound on the tally of every placement with at least this cost.
     pub fn tally(&self, cost: &Cost) -> Tally {
         let mut tally = Tally::new(self.problem);
         self.hosts.iter().for_each(|host| tally.sites[*host] = u32::from(cost.hosts & self.bit(*host) != 0));

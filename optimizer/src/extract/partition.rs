@@ -13,12 +13,12 @@ pub(super) struct Partition {
 }
 
 impl Partition {
-    /// Cuts every network operator.
+    /// Divides the problem into fault domains, by cutting the network operators between them.
     pub fn by_domain(problem: &Problem) -> Self {
         Self::cut(problem, true)
     }
 
-    /// Cuts fused locations apart as well, as if each had its own processes.
+    /// Divides the problem into locations, and so separates fused ones as if each had its own processes.
     pub fn by_location(problem: &Problem) -> Self {
         Self::cut(problem, false)
     }
@@ -66,7 +66,7 @@ impl Partition {
         Self { sites, of_site, of_host: of_hosts.iter().map(number).collect() }
     }
 
-    /// Returns the domain that sends, if a way of `site` is cut.
+    /// Returns the sending domain if `way` reads from another domain than that of `site`.
     pub fn sender(&self, problem: &Problem, site: SiteId, way: WayId) -> Option<usize> {
         let sender = self.of_site[*problem.needs(way).first()?].0;
         (sender != self.of_site[site].0).then_some(sender)

@@ -1,4 +1,4 @@
-//! One domain as an acyclic problem of its own.
+//! The *scope* of a fault domain: its placement as a separate, acyclic problem. It is unrelated to the scopes of epochs and loops.
 //!
 //! A network operator between two domains is cut in two. The receiving half needs nothing. The sending half is a virtual
 //! site, which the domain must fill if every plan uses the channel. A network operator that closes a cycle within the domain
@@ -46,9 +46,9 @@ pub(super) struct Need {
 pub(super) struct Alternative {
     pub fill: Option<Fill>,
     pub needs: Vec<Need>,
-    /// Whether the operator of the stream runs here.
+    /// True if the operator of the stream runs here.
     pub runs: bool,
-    /// Whether costs leave it out, because it is a negligible exchange or is paid elsewhere.
+    /// True if costs omit this alternative, because it is a negligible exchange or is paid elsewhere.
     pub is_free: bool,
     pub work: u64,
 }
@@ -64,9 +64,9 @@ pub(super) struct Local {
     pub class: u32,
     pub host_bit: u64,
     pub tie_break: u64,
-    /// Whether the operator of the stream may run in one place only.
+    /// True if the operator of the stream may run in one place only.
     pub is_single: bool,
-    /// Whether a demand for this site fixes that place.
+    /// True if a demand for this site fixes that place.
     pub is_rigid: bool,
     pub is_token: bool,
     /// The site that this one fills at no cost: the same stream with any distribution.
@@ -91,9 +91,9 @@ pub(super) struct Context<'a> {
     pub busy_ns: f64,
     /// The load up to which an exchange counts as free.
     pub free_ns: f64,
-    /// Whether repartitioning by another key counts as free.
+    /// True if repartitioning by another key counts as free.
     pub ignores_keys: bool,
-    /// Whether latency counts.
+    /// True if latency counts.
     pub has_delay: bool,
 }
 
@@ -160,7 +160,7 @@ impl<'a> Scope<'a> {
         scope
     }
 
-    /// Converts ways. Of the halves of cut ways that differ only at the other end, it keeps the cheapest.
+    /// Converts ways to alternatives. Among halves of cut ways that differ only at the other end, it keeps the cheapest.
     fn alternatives(
         &self,
         context: Context,
@@ -300,7 +300,8 @@ impl<'a> Scope<'a> {
         }
     }
 
-    /// Estimates for each site the cost of filling it and all its inputs. `price` takes a site and one of its alternatives.
+    /// Estimates the *completion* of each site: the cost of filling it and all its inputs. `price` takes a site and the position of one
+    /// of its alternatives.
     pub fn completion(&self, price: impl Fn(u32, usize) -> f64) -> Vec<f64> {
         self.completion_by(price, |reader, _, need, costs| self.attributed(reader, need, costs))
     }

@@ -1,4 +1,4 @@
-//! The plans and bounds for all numbers of machines, and the choice among them.
+//! The *staircase*: the best plan and a bound for each number of machines, and the selection of one plan by the objective.
 
 use super::Task;
 use super::sweep::{Scored, sweep};
@@ -17,7 +17,7 @@ const THOROUGH: usize = 16;
 pub(super) const LOOSE: f64 = 0.05;
 /// The largest share of the best throughput within the budget that a plan may give up to save machines.
 const SPARED_MAX: f64 = 0.07;
-/// The relative difference below which a figure reaches its bound.
+/// The relative difference below which a value counts as equal to its bound.
 const SAME: f64 = 1e-6;
 
 /// A plan that is better than all with fewer machines.
@@ -38,7 +38,7 @@ impl Step {
     }
 }
 
-/// Figures that no plan within the latency limit exceeds.
+/// Bounds on all plans within the latency limit: upper bounds on throughput, and lower bounds on latency and machines.
 #[derive(Clone, Debug)]
 pub(crate) struct Bounds {
     /// The throughput for each number of machines, as far as it is known.
@@ -54,7 +54,7 @@ pub(crate) struct Bounds {
 pub(crate) struct Staircase {
     pub steps: Vec<Step>,
     pub bounds: Bounds,
-    /// Whether plans were left out because their helpers gain too little.
+    /// True if plans were omitted because their helpers gain too little.
     pub has_withheld: bool,
     /// The reason why the steps may fall short of the bounds.
     pub ended: Stop,
@@ -77,7 +77,7 @@ impl Bounds {
         }
     }
 
-    /// Returns the throughput that no plan with so many machines exceeds.
+    /// Returns an upper bound on the throughput of plans with the given number of machines.
     pub fn per_s(&self, machines: u64) -> f64 {
         let known = self.per_s.get(machines as usize).copied().unwrap_or(f64::INFINITY);
         if machines < self.machines { 0.0 } else { known.min(self.most_per_s) }
@@ -153,7 +153,7 @@ impl Staircase {
     }
 }
 
-/// Returns the position of a plan in the order of preference, which puts the best first.
+/// Returns the sort key of a plan. The preferred plan has the lowest key.
 ///
 /// For throughput, each machine of `level` must earn its gain. A plan that a larger budget adds has a higher level than all
 /// earlier ones, so it can only win by being faster. Below `per_s_min`, which only rises with the budget, machines do not count.
@@ -168,10 +168,10 @@ fn preference(score: &Score, level: u64, constraints: &Constraints, per_s_min: f
     (rank.0, penalty, rank)
 }
 
-/// Returns the position of the preferred step, with its real figures and the other result of `price`.
+/// Returns the position of the preferred step, with the two results of `price` for it.
 ///
-/// `price` returns figures that are no better than a step's score, or `None` to reject it. It is called for the most promising
-/// steps only.
+/// `price` returns the real score of a step, which is no better than its estimate, or `None` to reject it. It is called only for the
+/// most promising steps.
 pub(crate) fn choose<'s, T>(
     steps: impl Iterator<Item = &'s Step> + Clone,
     constraints: &Constraints,
@@ -190,7 +190,7 @@ pub(crate) fn choose<'s, T>(
             break;
         }
         let Some((score, priced)) = price(position) else { continue };
-        // A step never counts as better than it promised, or the result would depend on which ones were priced.
+        // A step never counts as better than its estimate, or the result would depend on which steps were priced.
         let real = preference(&score, level, constraints, per_s_min).max(promise);
         if best.as_ref().is_none_or(|(known, _)| real < *known) {
             best = Some((real, (position, score, priced)));
@@ -199,7 +199,7 @@ pub(crate) fn choose<'s, T>(
     best.map(|(_, best)| best)
 }
 
-/// Returns the relative distance between the objective's figure and its bound.
+/// Returns the relative distance between the objective's value and its bound.
 pub(crate) fn gap(score: &Score, bound: f64, objective: Objective) -> f64 {
     let excess = match objective {
         Objective::Throughput => bound - score.per_s,

@@ -1,4 +1,4 @@
-//! The smallest changes of a plan.
+//! The neighborhood of the local search: the smallest changes to a plan.
 
 use super::incremental_plan::IncrementalPlan;
 use crate::problem::{Means, SiteId, WayId};
@@ -7,22 +7,23 @@ use crate::relaxation::Relaxation;
 /// A change of one site.
 #[derive(Clone, Copy)]
 pub(super) enum Step {
-    /// It is filled another way.
+    /// Fills the site in another way.
     Switch(SiteId, WayId),
-    /// The operator that runs there runs at another site of its stream, in that way.
+    /// Moves the site's operator to another site of the same stream, where it runs in the given way.
     Relocate(SiteId, (SiteId, WayId)),
-    /// It reads its feedback variable in place, and the hop that defines the variable arrives there. Neither change helps alone.
+    /// Makes a site read its feedback variable in place, and redirects the network operator that defines the variable to that place.
+    /// Neither change helps alone.
     Redirect { read: (SiteId, WayId), from: SiteId, to: (SiteId, WayId) },
 }
 
 impl IncrementalPlan<'_> {
-    /// Changes one site, with all that follows; false when that is no plan.
+    /// Applies a step, and updates the sites that it affects. Returns whether the result is a valid plan.
     pub(super) fn take_step(&mut self, step: Step) -> bool {
         match step {
             Step::Switch(site, way) => self.switch(site, way),
             Step::Relocate(from, to) => self.relocate(from, to),
             Step::Redirect { read: (site, way), from, to } => {
-                // Only the result of both changes has to be a plan.
+                // The plan may be invalid between the two changes.
                 self.switch(site, way);
                 self.relocate(from, to)
             }
@@ -30,7 +31,7 @@ impl IncrementalPlan<'_> {
     }
 }
 
-/// Finds every other way to fill a site, and every other place for what runs there.
+/// Replaces the contents of `found` by the steps for `site`: every other way to fill it, and every other place for its operator.
 pub(super) fn steps(relaxation: &Relaxation, draft: &IncrementalPlan, site: SiteId, found: &mut Vec<Step>) {
     found.clear();
     let problem = relaxation.problem;

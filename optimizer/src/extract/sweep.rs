@@ -1,7 +1,7 @@
-//! The best plan for each number of machines, from the fewest upwards.
+//! The sweep, which finds the best plan for each number of machines, or *level*, in ascending order.
 //!
-//! The work for one number depends only on the numbers before it. The budget merely ends the sweep, so a larger budget sees
-//! the same steps and some more.
+//! The result for a level depends only on the lower levels. The budget merely ends the sweep, so a larger budget finds the same steps
+//! and some more. A plan without helpers is called *plain*.
 
 mod best;
 mod coupling;
@@ -29,31 +29,32 @@ use coupling::Combinations;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-/// The number of earlier steps whose shapes get the partitions of a new number of machines.
+/// The number of earlier steps whose shapes are tried again at a new level, with more partitions.
 const RECENT: usize = 3;
-/// The number of machines by which the sweep passes the budget, because a plan may be found only after its own number.
+/// The number of levels by which the sweep exceeds the budget, because a plan may first be found at a level above the machines it uses.
 const LOOKAHEAD: u64 = 3;
 /// The number of guesses at how many machines fusing saves, from the most downwards.
 const SHARED_COUNTS: usize = 8;
 /// The number of streams up to which each domain gets the full number of labels.
 const STREAMS_FULL: usize = 256;
-/// The share of a promise that disagreeing forms must lose before the domains are solved again with fixed forms.
+/// The share of the estimated throughput that must be lost to mismatched forms before the domains are solved again with fixed forms.
 const FORM_LOSS_MIN: f64 = 0.02;
 
 /// The share of the unoptimized bottleneck's load up to which the frontier of a domain ignores an exchange.
 const FREE: f64 = 0.005;
-/// That share in a program with epochs, where each needless exchange adds a stage.
+/// The value of [`FREE`] for a program with epochs, where each needless exchange adds a stage.
 const FREE_IN_SCOPES: f64 = 0.000_01;
 
-/// The share by which a placement must promise to exceed the fastest plan to count for a tightened bound.
+/// The share by which a placement's bound must exceed the fastest plan for it to count in a tightened bound.
 const MARGIN: f64 = 0.03;
 
-/// The predicted gain that helpers on machines of their own need for more throughput. Predictions can be almost half too high, so a
-/// smaller gain may be a loss.
+/// The minimum predicted speedup that justifies helpers on machines of their own. Predictions can be almost 50 % too high, so a smaller
+/// gain may be a loss.
 const HELPER_GAIN_MIN: f64 = 1.5;
-/// That gain on a single computer, where helpers only use idle cores.
+/// The value of [`HELPER_GAIN_MIN`] on a single machine, where helpers only use idle cores.
 const HELPER_GAIN_MIN_ON_ONE_BOX: f64 = 1.25;
 
+/// The sources of candidate plans, which all levels of a sweep share.
 struct Sweep<'a> {
     context: Context<'a>,
     interrupt: Option<&'a Interrupt>,
@@ -75,7 +76,7 @@ struct Sweep<'a> {
 
 /// Sweeps up to the budget with at most `labels_max` labels in each domain. Returns `None` if no plan fits.
 ///
-/// The second result is whether more labels could give a better plan or bound. With `tightens`, a loose bound for the budget is
+/// The second result is true if more labels could give a better plan or bound. With `tightens`, a loose bound for the budget is
 /// computed again.
 pub(super) fn sweep(
     relaxation: &Relaxation,
@@ -153,14 +154,14 @@ pub(super) fn sweep(
     Some((Staircase { has_withheld: steps.len() < count, steps, bounds, ended, undivided }, !is_exact))
 }
 
-/// Lists the numbers of machines that get a plan, for a program that needs `fewest`. Very large numbers are skipped in part.
+/// Lists the levels for a program that needs at least `fewest` machines. Very large levels are sampled at growing intervals.
 pub(super) fn levels(fewest: u64) -> impl Iterator<Item = u64> {
     std::iter::successors(Some(0), move |level| {
         Some(level + 1 + if *level < fewest + SWEPT_MACHINES_MAX { 0 } else { level / 128 })
     })
 }
 
-/// Starts a new number of machines from the last step, and offers the shapes of the latest ones with more partitions.
+/// Starts a new level from the last step, and offers the shapes of the latest steps with more partitions.
 fn resume(best: &mut Best, steps: &[Step]) {
     best.found = steps.last().map(|step| step.found.clone());
     let mut recent: Vec<&Rc<Shape>> = steps.iter().rev().map(|step| &step.found.shape).collect();
@@ -189,13 +190,13 @@ fn without_helpers(relaxation: &Relaxation) -> Option<Plan> {
     cheapest(relaxation, &prices, mask)
 }
 
-/// Returns a plan that runs at partitions all that it can, with little work.
+/// Returns a plan with little work that runs as many operators as possible at partitioned helpers.
 pub(super) fn at_partitions(relaxation: &Relaxation) -> Option<Plan> {
     let problem = relaxation.problem;
     let mut mask = relaxation.possible.clone();
-    let is_aside =
+    let is_single_helper =
         |site: &SiteId| problem.hosts.find(problem.sites[*site].host).is_some_and(|it| !it.is_home && !it.is_split);
-    mask.forbid(problem.sites.ids().filter(is_aside).flat_map(|site| problem.ways(site)));
+    mask.forbid(problem.sites.ids().filter(is_single_helper).flat_map(|site| problem.ways(site)));
     let prices = NsPrices { host: IdVec::filled(1.0, problem.hosts.len()), pool: 1e-3, machine: 0.0, cores: 1e-6 };
     cheapest(relaxation, &prices, mask)
 }
@@ -207,7 +208,7 @@ fn cheapest(relaxation: &Relaxation, prices: &NsPrices, mut mask: Mask) -> Optio
     loop {
         let mut plan = relaxation.plan(&relaxation.solve(&prices, &mask, &equal).way)?;
         if plan.is_cyclic(problem) {
-            // A stream that pays only a share of itself looks cheap. At the full price, it does not read itself.
+            // A cycle can look cheap if each stream on it pays only a share of its input. At full price, no stream reads itself.
             plan = relaxation.plan(&relaxation.solve(&prices, &mask, &IdVec::filled(1.0, equal.len())).way)?;
         }
         let twice = relaxation.multiply_placed(&plan);
@@ -247,7 +248,7 @@ impl<'a> Sweep<'a> {
             every: None,
         };
         if labels_max == 0 {
-            sweep.first = sweep.decompose(&sweep.rivals(&forms_of(relaxation, plain), true));
+            sweep.first = sweep.decompose(&sweep.other_forms(&forms_of(relaxation, plain), true));
             return sweep;
         }
         // Latency and limits on cycles depend on paths, which costs do not record.
@@ -293,7 +294,7 @@ impl<'a> Sweep<'a> {
     }
 
     /// Returns the other forms of the channels that `forms` use.
-    fn rivals(&self, forms: &[Form], with_rare: bool) -> BTreeSet<Form> {
+    fn other_forms(&self, forms: &[Form], with_rare: bool) -> BTreeSet<Form> {
         let is_rare = |form: &Form| self.context.relaxation.problem.is_rare[form.0];
         let forms: BTreeSet<&Form> = forms.iter().collect();
         let used = self.channels.forms.iter().filter(|all| all.iter().any(|form| forms.contains(form)));
@@ -359,7 +360,7 @@ impl<'a> Sweep<'a> {
         }
     }
 
-    /// Offers the plans for the machines of `best`, which no plan exceeds `bound_per_s` with.
+    /// Offers the candidate plans for the level of `best`. `bound_per_s` is an upper bound on the throughput at that level.
     fn offer(&mut self, best: &mut Best, (plain, bound_per_s): (&Plan, f64)) {
         if let Some(every) = &self.every {
             every.iter().for_each(|shape| _ = best.offer(shape));
@@ -377,13 +378,13 @@ impl<'a> Sweep<'a> {
         }
         let Some(promise) = self.whole.as_mut().or(self.first.as_mut()).and_then(|it| it.offer(best)) else { return };
         self.fixed.iter_mut().filter_map(|(_, fixed)| fixed.as_mut()).for_each(|fixed| _ = fixed.offer(best));
-        let [sent, received] = promise.forms.map(|forms| self.rivals(&forms, false));
+        let [sent, received] = promise.forms.map(|forms| self.other_forms(&forms, false));
         if self.whole.is_some() || self.labels_max == 0 || sent == received {
             return;
         }
         let relaxation = self.context.relaxation;
         let of_plans = best.found.iter().map(|found| &found.shape.plan).chain([plain]);
-        let of_plans: Vec<_> = of_plans.map(|plan| self.rivals(&forms_of(relaxation, plan), false)).collect();
+        let of_plans: Vec<_> = of_plans.map(|plan| self.other_forms(&forms_of(relaxation, plan), false)).collect();
         for excluded in of_plans.into_iter().chain([sent, received]) {
             let is_short = best.per_s_to_beat() < promise.per_s.min(bound_per_s) * (1.0 - FORM_LOSS_MIN);
             if is_short && self.fixed.len() < FORMS_MAX && self.fixed.iter().all(|(known, _)| *known != excluded) {

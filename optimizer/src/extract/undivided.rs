@@ -1,4 +1,4 @@
-//! The part of extraction for plans whose root processes are divided among several unpartitioned helpers.
+//! Support for plans that divide the work of a root process among several unpartitioned helpers.
 
 use super::Task;
 use super::staircase::{Bounds, Staircase, Step};
@@ -14,7 +14,7 @@ pub(crate) struct Undivided {
     /// The smallest budget that offers those plans.
     pub level: u64,
     pub plan: Plan,
-    /// The machines that the plan needs at least.
+    /// The minimum number of machines for the plan.
     pub machines: u64,
 }
 

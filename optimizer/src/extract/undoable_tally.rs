@@ -1,14 +1,14 @@
-//! What an incremental plan costs, slot by slot.
+//! The cost of an incremental plan in each slot, with an undo log.
 
 use crate::problem::{Problem, SiteId, SlotId, WayId};
 use crate::score::Tally;
 
-/// A tally whose latest changes can be taken back.
+/// A tally whose uncommitted changes can be undone.
 pub(super) struct UndoableTally {
     pub(super) tally: Tally,
-    /// What slots were at before the changes that are not settled yet.
+    /// The previous values of the slots that uncommitted changes have touched.
     touched: Vec<(SlotId, [f64; 2])>,
-    /// Sites that were filled and emptied since.
+    /// The sites that uncommitted changes have filled (`true`) or emptied (`false`).
     changed: Vec<(SiteId, bool)>,
 }
 
@@ -17,7 +17,7 @@ impl UndoableTally {
         Self { tally: Tally::new(problem), touched: Vec::new(), changed: Vec::new() }
     }
 
-    /// A site is filled in a way, or it is no longer.
+    /// Adds the cost of filling `site` with `way`, or subtracts it if `is_filled` is false.
     pub(super) fn change(&mut self, problem: &Problem, (site, way): (SiteId, WayId), is_filled: bool) {
         self.changed.push((site, is_filled));
         self.tally.count(problem, site, is_filled);
@@ -31,18 +31,18 @@ impl UndoableTally {
         }
     }
 
-    /// The slots that changed since the last changes that were kept, some of them twice.
+    /// Returns the slots that have changed since the last commit, possibly with duplicates.
     pub(super) fn touched(&self) -> impl Iterator<Item = SlotId> + '_ {
         self.touched.iter().map(|(slot, _)| *slot)
     }
 
-    /// Keeps all changes.
+    /// Commits all changes, so that they can no longer be undone.
     pub(super) fn settle(&mut self) {
         self.touched.clear();
         self.changed.clear();
     }
 
-    /// Takes back all changes since the last that were kept, to the last digit.
+    /// Undoes all changes since the last commit. It restores the saved values, so no rounding error remains.
     pub(super) fn undo(&mut self, problem: &Problem) {
         while let Some((site, is_filled)) = self.changed.pop() {
             self.tally.count(problem, site, !is_filled);

@@ -1,4 +1,4 @@
-//! Calls that the messages of a turn share.
+//! The cost of system calls that the messages of one turn share.
 
 use super::{HostId, Id, IdVec, Problem, Slot, SlotId};
 use crate::charge;
@@ -7,27 +7,27 @@ use crate::groupings::{groupings, joined};
 /// The number of groupings of aligned hosts that are tried, besides the coarsest. Four hosts have 15.
 const TIES_MAX: usize = 15;
 
-/// The calls of all connections that an instance has with the parts of one host, each with as many peers.
+/// The system calls on all connections between an instance and the partitions of one host, each of which has equally many peers.
 ///
-/// A busy process reads and writes each connection once a turn, however many messages there are, so that costs are the least
-/// of two figures: what it takes when each message has its own call, and what it takes to look at all connections in each
-/// turn.
+/// A busy process reads and writes each connection once per turn, however many messages there are. The cost is therefore the minimum of
+/// two values: that of one call per message, and that of one call per connection in every turn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct SharedCalls {
     /// The host at the other end; [`HostId::NONE`] for clients.
     with: HostId,
-    /// Whether they write.
+    /// True for writes, and false for reads.
     sends: bool,
-    /// What an instance takes for them in a second at most, in thousandths of a nanosecond for each part of the other end.
+    /// The maximum time per second that an instance spends on these calls for each partition at the other end, in thousandths of a
+    /// nanosecond.
     thousandths_per_s: u64,
-    /// Whether both ends are partitioned by the same key.
+    /// True if both ends are partitioned by the same key.
     aligned: bool,
-    /// Whether the other end is the gateway.
+    /// True if the other end is the gateway.
     pub(crate) with_gateway: bool,
 }
 
 impl SharedCalls {
-    /// Calls that take so much of a second at most.
+    /// Creates calls that take at most `ns_per_s` nanoseconds per second.
     pub fn of(with: HostId, sends: bool, ns_per_s: f64) -> Self {
         Self { with, sends, thousandths_per_s: (ns_per_s * 1e3).round() as u64, aligned: false, with_gateway: false }
     }
@@ -48,14 +48,14 @@ impl SharedCalls {
         Self { with, ..self }
     }
 
-    /// The part of the calls that are left when there are units of workload every `period_ns`, for each of which an instance
-    /// had `own_ns` to do if no message shared any.
+    /// Returns the fraction of the calls that remains after sharing, if a unit of workload arrives every `period_ns`. Without sharing,
+    /// an instance would spend `own_ns` per unit. It has connections to `others` instances.
     pub fn left(self, own_ns: f64, others: f64, period_ns: f64) -> f64 {
         let most_ns = self.thousandths_per_s as f64 / 1e12 * others * period_ns;
         if own_ns <= most_ns { 1.0 } else { most_ns / own_ns }
     }
 
-    /// Instances of the other end that one of `host` has connections with.
+    /// Returns the number of instances at the other end to which one instance of `host` is connected.
     pub fn others(self, host: HostId, parts: impl Fn(HostId) -> f64) -> f64 {
         match self.with {
             HostId::NONE => 1.0,
@@ -65,7 +65,7 @@ impl SharedCalls {
         }
     }
 
-    /// The part of what a part of `host` sends, or gets, that another has at the other end.
+    /// Returns the fraction of the traffic of a partition of `host` whose other end is a different process.
     pub fn apart(self, host: HostId, parts: f64) -> f64 {
         if self.with == host { 1.0 - 1.0 / parts } else { 1.0 }
     }
@@ -77,12 +77,12 @@ impl Problem {
         slot.shared.filter(|calls| calls.with_gateway).map(|_| HostId::new(self.hosts.len() - 1))
     }
 
-    /// Whether some messages share calls: then instances have the less to do for each the more there are.
+    /// Returns whether any messages share calls. If so, the cost per message falls as the load rises.
     pub fn shares_calls(&self) -> bool {
         self.slots.iter().any(|slot| slot.shared.is_some())
     }
 
-    /// Lists the ways of grouping the hosts that have aligned connections with one another, except the one without groups.
+    /// Lists the groupings of the hosts that have aligned connections with one another, except the empty grouping.
     pub(super) fn aligned_groupings(&self) -> Vec<Vec<Vec<HostId>>> {
         let pair = |slot: &Slot| slot.shared.filter(|calls| calls.aligned).map(|calls| vec![slot.host, calls.with]);
         let pairs: Vec<Vec<HostId>> = self.slots.iter().filter_map(pair).collect();
@@ -94,7 +94,7 @@ impl Problem {
         ways.split_off(1)
     }
 
-    /// Finds for all calls that are shared how many are left at least, when all that may need them does.
+    /// Computes for each slot of shared calls the least fraction that remains, which is reached if every site charges it the maximum.
     pub(super) fn share_calls(&mut self) {
         if !self.shares_calls() {
             return;

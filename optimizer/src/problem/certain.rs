@@ -1,14 +1,17 @@
-//! What every plan has, whichever way its sites are filled.
+//! Properties that hold for every plan, however its sites are filled.
+//!
+//! This is a must-analysis over bit sets. Each site of interest gets a bit, its *mark*. A site implies its own marks, and those that
+//! all of its ways imply through their needs. The marks that the roots imply are *certain*: they occur in every plan.
 
 use super::{HostId, IdVec, Means, Order, Problem, SiteId, StreamId, WayId};
 use std::collections::BTreeMap;
 
 impl Problem {
-    /// Those of `definitions` that every plan has.
+    /// Returns those of `definitions` that occur in every plan.
     pub(super) fn certain_definitions(&self, definitions: &[StreamId]) -> Vec<StreamId> {
         let (order, sites) = (Order::of(self), self.sites_of_streams());
         let mut certain = Vec::new();
-        // One bit for each of as many as fit.
+        // Each definition gets one bit, so a pass handles 64 of them.
         for definitions in definitions.chunks(u64::BITS as usize) {
             let marked: Vec<(StreamId, u64)> =
                 definitions.iter().copied().zip((0..u64::BITS).map(|bit| 1 << bit)).collect();
@@ -22,9 +25,9 @@ impl Problem {
         certain
     }
 
-    /// Instances of hosts of one part that every plan has, whatever else.
+    /// Returns a lower bound on the number of instances of unpartitioned hosts in any plan.
     pub fn machines_certain(&self, order: &Order) -> u64 {
-        // Of each family its least members, and the process of its location: those of fused ones are the same.
+        // For each location, its least number of members and its root process. Fused locations have the same root process.
         let mut families: Vec<(u32, u32, HostId)> = Vec::new();
         for host in self.hosts.iter().filter(|host| !host.is_split) {
             match families.iter_mut().find(|(family, ..)| *family == host.family) {
@@ -53,8 +56,8 @@ impl Problem {
         machines.into_values().map(u64::from).sum()
     }
 
-    /// The time for a unit of workload that no plan is below, since one instance has to do all that sites take which every plan
-    /// has there. Of as many sites as fit, those that take most.
+    /// Returns a lower bound on the period, from the sites that every plan fills at one unpartitioned process. It considers only the 64
+    /// most expensive sites of such processes.
     pub fn period_certain_ns(&self, order: &Order) -> f64 {
         let ones = IdVec::filled(1.0, self.hosts.len());
         let process = |host: HostId| self.hosts.find(host).filter(|host| !host.is_split).map(|host| host.process);
@@ -81,8 +84,7 @@ impl Problem {
         busy_ns.iter().copied().fold(0.0, f64::max) / self.machines.share
     }
 
-    /// The marks that every plan has on its sites. A definition whose own mark is among them is in every plan, and so is
-    /// what it reads.
+    /// Returns the marks that occur in every plan. A definition whose own mark is among them is in every plan, and so are its inputs.
     fn certain(&self, order: &Order, marks: &IdVec<SiteId, u64>, definitions: &[(StreamId, u64)]) -> u64 {
         let always = self.always(order, marks);
         let mut of_definitions = IdVec::filled(u64::MAX, self.is_single.len());
@@ -100,7 +102,7 @@ impl Problem {
         }
     }
 
-    /// By site the marks that come with it whichever way it is filled.
+    /// Returns for each site the marks that it implies, however it is filled.
     fn always(&self, order: &Order, marks: &IdVec<SiteId, u64>) -> IdVec<SiteId, u64> {
         let mut always = IdVec::filled(u64::MAX, self.sites.len());
         for group in order.groups() {
@@ -110,7 +112,7 @@ impl Problem {
                     let here = *site;
                     let of_way = |way: WayId| {
                         let needs = self.needs(way).iter().copied();
-                        // What a definition reads comes later: only its own mark is sure.
+                        // The inputs of a definition come later in the order, so only its own mark is certain.
                         let refers = self.means(way) == Means::Refer;
                         needs.fold(0, |all, need| all | if refers { marks[need] } else { always[need] })
                     };

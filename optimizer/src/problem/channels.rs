@@ -99,7 +99,8 @@ impl Channels {
         forms.into_values().collect()
     }
 
-    /// Returns whether every plan sends at least one of `forms`. In doubt, the answer is no.
+    /// Returns whether every plan sends at least one of `forms`. The analysis is conservative: it may return `false` although they all
+    /// do.
     pub fn is_needed(&self, forms: &[Form]) -> bool {
         let mut lost = FxHashSet::default();
         let mut open: Vec<StreamId> = forms.iter().map(|(arrives, _)| *arrives).collect();

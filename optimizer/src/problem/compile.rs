@@ -1,4 +1,4 @@
-//! The problem of a saturated program.
+//! Construction of the [`Problem`] for a saturated program.
 
 use super::{
     Amount, Cycle, Host, HostId, Id as _, IdVec, Machines, Means, Order, Problem, SharedCalls, SiteId, Slot, StreamId,
@@ -16,25 +16,25 @@ use suki_rewrites::encode::Encoded;
 use suki_rewrites::space::{Choice, Site, Space};
 use suki_rewrites::{Distribution, Logical, Role, epochs, lineage, rule};
 
-/// What a problem is made of.
+/// The inputs from which a problem is built.
 #[derive(Clone, Copy)]
 pub struct Source<'a> {
-    /// What charges are made of.
+    /// The prices from which charges are computed.
     pub prices: &'a Prices<'a>,
-    /// The located part of the program.
+    /// The located classes of the program.
     pub space: &'a Space,
-    /// What the choices of the space cost.
+    /// The costs of the choices in the space.
     pub charges: &'a Charges,
-    /// Instances that a plan may use.
+    /// The maximum number of instances in a plan.
     pub machines_max: u32,
-    /// Whether no message may be sent in two places, though that may balance the load.
+    /// True if no message may be sent from two places, even if that would balance the load.
     pub sends_once: bool,
-    /// Whether it matters how long elements take; else they take no time.
+    /// True if latency matters. Otherwise all delays are zero.
     pub needs_latency: bool,
 }
 
 impl Problem {
-    /// Every site of the space, with its ways in the order of its choices there.
+    /// Builds the problem with every site of the space. The ways of a site are in the order of its choices.
     pub fn of(source: &Source) -> Self {
         Self::restricted(source, &|_, _| true)
     }
@@ -111,7 +111,7 @@ impl Problem {
             let host = charges.role(site.place.role).map_or(HostId::NONE, HostId::new);
             let is_copied = site.place.distribution == Distribution::Replicated;
             let here = problem.site(stream, host, tie_break_cost(site), is_copied);
-            let is_strange = sent.as_ref().is_some_and(|sent| !sent.contains(&encoded.graph.find(site.stream)));
+            let is_new_form = sent.as_ref().is_some_and(|sent| !sent.contains(&encoded.graph.find(site.stream)));
             for choice in &site.choices {
                 if !(charges.admits(space, site, choice) && admits(site, choice)) {
                     // No plan can use a way that needs its own site.
@@ -120,7 +120,7 @@ impl Problem {
                 }
                 let of_choice = charges.of_choice(space, prices, site, choice);
                 let [own, sending] = [false, true].map(|sends| problem.amounts_of(&of_choice, sends));
-                if is_strange && may_lose(&choice.means) {
+                if is_new_form && may_lose(&choice.means) {
                     rewritten.insert((stream, of_site[choice.needs[0]]));
                 }
                 problem.way(means(choice), choice.needs.iter().map(|need| place[*need]), &own, &sending);
@@ -169,7 +169,7 @@ impl Problem {
         site
     }
 
-    /// Charges for sending, or all others, by slot, each slot once.
+    /// Converts the charges for sending, or all others if `sends` is false, to one amount per slot.
     fn amounts_of(&mut self, charges: &[Charge], sends: bool) -> Vec<Amount> {
         let mut amounts: Vec<Amount> = Vec::new();
         for charge in charges.iter().filter(|charge| charge.sends == sends) {
@@ -214,8 +214,8 @@ fn movable_root(program: &Program, charges: &Charges, helper: Role) -> HostId {
     if fits { HostId::new(root) } else { HostId::NONE }
 }
 
-/// The sites in the order in which they are filled: whoever goes through all of a large problem then goes through memory
-/// from one end to the other. What stands together in the program is seldom far apart there.
+/// Returns the sites in the order in which they are filled, so that a pass over a large problem accesses memory sequentially. Operators
+/// that are adjacent in the program usually stay close in this order.
 fn in_order(
     encoded: &Encoded,
     space: &Space,
@@ -223,20 +223,21 @@ fn in_order(
     streams: &FxHashMap<Id, StreamId>,
 ) -> IdVec<SiteId, u32> {
     let sites = Lists::of(streams.len(), || (0..).zip(of_site).map(|(site, stream)| (site, stream.index() as u32)));
-    let wished =
-        written(encoded).filter_map(|class| streams.get(&class)).flat_map(|stream| sites.list(stream.index() as u32));
+    let preferred = source_order(encoded)
+        .filter_map(|class| streams.get(&class))
+        .flat_map(|stream| sites.list(stream.index() as u32));
     // Here sites are numbered as they are in the space.
-    let wished = wished.copied().chain(0..space.sites.len() as u32).map(|site| SiteId::new(site as usize));
-    let order = Order::near(wished, space.sites.len(), |site, way| {
+    let preferred = preferred.copied().chain(0..space.sites.len() as u32).map(|site| SiteId::new(site as usize));
+    let order = Order::near(preferred, space.sites.len(), |site, way| {
         let choice = space.sites[site.index()].choices.get(way)?;
         Some(choice.strong_needs().iter().map(|need| SiteId::new(*need)))
     });
     order.sites.into_iter().map(|site| site.index() as u32).collect()
 }
 
-/// The classes of all operators in the order of the program, but for sinks, which follow what they show: programs often
-/// end with all their outputs.
-fn written(encoded: &Encoded) -> impl Iterator<Item = Id> + '_ {
+/// Returns the classes of all operators in program order, except that a sink follows its last input. Programs often list all their
+/// outputs at the end.
+fn source_order(encoded: &Encoded) -> impl Iterator<Item = Id> + '_ {
     let (program, sinks) = (encoded.program(), encoded.sinks.iter().collect::<FxHashSet<_>>());
     let classes = program.operator_ids().filter_map(|id| Some((id, encoded.classes[id.index()].as_ref()?)));
     let mut placed: Vec<(usize, Id)> = classes
@@ -258,7 +259,7 @@ fn means(choice: &Choice) -> Means {
     }
 }
 
-/// What the choice's operator needs for its first element. A tick group may need any of its inputs.
+/// Returns the inputs that the choice's operator needs for its first element. A tick group may need any of its inputs.
 fn waits(encoded: &Encoded, choice: &Choice) -> Waits {
     let rule::Means::Execute(id) = choice.means else { return Waits::All(1) };
     match encoded.graph.analysis.payloads.logical(id) {
@@ -268,7 +269,7 @@ fn waits(encoded: &Encoded, choice: &Choice) -> Waits {
     }
 }
 
-/// Away from home, and fields of the key.
+/// Returns 1 for a site outside a root process, plus the number of fields in its partitioning key (8 if they are unknown).
 fn tie_break_cost(site: &Site) -> u32 {
     let fields = match &site.place.distribution {
         Distribution::Hash(key) => lineage::fields(key).map_or(8, |fields| fields.len()),

@@ -1,4 +1,4 @@
-//! Cycles around which no more than so much may be under way.
+//! Cycles with a limit on the number of elements in flight, which makes their latency limit the throughput.
 
 use super::StreamId;
 use egg::Id;
@@ -6,17 +6,17 @@ use suki_cost_model::Rates;
 use suki_ir::{Fact, OperatorId};
 use suki_rewrites::encode::Encoded;
 
-/// A cycle that says how much may be under way around it.
+/// A cycle that declares the maximum number of its elements in flight.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Cycle {
-    /// What defines the feedback variables on its way: each trip goes through one of them at least.
+    /// The definitions of the feedback variables on the cycle. Each round trip passes through at least one of them.
     pub definitions: Vec<StreamId>,
-    /// Trips for each unit of workload, one after the other.
+    /// The number of sequential round trips per unit of workload: the rate divided by the limit.
     pub trips: f64,
 }
 
 impl Cycle {
-    /// Those of a program, whose streams have numbers.
+    /// Returns the limited cycles of a program. `number` maps a class to its stream.
     pub(super) fn of(encoded: &Encoded, rates: &Rates, number: impl Fn(Id) -> Option<StreamId>) -> Vec<Cycle> {
         let program = encoded.program();
         let limited = program.operator_ids().filter_map(|id| {
@@ -37,7 +37,7 @@ impl Cycle {
     }
 }
 
-/// By operator whether an element of `from` leads to one of its.
+/// Returns for each operator whether it is reachable from `from`.
 fn reached(encoded: &Encoded, from: OperatorId) -> Vec<bool> {
     let consumers = encoded.program().consumers();
     let mut reached = vec![false; consumers.len()];

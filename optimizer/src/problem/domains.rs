@@ -1,24 +1,24 @@
-//! Whose machines are counted together.
+//! The grouping of hosts into fault domains, whose machines are counted separately.
 
 use super::{HostId, IdVec, Problem};
 use std::num::NonZero;
 use std::thread;
 
-/// Hosts that share no machine with those of other domains: the location and the helpers of one family, or of several
-/// where locations are fused.
+/// The fault domains of a problem. Each has the root process and helpers of one location, or of several fused ones, and shares no
+/// machine with another domain.
 #[derive(Clone, Debug)]
 pub struct Domains {
-    /// By host its domain.
+    /// The domain of each host.
     pub of_host: IdVec<HostId, u32>,
-    /// By domain: its instances are a multiple of so many.
+    /// For each domain, a number that divides its number of instances: the members of its hosts if they all agree, and otherwise 1.
     pub members: Vec<u32>,
 }
 
 impl Domains {
-    /// Of a problem.
+    /// Computes the domains of a problem.
     pub fn of(problem: &Problem) -> Self {
         let mut names: IdVec<HostId, u32> = problem.hosts.iter().map(|host| host.family).collect();
-        // Each pass joins what shares a process, until nothing is left to join.
+        // Merge the domains of hosts that share a process, until a fixed point is reached.
         let mut changed = true;
         while std::mem::take(&mut changed) {
             for (host, of_host) in problem.hosts.entries() {
@@ -43,7 +43,8 @@ impl Domains {
         Self { of_host, members }
     }
 
-    /// A figure of each domain, found for so many at once as `of_some` yields from a first one on, with all cores at work.
+    /// Computes one value for each domain, using all cores. `of_some(first)` returns the values of `LANES` consecutive domains,
+    /// starting at `first`.
     pub fn figures<const LANES: usize>(&self, of_some: impl Fn(u32) -> [f64; LANES] + Sync) -> Vec<f64> {
         let workers = thread::available_parallelism().map_or(1, NonZero::get);
         let firsts: Vec<u32> = (0..self.members.len() as u32).step_by(LANES).collect();
@@ -62,10 +63,10 @@ impl Domains {
         figures
     }
 
-    /// The fewest instances that do so much, by domain, when none does more than `limit_ns`; who has anything to do needs some,
-    /// whatever the limit is.
+    /// Returns the fewest instances that can do the work `works_ns` of each domain if none does more than `limit_ns`. A domain with any
+    /// work needs at least one instance per member, whatever the limit.
     pub fn instances(&self, works_ns: &[f64], limit_ns: f64) -> f64 {
-        /// Work that is a multiple of the limit but for rounding is that multiple.
+        /// The tolerance that keeps rounding errors from adding an instance.
         const SLACK: f64 = 1e-9;
         let each = works_ns.iter().zip(&self.members).map(|(work_ns, members)| {
             let members = f64::from(*members);

@@ -1,13 +1,13 @@
-//! Numbers that say what they number, and vectors that are indexed by one kind of them. Nothing of it is there at run time.
+//! Typed indices, and vectors that accept only one type of index. The wrappers have no cost at run time.
 
 use std::marker::PhantomData;
 use std::ops::{Deref, DerefMut, Index, IndexMut, Range};
 
-/// A number of one kind.
+/// A typed index.
 pub trait Id: Copy {
-    /// The position in a vector.
+    /// Returns the position in a vector.
     fn index(self) -> usize;
-    /// The number of a position.
+    /// Creates the ID for a position.
     fn new(index: usize) -> Self;
 }
 
@@ -18,7 +18,7 @@ macro_rules! ids {
         pub struct $Name(u32);
 
         impl $Name {
-            /// None of them.
+            /// The sentinel for an absent ID.
             pub const NONE: Self = Self(u32::MAX);
         }
 
@@ -37,21 +37,21 @@ macro_rules! ids {
 }
 
 ids! {
-    /// A stream at a place.
+    /// The ID of a site: a stream at one place.
     SiteId;
-    /// A way to fill a site.
+    /// The ID of a way to fill a site.
     WayId;
-    /// A stream, wherever it is.
+    /// The ID of a stream, independent of its place.
     StreamId;
-    /// A location or a helper.
+    /// The ID of a location or a helper.
     HostId;
-    /// CPU of one host that more parts change alike.
+    /// The ID of a [`Slot`](super::Slot).
     SlotId;
-    /// One who reads a stream and pays its share of it.
+    /// The ID of a consumer: a reader of a stream, which pays a share of the stream's cost.
     ConsumerId;
 }
 
-/// Numbers that follow one another.
+/// An iterator over consecutive IDs.
 #[derive(Clone, Debug)]
 pub struct Ids<I> {
     range: Range<u32>,
@@ -59,12 +59,12 @@ pub struct Ids<I> {
 }
 
 impl<I: Id> Ids<I> {
-    /// From the first to the one before the end.
+    /// Creates an iterator over the IDs in `range`.
     pub fn of(range: Range<usize>) -> Self {
         Self { range: range.start as u32..range.end as u32, kind: PhantomData }
     }
 
-    /// Where they start.
+    /// Returns the index at which the remaining range starts.
     pub fn start(&self) -> usize {
         self.range.start as usize
     }
@@ -90,7 +90,7 @@ impl<I: Id> Iterator for Ids<I> {
 
 impl<I: Id> ExactSizeIterator for Ids<I> {}
 
-/// A vector with something for each of one kind.
+/// A vector that is indexed by IDs of the type `I`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct IdVec<I, T> {
     all: Vec<T>,
@@ -98,7 +98,7 @@ pub struct IdVec<I, T> {
 }
 
 impl<I: Id, T> IdVec<I, T> {
-    /// The same for so many.
+    /// Creates a vector of `count` copies of `value`.
     pub fn filled(value: T, count: usize) -> Self
     where
         T: Clone,
@@ -106,28 +106,28 @@ impl<I: Id, T> IdVec<I, T> {
         vec![value; count].into()
     }
 
-    /// Adds one more, and says its number.
+    /// Appends a value, and returns its ID.
     pub fn push(&mut self, value: T) -> I {
         self.all.push(value);
         I::new(self.all.len() - 1)
     }
 
-    /// All numbers.
+    /// Returns the IDs of all elements.
     pub fn ids(&self) -> Ids<I> {
         Ids::of(0..self.all.len())
     }
 
-    /// All that there is, each with its number.
+    /// Returns all elements with their IDs.
     pub fn entries(&self) -> impl Iterator<Item = (I, &T)> + Clone {
         self.ids().zip(&self.all)
     }
 
-    /// What is there for a number; nothing for [`NONE`](SiteId::NONE).
+    /// Returns the element for `id`, or `None` if it is out of range, as [`NONE`](SiteId::NONE) is.
     pub fn find(&self, id: I) -> Option<&T> {
         self.all.get(id.index())
     }
 
-    /// The same, to be changed.
+    /// Returns the element for `id` mutably, or `None` if it is out of range.
     pub fn find_mut(&mut self, id: I) -> Option<&mut T> {
         self.all.get_mut(id.index())
     }

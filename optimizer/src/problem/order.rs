@@ -1,42 +1,44 @@
-//! In which order sites are filled: each after all that it can read, but for those that can read it.
+//! The order in which sites are filled: a topological order of the strongly connected components of their dependency graph.
 
 use super::{IdVec, Problem, SiteId};
 
-/// Not looked at yet; done.
+/// The sentinel for an unvisited site in `seen`, and for a site whose component is complete in `low`.
 const NONE: u32 = u32::MAX;
 
-/// Sites in groups that can read one another, each group after those that it can read.
+/// The sites, divided into strongly connected components, or *groups*. Each group comes after the groups that it can read.
 #[derive(Clone, Debug, Default)]
 pub struct Order {
-    /// All sites.
+    /// All sites, group by group.
     pub sites: Vec<SiteId>,
-    /// Where groups end.
+    /// The end offset of each group in `sites`.
     pub ends: Vec<u32>,
-    /// By site its group.
+    /// The group of each site.
     pub group: IdVec<SiteId, u32>,
 }
 
 impl Order {
-    /// Of a problem.
+    /// Computes the order of a problem's sites.
     pub fn of(problem: &Problem) -> Self {
         Self::near(problem.sites.ids(), problem.sites.len(), |site, way| {
             problem.ways(site).nth(way).map(|way| problem.strong_needs(way).iter().copied())
         })
     }
 
-    /// The order of `count` sites that is nearest to `wished`, which has every one: Tarjan's algorithm over all ways, on an
-    /// explicit stack. `needs` yields what is read by a way of a site, by its position; none when the site has no more.
+    /// Orders `count` sites, staying close to `preferred`, which must list all of them.
+    ///
+    /// This is Tarjan's algorithm over all ways, with an explicit stack. `needs(site, n)` returns the sites that the `n`th way of
+    /// `site` reads, or `None` if there is no such way.
     pub(crate) fn near<N: Iterator<Item = SiteId>>(
-        wished: impl Iterator<Item = SiteId>,
+        preferred: impl Iterator<Item = SiteId>,
         count: usize,
         needs: impl Fn(SiteId, usize) -> Option<N>,
     ) -> Self {
         let mut order = Order { sites: Vec::with_capacity(count), ends: Vec::new(), group: IdVec::filled(NONE, count) };
         let (mut seen, mut low) = (IdVec::filled(NONE, count), IdVec::filled(0u32, count));
         let (mut stack, mut clock) = (Vec::new(), 0);
-        // A site with the way and the need that are looked at next.
+        // Each frame has a site, and the positions of the way and the need to visit next.
         let mut path: Vec<(SiteId, usize, usize)> = Vec::new();
-        for root in wished {
+        for root in preferred {
             if seen[root] == NONE {
                 path.push((root, 0, 0));
             }
@@ -54,7 +56,7 @@ impl Order {
                             *need += 1;
                             match seen[other] {
                                 NONE => path.push((other, 0, 0)),
-                                // What is done has been given the highest mark.
+                                // Sites of completed components have `low == NONE`, and are ignored.
                                 time if low[other] != NONE => low[here] = low[here].min(time),
                                 _ => {}
                             }
@@ -82,7 +84,7 @@ impl Order {
         order
     }
 
-    /// The groups.
+    /// Returns the sites of each group, in order.
     pub fn groups(&self) -> impl DoubleEndedIterator<Item = &[SiteId]> {
         let start = |position: usize| position.checked_sub(1).map_or(0, |before| self.ends[before]);
         (0..self.ends.len()).map(move |position| &self.sites[start(position) as usize..self.ends[position] as usize])

@@ -1,23 +1,25 @@
-//! What each domain has to do at least, of several domains at once: most of the time of a pass over a large problem goes
-//! into finding what is next, and next to nothing into one more figure.
+//! Lower bounds on the work of each fault domain.
+//!
+//! One pass handles several domains, each in its own *lane*. On a large problem the traversal dominates the time of a pass, so another
+//! lane is almost free.
 
 use super::{Mask, Relaxation, is_less};
 use crate::problem::{ConsumerId, Domains, IdVec, Means, Problem, SiteId, SlotId, WayId};
 
-/// Domains that one pass looks at.
+/// The number of domains that one pass handles.
 pub const LANES: usize = 8;
 
-/// Nanoseconds of instances per unit of workload, by domain of a pass.
+/// The CPU time of all instances of each domain in a pass, in nanoseconds per unit of workload.
 pub type Works = [f64; LANES];
 
-/// What domains from one on have to do for each way by itself.
+/// The weights that give the work of a way, without its inputs, in each domain of a pass.
 pub struct OwnWorks {
-    /// By slot what a nanosecond there counts, and for which lane; the number of lanes where it does not count.
+    /// For each slot, the weight of a nanosecond and its lane. The lane is [`LANES`] if the slot's domain is not in this pass.
     of_slots: IdVec<SlotId, (f64, usize)>,
 }
 
 impl OwnWorks {
-    /// Of the domains from `first` on, with one part of each host.
+    /// Computes the weights for the [`LANES`] domains from `first` on, with one partition for each host.
     pub fn of(problem: &Problem, domains: &Domains, first: u32) -> Self {
         let ones = IdVec::filled(1.0, problem.hosts.len());
         let of_slots = problem.slots.entries().map(|(position, slot)| {
@@ -28,7 +30,7 @@ impl OwnWorks {
         Self { of_slots: of_slots.collect() }
     }
 
-    /// What a way does by itself.
+    /// Returns the work of a way, without that of its inputs.
     fn works(&self, problem: &Problem, way: WayId) -> Works {
         let mut works = [0.0; LANES];
         for amount in problem.amounts(way) {
@@ -42,8 +44,8 @@ impl OwnWorks {
 }
 
 impl Relaxation<'_> {
-    /// By site what the domains do at least to fill it, each by itself. What feedback variables read is left out, so that
-    /// some do more.
+    /// Returns for each site the least work that each domain does to fill it. Each domain is minimized independently. The work behind
+    /// feedback variables is omitted, so the real work may be higher.
     pub fn works(&self, own: &OwnWorks, mask: &Mask, shares: &IdVec<ConsumerId, f64>) -> IdVec<SiteId, Works> {
         self.count_pass();
         let mut works = IdVec::filled([f64::INFINITY; LANES], self.problem.sites.len());
@@ -57,7 +59,8 @@ impl Relaxation<'_> {
         works
     }
 
-    /// What the domains do at least to fill a way's site in that way, when each need has a payer, and each payer a share.
+    /// Returns the least work of each domain for filling a site with `way`. `payers` has the consumer of each need, and `shares` the
+    /// share that each consumer pays.
     pub fn works_of(
         &self,
         works: &IdVec<SiteId, Works>,
@@ -71,7 +74,7 @@ impl Relaxation<'_> {
             for (need, payer) in self.problem.needs(way).iter().zip(payers) {
                 let share = if *payer == ConsumerId::NONE { 1.0 } else { shares[*payer] };
                 for (sum, work) in sum.iter_mut().zip(&works[*need]) {
-                    // Nothing of what cannot be had is still not to be had.
+                    // An unfillable input stays infinitely expensive, even at a share of 0.
                     *sum += if work.is_finite() { share * work } else { f64::INFINITY };
                 }
             }
@@ -98,14 +101,14 @@ impl Relaxation<'_> {
         sum
     }
 
-    /// What the domains do at least in every plan.
+    /// Returns the least work of each domain for filling the roots, which is a lower bound for every plan.
     pub fn works_of_roots(&self, works: &IdVec<SiteId, Works>) -> Works {
         let of_roots = self.problem.roots.iter().map(|root| works[*root]);
         of_roots.fold([0.0; LANES], |sum, works| std::array::from_fn(|lane| sum[lane] + works[lane]))
     }
 }
 
-/// Lowers figures to others where these are less; whether any were.
+/// Lowers each lane of `works` to that of `others` if this is less. Returns whether any lane changed.
 pub fn lower(works: &mut Works, others: &Works) -> bool {
     let mut changed = false;
     for (work, other) in works.iter_mut().zip(others) {

@@ -1,17 +1,19 @@
-//! All ways tried until none changes anything: what can be read in a circle is tried again, but only once it has changed.
+//! Fixed-point iteration over all ways. A way on a cycle is evaluated again only after one of its inputs has changed.
 
 use super::Relaxation;
 use crate::problem::{SiteId, WayId};
 
 impl Relaxation<'_> {
-    /// Has every way tried for its site until none changes anything. `fill` says whether it has lowered what is known of
-    /// the site; it must find the same again while nothing that the way reads has been lowered.
+    /// Calls `fill` for every way and its site, until a fixed point is reached.
+    ///
+    /// `fill` returns whether it lowered the value of the site. It must compute the same value again unless an input of the way has
+    /// been lowered.
     pub(super) fn fill_all(&self, mut fill: impl FnMut(SiteId, WayId) -> bool) {
-        // By way of the group that reads the group itself: whether something that it reads was lowered since it was tried.
+        // For each circular way of the group, whether one of its inputs was lowered since its last evaluation.
         let mut pending = Vec::new();
-        for (plain, circular) in self.plain.iter().zip(&self.circular) {
-            // First what can be known at once: most that is read in a circle is then tried only once.
-            for (site, way) in plain {
+        for (acyclic, circular) in self.acyclic.iter().zip(&self.circular) {
+            // Evaluate the acyclic ways first, so that most circular ways need only one evaluation.
+            for (site, way) in acyclic {
                 fill(*site, *way);
             }
             pending.clear();

@@ -9,10 +9,10 @@ use crate::score::{Processes, Score, Tally};
 use std::cell::OnceCell;
 use std::rc::Rc;
 
-/// A plan whose numbers of partitions are still open.
+/// A plan whose numbers of partitions have not been chosen yet.
 pub(crate) struct Shape {
     pub plan: Plan,
-    /// Whether the plan has no helpers.
+    /// True if the plan has no helpers.
     pub is_plain: bool,
     tally: Tally,
     /// A lower bound on the latency, or 0 if latency does not count.
@@ -21,14 +21,14 @@ pub(crate) struct Shape {
     latency_ns: OnceCell<f64>,
 }
 
-/// A shape with its partitions.
+/// A shape with its numbers of partitions and the resulting score.
 #[derive(Clone)]
 pub(crate) struct Scored {
     pub shape: Rc<Shape>,
     pub score: Score,
 }
 
-/// The best of the shapes that are offered.
+/// The best shape offered so far for one number of machines.
 pub(in crate::extract) struct Best<'a> {
     relaxation: &'a Relaxation<'a>,
     task: &'a Task<'a>,
@@ -48,7 +48,7 @@ impl<'a> Best<'a> {
         Self { relaxation, task, processes, constraints, machines, found: None }
     }
 
-    /// Returns an empty contest with the same rules.
+    /// Returns a copy with the same settings and no plan.
     pub fn fresh(&self) -> Self {
         Self { found: None, ..*self }
     }
@@ -70,7 +70,7 @@ impl<'a> Best<'a> {
         }
     }
 
-    /// Makes a shape the best one if it is better, and returns whether it is.
+    /// Keeps `shape` if it is better than the best so far, and returns whether it was kept.
     pub fn offer(&mut self, shape: &Rc<Shape>) -> bool {
         let (problem, constraints) = (self.relaxation.problem, &self.constraints);
         let mut latency_ns = shape.latency_ns.get().copied().unwrap_or(shape.latency_least_ns);

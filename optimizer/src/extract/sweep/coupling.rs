@@ -1,7 +1,8 @@
-//! Plans from the frontiers of a decomposition.
+//! Assembly of whole plans from the frontiers of a decomposition.
 //!
-//! A frontier prices its neighbors at their cheapest. The real cost of a combination also depends on their partitions, and on
-//! the forms that cross between them. So combinations are evaluated as whole plans, while any still promises more than the best.
+//! A frontier assumes the cheapest case for its neighbors. The real cost of a combination also depends on their partitions, and on the
+//! forms that cross between them. Combinations are therefore evaluated as whole plans, as long as any has a higher estimate than the
+//! best plan.
 
 use super::best::{Best, Shape};
 use crate::extract::climb::Aim;
@@ -26,7 +27,7 @@ pub(super) struct Combinations<'a> {
     climbed: FxHashMap<Vec<usize>, Rc<Shape>>,
 }
 
-/// The combination that promises the most throughput.
+/// The combination with the highest estimated throughput.
 pub(super) struct Promise {
     pub per_s: f64,
     /// The forms that its senders prefer, and those that its receivers prefer.
@@ -45,7 +46,8 @@ impl<'a> Combinations<'a> {
         self.shapes[picks].clone()
     }
 
-    /// Offers the combinations for the machines of `best`. Returns the first one, unless it promised too little.
+    /// Offers the combinations for the machines of `best`. Returns the one with the highest estimate, unless that is too low to
+    /// compete.
     pub fn offer(&mut self, best: &mut Best) -> Option<Promise> {
         let promise = self.offer_within(best, DETOURS_MAX);
         if best.constraints.needs_latency() {
