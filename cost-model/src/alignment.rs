@@ -29,7 +29,7 @@ pub(crate) fn aligned(program: &Program, streams: &[Stream]) -> Vec<bool> {
     program.operator_ids().map(is_aligned).collect()
 }
 
-/// A field of an element, by the names from the outside in.
+/// The path to a field of an element, outermost name first.
 type Path = Vec<String>;
 
 struct Routes<'a> {

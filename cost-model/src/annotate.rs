@@ -1,4 +1,4 @@
-//! Facts that let the model see what is known of a program otherwise.
+//! Rewrites the rate facts of a program so that the model derives rates that are known from elsewhere, such as from a plan's source.
 
 use crate::annotations::{selects, within_let};
 use crate::limits::{RESTATED_MAX, RESTATED_STEPS};
@@ -7,17 +7,17 @@ use crate::{Profile, Rates, rates_by};
 use suki_ir::check::Vocabulary;
 use suki_ir::{Fact, OperatorId, Program, Stream};
 
-/// Corrects what the `let`s of `program` say of their rates until [`rates`](crate::rates()) finds for each stream what it is known to carry,
-/// in elements per unit of workload; none: nobody knows.
+/// Corrects the rate facts of `program` until [`rates`](crate::rates()) agrees with `carried`, for at most [`RESTATED_MAX`] passes.
 ///
-/// An operator that stands elsewhere than in the program that its facts are from may be in another `let`: what was said of
-/// both of them together is said twice then, or of none.
+/// `carried` has the rate of each operator in elements per unit of workload, or `None` if it is unknown.
+///
+/// A plan may move an operator to another `let`. A fact that described the whole original `let` may then apply twice, or not at all.
 pub fn annotate(program: &mut Program, streams: &[Stream], profile: &Profile, carried: &[Option<f64>]) {
     let vocabulary = Vocabulary::of(program);
     annotate_by(program, streams, &vocabulary, profile, carried);
 }
 
-/// [`annotate`] for one of several programs of the same items, which `vocabulary` has.
+/// Runs [`annotate`] with a precomputed `vocabulary`, which programs with the same items can share.
 pub fn annotate_by(
     program: &mut Program,
     streams: &[Stream],
@@ -25,21 +25,21 @@ pub fn annotate_by(
     profile: &Profile,
     carried: &[Option<f64>],
 ) {
-    let mut said = vec![false; program.operators.len()];
+    let mut annotated = vec![false; program.operators.len()];
     for _ in 0..RESTATED_MAX {
         let rates = rates_by(program, streams, vocabulary, profile);
-        let off = off(program, streams, &rates, carried, &said);
-        if off.is_empty() {
+        let mismatches = mismatches(program, streams, &rates, carried, &annotated);
+        if mismatches.is_empty() {
             return;
         }
-        for (id, rate) in off {
+        for (id, rate) in mismatches {
             let facts = &mut program.operators[id.index()].facts;
             let before = facts.len();
             facts.retain(|fact| !is_about_rate(fact));
-            // Perhaps what it reads says enough.
+            // If a fact was just removed, the inputs alone may now give the right rate. The next pass checks that.
             if facts.len() == before {
                 facts.push(Fact::Rate((rate * RESTATED_STEPS).round() / RESTATED_STEPS));
-                said[id.index()] = true;
+                annotated[id.index()] = true;
             }
         }
     }
@@ -49,35 +49,39 @@ fn is_about_rate(fact: &Fact) -> bool {
     matches!(fact, Fact::Rate(_) | Fact::Selectivity(_))
 }
 
-/// The results of `let`s that are taken to carry something else than they do, with what they carry: those that would be
-/// wrong even if all that they read were right.
-fn off(
+/// Returns the streams whose derived rate is wrong, each with its correct rate.
+///
+/// Streams with a wrong input are left for a later pass, because correcting the input may correct them too.
+fn mismatches(
     program: &Program,
     streams: &[Stream],
     rates: &Rates,
     carried: &[Option<f64>],
-    said: &[bool],
+    annotated: &[bool],
 ) -> Vec<(OperatorId, f64)> {
-    let is_off = |id: OperatorId| {
+    let corrected_rate = |id: OperatorId| {
         let found = rates.of(id).total;
         carried[id.index()].filter(|carried| (found - carried).abs() * RESTATED_STEPS > carried.max(found))
     };
     let operator = |id: OperatorId| program.operator(id);
-    let may_say = |id: OperatorId| {
+    let can_annotate = |id: OperatorId| {
         let within = || within_let(program, id).map(operator);
         let decides = within().any(|it| selects(&it.op)) || operator(id).facts.iter().any(is_about_rate);
         // The share of a variant depends on the other readers of a stream, which a plan may have moved.
         let is_stateable = operator(id).name.is_some() || selected_variants(&operator(id).op).is_some();
-        is_stateable && streams[id.index()].clock.is_none() && !said[id.index()] && decides
+        is_stateable && streams[id.index()].clock.is_none() && !annotated[id.index()] && decides
     };
-    let reads_wrong = |id: OperatorId| {
+    let has_wrong_input = |id: OperatorId| {
         let mut reads = within_let(program, id).flat_map(|at| &operator(at).inputs);
-        reads.any(|input| operator(*input).name.is_some() && *input != id && is_off(*input).is_some())
+        reads.any(|input| operator(*input).name.is_some() && *input != id && corrected_rate(*input).is_some())
     };
-    let all: Vec<(OperatorId, f64)> =
-        program.operator_ids().filter(|id| may_say(*id)).filter_map(|id| Some((id, is_off(id)?))).collect();
-    let first: Vec<(OperatorId, f64)> = all.iter().filter(|(id, _)| !reads_wrong(*id)).copied().collect();
-    // Around a cycle all read what is wrong.
+    let all: Vec<(OperatorId, f64)> = program
+        .operator_ids()
+        .filter(|id| can_annotate(*id))
+        .filter_map(|id| Some((id, corrected_rate(id)?)))
+        .collect();
+    let first: Vec<(OperatorId, f64)> = all.iter().filter(|(id, _)| !has_wrong_input(*id)).copied().collect();
+    // In a cycle every stream has a wrong input, so start with the first.
     if first.is_empty() { all.into_iter().take(1).collect() } else { first }
 }
 
@@ -87,7 +91,9 @@ mod tests {
     use crate::testing::{Draft, f, send};
     use suki_ir::Op;
 
-    /// Lines that are taken apart into eight words each: by whom that is said, and by whom it is found to be said.
+    /// Annotates a program that splits each line into eight words.
+    ///
+    /// `split` and `sent` are the initial facts of the `flat_map` and of the `send` after it, and `expect` has their final facts.
     fn check(split: &[Fact], sent: &[Fact], expect: [&[Fact]; 2]) {
         let mut draft = Draft::default();
         let clients = draft.clients();
@@ -108,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn each_fact_is_said_once() {
+    fn selectivity_is_applied_exactly_once() {
         let (rate, times) = (|| Fact::Rate(8.0), || Fact::Selectivity(8.0));
         check(&[times()], &[], [&[times()], &[]]);
         check(&[], &[], [&[rate()], &[]]);

@@ -1,23 +1,23 @@
-//! What the text and the profile say of streams, carried to the operators that it decides.
+//! Propagates declared facts and profiled values from each `let` to the operators that they determine.
 
 use crate::Profile;
 use crate::variants::variant_shares;
 use suki_ir::{Fact, Kind, Op, OperatorId, Program};
 
-/// What is measured or declared, for each operator.
+/// The measured or declared values of each operator.
 ///
-/// An attribute speaks of the result of its whole `let`, so what it says reaches back within the `let`: a rate
-/// to the operator that decides it, a selectivity to the operator that selects.
+/// An attribute describes the result of its whole `let`, so it propagates upstream within the `let`: a rate to the operator that
+/// determines it, and a selectivity to the operator that filters or expands the stream.
 pub(crate) struct Annotations {
-    /// Elements per unit of workload of the operator's result.
+    /// The rate of the operator's result, in elements per unit of workload.
     pub rate: Vec<Option<f64>>,
-    /// Whether the rate of the whole `let` is stated: then nothing needs to be assumed on the way to it.
+    /// True if the rate of the enclosing `let` is given, so that its operators need no assumptions.
     pub covered: Vec<bool>,
-    /// Elements out for each element in.
+    /// The number of output elements per input element.
     pub selectivity: Vec<Option<f64>>,
-    /// Encoded size of one element.
+    /// The encoded size of one element.
     pub bytes: Vec<Option<f64>>,
-    /// Whether all members get equal shares.
+    /// True if all members get equal shares.
     pub balanced: Vec<bool>,
     /// The assumed selectivity of a filter for some variants of an enum, where nothing is declared or measured.
     pub variant_share: Vec<Option<f64>>,
@@ -90,23 +90,23 @@ impl Annotations {
     }
 }
 
-/// `id` and the unnamed operators before it, each the first input of the one after it.
+/// Returns `id` and the unnamed operators upstream of it, following first inputs.
 pub(crate) fn within_let(program: &Program, id: OperatorId) -> impl Iterator<Item = OperatorId> {
     let before = move |at: &OperatorId| {
         let input = *program.operator(*at).inputs.first()?;
         program.operator(input).name.is_none().then_some(input)
     };
-    // No `let` is longer than the program: a cycle without names must not hold us.
+    // The bound ensures termination on a cycle of unnamed operators.
     std::iter::successors(Some(id), before).take(program.operators.len())
 }
 
-/// The last operator of the `let` that `is` the one, if what comes after it keeps the rate; else the result, `id`.
+/// Returns the last operator of the `let` for which `is` holds, if all later ones preserve the rate. Otherwise returns `id`.
 fn decides(program: &Program, id: OperatorId, is: impl Fn(&Op) -> bool) -> OperatorId {
     let op = |id: OperatorId| &program.operator(id).op;
     within_let(program, id).find(|at| is(op(*at)) || !keeps_rate(op(*at))).filter(|at| is(op(*at))).unwrap_or(id)
 }
 
-/// Whether it is a demux to the members that a `deal` names, which are all of them in turn.
+/// Returns whether `id` is a `demux` whose destinations come from a `deal`, which assigns members round-robin.
 fn is_dealt(program: &Program, id: OperatorId) -> bool {
     let Op::Demux { to, .. } = program.operator(id).op else { return false };
     let before = |at: &OperatorId| {
@@ -117,7 +117,7 @@ fn is_dealt(program: &Program, id: OperatorId) -> bool {
     sent.any(|at| matches!(program.operator(at).op, Op::Deal { among } if among == program.family(to)))
 }
 
-/// Whether an element in may be none, one or several out, and only a figure can say how many.
+/// Returns whether the number of outputs per input depends on the data, so that it must be declared, measured or assumed.
 pub(crate) fn selects(op: &Op) -> bool {
     matches!(
         op,
@@ -134,7 +134,7 @@ pub(crate) fn selects(op: &Op) -> bool {
     )
 }
 
-/// Whether every element leaves, unchanged but for the sender's or the receiver's id.
+/// Returns whether `op` emits every input element, unchanged except for the sender's or the receiver's id.
 fn passes_all(op: &Op) -> bool {
     match op {
         Op::Entries | Op::Inspect(_) | Op::Unordered | Op::ArrivalOrder | Op::PersistTo { .. } | Op::Sort => true,
@@ -145,7 +145,7 @@ fn passes_all(op: &Op) -> bool {
     }
 }
 
-/// Whether as many elements leave as enter, over all members.
+/// Returns whether `op` emits as many elements as it receives, over all members.
 fn keeps_rate(op: &Op) -> bool {
     match op {
         Op::Map(_) | Op::KeyBy(_) | Op::Values | Op::Keys | Op::Deal { .. } => true,
@@ -154,7 +154,7 @@ fn keeps_rate(op: &Op) -> bool {
     }
 }
 
-/// Whether elements leave as they entered, but for the sender's or the receiver's id.
+/// Returns whether the elements that `op` emits are unchanged, except for the sender's or the receiver's id.
 pub(crate) fn keeps_elements(op: &Op) -> bool {
     match op {
         Op::Filter(_) | Op::Unique | Op::Delta | Op::AntiJoin | Op::FilterIfSome | Op::FilterIfNone => true,

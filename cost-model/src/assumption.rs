@@ -1,20 +1,22 @@
-//! What the model took for granted because nothing states or measures it.
+//! Assumptions that the model makes about values that are neither declared nor measured.
 
 use serde::Serialize;
 use std::fmt;
 use suki_ir::{Op, OperatorId, Program};
 
-/// One assumption, as a sentence.
+/// An assumption, described for the user.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Assumption {
-    /// The operator it concerns.
+    /// The operator that the assumption applies to.
     pub operator: OperatorId,
-    /// What is assumed, and how to state or measure it instead.
+    /// The text of the assumption, which also explains how to declare or measure the value.
     pub sentence: String,
 }
 
 impl Assumption {
-    /// `sentence` about the operator `id` of `program`, which it names first. `consumers` are the program's.
+    /// Creates an assumption whose text is `sentence`, prefixed with a description of operator `id`.
+    ///
+    /// `consumers` must be the result of [`Program::consumers`].
     pub(crate) fn about(program: &Program, consumers: &[Vec<OperatorId>], id: OperatorId, sentence: &str) -> Self {
         Self { operator: id, sentence: format!("{}: {sentence}", describe(program, consumers, id)) }
     }
@@ -26,14 +28,14 @@ impl fmt::Display for Assumption {
     }
 }
 
-/// The operator's name in the text, and the `let` it belongs to: its own or the next one downstream.
+/// Describes an operator by its name and its `let`, or else by the nearest `let` or output downstream.
 fn describe(program: &Program, consumers: &[Vec<OperatorId>], id: OperatorId) -> String {
     let name = program.operator(id).op.name();
     if let Some(stream) = &program.operator(id).name {
         return format!("{name} `{stream}`");
     }
     let next = |at: &OperatorId| consumers[at.index()].first().copied();
-    // No chain is longer than the program: a cycle without names must not hold us.
+    // The bound ensures termination on a cycle of unnamed operators.
     for at in std::iter::successors(next(&id), next).take(program.operators.len()) {
         if let Some(stream) = &program.operator(at).name {
             return format!("{name} in `{stream}`");

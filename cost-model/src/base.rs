@@ -1,4 +1,4 @@
-//! Targets that build on others: `base = "emulated-cluster"`, and below it only what differs.
+//! Inheritance between targets: a file names a base, as in `base = "emulated-cluster"`, and specifies only the values that differ.
 
 use crate::limits::BASES_MAX;
 use crate::target::{Target, TargetError, shipped_text};
@@ -8,19 +8,19 @@ use std::ops::Range;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue, Deserializer};
 
-/// Gives the text of the file of that name, or says why there is none.
+/// A callback that returns the contents of the named file, or the reason why it cannot be read.
 pub type Load<'a> = dyn FnMut(&str) -> Result<String, String> + 'a;
 
-/// A target file with what it builds on.
+/// One file in a chain of targets and their bases.
 struct File {
     name: String,
     text: String,
-    /// Where it says on what.
+    /// The byte range of the value of its `base` key.
     base: Option<Range<usize>>,
 }
 
 impl Target {
-    /// Reads the target file `name`. Its base is a target that is built in, or a file beside it that `load` reads.
+    /// Parses `text`, the contents of the target file `name`. Its base is a built-in target, or a file relative to it that `load` reads.
     ///
     /// ```
     /// use suki_cost_model::Target;
@@ -30,47 +30,49 @@ impl Target {
     /// ```
     ///
     /// # Errors
-    /// With the line of `text`: where a base is wrong, that which names it.
+    /// Fails if the file or one of its bases is invalid. The line always refers to `text`: for an error in a base, it is that of the
+    /// `base` key.
     pub fn read(name: &str, text: &str, load: &mut Load) -> Result<Target, TargetError> {
         let mut files = vec![File { name: name.into(), text: text.into(), base: None }];
         while let Some((base, at)) = base(&files)? {
             let last = files.len() - 1;
             files[last].base = Some(at.clone());
-            let (name, text) = find(&files, &base, load).map_err(|message| fault(&files, last, at.start, message))?;
+            let (name, text) =
+                find(&files, &base, load).map_err(|message| error_in(&files, last, at.start, message))?;
             files.push(File { name, text, base: None });
         }
         let mut merged = DeTable::new();
         let mut target = None;
         for (position, File { text, .. }) in files.iter().enumerate().rev() {
-            let wrong = |error: toml::de::Error| {
+            let to_target_error = |error: toml::de::Error| {
                 let at = error.span().map_or(0, |span| span.start);
-                fault(&files, position, at, error.message().into())
+                error_in(&files, position, at, error.message().into())
             };
-            let mut own = DeTable::parse(text).map_err(wrong)?.into_inner();
+            let mut own = DeTable::parse(text).map_err(to_target_error)?.into_inner();
             own.remove("base");
-            merged = over(own, merged);
+            merged = overlay(own, merged);
             let whole = Spanned::new(0..text.len(), merged.clone());
-            target = Some(Target::deserialize(Deserializer::from(whole)).map_err(wrong)?);
+            target = Some(Target::deserialize(Deserializer::from(whole)).map_err(to_target_error)?);
         }
         Ok(target.expect("there is a file"))
     }
 }
 
-/// What the last of `files` builds on, and where it says so.
+/// Returns the value and byte range of the `base` key in the last of `files`, if it has one.
 fn base(files: &[File]) -> Result<Option<(String, Range<usize>)>, TargetError> {
     let last = files.len() - 1;
     let table = DeTable::parse(&files[last].text).map_err(|error| {
         let at = error.span().map_or(0, |span| span.start);
-        fault(files, last, at, error.message().into())
+        error_in(files, last, at, error.message().into())
     })?;
     let Some(base) = table.get_ref().get("base") else { return Ok(None) };
     match base.get_ref() {
         DeValue::String(name) => Ok(Some((name.to_string(), base.span()))),
-        _ => Err(fault(files, last, base.span().start, "expected the name of a target or a file".into())),
+        _ => Err(error_in(files, last, base.span().start, "expected the name of a target or a file".into())),
     }
 }
 
-/// The base that the last of `files` calls `base`: its name and text, or why there is none.
+/// Resolves `base` relative to the last of `files`. Returns its name and contents, or an error message.
 fn find(files: &[File], base: &str, load: &mut Load) -> Result<(String, String), String> {
     if files.len() > BASES_MAX {
         return Err(format!("a target may have at most {BASES_MAX} levels of `base` files"));
@@ -92,8 +94,8 @@ fn find(files: &[File], base: &str, load: &mut Load) -> Result<(String, String),
     Ok((name, text))
 }
 
-/// An error in one of `files`, told from the first.
-fn fault(files: &[File], position: usize, at: usize, message: String) -> TargetError {
+/// Creates an error for the byte offset `at` in `files[position]`. An error in a base is reported at the first file's `base` key.
+fn error_in(files: &[File], position: usize, at: usize, message: String) -> TargetError {
     let line = line_of(&files[position].text, at);
     match files[0].base.as_ref().filter(|_| position > 0) {
         None => TargetError { line, message },
@@ -104,13 +106,13 @@ fn fault(files: &[File], position: usize, at: usize, message: String) -> TargetE
     }
 }
 
-/// A table with what it does not say taken from its base.
-fn over<'a>(own: DeTable<'a>, mut base: DeTable<'a>) -> DeTable<'a> {
+/// Merges two tables recursively. Values in `own` override those in `base`.
+fn overlay<'a>(own: DeTable<'a>, mut base: DeTable<'a>) -> DeTable<'a> {
     for (key, value) in own {
         let span = value.span();
         let below = base.remove(key.get_ref().as_ref()).map(Spanned::into_inner);
         let value = match (value.into_inner(), below) {
-            (DeValue::Table(own), Some(DeValue::Table(base))) => DeValue::Table(over(own, base)),
+            (DeValue::Table(own), Some(DeValue::Table(base))) => DeValue::Table(overlay(own, base)),
             (own, _) => own,
         };
         base.insert(key, Spanned::new(span, value));
@@ -122,7 +124,7 @@ fn over<'a>(own: DeTable<'a>, mut base: DeTable<'a>) -> DeTable<'a> {
 mod tests {
     use super::*;
 
-    /// Files `a.toml`, `b.toml`, .. in folder `t`, of which the first is read.
+    /// Treats `texts` as the files `t/a.toml`, `t/b.toml` and `t/c.toml`, and reads the first.
     fn read(texts: &[&str]) -> Result<Target, TargetError> {
         let mut load = |name: &str| {
             let known = ["t/a.toml", "t/b.toml", "t/c.toml"].iter().zip(texts).find(|(known, _)| **known == name);
@@ -132,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_said_goes_before_the_base() {
+    fn own_values_override_the_base() {
         let cluster = Target::shipped("emulated-cluster").unwrap();
         let found = read(&[
             "base = \"b.toml\"\nname = \"a\"\n[link.turn]\ncall_ns = 1",

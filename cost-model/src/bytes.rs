@@ -1,4 +1,4 @@
-//! Encoded sizes: fixed width, as bincode 1 writes them.
+//! Estimates the encoded size of elements, in the fixed-width encoding of bincode 1.
 
 use crate::annotations::{Annotations, keeps_elements};
 use crate::limits::{TYPE_DEPTH_MAX, UNKNOWN_BYTES};
@@ -14,7 +14,7 @@ const OPTION_TAG_BYTES: f64 = 1.0;
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Size {
     pub bytes: f64,
-    /// Whether it follows from the text or the profile; else [`UNKNOWN_BYTES`] is somewhere in it.
+    /// True if the size follows from the program or the profile. Otherwise it includes the default [`UNKNOWN_BYTES`].
     pub known: bool,
     /// The number of strings, collections and other fields whose type has no fixed size.
     payloads: usize,
@@ -34,12 +34,12 @@ fn sum(sizes: impl Iterator<Item = Size>) -> Size {
     })
 }
 
-/// The encoded size of a value of type `ty`; what is not known of the type counts as [`UNKNOWN_BYTES`].
+/// Returns the encoded size of a value of type `ty`. Each component of unknown size counts as [`UNKNOWN_BYTES`].
 pub fn element_bytes(vocabulary: &Vocabulary, ty: &Ty) -> f64 {
     size(vocabulary, ty).bytes
 }
 
-/// The size of a value of type `ty`. Of an enum it is the average of its variants.
+/// Returns the size of a value of type `ty`. The size of an enum is its tag plus the average of its variants.
 pub(crate) fn size(vocabulary: &Vocabulary, ty: &Ty) -> Size {
     nested(vocabulary, ty, 0)
 }
@@ -83,7 +83,7 @@ fn nested(vocabulary: &Vocabulary, ty: &Ty, depth: usize) -> Size {
     }
 }
 
-/// The size of one element of each operator's result. `order` has inputs before their readers where it can.
+/// Returns the element size of each operator's result. `order` must list producers before their consumers, except within cycles.
 pub(crate) fn sizes(
     program: &Program,
     streams: &[Stream],
@@ -103,7 +103,7 @@ pub(crate) fn sizes(
             (None, Some(input)) if selected.is_some() && stated.bytes[input.index()].is_none() => {
                 selected.unwrap_or(own)
             }
-            // What is known of a stream holds for what is selected from it or sent; a hop may add who sent it.
+            // A known size carries over to operators that filter or forward elements. A network operator may add the sender's id.
             (None, Some(input)) if keeps_elements(&operator.op) && sizes[input.index()].known => {
                 let from_cluster = operator.op.kind() == suki_ir::Kind::Hop
                     && !matches!(operator.op, Op::Demux { .. })
@@ -130,7 +130,7 @@ pub(crate) fn sizes(
     sizes
 }
 
-/// The size of what an operator makes, when its closure names one variant of an enum and no other: by itself, or in a tuple.
+/// Returns the size of an operator's result if its closure names exactly one variant of the result's enum, which may be inside a tuple.
 fn only_variant(vocabulary: &Vocabulary, op: &Op, ty: &Ty) -> Option<Size> {
     let (Op::Map(closure) | Op::FilterMap(closure) | Op::FlatMap(closure)) = op else { return None };
     variant_named(vocabulary, closure.text(), ty)
@@ -181,7 +181,7 @@ mod tests {
         read(&syn_like::parse(text))
     }
 
-    /// Types in tests: `name(argument, ..)`, tuples without a name.
+    /// A parser for types in tests. It reads `name(argument, ..)`, and tuples as `(argument, ..)`.
     mod syn_like {
         pub struct Tree {
             pub name: String,

@@ -1,4 +1,4 @@
-//! Which work is done where.
+//! Attributes the CPU time of operators, messages and logs to the locations that spend it.
 
 use crate::alignment::aligned;
 use crate::op_cost::{has_whole_key, whole_key_ns};
@@ -12,14 +12,14 @@ use suki_ir::durability::Durability;
 use suki_ir::scope::split;
 use suki_ir::{AffinityKind, Fact, Kind, LocationId, LocationKind, Op, OperatorId, Program, Stream, dataflow};
 
-/// A program with its rates, on a target.
+/// The inputs of the cost calculation: a program, its rates and a target.
 pub(crate) struct Costs<'a> {
     pub program: &'a Program,
     pub streams: &'a [Stream],
     pub rates: &'a Rates,
     pub target: &'a Target,
     pub flush: Flush,
-    /// Units of workload per second, which say whether messages share calls.
+    /// The throughput in units of workload per second, which determines whether messages share system calls.
     pub per_s: f64,
     pub roles: &'a Roles,
     pub connections: &'a Connections,
@@ -28,31 +28,31 @@ pub(crate) struct Costs<'a> {
     pub durability: &'a Durability,
 }
 
-/// CPU for one element.
+/// The CPU time for one element.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) struct Each {
-    /// At the hottest member.
+    /// The time at the hottest member.
     pub hottest_ns: f64,
-    /// Over all members.
+    /// The average over all members.
     pub average_ns: f64,
 }
 
-/// What one operator costs one location.
+/// One cost that an operator causes at one location.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Charge {
     pub operator: OperatorId,
     pub what: What,
     pub at: LocationId,
-    /// Of what is worked on.
+    /// The rate of the elements that cause the cost.
     pub rate: Rate,
     pub each: Each,
-    /// Whether every part has to do it.
+    /// True if every partition does this work for all elements.
     pub is_replicated: bool,
-    /// Whether `each` is for a second, however many units of workload that has.
+    /// True if the cost accrues per second, regardless of the throughput, instead of per unit of workload.
     pub is_by_time: bool,
 }
 
-/// What CPU is used for.
+/// The kind of work that a [`Charge`] is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum What {
     Work,
@@ -62,24 +62,24 @@ pub(crate) enum What {
     Log,
 }
 
-/// What a hop, a move or an output costs.
+/// The cost of a network operator, an exchange or an output.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Message {
-    /// For one element that comes in, with all its copies.
+    /// The cost of sending all copies of one input element.
     pub send: Each,
-    /// For one copy.
+    /// The cost of receiving one copy.
     pub receive: Each,
-    /// What the sender uses in a second for calls that messages share, for each message of a unit of workload.
+    /// The sender's CPU time per second for shared system calls, divided by the number of messages per unit of workload.
     pub send_calls: Each,
-    /// The same for the receiver.
+    /// The receiver's CPU time per second for shared system calls, divided by the number of messages per unit of workload.
     pub receive_calls: Each,
     /// The share of the copies that a durable receiver logs, at the hottest one and on average.
     pub logged: [f64; 2],
-    /// Whether any copy goes to another process.
+    /// True if any copy goes to another process.
     pub leaves_process: bool,
-    /// The copies of one element that do, on average.
+    /// The average number of copies of one element that go to another process.
     pub remote_copies: f64,
-    /// Bytes on the network for one element with all its copies, on average.
+    /// The average number of bytes on the network for all copies of one element.
     pub bytes: f64,
 }
 
@@ -111,7 +111,7 @@ impl Costs<'_> {
         loads
     }
 
-    /// Everything that costs CPU, in order of the operators.
+    /// Returns all CPU charges in operator order, followed by those for logging.
     pub fn charges(&self) -> Vec<Charge> {
         let replicated = replicated(self.program, self.streams);
         let (mut charges, mut logged) = (Vec::new(), Vec::new());
@@ -206,13 +206,13 @@ impl Costs<'_> {
         load.total_ns += self.total_ns(charge);
     }
 
-    /// CPU over all members and all parts.
+    /// Returns the CPU time of a charge, summed over all members and partitions.
     pub fn total_ns(&self, charge: &Charge) -> f64 {
         let parts = if charge.is_replicated { self.parts(charge.at) } else { 1.0 };
         charge.rate.total * charge.each.average_ns * parts
     }
 
-    /// Of what a charge is for: what comes to the hottest instance.
+    /// Returns the rate of a charge's elements at one partition of the hottest member, ignoring key skew.
     pub fn at_instance(&self, charge: &Charge) -> f64 {
         charge.rate.hottest / if charge.is_replicated { 1.0 } else { self.parts(charge.at) }
     }
@@ -289,11 +289,11 @@ impl Costs<'_> {
         (own_ns / clients, shared_ns / clients / 1e9)
     }
 
-    /// What the calls of one copy of a message cost its two ends.
+    /// Returns the cost of the system calls for one copy of a message, at both ends.
     fn calls(&self, id: OperatorId, from: LocationId) -> MessageCalls {
         let operator = self.program.operator(id);
         if self.flush == Flush::Each && operator.facts.contains(&Fact::Piggyback) {
-            // It goes with others, whose calls are paid for.
+            // The message shares the system calls of other messages, which are already charged.
             return MessageCalls::default();
         }
         let with = peer(self.program, &operator.op, from);
@@ -301,7 +301,7 @@ impl Costs<'_> {
     }
 }
 
-/// Who is at the other end of what `op` sends from `from`.
+/// Returns [`Peer::Client`] if `op` at `from` sends to or from clients, and [`Peer::Process`] otherwise.
 fn peer(program: &Program, op: &Op, from: LocationId) -> Peer {
     let is_outside = program.location(from).kind == LocationKind::External;
     if op.target().is_none() || is_outside { Peer::Client } else { Peer::Process }
@@ -309,9 +309,9 @@ fn peer(program: &Program, op: &Op, from: LocationId) -> Peer {
 
 /// The connections that each operator sends on.
 pub(crate) struct Connections {
-    /// The connections for each message of a unit of workload that goes the same way, whichever operator sends it.
+    /// The number of connections divided by the messages per unit of workload that all operators together send on them.
     per_message: Vec<f64>,
-    /// Whether each partition sends only to the one with its own number.
+    /// True if each partition sends only to the one with its own number.
     is_aligned: Vec<bool>,
 }
 
@@ -334,36 +334,37 @@ pub(crate) fn sharing(
     let end = |at: LocationId| {
         fused.iter().find(|group| program.family(at) != at && group.contains(&at)).map_or(at, |group| group[0])
     };
-    // By operator its way, with messages on each of its connections.
-    let way = |id: OperatorId| {
+    // Returns an operator's route, which identifies its set of connections, and its message rate on each connection.
+    let route = |id: OperatorId| {
         let op = &program.operator(id).op;
         let input = *program.operator(id).inputs.first()?;
         let (from, to, sent) = (streams[input.index()].at, op.target(), rates.of(input));
         let receivers = if matches!(op, Op::Demux { .. }) { rates.of(id).members() } else { 1.0 };
         let all = connections(target, peer(program, op, from), sent, receivers);
-        // Of copies for all parts each gets one, and an aligned partition has one peer.
+        // `replicate` sends each element to every partition, and an aligned partition has one peer, so neither divides its rate.
         let is_aligned = is_aligned[id.index()];
         let to_parts = to.filter(|_| !matches!(op, Op::Replicate { .. }) && !is_aligned).map_or(1.0, parts);
         let is_replicated = replicated[input.index()];
         let from_parts = if is_replicated { 1.0 } else { parts(from) };
-        // Who speaks to one member of a cluster does not always speak to all.
+        // Sending to one member of a cluster and sending to all are different routes, so the route includes the number of peers.
         let peers = (all * sent.hottest * copies(program, op) * 1e3).round() as u64;
         let messages = 1.0 / (all * to_parts * from_parts);
         (messages > 0.0).then_some(((end(from), to.map(end), peers, is_replicated, is_aligned), messages))
     };
-    let ways: Vec<_> = program
+    let routes: Vec<_> = program
         .operator_ids()
         .map(|id| {
-            matches!(program.operator(id).op.kind(), Kind::Hop | Kind::Move | Kind::Sink).then(|| way(id)).flatten()
+            matches!(program.operator(id).op.kind(), Kind::Hop | Kind::Move | Kind::Sink).then(|| route(id)).flatten()
         })
         .collect();
     let mut messages: BTreeMap<_, f64> = BTreeMap::new();
-    ways.iter().flatten().for_each(|(way, of_one)| *messages.entry(*way).or_default() += of_one);
-    let per_message = ways.iter().map(|way| way.map_or(f64::INFINITY, |(way, _)| 1.0 / messages[&way])).collect();
+    routes.iter().flatten().for_each(|(route, of_one)| *messages.entry(*route).or_default() += of_one);
+    let per_message =
+        routes.iter().map(|route| route.map_or(f64::INFINITY, |(route, _)| 1.0 / messages[&route])).collect();
     Connections { per_message, is_aligned }
 }
 
-/// Copies that `op` sends of one element.
+/// Returns the number of copies that `op` sends of each element.
 fn copies(program: &Program, op: &Op) -> f64 {
     match op {
         Op::Broadcast { to, .. } => f64::from(program.members(*to).max(1)),
@@ -372,8 +373,8 @@ fn copies(program: &Program, op: &Op) -> f64 {
     }
 }
 
-/// Whether every part of the location has all of an operator's result: it comes from `replicate`, or all of
-/// its inputs do.
+/// Returns for each operator whether every partition has its whole result: it is a `replicate`, or a local operator whose inputs are
+/// all replicated.
 fn replicated(program: &Program, streams: &[Stream]) -> Vec<bool> {
     let mut replicated: Vec<bool> =
         program.operators.iter().map(|operator| matches!(operator.op, Op::Replicate { .. })).collect();

@@ -1,19 +1,19 @@
-//! Clouds that machines can be had from.
+//! Cloud providers and their machine types.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// Where the machines of a target can be had.
+/// The cloud in which the machines of a target are provisioned.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Cloud {
-    /// Who has them.
+    /// The cloud provider.
     pub provider: Provider,
-    /// What their type is called there.
+    /// The provider's name for the machine type.
     pub machine: String,
 }
 
-/// A cloud.
+/// A cloud provider.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Provider {
@@ -24,9 +24,9 @@ pub enum Provider {
 }
 
 impl Provider {
-    /// Whether `machine` can be a type of machine there.
+    /// Returns whether `machine` looks like the name of one of this provider's machine types.
     pub fn has(self, machine: &str) -> bool {
-        // `n2-standard-4` and `m6i.xlarge`.
+        // Only AWS names contain a dot: compare `m6i.xlarge` with `n2-standard-4`.
         machine.contains('.') == (self == Provider::Aws)
     }
 }

@@ -1,16 +1,16 @@
-//! What a message costs at its two ends.
+//! The cost of a message at its sender and its receiver: system calls, encoding and decoding.
 
 use crate::limits::SMALL_MESSAGE_BYTES;
 use crate::{Calls, Rate, Target};
 use std::fmt;
 use std::str::FromStr;
 
-/// When a process writes what it has to send.
+/// The policy that determines when a process writes its outgoing messages.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Flush {
     /// One write and one read for each message.
     Each,
-    /// Everything of one turn of the event loop in one write for each peer; costs are those at saturation.
+    /// One write per peer for all messages of a turn of the event loop. Costs are those at saturation.
     #[default]
     Turn,
 }
@@ -24,7 +24,7 @@ impl fmt::Display for Flush {
     }
 }
 
-/// A word that is no [`Flush`].
+/// The error for a string that names no [`Flush`] policy.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("unknown flush policy `{0}`: expected `each` or `turn`")]
 pub struct UnknownFlush(pub String);
@@ -40,19 +40,20 @@ impl FromStr for Flush {
     }
 }
 
-/// What one element costs on its way out of one process and into another.
+/// The cost of sending one element from one process to another.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Edge {
-    /// CPU at the producer for one element with all its copies.
+    /// The producer's CPU time for all copies of one element.
     pub send_ns: f64,
-    /// CPU at the consumer for one copy.
+    /// The consumer's CPU time for one copy.
     pub receive_ns: f64,
-    /// Bytes on the network for one element with all its copies.
+    /// The bytes on the network for all copies of one element.
     pub bytes: f64,
 }
 
-/// An element of `bytes` that is written `copies` times; each consumer reads and decodes one. `calls` are those that each copy
-/// has for itself.
+/// Returns the cost of sending `copies` copies of an element of size `bytes`. Each consumer reads and decodes one copy.
+///
+/// `calls` is the price of the system calls that a copy does not share with other messages.
 ///
 /// `copies` may be a fraction: the expected number of copies that leave the process.
 pub fn edge(target: &Target, flush: Flush, calls: Calls, bytes: f64, copies: f64) -> Edge {
@@ -75,40 +76,42 @@ pub fn edge(target: &Target, flush: Flush, calls: Calls, bytes: f64, copies: f64
     }
 }
 
-/// Who is at the other end of a connection.
+/// The kind of peer at the other end of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Peer {
-    /// A process, which is as busy.
+    /// Another process, which is assumed to be equally busy.
     Process,
-    /// A client, which has time and sleeps.
+    /// A client, which is mostly asleep, so a write must wake it.
     Client,
 }
 
-/// CPU of the system calls that messages take.
+/// The CPU time of the system calls for a message.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct MessageCalls {
-    /// Of the calls that each message has for itself.
+    /// The time of the calls that each message makes on its own.
     pub own: Calls,
-    /// Of those that all messages of a turn share, in a second, divided by the messages of a unit of workload. A busy process
-    /// reads and writes each connection once a turn, however many messages there are.
+    /// The time per second of the calls that all messages of a turn share, divided by the number of messages per unit of workload.
+    ///
+    /// A busy process reads and writes each connection once per turn, regardless of the number of messages.
     pub shared: Calls,
 }
 
-/// The calls of messages that are spread over so many `connections` for each of them, when there are `per_s` units of workload
-/// in a second.
+/// Returns the cost of a message's system calls at a throughput of `per_s` units of workload per second.
+///
+/// `connections` is the number of connections divided by the number of messages that they carry per unit of workload.
 pub fn message_calls(target: &Target, flush: Flush, with: Peer, connections: f64, per_s: f64) -> MessageCalls {
     let link = &target.link;
     let of_turn = turn_calls(target, with);
     let calls_per_s = link.turn.turns_per_s * connections;
     match flush {
         Flush::Each => MessageCalls { own: link.calls(), shared: Calls::default() },
-        // No message takes more than a call of its own.
+        // With at least as many calls available as messages, each message has exactly one.
         Flush::Turn if calls_per_s >= per_s => MessageCalls { own: of_turn, shared: Calls::default() },
         Flush::Turn => MessageCalls { own: Calls::default(), shared: of_turn.times(calls_per_s) },
     }
 }
 
-/// The calls of a connection in one turn.
+/// Returns the cost of writing and of reading one connection in one turn.
 pub fn turn_calls(target: &Target, with: Peer) -> Calls {
     let (link, turn) = (&target.link, &target.link.turn);
     let write_ns = turn.call_ns.unwrap_or(link.write_ns);
@@ -119,13 +122,15 @@ pub fn turn_calls(target: &Target, with: Peer) -> Calls {
     Calls { write_ns, read_ns: turn.call_ns.unwrap_or(link.read_ns) }
 }
 
-/// Connections for each message that `sent` says, when each of its members speaks to so many `receivers`.
+/// Returns the number of connections divided by the number of messages per unit of workload.
+///
+/// `sent` is the rate of the messages, and each sending member is connected to `receivers` peers.
 pub fn connections(target: &Target, with: Peer, sent: Rate, receivers: f64) -> f64 {
     let each = if with == Peer::Client { target.link.turn.clients } else { 1.0 };
     each * sent.members() * receivers / sent.messages()
 }
 
-/// A hand-over between two locations in one process: a queue, no bytes.
+/// Returns the cost of passing an element between two locations in one process. It uses a queue and no network.
 pub fn local_edge(target: &Target) -> Edge {
     Edge { send_ns: target.link.queue_ns / 2.0, receive_ns: target.link.queue_ns / 2.0, bytes: 0.0 }
 }
@@ -161,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn where_many_wait_the_codec_costs_something_else() {
+    fn turn_codec_prices_apply_only_to_flush_turn() {
         let mut target = target();
         let send_ns = |target: &Target, flush| edge(target, flush, NONE, 10.0, 3.0).send_ns;
         assert_eq!(send_ns(&target, Flush::Turn), send_ns(&target, Flush::Each));
@@ -188,7 +193,7 @@ mod tests {
         };
         assert_eq!(found(&target, Peer::Process, 2.0), [[0.0; 2], [450_000.0; 2]]);
         assert_eq!(found(&target, Peer::Client, 2.0), [[0.0; 2], [450_000.0; 2]]);
-        // No message takes more than a call of its own.
+        // A message never costs more than one call.
         assert_eq!(found(&target, Peer::Process, 2_000.0), [[4_500.0; 2], [0.0; 2]]);
         target.link.turn.client_write_ns = Some(6_000.0);
         assert_eq!(found(&target, Peer::Client, 2.0), [[0.0; 2], [600_000.0, 450_000.0]]);
@@ -197,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn who_speaks_to_whom() {
+    fn connections_per_message_depend_on_senders_and_receivers() {
         let found = |with, [total, hottest]: [f64; 2], receivers| {
             connections(&target(), with, Rate { total, hottest }, receivers)
         };
@@ -209,13 +214,13 @@ mod tests {
     }
 
     #[test]
-    fn no_copy_costs_nothing() {
+    fn zero_copies_are_free_and_local_edges_cost_one_queue() {
         assert_eq!(edge(&target(), Flush::Each, NONE, 24.0, 0.0).send_ns, 0.0);
         assert_eq!(local_edge(&target()).send_ns + local_edge(&target()).receive_ns, target().link.queue_ns);
     }
 
     #[test]
-    fn words() {
+    fn flush_policies_round_trip_through_strings() {
         for flush in [Flush::Each, Flush::Turn] {
             assert_eq!(flush.to_string().parse(), Ok(flush));
         }

@@ -16,29 +16,29 @@ use serde::Serialize;
 use suki_ir::check::Vocabulary;
 use suki_ir::{LocationId, OperatorId, Program, Stream};
 
-/// What a program does on a target, as far as the model knows.
+/// The predicted performance of a program on a target.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Estimate {
-    /// Units of workload per second when the bottleneck is saturated; infinite when nothing costs anything.
+    /// The throughput in units of workload per second when the bottleneck is saturated. It is infinite if there is no load.
     pub throughput_per_s: f64,
-    /// Median time from a client's request to its answer, at the output where it is longest; at low load unless the target
-    /// says how busy processes are.
+    /// The median time from a client's request to its reply, at the slowest output. It applies at low load unless the target specifies
+    /// a `utilisation`.
     pub latency_ns_p50: f64,
-    /// The same for each output.
+    /// The median latency of each output.
     pub latencies: Vec<OutputLatency>,
-    /// Instances: machines where each has its own, processes otherwise. Gateways are included.
+    /// The number of machines, or of processes on a single-machine target. Gateways are included.
     pub machines: u64,
-    /// US dollars for an hour of all machines; none where the target states no price.
+    /// The hourly price of all machines in US dollars, or `None` if the target specifies no price.
     pub price_per_hour: Option<f64>,
-    /// The name of the role that binds; empty when there is none.
+    /// The name of the bottleneck role, which is empty if there are no roles.
     pub bottleneck: String,
-    /// What binds there.
+    /// The resource that limits the throughput.
     pub bound: Bound,
-    /// Roles in the order of their locations.
+    /// The roles, in the order of their locations.
     pub roles: Vec<RoleEstimate>,
     /// The HTTP gateway, if requests come through one. It is not among the roles.
     pub gateway: Option<GatewayEstimate>,
-    /// What nothing states or measures.
+    /// The assumptions made for values that are neither declared nor measured.
     pub assumptions: Vec<Assumption>,
 }
 
@@ -49,42 +49,42 @@ impl Estimate {
     }
 }
 
-/// Whether a role called `role` is, or has among those that share its processes, the location `location`.
+/// Returns whether the role named `role` is the location `location`, or a fused group that contains it.
 pub fn role_includes(role: &str, location: &str) -> bool {
     role.split('+').any(|name| name == location)
 }
 
-/// One role: a source location, a helper, or locations fused into one.
+/// The estimate for one role: a source location, a helper, or a group of fused locations.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct RoleEstimate {
-    /// Its location, the first of a fused group.
+    /// The role's location; in a fused group, the first.
     pub location: LocationId,
-    /// Its name; of a fused group all names with `+` between them.
+    /// The role's name; in a fused group, all names joined by `+`.
     pub name: String,
-    /// Members of its family, the largest number in a fused group.
+    /// The number of members; in a fused group, the largest.
     pub members: u32,
-    /// Instances for each member.
+    /// The number of partitions of each member.
     pub parts: u32,
     /// The number of machines: one for each instance, except for root processes that run on the machine of a partition.
     pub machines: u64,
-    /// CPU of its hottest instance per unit of workload, including a root process on the same machine.
+    /// The CPU time of the hottest instance per unit of workload, including a root process on the same machine.
     pub load_ns: f64,
-    /// Its hottest instance's load as a fraction of the hottest of all, 0 to 1.
+    /// The load of the hottest instance relative to the hottest of all roles, from 0 to 1.
     pub load: f64,
-    /// Operators that live there.
+    /// The number of operators that run in this role.
     pub operators: usize,
 }
 
-/// What `program`, a source or a plan, does on `target`. `streams` is what [`suki_ir::infer`] says of it.
+/// Predicts the performance of `program`, a source or a plan, on `target`. `streams` must come from [`suki_ir::infer`].
 ///
-/// An operator's work is charged where its first input is; a message's sending there, its receiving at its target.
-/// Clients cost nothing. A location from which everything has moved away has no machine. If the target has a gateway, there
-/// is one instance of it: see [`estimate_within`].
+/// An operator is charged at the location of its input, and a message at both its sender and its receiver. Work at clients is not
+/// counted. A location whose operators have all moved elsewhere needs no machine. If the target has a gateway, it gets one instance;
+/// [`estimate_within`] allows more.
 pub fn estimate(program: &Program, streams: &[Stream], profile: &Profile, target: &Target, flush: Flush) -> Estimate {
     estimate_by(program, streams, &Vocabulary::of(program), profile, target, flush)
 }
 
-/// [`estimate`] for one of several programs of the same items, which `vocabulary` has.
+/// Runs [`estimate`] with a precomputed `vocabulary`, which programs with the same items can share.
 pub fn estimate_by(
     program: &Program,
     streams: &[Stream],
@@ -135,12 +135,12 @@ pub fn estimate_within(
     } else {
         spare.min((target.machine.cores / target.machine.process_share()).ceil() as u32)
     };
-    let mut loads = paced_loads(&mut costs, gateway, most);
+    let mut loads = saturated_loads(&mut costs, gateway, most);
     let ceiling = ceiling(&costs);
     let gateways = gateway.map_or(0, |gateway| {
         let per_s = throughput(&loads, target).per_s.min(ceiling.map_or(f64::INFINITY, |ceiling| ceiling.per_s));
         let needed = gateway.connected(&costs).instances_for(per_s).min(most);
-        loads = paced_loads(&mut costs, Some(gateway), needed);
+        loads = saturated_loads(&mut costs, Some(gateway), needed);
         needed
     });
     let mut found = throughput(&loads, target);
@@ -187,7 +187,7 @@ pub fn estimate_within(
 }
 
 /// Returns the loads of all roles at saturation, followed by that of the gateway, and sets `costs.per_s` to that throughput.
-fn paced_loads(costs: &mut Costs, gateway: Option<Gateway>, instances: u32) -> Vec<RoleLoad> {
+fn saturated_loads(costs: &mut Costs, gateway: Option<Gateway>, instances: u32) -> Vec<RoleLoad> {
     let loads = |costs: &Costs| {
         let gateway = gateway.map(|gateway| gateway.connected(costs).role_load(instances));
         costs.loads().into_iter().chain(gateway).collect::<Vec<_>>()
@@ -211,7 +211,9 @@ fn relative_load(found: &Throughput, role: usize) -> f64 {
     if hottest_ns > 0.0 { found.loads_ns[role] / hottest_ns } else { 0.0 }
 }
 
-/// Returns the assumption that closures are free, if one runs for each request and neither declared nor measured its cost.
+/// Returns the assumption that closures add nothing to the price of their operators.
+///
+/// It is reported if the profile has no streams, and a closure that runs for requests has no `#[cost_ns]`.
 fn free_closures(program: &Program, rates: &Rates, profile: &Profile) -> Option<Assumption> {
     let is_free = |id: &OperatorId| {
         let operator = program.operator(*id);
@@ -242,7 +244,8 @@ fn alignment(&Costs { program, streams, rates, keys, .. }: &Costs) -> Option<Ass
     Some(Assumption::about(program, &program.consumers(), hop, sentence))
 }
 
-/// Each machine has the price of its region. One box costs what it costs, however many processes it runs.
+/// Returns the hourly price of all machines, each at the price of its region. A single-machine target costs the same for any number of
+/// processes.
 fn price_per_hour(program: &Program, target: &Target, roles: &Roles, gateways: u32) -> Option<f64> {
     let wishes = |at: &LocationId| &program.location(program.family(*at)).wishes;
     let prices = roles.roles.iter().zip(roles.machines(target)).map(|(role, machines)| {
@@ -273,7 +276,7 @@ mod tests {
         assert!((found / expect - 1.0).abs() < 1e-9, "{found} instead of {expect}");
     }
 
-    /// CPU of some messages with types of unknown size, one call each.
+    /// Returns the CPU time for messages of unknown size, with one system call each.
     fn messages_ns(reads: f64, writes: f64) -> f64 {
         let codec_ns = 35.0 + 0.1 * UNKNOWN_BYTES;
         reads * (350.0 + codec_ns) + writes * (1900.0 + codec_ns)
@@ -324,7 +327,7 @@ mod tests {
             let fixed_ns = messages_ns(1.0, 0.0) + 5.0 + 40.0;
             let divisible_ns = messages_ns(1.0, 1.0) + 40.0;
             near(estimate(parts).roles[1].load_ns, fixed_ns + divisible_ns / f64::from(parts));
-            // The home reads two messages, writes one and a copy for each part, and hashes a key.
+            // The root process reads two messages, writes one plus a copy for each partition, and hashes a key.
             near(estimate(parts).roles[0].load_ns, messages_ns(2.0, 1.0 + f64::from(parts)) + 5.0);
         }
     }
@@ -346,14 +349,14 @@ mod tests {
         let (apart, fused) = (estimate(false), estimate(true));
         assert_eq!((apart.machines, fused.machines), (6, 4));
         assert_eq!((fused.roles[0].name.as_str(), fused.roles[0].members, fused.roles.len()), ("p+q+c", 4, 1));
-        // A queue from p to q; p and q are at the hottest member of c, so one copy of four stays there, and its copy
-        // comes by the queue. The demux within c leaves its process: it sends one message, and gets all four.
+        // One queue leads from p to q. Both run at the hottest member of c, so one of the four broadcast copies also uses a queue. The
+        // demux within c leaves its process: the hottest member sends one message and receives all four.
         let queues_ns = 2.0 * cluster().link.queue_ns;
         near(fused.roles[0].load_ns, messages_ns(1.0 + 4.0, 3.0 + 1.0 + 4.0) + queues_ns);
     }
 
     #[test]
-    fn on_one_box_the_sum_binds() {
+    fn total_load_limits_a_single_machine() {
         let machine = target("loopback").machine;
         let one_box = Target { isolation: Isolation::Process, machine, ..cluster() };
         let found = voting().estimate(&one_box, Flush::Each);
@@ -365,7 +368,7 @@ mod tests {
     }
 
     #[test]
-    fn coalescing_pays() {
+    fn coalescing_raises_throughput_without_adding_latency() {
         let cluster = target("gcp-n2-standard-4");
         let [each, turn] = [Flush::Each, Flush::Turn].map(|flush| voting().estimate(&cluster, flush));
         assert!(turn.throughput_per_s > 8.0 * each.throughput_per_s);
@@ -388,10 +391,10 @@ mod tests {
             }
             draft.estimate(&target, Flush::Turn).throughput_per_s
         };
-        // What many streams lose to calls is no more than what one loses.
+        // Many streams lose no more throughput to system calls than one does.
         let lost = |streams: usize| 1.0 - per_s(streams, 50.0) / per_s(streams, 0.001);
         assert!(lost(1) > 0.01 && lost(20) < lost(1) * 1.01, "{} {}", lost(1), lost(20));
-        // Where there are more turns than messages each has its own call, and no more.
+        // With more turns than messages, each message has exactly one call.
         assert!((per_s(3, 1e9) / per_s(3, 1e12) - 1.0).abs() < 1e-9);
     }
 
@@ -405,7 +408,7 @@ mod tests {
     }
 
     #[test]
-    fn machines_have_their_price() {
+    fn hourly_price_is_the_sum_over_machines() {
         let price = |name: &str| voting().estimate(&target(name), Flush::Turn).price_per_hour;
         let each = target("gcp-n2-standard-4").machine.price_per_hour.expect("it is in the file");
         near(price("gcp-n2-standard-4").expect("it has a price"), 4.0 * each);
@@ -413,7 +416,7 @@ mod tests {
     }
 
     #[test]
-    fn machines_cost_what_they_cost_in_their_region() {
+    fn machines_are_priced_by_region() {
         let mut draft = voting();
         for (location, region) in
             draft.program.locations.iter_mut().zip([None, Some("us-east-1"), Some("eu-central-1")])
@@ -428,7 +431,7 @@ mod tests {
     }
 
     #[test]
-    fn regions_are_far_from_one_another() {
+    fn crossing_regions_adds_their_round_trip_time() {
         let latency_ns = |region: &str| {
             let mut draft = voting();
             for (location, region) in draft.program.locations.iter_mut().zip([None, Some("us-east-1"), Some(region)]) {
@@ -437,20 +440,20 @@ mod tests {
             draft.estimate(&target("aws-three-regions"), Flush::Each).latency_ns_p50
         };
         let far = latency_ns("eu-central-1") - latency_ns("us-east-1");
-        // To the participants and back, instead of twice within a zone.
+        // The round trip to the participants crosses regions instead of staying within a zone.
         let within = 2.0 * target("aws-three-regions").link.delay_ns_p50;
         near(far + within, 91e6);
     }
 
     proptest! {
         #[test]
-        fn more_parts_never_lower_throughput(parts in 1..40u32) {
+        fn more_partitions_never_lower_throughput(parts in 1..40u32) {
             let throughput = |parts| voting_plan(parts).estimate(&cluster(), Flush::Each).throughput_per_s;
             prop_assert!(throughput(parts + 1) >= throughput(parts));
         }
 
         #[test]
-        fn slower_machines_are_slower(factor in 0.1..1.0f64) {
+        fn throughput_is_proportional_to_the_cpu_share(factor in 0.1..1.0f64) {
             let mut slow = cluster();
             let fast = voting().estimate(&slow, Flush::Each).throughput_per_s;
             slow.machine.share *= factor;

@@ -50,7 +50,7 @@ impl Gateway {
         Self { connections_ns, calls, ..self }
     }
 
-    /// Returns the units of workload per second that so many instances serve.
+    /// Returns the throughput of `instances` gateways, in units of workload per second.
     pub fn per_s(&self, instances: u32) -> f64 {
         let load_ns = self.load_ns / f64::from(instances) + self.connections_ns;
         if load_ns > 0.0 { (self.share - self.calls).max(0.0) * 1e9 / load_ns } else { f64::INFINITY }

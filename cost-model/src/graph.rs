@@ -1,12 +1,13 @@
-//! Cycles of a dependency graph.
+//! Strongly connected components and orderings of a dependency graph.
 
 use petgraph::Directed;
 use petgraph::algo::kosaraju_scc;
 use petgraph::graph::Graph;
 use std::collections::BTreeMap;
 
-/// The strongly connected components of the graph in which node `i` depends on `dependencies[i]`: each after
-/// the components it depends on, its nodes ascending.
+/// Returns the strongly connected components of the graph in which node `i` depends on `dependencies[i]`.
+///
+/// Each component follows those that it depends on, and lists its nodes in ascending order.
 pub(crate) fn components(dependencies: &[Vec<usize>]) -> Vec<Vec<usize>> {
     let edges =
         || dependencies.iter().enumerate().flat_map(|(node, needs)| needs.iter().map(move |need| (node, *need)));
@@ -15,7 +16,7 @@ pub(crate) fn components(dependencies: &[Vec<usize>]) -> Vec<Vec<usize>> {
     edges().for_each(|(node, need)| {
         graph.add_edge(nodes[node], nodes[need], ());
     });
-    // Not Tarjan's algorithm, which is recursive there: programs are as deep as they are long.
+    // petgraph implements Tarjan's algorithm recursively, so a long chain of operators could overflow the stack.
     let mut found: Vec<Vec<usize>> =
         kosaraju_scc(&graph).into_iter().map(|nodes| nodes.into_iter().map(|node| node.index()).collect()).collect();
     found.iter_mut().for_each(|component| component.sort_unstable());

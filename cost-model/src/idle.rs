@@ -30,9 +30,9 @@ impl IdleRoot {
         Self { wake_share, timer_events_per_s: timers.sum() }
     }
 
-    /// Returns the factor by which it slows down the other work on its machine, if its helper has so many partitions.
+    /// Returns the factor by which the root process slows down other work on its machine, given the helper's number of `partitions`.
     pub fn slowdown(&self, partitions: u32) -> f64 {
-        // It sends its pings at once, and receives one from each partition.
+        // The root process sends all its pings in one wake-up, and receives one from each partition.
         let wakes_per_s = self.timer_events_per_s + PINGS_PER_S * f64::from(1 + partitions);
         1.0 / (1.0 - (wakes_per_s * self.wake_share).min(SHARE_MAX))
     }

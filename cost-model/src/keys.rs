@@ -15,9 +15,9 @@ pub struct KeySpread {
     count: Option<u64>,
     /// Distinguishes different keys with the same number of values.
     identity: usize,
-    /// Whether the keys are striped over the partitions instead of hashed.
+    /// True if the keys are striped over the partitions instead of hashed.
     is_striped: bool,
-    /// Whether the keys are known not to be integers, so that striping hashes them too.
+    /// True if the keys are known not to be integers, so that striping hashes them too.
     is_compound: bool,
     /// The share of the most frequent value, from `#[hot_key]`.
     hot_share: f64,
@@ -93,7 +93,7 @@ impl KeySpread {
         spreads
     }
 
-    /// Returns the share of the partitioned work that falls to the hottest of so many partitions.
+    /// Returns the share of the partitioned work that falls to the hottest of `parts` partitions.
     ///
     /// It is at least `1 / parts`, and never rises with `parts`.
     pub fn hottest_share(&self, parts: u32) -> f64 {
@@ -104,7 +104,7 @@ impl KeySpread {
         skewed.max(hashed).max(count.div_ceil(parts.into()) as f64 / count as f64)
     }
 
-    /// Returns the load of the hottest of so many partitions relative to their mean.
+    /// Returns the load of the hottest of `parts` partitions relative to their mean.
     pub fn imbalance(&self, parts: u32) -> f64 {
         if self.count.is_none() && self.hot_share == 0.0 {
             1.0
@@ -169,7 +169,7 @@ fn distinguish_keys(program: &Program, by_family: &mut [KeySpread]) {
     }
 }
 
-/// Returns the name of the part of an element that a key closure selects, possibly modulo a number.
+/// Returns the name of the field that a key closure selects, possibly modulo a number.
 fn key_name(closure: &str) -> Option<&str> {
     let (parameter, body) = closure.strip_prefix('|')?.split_once("| ")?;
     let path = body.split(" % ").next()?.trim_start_matches('*').trim_end_matches(".clone()");
@@ -256,7 +256,7 @@ pub fn partitions_by_client(program: &Program, streams: &[Stream]) -> u32 {
     program.location_ids().filter(is_by_client).map(|at| program.parts(at)).fold(1, u32::max)
 }
 
-/// Returns whether the hop `op` from `from` connects only partitions with equal numbers.
+/// Returns whether `op` is a network operator at `from` that connects only partitions with equal numbers.
 pub(crate) fn is_aligned(program: &Program, spreads: &[KeySpread], op: &Op, from: LocationId) -> bool {
     op.target().filter(|_| op.kind() == Kind::Hop).is_some_and(|to| {
         program.parts(to) > 1

@@ -20,10 +20,10 @@ use suki_ir::{Kind, Op, OperatorId};
 
 /// Returns the median time from a request to each output that requests reach.
 ///
-/// Counted are the link's delay with the sending and receiving of one message (a broadcast with all its copies),
-/// queues inside processes, the disk, the service times of operators, and `waits_ns` for each message at the role that gets it.
-/// Messages go at low load, one call each, at the speed of a whole core. Streams below [`LATENCY_RATE_MIN`] are
-/// left out. A cycle counts once if most elements take it, such as the round trip from a leader to its followers.
+/// The time includes link delays, the sending and receiving of each message (of a broadcast, all copies), queues inside processes, the
+/// disk, the service times of operators, and the receiving role's entry in `waits_ns`. Messages are priced at low load: one system call
+/// each, at the speed of a whole core. Streams with a rate below [`LATENCY_RATE_MIN`] are ignored. A cycle counts once if most elements
+/// take it, such as the round trip from a leader to its followers.
 pub(crate) fn latencies(costs: &Costs, waits_ns: &[f64]) -> Vec<OutputLatency> {
     let target = at_low_load(costs);
     let arrivals = arrivals(&Costs { flush: Flush::Each, target: &target, ..*costs }, waits_ns);
@@ -42,16 +42,16 @@ pub fn gateway_delay_ns(target: &Target) -> f64 {
     if target.has_gateway() { target.runtime.gateway_ns + 2.0 * target.link.delay_ns_p50 } else { 0.0 }
 }
 
-/// What clients wait for at one output.
+/// The latency that clients see at one output.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct OutputLatency {
     /// The output's port.
     pub port: String,
-    /// Median time from a client's request until it is there.
+    /// The median time from a client's request to its reply at this output.
     pub latency_ns_p50: f64,
 }
 
-/// The shortest time in which an element of `id` can come around its cycle when nobody is busy; none on no cycle.
+/// Returns the shortest time for an element of `id` to travel around its cycle at low load, or `None` if `id` is on no cycle.
 pub(crate) fn around_ns(costs: &Costs, id: OperatorId) -> Option<f64> {
     let target = at_low_load(costs);
     let costs = Costs { flush: Flush::Each, target: &target, ..*costs };
@@ -63,7 +63,7 @@ pub(crate) fn around_ns(costs: &Costs, id: OperatorId) -> Option<f64> {
         for consumer in consumers[left.index()].iter().filter(|consumer| !reached[consumer.index()]) {
             queue.push(Reverse((Time(at + service_ns(&costs, *consumer)), *consumer)));
         }
-        // The first way to an operator is the shortest.
+        // As in Dijkstra's algorithm, the first path that reaches an operator is the shortest.
         loop {
             Reverse((Time(at), left)) = queue.pop()?;
             if left == id {
@@ -82,12 +82,13 @@ fn at_low_load(costs: &Costs) -> Target {
 
 /// Returns the distribution of the time at which elements leave each operator.
 fn arrivals(costs: &Costs, waits_ns: &[f64]) -> Vec<Option<Distribution>> {
-    let usual_min = usual_min(costs);
-    let mut waits: Vec<Vec<usize>> = costs.program.operator_ids().map(|id| waits_for(costs, usual_min, id)).collect();
+    let min_common_rate = min_common_rate(costs);
+    let mut waits: Vec<Vec<usize>> =
+        costs.program.operator_ids().map(|id| waits_for(costs, min_common_rate, id)).collect();
     // Distances must not decide what counts as feedback: a checkpoint of a near member may overtake a request to a far one.
     let near = costs.target.regions.is_some().then(|| Target { regions: None, ..costs.target.clone() });
-    let turns = turns(&Costs { target: near.as_ref().unwrap_or(costs.target), ..*costs }, &waits);
-    drop_rare_feedback(costs, &turns, &mut waits);
+    let ranks = ranks(&Costs { target: near.as_ref().unwrap_or(costs.target), ..*costs }, &waits);
+    drop_rare_feedback(costs, &ranks, &mut waits);
     let queueing_ns = |id: OperatorId| {
         let to =
             costs.program.operator(id).op.target().filter(|_| costs.message(id).is_some_and(|it| it.leaves_process));
@@ -99,8 +100,8 @@ fn arrivals(costs: &Costs, waits_ns: &[f64]) -> Vec<Option<Distribution>> {
     let siblings_ns = sibling_work_ns(costs, &waits);
     let mut times: Vec<Option<Distribution>> = vec![None; waits.len()];
     for mut component in components(&waits) {
-        component.retain(|i| turns[*i].is_some());
-        component.sort_by_key(|i| turns[*i]);
+        component.retain(|i| ranks[*i].is_some());
+        component.sort_by_key(|i| ranks[*i]);
         let order = forward_order(&component, &waits);
         // The first pass ignores feedback. The second adds the round trip to the location that it comes back to, and no further:
         // whatever leaves the cycle elsewhere has already travelled along it.
@@ -122,11 +123,11 @@ fn arrivals(costs: &Costs, waits_ns: &[f64]) -> Vec<Option<Distribution>> {
 }
 
 /// Removes the inputs within cycles that arrive later and much more rarely than the first, such as checkpoints and retries.
-fn drop_rare_feedback(costs: &Costs, turns: &[Option<usize>], waits: &mut [Vec<usize>]) {
+fn drop_rare_feedback(costs: &Costs, ranks: &[Option<usize>], waits: &mut [Vec<usize>]) {
     let rate = |i: usize| costs.rates.of(OperatorId::new(i)).total;
     for component in components(waits).into_iter().filter(|component| component.len() > 1) {
         for &i in &component {
-            let is_first = |input: &usize| turns[*input].is_some() && turns[*input] < turns[i];
+            let is_first = |input: &usize| ranks[*input].is_some() && ranks[*input] < ranks[i];
             let first = waits[i].iter().filter(|input| is_first(input)).map(|input| rate(*input)).fold(0.0, f64::max);
             waits[i].retain(|input| {
                 is_first(input)
@@ -137,54 +138,55 @@ fn drop_rare_feedback(costs: &Costs, turns: &[Option<usize>], waits: &mut [Vec<u
     }
 }
 
-/// Elements per unit of workload from which on a stream is usual. Where all answers are rare, those are that lead to them.
-fn usual_min(costs: &Costs) -> f64 {
+/// Returns the lowest rate at which a stream counts for the median. If all outputs are rare, it is relative to the most frequent one.
+fn min_common_rate(costs: &Costs) -> f64 {
     let outputs = costs.program.operator_ids().filter(|id| costs.program.operator(*id).op.kind() == Kind::Sink);
     let most = outputs.map(|id| costs.rates.of(id).total).fold(0.0, f64::max);
     if most > 0.0 && most < LATENCY_RATE_MIN { most * LATENCY_RATE_MIN } else { LATENCY_RATE_MIN }
 }
 
-/// The inputs that an operator waits for, if it is usual that it gets and yields elements.
-fn waits_for(costs: &Costs, usual_min: f64, id: OperatorId) -> Vec<usize> {
-    let usual = |id: &OperatorId| costs.rates.of(*id).total >= usual_min;
+/// Returns the inputs that an operator waits for. Streams with a rate below `min_common_rate`, its own result included, do not count.
+fn waits_for(costs: &Costs, min_common_rate: f64, id: OperatorId) -> Vec<usize> {
+    let is_common = |id: &OperatorId| costs.rates.of(*id).total >= min_common_rate;
     let operator = costs.program.operator(id);
     let waited = match operator.op {
-        _ if !usual(&id) => 0,
+        _ if !is_common(&id) => 0,
         Op::Join { .. } | Op::Union => 2,
         _ => 1,
     };
-    operator.inputs.iter().take(waited).filter(|id| usual(id)).map(|id| id.index()).collect()
+    operator.inputs.iter().take(waited).filter(|id| is_common(id)).map(|id| id.index()).collect()
 }
 
-/// At which turn a first element leaves each operator, if any does: a union's when one of its inputs has one,
-/// all others' when every input that they wait for has.
-fn turns(costs: &Costs, waits: &[Vec<usize>]) -> Vec<Option<usize>> {
+/// Ranks the operators by the time at which they emit their first element. An operator that no request reaches has no rank.
+///
+/// A union emits once any input has an element. Every other operator needs all the inputs that it waits for.
+fn ranks(costs: &Costs, waits: &[Vec<usize>]) -> Vec<Option<usize>> {
     let program = costs.program;
     let consumers = program.consumers();
-    let mut turns: Vec<Option<usize>> = vec![None; waits.len()];
+    let mut ranks: Vec<Option<usize>> = vec![None; waits.len()];
     let mut taken = 0;
     let mut queue: BinaryHeap<Reverse<(Time, OperatorId)>> = BinaryHeap::new();
     for id in program.operator_ids().filter(|id| matches!(program.operator(*id).op, Op::Input { .. })) {
         queue.push(Reverse((Time(0.0), id)));
     }
     while let Some(Reverse((Time(at), id))) = queue.pop() {
-        if turns[id.index()].is_some() {
+        if ranks[id.index()].is_some() {
             continue;
         }
-        turns[id.index()] = Some(taken);
+        ranks[id.index()] = Some(taken);
         taken += 1;
         for consumer in consumers[id.index()].iter().copied() {
             let inputs = &waits[consumer.index()];
-            let all = inputs.iter().all(|input| turns[*input].is_some());
+            let all = inputs.iter().all(|input| ranks[*input].is_some());
             if inputs.contains(&id.index()) && (all || program.operator(consumer).op == Op::Union) {
                 queue.push(Reverse((Time(at + service_ns(costs, consumer)), consumer)));
             }
         }
     }
-    turns
+    ranks
 }
 
-/// How long one element takes through operator `id` when nothing else is there.
+/// Returns the time that one element takes to pass operator `id` in an otherwise idle system.
 fn service_ns(costs: &Costs, id: OperatorId) -> f64 {
     let op = &costs.program.operator(id).op;
     let work_ns = op_ns(costs.target, costs.flush, op);
@@ -204,7 +206,7 @@ fn service_ns(costs: &Costs, id: OperatorId) -> f64 {
     }
 }
 
-/// A time that can be compared; never NaN, since targets have finite figures.
+/// A totally ordered time. It is never NaN, because all values in a target are finite.
 #[derive(Clone, Copy, PartialEq)]
 struct Time(f64);
 
@@ -227,8 +229,8 @@ mod tests {
     use crate::testing::{Draft, cluster, f, send, voting, voting_plan};
     use suki_ir::{Fact, Op, OperatorId};
 
-    /// One message in `copies` from one call to the next.
-    fn hop_ns(copies: f64) -> f64 {
+    /// Returns the time from the start of sending `copies` copies of a message to the end of receiving one.
+    fn message_ns(copies: f64) -> f64 {
         let codec_ns = 35.0 + 0.1 * UNKNOWN_BYTES;
         50_000.0 + copies * (1900.0 + codec_ns) + 350.0 + codec_ns
     }
@@ -240,25 +242,25 @@ mod tests {
     }
 
     #[test]
-    fn each_hop_to_a_durable_process_has_a_sync() {
+    fn each_message_to_a_durable_process_waits_for_a_sync() {
         let mut target = cluster();
         target.operators.sync_us = Some(1_000.0);
         let latency_ns = |target| voting().estimate(target, Flush::Turn).latency_ns_p50;
-        // To the leader, to the participants, and back; clients keep nothing.
+        // The messages to the leader, to the participants and back each wait for a sync. Clients have no log.
         let more_ns = latency_ns(&target.clone().durable()) - latency_ns(&target);
         assert!((more_ns - 3e6).abs() < 1.0, "{more_ns}");
     }
 
     #[test]
-    fn voting_has_four_hops_and_a_helper_adds_one() {
+    fn voting_has_four_message_delays_and_a_helper_adds_one() {
         let operators_ns = 4.0 * 5.0 + 40.0 + 40.0;
-        check(&voting(), 3.0 * hop_ns(1.0) + hop_ns(3.0) + operators_ns);
+        check(&voting(), 3.0 * message_ns(1.0) + message_ns(3.0) + operators_ns);
         // Two keys are hashed on the way.
-        check(&voting_plan(3), 4.0 * hop_ns(1.0) + hop_ns(3.0) + operators_ns + 10.0);
+        check(&voting_plan(3), 4.0 * message_ns(1.0) + message_ns(3.0) + operators_ns + 10.0);
     }
 
     #[test]
-    fn the_disk_counts_and_queues_are_short() {
+    fn latency_includes_the_disk_and_local_queues() {
         let mut draft = Draft::default();
         let clients = draft.clients();
         let (p, q) = (draft.process("p"), draft.process("q"));
@@ -266,10 +268,10 @@ mod tests {
         let input = draft.input(clients);
         let logged = draft.ops([send(p), send(q), Op::PersistTo { log: "log".to_string() }], input);
         draft.output(logged);
-        check(&draft, 2.0 * hop_ns(1.0) + 5.0 + 1_300.0 + 180_000.0);
+        check(&draft, 2.0 * message_ns(1.0) + 5.0 + 1_300.0 + 180_000.0);
     }
 
-    /// One process, and what `build` does between its input and its output.
+    /// Returns a program with one process, in which `build` adds the operators between the input and the output.
     fn between(build: impl Fn(&mut Draft, OperatorId) -> OperatorId) -> Draft {
         let mut draft = Draft::default();
         let clients = draft.clients();
@@ -292,20 +294,20 @@ mod tests {
                 draft.op(Op::Union, &[slow, requests])
             })
         };
-        check(&branch(0.5), 2.0 * hop_ns(1.0) + 5.0 + 40.0 + 5.0);
-        check(&branch(0.4), 2.0 * hop_ns(1.0) + 5.0);
+        check(&branch(0.5), 2.0 * message_ns(1.0) + 5.0 + 40.0 + 5.0);
+        check(&branch(0.4), 2.0 * message_ns(1.0) + 5.0);
     }
 
     #[test]
-    fn rare_answers_take_their_time() {
+    fn rare_replies_have_the_same_latency_as_frequent_ones() {
         let rare = |rate: f64| {
             between(|draft, requests| {
                 draft.fact(requests, Fact::Rate(rate));
                 requests
             })
         };
-        check(&rare(1.0), 2.0 * hop_ns(1.0));
-        check(&rare(0.01), 2.0 * hop_ns(1.0));
+        check(&rare(1.0), 2.0 * message_ns(1.0));
+        check(&rare(0.01), 2.0 * message_ns(1.0));
     }
 
     /// The cycle is `requests ∪ back -> unique -> out`, with its operators in two orders.
@@ -326,8 +328,8 @@ mod tests {
                 let union = draft.op(Op::Union, &[back, requests]);
                 draft.op(Op::Unique, &[union])
             });
-            check(&union_first, 2.0 * hop_ns(1.0) + operators_ns);
-            check(&filter_first, 2.0 * hop_ns(1.0) + operators_ns);
+            check(&union_first, 2.0 * message_ns(1.0) + operators_ns);
+            check(&filter_first, 2.0 * message_ns(1.0) + operators_ns);
         }
     }
 }

@@ -1,13 +1,15 @@
-//! What a placed program costs: rates, loads, throughput, latency, machines.
+//! The cost model: predicts the rates, loads, throughput, latency and machine count of a placed program.
 //!
-//! **Scope**: [`Target`]s (what a message, an operator and a machine cost), [`Profile`]s (what was
-//! measured), [`rates`] (how many elements each stream carries), and what follows from them: [`op_ns`] and
-//! [`edge`], which extraction adds up, [`throughput`] of roles with given loads, [`estimate`] for a whole program or
-//! plan, and [`shares`], what each operator adds to it.
-//! **Out of scope**: e-graphs, search, files, terminals. Targets and profiles are TOML text that others read.
+//! A [`Target`] specifies the prices of messages, operators and machines, and an optional [`Profile`] supplies measurements. [`rates`]
+//! computes how many elements each stream carries. [`op_ns`] and [`edge`] price one element at an operator and on a channel; extraction
+//! sums these prices. [`throughput`] finds the bottleneck among *roles*, which are locations or groups of fused locations. [`estimate`]
+//! combines these steps for a whole program or plan, and [`shares`] breaks the result down by operator.
 //!
-//! Everything is per *unit of workload*: one element at each input that clients drive. All times are CPU
-//! nanoseconds of one whole core unless a name says otherwise. The same arguments always give the same result.
+//! The crate does not depend on the e-graph or the search, and does no I/O: callers pass targets and profiles as TOML text.
+//!
+//! Rates and costs are per *unit of workload*: one element at each input that clients drive. Times are CPU nanoseconds on one whole
+//! core unless a name indicates otherwise. The *hottest* member or partition is the one with the highest load. All functions are
+//! deterministic.
 
 mod alignment;
 mod annotate;
@@ -79,17 +81,17 @@ pub use shares::{RateSource, Share, rate_source, shares};
 pub use target::{Calls, Isolation, Link, Machine, Operators, Target, TargetError, Turn};
 pub use usage::{RoleUsage, usage};
 
-/// Where the rate of a stream is from.
+/// The origin of a stream's rate.
 #[deprecated = "renamed to `RateSource`"]
 pub type Says = RateSource;
 
-/// Where the rate of an operator's result is from.
+/// Returns the origin of the rate of an operator's result.
 #[deprecated = "renamed to `rate_source`"]
 pub fn says(program: &suki_ir::Program, profile: &Profile, rates: &Rates, id: suki_ir::OperatorId) -> RateSource {
     rate_source(program, profile, rates, id)
 }
 
-/// Corrects what a program states of its rates.
+/// Corrects the rate facts of a program.
 #[deprecated = "renamed to `annotate`"]
 pub fn restate(
     program: &mut suki_ir::Program,

@@ -1,44 +1,44 @@
-//! Every limit and threshold of the cost model, with its name.
+//! The limits, thresholds and default assumptions of the cost model.
 
-/// Rounds over one cycle of streams before its rates count as growing without end.
+/// The number of iterations after which the rates of a cycle are considered to diverge.
 pub const CYCLE_ROUNDS_MAX: usize = 2_000;
-/// Change of a rate, relative to the rate, below which a cycle counts as settled.
+/// The relative change of a rate below which a cycle has converged.
 pub const CYCLE_CHANGE_MIN: f64 = 1e-7;
-/// Elements per unit of workload above which a cycle counts as growing without end.
+/// The rate, in elements per unit of workload, above which a cycle is considered to diverge.
 pub const CYCLE_RATE_MAX: f64 = 1e6;
-/// Nested types that the encoded size looks into; deeper ones get [`UNKNOWN_BYTES`].
+/// The depth up to which nested types are sized. Deeper ones count as [`UNKNOWN_BYTES`].
 pub const TYPE_DEPTH_MAX: usize = 16;
-/// Assumed encoded size of what has no size in the text: strings, vectors, maps, unknown types.
+/// The assumed encoded size of a type without a fixed size: a string, a vector, a map or an unknown type.
 pub const UNKNOWN_BYTES: f64 = 32.0;
-/// Encoded size up to which routing by a whole element costs no more than routing by a string.
+/// The encoded size up to which routing by a whole element costs no more than routing by a string.
 pub const SMALL_KEY_BYTES_MAX: f64 = UNKNOWN_BYTES;
-/// Elements per unit of workload below which a stream is no part of the median latency.
+/// The rate, in elements per unit of workload, below which a stream does not count for the median latency.
 pub const LATENCY_RATE_MIN: f64 = 0.05;
-/// CPU time of an operator below which it does not delay other branches. A hop takes tens of times longer.
+/// The CPU time below which an operator does not delay other branches. A network message takes tens of times longer.
 pub const BRANCH_WORK_NS_MIN: f64 = 1_000.0;
-/// Messages from one process to another, per unit of workload, below which it does not matter who pays for their writes.
+/// The rate of messages between two processes, per unit of workload, below which piggybacking saves too little to matter.
 pub const PIGGYBACK_RATE_MIN: f64 = 0.05;
-/// Times that facts of a plan are corrected, each with all those that nothing before them makes wrong.
+/// The maximum number of passes that correct the rate facts of a plan. Each pass corrects the streams whose inputs are right.
 pub const RESTATED_MAX: usize = 16;
-/// Steps per unit in which corrected rates are stated; what differs by less than one in so many is the same.
+/// The precision of corrected rates: they are rounded to multiples of its inverse, and smaller relative differences are ignored.
 pub const RESTATED_STEPS: f64 = 10_000.0;
-/// Files that build on one another, from a target to its last base.
+/// The maximum length of a chain of `base` files.
 pub const BASES_MAX: usize = 8;
-/// Times that the throughput is found from what messages share, and that from the throughput.
+/// The maximum number of iterations that compute the throughput from the sharing of system calls, and the sharing from the throughput.
 pub const PACE_ROUNDS_MAX: usize = 16;
-/// Closures that were measured to take less take nothing: so much of it is chance.
+/// The measured CPU time below which a closure's cost is treated as noise and ignored.
 pub const CLOSURE_NS_MIN: f64 = 20.0;
-/// Time for a program's answer to an element, where nobody says or has measured it: a line to it and one back, with little work.
+/// The assumed time for a call to an external program whose cost is neither declared nor measured: one line each way, and little work.
 pub const PROGRAM_ANSWER_NS: f64 = 50_000.0;
-/// The pings that each process sends to each other process of its fault domain in a second.
+/// The number of pings per second that each process sends to each other process of its fault domain.
 pub const PINGS_PER_S: f64 = 4.0;
-/// Bytes of a message that the codec prices cover: they were measured with messages of at most this size.
+/// The message size that the codec prices cover. They were measured with messages of at most this size.
 pub const SMALL_MESSAGE_BYTES: f64 = 128.0;
-/// Assumed elements per unit of workload at an input that the workload does not drive.
+/// The assumed rate, in elements per unit of workload, of an input that the workload does not drive.
 pub const UNDRIVEN_INPUT_RATE: f64 = 0.001;
-/// Assumed number of gateways that a process has connections with, at most.
+/// The assumed maximum number of gateways that a process is connected to.
 pub const GATEWAY_CONNECTIONS_MAX: f64 = 10.0;
-/// Rate of an operator's feedback, relative to its first input, from which on the round trip counts in the median latency.
+/// The lowest rate of an operator's feedback, relative to its first input, at which the round trip counts for the median latency.
 pub const ROUND_TRIP_SHARE_MIN: f64 = 0.5;
 /// Assumed number of distinct keys for each element of a keyed aggregate in an epoch of `whole` or `windows`.
 pub const EPOCH_KEY_SHARE: f64 = 0.01;

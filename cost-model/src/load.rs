@@ -1,72 +1,70 @@
-//! What roles can do together: the hottest instance binds, or all cores do.
+//! Bottleneck analysis: the throughput is limited by the hottest instance or, on a single machine, by the total of its cores.
 
 use crate::{Isolation, Target};
 use serde::Serialize;
 
-/// What one role has to do per unit of workload.
+/// The CPU load of one role per unit of workload.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct RoleLoad {
-    /// What it is called.
+    /// The name of the role.
     pub name: String,
-    /// Members of its family.
+    /// The number of members, each of which is a fault domain.
     pub members: u32,
-    /// Instances for each member.
+    /// The number of partitions of each member.
     pub parts: u32,
-    /// CPU of each part of the hottest member that does not shrink with the number of parts: replicated streams,
-    /// keys that do not spread.
+    /// The CPU time at each partition of the hottest member that more partitions do not reduce, such as that for replicated streams.
     pub fixed_ns: f64,
-    /// CPU of the hottest member that its parts share evenly.
+    /// The CPU time of the hottest member that is divided among its partitions.
     pub divisible_ns: f64,
-    /// CPU of all members and all parts together.
+    /// The CPU time summed over all members and partitions.
     pub total_ns: f64,
-    /// The part of a core that each instance of the hottest member uses for calls that the messages of a turn share: it makes
-    /// as many in a second however much it has to do.
+    /// The share of a core that each instance of the hottest member spends on system calls that the messages of a turn share. The
+    /// number of these calls per second does not depend on the load.
     pub calls: f64,
-    /// The same of all members and all parts together.
+    /// The number of cores spent on shared system calls, summed over all members and partitions.
     pub total_calls: f64,
 }
 
 impl RoleLoad {
-    /// CPU of the hottest instance, without the calls that messages share.
+    /// Returns the CPU time of the hottest instance, excluding shared system calls.
     pub fn instance_ns(&self) -> f64 {
         self.fixed_ns + self.divisible_ns / f64::from(self.parts.max(1))
     }
 
-    /// Units of workload per second when each instance may use so much of a core.
+    /// Returns the throughput, in units of workload per second, if each instance may use `share` of a core.
     fn per_s(&self, share: f64) -> f64 {
         per_s(share - self.calls, self.instance_ns())
     }
 }
 
-/// What binds.
+/// The resource that limits the throughput.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Bound {
     /// One instance has used up its share of a core.
     Instance,
-    /// All instances together have used up the box.
+    /// All instances together saturate the cores of the one machine.
     Cores,
-    /// The network of one machine is full.
+    /// The network link of one machine is saturated.
     Network,
-    /// No more may be under way around a cycle.
+    /// A cycle has reached its limit of elements in flight.
     Cycle,
 }
 
-/// What the roles can do together.
+/// The throughput of a set of roles, and its bottleneck.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Throughput {
-    /// Units of workload per second; infinite when nothing costs anything.
+    /// The throughput in units of workload per second. It is infinite if there is no load.
     pub per_s: f64,
-    /// Index of the role that binds: the hottest instance, or the largest total where all cores bind.
-    /// 0 when there is no role.
+    /// The index of the bottleneck role, or 0 if there are no roles. It has the hottest instance or, for [`Bound::Cores`], the largest total.
     pub bottleneck: usize,
-    /// What binds.
+    /// The resource that limits the throughput.
     pub bound: Bound,
-    /// CPU of the hottest instance of each role per unit of workload.
+    /// The CPU time of each role's hottest instance, per unit of workload.
     pub loads_ns: Vec<f64>,
 }
 
-/// The throughput that the CPU of `target` allows to `roles`.
+/// Returns the highest throughput that the CPUs of `target` allow for `roles`.
 pub fn throughput(roles: &[RoleLoad], target: &Target) -> Throughput {
     let share = target.machine.process_share();
     let (mut bottleneck, mut least_per_s) = first_minimum(roles.iter().map(|role| role.per_s(share)));
@@ -88,7 +86,7 @@ fn per_s(cores: f64, load_ns: f64) -> f64 {
     if load_ns > 0.0 { cores.max(0.0) * 1e9 / load_ns } else { f64::INFINITY }
 }
 
-/// The least value with its index, the first of several; 0 and infinity where there is none.
+/// Returns the index and value of the first minimum, or 0 and infinity if there are no values.
 fn first_minimum(values: impl Iterator<Item = f64>) -> (usize, f64) {
     let less = |best: (usize, f64), next: (usize, f64)| if next.1 < best.1 { next } else { best };
     values.enumerate().fold((0, f64::INFINITY), less)
@@ -113,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn the_hottest_machine_binds() {
+    fn the_hottest_machine_is_the_bottleneck() {
         let target = Target::shipped("emulated-cluster").unwrap();
         let roles = [role("leader", 1, 0.0, 10_000.0, 10_000.0), role("proxies", 3, 1_000.0, 27_000.0, 30_000.0)];
         let found = throughput(&roles, &target);
@@ -122,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn on_one_box_all_cores_bind() {
+    fn total_cores_limit_a_single_machine() {
         let target = Target::shipped("loopback").unwrap();
         let roles = [role("leader", 1, 0.0, 10_000.0, 10_000.0), role("acceptors", 1, 0.0, 4_000.0, 30_000.0)];
         let found = throughput(&roles, &target);
@@ -131,24 +129,24 @@ mod tests {
     }
 
     #[test]
-    fn calls_take_their_part_of_the_share() {
+    fn shared_calls_reduce_the_available_cpu() {
         let target = Target::shipped("emulated-cluster").unwrap();
         let front = RoleLoad { calls: 0.02, total_calls: 0.02, ..role("front", 1, 0.0, 3_000.0, 3_000.0) };
         let back = role("back", 1, 0.0, 4_000.0, 4_000.0);
         let found = throughput(&[back, front.clone()], &target);
         assert_eq!((found.per_s.round(), found.bottleneck), (10_000.0, 1));
         assert_eq!(found.loads_ns.iter().map(|ns| ns.round()).collect::<Vec<_>>(), [4_000.0, 5_000.0]);
-        // On one box all of them take from the same cores.
+        // On a single machine, the calls of all instances use the same cores.
         let target = Target::shipped("loopback").unwrap();
         let all = RoleLoad { calls: 0.5, total_calls: 1.0, ..role("all", 4, 0.0, 40_000.0, 40_000.0) };
         let found = throughput(&[all], &target);
         assert_eq!((found.per_s, found.bound), (25_000.0, Bound::Cores));
-        // Whoever only makes calls does nothing else.
+        // An instance whose calls use up its share has no throughput.
         assert_eq!(throughput(&[RoleLoad { calls: 9.0, ..front }], &target).per_s, 0.0);
     }
 
     #[test]
-    fn nothing_costs_nothing() {
+    fn zero_load_gives_infinite_throughput() {
         let target = Target::shipped("loopback").unwrap();
         assert_eq!(throughput(&[], &target).per_s, f64::INFINITY);
         assert_eq!(throughput(&[role("idle", 1, 0.0, 0.0, 0.0)], &target).per_s, f64::INFINITY);
@@ -166,7 +164,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn more_parts_never_lower_throughput(roles in roles(), which in 0..8usize, name in 0..2usize) {
+        fn more_partitions_never_lower_throughput(roles in roles(), which in 0..8usize, name in 0..2usize) {
             let target = Target::shipped(Target::names()[name]).unwrap();
             let mut more = roles.clone();
             let which = which % more.len();

@@ -1,10 +1,11 @@
-//! What a program never forgets.
+//! Estimates the growth of state that a program never frees.
 
 use crate::Rates;
 use suki_ir::{Op, Program, check};
 
-/// Bytes that each operator remembers for ever, per unit of workload and over all members, as they would be encoded. What
-/// `scan` and `fold` keep is their closures' business.
+/// Returns the encoded bytes that each operator retains forever, per unit of workload and over all members.
+///
+/// The state of `scan` and `fold` is not counted, because their closures manage it.
 pub fn kept_bytes(program: &Program, rates: &Rates) -> Vec<f64> {
     let keeps = check::keeps_all(program);
     let kept = program.operator_ids().map(|id| {
@@ -12,7 +13,7 @@ pub fn kept_bytes(program: &Program, rates: &Rates) -> Vec<f64> {
         let bytes = |input: &suki_ir::OperatorId| rates.bytes[input.index()];
         match operator.op {
             _ if !keeps[id.index()] => 0.0,
-            // One of each, however often it comes.
+            // These store each distinct element once, however often it arrives.
             Op::Unique | Op::Quorum { .. } => rates.of(id).total * operator.inputs.first().map_or(0.0, bytes),
             _ => operator.inputs.iter().map(|input| rates.of(*input).total * bytes(input)).sum(),
         }
@@ -26,7 +27,7 @@ mod tests {
     use crate::{Profile, rates};
 
     #[test]
-    fn what_is_not_forgotten_adds_up() {
+    fn retained_bytes_count_unique_and_join_state() {
         let check = |chain: &str, expect: f64| {
             let text = format!(
                 "process p; external clients;

@@ -1,34 +1,37 @@
-//! What messages cost at their two ends, when some of their copies stay in their process: estimates of whole plans and the
-//! search for them charge the same.
+//! The cost of a message at both ends, when some of its copies stay in their process.
+//!
+//! The estimate and the placement search both use this module, so they charge the same prices.
 
 use crate::{Calls, Flush, MessageCalls, Rate, Target, edge, local_edge};
 
-/// Which share of messages stays in its process. Member `i` of every location of a process is in process `i`, and the
-/// hottest member of all of them is taken to be the same.
+/// The share of messages that stay in their process.
+///
+/// Member `i` of each fused location runs in process `i`. The hottest members of these locations are assumed to be in the same process.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct LocalShare {
-    /// Of the copies that the hottest member sends.
+    /// The local share of the copies that the hottest member sends.
     pub sent: f64,
-    /// Of those that it receives.
+    /// The local share of the copies that the hottest member receives.
     pub received: f64,
-    /// Of all.
+    /// The local share over all members.
     pub average: f64,
 }
 
 impl LocalShare {
-    /// All messages leave their process.
+    /// The share when all messages leave their process.
     pub const NONE: LocalShare = LocalShare { sent: 0.0, received: 0.0, average: 0.0 };
-    /// All stay, as between the parts of one member when there is one part.
+    /// The share when all messages stay in their process, as in an exchange within a member that has one partition.
     pub const ALL: LocalShare = LocalShare { sent: 1.0, received: 1.0, average: 1.0 };
 
-    /// Of a hop between locations that share their processes: what leaves so many senders, and what comes to so many
-    /// receivers. A broadcast comes to all of them alike.
+    /// Returns the local share of a network operator between fused locations.
+    ///
+    /// Each end is given as its rate and its number of members. A broadcast reaches all receivers equally.
     pub fn of_hop((sent, senders): (Rate, u32), (received, receivers): (Rate, u32), is_broadcast: bool) -> LocalShare {
         let (senders, receivers) = (senders.max(1), receivers.max(1));
         let share = |rate: Rate, members: u32| {
             if rate.total > 0.0 { rate.hottest / rate.total } else { 1.0 / f64::from(members) }
         };
-        // Shares of the hottest member among the senders, and among the receivers.
+        // The hottest member's share of the traffic, among the senders and among the receivers.
         let out = share(sent, senders);
         let into = if is_broadcast { 1.0 / f64::from(receivers) } else { share(received, receivers) };
         let other = |share: f64, members: u32| (1.0 - share) / f64::from((members - 1).max(1));
@@ -44,31 +47,31 @@ impl LocalShare {
         if is_even { Self::of_hop((sent, members), (received, members), false) } else { Self::NONE }
     }
 
-    /// The same when the receiver has so many parts, each in a process of its own.
+    /// Returns the local share when the receiver has `parts` partitions, each in its own process.
     pub fn over_parts(self, parts: f64) -> LocalShare {
         LocalShare { sent: self.sent / parts, received: self.received / parts, average: self.average / parts }
     }
 }
 
-/// A kind of message, for elements of so many bytes.
+/// The parameters that determine the cost of sending one element.
 #[derive(Clone, Copy, Debug)]
 pub struct MessageCost<'a> {
-    /// What calls and bytes cost.
+    /// The target that supplies the prices.
     pub target: &'a Target,
-    /// When processes write.
+    /// The flush policy.
     pub flush: Flush,
     /// The system calls of one copy.
     pub calls: MessageCalls,
-    /// Bytes of one copy.
+    /// The encoded size of one copy.
     pub bytes: f64,
-    /// Copies of each element.
+    /// The number of copies of each element.
     pub copies: f64,
-    /// Whether a copy that stays in its process skips the codec. Otherwise it saves only the system calls.
+    /// True if a copy that stays in its process skips the codec. Otherwise it saves only the system calls.
     pub is_handed_over: bool,
 }
 
 impl MessageCost<'_> {
-    /// CPU for sending an element with all its copies, of which the share `local` stays in its process.
+    /// Returns the CPU time for sending all copies of an element, of which the share `local` stays in the process.
     pub fn send_ns(&self, local: f64) -> f64 {
         let (apart, own) = (self.copies * (1.0 - local), self.copies * local);
         let (encoded, handed_over) = if self.is_handed_over { (apart, own) } else { (self.copies, 0.0) };
@@ -76,7 +79,7 @@ impl MessageCost<'_> {
         codec_ns + apart * self.calls.own.write_ns + handed_over * local_edge(self.target).send_ns
     }
 
-    /// CPU for receiving one copy.
+    /// Returns the average CPU time for receiving one copy, if the share `local` comes from the same process.
     pub fn receive_ns(&self, local: f64) -> f64 {
         let decoded = |calls| edge(self.target, self.flush, calls, self.bytes, 1.0);
         let apart = decoded(self.calls.own).receive_ns;
@@ -84,17 +87,17 @@ impl MessageCost<'_> {
         apart - local * (apart - own)
     }
 
-    /// The sender's part of the calls that messages share.
+    /// Returns the sender's cost of [shared calls](MessageCalls::shared), for all copies of an element.
     pub fn send_calls_ns(&self, local: f64) -> f64 {
         self.copies * (1.0 - local) * self.calls.shared.write_ns
     }
 
-    /// The receiver's part of them, for one copy.
+    /// Returns the receiver's cost of [shared calls](MessageCalls::shared), for one copy.
     pub fn receive_calls_ns(&self, local: f64) -> f64 {
         (1.0 - local) * self.calls.shared.read_ns
     }
 
-    /// Bytes on the network for an element with all its copies.
+    /// Returns the number of bytes that all copies of an element put on the network.
     pub fn network_bytes(&self, local: f64) -> f64 {
         self.bytes * (self.copies * (1.0 - local))
     }

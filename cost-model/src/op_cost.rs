@@ -1,14 +1,17 @@
-//! What an operator costs for each element that comes in.
+//! The CPU time of an operator per input element.
 
 use crate::limits::{PROGRAM_ANSWER_NS, SMALL_KEY_BYTES_MAX};
 use crate::{Calls, Flush, Target, edge};
 use suki_ir::connectors::calls_program;
 use suki_ir::{Kind, Op};
 
-/// CPU nanoseconds for each element that arrives at any of the operator's inputs.
+/// Returns the CPU time for each element that arrives at any input of `op`.
 ///
-/// Hops, moves, inputs and outputs cost only what [`edge`](crate::edge) says, and the hash of the key if they
-/// have one. What `#[cost_ns(..)]` says of closures comes on top; where it says nothing, a program still takes time to answer.
+/// The time includes the cost of closures, which `#[cost_ns(..)]` declares or a profile measures. A closure without one adds nothing to
+/// the operator's price, unless it calls an external program: that costs [`PROGRAM_ANSWER_NS`].
+///
+/// Network operators, exchanges, inputs and outputs are charged only for hashing their key, if they have one. [`edge`](crate::edge)
+/// prices their messages.
 pub fn op_ns(target: &Target, flush: Flush, op: &Op) -> f64 {
     let stated: u64 = op.closures().iter().filter_map(|closure| closure.cost_ns()).sum();
     let waits = calls_program(op) && !op.states_cost();
@@ -22,12 +25,12 @@ pub fn whole_key_ns(target: &Target, flush: Flush, bytes: f64) -> f64 {
     if bytes > SMALL_KEY_BYTES_MAX { edge(target, flush, Calls::default(), bytes, 1.0).send_ns } else { 0.0 }
 }
 
-/// Checks whether `op` routes each element by the hash of all of it.
+/// Returns whether `op` routes each element by the hash of the whole element.
 pub(crate) fn has_whole_key(op: &Op) -> bool {
     op.target().is_some() && op.closures().iter().any(|key| key.text() == "|x| x.clone()")
 }
 
-/// What the operator itself costs, with closures that take no time worth a word.
+/// Returns the price of the operator itself, which covers trivial closures.
 pub(crate) fn own_ns(target: &Target, flush: Flush, op: &Op) -> f64 {
     let operators = &target.operators;
     match op {
@@ -45,7 +48,7 @@ pub(crate) fn own_ns(target: &Target, flush: Flush, op: &Op) -> f64 {
             Kind::Source | Kind::Sink | Kind::Hop | Kind::Move => 0.0,
             Kind::Stateless | Kind::Effect => operators.stateless_ns,
             Kind::Keyed | Kind::Ordered => operators.hash_ns,
-            // In a tick, and a running value costs no more: one accumulator, which a key finds at most.
+            // An aggregate costs the same inside and outside a tick: it updates one accumulator, after at most one key lookup.
             Kind::Aggregate => operators.tick_ns,
             Kind::Boundary | Kind::InTick => operators.tick_ns,
         },

@@ -1,37 +1,39 @@
-//! Messages that need no write of their own.
+//! Piggybacking: messages that share the write of another message to the same process.
 
 use crate::Rates;
 use crate::limits::PIGGYBACK_RATE_MIN;
 use crate::role::Roles;
 use suki_ir::{Kind, LocationId, OperatorId, Program, Stream};
 
-/// What goes from processes to processes by one operator.
+/// The messages that one network operator sends between two roles.
 struct Traffic {
     id: OperatorId,
     /// The sending and the receiving role.
     ends: (usize, usize),
-    /// How many processes of each send and receive: the first of each role.
+    /// The numbers of processes that send and that receive. They are the first processes of each role.
     reach: (u32, u32),
-    /// Messages from one process to one other.
+    /// The rate of messages from one sender to one receiver.
     rate: f64,
 }
 
 impl Traffic {
-    /// Whether messages of `other` go wherever these go, and as often.
-    fn has_company(&self, other: &Traffic) -> bool {
+    /// Returns whether `other` connects all the processes that this traffic connects, at least as often.
+    fn can_piggyback_on(&self, other: &Traffic) -> bool {
         let reaches = other.reach.0 >= self.reach.0 && other.reach.1 >= self.reach.1;
-        // Of two that are as frequent the first has the writes.
+        // If the rates are equal, the earlier operator pays for the writes.
         let is_first = (other.rate, self.id) > (self.rate, other.id);
         self.ends == other.ends && reaches && is_first
     }
 }
 
-/// Fused locations share connections, and so their messages can share writes where each would have one of its own. These are the
-/// hops whose messages go with others: of all streams from the same processes to the same processes the most frequent is none
-/// of them. [`Fact::Piggyback`] says so.
+/// Returns the network operators whose messages can share the writes of others, to be marked with [`Fact::Piggyback`].
 ///
-/// Helpers are left out: what goes together there depends on what else is moved, and no bound could be given before that.
-/// A commit then goes with the next accept, as in Paxos programs written by hand, once acceptors and replicas are fused.
+/// Fused locations share connections, so messages that would each need a write can be sent together. Among the streams between the same
+/// processes, the most frequent one pays for the writes. For example, once acceptors and replicas are fused, a commit travels with the
+/// next accept, as in handwritten Paxos implementations.
+///
+/// Helpers are excluded: which of their messages travel together depends on the rest of the placement, so the search could not bound
+/// their cost in advance.
 ///
 /// [`Fact::Piggyback`]: suki_ir::Fact::Piggyback
 pub fn piggyback(program: &Program, streams: &[Stream], rates: &Rates) -> Vec<OperatorId> {
@@ -48,7 +50,7 @@ pub fn piggyback(program: &Program, streams: &[Stream], rates: &Rates) -> Vec<Op
     };
     let all: Vec<Traffic> = program.operator_ids().filter_map(traffic).collect();
     let worth = all.iter().filter(|one| one.rate >= PIGGYBACK_RATE_MIN);
-    worth.filter(|one| all.iter().any(|other| one.has_company(other))).map(|one| one.id).collect()
+    worth.filter(|one| all.iter().any(|other| one.can_piggyback_on(other))).map(|one| one.id).collect()
 }
 
 #[cfg(test)]
@@ -58,7 +60,7 @@ mod tests {
     use crate::testing::{Draft, broadcast, cluster, f, quorum, send};
     use suki_ir::{Fact, Op, OperatorId};
 
-    /// A leader that has acceptors vote, and tells replicas: its accepts, votes and commits.
+    /// Returns a program whose leader collects votes from acceptors and notifies replicas, with its accept, vote and commit operators.
     fn consensus(is_fused: bool) -> (Draft, [OperatorId; 3]) {
         let mut draft = Draft::default();
         let clients = draft.clients();
@@ -78,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn commits_go_with_accepts_to_the_same_process() {
+    fn commits_piggyback_on_accepts_when_fused() {
         let found = |draft: &Draft| piggyback(&draft.program, &draft.streams, &draft.rates());
         assert_eq!(found(&consensus(false).0), []);
         // Votes go the other way.
@@ -87,14 +89,14 @@ mod tests {
     }
 
     #[test]
-    fn what_goes_with_others_takes_no_calls() {
+    fn piggybacked_messages_need_no_system_calls() {
         let (mut draft, [_, _, commits]) = consensus(true);
         let target = cluster();
         let load_ns = |draft: &Draft, flush| draft.estimate(&target, flush).roles[0].load_ns;
         let before_ns = [Flush::Each, Flush::Turn].map(|flush| load_ns(&draft, flush));
         draft.fact(commits, Fact::Piggyback);
         let after_ns = [Flush::Each, Flush::Turn].map(|flush| load_ns(&draft, flush));
-        // The leader tells two others.
+        // The leader saves its writes to the two replicas in other processes.
         let saved_ns = before_ns[0] - after_ns[0];
         assert!((saved_ns - 2.0 * target.link.write_ns).abs() < 1e-6, "{saved_ns}");
         assert_eq!(before_ns[1], after_ns[1]);

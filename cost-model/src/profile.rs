@@ -1,4 +1,4 @@
-//! Profiles: what a run of the program measured.
+//! Profiles: measurements from a run of the program.
 
 use crate::limits::CLOSURE_NS_MIN;
 use crate::op_cost::own_ns;
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use suki_ir::{OperatorId, Program};
 
-/// Measured rates and sizes of streams, by the name of their `let`. Measured figures go before declared ones.
+/// The measured rates, sizes and CPU times of streams, by the name of their `let`. Measurements override declared values.
 ///
 /// ```
 /// let profile = suki_cost_model::Profile::parse("[streams]\nvotes = { rate = 3.0, bytes = 8 }").unwrap();
@@ -17,37 +17,37 @@ use suki_ir::{OperatorId, Program};
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Profile {
-    /// CPU nanoseconds that operators took for each element that they keep by a key, average: it grows with what they keep.
+    /// The average CPU time for storing one element in an operator's keyed state. It grows with the size of that state.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hash_ns: Option<f64>,
-    /// Streams by name.
+    /// The measurements of each stream, by name.
     #[serde(default)]
     pub streams: BTreeMap<String, Measured>,
 }
 
-/// What was measured of one stream.
+/// The measurements of one stream.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Measured {
-    /// Elements per unit of workload, over all members.
+    /// The number of elements per unit of workload, over all members.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rate: Option<f64>,
-    /// Encoded size of one element, average.
+    /// The average encoded size of one element.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bytes: Option<f64>,
-    /// CPU nanoseconds of operators of the stream's `let` for each element that comes in, by the names of
-    /// [`operators_of_lets`]: of those whose closures take their time.
+    /// The CPU time per input element of the operators in the stream's `let` that have expensive closures. The keys are the names from
+    /// [`operators_of_lets`].
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub cpu_ns: BTreeMap<String, f64>,
 }
 
-/// A profile that cannot be used.
+/// An error in a profile.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {message}")]
 pub struct ProfileError {
-    /// The line, from 1.
+    /// The line number, starting at 1.
     pub line: usize,
-    /// What is wrong.
+    /// The description of the error.
     pub message: String,
 }
 
@@ -64,7 +64,7 @@ impl Profile {
         from_toml::<Profile>(text)?.validated(text)
     }
 
-    /// Checks the figures, which were read from `text`.
+    /// Checks that all values are finite and not negative. `text` is the source, in which errors are located.
     pub(crate) fn validated(self, text: &str) -> Result<Profile, ProfileError> {
         let is_wrong = |value: &f64| !value.is_finite() || *value < 0.0;
         if self.hash_ns.as_ref().is_some_and(is_wrong) {
@@ -81,9 +81,11 @@ impl Profile {
         Ok(self)
     }
 
-    /// Prices of this program: `target` gets the price of keeping elements, if that was higher, and closures of `program`
-    /// say what they were measured to cost, as `#[cost_ns(..)]`, whatever they said before: what their operators took beyond
-    /// their price.
+    /// Applies the measured CPU times to `target` and `program`.
+    ///
+    /// Raises the target's `hash_ns` if the measured value is higher. Each measured operator gets a `#[cost_ns(..)]` on its last
+    /// closure for the time beyond the operator's own price, unless that is below [`CLOSURE_NS_MIN`]. Its earlier attributes of this
+    /// kind are removed.
     ///
     /// ```
     /// use suki_cost_model::{Profile, Target};
@@ -96,8 +98,8 @@ impl Profile {
     /// assert!(program.to_string().contains("map(#[cost_ns(70)] |x| slow(x))"));
     /// ```
     pub fn price(&self, program: &mut Program, target: &mut Target) {
-        // The program was alone on whole cores, and had warm caches: large keys cost more than the target says, and none
-        // costs less.
+        // The profiled run had whole cores to itself and warm caches. It can show that large keys cost more than the target's price,
+        // but not that any cost less.
         target.operators.hash_ns = self.hash_ns.unwrap_or(0.0).max(target.operators.hash_ns);
         if self.streams.is_empty() {
             return;
@@ -109,7 +111,7 @@ impl Profile {
             let mut cost_ns = Some((measured_ns - own_ns(target, Flush::Each, &operator.op)).round())
                 .filter(|ns| *ns >= CLOSURE_NS_MIN)
                 .map(|ns| ns as u64);
-            // A fold's first closure only begins.
+            // The cost goes to the last closure, because the first closure of a fold only creates the initial state.
             for closure in operator.op.closures_mut().into_iter().rev() {
                 *closure = closure.with_cost_ns(cost_ns.take());
             }
@@ -117,14 +119,15 @@ impl Profile {
     }
 }
 
-/// The `let` that each operator is in, and its name there: what it does, with a number if it isn't the first that does it,
-/// such as `map_2`. None for those that end in no `let`.
+/// Returns for each operator the name of its `let` and its name within it, or `None` if it leads to no `let`.
+///
+/// The second name is the kind of operator, numbered from the second occurrence on: `map`, `map_2`.
 pub fn operators_of_lets(program: &Program) -> Vec<Option<(String, String)>> {
     let consumers = program.consumers();
     let reader = |id: &OperatorId| consumers[id.index()].first().copied();
     let mut seen: BTreeMap<(&String, &str), usize> = BTreeMap::new();
     let named = program.operator_ids().map(|id| {
-        // Whatever has no name is written inside of what reads it.
+        // An unnamed operator belongs to the `let` of its consumer.
         let mut path = std::iter::successors(Some(id), reader).take(program.operators.len());
         let stream = path.find_map(|id| program.operator(id).name.as_ref())?;
         let what = program.operator(id).op.name();
@@ -145,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn keeping_costs_no_less_than_the_target_says() {
+    fn profile_never_lowers_the_hash_price() {
         let target = Target::shipped("emulated-cluster").unwrap();
         let check = |measured_ns, expect_ns| {
             let mut priced = target.clone();

@@ -1,13 +1,13 @@
-//! How long messages wait for processes that have something else to do.
+//! The queueing delay of messages at busy processes.
 
 use crate::charge::{Costs, What};
 use crate::{RoleLoad, Throughput};
 
-/// Nanoseconds that a message waits at each role until it is looked at, when the busiest process is busy for `utilisation` of
-/// its time, and the others as much less as they have less to do.
+/// Returns the time that a message waits in the queue of each role.
 ///
-/// As in a queue with random arrivals and random work (M/M/1): with half of its time taken a process has on average one message
-/// before the next.
+/// The busiest process runs at `utilisation`, and the others in proportion to their load.
+///
+/// Each process is modeled as an M/M/1 queue: at a utilization of 50 %, a message waits for one other message on average.
 pub(crate) fn waits_ns(costs: &Costs, loads: &[RoleLoad], found: &Throughput, utilisation: f64) -> Vec<f64> {
     let mut messages = vec![0.0; loads.len()];
     for charge in costs.charges().iter().filter(|charge| charge.what == What::Receive && !charge.is_by_time) {
@@ -29,7 +29,7 @@ mod tests {
     use crate::testing::{cluster, voting};
 
     #[test]
-    fn whoever_is_busy_lets_wait() {
+    fn latency_grows_with_utilisation() {
         let latency_ns = |utilisation| {
             let mut target = cluster();
             target.machine.utilisation = utilisation;

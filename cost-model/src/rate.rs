@@ -1,4 +1,7 @@
-//! How many elements each stream carries per unit of workload.
+//! Rate analysis: the number of elements that each stream carries per unit of workload.
+//!
+//! The analysis visits the strongly connected components of the dataflow graph in topological order. Within a cycle it iterates the
+//! transfer functions of `rule.rs` to their least fixed point. If the rates diverge, it cuts the cycle and records an assumption.
 
 use crate::annotations::Annotations;
 use crate::bytes::{Size, sizes};
@@ -11,25 +14,25 @@ use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::check::Vocabulary;
 use suki_ir::{Kind, OperatorId, Program, Stream};
 
-/// Elements per unit of workload.
+/// A number of elements per unit of workload.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
 pub struct Rate {
-    /// Over all members of the family.
+    /// The sum over all members of the location.
     pub total: f64,
-    /// At the member that has most, all its parts together.
+    /// The rate at the hottest member, summed over its partitions.
     pub hottest: f64,
 }
 
 impl Rate {
-    /// Nothing flows.
+    /// The rate of an idle stream.
     pub const ZERO: Rate = Rate { total: 0.0, hottest: 0.0 };
 
-    /// Members that have it, counted as if each had as much as the hottest.
+    /// Returns the effective number of members: how many would carry the total if each had the rate of the hottest.
     pub fn members(self) -> f64 {
         if self.hottest > 0.0 { (self.total / self.hottest).max(1.0) } else { 1.0 }
     }
 
-    /// Messages that they are for each unit of workload, to divide by: next to none instead of none.
+    /// Returns the total rate, raised to a tiny positive value if necessary so that it is safe to divide by.
     pub fn messages(self) -> f64 {
         self.total.max(1e-9)
     }
@@ -47,35 +50,35 @@ impl Rate {
     }
 }
 
-/// What flows through a program.
+/// The rates and element sizes of all streams of a program.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Rates {
-    /// The rate of each operator's result. 0 for singletons and optionals: they do not flow.
+    /// The rate of each operator's result. It is 0 for singletons and optionals.
     pub by_operator: Vec<Rate>,
-    /// The encoded size of one element of each operator's result, with the ids that a hop adds or takes.
+    /// The encoded size of one element of each operator's result, including the ids that a network operator adds or removes.
     pub bytes: Vec<f64>,
-    /// What nothing states or measures.
+    /// The assumptions made for values that are neither declared nor measured.
     pub assumptions: Vec<Assumption>,
 }
 
 impl Rates {
-    /// The rate of `id`'s result.
+    /// Returns the rate of `id`'s result.
     pub fn of(&self, id: OperatorId) -> Rate {
         self.by_operator[id.index()]
     }
 }
 
-/// The rates and sizes of all streams of `program`: measured where `profile` has them, else declared, else derived.
+/// Computes the rates and sizes of all streams of `program`. Measured values override declared ones, which override derived ones.
 ///
-/// `streams` is what [`suki_ir::infer`] says of it. The unit of workload is one element at each driven input. Timers are
-/// per second and cost nothing per unit. A hop to a cluster loads one member with everything unless it is
-/// `#[balanced]`: one leads. Around cycles rates are the least that satisfy all rules; where a cycle would carry
-/// more and more, it is assumed to carry nothing in steady state. A rate in a loop is the sum over all rounds.
+/// `streams` must come from [`suki_ir::infer`]. The unit of workload is one element at each driven input. Timers do not depend on the
+/// workload, so their rate is 0. A `demux` to a cluster is assumed to send everything to one member, the leader, unless it is
+/// `#[balanced]`. Rates in a cycle are the least fixed point; if they diverge, the feedback is assumed to be empty in steady state. A
+/// rate in a loop is the sum over all rounds.
 pub fn rates(program: &Program, streams: &[Stream], profile: &Profile) -> Rates {
     rates_by(program, streams, &Vocabulary::of(program), profile)
 }
 
-/// [`rates`] for one of several programs of the same items, which `vocabulary` has.
+/// Runs [`rates`] with a precomputed `vocabulary`, which programs with the same items can share.
 pub fn rates_by(program: &Program, streams: &[Stream], vocabulary: &Vocabulary, profile: &Profile) -> Rates {
     let stated = Annotations::of(program, profile);
     let histories = if program.has_scopes() { suki_ir::scope::histories(program) } else { Vec::new() };
@@ -87,8 +90,8 @@ pub fn rates_by(program: &Program, streams: &[Stream], vocabulary: &Vocabulary, 
     let mut found = vec![Rate::ZERO; ids.len()];
     let mut cut: BTreeSet<OperatorId> = BTreeSet::new();
     for component in &order {
-        if !settle(&rules, component, &dependencies, &mut found) {
-            cut.extend(unwind(&rules, component, &mut found));
+        if !find_fixed_point(&rules, component, &dependencies, &mut found) {
+            cut.extend(cut_cycles(&rules, component, &mut found));
         }
     }
     let sizes = sizes(program, streams, vocabulary, &stated, &order);
@@ -96,38 +99,37 @@ pub fn rates_by(program: &Program, streams: &[Stream], vocabulary: &Vocabulary, 
     Rates { by_operator: found, bytes: sizes.iter().map(|size| size.bytes).collect(), assumptions }
 }
 
-/// Iterates over one component from nothing, which can only grow; false when it grows without end.
-fn settle(rules: &Rules, component: &[usize], dependencies: &[Vec<usize>], found: &mut [Rate]) -> bool {
+/// Iterates the rates of one component, starting from zero, until they converge. Returns `false` if they diverge.
+fn find_fixed_point(rules: &Rules, component: &[usize], dependencies: &[Vec<usize>], found: &mut [Rate]) -> bool {
     let cyclic = component.len() > 1 || dependencies[component[0]].contains(&component[0]);
-    // A loop first settles with its highest feedback. Rising to that would take one iteration for each round.
+    // A loop first converges with its maximum feedback. Rising to that from zero would take one iteration per round.
     let mut is_at_most = cyclic && rules.streams[component[0]].scope.is_some();
     for _ in 0..CYCLE_ROUNDS_MAX {
-        let mut settled = true;
+        let mut converged = true;
         for &i in component {
             let (id, of) = (OperatorId::new(i), |id: OperatorId| found[id.index()]);
             let most = if is_at_most { rules.feedback_max(id, &of) } else { None };
             let rate = most.unwrap_or_else(|| rules.rate(id, &of));
             let change = (rate.total - found[i].total).abs() + (rate.hottest - found[i].hottest).abs();
-            settled &= change <= CYCLE_CHANGE_MIN * rate.total;
+            converged &= change <= CYCLE_CHANGE_MIN * rate.total;
             if rate.total > CYCLE_RATE_MAX && cyclic {
                 return false;
             }
             found[i] = rate;
         }
-        if settled && !std::mem::take(&mut is_at_most) || !cyclic {
+        if converged && !std::mem::take(&mut is_at_most) || !cyclic {
             return true;
         }
     }
     false
 }
 
-/// Gives up on a component whose cycles would carry more and more: each cycle is cut where elements enter it, and what would
-/// come back there counts as nothing. Yields the streams that are cut.
+/// Computes the rates of a diverging component by cutting each cycle where elements enter it, so that its feedback counts as zero.
+/// Returns the streams that were cut.
 ///
-/// Which streams these are depends on the graph alone, so that one program has one estimate, whatever the order of its lines:
-/// an operator is computed once all that it reads is known. When there is none, those are taken that are nearest to where
-/// elements enter the component.
-fn unwind(rules: &Rules, component: &[usize], found: &mut [Rate]) -> BTreeSet<OperatorId> {
+/// The cuts depend only on the graph, so the estimate is independent of the order of the program's lines. An operator is evaluated once
+/// all its inputs are known. If no operator is ready, those nearest to an entry of the component are evaluated next.
+fn cut_cycles(rules: &Rules, component: &[usize], found: &mut [Rate]) -> BTreeSet<OperatorId> {
     component.iter().for_each(|i| found[*i] = Rate::ZERO);
     let distances = distances(rules, component, found);
     let mut cut: BTreeSet<OperatorId> = BTreeSet::new();
@@ -142,7 +144,7 @@ fn unwind(rules: &Rules, component: &[usize], found: &mut [Rate]) -> BTreeSet<Op
             let read = next.iter().flat_map(|i| rules.dependencies(OperatorId::new(*i)));
             cut.extend(read.filter(is_open));
         }
-        // What is open still has a rate of 0, also where several are taken at once.
+        // Open operators still have a rate of 0, including those that are evaluated together in this step.
         let rates = next.iter().map(|i| (*i, rules.rate(OperatorId::new(*i), &|id| found[id.index()])));
         for (i, rate) in rates.collect::<Vec<_>>() {
             found[i] = rate;
@@ -152,12 +154,12 @@ fn unwind(rules: &Rules, component: &[usize], found: &mut [Rate]) -> BTreeSet<Op
     cut
 }
 
-/// By operator of a component how many others elements pass before it, from where they enter.
+/// Returns for each operator of a component its distance from the nearest operator at which elements enter the component.
 fn distances(rules: &Rules, component: &[usize], found: &[Rate]) -> BTreeMap<usize, usize> {
     let reads = |i: usize, which: &dyn Fn(usize) -> bool| {
         rules.dependencies(OperatorId::new(i)).iter().any(|id| which(id.index()))
     };
-    // Rates within the component are 0 still.
+    // Rates within the component are still 0, so a positive rate comes from outside.
     let enters = |i: &usize| reads(*i, &|input| found[input].total > 0.0);
     let mut distances: BTreeMap<usize, usize> = component.iter().map(|i| (*i, usize::MAX)).collect();
     let mut next: Vec<usize> = component.iter().copied().filter(enters).collect();
@@ -176,7 +178,7 @@ fn assumptions(rules: &Rules, found: &[Rate], sizes: &[Size], cut: &BTreeSet<Ope
     let program = rules.program;
     let of = |id: OperatorId| found[id.index()];
     let mut unsized_streams: BTreeSet<OperatorId> = BTreeSet::new();
-    for operator in program.operators.iter().filter(|operator| crosses(operator.op.kind())) {
+    for operator in program.operators.iter().filter(|operator| sends_messages(operator.op.kind())) {
         unsized_streams.extend(operator.inputs.first().filter(|id| !sizes[id.index()].known && of(**id).total > 0.0));
     }
     let (consumers, roles) = (program.consumers(), suki_ir::barrier::roles(program));
@@ -202,7 +204,7 @@ fn assumptions(rules: &Rules, found: &[Rate], sizes: &[Size], cut: &BTreeSet<Ope
     assumptions
 }
 
-fn crosses(kind: Kind) -> bool {
+fn sends_messages(kind: Kind) -> bool {
     matches!(kind, Kind::Hop | Kind::Move | Kind::Sink)
 }
 
@@ -212,7 +214,7 @@ mod tests {
     use crate::testing::{Draft, broadcast, demux, f, quorum, rate, said, scan, send, voting, voting_plan};
     use suki_ir::{Fact, LocationId, Op};
 
-    /// A stream of one element at a process, and a cluster of three.
+    /// Returns a program with a stream of rate 1 at a process, and a cluster of three members.
     fn start() -> (Draft, OperatorId, LocationId, LocationId) {
         let mut draft = Draft::default();
         let clients = draft.clients();
@@ -225,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn chains() {
+    fn rates_propagate_through_operator_chains() {
         let (_, _, process, cluster) = start();
         let check = |ops: &[Op], expect: Rate| {
             let (mut draft, stream, ..) = start();
@@ -245,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn facts_reach_back_within_a_let() {
+    fn facts_propagate_upstream_within_a_let() {
         let check = |ops: &[Op], fact: Fact, expect: &[Rate]| {
             let (mut draft, stream, ..) = start();
             let first = draft.later(0).index();
@@ -272,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn measured_before_declared_before_assumed() {
+    fn measured_overrides_declared_overrides_assumed() {
         let (mut draft, stream, ..) = start();
         let kept = draft.op(Op::Filter(f()), &[stream]);
         assert_eq!(draft.rate(kept).total, 1.0);
@@ -300,7 +302,7 @@ mod tests {
         assert!(said(&draft.rates().assumptions).is_empty());
     }
 
-    /// Rates of the streams of a text that have names.
+    /// Returns the rates of the named streams in `text`.
     fn of_text(text: &str) -> BTreeMap<String, Rate> {
         let (program, diagnostics) = suki_ir::parse(&format!("process a; cluster b[4]; external clients;\n{text}"));
         assert_eq!(diagnostics.iter().filter(|it| it.is_error()).count(), 0, "{diagnostics:?}");
@@ -310,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn members_in_turn_get_equal_shares() {
+    fn round_robin_gives_members_equal_shares() {
         let text = |deal: &str| {
             format!(
                 "let asked = clients.input::<u64>(\"asked\").send(a).arrival_order();
@@ -324,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn each_element_meets_a_constant_table() {
+    fn join_with_a_constant_table_preserves_the_rate() {
         let found = of_text(
             "tick t at a;
              let asked = clients.input::<u64>(\"asked\").send(a).map(|(client, n)| (n, client));
@@ -337,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn each_element_meets_the_running_value_of_its_key() {
+    fn join_with_a_keyed_snapshot_preserves_the_rate() {
         let found = of_text(
             "tick t at a;
              let asked = clients.input::<u64>(\"asked\").send(a);
@@ -350,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn ticks() {
+    fn tick_operators_derive_their_rates_from_batches() {
         let (mut draft, stream, process, _) = start();
         let tick = draft.tick("t", process);
         let batch = draft.op(Op::Batch(tick), &[stream]);
@@ -370,7 +372,7 @@ mod tests {
     }
 
     #[test]
-    fn cycles() {
+    fn cycles_converge_or_are_cut() {
         let gain = |selectivity: f64| {
             let (mut draft, stream, ..) = start();
             let union = draft.op(Op::Union, &[stream, draft.later(1)]);
@@ -389,7 +391,7 @@ mod tests {
         }
     }
 
-    /// One program, its lines in two orders.
+    /// Compares several orders of the lines of one program.
     #[test]
     fn the_order_of_lines_does_not_matter() {
         let lines = |order: [usize; 4]| {

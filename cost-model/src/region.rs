@@ -1,27 +1,28 @@
-//! Regions, how far they are from one another, and what machines cost there.
+//! Geographic regions: round-trip times, and the prices of machines and traffic.
 
 use crate::{Rate, Rates, Target};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use suki_ir::{Kind, LocationId, Op, OperatorId, Program, Stream};
 
-/// Regions with the round trips between them. Locations say by `#[region(..)]` where they are; those that do not are
-/// beside whoever they talk to.
+/// A set of regions and the round-trip times between them.
+///
+/// A location declares its region with `#[region(..)]`. A location without one is assumed to be in the same region as each of its peers.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(try_from = "Table", deny_unknown_fields)]
 pub struct Regions {
-    /// What they are called.
+    /// The names of the regions.
     pub names: Vec<String>,
-    /// Milliseconds there and back, median: a row for each region, a column for each region.
+    /// The matrix of median round-trip times in milliseconds, with rows and columns in the order of `names`.
     pub rtt_ms_p50: Vec<Vec<f64>>,
-    /// US dollars for an hour of one machine, by region; where a region has none, that of the machine.
+    /// The hourly price of one machine in US dollars, by region. Regions without an entry use the price of the target's machine.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub price_per_hour: BTreeMap<String, f64>,
-    /// US dollars for 10^9 bytes that are sent from one region to another.
+    /// The price in US dollars of sending 10^9 bytes between regions.
     pub price_per_gb: f64,
 }
 
-/// As it is written.
+/// The TOML representation of [`Regions`], before validation.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Table {
@@ -55,7 +56,7 @@ impl TryFrom<Table> for Regions {
 }
 
 impl Regions {
-    /// One way from `from` to `to`; none where they are the same, or one of them is not known.
+    /// Returns the median one-way delay from `from` to `to`, or `None` if they are the same region or either is unknown.
     pub fn delay_ns_p50(&self, from: &str, to: &str) -> Option<f64> {
         let position = |name: &str| self.names.iter().position(|known| known == name);
         let (from, to) = (position(from)?, position(to)?);
@@ -71,7 +72,7 @@ impl Regions {
         bytes.fold(0.0, |sum, bytes| sum + bytes) * self.price_per_gb / 1e9
     }
 
-    /// Those of them that are `wanted`; none where no region is.
+    /// Returns the regions for which `wanted` holds, or `None` if there are none.
     pub fn only(&self, wanted: impl Fn(&str) -> bool) -> Option<Regions> {
         let kept: Vec<usize> = (0..self.names.len()).filter(|at| wanted(&self.names[*at])).collect();
         let row = |from: &usize| kept.iter().map(|to| self.rtt_ms_p50[*from][*to]).collect();
@@ -84,7 +85,9 @@ impl Regions {
     }
 }
 
-/// The regions at the ends of a hop or an output: one for each member, unless they are all equal or the first member has all traffic.
+/// The regions at both ends of a network operator or an output.
+///
+/// An end lists one region per member, or just one if it declares a single region or its first member has all the traffic.
 pub(crate) struct Route<'a> {
     pub senders: Vec<&'a str>,
     pub receivers: Vec<&'a str>,
@@ -116,7 +119,7 @@ impl<'a> Route<'a> {
 }
 
 impl Target {
-    /// US dollars for an hour of one machine in `region`; none where the target states no price.
+    /// Returns the hourly price in US dollars of one machine in `region`, or `None` if the target specifies no price.
     pub fn price_per_hour_in(&self, region: Option<&str>) -> Option<f64> {
         let usual = self.machine.price_per_hour?;
         let there = self.regions.as_ref().zip(region).and_then(|(regions, region)| regions.price_per_hour.get(region));
@@ -133,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn half_a_round_trip_is_one_way() {
+    fn one_way_delay_is_half_the_round_trip() {
         let regions = parse("names = [\"a\", \"b\"]\nrtt_ms_p50 = [[0.5, 80.0], [90.0, 0.5]]").expect("it is right");
         assert_eq!(regions.delay_ns_p50("a", "b"), Some(40e6));
         assert_eq!(regions.delay_ns_p50("b", "a"), Some(45e6));
@@ -141,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn some_of_the_regions_are_as_far_from_one_another() {
+    fn selecting_regions_preserves_their_delays() {
         let all = Target::shipped("aws-three-regions").and_then(|target| target.regions).expect("it has regions");
         let two = all.only(|name| name != "eu-central-1").expect("two are left");
         assert_eq!(two.names, ["us-east-1", "ap-northeast-1"]);
@@ -150,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn tables_are_square() {
+    fn invalid_region_tables_are_rejected() {
         let check = |text: &str, expect: &str| assert_eq!(parse(text).expect_err(text), expect);
         check(
             "names = [\"a\"]\nrtt_ms_p50 = [[1.0, 2.0]]",

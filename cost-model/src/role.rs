@@ -1,24 +1,24 @@
-//! Which locations are processes of their own, and how many instances they have.
+//! Groups locations into roles, and counts their instances and machines.
 
 use crate::{Isolation, LocalShare, Rate, Target};
 use suki_ir::{AffinityKind, LocationId, LocationKind, Op, OperatorId, Program, Stream};
 
-/// Locations that share their processes: one location, or a fused group.
+/// A set of locations that run in the same processes: one location, or a fused group.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Role {
-    /// Ascending.
+    /// The locations, in ascending order.
     pub locations: Vec<LocationId>,
     pub name: String,
-    /// Of a fused group the largest count.
+    /// The number of members; in a fused group, the largest.
     pub members: u32,
     pub parts: u32,
-    /// Operators that live there.
+    /// The number of operators that run in this role.
     pub operators: usize,
     /// The role whose first partitions share their machines with this root process.
     pub host: Option<usize>,
 }
 
-/// The roles of a program that have something to do.
+/// The roles of a program. Clients and unused locations have none.
 pub(crate) struct Roles {
     pub roles: Vec<Role>,
     by_location: Vec<Option<usize>>,
@@ -75,8 +75,8 @@ impl Roles {
         roles
     }
 
-    /// Returns each root process that shares a machine, with the role of the helper there. On one box, every process has its own
-    /// share of the cores.
+    /// Returns each root process that shares a machine, with the role of the helper there. There are none on a single-machine target,
+    /// where every process has its own share of the cores.
     pub fn sharing(&self, target: &Target) -> impl Iterator<Item = (usize, usize)> + '_ {
         let has_machines = target.isolation == Isolation::Machine;
         self.roles.iter().enumerate().filter(move |_| has_machines).filter_map(|(root, role)| Some((root, role.host?)))
@@ -91,20 +91,21 @@ impl Roles {
         machines
     }
 
-    /// The role of a location; none for clients.
+    /// Returns the role of a location, or `None` for clients and unused locations.
     pub fn role(&self, at: LocationId) -> Option<usize> {
         self.by_location[at.index()]
     }
 
-    /// What stays in its process of what hop or move `op` takes from `from`, where `sent.hottest` of
-    /// `sent.total` leaves one member and `received.hottest` of `received.total` reaches one. It is for one partition.
+    /// Returns the share of the messages of `op`, a network operator or an exchange at `from`, that stay in their process.
+    ///
+    /// `sent` and `received` are the rates of its input and its result. The share assumes that the receiver has one partition.
     pub fn local(&self, program: &Program, op: &Op, from: LocationId, sent: Rate, received: Rate) -> LocalShare {
         let Some(to) = op.target() else { return LocalShare::NONE };
         if self.role(from).is_none() || self.role(from) != self.role(to) {
             return LocalShare::NONE;
         }
         match op {
-            // Between the parts of one member.
+            // These operators connect only the partitions of one member.
             Op::Exchange { .. } | Op::Gather { .. } | Op::Replicate { .. } => LocalShare::ALL,
             Op::Demux { .. } if from == to => LocalShare::of_demux_within(sent, received, program.members(to)),
             _ => {
@@ -115,7 +116,7 @@ impl Roles {
     }
 }
 
-/// Where an operator lives: where its first input is; none where clients do its work.
+/// Returns the location that runs an operator: that of its first input, or its own for a source. Returns `None` if it is external.
 pub(crate) fn lives_at(program: &Program, streams: &[Stream], id: OperatorId) -> Option<LocationId> {
     let operator = program.operator(id);
     let at = operator.inputs.first().map_or(streams[id.index()].at, |input| streams[input.index()].at);
@@ -128,7 +129,7 @@ mod tests {
     use crate::{Flush, Target};
     use suki_ir::Op;
 
-    /// CPU of the hottest part of a server that answers what it gets.
+    /// Returns the CPU time of the hottest partition of a server that replies to each request.
     fn load_ns(parts: u32) -> f64 {
         let mut draft = Draft::default();
         let clients = draft.clients();
@@ -141,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn parts_share_what_clients_cost() {
+    fn partitions_share_the_cost_of_clients() {
         assert!((load_ns(4) * 4.0 / load_ns(1) - 1.0).abs() < 1e-9);
     }
 }

@@ -1,4 +1,4 @@
-//! How many elements an operator yields, given what comes in.
+//! The transfer functions of the rate analysis: the output rate of each operator, given its input rates.
 
 use crate::Rate;
 use crate::annotations::Annotations;
@@ -7,7 +7,7 @@ use crate::scopes::{groups_many, round_limit};
 use suki_ir::scope::entries;
 use suki_ir::{Clause, Kind, LocationId, LocationKind, Op, OperatorId, Program, Shape, Stream, Ty};
 
-/// What the rules look at.
+/// The context in which the transfer functions are evaluated.
 pub(crate) struct Rules<'a> {
     pub program: &'a Program,
     pub streams: &'a [Stream],
@@ -17,7 +17,7 @@ pub(crate) struct Rules<'a> {
 }
 
 impl Rules<'_> {
-    /// What the rate of an operator depends on.
+    /// Returns the operators on whose rates the rate of `id` depends.
     pub fn dependencies(&self, id: OperatorId) -> Vec<OperatorId> {
         let mut dependencies = self.program.operator(id).inputs.clone();
         dependencies.extend(self.ticking_batches(id));
@@ -38,7 +38,7 @@ impl Rules<'_> {
         Some(entered.times((limit.unwrap_or(LOOP_ROUNDS) - 1.0).max(0.0)))
     }
 
-    /// Returns the rate at which an operator in a loop uses the history at `side`, if its other input is none.
+    /// Returns the rate at which an operator in a loop uses the history at `side`, if its other input is not a history.
     ///
     /// A loop with `at_most` is assumed to use all of it in each round, and one that runs to a fixed point each element once.
     fn reused(&self, id: OperatorId, side: usize, of: &dyn Fn(OperatorId) -> Rate) -> Option<Rate> {
@@ -47,7 +47,7 @@ impl Rules<'_> {
         (self.histories[input.index()] && !self.histories[id.index()]).then(|| of(input).times(limit.unwrap_or(1.0)))
     }
 
-    /// The rate of `id`'s result, given those of other operators.
+    /// Returns the rate of `id`'s result. `of` supplies the rates of other operators.
     pub fn rate(&self, id: OperatorId, of: &dyn Fn(OperatorId) -> Rate) -> Rate {
         let derived = self.derived(id, of);
         match self.stated.rate[id.index()] {
@@ -56,7 +56,7 @@ impl Rules<'_> {
         }
     }
 
-    /// What a figure is assumed for when `id` yields more than nothing from inputs of these rates.
+    /// Returns the text of the assumption that the rate of `id` rests on, if any. Most operators need none while their input is idle.
     pub fn assumed(&self, id: OperatorId, of: &dyn Fn(OperatorId) -> Rate) -> Option<&'static str> {
         let op = &self.program.operator(id).op;
         let idle = || self.input(id, 0, of).total == 0.0;
@@ -94,8 +94,9 @@ impl Rules<'_> {
         }
     }
 
-    /// Whether clients choose among members, and nothing says how: all requests are charged to one of them. Where replies
-    /// redirect clients, that is what they are for.
+    /// Returns whether clients choose a member with `demux` and no distribution is declared, so that one member is charged for all requests.
+    ///
+    /// Returns `false` if the workload has a `redirect` clause, because redirects do send all clients to one member.
     pub fn is_charged_to_one(&self, id: OperatorId) -> bool {
         let operator = self.program.operator(id);
         let Op::Demux { to, .. } = &operator.op else { return false };
@@ -131,7 +132,7 @@ impl Rules<'_> {
             // A row of a file is a unit of workload, as a request is.
             Op::Read { at, .. } => Rate { total: members(*at), hottest: 1.0 },
             Op::Late if self.stated.selectivity[id.index()].is_none() => Rate::ZERO,
-            // Beats, and what is there once at start, cost nothing per unit of workload.
+            // Timers and initial data do not grow with the workload, so their rate per unit is 0.
             op if op.kind() == Kind::Source => Rate::ZERO,
             Op::Send { .. } | Op::Demux { .. } => Rate { total: first.total, hottest: first.total },
             Op::Broadcast { to, .. } => Rate { total: first.total * members(*to), hottest: first.total },
@@ -144,7 +145,7 @@ impl Rules<'_> {
             Op::Join { .. } => {
                 let right = self.input(id, 1, of);
                 match [0, 1].map(|side| self.is_table(id, side) || self.is_constant(id, side)) {
-                    // Each element meets the value of its key.
+                    // Each element joins with the one value of its key.
                     [false, true] => first,
                     [true, false] => right,
                     _ => (0..2).find_map(|side| self.reused(id, side, of)).unwrap_or(first.min(right)),
@@ -166,7 +167,7 @@ impl Rules<'_> {
         rate
     }
 
-    /// The part of the total that the hottest member has.
+    /// Returns the hottest member's share of the total rate.
     fn hot_share(&self, id: OperatorId, derived: Rate, of: &dyn Fn(OperatorId) -> Rate) -> f64 {
         let members = f64::from(self.program.members(self.streams[id.index()].at).max(1));
         let op = &self.program.operator(id).op;
@@ -188,8 +189,9 @@ impl Rules<'_> {
         self.program.operator(id).inputs.get(index).map_or(Rate::ZERO, |input| of(*input))
     }
 
-    /// Whether the result is one value: it does not flow, so it has no rate. Of values for each key as many are new as
-    /// elements come in.
+    /// Returns whether the result is a singleton or an optional, which has no rate.
+    ///
+    /// A keyed aggregate does have one: each input element updates the value of one key.
     fn is_value(&self, id: OperatorId) -> bool {
         let shape = self.streams[id.index()].shape;
         matches!(shape, Shape::Singleton | Shape::Optional | Shape::RunningSingleton | Shape::RunningOptional)
@@ -226,7 +228,7 @@ impl Rules<'_> {
             && ops.any(|op| matches!(op, Op::SourceIter { .. }))
     }
 
-    /// The batches of the tick whose value `id` makes a stream of, once per tick.
+    /// If `id` turns a tick's value into a stream with one element per tick, returns the `batch` operators of that tick.
     fn ticking_batches(&self, id: OperatorId) -> Vec<OperatorId> {
         let operator = self.program.operator(id);
         let (Op::AllTicks | Op::AllTicksAtomic | Op::FlatMap(_), Some(input)) = (&operator.op, operator.inputs.first())
@@ -237,7 +239,7 @@ impl Rules<'_> {
         self.program.operator_ids().filter(|id| self.program.operator(*id).op == Op::Batch(tick)).collect()
     }
 
-    /// Members of the cluster whose votes a quorum counts: as its element type says, else by the nearest hop upstream.
+    /// Returns the size of the cluster whose votes a quorum counts, from the element type or else from the nearest network operator upstream.
     fn sending_members(&self, quorum: OperatorId) -> Option<u32> {
         let mut at = *self.program.operator(quorum).inputs.first()?;
         if let Some(cluster) = sender(&self.streams[at.index()].element) {
@@ -257,7 +259,7 @@ impl Rules<'_> {
     }
 }
 
-/// The cluster in `(MemberId<cluster>, T)`.
+/// Returns the name of the cluster in the type `(MemberId<cluster>, T)`.
 fn sender(element: &Ty) -> Option<&str> {
     let Ty::Tuple(items) = element.peeled() else { return None };
     match items.first()? {

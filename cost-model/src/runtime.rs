@@ -35,10 +35,10 @@ pub struct Runtime {
     /// The cost of one request and its response at the HTTP gateway.
     #[serde(deserialize_with = "not_negative")]
     pub gateway_ns: f64,
-    /// Whether processes are durable. See [`Target::durable`].
+    /// True if processes are durable. See [`Target::durable`].
     #[serde(skip)]
     pub(crate) is_durable: bool,
-    /// Whether requests come through the HTTP gateway. See [`Target::with_gateway`].
+    /// True if requests come through the HTTP gateway. See [`Target::with_gateway`].
     #[serde(skip)]
     pub(crate) has_gateway: bool,
     /// The fitted factors. See [`Target::with_factors`].
@@ -127,7 +127,7 @@ impl LogCost {
 
     /// Returns the share of a channel's elements that their receiver logs, if the share `local` stays in the process of `from`.
     ///
-    /// Replay computes those again, except in a lazy process.
+    /// Replay recomputes local elements, so only a lazy process logs them.
     pub fn share(program: &Program, from: LocationId, local: f64) -> f64 {
         if program.is_lazy(from) { 1.0 } else { 1.0 - local }
     }

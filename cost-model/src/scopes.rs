@@ -35,7 +35,7 @@ pub fn dealing_ns(target: &Target, flush: Flush, bytes: f64) -> f64 {
     DEALT_ROW_NS + send_ns(bytes) - send_ns(0.0)
 }
 
-/// Returns the `at_most` of the loop that directly contains a stream, or `None` if there is no such loop.
+/// Returns the optional `at_most` of the loop that directly contains a stream, or `None` if there is no such loop.
 pub(crate) fn round_limit(program: &Program, stream: &Stream) -> Option<Option<f64>> {
     let TickKind::Rounds { at_most, .. } = program.tick_kind(stream.scope?) else { return None };
     Some(at_most.map(f64::from))

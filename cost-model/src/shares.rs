@@ -1,4 +1,4 @@
-//! What each operator adds to the whole, and where its rate is from.
+//! The breakdown of an estimate by operator, and the origin of each operator's rate.
 
 use crate::charge::{Costs, What, sharing};
 use crate::role::Roles;
@@ -7,42 +7,42 @@ use serde::Serialize;
 use suki_ir::durability::Durability;
 use suki_ir::{Fact, OperatorId, Program, Stream};
 
-/// What one operator costs per unit of workload, over all instances together. Clients cost nothing.
+/// The cost of one operator per unit of workload, summed over all instances. Work at clients is not counted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
 pub struct Share {
-    /// CPU of the operator itself, where its inputs are.
+    /// The CPU time of the operator itself, at the location of its inputs.
     pub work_ns: f64,
-    /// CPU for sending its result, where its inputs are.
+    /// The CPU time for sending its result, at the location of its inputs.
     pub send_ns: f64,
-    /// CPU for receiving its result at its target, and for logging it there if the target is durable.
+    /// The CPU time for receiving its result at the destination, and for logging it if the destination is durable.
     pub receive_ns: f64,
-    /// Bytes that it puts on the network.
+    /// The number of bytes that it puts on the network.
     pub network_bytes: f64,
 }
 
 impl Share {
-    /// CPU, all together.
+    /// Returns the total CPU time.
     pub fn total_ns(&self) -> f64 {
         self.work_ns + self.send_ns + self.receive_ns
     }
 }
 
-/// Where the rate of a stream is from.
+/// The origin of a stream's rate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum RateSource {
-    /// The profile.
+    /// The profile has the rate.
     Measured,
-    /// A fact of its `let`: `rate` or `selectivity`.
+    /// The stream's `let` declares a `rate` or a `selectivity`.
     Stated,
-    /// It follows from what comes in.
+    /// The rate follows from the operator's inputs.
     Derived,
-    /// Nobody: there is an assumption about it.
+    /// The model makes an assumption about the operator.
     Assumed,
 }
 
 impl RateSource {
-    /// In a word.
+    /// Returns the name of the variant in lowercase.
     pub fn as_str(self) -> &'static str {
         match self {
             RateSource::Measured => "measured",
@@ -53,8 +53,9 @@ impl RateSource {
     }
 }
 
-/// The share of each operator when there are so many units of workload in a second. Together they are what
-/// [`estimate`](crate::estimate()) charges to all roles.
+/// Returns the cost of each operator at a throughput of `per_s` units of workload per second.
+///
+/// The costs add up to the total that [`estimate`](crate::estimate()) charges to all roles.
 pub fn shares(
     program: &Program,
     streams: &[Stream],
@@ -86,7 +87,7 @@ pub fn shares(
     shares
 }
 
-/// Where the rate of `id`'s result is from.
+/// Returns the origin of the rate of `id`'s result.
 pub fn rate_source(program: &Program, profile: &Profile, rates: &Rates, id: OperatorId) -> RateSource {
     let operator = program.operator(id);
     let measured = operator.name.as_ref().and_then(|name| profile.streams.get(name));
@@ -153,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn measured_goes_before_stated() {
+    fn measured_rate_overrides_stated_rate() {
         let mut draft = voting();
         let id = draft.program.operator_ids().find(|id| draft.program.operator(*id).op.name() == "quorum").unwrap();
         draft.name(id, "ready");

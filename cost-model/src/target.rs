@@ -1,4 +1,4 @@
-//! Targets: what machines, messages and operators cost. The schema for people is in `TARGETS.md`.
+//! Targets: the prices of machines, messages and operators. `TARGETS.md` documents the file format.
 
 use crate::limits::GATEWAY_CONNECTIONS_MAX;
 use crate::{Cloud, Regions, Runtime};
@@ -13,127 +13,127 @@ use serde::{Deserialize, Deserializer, Serialize};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Target {
-    /// What it is called.
+    /// The name of the target.
     pub name: String,
-    /// What a fault domain is.
+    /// The unit that isolates failures.
     pub isolation: Isolation,
-    /// Machines that a plan may use; none: as many as it likes.
+    /// The maximum number of machines that a plan may use, or `None` for no limit.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "one_if_any")]
     pub machines_max: Option<u32>,
-    /// One machine.
+    /// The specification of each machine.
     pub machine: Machine,
-    /// Messages between two processes.
+    /// The cost of messages between two processes.
     pub link: Link,
-    /// Operators.
+    /// The cost of operators.
     pub operators: Operators,
-    /// Logs, large payloads and the HTTP gateway.
+    /// The cost of logs, large payloads and the HTTP gateway.
     #[serde(default, skip_serializing_if = "Runtime::is_default")]
     pub runtime: Runtime,
-    /// Regions; none: everything stands in one place.
+    /// The regions, or `None` if all machines are in one place.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub regions: Option<Regions>,
-    /// Where these machines can be had; none: they are there.
+    /// The cloud in which to provision the machines, or `None` if they already exist.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cloud: Option<Cloud>,
 }
 
-/// What a fault domain is.
+/// The unit that isolates failures on a target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Isolation {
-    /// A machine: every process has one of its own.
+    /// Every process has its own machine.
     Machine,
-    /// A process: one box for development, whose cores all processes share.
+    /// All processes share the cores of one machine, as in development.
     Process,
-    /// Nothing: one box, and any two locations may be merged.
+    /// There is one machine and no isolation, so any two locations may be fused.
     None,
 }
 
-/// One machine.
+/// The specification of one machine.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Machine {
-    /// Cores. Processes are single-threaded, so more than one helps only where processes share the machine.
+    /// The number of cores. Processes are single-threaded, so more than one helps only if processes share the machine.
     #[serde(deserialize_with = "positive")]
     pub cores: f64,
     /// The fraction of one core that a process may use, above 0, at most 1.
     #[serde(deserialize_with = "fraction")]
     pub share: f64,
-    /// US dollars for an hour of one machine; none: nobody pays.
+    /// The hourly price in US dollars, if there is one.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "not_negative_if_any")]
     pub price_per_hour: Option<f64>,
-    /// Bytes that its network takes in a second, each way; none: more than its processes have.
+    /// The network bandwidth in each direction, or `None` if it is never the bottleneck.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "positive_if_any")]
     pub network_bytes_per_s: Option<f64>,
-    /// How busy the busiest process is when latencies are told, from 0 to below 1; none: 0.
+    /// The utilization of the busiest process at which latencies are predicted: at least 0 and below 1. Defaults to 0.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "below_one_if_any")]
     pub utilisation: Option<f64>,
 }
 
-/// Messages between two processes.
+/// The cost of messages between two processes.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Link {
-    /// One write system call.
+    /// The CPU time of one write system call.
     #[serde(deserialize_with = "not_negative")]
     pub write_ns: f64,
-    /// One read system call.
+    /// The CPU time of one read system call.
     #[serde(deserialize_with = "not_negative")]
     pub read_ns: f64,
-    /// Encoding or decoding one small message.
+    /// The CPU time for encoding or decoding one small message.
     #[serde(deserialize_with = "not_negative")]
     pub codec_ns: f64,
-    /// What each byte of a message adds, at either end.
+    /// The additional CPU time for each byte of a message, at either end.
     #[serde(deserialize_with = "not_negative")]
     pub codec_ns_per_byte: f64,
-    /// From the end of the write to the begin of the read, median.
+    /// The median time from the end of the write to the start of the read.
     #[serde(deserialize_with = "not_negative")]
     pub delay_ns_p50: f64,
-    /// Handing one element over a queue inside one process, both ends together.
+    /// The CPU time for passing one element through a queue within a process, for both ends together.
     #[serde(deserialize_with = "not_negative")]
     pub queue_ns: f64,
-    /// What encryption adds to a call, at either end; 0 if it is not known. See [`Target::encrypted`].
+    /// The CPU time that encryption adds to a system call, at either end, or 0 if unknown. See [`Target::encrypted`].
     #[serde(default, deserialize_with = "not_negative")]
     pub tls_ns_per_call: f64,
-    /// What it adds for each byte, at either end.
+    /// The CPU time that encryption adds for each byte, at either end.
     #[serde(default, deserialize_with = "not_negative")]
     pub tls_ns_per_byte: f64,
-    /// What differs when a process flushes once per turn, at saturation.
+    /// The prices that apply at saturation when a process flushes once per turn.
     pub turn: Turn,
-    /// System calls at low load, when their receivers sleep; none: as at high load.
+    /// The cost of system calls at low load, when receivers are asleep. Defaults to the cost at high load.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub idle: Option<Calls>,
-    /// How long a durable process takes until a message is on disk; 0 where none is durable. See [`Target::durable`].
+    /// The time until a durable process has a message on disk, or 0 if no process is durable. See [`Target::durable`].
     #[serde(skip)]
     pub sync_ns: f64,
 }
 
-/// One system call for a small message.
+/// The CPU time of the system calls for a small message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Calls {
-    /// One write.
+    /// The time of one write.
     #[serde(deserialize_with = "not_negative")]
     pub write_ns: f64,
-    /// One read.
+    /// The time of one read.
     #[serde(deserialize_with = "not_negative")]
     pub read_ns: f64,
 }
 
 impl Calls {
-    /// So many of them.
+    /// Returns both times multiplied by `factor`.
     pub fn times(self, factor: f64) -> Calls {
         Calls { write_ns: self.write_ns * factor, read_ns: self.read_ns * factor }
     }
 }
 
 impl Link {
-    /// The calls of a message that has its own.
+    /// Returns the cost of the system calls for a message that shares them with no other.
     pub fn calls(&self) -> Calls {
         Calls { write_ns: self.write_ns, read_ns: self.read_ns }
     }
 
-    /// The same at low load.
+    /// Returns this link with the system call prices for low load.
     pub fn at_low_load(mut self) -> Self {
         if let Some(Calls { write_ns, read_ns }) = self.idle {
             (self.write_ns, self.read_ns) = (write_ns, read_ns);
@@ -142,70 +142,69 @@ impl Link {
     }
 }
 
-/// Messages when a process flushes once per turn, at saturation.
+/// The cost of messages at saturation when a process flushes once per turn.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Turn {
-    /// How often a busy process comes around in a second: it reads and writes each connection once a turn, if there is
-    /// anything to read or to write.
+    /// The number of turns per second of a busy process. In each turn it reads and writes each active connection once.
     #[serde(deserialize_with = "not_negative")]
     pub turns_per_s: f64,
-    /// Clients that each process has a connection with, if it speaks to clients.
+    /// The number of clients connected to each process that serves clients.
     #[serde(deserialize_with = "not_negative")]
     pub clients: f64,
-    /// One of these calls: it comes with waiting for the next and with waking whoever gets it; none: as `write_ns` and
-    /// `read_ns`.
+    /// The CPU time of one read or write, including polling for the next event and waking the receiver. Defaults to the link's
+    /// `write_ns` and `read_ns`.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "not_negative_if_any")]
     pub call_ns: Option<f64>,
-    /// One write to a client, which has time and sleeps; none: as `call_ns`.
+    /// The CPU time of one write to a client, which is usually asleep. Defaults to `call_ns`.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "not_negative_if_any")]
     pub client_write_ns: Option<f64>,
-    /// Encoding or decoding one of many small messages; none: as `codec_ns` of the link.
+    /// The CPU time for encoding or decoding one small message in a batch. Defaults to the link's `codec_ns`.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "not_negative_if_any")]
     pub codec_ns: Option<f64>,
-    /// What each byte adds, at either end; none: as `codec_ns_per_byte` of the link.
+    /// The additional CPU time for each byte, at either end. Defaults to the link's `codec_ns_per_byte`.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "not_negative_if_any")]
     pub codec_ns_per_byte: Option<f64>,
 }
 
-/// What an operator costs for each element that comes in.
+/// The CPU time of operators per input element.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Operators {
-    /// `map`, `filter`, `filter_map`, `flat_map`, `union`, `key_by`, `values`, `arrival_order`; hashing a key
-    /// to a part.
+    /// The cost of `map`, `filter`, `filter_map`, `flat_map`, `union`, `key_by`, `values` and `arrival_order`, and of hashing a key to
+    /// a partition.
     #[serde(deserialize_with = "not_negative")]
     pub stateless_ns: f64,
-    /// `join`, `quorum`, `unique`.
+    /// The cost of `join`, `quorum` and `unique`.
     #[serde(deserialize_with = "not_negative")]
     pub hash_ns: f64,
-    /// `scan`.
+    /// The cost of `scan`.
     #[serde(deserialize_with = "not_negative")]
     pub scan_ns: f64,
-    /// Tick boundaries and operators inside ticks.
+    /// The cost of tick boundaries, aggregates and operators that exist only inside ticks.
     #[serde(deserialize_with = "not_negative")]
     pub tick_ns: f64,
-    /// `persist_to`: CPU for one record.
+    /// The CPU time of `persist_to` for one record.
     #[serde(deserialize_with = "not_negative")]
     pub disk_ns: f64,
-    /// `persist_to`: until a record is on disk, median.
+    /// The median time until a record of `persist_to` is on disk.
     #[serde(deserialize_with = "not_negative")]
     pub disk_delay_ns_p50: f64,
-    /// The same where a process flushes once per turn and the records of a turn share a write; none: as `disk_ns`.
+    /// The CPU time of `persist_to` for one record when the records of a turn share a write. Defaults to `disk_ns`.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "not_negative_if_any")]
     pub disk_turn_ns: Option<f64>,
-    /// Microseconds until a durable process has what came in a turn on disk, median; none: as `disk_delay_ns_p50`.
+    /// The median time in microseconds until a durable process has the input of a turn on disk. Defaults to `disk_delay_ns_p50`.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "not_negative_if_any")]
     pub sync_us: Option<f64>,
 }
 
-/// A target file that cannot be used.
+/// An error in a target file.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {message}")]
 pub struct TargetError {
-    /// The line, from 1.
+    /// The line number, starting at 1.
     pub line: usize,
-    /// What is wrong.
+    /// The description of the error.
     pub message: String,
 }
 
@@ -217,19 +216,19 @@ const SHIPPED: [(&str, &str); 4] = [
 ];
 
 impl Machine {
-    /// What one process may use of a core. It is single-threaded: more cores are of no use to it.
+    /// Returns the share of a core that one process may use. Processes are single-threaded, so further cores do not raise it.
     pub fn process_share(&self) -> f64 {
         self.share.min(self.cores)
     }
 }
 
 impl Target {
-    /// Reads a target that builds on no other file.
+    /// Parses a target. Its base, if it has one, must be a built-in target.
     pub fn parse(text: &str) -> Result<Target, TargetError> {
         Target::read("it", text, &mut |_| Err("only a target file can use another file as its base".into()))
     }
 
-    /// The target of that name that comes with suki-opt.
+    /// Returns the built-in target called `name`, if there is one.
     ///
     /// # Panics
     /// Never: a test reads every shipped file.
@@ -263,7 +262,7 @@ impl Target {
         self.runtime.has_gateway
     }
 
-    /// The same machines where connections are encrypted: calls and bytes cost more.
+    /// Returns this target with encrypted connections, which make system calls and bytes more expensive.
     #[must_use]
     pub fn encrypted(mut self) -> Target {
         let link = &mut self.link;
@@ -277,20 +276,21 @@ impl Target {
         self
     }
 
-    /// How long the network of a machine takes for a byte, each way; none where it is no limit, or where all processes share one
-    /// machine.
+    /// Returns the time that a machine's network link takes for one byte in either direction.
+    ///
+    /// Returns `None` if the bandwidth is unlimited, or if all processes share one machine.
     pub fn network_ns_per_byte(&self) -> Option<f64> {
         let apart = self.isolation == Isolation::Machine;
         self.machine.network_bytes_per_s.filter(|_| apart).map(|bytes_per_s| 1e9 / bytes_per_s)
     }
 
-    /// The names of the shipped targets, sorted.
+    /// Returns the names of the built-in targets in sorted order.
     pub fn names() -> Vec<&'static str> {
         SHIPPED.iter().map(|(name, _)| *name).collect()
     }
 }
 
-/// The file of the target of that name that comes with suki-opt.
+/// Returns the TOML text of the built-in target called `name`.
 pub(crate) fn shipped_text(name: &str) -> Option<&'static str> {
     SHIPPED.iter().find(|(shipped, _)| *shipped == name).map(|(_, text)| *text)
 }

@@ -1,4 +1,4 @@
-//! Programs for tests, built operator by operator: a plan in a few lines, and no parser in between.
+//! A builder for test programs and plans, which adds operators directly and bypasses the parser.
 
 use crate::{Assumption, Estimate, Flush, Operators, Profile, Rate, Rates, Target, estimate, rates};
 use suki_ir::{
@@ -6,14 +6,14 @@ use suki_ir::{
     Order, Program, Retries, Shape, Span, Stream, Tick, TickId, Ty,
 };
 
-/// A program with what inference would say of its streams: locations and shapes, not types.
+/// A program under construction. Its streams have the locations and shapes that inference would give them, but no types.
 #[derive(Clone, Default)]
 pub(crate) struct Draft {
     pub program: Program,
     pub streams: Vec<Stream>,
 }
 
-/// Some closure; the model never looks inside.
+/// Returns a placeholder closure with no declared cost.
 pub(crate) fn f() -> Closure {
     Closure::from_canonical("| x | x", Span::NONE)
 }
@@ -38,7 +38,7 @@ pub(crate) fn demux(to: LocationId) -> Op {
     Op::Demux { to, key: None }
 }
 
-/// Machines with 5 % of a core each, at prices that tests count on.
+/// Returns a target whose machines have 5 % of a core each, with the fixed prices that tests rely on.
 pub(crate) fn cluster() -> Target {
     let mut target = Target::shipped("emulated-cluster").expect("it is shipped");
     (target.link.write_ns, target.link.read_ns, target.link.idle) = (1_900.0, 350.0, None);
@@ -92,7 +92,7 @@ impl Draft {
         });
     }
 
-    /// Adds an operator; its result is where a hop or move leads, else where its first input is.
+    /// Adds an operator. Its result is at the destination of a network operator or exchange, and otherwise at its first input.
     pub fn op(&mut self, op: Op, inputs: &[OperatorId]) -> OperatorId {
         let id = OperatorId::new(self.program.operators.len());
         let input = inputs.first().filter(|input| input.index() < self.streams.len());
@@ -138,7 +138,7 @@ impl Draft {
         self.op(Op::Output { port: "out".to_string(), to: LocationId(0) }, &[from])
     }
 
-    /// The next operator to be added, for inputs from further down.
+    /// Returns the id that an operator will get after `operators` others have been added, for use as a forward reference.
     pub fn later(&self, operators: usize) -> OperatorId {
         OperatorId::new(self.program.operators.len() + operators)
     }
@@ -165,7 +165,7 @@ impl Draft {
     }
 }
 
-/// The assumptions that speak of more than sizes.
+/// Returns the text of all assumptions except those about sizes.
 pub(crate) fn said(assumptions: &[Assumption]) -> Vec<String> {
     assumptions.iter().map(ToString::to_string).filter(|said| !said.contains("bytes")).collect()
 }
@@ -174,7 +174,7 @@ pub(crate) fn rate(total: f64, hottest: f64) -> Rate {
     Rate { total, hottest }
 }
 
-/// The voting program: votes of three participants, counted at `leader`.
+/// Returns the voting program, in which `leader` counts the votes of three participants.
 pub(crate) fn voting() -> Draft {
     let mut draft = Draft::default();
     let clients = draft.clients();
@@ -191,7 +191,7 @@ pub(crate) fn voting() -> Draft {
     draft
 }
 
-/// The voting program with a relay at the leader; `parts` helpers send, count and reply.
+/// Returns a plan for the voting program. The leader only relays, and a helper with `parts` partitions broadcasts, counts and replies.
 pub(crate) fn voting_plan(parts: u32) -> Draft {
     let mut draft = Draft::default();
     let clients = draft.clients();

@@ -1,27 +1,27 @@
-//! What limits a program besides CPU: the network of a machine, and what may be under way around a cycle.
+//! Throughput limits other than CPU: the network bandwidth of a machine, and the number of elements in flight around a cycle.
 
 use crate::Bound;
 use crate::charge::{Costs, What};
 use crate::latency::around_ns;
 use suki_ir::Fact;
 
-/// What no amount of CPU gets beyond.
+/// An upper bound on the throughput that more CPU cannot raise.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Ceiling {
-    /// Units of workload per second.
+    /// The bound, in units of workload per second.
     pub per_s: f64,
-    /// What it is.
+    /// The limiting resource.
     pub bound: Bound,
-    /// The role where it is.
+    /// The index of the role at which the limit applies.
     pub role: usize,
 }
 
-/// The lowest one, if there is any.
+/// Returns the lowest ceiling, if there is any.
 pub(crate) fn ceiling(costs: &Costs) -> Option<Ceiling> {
     network(costs).into_iter().chain(cycles(costs)).min_by(|one, other| one.per_s.total_cmp(&other.per_s))
 }
 
-/// A machine sends and receives at the same time, each as fast as its network is.
+/// Returns the ceiling set by the busiest network link. Links are full duplex, so each direction has the whole bandwidth.
 fn network(costs: &Costs) -> Option<Ceiling> {
     let ns_per_byte = costs.target.network_ns_per_byte()?;
     let mut bytes = vec![[0.0; 2]; costs.roles.roles.len()];
@@ -29,7 +29,7 @@ fn network(costs: &Costs) -> Option<Ceiling> {
         let (Some(role), Some(message)) = (costs.roles.role(charge.at), costs.message(charge.operator)) else {
             continue;
         };
-        let (way, each) = match charge.what {
+        let (direction, each) = match charge.what {
             What::Work | What::Log => continue,
             What::Send => (0, message.bytes),
             What::Receive => {
@@ -38,17 +38,19 @@ fn network(costs: &Costs) -> Option<Ceiling> {
             }
         };
         let imbalance = if charge.is_replicated { 1.0 } else { costs.imbalance(charge.at) };
-        bytes[role][way] += costs.at_instance(charge) * imbalance * each;
+        bytes[role][direction] += costs.at_instance(charge) * imbalance * each;
     }
     for (root, host) in costs.roles.sharing(costs.target) {
-        bytes[host] = [0, 1].map(|way| bytes[host][way] + bytes[root][way]);
+        bytes[host] = [0, 1].map(|direction| bytes[host][direction] + bytes[root][direction]);
     }
     let most = bytes.iter().map(|[sent, received]| sent.max(*received)).enumerate();
     let (role, bytes) = most.max_by(|one, other| one.1.total_cmp(&other.1)).filter(|(_, bytes)| *bytes > 0.0)?;
     Some(Ceiling { per_s: 1e9 / (bytes * ns_per_byte), bound: Bound::Network, role })
 }
 
-/// Little's law: what is under way is what passes in a second times how long it takes around.
+/// Returns a ceiling for each cycle with an `#[in_flight]` limit.
+///
+/// By Little's law, the number of elements in flight is their rate times the time for one trip around the cycle.
 fn cycles(costs: &Costs) -> Vec<Ceiling> {
     let ceilings = costs.program.operator_ids().filter_map(|id| {
         let facts = &costs.program.operator(id).facts;
@@ -69,19 +71,19 @@ mod tests {
     use suki_ir::{Fact, Op};
 
     #[test]
-    fn networks_carry_so_much() {
+    fn network_bandwidth_limits_throughput() {
         let mut target = cluster();
         let free = voting().estimate(&target, Flush::Each);
         target.machine.network_bytes_per_s = Some(1e12);
         assert_eq!(voting().estimate(&target, Flush::Each), free);
-        // The leader sends three copies and an answer; receives a request and three votes.
+        // The leader sends three copies and a reply, and receives a request and three votes.
         target.machine.network_bytes_per_s = Some(1_000.0);
         let found = voting().estimate(&target, Flush::Each);
         assert_eq!((found.bound, found.bottleneck.as_str()), (Bound::Network, "leader"));
         assert!(found.throughput_per_s < 1_000.0 / 32.0, "{}", found.throughput_per_s);
     }
 
-    /// A token goes from one process to another and back, once for each request.
+    /// Returns the throughput and bound of a program in which a token goes to another process and back for each request.
     fn token(most: Option<u64>, target: &Target) -> (f64, Bound) {
         let mut draft = Draft::default();
         let clients = draft.clients();
@@ -102,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn the_token_of_a_ring_binds() {
+    fn the_token_limits_the_throughput_of_a_ring() {
         let (mut program, _) = suki_ir::parse(include_str!("../../examples/token_ring.ir"));
         let target = Target::shipped("gcp-n2-standard-4").unwrap();
         let (streams, _) = suki_ir::infer(&program);
@@ -114,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn what_goes_around_takes_its_time() {
+    fn cycle_throughput_is_proportional_to_the_in_flight_limit() {
         let mut target = cluster();
         target.machine.share = 1.0;
         let (free, bound) = token(None, &target);

@@ -1,11 +1,11 @@
-//! Where in a TOML text something is wrong.
+//! Line numbers for errors in TOML text.
 
-/// The line (from 1) and the headline of a TOML error.
+/// Returns the line number, starting at 1, and the message of a TOML error.
 pub(crate) fn line_and_message(text: &str, error: &toml::de::Error) -> (usize, String) {
     (line_of(text, error.span().map_or(0, |span| span.start)), error.message().to_string())
 }
 
-/// The line (from 1) of a byte.
+/// Returns the line number, starting at 1, of the byte offset `at`.
 pub(crate) fn line_of(text: &str, at: usize) -> usize {
     text.as_bytes()[..at.min(text.len())].iter().filter(|byte| **byte == b'\n').count() + 1
 }

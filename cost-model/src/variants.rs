@@ -11,7 +11,9 @@ use syn::{Expr, Pat, Stmt, Token};
 pub(crate) fn variant_shares(program: &Program, is_stated: impl Fn(OperatorId) -> bool) -> Vec<Option<f64>> {
     let mut by_input: BTreeMap<OperatorId, Vec<(OperatorId, Vec<String>)>> = BTreeMap::new();
     for id in program.operator_ids().filter(|id| !is_stated(*id)) {
-        if let Some((input, variants)) = unmoved_input(program, id).zip(selected_variants(&program.operator(id).op)) {
+        if let Some((input, variants)) =
+            input_before_exchange(program, id).zip(selected_variants(&program.operator(id).op))
+        {
             by_input.entry(input).or_default().push((id, variants));
         }
     }
@@ -26,7 +28,7 @@ pub(crate) fn variant_shares(program: &Program, is_stated: impl Fn(OperatorId) -
 }
 
 /// Returns the stream that `id` reads, before any exchange within its fault domain.
-fn unmoved_input(program: &Program, id: OperatorId) -> Option<OperatorId> {
+fn input_before_exchange(program: &Program, id: OperatorId) -> Option<OperatorId> {
     let input = |at: &OperatorId| program.operator(*at).inputs.first().copied();
     let mut upstream = std::iter::successors(input(&id), input).take(program.operators.len());
     upstream.find(|at| program.operator(*at).op.kind() != Kind::Move)

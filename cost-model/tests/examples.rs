@@ -1,4 +1,4 @@
-//! The model's figures for the example programs on the emulated cluster, one write for each message.
+//! Checks the model's predictions for the example programs, mostly on the emulated cluster with one write per message.
 
 use suki_cost_model::{Estimate, Flush, Profile, Rate, Target, estimate, rates};
 use suki_ir::{Program, Stream};
@@ -16,7 +16,7 @@ fn read(text: &str) -> (Program, Vec<Stream>) {
     (program, streams)
 }
 
-/// Operators cost little, so that messages can be counted.
+/// Returns a target with cheap operators, so that the load reveals the number of messages.
 fn cluster() -> Target {
     let [cluster, warm] = ["emulated-cluster", "gcp-n2-standard-4"].map(|name| Target::shipped(name).unwrap());
     Target { operators: warm.operators, ..cluster }
@@ -30,7 +30,7 @@ fn on_cluster(text: &str) -> Estimate {
     found
 }
 
-/// The role binds, and its load is that of so many messages plus at most `others_ns` for operators and bytes.
+/// Checks that `role` is the bottleneck, and that its load is that of the given messages plus at most `others_ns` for operators and bytes.
 #[track_caller]
 fn check(text: &str, role: &str, (reads, writes): (f64, f64), others_ns: f64, machines: u64) {
     let (found, link) = (on_cluster(text), cluster().link);
@@ -54,7 +54,7 @@ fn kvs_server_has_two_messages() {
 }
 
 #[test]
-fn two_pc_coordinator_has_fourteen_messages_less_what_aborts_spare() {
+fn two_pc_coordinator_has_fourteen_messages_minus_those_saved_by_aborts() {
     check(TWO_PC, "coordinator", (1.0 + 3.0 + 2.7, 3.0 + 3.0 + 1.0), 3_000.0, 4);
 }
 
@@ -64,7 +64,7 @@ fn paxos_proposer_has_ten_messages() {
 }
 
 #[test]
-fn paxos_streams() {
+fn paxos_streams_have_the_expected_rates() {
     let (program, streams) = read(PAXOS);
     let found = rates(&program, &streams, &Profile::default());
     let check = |name: &str, total: f64, hottest: f64| {
@@ -80,7 +80,7 @@ fn paxos_streams() {
     check("beats", 0.0, 0.0);
 }
 
-/// The leader only relays; six helpers, by request, ask, count and reply.
+/// The leader only relays. Six partitions of a helper, keyed by request, broadcast, count and reply.
 #[test]
 fn voting_plan_in_text() {
     let plan = r#"
@@ -102,12 +102,12 @@ fn voting_plan_in_text() {
             .map(|(id, (client, ()))| (client, id));
         clients.output("replies", replies);
     "#;
-    // What binds then has one message in and one out.
+    // The leader remains the bottleneck, with one message in and one out.
     check(plan, "leader", (1.0, 1.0), 20.0, 1 + 6 + 3);
 }
 
 #[test]
-fn fusing_pays_on_one_box() {
+fn fusing_raises_throughput_on_a_single_machine() {
     let (source, streams) = read(PAXOS);
     let box_of_two_cores = Target::shipped("loopback").unwrap();
     let located = |name: &str| source.location_named(name).unwrap();
@@ -125,10 +125,10 @@ fn fusing_pays_on_one_box() {
     assert!((1.25..2.5).contains(&gain), "{gain}: measured 1.95 in reference/performance.md");
 }
 
-/// `suki-opt bench` on two cores without quotas: CPU of the busiest process of each role for a command, 50 x 20 requests,
-/// coalesced.
+/// The expected values are from `suki-opt bench` on two cores without quotas, with 50 x 20 requests and coalesced writes. Each is the
+/// CPU time per command of a role's busiest process.
 #[test]
-fn coalesced_paxos_costs_what_was_measured() {
+fn coalesced_paxos_loads_match_measurements() {
     let (program, streams) = read(include_str!("../../benches/programs/paxos_steady.ir"));
     let target = Target::shipped("loopback").unwrap();
     let found = estimate(&program, &streams, &Profile::default(), &target, Flush::Turn);
@@ -139,7 +139,7 @@ fn coalesced_paxos_costs_what_was_measured() {
     assert_eq!(found.bottleneck, "leader");
 }
 
-/// What a closure makes is as large as the variant that it names, and stays so on its way.
+/// A closure's result has the size of the variant that it names, and keeps that size when it is sent.
 #[test]
 fn variants_have_their_own_size() {
     let text = r#"
@@ -156,9 +156,9 @@ fn variants_have_their_own_size() {
     assert_eq!(["news", "sent", "some"].map(|name| bytes(text, name)), [104.0, 104.0, 54.0]);
 }
 
-/// What comes around a cycle is as large as its type says, whoever is looked at first.
+/// Elements in a cycle have the size of their type, whichever operator is visited first.
 #[test]
-fn sizes_come_around() {
+fn sizes_in_a_cycle_follow_from_types() {
     let text = r#"
         process p;
         process q;
@@ -171,7 +171,7 @@ fn sizes_come_around() {
     assert_eq!(["back", "all"].map(|name| bytes(text, name)), [16.0; 2]);
 }
 
-/// Of an element of the stream with that name.
+/// Returns the encoded size of an element of the stream called `name`.
 fn bytes(text: &str, name: &str) -> f64 {
     let (program, streams) = read(text);
     let named = |id: &suki_ir::OperatorId| program.operator(*id).name.as_deref() == Some(name);

@@ -1,28 +1,28 @@
-//! The model against what was measured: Paxos written by hand, each process with a part of a core, with one write for
-//! each message and with one for each turn.
+//! Compares the model with measurements of a handwritten Paxos, in which each process has a fraction of a core. Both flush policies are
+//! covered.
 //!
-//! The roles say how many messages each has for one command; all constants are those of the target. What was measured are
-//! medians of three runs; they are spread by up to 17 %.
+//! Each role specifies its messages per command, and all prices come from the target. The measurements are medians of three runs, which
+//! differ by up to 17 %.
 
 use suki_cost_model::{Flush, MessageCalls, Peer, RoleLoad, Target, edge, message_calls, throughput};
 
-/// Of one command with client, number, key and value.
+/// The encoded size of one command: client, sequence number, key and value.
 const BYTES: f64 = 28.0;
 
-/// What a process finds with 1,000 under way: 0.06 calls for each message between it and its 50 clients.
-const REQUESTS_OF_A_TURN: f64 = 800.0;
+/// The requests per turn with 1,000 in flight, which gives 0.06 system calls per message between a process and its 50 clients.
+const REQUESTS_PER_TURN: f64 = 800.0;
 
-/// Who there is beside the leader.
+/// The processes other than the leader.
 #[derive(Clone, Copy, Debug)]
 struct Deployment {
-    /// Proxies that speak with acceptors and replicas for the leader; 0: it does so itself.
+    /// The number of proxies that communicate with acceptors and replicas for the leader. With 0, the leader does so itself.
     proxies: u32,
-    /// Acceptors that hear of each command.
-    heard_by: f64,
+    /// The number of acceptors that receive each command.
+    acceptors_per_command: f64,
     replicas: u32,
 }
 
-/// What one process does: CPU for one command, and the part of a core for calls that messages share.
+/// The load of one process: its CPU time per command, and the share of a core for shared system calls.
 #[derive(Clone, Copy)]
 struct Work {
     ns: f64,
@@ -38,11 +38,11 @@ impl std::ops::Add for Work {
 }
 
 impl Deployment {
-    /// CPU of the hottest process of each role for one command.
+    /// Returns the load of each role's hottest process for one command.
     fn loads(&self, target: &Target, flush: Flush) -> Vec<RoleLoad> {
         let operators = &target.operators;
         let clients = target.link.turn.clients;
-        // So many messages for each command, over so many connections.
+        // The cost of sending or receiving `messages` per command over `connections` connections.
         let message = |with: Peer, messages: f64, connections: f64, sends: bool| {
             let MessageCalls { own, shared } = message_calls(target, flush, with, connections / messages, 1e6);
             let edge = edge(target, flush, own, BYTES, 1.0);
@@ -53,11 +53,11 @@ impl Deployment {
         let send = |messages: f64, connections| message(Peer::Process, messages, connections, true);
         let receive = |messages: f64, connections| message(Peer::Process, messages, connections, false);
         let work = |ns: f64| Work { ns, calls: 0.0 };
-        let (heard_by, replicas) = (self.heard_by, f64::from(self.replicas));
-        // To each acceptor and back, votes counted, then to each replica.
-        let round = send(heard_by, heard_by)
-            + receive(heard_by, heard_by)
-            + work((heard_by + 1.0) * operators.hash_ns)
+        let (acceptors_per_command, replicas) = (self.acceptors_per_command, f64::from(self.replicas));
+        // A round trip to each acceptor, the counting of votes, and a message to each replica.
+        let round = send(acceptors_per_command, acceptors_per_command)
+            + receive(acceptors_per_command, acceptors_per_command)
+            + work((acceptors_per_command + 1.0) * operators.hash_ns)
             + send(replicas, replicas);
         let requests = message(Peer::Client, 1.0, clients, false) + work(operators.scan_ns);
         let role = |name: &str, parts: u32, work: Work| RoleLoad {
@@ -84,25 +84,25 @@ impl Deployment {
     }
 }
 
-fn base(heard_by: f64) -> Deployment {
-    Deployment { proxies: 0, heard_by, replicas: 3 }
+fn base(acceptors_per_command: f64) -> Deployment {
+    Deployment { proxies: 0, acceptors_per_command, replicas: 3 }
 }
 
 fn apart(proxies: u32, replicas: u32) -> Deployment {
-    Deployment { proxies, heard_by: 2.0, replicas }
+    Deployment { proxies, acceptors_per_command: 2.0, replicas }
 }
 
-/// Each cell: the part of a core that a process has, the deployment, commands per second.
+/// Checks that predictions are within 25 %. Each cell has a process's share of a core, the deployment, and the measured commands per second.
 fn check(flush: Flush, cells: &[(f64, Deployment, f64)]) {
     for (share, deployment, measured) in cells {
         // These cells and the constants of whole machines were measured on one box, under one load.
         let mut target = Target::shipped("gcp-n2-standard-4").expect("it is shipped");
         (target.machine.cores, target.machine.share) = (1.0, *share);
-        // The faster it is the more turns it makes, and the more of its time they take.
+        // Higher throughput means more turns, which take more CPU time. Bisect for the highest feasible throughput.
         let (mut found, mut too_many) = (0.0, 1e7);
         while too_many > found + 1.0 {
             let per_s = f64::midpoint(found, too_many);
-            target.link.turn.turns_per_s = per_s / REQUESTS_OF_A_TURN;
+            target.link.turn.turns_per_s = per_s / REQUESTS_PER_TURN;
             let is_possible = throughput(&deployment.loads(&target, flush), &target).per_s >= per_s;
             *(if is_possible { &mut found } else { &mut too_many }) = per_s;
         }
@@ -113,7 +113,7 @@ fn check(flush: Flush, cells: &[(f64, Deployment, f64)]) {
 }
 
 #[test]
-fn one_write_for_each_message() {
+fn predictions_match_measurements_with_one_write_per_message() {
     check(
         Flush::Each,
         &[
@@ -134,7 +134,7 @@ fn one_write_for_each_message() {
 }
 
 #[test]
-fn one_write_for_each_turn() {
+fn predictions_match_measurements_with_one_write_per_turn() {
     check(
         Flush::Turn,
         &[

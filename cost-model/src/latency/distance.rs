@@ -3,7 +3,7 @@
 //! A request does not wait for all members that it reaches. It waits for as many of the nearest as its `quorum` counts. Without that
 //! operator it waits for a majority, which is also the median if each request needs only one member.
 
-use super::{usual_min, waits_for};
+use super::{min_common_rate, waits_for};
 use crate::Target;
 use crate::charge::Costs;
 use crate::region::Route;
@@ -42,7 +42,7 @@ pub(super) fn delay_ns(costs: &Costs, id: OperatorId) -> f64 {
 
 /// Returns how much later than its [`delay_ns`] each sender received the broadcast that `answer` follows, if there is one.
 ///
-/// The members nearest to the broadcaster need not be those nearest to the receiver, so both hops decide which answers come first.
+/// The members nearest to the broadcaster need not be those nearest to the receiver, so both channels decide which answers come first.
 fn lags_ns(costs: &Costs, answer: OperatorId, senders: &[&str]) -> Vec<f64> {
     let is_cause = |id: &OperatorId| {
         let is_broadcast = matches!(costs.program.operator(*id).op, Op::Broadcast { .. });
@@ -95,11 +95,14 @@ fn is_answered_by_leader(costs: &Costs, output: OperatorId) -> bool {
 
 /// Returns the operators that usually wait for `id`, up to those that leave the fault domain.
 fn downstream(costs: &Costs, id: OperatorId) -> BTreeSet<OperatorId> {
-    let (consumers, usual_min) = (costs.program.consumers(), usual_min(costs));
+    let (consumers, min_common_rate) = (costs.program.consumers(), min_common_rate(costs));
     let (mut found, mut pending) = (BTreeSet::new(), vec![id]);
     while let Some(id) = pending.pop() {
         for &next in &consumers[id.index()] {
-            if waits_for(costs, usual_min, next).contains(&id.index()) && found.insert(next) && !leaves(costs, next) {
+            if waits_for(costs, min_common_rate, next).contains(&id.index())
+                && found.insert(next)
+                && !leaves(costs, next)
+            {
                 pending.push(next);
             }
         }

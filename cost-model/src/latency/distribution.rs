@@ -21,7 +21,7 @@ impl Distribution {
         Self(std::array::from_fn(|at| self.0[at].max(other.0[at])))
     }
 
-    /// Merges two streams, each with its rate, that stem from so many `requests`.
+    /// Merges two streams, each given with its rate. `requests` is the rate of the requests that cause them.
     ///
     /// If there are more elements than requests, some requests are in both streams. They wait for the later element, so the
     /// earliest elements do not count.
