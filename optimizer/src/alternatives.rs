@@ -1,7 +1,7 @@
-//! What would allow more: each change by itself, and what planning with it predicts.
+//! What-if analysis: changes that could allow a better plan, and the throughput that planning with each one predicts.
 //!
-//! Nothing here is a plan. A change of the text is the author's to make, if it is true; a condition that rules obey can
-//! be lifted by nobody, but it names what stands in the way.
+//! The results are predictions, not plans. Only the author can change the program, and must ensure that a new fact is true. A
+//! side condition of the rules cannot be lifted in practice, but planning without it identifies the obstacle.
 
 use crate::goal::Goal;
 use crate::inference::Inference;
@@ -17,70 +17,70 @@ use suki_ir::{
 };
 use suki_rewrites::condition::{Condition, Conditions};
 
-/// A change.
+/// A hypothetical change to the program, the goal or the rules.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "change", rename_all = "kebab-case")]
 pub enum Change {
     /// A larger budget.
     Machines {
-        /// Instances, all together.
+        /// The total number of machines.
         machines_max: u32,
     },
-    /// Everything of one turn of the event loop in one write.
+    /// Batching all messages of one turn of the event loop into one write.
     FlushTurn,
-    /// Answers that may take as long as they do.
+    /// Removing the latency limit.
     AnyLatency,
-    /// No `#[fixed_address]` on the hop by which clients come in.
+    /// Removing `#[fixed_address]` from the network operator that receives the input of clients.
     Routed {
-        /// The hop.
+        /// The network operator.
         operator: OperatorId,
         /// The input's port.
         port: String,
     },
-    /// The fact `#[balanced]` on a `demux` of whose members one is taken to get all.
+    /// Adding `#[balanced]` to a `demux`. Without it, the cost model assumes that one member receives all elements.
     Balanced {
         /// The `demux`.
         operator: OperatorId,
     },
-    /// `unordered()` behind an operator whose order nothing needs that reads it.
+    /// Adding `unordered()` after an operator whose consumers do not need its order.
     Unordered {
         /// The operator.
         operator: OperatorId,
     },
-    /// Several of these, none of which can be left out.
+    /// A combination of changes, all of which are necessary.
     Together {
-        /// Which.
+        /// The combined changes.
         changes: Vec<Change>,
     },
-    /// A search that takes longer.
+    /// A more thorough search, which takes longer.
     Prove,
-    /// `colocate` for locations that the program says nothing of.
+    /// Adding `colocate` for locations that the program neither colocates nor separates.
     Colocate {
-        /// Their names.
+        /// The names of the locations.
         locations: Vec<String>,
     },
-    /// A condition of the rules, as if it did not exist.
+    /// Ignoring a side condition of the rules.
     Without {
-        /// Which.
+        /// The ignored condition.
         condition: Condition,
     },
 }
 
-/// A change with what it would bring.
+/// A change with its predicted effect.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Alternative {
     /// The change.
     #[serde(flatten)]
     pub change: Change,
-    /// Units of workload per second of the best plan with it, as the search predicts them. Where no plan brings
-    /// [`GAIN_TOLD_MIN`], it is at least that of the plan without the change.
+    /// The predicted throughput of the best plan with the change, in units of workload per second. If no plan gains
+    /// [`GAIN_TOLD_MIN`], it is at least the throughput without the change.
     pub throughput_per_s: f64,
-    /// Over what the best plan without it does. A fact about rates makes no machine faster: what it says of the program as it is
-    /// written as well is no gain.
+    /// The ratio of that throughput to the throughput without the change. A fact about rates makes no machine faster, so the
+    /// factor by which it also changes the estimate of the source program is divided out.
     pub gain: f64,
 }
 
-/// Changes of the text, the command and the budget that might bring more.
+/// Lists the changes of the program, the goal and the budget that might increase throughput.
 pub fn changes(program: &Program, goal: &Goal, machines_max: u32) -> Vec<Change> {
     [settings(goal, machines_max), statements(program), colocations(program)].concat()
 }
@@ -116,11 +116,12 @@ pub fn colocations(program: &Program) -> Vec<Change> {
     changes
 }
 
-/// What the author could state of single streams: facts, and orders that nobody needs. Whether it is true only she can tell.
+/// Lists the declarations that the author could add to single streams: facts, and `unordered()` where no consumer needs the
+/// order. Only the author can know whether they are true.
 pub fn statements(program: &Program) -> Vec<Change> {
     let inference = Inference::default();
     let streams = inference.of(program, |streams, _, _| streams);
-    let orders = orders_in_vain(program, &inference, &streams).into_iter().chain(sender_orders(program, &streams));
+    let orders = unneeded_orders(program, &inference, &streams).into_iter().chain(sender_orders(program, &streams));
     facts(program).into_iter().chain(orders.map(|operator| Change::Unordered { operator })).collect()
 }
 
@@ -163,9 +164,10 @@ pub fn facts(program: &Program) -> Vec<Change> {
     changes
 }
 
-/// The operators behind which an order could be given up, each the first on its way: the program has no errors then, and no log
-/// that a location recovers from is written in another order.
-fn orders_in_vain(program: &Program, inference: &Inference, streams: &[Stream]) -> Vec<OperatorId> {
+/// Lists the operators whose output order can be discarded, taking only the first on each path.
+///
+/// An order can be discarded if the program still has no errors, and no log that a location recovers from depends on it.
+fn unneeded_orders(program: &Program, inference: &Inference, streams: &[Stream]) -> Vec<OperatorId> {
     let ordered = |id: &OperatorId| {
         let stream = &streams[id.index()];
         stream.order == Order::Total && stream.shape == Shape::Collection && stream.group().is_none()
@@ -177,23 +179,23 @@ fn orders_in_vain(program: &Program, inference: &Inference, streams: &[Stream]) 
     let consumers = program.consumers();
     let is_needless = |id: &OperatorId| {
         let mut without = program.clone();
-        forget(&mut without, *id);
-        let is_wrong = || inference.of(&without, |_, found, _| found.iter().any(Diagnostic::is_error));
+        insert_unordered(&mut without, *id);
+        let has_errors = || inference.of(&without, |_, found, _| found.iter().any(Diagnostic::is_error));
         consumers[id.index()].iter().any(|reader| program.operator(*reader).op != Op::Unordered)
-            && !orders_a_recovery(program, &consumers, *id)
-            && !is_wrong()
+            && !feeds_recovered_log(program, &consumers, *id)
+            && !has_errors()
     };
     let needless: Vec<OperatorId> = ordered.into_iter().filter(is_needless).collect();
-    let makes = |id: &OperatorId| {
+    let creates_order = |id: &OperatorId| {
         let operator = program.operator(*id);
         let is_first = !operator.inputs.iter().any(|input| needless.contains(input));
         is_first && !matches!(operator.op.kind(), Kind::Source | Kind::Sink | Kind::Hop)
     };
-    needless.iter().copied().filter(makes).collect()
+    needless.iter().copied().filter(creates_order).collect()
 }
 
-/// Whether a log that some location recovers from is written behind an operator.
-fn orders_a_recovery(program: &Program, consumers: &[Vec<OperatorId>], operator: OperatorId) -> bool {
+/// Returns whether `operator` feeds a log that some location recovers from.
+fn feeds_recovered_log(program: &Program, consumers: &[Vec<OperatorId>], operator: OperatorId) -> bool {
     let is_recovered = |log: &str| {
         program.operators.iter().any(|operator| operator.op.recovers().is_some_and(|(known, _)| known == log))
     };
@@ -210,8 +212,8 @@ fn orders_a_recovery(program: &Program, consumers: &[Vec<OperatorId>], operator:
     false
 }
 
-/// Puts `unordered()` behind an operator.
-fn forget(program: &mut Program, operator: OperatorId) {
+/// Inserts `unordered()` after `operator`.
+fn insert_unordered(program: &mut Program, operator: OperatorId) {
     let forgotten = OperatorId::new(program.operators.len());
     for reader in &mut program.operators {
         reader.inputs.iter_mut().filter(|input| **input == operator).for_each(|input| *input = forgotten);
@@ -219,13 +221,13 @@ fn forget(program: &mut Program, operator: OperatorId) {
     program.operators.push(Operator::new(Op::Unordered, vec![operator]));
 }
 
-/// The conditions of the rules, each lifted by itself; that on the author's word is a change of the text.
+/// Lists one change for each side condition of the rules. The author's permission to fuse is omitted, because [`colocations`] covers it.
 pub fn laws() -> Vec<Change> {
     let laws = Condition::ALL.into_iter().filter(|condition| *condition != Condition::AuthorAllowsFusion);
     laws.chain(Condition::DELIVERY).chain(Condition::ATOMICITY).map(|condition| Change::Without { condition }).collect()
 }
 
-/// What planning with `change` predicts, against `base_per_s` without it.
+/// Predicts the effect of planning with `change`. `base_per_s` is the throughput without it.
 ///
 /// # Errors
 /// As [`optimize`](crate::optimize()).
@@ -319,7 +321,7 @@ pub fn inspect<T>(
 }
 
 impl Change {
-    /// Whether it says how much flows where.
+    /// Returns whether the change declares a fact about the rates of streams.
     fn is_about_rates(&self) -> bool {
         match self {
             Change::Balanced { .. } => true,
@@ -329,7 +331,7 @@ impl Change {
     }
 }
 
-/// What is planned to see what a change brings.
+/// The inputs of the optimizer after a change.
 struct Changed {
     program: Program,
     target: Target,
@@ -351,7 +353,7 @@ impl Changed {
                 self.program.operators[operator.index()].facts.retain(|fact| *fact != Fact::FixedAddress);
             }
             Change::Balanced { operator } => self.program.operators[operator.index()].facts.push(Fact::Balanced),
-            Change::Unordered { operator } => forget(&mut self.program, *operator),
+            Change::Unordered { operator } => insert_unordered(&mut self.program, *operator),
             Change::Together { changes } => changes.iter().for_each(|change| self.apply(change)),
             Change::Colocate { locations } => self.goal.colocate.push(locations.clone()),
             Change::Without { condition } => self.conditions = self.conditions.without(*condition),

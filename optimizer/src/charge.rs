@@ -1,4 +1,7 @@
-//! What each choice of the space costs, and whom.
+//! The CPU cost of each choice at a site, attributed to the roles that pay it.
+//!
+//! A *role* is the root process of a location or one of its helpers. A *charge* is the cost of one choice to one role. Charges
+//! use the functions of `suki-cost-model`, and record how they scale with the number of partitions, which is chosen later.
 
 mod barrier;
 mod channel;
@@ -17,42 +20,43 @@ use suki_rewrites::rule::Means;
 use suki_rewrites::space::{Choice, Site, Space};
 use suki_rewrites::{Distribution, Logical, Role, ticks};
 
-/// CPU that a choice costs one role, per unit of workload.
+/// The CPU time that a choice costs one role, per unit of workload.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Charge {
-    /// Position in [`Charges::roles`].
+    /// The index of the role in [`Charges::roles`].
     pub role: usize,
-    /// At the hottest member.
+    /// The time at the busiest member.
     pub hottest_ns: f64,
-    /// Over all members.
+    /// The time summed over all members.
     pub total_ns: f64,
-    /// What the role saves of `hottest_ns`, divided by its parts, where its parts send to one another: what a part
-    /// sends to itself stays in its process.
+    /// The saving on `hottest_ns` if the partitions of the role send to each other. It must be divided by the number of
+    /// partitions, because only the messages that a partition sends to itself stay in its process.
     pub kept_hottest_ns: f64,
-    /// The same of `total_ns`.
+    /// The corresponding saving on `total_ns`.
     pub kept_total_ns: f64,
-    /// Every part pays it, instead of all parts sharing it.
+    /// True if every partition pays the full cost, instead of a share.
     pub every_part: bool,
-    /// It is paid once for each part of this role.
+    /// If set, the cost is paid once for each partition of the role with this index.
     pub for_each_part_of: Option<usize>,
-    /// It is for sending a message, which does not depend on who receives it.
+    /// True if this is the cost of sending a message, which does not depend on the receiver.
     pub sends: bool,
-    /// It is for calls that the messages of a turn share.
+    /// Set if this is the cost of system calls that the messages of a turn share.
     pub shared: Option<SharedCalls>,
 }
 
-/// Calls of connections, each of which has one in a turn however many messages there are. A charge for them has what they
-/// take if each message had its own.
+/// System calls that a connection makes once per turn, regardless of the number of messages.
+///
+/// Their charge holds the cost that would arise if each message had its own call.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct SharedCalls {
-    /// Who is at the other end, a position in [`Charges::roles`]; none if the calls do not depend on its parts, as with clients
-    /// and with the syncs of a log.
+    /// The index in [`Charges::roles`] of the other end. It is `None` if the calls do not depend on the partitions of that end,
+    /// as with clients and with the syncs of a log.
     pub with: Option<usize>,
-    /// What the hottest instance takes for them in a second at most, for each part of the other end.
+    /// The maximum time per second that the busiest instance spends on the calls, for each partition of the other end.
     pub ns_per_s: f64,
-    /// Whether both ends are partitioned by the same key.
+    /// True if both ends are partitioned by the same key.
     pub aligned: bool,
-    /// Whether the other end is the gateway, which makes as many calls.
+    /// True if the other end is the gateway, which makes equally many calls.
     pub with_gateway: bool,
 }
 
@@ -63,9 +67,9 @@ impl SharedCalls {
     }
 }
 
-/// Who is charged for the choices of a space, under one way of fusing locations.
+/// The roles that pay for the choices of a space, under one way of fusing locations.
 pub struct Charges {
-    /// The roles of the space, sorted; homes of fused locations count as one machine but stay apart here.
+    /// The roles of the space, sorted. The root processes of fused locations share a machine, but have separate entries.
     pub roles: Vec<Role>,
     /// For each role the index of the process that it is in: its own, or that of its fused group.
     pub process: Vec<usize>,
@@ -77,42 +81,42 @@ pub struct Charges {
     logs_for: Vec<LocationId>,
 }
 
-/// What charging needs to see.
+/// The inputs from which charges are computed.
 pub struct Prices<'a> {
     /// The saturated program.
     pub encoded: &'a Encoded,
-    /// How much flows in each logical stream.
+    /// The rate and element size of each logical stream.
     pub volumes: &'a Volumes,
-    /// How much flows in each operator of the source program, for tick groups.
+    /// The rate of each operator of the source program, which is used for tick groups.
     pub rates: &'a Rates,
     /// The target.
     pub target: &'a Target,
-    /// When processes write.
+    /// The flush policy of the processes.
     pub flush: Flush,
-    /// Units of workload per second that no plan exceeds: so many messages share a call at most.
+    /// An upper bound on the throughput, in units of workload per second. It limits how many messages can share a system call.
     pub most_per_s: f64,
-    /// Streams whose messages go with others from home to home, where each of these has a write of its own; ascending.
+    /// The streams between root processes whose messages share the write of another stream's messages, in ascending order.
     pub piggyback: &'a [Id],
-    /// How much of the network's time counts.
+    /// The weights with which network time counts as CPU time.
     pub network: NetworkWeights,
 }
 
-/// How much of the time that the network of a machine takes is counted as time of its processor.
+/// The factors by which the network time of a machine is added to its CPU time.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct NetworkWeights {
-    /// For what it sends.
+    /// The weight of sending.
     pub sends: f64,
-    /// For what it receives.
+    /// The weight of receiving.
     pub receives: f64,
 }
 
 impl NetworkWeights {
-    /// How much of such time a machine has, for each second of its processor: its network sends and receives at the same time.
+    /// Returns the weighted time that a machine has available per second. It computes, sends and receives concurrently.
     pub fn capacity(self) -> f64 {
         1.0 + self.sends + self.receives
     }
 
-    /// What a byte counts, as time of a process that may use its share of a core.
+    /// Returns the weighted cost of one byte, scaled to the share of a core that a process may use.
     fn ns_per_byte(self, target: &Target) -> Self {
         let ns = target.network_ns_per_byte().unwrap_or(0.0) * target.machine.process_share();
         Self { sends: self.sends * ns, receives: self.receives * ns }
@@ -120,19 +124,19 @@ impl NetworkWeights {
 }
 
 impl Charge {
-    /// What the hottest member pays at least, however many parts there are.
+    /// Returns the minimum cost at the busiest member, over all numbers of partitions.
     pub fn least_hottest_ns(&self) -> f64 {
         self.hottest_ns - self.kept_hottest_ns
     }
 
-    /// What all pay at least.
+    /// Returns the minimum cost to all members together, over all numbers of partitions.
     pub fn least_total_ns(&self) -> f64 {
         self.total_ns - self.kept_total_ns
     }
 }
 
 impl Charges {
-    /// Of a space, with the locations of each of `fused` in one process.
+    /// Collects the roles of `space`. The locations of each group in `fused` share one root process.
     pub fn of(space: &Space, program: &Program, fused: &[Vec<LocationId>]) -> Self {
         Self::with_fused_helpers(space, program, fused, &[])
     }
@@ -172,12 +176,12 @@ impl Charges {
         self.role(role).map_or(role.family(), |role| self.logs_for[role])
     }
 
-    /// The index of a role; none for clients.
+    /// Returns the index of a role, or `None` for clients.
     pub fn role(&self, role: Role) -> Option<usize> {
         self.roles.binary_search(&merged(&self.leaders, role)).ok()
     }
 
-    /// What a choice of a site costs.
+    /// Returns the charges for filling `site` with `choice`.
     pub fn of_choice(&self, space: &Space, prices: &Prices, site: &Site, choice: &Choice) -> Vec<Charge> {
         if let Some(charges) = self.in_scope(space, prices, site, choice) {
             return charges;
@@ -240,13 +244,13 @@ impl Charges {
                 self.boundary(prices, site, (*output, prices.volumes.get(leaving).rate), inside)
             }
             Logical::Sink { .. } => self.message(space, prices, site, choice),
-            // By itself only where a condition is lifted that keeps tick groups whole.
+            // Such an operator is placed individually only if a condition that keeps tick groups together is lifted.
             Logical::InTick(op) => each_input(op),
             Logical::Hop { .. } | Logical::Argument { .. } | Logical::Deferred { .. } => Vec::new(),
         }
     }
 
-    /// A plan takes the union of two, then of that and the third: what comes early passes all that follow.
+    /// Returns the charges for a union. A plan has a chain of binary unions, so an earlier input passes through all later ones.
     fn union(&self, space: &Space, prices: &Prices, site: &Site, choice: &Choice) -> Vec<Charge> {
         let each_ns = op_ns(prices.target, prices.flush, &Op::Union);
         let count = choice.needs.len();
@@ -259,7 +263,7 @@ impl Charges {
             .collect()
     }
 
-    /// A tick group costs what its operators cost. Those that may leave it are paid where they are, at its boundary.
+    /// Returns the charges for the operators of a tick group, except those that may move out of it, which are charged at its boundary.
     fn region(&self, prices: &Prices, site: &Site, tick: TickId, batches: &[OperatorId]) -> Vec<Charge> {
         let streams = prices.encoded.streams();
         let inside = |id: &OperatorId| streams[id.index()].group() == Some(tick) && prices.encoded.is_needed(*id);
@@ -268,7 +272,7 @@ impl Charges {
         operators.flat_map(|id| self.inside(prices, site, id)).collect()
     }
 
-    /// Entering or leaving a tick costs, and so does what is beside the boundary and inside.
+    /// Returns the charges for entering or leaving a tick, including the adjacent operators that stay `inside` it.
     fn boundary(
         &self,
         prices: &Prices,

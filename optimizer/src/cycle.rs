@@ -1,30 +1,34 @@
-//! What may be under way around a cycle, and how long that takes: no amount of CPU gets beyond.
+//! The throughput limit of cycles with `#[in_flight]`.
+//!
+//! If only a fixed number of elements may be in flight around a cycle, its round-trip time limits throughput regardless of CPU capacity.
 
 use crate::problem::{IdVec, Means, Plan, SiteId, StreamId, WayId};
 use crate::relaxation::Relaxation;
 use crate::score::Tally;
 
 impl Relaxation<'_> {
-    /// What a plan comes to.
+    /// Returns the costs of a plan, including the limit that its cycles impose.
     pub fn tally(&self, plan: &Plan) -> Tally {
         let period_ns_min = self.cycles_ns(|site, way| plan.0[site] == way);
         Tally { period_ns_min, ..Tally::of(self.problem, plan) }
     }
 
-    /// The time for a unit of workload that no plan is below that fills sites in the ways allowed, since no more may be under
-    /// way around its cycles; 0 where nothing says so.
+    /// Returns a lower bound on the time per unit of workload, for all plans that use only the choices that `allows` accepts.
+    ///
+    /// The bound follows from the in-flight limits of the cycles, and is 0 if there are none.
     pub fn cycles_ns(&self, allows: impl Fn(SiteId, WayId) -> bool) -> f64 {
         let periods_ns = self.problem.cycles.iter().map(|cycle| {
-            let around_ns = cycle.definitions.iter().map(|definition| self.around_ns(*definition, &allows));
-            // What never comes around holds up nobody.
+            let around_ns = cycle.definitions.iter().map(|definition| self.round_trip_ns(*definition, &allows));
+            // A cycle that no element completes imposes no limit.
             cycle.trips * around_ns.reduce(f64::min).filter(|ns| ns.is_finite()).unwrap_or(0.0)
         });
         periods_ns.fold(0.0, f64::max)
     }
 
-    /// The shortest time from any reader of a feedback variable back to it, by way of its definition. Where the variable is
-    /// defined in several places, each definition may read what another one yields: that is no way back yet.
-    fn around_ns(&self, definition: StreamId, allows: &impl Fn(SiteId, WayId) -> bool) -> f64 {
+    /// Returns the shortest time from any reader of a feedback variable, through its definition, back to that reader.
+    ///
+    /// If the variable is defined at several sites, one definition may read the output of another. Such a path is not yet a round trip.
+    fn round_trip_ns(&self, definition: StreamId, allows: &impl Fn(SiteId, WayId) -> bool) -> f64 {
         let problem = self.problem;
         let refers = |way: WayId| {
             let defined = problem.needs(way).first().map(|need| problem.sites[*need].stream);

@@ -1,4 +1,6 @@
-//! Plans that send one message twice: whoever crashes takes along what was sent last, and one of two copies may arrive alone.
+//! Detection of plans that send one message twice.
+//!
+//! A process that crashes may lose its most recent messages, so one of two copies could arrive without the other.
 
 use egg::{Id, Language};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -8,17 +10,18 @@ use suki_rewrites::rule::Means;
 use suki_rewrites::space::{Selection, Space};
 use suki_rewrites::{HopKind, Logical};
 
-/// Returns whether a hop leaves its fault domain, so that a crash of the sender may lose its message. Clients crash too.
+/// Returns whether a network operator leaves its fault domain, so that a crash of the sender may lose its message. Clients crash too.
 pub fn may_lose(logical: &Logical) -> bool {
     matches!(logical, Logical::Hop { from, to, .. } if from != to)
 }
 
-/// The streams that the source sends. Who sends others may send what they are made of as well, and that is the same
-/// message.
+/// Returns the classes of the streams that the source program sends.
+///
+/// A plan that sends any other stream may also send the stream that it derives from, which duplicates the message.
 pub fn sent(encoded: &Encoded) -> FxHashSet<Id> {
     let program = encoded.program();
     let hops = program.operator_ids().filter(|id| HopKind::of(&program.operator(*id).op).is_some());
-    // Where a message closes a cycle, its operator stands for a variable, and what is sent is the definition.
+    // If a network operator closes a cycle, its class is that of a feedback variable, and the stream that is sent is the definition.
     let defined = encoded.definitions.iter().map(|(_, definition)| *definition);
     let classes = hops
         .filter_map(|id| encoded.classes[id.index()])
@@ -27,7 +30,7 @@ pub fn sent(encoded: &Encoded) -> FxHashSet<Id> {
     classes.map(|class| encoded.graph.find(class)).collect()
 }
 
-/// Whether a plan has one hop in two places, or two where the source has one.
+/// Returns whether a plan places one network operator at two sites, or has more of them between two fault domains than the source.
 pub fn sends_copies(encoded: &Encoded, space: &Space, selection: &Selection) -> bool {
     let program = encoded.program();
     let mut left: FxHashMap<(LocationId, LocationId), usize> = FxHashMap::default();
@@ -51,7 +54,7 @@ pub fn sends_copies(encoded: &Encoded, space: &Space, selection: &Selection) -> 
     })
 }
 
-/// The class of a stream, whether or not its order is forgotten: its messages are the same.
+/// Returns the class of `stream` before any `forget`, because discarding the order does not change the messages.
 fn bag(encoded: &Encoded, stream: Id) -> Id {
     let ordered = encoded.graph[stream].nodes.iter().find_map(|node| match encoded.logical(node) {
         Some(Logical::Forget) => node.children().first().copied(),

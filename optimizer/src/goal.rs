@@ -1,4 +1,4 @@
-//! What is asked of a plan.
+//! The objective and the constraints of an optimization.
 
 use crate::limits::MACHINE_GAIN_MIN;
 use serde::Serialize;
@@ -7,32 +7,32 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use suki_cost_model::{Estimate, Flush};
 
-/// What is asked of a plan.
+/// The objective, constraints and options for planning a program.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Goal {
-    /// What better means.
+    /// The quantity to optimize.
     pub objective: Objective,
-    /// Machines, all instances together; none: as the target says.
+    /// The maximum total number of machines. If it is `None`, the limit of the target applies.
     pub machines_max: Option<u32>,
-    /// Median from request to answer at low load.
+    /// The maximum median latency from request to response, at low load.
     pub latency_ns_max: Option<f64>,
-    /// Units of workload per second.
+    /// The minimum throughput, in units of workload per second.
     pub throughput_per_s_min: Option<f64>,
-    /// US dollars for an hour of all machines, where the target states prices.
+    /// The maximum price of all machines, in US dollars per hour. It applies only if the target has prices.
     pub price_per_hour_max: Option<f64>,
-    /// When processes write.
+    /// The flush policy of the processes.
     pub flush: Flush,
-    /// Locations that may share a process though the program does not say so, by name, in groups.
+    /// Groups of location names that may share a process, in addition to those that the program colocates.
     pub colocate: Vec<Vec<String>>,
-    /// Whether clients know one address for each input, though the program does not say so.
+    /// If true, clients know only one address for each input, even if the program does not declare that.
     pub fixed_addresses: bool,
-    /// Whether the search keeps many more partial placements, which tightens the bound and takes much longer.
+    /// If true, the search keeps many more partial placements, which tightens the bound and takes much longer.
     pub prove: bool,
-    /// Whether the plan has no closures but those of the program and fields as keys, since they are compiled already.
+    /// If true, the plan may use only the program's own closures, and fields as keys, because the closures are already compiled.
     pub keeps_closures: bool,
-    /// Whether another project builds the generated code, perhaps with overflow checks. Implied by `keeps_closures`.
+    /// True if another project builds the generated code, perhaps with overflow checks. Implied by `keeps_closures`.
     pub checks_overflow: bool,
-    /// Ends the search; without it the search ends after so much work.
+    /// A handle that cancels the search. Without one, the search ends after a fixed amount of work.
     pub interrupt: Option<Interrupt>,
 }
 
@@ -55,22 +55,22 @@ impl Default for Goal {
     }
 }
 
-/// What better means; then more units of workload per second, then fewer machines, then less work.
+/// The quantity to optimize. Ties are broken by higher throughput, then by fewer machines, then by less total work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Objective {
     /// More units of workload per second.
     Throughput,
-    /// Less time from request to answer.
+    /// Lower latency from request to response.
     Latency,
     /// Fewer machines.
     Machines,
-    /// Fewer US dollars for an hour; where the target states no price, fewer machines.
+    /// A lower price per hour, or fewer machines if the target has no prices.
     Price,
 }
 
 impl Objective {
-    /// The name on the command line.
+    /// Returns the name that the command line uses.
     pub fn as_str(self) -> &'static str {
         match self {
             Objective::Throughput => "throughput",
@@ -81,30 +81,30 @@ impl Objective {
     }
 }
 
-/// What the nearest plan lacks of what a goal asks for.
+/// The figures of the closest plan, if no plan meets the constraints of a goal.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct ConstraintViolation {
-    /// What it has of the throughput asked for: below 1 when it is too slow.
+    /// The plan's throughput divided by the required one. It is below 1 if the throughput is too low.
     pub throughput_ratio: f64,
-    /// What is allowed of its latency: below 1 when it takes too long.
+    /// The latency limit divided by the plan's latency. It is below 1 if the latency is too high.
     pub latency_ratio: f64,
-    /// Units of workload per second.
+    /// The throughput, in units of workload per second.
     pub throughput_per_s: f64,
-    /// Median from request to answer at low load.
+    /// The median latency from request to response, at low load.
     pub latency_ns_p50: f64,
-    /// US dollars for an hour.
+    /// The price, in US dollars per hour.
     pub price_per_hour: Option<f64>,
 }
 
 impl ConstraintViolation {
-    /// None when a plan keeps to everything.
+    /// Compares a plan with the constraints of `goal`. Returns `None` if it meets all of them.
     pub fn of(goal: &Goal, plan: &Estimate) -> Option<Self> {
         const SLACK: f64 = 1e-9;
         let throughput_ratio = goal.throughput_per_s_min.map_or(1.0, |least| plan.throughput_per_s / least);
         let latency_ratio = goal.latency_ns_max.map_or(1.0, |most| most / plan.latency_ns_p50);
-        let is_dear = |most: f64| plan.price_per_hour.is_some_and(|price| price > most * (1.0 + SLACK));
-        let keeps = throughput_ratio >= 1.0 - SLACK && latency_ratio >= 1.0 - SLACK;
-        (!keeps || goal.price_per_hour_max.is_some_and(is_dear)).then_some(Self {
+        let is_too_expensive = |most: f64| plan.price_per_hour.is_some_and(|price| price > most * (1.0 + SLACK));
+        let meets_limits = throughput_ratio >= 1.0 - SLACK && latency_ratio >= 1.0 - SLACK;
+        (!meets_limits || goal.price_per_hour_max.is_some_and(is_too_expensive)).then_some(Self {
             throughput_ratio,
             latency_ratio,
             throughput_per_s: plan.throughput_per_s,
@@ -126,21 +126,21 @@ impl fmt::Display for ConstraintViolation {
     }
 }
 
-/// A goal as the search sees it.
+/// The part of a [`Goal`] by which the search ranks plans.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Constraints {
-    /// What better means.
+    /// The quantity to optimize.
     pub objective: Objective,
-    /// Time for one unit of workload at saturation; infinite: any.
+    /// The maximum time per unit of workload at full load, or infinity if there is no limit.
     pub period_ns_max: f64,
-    /// Median from request to answer; infinite: any.
+    /// The maximum median latency from request to response, or infinity if there is no limit.
     pub latency_ns_max: f64,
-    /// What each machine must add to the throughput, as a part of it; 0: whatever is faster is better.
+    /// The fraction by which each machine must increase the throughput. If it is 0, any faster plan is better.
     pub machine_gain_min: f64,
 }
 
 impl Constraints {
-    /// The most throughput, whatever else.
+    /// Maximum throughput, without constraints.
     pub const THROUGHPUT: Constraints = Constraints {
         objective: Objective::Throughput,
         period_ns_max: f64::INFINITY,
@@ -148,7 +148,7 @@ impl Constraints {
         machine_gain_min: 0.0,
     };
 
-    /// Whether the latency of a plan matters.
+    /// Returns whether the objective or a constraint depends on the latency of a plan.
     pub fn needs_latency(&self) -> bool {
         self.objective == Objective::Latency || self.latency_ns_max.is_finite()
     }
@@ -165,28 +165,28 @@ impl From<&Goal> for Constraints {
     }
 }
 
-/// What ends a search from outside. Every copy ends it.
+/// A handle for cancelling a search. All clones share one flag.
 #[derive(Clone, Debug, Default)]
 pub struct Interrupt(Arc<AtomicBool>);
 
 impl Interrupt {
-    /// Ends the search soon; what has been found by then counts.
+    /// Asks the search to stop soon. It then returns the best plan found so far.
     pub fn cancel(&self) {
         self.0.store(true, Ordering::Relaxed);
     }
 
-    /// Ends the search soon.
+    /// Asks the search to stop soon.
     #[deprecated = "renamed to `cancel`"]
     pub fn pull(&self) {
         self.cancel();
     }
 
-    /// Whether the search is to end.
+    /// Returns whether the search has been cancelled.
     pub fn is_cancelled(&self) -> bool {
         self.0.load(Ordering::Relaxed)
     }
 
-    /// Whether the search is to end.
+    /// Returns whether the search has been cancelled.
     #[deprecated = "renamed to `is_cancelled`"]
     pub fn is_pulled(&self) -> bool {
         self.is_cancelled()

@@ -1,19 +1,19 @@
-//! Inference over many plans of one program: what closures and items say is read once.
+//! Stream inference for many plans of one program, with a cache so that its closures and items are analyzed only once.
 
 use std::cell::RefCell;
 use std::collections::HashMap;
 use suki_ir::check::{Memo, Vocabulary, infer_by};
 use suki_ir::{Diagnostic, Program, Stream};
 
-/// What has been read of the items of one program, for the program and its plans.
+/// A cache of the analyzed items and closures of one program, which its plans share.
 #[derive(Default)]
 pub(crate) struct Inference {
-    /// What a plan of it may name, by the names of a plan's locations: closures may speak of them.
+    /// The analyses, keyed by the names of a plan's locations, because closures may refer to those names.
     known: RefCell<HashMap<Vec<String>, (Vocabulary, Memo)>>,
 }
 
 impl Inference {
-    /// What `look` finds in the streams of a plan, in what is wrong with it, and in the items that it shares with all others.
+    /// Infers the streams of `plan`, and calls `look` with them, the diagnostics and the cached items.
     pub fn of<T>(&self, plan: &Program, look: impl FnOnce(Vec<Stream>, Vec<Diagnostic>, &Vocabulary) -> T) -> T {
         self.read(plan, |vocabulary, memo| {
             let (streams, diagnostics) = infer_by(plan, vocabulary, memo);
@@ -21,7 +21,7 @@ impl Inference {
         })
     }
 
-    /// What `look` finds in the items alone.
+    /// Calls `look` with the cached items, without inferring streams.
     pub fn read<T>(&self, plan: &Program, look: impl FnOnce(&Vocabulary, &mut Memo) -> T) -> T {
         let names = plan.locations.iter().map(|location| location.name.clone()).collect();
         let mut known = self.known.borrow_mut();

@@ -1,22 +1,23 @@
-//! How long an answer takes at least: a bound that needs no plan as a program.
+//! Lower bounds on latency, which are computed without decoding a plan into a program.
 
 use crate::problem::{IdVec, Plan, SiteId, Waits, WayId};
 use crate::relaxation::{Mask, Relaxation};
 
 impl Relaxation<'_> {
-    /// The median from request to answer at low load that a plan is not below, in nanoseconds.
+    /// Returns a lower bound on the median latency of `plan` at low load, in nanoseconds.
     pub fn latency_least_ns(&self, plan: &Plan) -> f64 {
-        self.slowest_ns(|site, way| plan.0[site] == way)
+        self.critical_path_ns(|site, way| plan.0[site] == way)
     }
 
-    /// The same for all plans that a mask allows.
+    /// Returns a lower bound on the median latency of all plans that `mask` allows, in nanoseconds.
     pub fn latency_least_of_all_ns(&self, mask: &Mask) -> f64 {
-        self.slowest_ns(|_, way| mask.allows(way))
+        self.critical_path_ns(|_, way| mask.allows(way))
     }
 
-    /// The longest way from any input to any output when every site is filled in the fastest of the ways allowed. As in
-    /// the cost model, what is rare does not count, and neither does what comes back around a cycle.
-    fn slowest_ns(&self, allows: impl Fn(SiteId, WayId) -> bool) -> f64 {
+    /// Returns the delay of the critical path from inputs to outputs, if every site uses its fastest allowed choice.
+    ///
+    /// As in the cost model, rare streams and elements that return around a cycle are ignored.
+    fn critical_path_ns(&self, allows: impl Fn(SiteId, WayId) -> bool) -> f64 {
         let problem = self.problem;
         let mut arrival = IdVec::filled(f64::INFINITY, problem.sites.len());
         let is_rare = |site: SiteId| problem.is_rare[problem.sites[site].stream];
@@ -40,7 +41,7 @@ impl Relaxation<'_> {
             }
         }
         let roots = problem.roots.iter().filter(|root| !is_rare(**root)).map(|root| arrival[*root]);
-        // What nothing ever gets to has no latency.
+        // An output that no element reaches has no latency.
         roots.filter(|at_ns| at_ns.is_finite()).fold(0.0, f64::max)
     }
 }

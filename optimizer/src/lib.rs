@@ -1,10 +1,10 @@
-//! The choice of a plan: saturation, extraction, and what a plan is and why.
+//! The optimizer: saturates the e-graph of a program, and extracts the best plan with its certificate.
 //!
 //! **Scope**: equality saturation ([`saturate`]), the cost of each choice ([`charge`], [`volume`]), the resulting numeric
 //! problem ([`problem`], [`score`]), the search and its bound ([`extract`]), a weaker bound for large programs ([`relaxation`],
 //! [`bound`]), the whole pipeline ([`optimize()`]), and changes that would allow a better plan ([`alternatives`]).
-//! **Out of scope**: rules and their conditions (`suki-rewrites`), constants and estimates (`suki-cost-model`),
-//! whether a certificate is right (`suki-verification`), printing.
+//! **Out of scope**: rules and their conditions (`suki-rewrites`), constants and estimates (`suki-cost-model`), checking
+//! certificates (`suki-verification`), printing.
 
 pub mod alternatives;
 pub mod bound;
@@ -43,14 +43,14 @@ pub use optimize::{
 pub use outcome::{EGraphReport, ExtractionReport, Outcome, RuleUse};
 pub use stop::Stop;
 
-/// What is asked of a plan, as the search sees it.
+/// The former name of [`Constraints`].
 #[deprecated = "renamed to `Constraints`"]
 pub type Wish = Constraints;
-/// What the nearest plan lacks of what a goal asks for.
+/// The former name of [`ConstraintViolation`].
 #[deprecated = "renamed to `ConstraintViolation`"]
 pub type Missed = ConstraintViolation;
 
-/// The check of what the search claims.
+/// The former name of the module `bound_checker`.
 #[deprecated = "renamed to `bound_checker`"]
 pub mod replay {
     #[allow(deprecated)]

@@ -6,32 +6,33 @@ mod deprecated;
 #[allow(deprecated)]
 pub use deprecated::*;
 
-/// E-nodes that the algebra may make of each one of a program. It needs a dozen where nearly everything can be done before
-/// nearly every message; rules that made more and more of one stream would be stopped here.
+/// The factor by which the algebraic rules may multiply the e-nodes of a program.
+///
+/// They need about 12 if nearly every operator can move across nearly every channel. The limit stops rules that would expand a
+/// stream forever.
 pub const ALGEBRA_GROWTH_MAX: usize = 32;
-/// E-nodes that it may make of a small program.
+/// The number of e-nodes that the algebraic rules may create even for a small program.
 pub const ALGEBRA_NODES_MIN: usize = 20_000;
-/// Classes that it looks at, over and over, with what rules derive, be it known or not.
+/// The work limit of the algebraic rules. It counts visited classes, rule applications and derived equalities, including repeated ones.
 pub const ALGEBRA_WORK_MAX: usize = 20_000_000;
-/// Machines that a plan may use when neither the goal nor the target says.
+/// The machine budget if neither the goal nor the target specifies one.
 pub const MACHINES_DEFAULT: u32 = 20;
 /// The gap between a plan and its bound below which no alternatives are tried.
 pub const GAP_TOLERANCE: f64 = 0.002;
-/// Sets of fused groups that are tried.
+/// The maximum number of ways of fusing locations that are searched.
 pub const FUSIONS_MAX: usize = 16;
 /// The predicted gain that a more complex plan needs, because the model is not exact enough for less.
 pub const GAIN_MIN: f64 = 1.05;
-/// What a change must gain to be looked at closely: nobody is told of less.
+/// The gain below which a suggested change is neither planned in full nor reported.
 pub const GAIN_TOLD_MIN: f64 = 1.02;
-/// The share of throughput that a machine must add to a plan that is nearly as fast as the budget allows. In plans of more than
-/// [`MACHINES_DEFAULT`] machines each is a smaller part of the whole, and must add accordingly less.
+/// The share of throughput that a machine must add to a plan that is nearly as fast as the budget allows. In plans with more than
+/// [`MACHINES_DEFAULT`] machines, each is a smaller fraction of the whole, and the required share shrinks accordingly.
 pub const MACHINE_GAIN_MIN: f64 = 0.03;
-/// Ordered streams of a program up to which it is asked for each whether anybody needs its order: then the program is checked
-/// without.
+/// The maximum number of ordered streams for which advice looks for unneeded orders. Each requires another check of the program.
 pub const ORDERS_MAX: usize = 40;
-/// Plans that may be refused, one after the other, before the program is left as it is written. Each costs a whole search.
+/// The number of rejected candidates after which the program is left unchanged. Each candidate costs a whole search.
 pub const CANDIDATES_MAX: usize = 3;
-/// Units of workload per second that no program does: then any two messages share a call.
+/// A throughput that no program reaches, in units of workload per second. At this rate, any two messages share a system call.
 pub const THROUGHPUT_MAX: f64 = 1e12;
 /// The number of partial placements of one fault domain that the search keeps at a time.
 pub const LABELS_MAX: usize = 512;

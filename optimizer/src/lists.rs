@@ -1,16 +1,16 @@
-//! Many lists in one.
+//! A compact list of lists.
 
-/// Lists by number, such as who reads each site: all in one piece of memory, one after the other.
+/// Numbered lists, such as the readers of each site, stored consecutively in one allocation (compressed sparse row format).
 pub struct Lists {
     entries: Vec<u32>,
     ends: Vec<u32>,
 }
 
 impl Lists {
-    /// So many lists. `entries` yields each entry with the number of its list, and is asked twice.
+    /// Builds `count` lists. `entries` yields each entry with the number of its list, and is called twice.
     pub fn of<E: Iterator<Item = (u32, u32)>>(count: usize, entries: impl Fn() -> E) -> Self {
-        // First how many entries each list has, two places on; then where it starts, one place on; as it is filled, that
-        // becomes where it ends.
+        // A counting sort: the length of list `i` is counted in `ends[i + 2]`. After the prefix sums, `ends[i + 1]` is its start,
+        // and filling the list advances that to its end.
         let mut ends = vec![0; count + 2];
         entries().for_each(|(_, list)| ends[list as usize + 2] += 1);
         (2..ends.len()).for_each(|list| ends[list] += ends[list - 1]);
@@ -23,7 +23,7 @@ impl Lists {
         Self { entries: all, ends }
     }
 
-    /// The entries of one list, in the order in which they came.
+    /// Returns the entries of one list, in insertion order.
     pub fn list(&self, number: u32) -> &[u32] {
         &self.entries[self.ends[number as usize] as usize..self.ends[number as usize + 1] as usize]
     }

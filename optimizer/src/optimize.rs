@@ -1,4 +1,6 @@
-//! From a program to a plan.
+//! The planning pipeline: check, encode, saturate, search, decode and certify.
+//!
+//! If the caller's check rejects a candidate, the search is repeated without the rules or placements that it objected to.
 
 mod advice;
 mod as_written;
@@ -41,7 +43,7 @@ use suki_rewrites::limits::NODES_MAX;
 use suki_rewrites::rule::Rule;
 use suki_rewrites::{rules, unsupported};
 
-/// Why there is no plan.
+/// The reason why planning failed.
 #[derive(Debug, thiserror::Error)]
 pub enum Failure {
     /// The program has errors.
@@ -50,18 +52,18 @@ pub enum Failure {
     /// The budget is below what the program itself needs.
     #[error("{budget} machines are not enough: the program as written needs {needed}")]
     Budget {
-        /// What was allowed.
+        /// The number of machines allowed.
         budget: u32,
-        /// What the source needs.
+        /// The number of machines that the source program needs.
         needed: u64,
     },
-    /// No plan was found that keeps to what the goal asks for.
+    /// No plan was found that meets the constraints of the goal.
     #[error("{0}")]
     Unmet(ConstraintViolation),
-    /// A name in the goal that the program does not have.
+    /// The goal names a location that the program does not have.
     #[error("unknown location `{0}`")]
     UnknownLocation(String),
-    /// An operator that no rule speaks of, at least not where it stands.
+    /// No rule supports this operator, at least not in its context.
     #[error("no rule can place `{0}`")]
     Operator(&'static str),
     /// The plan does not pass the checks that every program passes: a defect of the optimizer.
@@ -69,7 +71,7 @@ pub enum Failure {
     Plan(String),
 }
 
-/// The best plan found for `program`.
+/// Returns the best plan found for `program`.
 ///
 /// ```
 /// use suki_cost_model::{Profile, Target};
@@ -92,8 +94,8 @@ pub enum Failure {
 /// ```
 ///
 /// # Errors
-/// When the program has errors, the goal names unknown locations, or the budget does not even suffice for the program
-/// as it is.
+/// Fails if the program has errors, the goal names an unknown location, the budget is too small even for the unchanged program,
+/// or no plan meets the constraints.
 pub fn optimize(program: &Program, profile: &Profile, target: &Target, goal: &Goal) -> Result<Outcome, Failure> {
     let (outcome, refused) = optimize_checked(program, profile, target, goal, &mut |_| Ok(()))?;
     match refused.into_iter().next() {
@@ -102,16 +104,16 @@ pub fn optimize(program: &Program, profile: &Profile, target: &Target, goal: &Go
     }
 }
 
-/// What may speak against a candidate. It may replace the certificate by one that says less and proves as much.
+/// A function that accepts or rejects a candidate. It may replace the certificate with a smaller one that proves the same plan.
 pub type Check<'a> = dyn FnMut(&mut Outcome) -> Result<(), Vec<Objection>> + 'a;
 
-/// The best plan found for `program` that `check` accepts, with the candidates that were refused.
+/// Returns the best plan found for `program` that `check` accepts, and the candidates that were rejected.
 ///
-/// What a refusal names is left out of the next search. After [`CANDIDATES_MAX`] refusals the plan is the program as it is
-/// written, which `check` must accept.
+/// The rules and placements that a rejection names are excluded from the next search. After [`CANDIDATES_MAX`] rejections, the
+/// plan is the unchanged program, which `check` must accept.
 ///
 /// # Errors
-/// As [`optimize()`]; and when `check` refuses the program as it is written.
+/// As [`optimize()`]. Also fails if `check` rejects the unchanged program.
 pub fn optimize_checked(
     program: &Program,
     profile: &Profile,
@@ -122,7 +124,7 @@ pub fn optimize_checked(
     plan((program, profile, target), goal, Purpose::Plan, check)
 }
 
-/// The use that is made of a search. All uses share the same rules and mechanisms.
+/// The purpose of a search. All purposes share the same rules and mechanisms.
 #[derive(Clone, Copy)]
 pub(crate) enum Purpose<'a> {
     /// A plan with tight bounds.
@@ -163,7 +165,7 @@ pub(crate) fn plan(
     optimize_with(&rules, (program, profile, target), (goal, purpose), check)
 }
 
-/// [`optimize_checked`] under other rules than those of the table: for tests that show what a wrong one leads to.
+/// Runs [`optimize_checked`] with custom `rules`. Tests use it to show the effect of an unsound rule.
 ///
 /// # Errors
 /// As [`optimize_checked`].
@@ -216,17 +218,17 @@ fn optimize_with(
     };
     let saturated = saturate_by(rules, encoded(conditions), NODES_MAX);
     let machines_max = machines_max(program, goal, target);
-    let mut choice = Choice { profile, rates: &rates, target, goal, machines_max, saturated, inference, purpose };
-    choice.limit_price(&fusions, &written)?;
+    let mut planner = Planner { profile, rates: &rates, target, goal, machines_max, saturated, inference, purpose };
+    planner.limit_price(&fusions, &written)?;
     let saturate = |conditions| saturate_by(rules, encoded(conditions), NODES_MAX);
-    if let Some(outcome) = choice.without_plan(&written, &mut fusions, &saturate)? {
+    if let Some(outcome) = planner.without_plan(&written, &mut fusions, &saturate)? {
         return Ok((outcome, Vec::new()));
     }
     let (mut forbidden, mut refused, mut bounds) = (Forbidden::default(), Vec::new(), None);
     while refused.len() < CANDIDATES_MAX {
-        let candidate = match choice.candidate(&fusions, &written) {
+        let candidate = match planner.candidate(&fusions, &written) {
             Ok(candidate) => candidate,
-            Err(failure) if written.keeps(goal, choice.machines_max).is_err() => return Err(failure),
+            Err(failure) if written.keeps(goal, planner.machines_max).is_err() => return Err(failure),
             Err(_) => break,
         };
         let Candidate { mut outcome, made_of, errors } = candidate;
@@ -234,18 +236,18 @@ fn optimize_with(
         let Err(objections) = verdict else { return Ok((outcome, refused)) };
         bounds.get_or_insert_with(|| outcome.extraction.clone());
         refused.push(RefusedCandidate::of(&outcome, &objections));
-        // The program as it is written is not asked about again, which would be in vain.
+        // The check has just rejected the unchanged program, so falling back to it would fail again.
         let Some(made_of) = made_of else { return Err(as_written_is_refused(objections)) };
-        if !forbidden.add(&objections, rules, &choice.saturated, (&made_of, &outcome)) {
+        if !forbidden.add(&objections, rules, &planner.saturated, (&made_of, &outcome)) {
             break;
         }
         forbidden.restrict(&mut fusions);
         let mut saturated = saturate_by(&forbidden.left(rules), encoded(conditions), NODES_MAX);
         forbidden.cut(&mut saturated);
-        choice.saturated = saturated;
+        planner.saturated = saturated;
     }
-    written.keeps(goal, choice.machines_max)?;
-    let mut outcome = choice.as_written(&written, &fusions, bounds);
+    written.keeps(goal, planner.machines_max)?;
+    let mut outcome = planner.as_written(&written, &fusions, bounds);
     check(&mut outcome).map_err(as_written_is_refused)?;
     Ok((outcome, refused))
 }
@@ -255,8 +257,8 @@ fn as_written_is_refused(objections: Vec<Objection>) -> Failure {
     Failure::Plan(format!("the checker rejected the program as written: {}", reasons.join("; ")))
 }
 
-/// A saturated program with what is asked of it.
-struct Choice<'a> {
+/// A saturated program with the goal, target and rates for which a plan is chosen.
+struct Planner<'a> {
     profile: &'a Profile,
     rates: &'a Rates,
     target: &'a Target,
@@ -267,7 +269,7 @@ struct Choice<'a> {
     purpose: Purpose<'a>,
 }
 
-impl Choice<'_> {
+impl Planner<'_> {
     /// Returns a throughput that no plan exceeds, without a search.
     fn rough_bound_per_s(&self, fusions: &[Vec<Vec<LocationId>>]) -> f64 {
         let bounds_ns = self.groupings(fusions).into_iter().map(|grouping| {
@@ -277,14 +279,15 @@ impl Choice<'_> {
         1e9 / bounds_ns.fold(f64::INFINITY, f64::min)
     }
 
-    /// Whether so much may be under way around some cycle, and no more.
-    fn has_slow_cycles(&self) -> bool {
+    /// Returns whether some cycle limits its elements in flight, so that delays can limit throughput.
+    fn has_in_flight_limit(&self) -> bool {
         let mut facts = self.saturated.encoded.program().operators.iter().flat_map(|operator| &operator.facts);
         facts.any(|fact| matches!(fact, Fact::InFlight(_)))
     }
 
-    /// The streams whose messages go with others from home to home: those of which the program says so, and those that can
-    /// when the locations of each of `fused` share processes.
+    /// Returns the streams between root processes whose messages share a write with others.
+    ///
+    /// These are the streams that the program marks, and those that qualify if the locations of each group in `fused` share a process.
     fn piggyback(&self, fused: &[Vec<LocationId>]) -> Vec<Id> {
         let encoded = &self.saturated.encoded;
         if self.goal.flush == Flush::Turn {

@@ -1,4 +1,4 @@
-//! What optimizing a program yields.
+//! The result of optimizing a program.
 
 use crate::goal::Objective;
 use crate::optimize::uses;
@@ -9,34 +9,34 @@ use suki_cost_model::{Assumption, Estimate};
 use suki_ir::{Program, Stream};
 use suki_rewrites::Certificate;
 
-/// What optimizing a program yields.
+/// A plan with its certificate, estimates and search statistics.
 pub struct Outcome {
-    /// The plan, a program with helpers and moves.
+    /// The plan, a program with helpers and exchanges.
     pub plan: Program,
-    /// What inference says of the plan.
+    /// The inferred streams of the plan.
     pub streams: Vec<Stream>,
-    /// What the program as given does.
+    /// The estimate of the source program.
     pub before: Estimate,
-    /// What the plan does.
+    /// The estimate of the plan.
     pub after: Estimate,
-    /// Why the plan means the same. Not checked here: the checker is in a crate of its own.
+    /// The evidence that the plan preserves the semantics of the source. This crate does not check it; `suki-verification` does.
     pub certificate: Certificate,
-    /// The goal that was followed.
+    /// The objective that was optimized.
     pub objective: Objective,
-    /// Instances that the plan may use.
+    /// The machine budget.
     pub machines_max: u32,
-    /// How often each rule was used, in the order of the rule table; rules that the plan does not use are left out.
+    /// The number of uses of each rule, in the order of the rule table. Unused rules are omitted.
     pub rules: Vec<RuleUse>,
-    /// The e-graph.
+    /// The statistics of saturation.
     pub egraph: EGraphReport,
-    /// The extraction.
+    /// The bounds that extraction found.
     pub extraction: ExtractionReport,
-    /// What nothing states or measures, of the source and of the plan.
+    /// The assumptions about values that are neither declared nor measured, for the source and for the plan.
     pub assumptions: Vec<Assumption>,
 }
 
 impl Outcome {
-    /// Takes a certificate that says less and proves as much.
+    /// Replaces the certificate with a smaller one that proves the same plan, and recounts the rules.
     pub fn slice_to(&mut self, certificate: Certificate) {
         let fused = self.rules.iter().filter(|rule| rule.name == "fuse").map(|rule| rule.times).sum();
         self.rules = uses(&certificate, fused);
@@ -44,38 +44,38 @@ impl Outcome {
     }
 }
 
-/// How often a rule was used.
+/// The number of uses of one rule.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct RuleUse {
-    /// The rule.
+    /// The name of the rule.
     pub name: &'static str,
-    /// Instances in the certificate.
+    /// The number of its instances in the certificate.
     pub times: usize,
 }
 
-/// Figures of the e-graph.
+/// Statistics of the saturated e-graph.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct EGraphReport {
-    /// E-nodes.
+    /// The number of e-nodes.
     pub nodes: usize,
-    /// E-classes.
+    /// The number of e-classes.
     pub classes: usize,
-    /// Why saturation ended.
+    /// The reason why saturation ended.
     pub stop: Stop,
-    /// How much of each location was worked off.
+    /// The extent to which the streams of each location were explored.
     pub coverage: Vec<Coverage>,
 }
 
-/// Figures of the extraction.
+/// The bounds that extraction found, and the distance of the plan from them.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct ExtractionReport {
-    /// No plan of the e-graph within the budget does more.
+    /// An upper bound on the throughput of all plans in the e-graph that fit the budget.
     pub bound_throughput_per_s: f64,
-    /// No plan of the e-graph that keeps to what was asked for is better in what counts: units of workload per second,
-    /// nanoseconds from request to answer, or machines.
+    /// A bound on the objective, for all plans in the e-graph that meet the constraints. Its unit depends on the objective: units
+    /// of workload per second, nanoseconds of latency, or machines.
     pub bound: f64,
-    /// How far the plan is from that bound, 0 to 1.
+    /// The relative distance of the plan from that bound, from 0 to 1.
     pub gap: f64,
-    /// Why the search ended.
+    /// The reason why the search ended.
     pub stop: Stop,
 }

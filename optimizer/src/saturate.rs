@@ -28,19 +28,19 @@ use suki_rewrites::spread::Shared;
 
 /// A saturated e-graph.
 pub struct Saturated {
-    /// The program with all that the algebra found.
+    /// The encoded program, with all nodes that the rules added.
     pub encoded: Encoded,
     /// Every equality that a rule derived, with the rule's name, in order.
     pub derivations: Vec<(&'static str, Derived)>,
-    /// The located part.
+    /// The located classes, as sites with their choices.
     pub space: Space,
-    /// E-nodes of both sorts.
+    /// The number of logical and located e-nodes.
     pub nodes: usize,
-    /// E-classes of both sorts.
+    /// The number of logical and located e-classes.
     pub classes: usize,
-    /// Why it ended.
+    /// The reason why saturation ended.
     pub stop: Stop,
-    /// How much of each location of the program was worked off, in the order of the locations.
+    /// The extent to which the streams of each location were explored, in the order of the locations.
     pub coverage: Vec<Coverage>,
 }
 
@@ -51,29 +51,30 @@ impl Saturated {
     }
 }
 
-/// How many of the streams of a location the rules were asked about at all the places that they lead to.
+/// The number of streams of a location that saturation explored completely, at all places where they are demanded.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Coverage {
-    /// The location.
+    /// The name of the location.
     pub location: String,
-    /// Its streams, with those that the algebra found.
+    /// The number of its streams, including those that algebraic rules added.
     pub streams: usize,
-    /// Those of them that no limit cut short.
+    /// The number of those streams whose exploration reached no limit.
     pub explored: usize,
 }
 
-/// Applies all rules to a program until nothing new comes out of them or a limit is reached.
+/// Applies all rules to a program until they add nothing new or a limit is reached.
 pub fn saturate(encoded: Encoded) -> Saturated {
     saturate_within(encoded, NODES_MAX)
 }
 
-/// [`saturate`] with another limit of e-nodes. Half of them are for the algebra; at the limit streams are still placed
-/// where the program has them, and nowhere else.
+/// Runs [`saturate`] with a custom limit on e-nodes.
+///
+/// The algebraic rules may use half of them. At the limit, streams are still placed at their root processes, but not at helpers.
 pub fn saturate_within(encoded: Encoded, nodes_max: usize) -> Saturated {
     saturate_by(rules(), encoded, nodes_max)
 }
 
-/// [`saturate_within`] under other rules than those of the table: for tests that show what a wrong one leads to.
+/// Runs [`saturate_within`] with custom `rules`. Tests use it to show the effect of an unsound rule.
 pub fn saturate_by(rules: &[Rule], encoded: Encoded, nodes_max: usize) -> Saturated {
     let mut driver = Driver {
         armed: Armed::of(rules),
@@ -108,17 +109,18 @@ pub fn saturate_by(rules: &[Rule], encoded: Encoded, nodes_max: usize) -> Satura
     }
 }
 
+/// The state of a saturation in progress.
 struct Driver<'a> {
     armed: Armed<'a>,
     encoded: Encoded,
     nodes_max: usize,
-    /// What the algebra has looked at, over and over: classes, and what rules derived.
+    /// The work of the algebraic rules so far, which [`crate::limits::ALGEBRA_WORK_MAX`] limits.
     work: usize,
     derivations: Vec<(&'static str, Derived)>,
     /// The demands for streams at places where they cannot be.
     inadmissible: FxHashSet<Need>,
     shared: Shared,
-    /// Sites to look at, the newest first: what was just made is near.
+    /// The located classes to visit. The newest comes first, because its data is probably still in the cache.
     queue: Vec<(Id, Need, placement::Trigger)>,
     stop: Stop,
     /// Streams at which a limit was reached.

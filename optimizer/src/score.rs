@@ -1,4 +1,8 @@
-//! What a plan does, with the parts that suit it best, and which of two plans is better.
+//! Scoring: chooses the numbers of partitions for a placement, predicts its throughput, and ranks plans.
+//!
+//! A *host* is a root process or a helper. A [`Tally`] sums the costs of the chosen nodes by *slot*, which holds the costs of one
+//! host that scale alike with the numbers of partitions. Scoring then bisects on the load of the busiest instance, to find the
+//! lowest limit whose partitions fit the machine budget.
 
 mod partitions;
 mod processes;
@@ -10,106 +14,106 @@ use crate::problem::{HostId, Id, IdVec, Plan, Problem, SiteId, Slot, SlotId, Way
 pub use processes::Processes;
 use sizing::Sizing;
 
-/// A plan's figures: what extraction compares.
+/// The figures by which extraction compares plans.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Score {
-    /// Units of workload per second; 0 when there are not enough machines.
+    /// The throughput in units of workload per second, or 0 if the plan does not fit the budget.
     pub per_s: f64,
-    /// Instances, all hosts together.
+    /// The total number of machines.
     pub machines: u64,
-    /// Median from request to answer at low load; 0 where nobody asks.
+    /// The median latency from request to response at low load, or 0 if the goal does not depend on it.
     pub latency_ns: f64,
-    /// CPU of all instances per unit of workload.
+    /// The CPU time of all instances per unit of workload.
     pub total_ns: f64,
-    /// How far from plain it is: of equal plans the plainer one.
+    /// The complexity of the plan. Among otherwise equal plans, the simplest wins.
     pub tie_break_cost: u64,
-    /// Parts of each host; 0 for hosts that the plan does not use.
+    /// The number of partitions of each host, or 0 if the plan does not use it.
     pub parts: IdVec<HostId, u32>,
     /// The helpers whose first partition shares a machine with the root process.
     pub with_root: Vec<HostId>,
-    /// CPU of the hottest instance of each host's process per unit of workload, including a root process on the same machine.
+    /// The CPU time of the busiest instance of each host's process per unit of workload, including a root process on the same machine.
     pub loads_ns: IdVec<HostId, f64>,
-    /// The host that binds.
+    /// The host that limits the throughput.
     pub bottleneck: HostId,
 }
 
-/// Plans in order, the best first: what is missed of what was asked for, then the figures that matter.
+/// A sort key that puts the best plan first: the violation of the constraints, then the figures in order of priority.
 pub type Rank = (i64, [i64; 5]);
 
 impl Score {
-    /// Where it stands under `constraints`. Figures that differ by rounding only are the same.
+    /// Returns the sort key of the plan under `constraints`. Figures that differ only by rounding errors are equal.
     pub fn rank(&self, constraints: &Constraints) -> Rank {
-        let (slow, machines) = (-steps(self.per_s), self.machines as i64);
-        let (work, odd) = (steps(self.total_ns), self.tie_break_cost as i64);
+        let (slow, machines) = (-fixed_log(self.per_s), self.machines as i64);
+        let (work, complexity) = (fixed_log(self.total_ns), self.tie_break_cost as i64);
         let figures = match constraints.objective {
-            Objective::Throughput => [slow, machines, work, odd, 0],
-            Objective::Latency => [steps(self.latency_ns), slow, machines, work, odd],
-            Objective::Machines | Objective::Price => [machines, slow, work, odd, 0],
+            Objective::Throughput => [slow, machines, work, complexity, 0],
+            Objective::Latency => [fixed_log(self.latency_ns), slow, machines, work, complexity],
+            Objective::Machines | Objective::Price => [machines, slow, work, complexity, 0],
         };
-        (self.missed(constraints), figures)
+        (self.violation(constraints), figures)
     }
 
-    /// Its throughput, less what its machines must bring at least; in steps, and the least is the best.
+    /// Returns the logarithm of the gain that the plan's machines must provide, minus that of its throughput. Lower is better.
     pub fn machine_penalty(&self, constraints: &Constraints) -> i64 {
         let (machines, usual) = (self.machines as f64, f64::from(MACHINES_DEFAULT));
         let counted = if machines <= usual { machines } else { usual * (1.0 + (machines / usual).ln()) };
-        steps((1.0 + constraints.machine_gain_min).powf(counted)) - steps(self.per_s)
+        fixed_log((1.0 + constraints.machine_gain_min).powf(counted)) - fixed_log(self.per_s)
     }
 
-    /// Units of workload per second that a plan of so many machines must do to be worth as much.
+    /// Returns the throughput at which a plan with this many `machines` has the same [`Self::machine_penalty`].
     pub fn per_s_worth(&self, constraints: &Constraints, machines: u64) -> f64 {
         let other = Score { machines, per_s: 1.0, ..self.clone() };
         ((other.machine_penalty(constraints) - self.machine_penalty(constraints)) as f64 / 1e9).exp()
     }
 
-    /// How much is missing of what `constraints` ask for, as a ratio in steps; 0: nothing.
-    fn missed(&self, constraints: &Constraints) -> i64 {
-        let over = |figure: f64, most: f64| if figure > most { steps(figure / most).max(1) } else { 0 };
+    /// Returns the factor by which the plan violates `constraints`, as a fixed-point logarithm. It is 0 if the plan meets them.
+    fn violation(&self, constraints: &Constraints) -> i64 {
+        let over = |figure: f64, most: f64| if figure > most { fixed_log(figure / most).max(1) } else { 0 };
         if self.per_s == 0.0 {
             return i64::MAX;
         }
         over(1e9 / self.per_s, constraints.period_ns_max) + over(self.latency_ns, constraints.latency_ns_max)
     }
 
-    /// Whether it keeps to all that `constraints` ask for.
+    /// Returns whether the plan meets all `constraints`.
     pub fn keeps(&self, constraints: &Constraints) -> bool {
-        self.missed(constraints) == 0
+        self.violation(constraints) == 0
     }
 }
 
-/// The logarithm in steps of a billionth: a total order, unlike a tolerance.
-fn steps(figure: f64) -> i64 {
+/// Returns the natural logarithm in billionths. Unlike a comparison with a tolerance, this gives a total order.
+fn fixed_log(figure: f64) -> i64 {
     if figure > 0.0 { (figure.ln() * 1e9).round() as i64 } else { i64::MIN / 4 }
 }
 
-/// What keeps a plan from being so fast.
+/// The shortfall of a plan against a load limit.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Missing {
-    /// As much work as so many instances do is too much for those that have it.
+    /// The excess work of the hosts that more partitions cannot relieve, as a number of fully loaded instances.
     pub instances: f64,
-    /// Instances that the rest takes.
+    /// The number of instances that the plan needs for the remaining work.
     pub machines: u64,
 }
 
-/// A part that has less than this of its time for what parts share is not worth having.
+/// The fraction of its time that a partition must have left for divisible work, or else adding partitions does not pay.
 const PART_MIN: f64 = 0.05;
 
-/// What a plan, or a part of one, comes to: costs by slot.
+/// The costs of a plan or a partial plan, summed by slot.
 #[derive(Clone, Debug, Default)]
 pub struct Tally {
-    /// CPU at the hottest member.
+    /// The CPU time at the busiest member.
     pub hottest_ns: IdVec<SlotId, f64>,
-    /// CPU over all members.
+    /// The CPU time summed over all members.
     pub total_ns: IdVec<SlotId, f64>,
-    /// By host, how many sites are there.
+    /// The number of filled sites at each host.
     pub sites: IdVec<HostId, u32>,
-    /// How far from plain.
+    /// The sum of the tie-break costs of the filled sites.
     pub tie_break_cost: u64,
-    /// Time for a unit of workload that no number of parts makes less.
+    /// A lower bound on the time per unit of workload that holds for any number of partitions.
     pub period_ns_min: f64,
 }
 
-/// The load of the hottest member of one process.
+/// The load of the busiest member of one process.
 #[derive(Clone, Copy, Debug, Default)]
 struct Load {
     fixed_ns: f64,
@@ -120,14 +124,14 @@ struct Load {
 }
 
 impl Load {
-    /// What each of so many parts has to do.
+    /// Returns the load of one instance if there are `parts` partitions.
     fn instance_ns(&self, parts: u32) -> f64 {
         self.fixed_ns + self.divisible_ns / f64::from(parts.max(1))
     }
 }
 
 impl Tally {
-    /// Of nothing.
+    /// Creates an empty tally.
     pub fn new(problem: &Problem) -> Self {
         let slots = problem.slots.len();
         Self {
@@ -139,14 +143,14 @@ impl Tally {
         }
     }
 
-    /// Of a plan.
+    /// Sums the costs of a plan.
     pub fn of(problem: &Problem, plan: &Plan) -> Self {
         let mut tally = Self::new(problem);
         plan.used().for_each(|(site, way)| tally.add(problem, site, way));
         tally
     }
 
-    /// Counts a site as filled, or no longer.
+    /// Counts a site as filled, or as no longer filled, without changing the costs in the slots.
     pub fn count(&mut self, problem: &Problem, site: SiteId, is_filled: bool) {
         let site = &problem.sites[site];
         let tie_break_cost = u64::from(site.tie_break_cost);
@@ -157,7 +161,7 @@ impl Tally {
         }
     }
 
-    /// Fills a site.
+    /// Adds the costs of filling `site` with the choice `way`.
     pub fn add(&mut self, problem: &Problem, site: SiteId, way: WayId) {
         self.count(problem, site, true);
         for amount in problem.amounts(way) {
@@ -166,7 +170,7 @@ impl Tally {
         }
     }
 
-    /// Empties a site.
+    /// Reverts [`Self::add`].
     pub fn remove(&mut self, problem: &Problem, site: SiteId, way: WayId) {
         self.count(problem, site, false);
         for amount in problem.amounts(way) {
@@ -175,7 +179,7 @@ impl Tally {
         }
     }
 
-    /// By host the members of its process; 0 for hosts that are not used, and for those that share another's process.
+    /// Returns the number of members of each host's process. It is 0 for unused hosts, and for those that run in another host's process.
     fn members(&self, problem: &Problem) -> IdVec<HostId, u32> {
         let mut members = IdVec::filled(0, problem.hosts.len());
         for (host, _) in problem.hosts.iter().zip(&self.sites).filter(|(_, sites)| **sites > 0) {
@@ -188,7 +192,7 @@ impl Tally {
     /// Returns the load of each host, given its number of partitions and one unit of workload every `period_ns`.
     fn loads(&self, problem: &Problem, parts: &IdVec<HostId, u32>, period_ns: f64) -> IdVec<HostId, Load> {
         let mut loads = IdVec::filled(Load::default(), parts.len());
-        // Most are empty.
+        // Most slots are empty.
         for (position, _) in self.total_ns.entries().filter(|(_, total_ns)| **total_ns != 0.0) {
             let slot = &problem.slots[position];
             self.add_to_load(problem, &mut loads[problem.hosts[slot.host].process], (position, slot), parts, period_ns);
@@ -216,7 +220,7 @@ impl Tally {
         }
     }
 
-    /// Adds to the load of a process what it has to do for one of its slots.
+    /// Adds the cost of one slot to the load of its process.
     fn add_to_load(
         &self,
         problem: &Problem,
@@ -246,8 +250,9 @@ impl Tally {
         }
     }
 
-    /// The fewest parts with which no instance has more than `limit_ns` to do, and all cores together enough; none when
-    /// that takes more than `instances_max`.
+    /// Returns the fewest partitions with which no instance is busy for more than `limit_ns`, and the cores of a shared machine suffice.
+    ///
+    /// Returns `None` if that takes more than `instances_max` machines.
     pub fn parts_within(&self, problem: &Problem, limit_ns: f64, instances_max: u64) -> Option<IdVec<HostId, u32>> {
         self.sizing_within(problem, limit_ns, instances_max).map(|sizing| sizing.parts)
     }
@@ -258,8 +263,7 @@ impl Tally {
         self.parts_from(problem, (&members, fewest), limit_ns, instances_max)
     }
 
-    /// Whether a plan may keep to the limit that there is for as many instances as it needs for that. The more instances there
-    /// are the lower it must be.
+    /// Returns whether the plan can meet a load limit that depends on its number of machines. `limit_ns` must not rise with that number.
     pub fn may_keep_to(&self, problem: &Problem, instances_max: u64, limit_ns: impl Fn(u64) -> f64) -> bool {
         let members = self.members(problem);
         let mut parts = self.fewest_parts(problem, &members);
@@ -274,7 +278,7 @@ impl Tally {
         }
     }
 
-    /// What is missing for no instance to have more than `limit_ns` to do, and the instances that this takes.
+    /// Returns the work that exceeds `limit_ns` per instance despite partitioning, and the number of instances used.
     pub fn missing_within(&self, problem: &Problem, limit_ns: f64) -> Missing {
         let members = self.members(problem);
         let mut parts = self.fewest_parts(problem, &members);
@@ -294,35 +298,36 @@ impl Tally {
                     instances_ns += over_ns * f64::from(members[host]);
                 }
             }
-            // Parts of one host can make work for another, and so on without end.
+            // The partitions of two hosts can add work for each other without end, so their growth is capped.
             if !grows || instances(&parts, &members) > 2 * u64::from(problem.machines.instances_max) {
                 return Missing { instances: instances_ns / limit_ns, machines: instances(&parts, &members) };
             }
         }
     }
 
-    /// Instances, all hosts together, when they have so many parts.
+    /// Returns the total number of instances, given the number of partitions of each host.
     pub fn instances(&self, problem: &Problem, parts: &IdVec<HostId, u32>) -> u64 {
         if problem.hosts.entries().any(|(host, known)| known.process != host) {
             return instances(parts, &self.members(problem));
         }
-        // Nearly always each host has processes of its own.
+        // In the common case, no host shares its process.
         let used = problem.hosts.iter().zip(parts).zip(&self.sites).filter(|(_, sites)| **sites > 0);
         used.map(|((host, parts), _)| u64::from(host.members) * u64::from(*parts)).sum()
     }
 
-    /// By host how long the hottest instance of its process is busy per unit of workload, when hosts have so many parts, and
-    /// there is one every `period_ns`; the last is that of all cores together, where all share one machine.
+    /// Returns for each host the CPU time of the busiest instance of its process per unit of workload.
+    ///
+    /// One unit arrives every `period_ns`. If all instances share one machine, an additional last entry has the load of its cores.
     pub fn loads_ns(&self, problem: &Problem, parts: &IdVec<HostId, u32>, period_ns: f64) -> IdVec<HostId, f64> {
         let loads = self.loads(problem, parts, period_ns);
         let cores = problem.machines.is_one_box.then(|| cores_ns(problem, &loads));
         hottest_ns(&loads, parts).chain(cores).collect()
     }
 
-    /// How long a unit of workload takes when hosts have so many parts.
+    /// Returns the time per unit of workload, given the number of partitions of each host.
     pub fn period_ns(&self, problem: &Problem, parts: &IdVec<HostId, u32>) -> f64 {
         let mut period_ns = f64::MAX;
-        // The faster they are the more messages share a call, so this comes down to it.
+        // At a higher rate more messages share a system call, so this iteration descends to a fixed point.
         loop {
             let busy_ns = self.loads_ns(problem, parts, period_ns).iter().copied().fold(0.0, f64::max);
             let next_ns = (busy_ns / problem.machines.share).max(self.period_ns_min);
@@ -333,9 +338,9 @@ impl Tally {
         }
     }
 
-    /// The least limit that instances keep to with the very parts with which they keep to `limit_ns`.
+    /// Returns the lowest load limit that `sizing` meets, given that it meets `limit_ns`.
     fn least_limit_ns(&self, problem: &Problem, sizing: &Sizing, mut limit_ns: f64) -> f64 {
-        /// Limits that differ by less are the same.
+        /// The relative difference up to which two limits count as equal.
         const SAME: f64 = 1e-11;
         let most = |loads_ns: &[f64]| loads_ns.iter().copied().fold(0.0, f64::max);
         let loads_within = |limit_ns: f64| {
@@ -349,12 +354,12 @@ impl Tally {
         let mut loads_ns = loads_within(limit_ns);
         loop {
             let next_ns = most(&loads_ns);
-            // Without shared calls what instances have to do does not depend on how often units come.
+            // Without shared system calls, the load per unit of workload does not depend on the rate.
             if next_ns >= limit_ns * (1.0 - SAME) || !problem.shares_calls() {
                 return next_ns.min(limit_ns);
             }
-            // The sooner the next unit comes the more messages share a call, ever faster: below two limits each load is no more
-            // than the straight line through both says.
+            // As the period shrinks, more messages share a system call, so each load is concave in the limit. Below two limits,
+            // it is therefore at most the value of the secant through them.
             let next_loads_ns = loads_within(next_ns);
             let line = |(one, other): (&f64, &f64)| {
                 let slope = (one - other) / (limit_ns - next_ns);
@@ -369,12 +374,16 @@ impl Tally {
         }
     }
 
-    /// The parts that suit the constraints best, and how long the hottest instance is busy then; none when there are not enough
-    /// machines.
-    fn allot(&self, problem: &Problem, constraints: &Constraints, mut instances_max: u64) -> Option<(Sizing, f64)> {
-        /// Limits that differ by less are the same.
+    /// Returns the best sizing for `constraints` and the load of its busiest instance, or `None` if there are not enough machines.
+    fn best_sizing(
+        &self,
+        problem: &Problem,
+        constraints: &Constraints,
+        mut instances_max: u64,
+    ) -> Option<(Sizing, f64)> {
+        /// The relative difference up to which two limits count as equal.
         const SAME: f64 = 1e-11;
-        /// Between limits that differ by less there are few others.
+        /// The ratio of two limits below which few distinct sizings lie between them.
         const NEAR: f64 = 1.1;
         if matches!(constraints.objective, Objective::Machines | Objective::Price) {
             let asked_ns = constraints.period_ns_max * problem.machines.share;
@@ -394,13 +403,14 @@ impl Tally {
         }
         let mut high = self.loads_ns(problem, &fewest, f64::MAX).iter().copied().fold(low, f64::max);
         let mut best = self.parts_from(problem, (&members, fewest), high, instances_max)?;
-        // What is possible changes in steps. So halving soon leaves one, which is the best when nothing just below it is.
+        // The sizing is a step function of the limit, so bisection soon isolates one step. That is optimal if no limit just below
+        // it is feasible.
         let mut was_below = true;
         while high > low * (1.0 + SAME) {
             high = self.least_limit_ns(problem, &best, high).max(low);
             was_below = !was_below && high < low * NEAR;
             let next = if was_below { high * (1.0 - SAME) } else { f64::midpoint(low, high) };
-            // With less time for each nobody has fewer parts.
+            // A lower limit never needs fewer partitions.
             match self.parts_from(problem, (&members, best.parts.clone()), next, instances_max) {
                 Some(sizing) => (high, best) = (next, sizing),
                 None if was_below => break,
@@ -410,17 +420,17 @@ impl Tally {
         Some((best, high))
     }
 
-    /// The figures, without the latency.
+    /// Returns the score of the plan, without its latency.
     pub fn score(&self, problem: &Problem, constraints: &Constraints) -> Score {
         self.score_within(problem, constraints, problem.machines.instances_max.into())
     }
 
-    /// The same with so many instances at most.
+    /// Returns the score of the plan on at most `instances_max` machines, without its latency.
     pub fn score_within(&self, problem: &Problem, constraints: &Constraints, instances_max: u64) -> Score {
-        let allotted = self.allot(problem, constraints, instances_max);
-        let feasible = allotted.is_some();
+        let best = self.best_sizing(problem, constraints, instances_max);
+        let feasible = best.is_some();
         let members = self.members(problem);
-        let (sizing, busy_ns) = allotted.unwrap_or_else(|| (Sizing::apart(IdVec::filled(0, members.len())), 0.0));
+        let (sizing, busy_ns) = best.unwrap_or_else(|| (Sizing::apart(IdVec::filled(0, members.len())), 0.0));
         let loads = self.loads(problem, &sizing.parts, busy_ns / problem.machines.share);
         let loads_ns = sizing.hottest_ns(problem, &loads);
         let total_ns: f64 = loads.iter().map(|load| load.total_ns).sum();
@@ -447,12 +457,12 @@ impl Tally {
     }
 }
 
-/// By process the time of its hottest instance.
+/// Returns the CPU time of the busiest instance of each process.
 fn hottest_ns(loads: &[Load], parts: &[u32]) -> impl Iterator<Item = f64> {
     loads.iter().zip(parts).map(|(load, parts)| load.instance_ns(*parts))
 }
 
-/// What all cores of the one machine do, as the time of an instance that were as busy.
+/// Returns the load of all cores of a shared machine, as the CPU time of one instance with the same utilization.
 fn cores_ns(problem: &Problem, loads: &[Load]) -> f64 {
     let total_ns: f64 = loads.iter().map(|load| load.total_ns).sum();
     total_ns * problem.machines.share / problem.machines.cores

@@ -1,31 +1,32 @@
-//! Which part of a stream's cost each of its consumers is charged.
+//! Cost sharing: the fraction of a stream's cost that each of its consumers is charged.
 //!
-//! Shares are sound when, in every plan, the shares of those who read a stream add up to at most one. Consumers that
-//! exclude one another may each pay all: those that one and the same stream reads by different operators, as a plan
-//! that sends before it maps excludes the same plan that maps before it sends. Such consumers are one *party*.
+//! Shares are sound if, in every plan, those of a stream's consumers add up to at most one. Mutually exclusive consumers may
+//! therefore each pay the full cost. Two consumers are exclusive if they feed only different nodes of one class: for example, a
+//! plan either sends before it maps, or maps before it sends. A group of mutually exclusive consumers is a *party*.
 
 use crate::problem::{ConsumerId, Id, IdVec, Plan, Problem, StreamId};
 
-/// No party yet.
+/// The marker for a consumer that has no party yet.
 const NONE: u32 = u32::MAX;
 use rustc_hash::FxHashMap;
 
-/// How far up a chain of sole consumers an exclusion is looked for.
+/// The maximum length of a chain of sole consumers that is searched for an exclusion.
 const CHAIN_MAX: usize = 16;
-/// Streams with more consumers are shared by all of them alike.
+/// The number of consumers of a stream beyond which exclusions are ignored, so that each consumer is its own party.
 const CONSUMERS_MAX: usize = 64;
 
-/// Who pays for what.
+/// The consumers of each stream, grouped into parties that share its cost.
 pub struct Sharing {
-    /// By need of the problem: the consumer that pays; [`ConsumerId::NONE`] where a way passes its own charge on whole.
+    /// The paying consumer for each input of a choice. It is [`ConsumerId::NONE`] if the choice runs no operator, and passes on
+    /// its own share.
     pub payers: Vec<ConsumerId>,
-    /// By definition of the problem: the feedback variable as a consumer.
+    /// The consumer that represents each feedback variable, in the order of the problem's definitions.
     pub variables: Vec<ConsumerId>,
-    /// By consumer: its party.
+    /// The party of each consumer.
     pub party: IdVec<ConsumerId, u32>,
-    /// By party: the stream that is read.
+    /// The stream that each party reads.
     stream: Vec<StreamId>,
-    /// By party: how often it reads the stream.
+    /// The number of times that each party reads its stream.
     times: Vec<f64>,
     /// The streams of the roots. They are paid in full there, so their consumers pay nothing.
     roots: Vec<StreamId>,
@@ -33,17 +34,17 @@ pub struct Sharing {
 
 /// One consumer of one stream.
 struct Consumer {
-    /// The stream that it makes of it; for a feedback variable a number beyond all streams.
+    /// The stream that the consumer produces. For a feedback variable, this is an ID beyond those of all streams.
     makes: StreamId,
     reads: StreamId,
     times: f64,
 }
 
-/// For each stream the sets of streams that one of its operators reads together.
+/// For each stream, the input streams of each operator that can produce it.
 type Together = FxHashMap<StreamId, Vec<Vec<StreamId>>>;
 
 impl Sharing {
-    /// Reads the consumers of a problem.
+    /// Finds the consumers and parties of a problem.
     pub fn of(problem: &Problem) -> Self {
         let mut index: FxHashMap<(StreamId, StreamId), ConsumerId> = FxHashMap::default();
         let mut all: IdVec<ConsumerId, Consumer> = IdVec::default();
@@ -75,12 +76,13 @@ impl Sharing {
         Self { payers, variables, party, stream, times, roots }
     }
 
-    /// Equal shares for all parties of a stream, by consumer.
+    /// Returns the share of each consumer if all parties of a stream pay equally.
     pub fn equal(&self) -> IdVec<ConsumerId, f64> {
         self.by_consumer(&vec![1.0; self.stream.len()])
     }
 
-    /// Raises the shares of the parties that a plan has: who is always there ends up paying all.
+    /// Multiplies the shares of the parties in `plan` by `exp(step)`, and normalizes. In the limit, a party that is in every plan
+    /// pays everything.
     pub fn learn(&self, problem: &Problem, shares: &mut IdVec<ConsumerId, f64>, plan: &Plan, step: f64) {
         const LEAST: f64 = 1e-12;
         let mut of_party = vec![LEAST; self.stream.len()];
@@ -100,7 +102,7 @@ impl Sharing {
         *shares = self.by_consumer(&of_party);
     }
 
-    /// Normalised so that the parties of each stream pay it once.
+    /// Returns the share of each consumer, given the weight of each party. The parties of each stream together pay for it once.
     fn by_consumer(&self, of_party: &[f64]) -> IdVec<ConsumerId, f64> {
         let streams = self.stream.iter().max().map_or(0, |last| last.index() + 1);
         let mut sums: IdVec<StreamId, f64> = IdVec::filled(0.0, streams);
@@ -113,7 +115,7 @@ impl Sharing {
     }
 }
 
-/// The consumers in groups that exclude one another.
+/// The consumers, in groups whose members are mutually exclusive.
 struct Parties {
     party: IdVec<ConsumerId, u32>,
     stream: Vec<StreamId>,
@@ -144,7 +146,7 @@ impl Parties {
         parties
     }
 
-    /// The first party whose members all exclude the consumer.
+    /// Returns the first party whose members all exclude `consumer`.
     fn joined_by(&self, chains: &Chains, consumer: ConsumerId, others: &[ConsumerId]) -> Option<u32> {
         let mut known: Vec<u32> =
             others.iter().map(|other| self.party[*other]).filter(|party| *party != NONE).collect();
@@ -157,7 +159,7 @@ impl Parties {
     }
 }
 
-/// For each consumer the streams above it as long as there is only one, each with what it reads on the way.
+/// For each consumer, the chain of downstream streams that continues while each has a sole consumer. An entry is a stream and its input.
 struct Chains<'a> {
     chains: IdVec<ConsumerId, Vec<(StreamId, StreamId)>>,
     together: &'a Together,
@@ -182,7 +184,7 @@ impl<'a> Chains<'a> {
         Self { chains: all.iter().map(chain).collect(), together }
     }
 
-    /// Whether no operator needs both: the chains meet at a stream that reads one or the other.
+    /// Returns whether two consumers are mutually exclusive: their chains meet at a stream none of whose operators reads both.
     fn exclude(&self, consumer: ConsumerId, other: ConsumerId) -> bool {
         let meet = self.chains[consumer].iter().find_map(|(stream, by)| {
             let (_, also) = self.chains[other].iter().find(|(other, _)| other == stream)?;

@@ -1,4 +1,7 @@
-//! How much flows: rates and sizes of logical streams. Estimates, so they are kept beside the e-graph, not in it.
+//! Cardinality estimation: the rates and element sizes of logical streams.
+//!
+//! The streams of the source get their volumes from the cost model, and these are propagated to the streams that rules have
+//! added. Volumes are estimates rather than facts, so they are kept beside the e-graph instead of in its analysis.
 
 use egg::Id;
 use rustc_hash::FxHashMap;
@@ -10,12 +13,12 @@ use suki_rewrites::language::Node;
 use suki_rewrites::limits::COMBINED_DEPTH_MAX;
 use suki_rewrites::{HopKind, Logical};
 
-/// What one logical stream carries per unit of workload.
+/// The amount of data in one logical stream.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Volume {
-    /// Elements.
+    /// The number of elements per unit of workload.
     pub rate: Rate,
-    /// Encoded size of one.
+    /// The encoded size of one element.
     pub bytes: f64,
 }
 
@@ -24,12 +27,12 @@ pub struct Volumes {
     known: FxHashMap<Id, Volume>,
     /// The positions of the combiners that these volumes presuppose.
     pub(crate) combiners: Vec<usize>,
-    /// By the result of each combiner: the rate and the cost in nanoseconds of the elements that its operators read.
+    /// For the result of each combiner, the rate of each input of its operators, and the cost of one element in nanoseconds.
     pub(crate) work: FxHashMap<Id, Vec<(Rate, f64)>>,
 }
 
 impl Volumes {
-    /// From the rates of the source program; streams that only rules made follow from their neighbours.
+    /// Computes the volumes from the `rates` of the source program. Those of streams that rules have added follow from their neighbors.
     pub fn of(encoded: &Encoded, rates: &Rates) -> Self {
         let mut volumes = FxHashMap::default();
         for (operator, class) in encoded.program().operator_ids().zip(&encoded.classes) {
@@ -44,10 +47,10 @@ impl Volumes {
             volumes.entry(encoded.graph.find(definition)).or_insert(volume);
         }
         let mut volumes = Self { known: volumes, combiners: Vec::new(), work: FxHashMap::default() };
-        // What a stream must be comes before what it may be taken to be.
+        // Each round prefers derived volumes to guessed ones.
         let logical = encoded.graph.classes().filter(|class| matches!(class.data, Facts::Logical(_)));
         let logical: Vec<Id> = logical.map(|class| class.id).collect();
-        while volumes.spread(encoded, &logical) {}
+        while volumes.propagate(encoded, &logical) {}
         volumes
     }
 
@@ -55,30 +58,30 @@ impl Volumes {
         self.known.insert(stream, volume);
     }
 
-    /// Elements that the streams of a plan carry, as far as they are known.
+    /// Returns the total rate of each of a plan's `streams`, where it is known.
     pub fn carried(&self, streams: &[Option<Id>]) -> Vec<Option<f64>> {
         streams.iter().map(|stream| Some(self.known.get(&(*stream)?)?.rate.total)).collect()
     }
 
-    /// The volume of a stream; nothing for a stream that no rule of thumb reaches.
+    /// Returns the volume of a stream, which is zero if no heuristic applies to it.
     pub fn get(&self, stream: Id) -> Volume {
         self.known.get(&stream).copied().unwrap_or(Volume { rate: Rate::ZERO, bytes: 0.0 })
     }
 
-    /// Encoded size of the largest elements.
+    /// Returns the encoded size of the largest element of any stream.
     pub fn bytes_max(&self) -> f64 {
         self.known.values().map(|volume| volume.bytes).fold(0.0, f64::max)
     }
 
-    /// Fills in streams next to known ones, and where nothing else is known supposes that operators drop nothing; whether
-    /// any was.
-    fn spread(&mut self, encoded: &Encoded, classes: &[Id]) -> bool {
-        // By how sure they are: what must hold, then the input and the result of maps, then those of other stages.
+    /// Estimates the streams next to known ones, and returns whether it added any. As a last resort, it assumes that operators
+    /// drop nothing.
+    fn propagate(&mut self, encoded: &Encoded, classes: &[Id]) -> bool {
+        // In order of confidence: derived volumes, then guesses for the input and the result of maps, then those for other stages.
         let (mut found, mut guessed) = (Vec::new(), [const { Vec::new() }; 4]);
         for class in classes.iter().map(|class| &encoded.graph[*class]) {
             for node in &class.nodes {
                 match encoded.logical(node) {
-                    // What is sent in place of more: the receiver sees as many as the sender sends.
+                    // The rate on one side of a channel determines that on the other.
                     Some(Logical::Hop { kind: HopKind::Send | HopKind::Broadcast, from, to }) => {
                         let fans = matches!(encoded.logical(node), Some(Logical::Hop { kind: HopKind::Broadcast, .. }));
                         let copies = if fans { encoded.program().members(*to).max(1) } else { 1 };
@@ -89,8 +92,8 @@ impl Volumes {
                     Some(head @ (Logical::Forget | Logical::Stateless(_))) => {
                         let (child, below) = self.known(encoded, node.children[0]);
                         let (stream, volume) = match (self.known.get(&class.id), below) {
-                            (None, Some(volume)) => (class.id, sized(encoded, volume, child, class.id)),
-                            (Some(volume), None) => (child, sized(encoded, *volume, class.id, child)),
+                            (None, Some(volume)) => (class.id, scale_size(encoded, volume, child, class.id)),
+                            (Some(volume), None) => (child, scale_size(encoded, *volume, class.id, child)),
                             _ => continue,
                         };
                         let Logical::Stateless(stages) = head else {
@@ -123,7 +126,7 @@ impl Volumes {
                 }
             }
         }
-        // An operator may also make many of one: what is known of its input otherwise comes first.
+        // An operator may also multiply its elements, so guesses are used only if nothing more certain was found.
         let mut found = std::iter::once(found).chain(guessed).find(|found| !found.is_empty()).unwrap_or_default();
         found.sort_by_key(|(stream, _)| *stream);
         let before = self.known.len();
@@ -138,7 +141,7 @@ impl Volumes {
         (stream, self.known.get(&stream).copied())
     }
 
-    /// What a hop is sent, by what arrives.
+    /// Returns the volume of the input of a network operator, if only its output is known.
     fn sent(&self, encoded: &Encoded, (this, hop): (Id, &Node), copies: u32, senders: u32) -> Option<(Id, Volume)> {
         let ((child, None), Some(arrives)) = (self.known(encoded, hop.children[0]), self.known.get(&this)) else {
             return None;
@@ -165,9 +168,11 @@ impl Volumes {
         ))
     }
 
-    /// What is sent when senders combine it as its receiver does: each sends no more than leaves the receiver in the end.
+    /// Estimates the streams around a channel whose senders pre-aggregate as the receiver does.
+    ///
+    /// Each sender sends at most as many elements as the receiver finally emits.
     fn combined(&self, encoded: &Encoded, this: Id, combine: &Node) -> Vec<(Id, Volume)> {
-        let Some(in_the_end) = self.known.get(&this) else { return Vec::new() };
+        let Some(output) = self.known.get(&this) else { return Vec::new() };
         let mut stream = combine.children[0];
         for _ in 0..COMBINED_DEPTH_MAX {
             let (class, None) = self.known(encoded, stream) else { return Vec::new() };
@@ -184,9 +189,12 @@ impl Volumes {
                 _ => None,
             });
             if let Some((early, before, arrived, senders)) = hop {
-                let most = senders * in_the_end.rate.total;
+                let most = senders * output.rate.total;
                 let share = if before.rate.total > most { most / before.rate.total } else { 1.0 };
-                return vec![(encoded.graph.find(early), less(before, share)), (class, less(arrived, share))];
+                return vec![
+                    (encoded.graph.find(early), scale_rate(before, share)),
+                    (class, scale_rate(arrived, share)),
+                ];
             }
             let run = nodes.iter().find(|node| matches!(encoded.logical(node), Some(Logical::Stateless(_))));
             let Some(run) = run else { return Vec::new() };
@@ -221,10 +229,11 @@ impl Volumes {
         };
         let (written, (x, input)) = (written([x, y]).or_else(|| written([y, x]))?, self.known(encoded, x));
         let share = if written.rate.total > 0.0 { self.known.get(&this)?.rate.total / written.rate.total } else { 1.0 };
-        Some((pairs, less(sized(encoded, input?, x, pairs), share)))
+        Some((pairs, scale_rate(scale_size(encoded, input?, x, pairs), share)))
     }
 
-    /// What is left of the inputs of an operator when they are selected before it instead of behind it: the same share.
+    /// Estimates the inputs of an operator that a filter has been pushed below. Each keeps the selectivity that the filter had on
+    /// the output.
     fn selected(&self, encoded: &Encoded, this: Id, node: &Node) -> Vec<(Id, Volume)> {
         let mut whole = node.clone();
         let mut inputs = Vec::new();
@@ -234,7 +243,7 @@ impl Volumes {
                 let Some(below) = encoded.graph[selected].nodes.iter().find(stateless) else { return Vec::new() };
                 *child = below.children[0];
                 let (whole, volume) = self.known(encoded, *child);
-                inputs.extend(volume.map(|volume| (selected, sized(encoded, volume, whole, selected))));
+                inputs.extend(volume.map(|volume| (selected, scale_size(encoded, volume, whole, selected))));
             }
         }
         if inputs.is_empty() {
@@ -250,18 +259,18 @@ impl Volumes {
             (Some(before), Some(after)) if before.rate.total > 0.0 => after.rate.total / before.rate.total,
             _ => 1.0,
         };
-        inputs.into_iter().map(|(stream, volume)| (stream, less(volume, share))).collect()
+        inputs.into_iter().map(|(stream, volume)| (stream, scale_rate(volume, share))).collect()
     }
 }
 
-/// A share of the elements.
-fn less(volume: Volume, share: f64) -> Volume {
+/// Returns `volume` with its rate multiplied by `share`.
+fn scale_rate(volume: Volume, share: f64) -> Volume {
     let Rate { total, hottest } = volume.rate;
     Volume { rate: Rate { total: total * share, hottest: hottest * share }, ..volume }
 }
 
-/// A volume of the elements of one stream with the size that those of another have, as far as their types say.
-fn sized(encoded: &Encoded, volume: Volume, from: Id, to: Id) -> Volume {
+/// Returns `volume` with its element size scaled from the type of the stream `from` to that of `to`, if both types are known.
+fn scale_size(encoded: &Encoded, volume: Volume, from: Id, to: Id) -> Volume {
     let [from, to] = [from, to].map(|stream| &*encoded.graph[stream].data.stream().element);
     if *from == Ty::Unknown || *to == Ty::Unknown {
         return volume;

@@ -25,7 +25,8 @@ impl Prices<'_> {
 }
 
 impl Charges {
-    /// Sending at the need's role, receiving at the site's; a queue where both are in one process.
+    /// Returns the charges for sending at the role of the input and receiving at the role of `site`. Within one process, the
+    /// message only passes through a queue.
     pub(super) fn message(&self, space: &Space, prices: &Prices, site: &Site, choice: &Choice) -> Vec<Charge> {
         let source = &space.sites[choice.needs[0]];
         let (from, to) = (source.place.role, site.place.role);
@@ -36,7 +37,7 @@ impl Charges {
         let is_hop = matches!(choice.means, Means::Enter(_));
         let keys = |role: Role| self.role(role).filter(|_| role.is_split()).map(|role| self.keys[role]);
         let aligned = is_hop && keys(from).zip(keys(to)).is_some_and(|(from, to)| from.is_aligned_with(&to));
-        // Between the members of a cluster, an instance that is alone or aligned has the same peers with any number of parts.
+        // Between the members of a cluster, an unpartitioned or aligned instance has the same peers for any number of partitions.
         let is_one_role = self.role(from).is_some() && self.role(from) == self.role(to);
         let keeps_key = source.place.distribution == site.place.distribution;
         let has_fixed_peers = is_hop && is_one_role && (aligned || keeps_key || !to.is_split());
@@ -55,7 +56,7 @@ impl Charges {
             }
         }
         let calls = |(own, other): (Role, Role), rate: Rate, [apart_ns, hottest_ns, average_ns]: [f64; 3], at| {
-            // What a part sends to itself is known when there are parts.
+            // The share that a partition sends to itself is only known once the number of partitions is.
             let (hottest_ns, average_ns) = if within { (apart_ns, apart_ns) } else { (hottest_ns, average_ns) };
             let charge = self.cpu(own, rate, average_ns, at)?;
             let hottest_ns = rate.hottest * hottest_ns;
@@ -93,7 +94,7 @@ impl Charges {
         })
     }
 
-    /// Both ends of one message, when every role has one part.
+    /// Returns the costs at both ends of one message, assuming that every role has one partition.
     fn ends(&self, space: &Space, prices: &Prices, site: &Site, choice: &Choice) -> Ends {
         let (target, program) = (prices.target, prices.encoded.program());
         let source = &space.sites[choice.needs[0]];
@@ -128,17 +129,17 @@ impl Charges {
             }
             _ if matches!(to, Role::Home(_)) => 0.0,
             Distribution::Any => key_ns(prices.encoded.spreading_key(site.stream)),
-            // A hop to a helper of one partition has a key as well.
+            // A network operator has a key even if its target is a helper with one partition.
             _ if hop.is_some() => key_ns(None),
             _ => 0.0,
         };
         let is_home = |role: Role| matches!(role, Role::Home(_));
-        let goes_along =
+        let is_piggybacked =
             hop.is_some() && is_home(from) && is_home(to) && prices.piggyback.binary_search(&site.stream).is_ok();
-        // What is executed and sends is an output.
+        // The only executed operator that sends is an output.
         let with_client = matches!(choice.means, Means::Execute(_)) || is_outside(program, from);
         let with = if with_client { Peer::Client } else { Peer::Process };
-        let calls = if goes_along { MessageCalls::default() } else { prices.calls(with) };
+        let calls = if is_piggybacked { MessageCalls::default() } else { prices.calls(with) };
         let receivers = if hop == Some(HopKind::Demux) { arrives.rate.members() } else { 1.0 };
         let calls_per_s = target.link.turn.turns_per_s * connections(target, with, sent.rate, receivers);
         let flush = prices.flush;
@@ -160,8 +161,9 @@ impl Charges {
         }
     }
 
-    /// The least time that an element takes through a choice, from when its needs are there: `prices` are those of low
-    /// load. What it takes through many operators at one place is left out, since it is next to nothing.
+    /// Returns the minimum delay that a choice adds to an element once its inputs are available.
+    ///
+    /// `prices` must be those at low load. The time in local operators is negligible, and is ignored.
     pub fn delay_ns(&self, space: &Space, prices: &Prices, site: &Site, choice: &Choice) -> f64 {
         let sends = match &choice.means {
             Means::Enter(_) | Means::Move => true,
@@ -185,7 +187,7 @@ impl Charges {
         ends.send_ns[2] + link_ns + ends.receive_ns[2] + gateway_ns
     }
 
-    /// The cost of one end of a message: when it leaves the process, at the hottest member, and on average.
+    /// Returns the charge for one end of a message. The array has its costs in the order of [`Ends`].
     fn end(
         &self,
         role: Role,
@@ -227,21 +229,23 @@ impl Charges {
     }
 }
 
-/// The costs of the two ends of one message: when it leaves the process, at the hottest member, and on average.
+/// The costs at the two ends of one message.
+///
+/// Each array has three values: for a message that leaves its process, at the busiest member, and on average over the members.
 struct Ends {
     send_ns: [f64; 3],
     receive_ns: [f64; 3],
-    /// On top, of calls that messages share, if each had its own.
+    /// The additional cost of the system calls that messages share, as if each message had its own.
     send_calls_ns: [f64; 3],
     receive_calls_ns: [f64; 3],
-    /// How many of these there are in a second at most, for each message of a unit of workload.
+    /// The maximum number of these calls per second, for each message per unit of workload.
     calls_per_s: f64,
     /// The share of the copies that a durable receiver logs.
     logged: [f64; 3],
     leaves_process: bool,
 }
 
-/// An operator that costs what hashing a key costs.
+/// Returns an operator whose cost is that of hashing a key.
 fn key_op() -> Op {
     Op::Exchange { to: LocationId(0), key: Closure::from_canonical("|x| x", Span::NONE) }
 }

@@ -1,7 +1,7 @@
 //! Searches that need no plan: those that cannot gain enough, those for other budgets, and those under a lifted condition.
 
 use super::candidate::AsWritten;
-use super::{Choice, Failure, Purpose};
+use super::{Failure, Planner, Purpose};
 use crate::extract::staircase::choose;
 use crate::goal::{Constraints, Goal};
 use crate::limits::GAIN_TOLD_MIN;
@@ -11,7 +11,7 @@ use crate::score::Score;
 use suki_ir::LocationId;
 use suki_rewrites::condition::Conditions;
 
-impl Choice<'_> {
+impl Planner<'_> {
     /// Returns the outcome if the purpose of the search needs no plan. Otherwise removes the `fusions` that it does not need.
     pub(super) fn without_plan(
         &mut self,
@@ -29,11 +29,11 @@ impl Choice<'_> {
                 }
             }
             Purpose::Obstacles { lifted, per_s_min, report } => {
-                let (lawful, mut found) = (saturate(Conditions::all()), Vec::new());
+                let (baseline, mut found) = (saturate(Conditions::all()), Vec::new());
                 for (index, conditions) in lifted.iter().copied().enumerate() {
                     let (saturated, allowed) =
                         (saturate(conditions), super::fusions(written.program, self.goal, conditions)?);
-                    if allowed == *fusions && offers_the_same(&saturated, &lawful) {
+                    if allowed == *fusions && have_same_choices(&saturated, &baseline) {
                         continue;
                     }
                     self.saturated = saturated;
@@ -44,11 +44,11 @@ impl Choice<'_> {
                         );
                     }
                 }
-                // A score may exceed the estimate of its plan, so it is compared with the lawful score too.
-                self.saturated = lawful;
-                let lawful_per_s =
+                // A score may exceed the estimate of its plan, so it is also compared with the best score under all conditions.
+                self.saturated = baseline;
+                let baseline_per_s =
                     found.first().and_then(|_| self.best_score(fusions)).map_or(0.0, |score| score.per_s);
-                found.retain(|(_, per_s)| *per_s >= lawful_per_s * GAIN_TOLD_MIN);
+                found.retain(|(_, per_s)| *per_s >= baseline_per_s * GAIN_TOLD_MIN);
                 found.into_iter().for_each(|(index, per_s)| report(index, per_s));
             }
             Purpose::Advice { per_s_min, fused, .. } => {
@@ -72,7 +72,7 @@ impl Choice<'_> {
 }
 
 /// Returns whether extraction has the same choices in two e-graphs of one program.
-fn offers_the_same(one: &Saturated, other: &Saturated) -> bool {
+fn have_same_choices(one: &Saturated, other: &Saturated) -> bool {
     let [one, other] = [one, other].map(|Saturated { space, encoded, .. }| {
         space.sites.iter().map(|site| (&site.place, &site.choices, encoded.constraints(site.stream).is_single))
     });

@@ -1,9 +1,9 @@
-//! The program itself as a plan: everything stays where it is written.
+//! The certificate of the identity plan, in which every operator stays at its own location.
 
 use suki_ir::{Kind, Op, OperatorId, Program, Stream};
 use suki_rewrites::{Certificate, Distribution, FORMAT_VERSION, Origin, Placement, encode};
 
-/// Why a program without errors, whose `streams` are those of inference, may replace itself.
+/// Returns the certificate that a program is a plan of itself. The program must have no errors, and `streams` must be its inferred streams.
 pub fn certificate_as_written(program: &Program, streams: &[Stream]) -> Certificate {
     // The checker does not encode such a program with scopes. It has no feedback variables, and each of its operators names its origin.
     let has_scopes = program.has_scopes();
@@ -24,7 +24,7 @@ pub fn certificate_as_written(program: &Program, streams: &[Stream]) -> Certific
     }
 }
 
-/// Whether a plan has to say which operator of its source it is.
+/// Returns whether a certificate must name the source operator that `op` corresponds to.
 fn names_its_origin(op: &Op) -> bool {
     match op {
         Op::AllTicksAtomic => false,
@@ -33,7 +33,7 @@ fn names_its_origin(op: &Op) -> bool {
     }
 }
 
-/// The rule by which an operator runs at its own location.
+/// Returns the name of the rule that places an operator at its own location.
 fn rule(program: &Program, streams: &[Stream], id: OperatorId) -> &'static str {
     let op = &program.operator(id).op;
     match op {

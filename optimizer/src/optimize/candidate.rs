@@ -1,9 +1,9 @@
-//! One search for a plan: from choices to a program with its certificate.
+//! Candidate plans: decodes the results of a search into programs with certificates and estimates, and selects the best.
 
 use super::report::{assumptions, declarations, raises, unrounded, uses};
 use super::search::{Found, Fusion};
 use super::traffic::KEYS_PER_BATCH;
-use super::{Choice, Failure, Objection, certificate_as_written};
+use super::{Failure, Objection, Planner, certificate_as_written};
 use crate::duplicate_sends::sends_copies;
 use crate::extract::staircase::{Step, choose, gap, stop};
 use crate::goal::{ConstraintViolation, Constraints, Goal, Objective};
@@ -21,7 +21,7 @@ use suki_rewrites::certify::certify;
 use suki_rewrites::space::{Selection, Space};
 use suki_rewrites::{Certificate, Origin};
 
-/// The program as it is written, which is a plan as well.
+/// The unchanged source program, which is itself a plan.
 pub(super) struct AsWritten<'a> {
     pub program: &'a Program,
     pub streams: &'a [Stream],
@@ -31,23 +31,23 @@ pub(super) struct AsWritten<'a> {
 /// A plan that has not been checked.
 pub(super) struct Candidate {
     pub outcome: Outcome,
-    /// What it was made of; none when it is the program as it is written.
+    /// The choices that the plan was decoded from, or `None` if it is the unchanged program.
     pub made_of: Option<MadeOf>,
-    /// Errors that make it no program. Its estimate is that of the source then.
+    /// The errors that the static checks found in the plan. If there are any, its estimate is that of the source.
     pub errors: Vec<Objection>,
 }
 
-/// What a candidate was made of.
+/// The choices that a candidate was decoded from.
 pub(super) struct MadeOf {
     pub selection: Selection,
     /// The sites that `selection` refers to, unless they are those of the e-graph.
     pub numbered: Option<Rc<Space>>,
-    /// By operator of the plan its stream in the e-graph, where it is one.
+    /// The logical class of each operator of the plan, if it has one.
     pub streams: Vec<Option<Id>>,
 }
 
-/// A plan as a program.
-struct Written {
+/// A decoded plan with its certificate and estimate.
+struct DecodedPlan {
     plan: Program,
     streams: Vec<Stream>,
     certificate: Certificate,
@@ -58,7 +58,7 @@ struct Written {
 }
 
 impl AsWritten<'_> {
-    /// Whether it keeps to the goal.
+    /// Checks that the unchanged program meets the budget and the constraints of the goal.
     pub fn keeps(&self, goal: &Goal, machines_max: u32) -> Result<(), Failure> {
         let needed = self.estimate.machines;
         if needed > machines_max.into() {
@@ -67,7 +67,7 @@ impl AsWritten<'_> {
         ConstraintViolation::of(goal, self.estimate).map_or(Ok(()), |missed| Err(Failure::Unmet(missed)))
     }
 
-    /// It as a plan, where no rule speaks of some operator, so that there is no other.
+    /// Returns the unchanged program as the only possible plan, as when no rule supports one of its operators.
     pub fn alone(&self, goal: &Goal, machines_max: u32) -> Result<Outcome, Failure> {
         self.keeps(goal, machines_max)?;
         let per_s = self.estimate.throughput_per_s;
@@ -81,8 +81,8 @@ impl AsWritten<'_> {
         Ok(self.write().report((egraph, extraction), (goal.objective, machines_max), self.estimate).outcome)
     }
 
-    fn write(&self) -> Written {
-        Written {
+    fn write(&self) -> DecodedPlan {
+        DecodedPlan {
             plan: self.program.clone(),
             streams: self.streams.to_vec(),
             certificate: certificate_as_written(self.program, self.streams),
@@ -94,15 +94,15 @@ impl AsWritten<'_> {
     }
 }
 
-impl Written {
-    /// With all that is said of it.
+impl DecodedPlan {
+    /// Adds the reports and assumptions that make this plan a candidate.
     fn report(
         self,
         (egraph, extraction): (EGraphReport, ExtractionReport),
         (objective, machines_max): (Objective, u32),
         before: &Estimate,
     ) -> Candidate {
-        let Written { plan, streams, certificate, estimate: after, fused, made_of, errors } = self;
+        let DecodedPlan { plan, streams, certificate, estimate: after, fused, made_of, errors } = self;
         let outcome = Outcome {
             rules: uses(&certificate, fused),
             egraph,
@@ -124,8 +124,8 @@ impl Written {
     }
 }
 
-impl Choice<'_> {
-    /// The best plan for the goal.
+impl Planner<'_> {
+    /// Searches for the best plan for the goal.
     pub(super) fn candidate(
         &self,
         fusions: &[Vec<Vec<LocationId>>],
@@ -184,7 +184,7 @@ impl Choice<'_> {
         Ok(self.report(written, extraction, before))
     }
 
-    /// The program as it is written. `bounds` are those of a plan that was found, if there is one.
+    /// Returns the unchanged program as the fallback plan. `bounds` are those of a rejected candidate, if there is one.
     pub(super) fn as_written(
         &self,
         source: &AsWritten<'_>,
@@ -195,7 +195,7 @@ impl Choice<'_> {
         let bound_per_s =
             bounds.map_or_else(|| self.rough_bound_per_s(fusions), |bounds| bounds.bound_throughput_per_s);
         let bound_per_s = unrounded(bound_per_s, per_s);
-        // Of latency and machines nothing is known but that they are more than nothing.
+        // For latency and machines, only the trivial bound of zero is known.
         let (bound, gap) = match self.goal.objective {
             Objective::Throughput => (bound_per_s, (1.0 - per_s / bound_per_s).max(0.0)),
             Objective::Latency | Objective::Machines | Objective::Price => (0.0, 1.0),
@@ -204,7 +204,7 @@ impl Choice<'_> {
         self.report(source.write(), extraction, source.estimate).outcome
     }
 
-    fn report(&self, written: Written, extraction: ExtractionReport, before: &Estimate) -> Candidate {
+    fn report(&self, written: DecodedPlan, extraction: ExtractionReport, before: &Estimate) -> Candidate {
         let Saturated { nodes, classes, stop, coverage, encoded, .. } = &self.saturated;
         let egraph = EGraphReport { nodes: *nodes, classes: *classes, stop: *stop, coverage: coverage.clone() };
         let rewriting = written
@@ -222,7 +222,7 @@ impl Choice<'_> {
 
     /// Decodes and prices a step. Returns `None` if it sends a message twice, blocks the end of the input,
     /// merges partial results where they are made, or gives one partition to a helper that needs several.
-    fn write(&self, step: &Step, fusion: &Fusion, source: &AsWritten<'_>) -> Option<Written> {
+    fn write(&self, step: &Step, fusion: &Fusion, source: &AsWritten<'_>) -> Option<DecodedPlan> {
         let encoded = &self.saturated.encoded;
         let (space, derivations) = (self.saturated.space_or(&fusion.numbered), &self.saturated.derivations);
         let selection = &step.found.shape.plan.selection(&fusion.problem);
@@ -258,19 +258,19 @@ impl Choice<'_> {
         self.inference.of(&plan.clone(), |streams, diagnostics, items| {
             if diagnostics.iter().any(Diagnostic::is_error) {
                 let (estimate, errors) = (source.estimate.clone(), self.errors(&plan));
-                return Some(Written { plan, streams, certificate, estimate, fused, made_of, errors });
+                return Some(DecodedPlan { plan, streams, certificate, estimate, fused, made_of, errors });
             }
             annotate_by(&mut plan, &streams, items, profile, &carried);
             crate::charge::state_signal_rates(&mut plan, &streams, profile, step.found.score.per_s);
             let machines = u32::try_from(step.found.score.machines).unwrap_or(u32::MAX);
             let estimate = estimate_within(&plan, &streams, items, profile, self.target, self.goal.flush, machines);
-            Some(Written { plan, streams, certificate, estimate, fused, made_of, errors: Vec::new() })
+            Some(DecodedPlan { plan, streams, certificate, estimate, fused, made_of, errors: Vec::new() })
         })
     }
 
-    /// The errors of a plan, with the operators that they are about.
+    /// Returns the errors of a plan, each with the operator that it refers to.
     fn errors(&self, plan: &Program) -> Vec<Objection> {
-        // Operators of plans stand nowhere in a text: their numbers take the place of that.
+        // The operators of a plan have no source spans, so their numbers serve as spans.
         let mut numbered = plan.clone();
         for (operator, number) in numbered.operators.iter_mut().zip(1..) {
             operator.span = Span { start: number, end: number };

@@ -1,4 +1,4 @@
-//! Which locations may share their processes.
+//! The ways of fusing locations into shared processes.
 
 use super::Failure;
 use crate::goal::Goal;
@@ -11,11 +11,11 @@ use suki_rewrites::encode::opaque_hops;
 
 /// Lists up to [`FUSIONS_MAX`] ways of fusing locations that the author or the goal allows, beginning with none.
 ///
-/// `colocate` is transitive, so whole groups come first. The single declarations follow, so that a further one only adds ways. A group
-/// with locations that must stay apart is replaced by its largest parts that have none.
+/// `colocate` is transitive, so whole groups come first. The single declarations follow, so that a further one only adds ways. A
+/// group with locations that must stay apart is replaced by its largest subsets that have none.
 ///
 /// # Errors
-/// When the goal names a location that the program does not have.
+/// Fails if the goal names a location that the program does not have.
 pub fn fusions(program: &Program, goal: &Goal, conditions: Conditions) -> Result<Vec<Vec<Vec<LocationId>>>, Failure> {
     let mut allowed = program.groups(AffinityKind::Colocate);
     for names in &goal.colocate {
@@ -27,8 +27,8 @@ pub fn fusions(program: &Program, goal: &Goal, conditions: Conditions) -> Result
         });
         allowed.push(group.collect::<Result<Vec<_>, _>>()?);
     }
-    let authors_word = conditions.hold(Condition::AuthorAllowsFusion);
-    if !authors_word {
+    let needs_permission = conditions.hold(Condition::AuthorAllowsFusion);
+    if !needs_permission {
         let sources = program
             .location_ids()
             .filter(|id| matches!(program.location(*id).kind, LocationKind::Process | LocationKind::Cluster { .. }));
@@ -45,25 +45,25 @@ pub fn fusions(program: &Program, goal: &Goal, conditions: Conditions) -> Result
             || program.rejoin_alike(one, other)
                 && [one, other].iter().all(|at| !unfusable.contains(at))
                 && region(one).zip(region(other)).is_none_or(|(one, other)| one == other)
-                && !(authors_word && are_separated(program, one, other))
+                && !(needs_permission && are_separated(program, one, other))
                 && !opaque.iter().any(|ends| *ends == [one, other] || *ends == [other, one])
     };
     let fits = |group: &[LocationId], at: LocationId| group.iter().all(|other| may_share(*other, at));
     let largest_from = |group: &[LocationId], first: LocationId| {
-        let mut part = vec![first];
+        let mut subset = vec![first];
         for at in group {
-            if *at != first && fits(&part, *at) {
-                part.push(*at);
+            if *at != first && fits(&subset, *at) {
+                subset.push(*at);
             }
         }
-        part.sort_unstable();
-        part.dedup();
-        part
+        subset.sort_unstable();
+        subset.dedup();
+        subset
     };
     let declared = program.affinities.iter().filter(|affinity| affinity.kind == AffinityKind::Colocate);
     let groups = allowed.iter().chain(declared.map(|affinity| &affinity.locations));
-    let parts = groups.flat_map(|group| group.iter().take(FUSIONS_MAX).map(|first| largest_from(group, *first)));
-    let mut candidates: Vec<Vec<LocationId>> = parts.filter(|part| part.len() > 1).collect();
+    let subsets = groups.flat_map(|group| group.iter().take(FUSIONS_MAX).map(|first| largest_from(group, *first)));
+    let mut candidates: Vec<Vec<LocationId>> = subsets.filter(|subset| subset.len() > 1).collect();
     candidates.dedup();
     Ok(groupings(&candidates, FUSIONS_MAX, |group| {
         allowed.iter().any(|allowed| group.iter().all(|at| allowed.contains(at)))

@@ -1,4 +1,4 @@
-//! What is given: programs that can be planned, and the machines for them.
+//! The inputs of the optimizer: validation of the program, and the machine budget.
 
 use super::Failure;
 use super::report::SAME;
@@ -8,7 +8,7 @@ use crate::limits::MACHINES_DEFAULT;
 use suki_cost_model::{Isolation, Target};
 use suki_ir::{Diagnostic, LocationKind, Program, Stream};
 
-/// What inference says of a program that has no errors.
+/// Returns the inferred streams of a program, or fails if it has errors.
 pub(super) fn well_formed(program: &Program, inference: &Inference) -> Result<Vec<Stream>, Failure> {
     inference.of(program, |streams, diagnostics, _| {
         if diagnostics.iter().any(Diagnostic::is_error) { Err(Failure::Program(diagnostics)) } else { Ok(streams) }
@@ -17,7 +17,7 @@ pub(super) fn well_formed(program: &Program, inference: &Inference) -> Result<Ve
 
 /// Returns the machine budget. It reflects the price limit unless the target has regions.
 pub(super) fn machines_max(program: &Program, goal: &Goal, target: &Target) -> u32 {
-    // Where nobody says how many, there are at least as many as the program names.
+    // The default budget is at least the number of machines that the program declares.
     let named = program.locations.iter().map(|location| match location.kind {
         LocationKind::Process => 1,
         LocationKind::Cluster { members, .. } => members,

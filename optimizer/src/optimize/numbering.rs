@@ -1,8 +1,9 @@
 //! Decoupling with several helpers for one location.
 //!
-//! The e-graph has one role for the unpartitioned helpers of a location, and a stream may move from that role to itself. Equal roles
-//! would multiply the states of the dynamic program, so that takes the role for one process. If a location needs more, this module
-//! divides the operators of its root process into consecutive stages, and gives each stage after the first a helper with its own number.
+//! The e-graph has one role for the unpartitioned helpers of a location, and a stream may move from that role to itself.
+//! Interchangeable roles would multiply the states of the dynamic program, which therefore treats the role as one process. If a
+//! location needs more, this module divides the operators of its root process into consecutive stages, and gives each stage after
+//! the first a helper with its own number.
 
 mod stages;
 

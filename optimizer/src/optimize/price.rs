@@ -1,10 +1,10 @@
 //! The machine budget that a price limit allows where prices differ between regions.
 
 use super::candidate::AsWritten;
-use super::{Choice, Failure, Purpose};
+use super::{Failure, Planner, Purpose};
 use suki_ir::LocationId;
 
-impl Choice<'_> {
+impl Planner<'_> {
     /// Lowers the machine budget by bisection until its best plan meets the price limit.
     ///
     /// # Errors

@@ -1,4 +1,4 @@
-//! Candidates that are refused, and what is left out of the search for the next one.
+//! Rejected candidates, and the rules and placements that are excluded from the next search.
 
 use super::candidate::MadeOf;
 use crate::outcome::Outcome;
@@ -9,25 +9,25 @@ use suki_rewrites::rule::{Apply, Rule};
 use suki_rewrites::space::{Choice, Site};
 use suki_rewrites::{Certificate, Role, combiner};
 
-/// Something that speaks against a candidate.
+/// A reason to reject a candidate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Objection {
-    /// The operator of the candidate that it is about, if it is about one.
+    /// The operator of the candidate that caused the objection, if any.
     pub operator: Option<OperatorId>,
-    /// The rule that it is about. Of an operator without one it is the rule that allows its place.
+    /// The rule that caused the objection. If only an operator is given, the rule that placed it is blamed.
     pub rule: Option<String>,
-    /// In words.
+    /// A description for the user.
     pub reason: String,
 }
 
-/// A plan that was found and refused.
+/// A candidate plan that was rejected.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RefusedCandidate {
     /// The plan as text.
     pub plan: String,
     /// Its certificate.
     pub certificate: Certificate,
-    /// What speaks against it, in words.
+    /// The descriptions of the objections.
     pub reasons: Vec<String>,
 }
 
@@ -41,20 +41,21 @@ impl RefusedCandidate {
     }
 }
 
-/// What refusals have named. Work that stays at home, as the program has it, is never forbidden.
+/// The rules and placements that rejections have excluded. Placements at root processes, as in the source, are never excluded.
 #[derive(Default)]
 pub(super) struct Forbidden {
-    /// Algebraic rules.
+    /// The names of the excluded algebraic rules.
     rules: Vec<String>,
-    /// Rules that place something at helpers, each for one stream of the source, or for all.
+    /// The excluded placements at helpers: a rule, and the source operator for which it is excluded, or `None` for all.
     placements: Vec<(String, Option<OperatorId>)>,
-    /// Whether nothing is allowed but to place the program's operators as they are written.
+    /// True if algebraic rules, combiners and fusion are all excluded, so that only the program's own operators are placed.
     is_plain: bool,
 }
 
 impl Forbidden {
-    /// Forbids what the objections name, or more than that when the candidate has none of it. False when nothing is left
-    /// to forbid.
+    /// Excludes the rules and placements that the objections name. If that would not rule out the candidate, sets `is_plain` instead.
+    ///
+    /// Returns false if nothing is left to exclude.
     pub fn add(
         &mut self,
         objections: &[Objection],
@@ -74,7 +75,7 @@ impl Forbidden {
                 continue;
             }
             let stream = operator.and_then(|id| made_of.streams.get(id.index()).copied().flatten());
-            self.placements.push((rule, stream.and_then(|stream| written(&saturated.encoded, stream))));
+            self.placements.push((rule, stream.and_then(|stream| source_operator(&saturated.encoded, stream))));
         }
         let (encoded, space) = (&saturated.encoded, saturated.space_or(&made_of.numbered));
         let has_forbidden = || {
@@ -88,7 +89,7 @@ impl Forbidden {
         !std::mem::replace(&mut self.is_plain, true)
     }
 
-    /// The rules that are left.
+    /// Returns the rules that are still allowed.
     pub fn left(&self, rules: &[Rule]) -> Vec<Rule> {
         let is_left = |rule: &&Rule| match rule.apply {
             Apply::Algebra(_) => !self.is_plain && !self.rules.iter().any(|name| name == rule.name),
@@ -97,14 +98,14 @@ impl Forbidden {
         rules.iter().filter(is_left).copied().collect()
     }
 
-    /// Leaves the ways of fusing locations that are allowed.
+    /// Removes the ways of fusing locations that are no longer allowed.
     pub fn restrict(&self, fusions: &mut Vec<Vec<Vec<LocationId>>>) {
         if self.is_plain {
             fusions.retain(Vec::is_empty);
         }
     }
 
-    /// Takes forbidden placements out of the choices.
+    /// Removes the excluded placements from the choices, and then the choices that depend on them.
     pub fn cut(&self, saturated: &mut Saturated) {
         for position in 0..saturated.space.sites.len() {
             let mut choices = std::mem::take(&mut saturated.space.sites[position].choices);
@@ -125,7 +126,7 @@ fn class(encoded: &Encoded, id: OperatorId) -> Option<egg::Id> {
     encoded.classes[id.index()].map(|class| encoded.graph.find(class))
 }
 
-/// The operator of the source that yields a stream; none for one that rules have made.
-fn written(encoded: &Encoded, stream: egg::Id) -> Option<OperatorId> {
+/// Returns the source operator that yields `stream`, or `None` if a rule created the stream.
+fn source_operator(encoded: &Encoded, stream: egg::Id) -> Option<OperatorId> {
     encoded.program().operator_ids().find(|id| class(encoded, *id) == Some(encoded.graph.find(stream)))
 }

@@ -1,4 +1,4 @@
-//! What is said of a plan that was found.
+//! The rule counts and assumptions that are reported with a plan.
 
 use crate::outcome::RuleUse;
 use rustc_hash::FxHashSet;
@@ -10,7 +10,7 @@ use suki_ir::{Op, Program, Stream};
 use suki_rewrites::limits::RAISES_RATE;
 use suki_rewrites::{Certificate, rules};
 
-/// What counts as the same figure.
+/// The relative difference up to which two figures count as equal.
 pub(super) const SAME: f64 = 1e-6;
 
 /// Raises a bound to the throughput of a plan that exceeds it slightly.
@@ -21,7 +21,7 @@ pub(super) fn unrounded(bound_per_s: f64, per_s: f64) -> f64 {
     if per_s <= bound_per_s * (1.0 + ROUNDED) { bound_per_s.max(per_s) } else { bound_per_s }
 }
 
-/// How often each rule is used in a certificate, in the order of the rule table.
+/// Counts the uses of each rule in a certificate, in the order of the rule table.
 pub(crate) fn uses(certificate: &Certificate, fused: usize) -> Vec<RuleUse> {
     let algebra = certificate.instances.iter().map(|instance| instance.rule.as_str());
     let placement = certificate.placements.iter().map(|placement| placement.rule.as_str());
@@ -33,7 +33,7 @@ pub(crate) fn uses(certificate: &Certificate, fused: usize) -> Vec<RuleUse> {
     counts.filter(|rule| rule.times > 0).collect()
 }
 
-/// The types that a plan takes to be transparent because the author declares them.
+/// Returns the assumption that types declared `#[transparent]` really are, if the plan relies on it.
 pub(super) fn declarations(plan: &Program, streams: &[Stream]) -> Option<Assumption> {
     let channels = transparency::declared_channels(plan, streams);
     let names = transparency::listed(channels.values().flatten().collect::<BTreeSet<_>>());
@@ -48,9 +48,9 @@ pub(super) fn raises(plan: &Program) -> Option<Assumption> {
     Some(Assumption { operator, sentence })
 }
 
-/// What both estimates assume, each in its words once.
+/// Returns the assumptions of `before`, followed by those of `after` whose text is new.
 pub(super) fn assumptions(before: &Estimate, after: &Estimate) -> Vec<Assumption> {
-    let mut said: FxHashSet<String> = before.assumptions.iter().map(ToString::to_string).collect();
-    let new = after.assumptions.iter().filter(|assumption| said.insert(assumption.to_string()));
+    let mut seen: FxHashSet<String> = before.assumptions.iter().map(ToString::to_string).collect();
+    let new = after.assumptions.iter().filter(|assumption| seen.insert(assumption.to_string()));
     before.assumptions.iter().chain(new).cloned().collect()
 }

@@ -7,7 +7,7 @@
 use super::fusions::helper_fusions;
 use super::numbering::Numbering;
 use super::traffic::Traffic;
-use super::{Choice, Purpose};
+use super::{Planner, Purpose};
 use crate::charge::{Charges, NetworkWeights, Prices, state_packed_sizes};
 use crate::extract::Task;
 use crate::extract::staircase::{Bounds, Staircase, Step};
@@ -58,7 +58,7 @@ pub(super) struct Found {
     pub ended: Stop,
 }
 
-impl Choice<'_> {
+impl Planner<'_> {
     /// Returns a plan as a program, with the partitions of `score` and the declarations of its helpers, and its scopes alone.
     pub(super) fn decode(&self, fusion: &Fusion, selection: &Selection, score: &Score) -> (Decoded, Option<Draft>) {
         let (encoded, space) = (&self.saturated.encoded, self.saturated.space_or(&fusion.numbered));
@@ -99,8 +99,8 @@ impl Choice<'_> {
         let (mut steps, mut bounds, mut has_withheld, mut ended) =
             (Vec::new(), None::<Bounds>, false, Stop::LocalOptimum);
         for grouping in self.groupings(fusions) {
-            let weights =
-                &NETWORK_WEIGHTS[..if self.networks_may_bind(&grouping.traffic) { NETWORK_WEIGHTS.len() } else { 1 }];
+            let weights = &NETWORK_WEIGHTS
+                [..if self.network_may_be_bottleneck(&grouping.traffic) { NETWORK_WEIGHTS.len() } else { 1 }];
             let mut tightest: Option<Bounds> = None;
             for (sends, receives) in weights.iter().copied() {
                 let network = NetworkWeights { sends, receives };
@@ -204,7 +204,7 @@ impl Choice<'_> {
         let (piggyback, machines_max) = (self.piggyback(fused), self.machines_max);
         let prices = self.prices(traffic, &piggyback, network);
         let charges = Charges::with_fused_helpers(space, encoded.program(), fused, helpers);
-        let needs_latency = Constraints::from(self.goal).needs_latency() || self.has_slow_cycles();
+        let needs_latency = Constraints::from(self.goal).needs_latency() || self.has_in_flight_limit();
         let source =
             Source { prices: &prices, space, charges: &charges, machines_max, sends_once: true, needs_latency };
         let mut problem = Problem::restricted(&source, &|site, choice| {
@@ -218,7 +218,7 @@ impl Choice<'_> {
     }
 
     /// Returns whether the network takes longer for the largest message than its ends do.
-    fn networks_may_bind(&self, traffic: &Traffic) -> bool {
+    fn network_may_be_bottleneck(&self, traffic: &Traffic) -> bool {
         let calls = match self.goal.flush {
             Flush::Each => self.target.link.calls(),
             Flush::Turn => Calls::default(),

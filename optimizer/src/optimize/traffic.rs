@@ -5,7 +5,7 @@
 //! sites, so the same e-graph is priced for each set of them. So does a table that is copied to all partitions: if no channel
 //! routes by its keys, their skew does not apply.
 
-use super::Choice;
+use super::Planner;
 
 use crate::saturate::Saturated;
 use crate::volume::{Volume, Volumes};
@@ -66,7 +66,7 @@ pub(super) fn partial_rates(combiner: &Combiner, rates: &Rates, before: &Estimat
     PartialRates { elements: root.total, ticks: rate(1.0), entries: rate(KEYS_PER_BATCH) }
 }
 
-impl Choice<'_> {
+impl Planner<'_> {
     /// Lists the rates that plans can have, beginning with those of the source.
     pub(super) fn traffics(&self) -> Vec<Traffic> {
         let encoded = &self.saturated.encoded;

@@ -1,4 +1,4 @@
-//! The logical part: D closed under the algebraic rules, wave by wave.
+//! The first phase of saturation, which closes the logical classes under the algebraic rules.
 
 use super::Driver;
 use crate::limits::{ALGEBRA_GROWTH_MAX, ALGEBRA_NODES_MIN, ALGEBRA_WORK_MAX};
@@ -8,19 +8,19 @@ use suki_rewrites::Logical;
 use suki_rewrites::facts::Graph;
 use suki_rewrites::rule::{Apply, Derived, Rule};
 
-/// The classes that are to be looked at: those that are new or changed, and all who read them.
+/// The classes to visit: those that are new or changed, and their parents.
 #[derive(Default)]
-struct Due {
-    /// The latest on top: what it is made of is near.
+struct WorkList {
+    /// A stack, because the children of the newest class are probably still in the cache.
     queue: Vec<Id>,
-    /// By the number of a class.
-    waits: Vec<bool>,
+    /// For each class ID, true if the class is in `queue`.
+    is_queued: Vec<bool>,
 }
 
-impl Due {
-    /// Adds what the e-graph has learnt since, the first of it on top.
-    fn learn(&mut self, graph: &mut Graph) {
-        self.waits.resize(graph.nodes().len(), false);
+impl WorkList {
+    /// Adds the classes that have changed since the last call, and their parents. The earliest change ends up on top.
+    fn push_changed(&mut self, graph: &mut Graph) {
+        self.is_queued.resize(graph.nodes().len(), false);
         while let Some(class) = graph.analysis.learnt.pop() {
             let class = graph.find(class);
             self.push(class);
@@ -31,45 +31,45 @@ impl Due {
     }
 
     fn push(&mut self, class: Id) {
-        if !std::mem::replace(&mut self.waits[usize::from(class)], true) {
+        if !std::mem::replace(&mut self.is_queued[usize::from(class)], true) {
             self.queue.push(class);
         }
     }
 
     fn next(&mut self, graph: &Graph) -> Option<Id> {
         let class = self.queue.pop()?;
-        self.waits[usize::from(class)] = false;
+        self.is_queued[usize::from(class)] = false;
         Some(graph.find(class))
     }
 }
 
 impl Driver<'_> {
-    /// Closes D under the algebraic rules. A class is looked at when it is new, or when it or one of its children has
-    /// changed: at once, while what it is made of is near. Congruence is restored when nothing is left, since that looks at
-    /// every class; what that changes is due again.
+    /// Closes the logical classes under the algebraic rules.
     ///
-    /// Rules are made to come to an end. That it comes to one does not rest on them: there are limits to what the algebra
-    /// may make of a program, and to how often it may look at what it has.
+    /// A class is visited as soon as it is new, or it or one of its children has changed. Congruence is restored only when the
+    /// work list is empty, because a rebuild visits every class. The classes that it changes are queued again.
+    ///
+    /// The rules are designed to terminate, but termination does not depend on that: both the number of nodes and the work are limited.
     pub(super) fn algebra(&mut self) {
         let program = self.encoded.graph.nodes().len();
         let nodes_max = ALGEBRA_NODES_MIN.max(program * ALGEBRA_GROWTH_MAX).min(self.nodes_max / 2);
-        let mut due = Due::default();
-        due.learn(&mut self.encoded.graph);
-        while !due.queue.is_empty() {
+        let mut pending = WorkList::default();
+        pending.push_changed(&mut self.encoded.graph);
+        while !pending.queue.is_empty() {
             self.work += self.encoded.graph.number_of_classes();
-            while let Some(class) = due.next(&self.encoded.graph) {
+            while let Some(class) = pending.next(&self.encoded.graph) {
                 self.rewrite(class, nodes_max);
-                due.learn(&mut self.encoded.graph);
+                pending.push_changed(&mut self.encoded.graph);
             }
             self.encoded.graph.rebuild();
-            due.learn(&mut self.encoded.graph);
+            pending.push_changed(&mut self.encoded.graph);
             if self.stop != Stop::Saturated {
                 return;
             }
         }
     }
 
-    /// Applies every algebraic rule to every node of one class, as long as there is room.
+    /// Applies every algebraic rule to every node of one class, unless a limit is reached.
     fn rewrite(&mut self, class: Id, nodes_max: usize) {
         for node in self.encoded.graph[class].nodes.clone() {
             let is_full = self.encoded.graph.nodes().len() > nodes_max;
@@ -83,17 +83,17 @@ impl Driver<'_> {
                 let Apply::Algebra(apply) = rule.apply else { continue };
                 let derived = apply(&mut self.encoded, &node);
                 self.work += 1 + derived.len();
-                derived.into_iter().for_each(|derived| self.learn(rule, derived));
+                derived.into_iter().for_each(|derived| self.add_equality(rule, derived));
             }
         }
     }
 
-    fn learn(&mut self, rule: &Rule, derived: Derived) {
+    fn add_equality(&mut self, rule: &Rule, derived: Derived) {
         if !self.encoded.may_rewrite(&derived) {
             return;
         }
         let graph = &mut self.encoded.graph;
-        // One side is the matched node. A rule that runs from right to left has made the left one.
+        // One side is the matched node. A rule that applies from right to left has created the left side.
         let [left, right] = [&derived.left, &derived.right].map(|side| graph.add(side.outer.clone()));
         if graph.union(left, right) {
             self.derivations.push((rule.name, derived));

@@ -1,9 +1,10 @@
-//! Which rules to ask about a stream: one list for all streams that operators of the same sorts yield.
+//! An index of the rules by the kinds of operators that they can match.
 
 use rustc_hash::FxHashMap;
 use std::rc::Rc;
 use suki_rewrites::{Rule, Sorts};
 
+/// The rules, with a cache of those that apply to each set of operator kinds.
 pub(super) struct Armed<'a> {
     rules: &'a [Rule],
     known: FxHashMap<Sorts, Rc<[&'a Rule]>>,
@@ -14,7 +15,7 @@ impl<'a> Armed<'a> {
         Self { rules, known: FxHashMap::default() }
     }
 
-    /// The rules that have anything to say of these sorts, in the order of the table.
+    /// Returns the rules that can match an operator of one of these `sorts`, in the order of the rule table.
     pub(super) fn by(&mut self, sorts: Sorts) -> Rc<[&'a Rule]> {
         let rules = self.rules;
         let armed = || rules.iter().filter(|rule| rule.is_armed_by(sorts)).collect();

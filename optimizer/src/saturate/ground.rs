@@ -1,4 +1,7 @@
-//! What can be filled at all.
+//! Removal of the choices that no finite plan can use.
+//!
+//! A site is *grounded* if it has a choice whose inputs are all grounded. This is a least fixed point, so sites that can only be
+//! filled from each other are not grounded. Only a feedback variable may close a cycle.
 
 use crate::lists::Lists;
 use suki_rewrites::rule::Means;
@@ -9,14 +12,14 @@ pub fn ground(space: &mut Space) {
     loop {
         let readers = readers(space);
         let grounded = grounded(space, &readers);
-        // A variable can be read only where its definition can be had: what reads it elsewhere goes. That may have been all
-        // that others were had by; whatever else goes was no help to anyone.
+        // A feedback variable can be read only at a site where its definition is grounded. Removing such a read may leave other
+        // sites ungrounded, which requires another round. No other removed choice has grounded any site.
         let mut is_variable_lost = false;
         for site in (0..grounded.len()).filter(|site| !grounded[*site]).flat_map(|site| readers.list(site as u32)) {
             space.sites[*site as SiteIndex].choices.retain(|choice| {
-                let is_had = choice.needs.iter().all(|need| grounded[*need]);
-                is_variable_lost |= !is_had && matches!(choice.means, Means::Refer(_));
-                is_had
+                let has_inputs = choice.needs.iter().all(|need| grounded[*need]);
+                is_variable_lost |= !has_inputs && matches!(choice.means, Means::Refer(_));
+                has_inputs
             });
         }
         if !is_variable_lost {
@@ -25,13 +28,13 @@ pub fn ground(space: &mut Space) {
     }
 }
 
-/// By site whether some choice has all that it must have first, when all feedback variables can be read.
+/// Returns for each site whether it is grounded, assuming that all feedback variables can be read.
 fn grounded(space: &Space, readers: &Lists) -> Vec<bool> {
     let mut grounded = vec![false; space.sites.len()];
     let mut open: Vec<SiteIndex> = (0..space.sites.len()).collect();
     while let Some(site) = open.pop() {
-        let is_had = |choice: &Choice| choice.strong_needs().iter().all(|need| grounded[*need]);
-        if !grounded[site] && space.sites[site].choices.iter().any(is_had) {
+        let has_inputs = |choice: &Choice| choice.strong_needs().iter().all(|need| grounded[*need]);
+        if !grounded[site] && space.sites[site].choices.iter().any(has_inputs) {
             grounded[site] = true;
             let waiting = readers.list(site as u32).iter().map(|reader| *reader as SiteIndex);
             open.extend(waiting.filter(|reader| !grounded[*reader]));
@@ -40,7 +43,7 @@ fn grounded(space: &Space, readers: &Lists) -> Vec<bool> {
     grounded
 }
 
-/// Who reads each site.
+/// Returns for each site the sites that have a choice which reads it.
 fn readers(space: &Space) -> Lists {
     Lists::of(space.sites.len(), || {
         let choices =

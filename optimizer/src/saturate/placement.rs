@@ -104,7 +104,7 @@ impl Driver<'_> {
         }
     }
 
-    /// Returns the sorts of the operators that yield a stream.
+    /// Returns the kinds of the operators that yield a stream.
     fn sorts(&self, stream: Id) -> Sorts {
         let nodes = &self.encoded.graph[stream].nodes;
         nodes.iter().filter_map(|node| self.encoded.logical(node).map(Logical::sort)).collect()

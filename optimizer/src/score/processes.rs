@@ -1,18 +1,18 @@
-//! Loads of single processes: a step changes few, and the others need not be added up anew.
+//! The loads of individual processes. A step of the search changes only a few, so the others need not be recomputed.
 
 use super::{Load, Tally};
 use crate::problem::{HostId, IdVec, Problem, SlotId};
 
-/// What the load of each process depends on.
+/// An index of the slots and hosts that the load of each process depends on.
 pub struct Processes {
-    /// By process its slots, ascending.
+    /// The slots of each process, in ascending order.
     slots: IdVec<HostId, Vec<SlotId>>,
-    /// By host the processes whose loads change with its parts.
+    /// For each host, the processes whose loads depend on its number of partitions.
     changed_by_parts: IdVec<HostId, Vec<HostId>>,
 }
 
 impl Processes {
-    /// Those of a problem.
+    /// Builds the index for a problem.
     pub fn of(problem: &Problem) -> Self {
         let mut slots = IdVec::filled(Vec::new(), problem.hosts.len());
         let mut changed_by_parts: IdVec<HostId, Vec<HostId>> = problem.hosts.ids().map(|host| vec![host]).collect();
@@ -32,12 +32,12 @@ impl Processes {
         Self { slots, changed_by_parts }
     }
 
-    /// The processes whose loads change with the parts of a host.
+    /// Returns the processes whose loads depend on the number of partitions of `host`.
     pub fn changed_by_parts(&self, host: HostId) -> &[HostId] {
         &self.changed_by_parts[host]
     }
 
-    /// How long the hottest instance of a process is busy: what [`Tally::loads_ns`] says of it.
+    /// Returns the CPU time of the busiest instance of a process, which is its entry in [`Tally::loads_ns`].
     pub fn load_ns(
         &self,
         (tally, problem): (&Tally, &Problem),

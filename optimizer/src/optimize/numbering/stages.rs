@@ -42,7 +42,7 @@ impl Chain {
         let bounds = self.bounds();
         let from = |first: usize| Vec::from_iter(bounds.iter().map(|end| self.load_ns(bounds[first]..*end)));
         let loads_ns: Vec<Vec<f64>> = (0..bounds.len()).map(from).collect();
-        // By bound: the best division of the chain before it, with one more stage in each round.
+        // For each boundary, the best division of the chain before it. Each round adds one stage.
         let whole = |load_ns: &f64| Some(Stages { starts: Vec::new(), load_ns: *load_ns, total_ns: *load_ns });
         let mut best: Vec<Option<Stages>> = loads_ns[0].iter().map(whole).collect();
         let mut found = Vec::from_iter(best[bounds.len() - 1].clone());
