@@ -1,4 +1,4 @@
-//! The work-list against the naive loop: both close the logical part under the same rules.
+//! The work list against a naive loop: both close the logical classes under the same rules.
 
 use crate::support::generate::program;
 use crate::support::random::Random;

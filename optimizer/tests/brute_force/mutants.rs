@@ -466,7 +466,7 @@ fn every_rule_has_a_mutant_and_every_mutant_is_killed() {
 
 /// The mutant of `fuse`: a plan merges what the author keeps apart, or does not allow.
 #[test]
-fn a_plan_that_fuses_without_the_authors_word_is_refused() {
+fn a_plan_that_fuses_without_colocate_is_rejected() {
     let (source, _) = read(STAGES);
     let ask = crate::support::plan::Ask::machines(4).of(STAGES);
     let mut plan: Program = ask.plan.clone();

@@ -1,4 +1,4 @@
-//! Up to ten operators that may run anywhere: the best of all placements is found, and known to be the best.
+//! For up to ten operators that may run anywhere, the search finds the optimal placement and shows that it is optimal.
 
 use crate::support::placement::Placement;
 use crate::support::random::Random;

@@ -1,5 +1,5 @@
-//! The work-list against egg's own `Runner`: the same rules, both sorts in one e-graph, everything searched in every
-//! iteration. Both must come to the same ways to fill the same sites.
+//! The work list against egg's `Runner`, which applies the same rules to all logical and located classes in every iteration.
+//! Both must find the same sites with the same choices.
 
 use crate::driver::{check_all, image};
 use crate::support::read;

@@ -1,4 +1,4 @@
-//! What would allow more.
+//! What-if analysis: the changes that would allow a better plan.
 
 use crate::support::plan::Ask;
 use crate::support::read;
@@ -28,7 +28,7 @@ fn gains(program: &Program, changes: Vec<Change>) -> Vec<Alternative> {
 }
 
 #[test]
-fn a_word_too_many_and_the_law_that_it_meets_are_found() {
+fn advice_finds_a_fixed_address_and_the_condition_behind_it() {
     let (program, diagnostics) = suki_ir::parse(COUNTER);
     assert_eq!(diagnostics, []);
     let goal = Goal { flush: Flush::Turn, ..Goal::default() };

@@ -1,4 +1,4 @@
-//! Right decisions: what is done with machines, cores, messages and time, and what is kept to.
+//! The optimizer's trade-offs between machines, cores, messages and latency, and the constraints that it must meet.
 
 use crate::support::plan::{gain, helpers};
 use crate::support::{example, read, with_fixed_addresses};
@@ -42,7 +42,7 @@ fn decouples_with_machines_and_fuses_without() {
 
 /// One write for many messages pays where calls cost more than what they carry.
 #[test]
-fn batches_where_messages_are_dear() {
+fn batching_pays_where_messages_are_expensive() {
     let (program, profile) = (read(&example("voting")).0, Profile::default());
     let gain = |target: &Target| {
         let base = plan(&example("voting"), target, &goal(4)).after.throughput_per_s;
@@ -75,7 +75,7 @@ fn a_message_that_closes_a_cycle_is_sent_once() {
 
 /// A client that speaks to one part has one connection.
 #[test]
-fn clients_keep_to_one_part() {
+fn each_client_uses_one_partition() {
     let found = plan(&example("echo"), &cluster(), &Goal { flush: Flush::Turn, ..goal(6) });
     assert!(gain(&found) > 5.0, "{}\n{}", gain(&found), found.plan);
     assert!(found.plan.to_string().contains("|x| x.0.clone()"), "{}", found.plan);
@@ -90,7 +90,7 @@ fn a_store_grows_with_its_machines() {
 
 /// A helper that would gain one percent is not worth its machine.
 #[test]
-fn every_machine_brings_something() {
+fn every_machine_adds_throughput() {
     let path = format!("{}/../benches/programs/paxos_steady.ir", env!("CARGO_MANIFEST_DIR"));
     let text = std::fs::read_to_string(path).expect("it is there");
     let found = plan(&text, &cluster(), &goal(20));
@@ -112,7 +112,7 @@ fn voting_stops_at_the_relay() {
 
 /// The fastest plan is the answer where it answers soon enough.
 #[test]
-fn a_limit_that_the_fastest_plan_keeps_changes_nothing() {
+fn a_limit_that_the_fastest_plan_meets_changes_nothing() {
     let free = Goal { flush: Flush::Turn, ..goal(20) };
     let found = plan(&example("paxos"), &cluster(), &free);
     let limited = Goal { latency_ns_max: Some(found.after.latency_ns_p50 * 1.1), ..free };
@@ -121,7 +121,7 @@ fn a_limit_that_the_fastest_plan_keeps_changes_nothing() {
 
 /// A helper is a hop more.
 #[test]
-fn latency_is_kept_when_it_counts() {
+fn the_latency_objective_never_increases_latency() {
     for name in ["voting", "paxos", "kvs"] {
         let throughput = plan(&example(name), &cluster(), &goal(20));
         let latency = plan(&example(name), &cluster(), &Goal { objective: Objective::Latency, ..goal(20) });
@@ -132,7 +132,7 @@ fn latency_is_kept_when_it_counts() {
 }
 
 #[test]
-fn no_plan_breaks_what_was_asked_for() {
+fn no_plan_violates_the_constraints() {
     for name in ["voting", "kvs"] {
         let free = plan(&example(name), &cluster(), &goal(20));
         let (fast, before) = (free.after.throughput_per_s, &free.before);
@@ -170,7 +170,7 @@ fn machines_are_as_few_as_the_throughput_needs() {
 }
 
 #[test]
-fn more_machines_are_no_hindrance_to_fast_answers() {
+fn a_larger_budget_is_no_slower_under_a_latency_limit() {
     let limited = |machines| Goal { latency_ns_max: Some(300e3), ..goal(machines) };
     let gains = [10, 20].map(|machines| gain(&plan(&example("paxos"), &cluster(), &limited(machines))));
     assert!(gains[0] > 1.5 && gains[1] >= gains[0], "{gains:?}");
@@ -178,7 +178,7 @@ fn more_machines_are_no_hindrance_to_fast_answers() {
 
 /// What is fast enough by a machine that brings little is found when it is asked for.
 #[test]
-fn what_is_possible_is_found() {
+fn a_required_throughput_overrides_the_minimum_gain_per_machine() {
     let asked = Goal { throughput_per_s_min: Some(6_850.0), ..goal(20) };
     let found = plan(&with_fixed_addresses("voting"), &cluster(), &asked);
     assert_eq!((found.after.throughput_per_s >= 6_850.0, found.after.machines), (true, 9));
@@ -186,7 +186,7 @@ fn what_is_possible_is_found() {
 
 /// Plans of rules without a law have no text, and still a latency.
 #[test]
-fn laws_can_be_lifted_where_latency_counts() {
+fn conditions_can_be_lifted_under_a_latency_goal() {
     let (program, profile) = (read(&example("cart")).0, Profile::default());
     let goal = Goal { objective: Objective::Latency, ..goal(6) };
     for law in laws() {
@@ -229,7 +229,7 @@ fn regions_are_kept_apart() {
 
 /// A search that is interrupted at once has a plan all the same, and says why it ended.
 #[test]
-fn there_is_a_plan_at_any_time() {
+fn an_interrupted_search_returns_a_plan() {
     let interrupt = Interrupt::default();
     interrupt.cancel();
     let found = plan(&example("paxos"), &cluster(), &Goal { interrupt: Some(interrupt), ..goal(20) });
@@ -241,7 +241,7 @@ fn there_is_a_plan_at_any_time() {
 
 /// The way of a token gets longer with each helper on it.
 #[test]
-fn what_a_cycle_binds_is_left_together() {
+fn a_cycle_that_limits_throughput_is_not_decoupled() {
     let goal = Goal { flush: Flush::Turn, ..goal(20) };
     let found = plan(&example("token_ring"), &cluster(), &goal);
     assert_eq!((found.before.bound, found.after.machines), (Bound::Cycle, found.before.machines), "{}", found.plan);

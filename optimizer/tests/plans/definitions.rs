@@ -1,4 +1,4 @@
-//! What defines a feedback variable is written once, as the hop that it is.
+//! The network operator that defines a feedback variable appears exactly once in a plan.
 
 use crate::support::plan::Ask;
 use crate::support::search::Search;
@@ -31,7 +31,7 @@ fn a_definition_stays_a_hop() {
 
 /// A definition that arrives at another place than where it is read is sent once all the same.
 #[test]
-fn nothing_is_sent_for_nobody() {
+fn plans_have_no_unread_streams() {
     let paxos = example("paxos");
     let fused: &[&[&str]] = &[&["proposers", "replicas"]];
     for (text, machines, fused) in [(paxos.as_str(), 30, &[][..]), (&paxos, 30, fused), (SAME, 8, &[])] {

@@ -1,4 +1,4 @@
-//! Fusing: only with the author's word.
+//! Fusion of locations, which requires the author's permission.
 
 use crate::support::plan::{Ask, gain, helpers};
 use crate::support::{example, read};
@@ -56,7 +56,7 @@ fn voting_on_one_box_fuses_when_it_may() {
 }
 
 #[test]
-fn nothing_is_fused_without_the_authors_word() {
+fn nothing_is_fused_without_colocate() {
     for name in ["voting", "two_pc", "kvs", "paxos"] {
         assert_eq!(fused(&Ask::loopback().example(name)), [] as [Vec<String>; 0], "{name}");
     }
@@ -129,7 +129,7 @@ fn helpers_of_fused_locations_may_share_processes_too() {
 
 /// The condition, dropped: two fault domains are merged that the author wants apart.
 #[test]
-fn the_authors_word_is_what_prevents_it() {
+fn only_the_missing_permission_prevents_fusion() {
     let dropped = Conditions::all().without(Condition::AuthorAllowsFusion);
     for text in [example("voting"), declared("voting", "separate(leader, participants);")] {
         let (program, _) = read(&text);

@@ -1,4 +1,4 @@
-//! What plans promise, and when there is none.
+//! The predicted gains of plans, and the cases without a gain or without a plan.
 
 use crate::support::plan::{Ask, gain, helpers};
 use crate::support::{example, with_fixed_addresses};
@@ -28,7 +28,7 @@ fn paxos_gains_two_and_a_half_on_twenty_machines() {
 
 /// The type of what a closure makes of a range is known, and so is that of the key behind it.
 #[test]
-fn what_is_made_of_ranges_is_split_by_its_key() {
+fn streams_built_from_ranges_are_partitioned_by_key() {
     let outcome = Ask::machines(20).of(include_str!("../programs/products.ir"));
     assert!(gain(&outcome) > 4.0, "{}\n{}", gain(&outcome), outcome.plan);
 }

@@ -1,4 +1,4 @@
-//! Which choices some finite plan can use.
+//! Removal of the choices that no finite plan can use.
 
 use egg::Id;
 use suki_ir::{LocationId, OperatorId};
@@ -28,7 +28,7 @@ fn check(sites: &[&[(bool, &[usize])]], left: &[usize]) {
 }
 
 #[test]
-fn what_leads_nowhere_goes() {
+fn ungrounded_choices_are_removed() {
     check(&[&[(false, &[])], &[(false, &[0])]], &[1, 1]);
     // Only a variable may lead to itself.
     check(&[&[(true, &[0])]], &[1]);

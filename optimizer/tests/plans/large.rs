@@ -1,4 +1,4 @@
-//! The space grows with the program, and no faster.
+//! The e-graph grows linearly with the program.
 
 use crate::support::plan::{Ask, gain};
 use crate::support::random::Random;
@@ -53,7 +53,7 @@ fn trees_are_linear() {
 
 /// A limit that is reached is said, and what is left has its place where the program has it.
 #[test]
-fn a_limit_is_no_saturation() {
+fn reaching_a_limit_is_not_reported_as_saturation() {
     let mut random = Random::of(1);
     let seed = random.below(100) as u64;
     let (program, streams) = read(&large::tree(300, 5, seed));

@@ -23,7 +23,7 @@ fn sent(outcome: &Outcome) -> Vec<String> {
 
 /// A helper that broadcasts and joins gets what both read, once: the payload stays at home.
 #[test]
-fn a_payload_that_nobody_reads_is_not_sent() {
+fn an_unread_payload_is_not_sent() {
     let outcome = plan(&program("payload"), 20);
     assert!(
         sent(&outcome).iter().all(|element| !element.contains("Request")),
@@ -37,7 +37,7 @@ fn a_payload_that_nobody_reads_is_not_sent() {
 
 /// What is read as a whole is sent as a whole.
 #[test]
-fn a_payload_that_somebody_reads_is_sent() {
+fn a_payload_that_is_read_is_sent() {
     let text = program("payload").replace("Vote { id: request.id }", "Vote { id: digest(&request) }");
     let digest = "fn digest(request: &Request) -> u64 { u64::from(request.payload[0]) }";
     let outcome = plan(&(text + digest), 20);
@@ -46,7 +46,7 @@ fn a_payload_that_somebody_reads_is_sent() {
 
 /// A value that is joined and then not read is left out of the join, and of the message to it.
 #[test]
-fn what_is_joined_is_what_is_read() {
+fn unread_fields_are_dropped_before_a_join() {
     let outcome = plan(&program("papers"), 4);
     assert!(sent(&outcome).iter().all(|element| !element.contains("Order")), "{:?}\n{}", sent(&outcome), outcome.plan);
     assert!(uses(&outcome, "project-before-join") > 0, "{}", outcome.plan);
@@ -54,7 +54,7 @@ fn what_is_joined_is_what_is_read() {
 
 /// A filter behind messages from members, a union and a join drops elements before all of them.
 #[test]
-fn what_is_dropped_is_not_sent() {
+fn filtered_elements_are_not_sent() {
     let outcome = plan(&program("ballots"), 8);
     for rule in ["stateless-before-union", "push-down-tagged"] {
         assert!(uses(&outcome, rule) > 0, "{rule}\n{}", outcome.plan);
@@ -63,7 +63,7 @@ fn what_is_dropped_is_not_sent() {
 }
 
 #[test]
-fn copies_are_not_sent_nor_looked_for_twice() {
+fn duplicates_are_removed_once_before_sending() {
     let outcome = plan(&program("echoes"), 2);
     for rule in ["unique-early", "unique-elimination"] {
         assert!(uses(&outcome, rule) > 0, "{rule}\n{}", outcome.plan);
@@ -111,7 +111,7 @@ fn a_filter_of_one_side_is_before_the_join() {
 
 /// Projecting `(id, ())` to `(id, ())` changes nothing, and could be pushed across the hop again and again.
 #[test]
-fn a_projection_that_changes_nothing_crosses_a_hop_once() {
+fn an_identity_projection_crosses_a_channel_once() {
     let text = r#"
         struct Order { id: u64, items: Vec<u64> }
         process shop; process auditor; external clients;

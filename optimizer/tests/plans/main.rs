@@ -1,4 +1,4 @@
-//! Plans of the examples: what they gain, what they look like, and what no plan may do.
+//! Plans of the examples: their gains, their structure, and the invariants of all plans.
 #![allow(missing_docs)]
 
 #[path = "../support/mod.rs"]

@@ -104,7 +104,7 @@ fn a_lazy_location_pays_only_for_logged_channels() {
 }
 
 #[test]
-fn paxos_keeps_its_gain_with_lossy_hops() {
+fn paxos_keeps_its_gain_with_lossy_channels() {
     let (mut source, streams) = read(&example("paxos"));
     let clients = source.location_named("clients").unwrap();
     for operator in source.operators.iter_mut().filter(|operator| operator.op.kind() == Kind::Hop) {

@@ -1,4 +1,4 @@
-//! What holds of every plan, checked on the plan itself.
+//! Invariants of every plan, checked on the plan itself.
 
 use crate::support::plan::{Ask, promised, runs_at};
 use crate::support::{EXAMPLES, example, read};

@@ -1,5 +1,5 @@
-//! Where each operator may run, by the order of its input: at home, at a helper of one instance (`aside`), at helpers by a
-//! key (`key`) or whichever (`any`), at every one of them (`all`). The same for processes and for each member of a cluster.
+//! The places at which each operator may run, given the order of its input: the root process, an unpartitioned helper (`aside`),
+//! partitions by key (`key`), arbitrary partitions (`any`), or all partitions (`all`). Processes and cluster members behave alike.
 
 use crate::support::world::World;
 use suki_ir::LocationKind;

@@ -1,4 +1,4 @@
-//! Candidates that a check refuses: the next best is taken, and in the end the program as it is written.
+//! Candidates that a check rejects: the optimizer falls back to the next best, and finally to the unchanged program.
 
 use crate::support::plan::{Ask, helpers};
 use crate::support::{EXAMPLES, example, read};
@@ -108,7 +108,7 @@ fn the_program_stays_as_it_is_when_all_candidates_are_refused() {
 }
 
 #[test]
-fn who_refuses_the_program_itself_gets_an_error() {
+fn rejecting_the_unchanged_program_is_an_error() {
     let (program, _) = read(&example("voting"));
     let failure = plan(&program, &mut |_| Err(vec![objection(None)])).map(|_| ()).unwrap_err();
     assert!(matches!(&failure, Failure::Plan(reason) if reason.contains("not today")), "{failure}");
@@ -143,7 +143,7 @@ const STAGES: &str = r#"
 "#;
 
 #[test]
-fn a_rule_gone_wrong_costs_no_plan() {
+fn an_unsound_rule_does_not_prevent_a_plan() {
     let (program, _) = read(STAGES);
     let ask = Ask::machines(20);
     let best = optimize(&program, &Profile::default(), &ask.target(), &ask.goal()).unwrap();
@@ -164,7 +164,7 @@ fn a_rule_gone_wrong_costs_no_plan() {
 
 /// A tick that reads what another run of itself yields, without a hop between, is no term of the rules.
 #[test]
-fn what_no_rule_speaks_of_stays_as_it_is() {
+fn a_program_with_an_unsupported_operator_stays_unchanged() {
     let text = "process a; tick t at a; external clients;
         let x = clients.input::<u64>(\"in\").send(a);
         let most = x.map(|(_, n)| n).batch(t).max().all_ticks();

@@ -1,4 +1,4 @@
-//! Elements that are wider than what is read of them, sent on from cluster to cluster.
+//! Elements with unread fields that are relayed from cluster to cluster.
 
 use crate::support::plan::Ask;
 use crate::support::read;
@@ -23,7 +23,7 @@ fn relays(hops: usize, ending: &str) -> String {
 
 /// What is left of elements is not taken apart again at every hop, nor what is left of that.
 #[test]
-fn each_hop_adds_as_many_nodes_as_the_one_before() {
+fn each_channel_adds_as_many_nodes_as_the_one_before() {
     for ending in [
         ".map(|x| x.0)",
         ".map(|x| (x.0, x.1))",

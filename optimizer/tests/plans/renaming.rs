@@ -1,4 +1,4 @@
-//! Plans are found, not recognised: other names and another order of statements give the same plan.
+//! Plans do not depend on names or on the order of statements.
 
 use crate::support::example;
 use crate::support::plan::{Ask, promised, runs_at};
@@ -71,7 +71,7 @@ fn a_long_campaign_finds_that_names_do_not_matter_for_proofs() {
 }
 
 #[test]
-fn nothing_that_could_be_recognised_is_left() {
+fn renaming_leaves_no_original_name() {
     let text = whole("paxos");
     let renamed = rename(&text, 1).text;
     for word in

@@ -116,7 +116,7 @@ fn entries_that_arms_name() {
 
 /// An order that nobody can see hinders nothing.
 #[test]
-fn an_order_that_ends_at_a_hop() {
+fn an_order_that_ends_at_a_channel_allows_partitioning() {
     let outcome = plan(&program("workers"), 20);
     assert!(gain(&outcome) > 1.9, "{}\n{}", gain(&outcome), outcome.plan);
 }

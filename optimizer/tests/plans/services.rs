@@ -1,6 +1,6 @@
-//! Programs as people write them who have read the book: everyday services with one state, a `match` on an enum of requests,
-//! functions and methods, logs where data matters; and the microbenchmarks, each with something of a real protocol. No service
-//! has a word of advice for the optimizer.
+//! Programs in the style that the book teaches: everyday services with one state, a `match` on an enum of requests, functions
+//! and methods, and logs for important data; and microbenchmarks that each model an aspect of a real protocol. No service has
+//! hints for the optimizer.
 
 use crate::sequences::checked;
 use crate::support::plan::{Ask, gain};

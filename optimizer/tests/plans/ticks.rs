@@ -1,4 +1,4 @@
-//! What leaves tick groups, and what that brings.
+//! Operators that move out of tick groups, partitioned tick groups, and the throughput that they gain.
 
 use crate::support::plan::{Ask, gain, helpers, operators_at};
 use crate::support::read;
@@ -56,7 +56,7 @@ fn a_tick_that_keeps_state_by_key_is_split_by_it() {
 
 /// The same where the state is a table that each tick hands on to the next: what nothing comes for stays as it is.
 #[test]
-fn a_table_that_goes_round_is_split_by_its_key() {
+fn a_table_carried_between_ticks_is_partitioned_by_its_key() {
     let outcome = plan("versions", 5);
     let [helper] = helpers(&outcome.plan)[..] else { panic!("{}", outcome.plan) };
     assert!(uses(&outcome, "split-by-key") > 0, "{}", outcome.plan);
@@ -66,7 +66,7 @@ fn a_table_that_goes_round_is_split_by_its_key() {
 
 /// Whoever has seen what came of the last element knows that those before it have been heard, whatever their keys are.
 #[test]
-fn a_tick_that_hears_another_process_in_order_stays_whole() {
+fn a_tick_with_ordered_input_from_another_process_is_not_partitioned() {
     let text = |order: &str| {
         format!(
             "process a; process b; external clients; tick t at b;
@@ -115,7 +115,7 @@ fn slow_closures_leave_their_tick() {
 
 /// What leaves the tick comes back to it: the message in between is where that cycle is cut.
 #[test]
-fn a_tick_may_hear_what_it_has_asked() {
+fn a_tick_may_receive_replies_to_its_own_requests() {
     let outcome = plan("echo_tick", 8);
     assert!(gain(&outcome) > 1.5, "{}\n{}", gain(&outcome), outcome.plan);
 }

@@ -1,4 +1,4 @@
-//! Programs as texts, and what their saturated spaces hold.
+//! Test support: program texts, and queries of their saturated e-graphs.
 #![allow(dead_code, missing_docs)]
 
 pub mod generate;

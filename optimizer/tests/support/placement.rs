@@ -1,5 +1,5 @@
-//! Placement by itself: operators with costs, each on one of a few locations, messages between them. What solvers of
-//! integer programs can be compared with.
+//! A pure placement problem: operators with costs, a few locations, and messages between them. It allows comparisons with
+//! integer programming solvers.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;

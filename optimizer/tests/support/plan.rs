@@ -1,4 +1,4 @@
-//! Plans, asked by the names of their `let`s.
+//! Plans, queried by the names of their `let`s.
 
 use super::{example, read};
 use suki_cost_model::{Flush, Profile, Target};

@@ -1,4 +1,4 @@
-//! The search, step by step: what it scores, and what the cost model says of the same plan.
+//! The individual steps of the search, for comparing its scores with the cost model's estimates of the same plans.
 
 use super::read;
 use std::collections::BTreeMap;

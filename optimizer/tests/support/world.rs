@@ -1,4 +1,4 @@
-//! A saturated space, asked by the names of the program's `let`s.
+//! A saturated e-graph, queried by the names of the program's `let`s.
 
 use super::read;
 use egg::Id;

@@ -1,4 +1,4 @@
-//! Clients do not change.
+//! Plans must not require changes to clients.
 
 use super::Trap;
 use crate::support::world::{World, home};
@@ -28,6 +28,6 @@ pub fn traps() -> Vec<Trap> {
 }
 
 #[test]
-fn an_input_without_a_fixed_address_goes_to_helpers_at_once() {
+fn an_input_without_a_fixed_address_goes_directly_to_helpers() {
     assert!(sends_to_helper(&World::of(&TEXT.replace("#[fixed_address] ", ""), &[])));
 }

@@ -1,4 +1,4 @@
-//! Tick groups torn apart: one operator of a group in another place, hence in another tick, than the rest.
+//! Unsound splits of tick groups: an operator that runs in another place than the rest of its group also runs in another tick.
 
 use super::Trap;
 use crate::support::world::{World, home, split};

@@ -1,4 +1,4 @@
-//! Which test shows which trap of the literature, and which counter-example of the design.
+//! The tests that cover each known pitfall from the literature, and each counterexample of the design.
 
 use std::path::Path;
 

@@ -1,5 +1,5 @@
-//! The counter-examples of design/10: the wrong rewrite is not in the saturated space, and is in it without its
-//! condition.
+//! Counterexamples to unsound rewrites. Each rewrite is absent from the saturated e-graph, and appears if its side condition is
+//! dropped.
 #![allow(missing_docs)]
 
 #[path = "../support/mod.rs"]
@@ -92,7 +92,7 @@ fn every_condition_has_a_trap() {
 
 /// A rule that says that it needs a condition asks for it: without the condition it offers something else.
 #[test]
-fn every_rule_asks_for_its_conditions() {
+fn every_rule_checks_its_conditions() {
     let offers = |text: &str, dropped: &[Condition], rule: &str| {
         let world = World::of(text, dropped);
         let placed = world.choices().filter(|(_, choice)| choice.rule == rule).map(|(site, choice)| {

@@ -1,4 +1,4 @@
-//! What a distribution leaves of an order.
+//! The order that each distribution preserves.
 
 use super::Trap;
 use crate::support::world::{by, hashed, home, split};

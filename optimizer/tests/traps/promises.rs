@@ -195,7 +195,7 @@ fn reads_hop(world: &World, choice: &suki_rewrites::space::Choice) -> bool {
 }
 
 #[test]
-fn a_declaration_lets_a_type_cross_hops() {
+fn a_declaration_lets_a_type_cross_channels() {
     let world = World::of(&SECRET.replace("struct Account", "#[transparent] struct Account"), &[]);
     assert!(derives(&world, &["push-down"]) && moves(&world, "x"));
 }

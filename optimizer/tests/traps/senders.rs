@@ -1,4 +1,4 @@
-//! Stateless operators that cross a hop, and facts about feedback.
+//! Stateless operators that move across a channel, and facts about feedback variables.
 
 use super::Trap;
 use crate::support::world::{World, by};

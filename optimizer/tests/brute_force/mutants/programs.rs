@@ -1,4 +1,4 @@
-//! The programs that the wrong variants go wrong in.
+//! The programs that expose the unsound variants of rules.
 
 pub const STAGES: &str = r#"
     process a; process b; external clients;
