@@ -290,6 +290,25 @@ fn files_are_small() {
 }
 
 #[test]
+fn the_layers_of_the_rewrites_depend_one_way() {
+    let layers = ["language", "analyses", "rules", "decode"];
+    for (position, layer) in layers.iter().enumerate() {
+        for (path, text) in sources(&root().join("rewrites/src").join(layer)) {
+            let code = text.lines().filter(|line| !line.trim_start().starts_with("//")).collect::<String>();
+            let imports = code.split("crate::").skip(1).map(|rest| match rest.strip_prefix('{') {
+                Some(list) => list.split(';').next().unwrap_or_default(),
+                None => rest.split([':', ';', '(']).next().unwrap_or_default(),
+            });
+            let names: BTreeSet<&str> = imports.flat_map(|it| it.split([',', ' ', ':', '{', '}'])).collect();
+            // The root exports these types of the second layer.
+            let types = if position == 0 { &["Encoded", "Rejection", "encode"][..] } else { &[] };
+            let above = layers[position + 1..].iter().chain(types).find(|name| names.contains(*name));
+            assert_eq!(above, None, "{} imports from a later layer", path.display());
+        }
+    }
+}
+
+#[test]
 fn a_rule_exists_only_in_the_rule_table() {
     let rules = suki_rewrites::rules();
     let names: BTreeSet<&str> = rules.iter().map(|rule| rule.name).collect();

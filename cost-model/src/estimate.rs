@@ -247,11 +247,11 @@ fn alignment(&Costs { program, streams, rates, keys, .. }: &Costs) -> Option<Ass
 /// Returns the hourly price of all machines, each at the price of its region. A single-machine target costs the same for any number of
 /// processes.
 fn price_per_hour(program: &Program, target: &Target, roles: &Roles, gateways: u32) -> Option<f64> {
-    let wishes = |at: &LocationId| &program.location(program.family(*at)).wishes;
+    let request = |at: &LocationId| &program.location(program.family(*at)).wishes;
     let prices = roles.roles.iter().zip(roles.machines(target)).map(|(role, machines)| {
-        let placed = role.locations.iter().map(wishes).find(|wishes| wishes.region.is_some());
-        let price = |member| target.price_per_hour_in(placed.and_then(|wishes| wishes.region_of(member)));
-        let members = if placed.is_some_and(|wishes| wishes.regions().count() > 1) { role.members } else { 1 };
+        let placed = role.locations.iter().map(request).find(|request| request.region.is_some());
+        let price = |member| target.price_per_hour_in(placed.and_then(|request| request.region_of(member)));
+        let members = if placed.is_some_and(|request| request.regions().count() > 1) { role.members } else { 1 };
         Some((0..members).map(price).sum::<Option<f64>>()? / f64::from(members) * machines as f64)
     });
     if target.isolation == Isolation::Machine {

@@ -9,9 +9,9 @@ pub(crate) struct KeyOrigins<'a>(BTreeMap<&'a str, Vec<Value>>);
 
 impl<'a> KeyOrigins<'a> {
     /// Follows the keys of each `key_by` and of each table in the fault domain `family` upstream, as far as they stay known.
-    pub fn of(program: &'a Program, streams: &[Stream], subset: &Subset, family: LocationId) -> Self {
+    pub fn of(program: &'a Program, streams: &[Stream], subset: &Subset, domain: LocationId) -> Self {
         let mut found: BTreeMap<&str, Vec<Value>> = BTreeMap::new();
-        for id in program.operator_ids().filter(|id| program.family(streams[id.index()].at) == family) {
+        for id in program.operator_ids().filter(|id| program.family(streams[id.index()].at) == domain) {
             let (mut open, mut seen) = (keys(program, streams, subset, id), BTreeSet::new());
             while let Some((id, key)) = open.pop() {
                 let operator = program.operator(id);

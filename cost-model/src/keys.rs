@@ -28,12 +28,12 @@ impl KeySpread {
     ///
     /// A helper states whether it is striped. Any other location gets the distribution that a plan would give to its partitions.
     pub fn by_location(program: &Program) -> Vec<Self> {
-        let mut by_family = vec![Self::default(); program.locations.len()];
+        let mut by_domain = vec![Self::default(); program.locations.len()];
         for id in program.operator_ids() {
             for fact in program.operator(id).facts.iter().filter(|fact| matches!(fact, Fact::Keys(_) | Fact::HotKey(_)))
             {
                 let Some(at) = location_of(program, id) else { continue };
-                let spread = &mut by_family[program.family(at).index()];
+                let spread = &mut by_domain[program.family(at).index()];
                 match *fact {
                     Fact::Keys(count) => spread.count = Some(spread.count.map_or(count, |known| known.min(count))),
                     Fact::HotKey(share) => spread.hot_share = spread.hot_share.max(share),
@@ -41,10 +41,10 @@ impl KeySpread {
                 }
             }
         }
-        distinguish_keys(program, &mut by_family);
-        distinguish_origins(program, &mut by_family);
+        distinguish_keys(program, &mut by_domain);
+        distinguish_origins(program, &mut by_domain);
         let spread = |at: LocationId| {
-            let spread = by_family[program.family(at).index()];
+            let spread = by_domain[program.family(at).index()];
             let is_helper = program.family(at) != at;
             Self {
                 is_striped: if is_helper { program.location(at).wishes.striped } else { spread.count.is_some() },
@@ -127,18 +127,18 @@ impl KeySpread {
 /// Programs in which only clusters declare keys are skipped: replicas pass their keys through state, where the analysis loses them.
 fn distinguish_origins(program: &Program, spreads: &mut [KeySpread]) {
     let is_counted = |at: &LocationId| spreads[at.index()].count.is_some();
-    let families: Vec<LocationId> = program.location_ids().filter(is_counted).collect();
-    if families.len() < 2 || families.iter().all(|at| program.location(*at).kind != LocationKind::Process) {
+    let domains: Vec<LocationId> = program.location_ids().filter(is_counted).collect();
+    if domains.len() < 2 || domains.iter().all(|at| program.location(*at).kind != LocationKind::Process) {
         return;
     }
     let (subset, streams) = (suki_subset::Subset::of(program), suki_ir::infer(program).0);
-    let origins: Vec<_> = families.iter().map(|at| (*at, KeyOrigins::of(program, &streams, &subset, *at))).collect();
-    for (position, (family, own)) in origins.iter().enumerate() {
+    let origins: Vec<_> = domains.iter().map(|at| (*at, KeyOrigins::of(program, &streams, &subset, *at))).collect();
+    for (position, (domain, own)) in origins.iter().enumerate() {
         while origins[..position]
             .iter()
-            .any(|(at, other)| spreads[at.index()].is_aligned_with(&spreads[family.index()]) && own.differ_from(other))
+            .any(|(at, other)| spreads[at.index()].is_aligned_with(&spreads[domain.index()]) && own.differ_from(other))
         {
-            spreads[family.index()].identity += program.locations.len() + 1;
+            spreads[domain.index()].identity += program.locations.len() + 1;
         }
     }
 }
@@ -147,11 +147,11 @@ fn distinguish_origins(program: &Program, spreads: &mut [KeySpread]) {
 ///
 /// For a value that passes through the state of a `scan`, the names in `key_by` are the only evidence. A fault domain without exactly
 /// one name shares the key of the others only if they all agree.
-fn distinguish_keys(program: &Program, by_family: &mut [KeySpread]) {
-    if by_family.iter().filter(|spread| spread.count.is_some()).count() < 2 {
+fn distinguish_keys(program: &Program, by_domain: &mut [KeySpread]) {
+    if by_domain.iter().filter(|spread| spread.count.is_some()).count() < 2 {
         return;
     }
-    let mut names = vec![BTreeSet::new(); by_family.len()];
+    let mut names = vec![BTreeSet::new(); by_domain.len()];
     for id in program.operator_ids() {
         if let Op::KeyBy(key) = &program.operator(id).op
             && let Some(name) = key_name(key.text())
@@ -160,9 +160,9 @@ fn distinguish_keys(program: &Program, by_family: &mut [KeySpread]) {
             names[program.family(at).index()].insert(name);
         }
     }
-    let keys = by_family.iter().zip(&names).map(|(it, names)| it.count.zip(names.first().filter(|_| names.len() == 1)));
+    let keys = by_domain.iter().zip(&names).map(|(it, names)| it.count.zip(names.first().filter(|_| names.len() == 1)));
     let keys: Vec<_> = keys.collect();
-    for (spread, key) in by_family.iter_mut().zip(&keys) {
+    for (spread, key) in by_domain.iter_mut().zip(&keys) {
         if key.is_some_and(|(count, name)| keys.iter().flatten().any(|other| other.0 == count && other.1 != name)) {
             spread.identity = keys.iter().position(|other| other == key).map_or(0, |first| first + 1);
         }

@@ -19,6 +19,7 @@ mod base;
 mod bytes;
 mod charge;
 mod cloud;
+mod deprecated;
 mod edge;
 mod estimate;
 mod factors;
@@ -58,6 +59,8 @@ pub use assumption::Assumption;
 pub use base::Load;
 pub use bytes::element_bytes;
 pub use cloud::{Cloud, Provider};
+#[allow(deprecated)]
+pub use deprecated::{Says, restate, says};
 pub use edge::{
     Edge, Flush, MessageCalls, Peer, UnknownFlush, connections, edge, local_edge, message_calls, turn_calls,
 };
@@ -80,24 +83,3 @@ pub use runtime::{LogCost, Runtime};
 pub use shares::{RateSource, Share, rate_source, shares};
 pub use target::{Calls, Isolation, Link, Machine, Operators, Target, TargetError, Turn};
 pub use usage::{RoleUsage, usage};
-
-/// The origin of a stream's rate.
-#[deprecated = "renamed to `RateSource`"]
-pub type Says = RateSource;
-
-/// Returns the origin of the rate of an operator's result.
-#[deprecated = "renamed to `rate_source`"]
-pub fn says(program: &suki_ir::Program, profile: &Profile, rates: &Rates, id: suki_ir::OperatorId) -> RateSource {
-    rate_source(program, profile, rates, id)
-}
-
-/// Corrects the rate facts of a program.
-#[deprecated = "renamed to `annotate`"]
-pub fn restate(
-    program: &mut suki_ir::Program,
-    streams: &[suki_ir::Stream],
-    profile: &Profile,
-    carried: &[Option<f64>],
-) {
-    annotate(program, streams, profile, carried);
-}

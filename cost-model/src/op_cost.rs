@@ -62,7 +62,7 @@ mod tests {
     use suki_ir::{Closure, LocationId, Span, TickId};
 
     #[test]
-    fn families_of_operators() {
+    fn domains_of_operators() {
         let target = cluster();
         let closure = || Closure::from_canonical("| x | x", Span::NONE);
         let to = LocationId(0);

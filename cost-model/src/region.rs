@@ -102,10 +102,10 @@ impl<'a> Route<'a> {
             ref op => op.target().filter(|_| op.kind() == Kind::Hop)?,
         };
         let end = |at: LocationId, rate: Rate| {
-            let wishes = &program.location(program.family(at)).wishes;
-            let is_spread = wishes.regions().count() > 1 && rate.members().round() > 1.0;
+            let request = &program.location(program.family(at)).wishes;
+            let is_spread = request.regions().count() > 1 && rate.members().round() > 1.0;
             let members = if is_spread { program.members(at).max(1) } else { 1 };
-            (0..members).map(|member| wishes.region_of(member)).collect::<Option<Vec<_>>>()
+            (0..members).map(|member| request.region_of(member)).collect::<Option<Vec<_>>>()
         };
         let input = *operator.inputs.first()?;
         Some(Route { senders: end(streams[input.index()].at, rates.of(input))?, receivers: end(to, rates.of(id))? })

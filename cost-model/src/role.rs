@@ -66,9 +66,9 @@ impl Roles {
         }
         for helper in program.location_ids().filter(|id| program.location(*id).wishes.with_root) {
             // The root process may run only locations that are fused with the helper's own.
-            let family = program.family(helper);
-            let mut fused = groups.iter().filter(|group| group.contains(&family)).flatten();
-            if let Some(root) = roles.role(family).or_else(|| fused.find_map(|id| roles.role(*id))) {
+            let domain = program.family(helper);
+            let mut fused = groups.iter().filter(|group| group.contains(&domain)).flatten();
+            if let Some(root) = roles.role(domain).or_else(|| fused.find_map(|id| roles.role(*id))) {
                 roles.roles[root].host = roles.role(helper).filter(|host| *host != root);
             }
         }

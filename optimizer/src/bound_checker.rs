@@ -7,7 +7,7 @@ use crate::bound::Multipliers;
 use crate::goal::Constraints;
 use crate::lists::Lists;
 use crate::problem::{
-    ConsumerId, Domains, Host, Id, IdVec, Means, Plan, Problem, SiteId, Slot, SlotId, StreamId, Waits, WayId,
+    ConsumerId, Domains, Host, Id, IdVec, Implementation, Plan, Problem, SiteId, Slot, SlotId, StreamId, Waits, WayId,
 };
 use crate::relaxation::domain_loads::{OwnWorks, lower};
 use crate::relaxation::{Mask, Relaxation, SlotPrice, cost, is_less};
@@ -344,9 +344,9 @@ impl Checker<'_> {
         for (stream, payer) in problem.definitions.iter().zip(&proof.variables) {
             let mut found = IdVec::filled(f64::INFINITY, problem.sites.len());
             self.relax_ways(allowed, &mut found, |found, way| match problem.means(way) {
-                Means::Hop => own(way) - sending(way),
-                Means::Move => own(way) + found[problem.needs(way)[0]],
-                Means::Run | Means::Refer => f64::INFINITY,
+                Implementation::Hop => own(way) - sending(way),
+                Implementation::Move => own(way) + found[problem.needs(way)[0]],
+                Implementation::Run | Implementation::Refer => f64::INFINITY,
             });
             let sites = self.relaxation.sites[*stream].iter().copied();
             sites.for_each(|site| arrival[site] = share(*payer) * found[site]);
@@ -365,7 +365,7 @@ impl Checker<'_> {
         let mut cost = self.relaxation.solve(&slots, allowed, shares).cost;
         self.relax_ways(allowed, &mut cost, |cost, way| {
             own(way)
-                + if problem.means(way) == Means::Refer {
+                + if problem.means(way) == Implementation::Refer {
                     problem.needs(way).iter().map(|need| arrival[*need]).sum()
                 } else {
                     needs(cost, way)
@@ -373,8 +373,9 @@ impl Checker<'_> {
         });
         let roots: f64 = problem.roots.iter().map(|root| cost[*root]).sum();
         let definitions = problem.definitions.iter().zip(&proof.variables).map(|(stream, payer)| {
-            let hops =
-                self.runs_at(*stream).filter(|(_, way)| allowed.allows(*way) && problem.means(*way) == Means::Hop);
+            let hops = self
+                .runs_at(*stream)
+                .filter(|(_, way)| allowed.allows(*way) && problem.means(*way) == Implementation::Hop);
             let least = hops.map(|(_, way)| sending(way) + needs(&cost, way)).reduce(f64::min);
             share(*payer) * least.unwrap_or(0.0)
         });

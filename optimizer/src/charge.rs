@@ -17,7 +17,7 @@ use suki_cost_model::{Flush, KeySpread, Rate, Rates, Target, op_ns};
 use suki_ir::{LocationId, LocationKind, Op, OperatorId, Program, TickId};
 use suki_rewrites::analyses::space::{Choice, Site, Space};
 use suki_rewrites::analyses::{Encoded, ticks};
-use suki_rewrites::language::Means;
+use suki_rewrites::language::Implementation;
 use suki_rewrites::{Distribution, Logical, Role};
 
 /// The CPU time that a choice costs one role, per unit of workload.
@@ -161,11 +161,11 @@ impl Charges {
         roles.dedup();
         let process = (0..roles.len()).map(|role| process_of(&roles, role, fused)).collect();
         let spreads = KeySpread::by_location(program);
-        let keys = roles.iter().map(|role| spreads[role.family().index()]).collect();
+        let keys = roles.iter().map(|role| spreads[role.domain().index()]).collect();
         let logs_for = roles.iter().map(|role| {
             let groups = if matches!(role, Role::Home(_)) { fused } else { helpers };
-            let mut together = groups.iter().filter(|group| group.contains(&role.family())).flatten().copied();
-            together.find(|at| program.is_durable(*at)).unwrap_or(role.family())
+            let mut together = groups.iter().filter(|group| group.contains(&role.domain())).flatten().copied();
+            together.find(|at| program.is_durable(*at)).unwrap_or(role.domain())
         });
         let logs_for = logs_for.collect();
         Self { roles, process, keys, leaders, logs_for }
@@ -173,7 +173,7 @@ impl Charges {
 
     /// Returns the location that decides whether the process of a role keeps a log.
     fn logs_for(&self, role: Role) -> LocationId {
-        self.role(role).map_or(role.family(), |role| self.logs_for[role])
+        self.role(role).map_or(role.domain(), |role| self.logs_for[role])
     }
 
     /// Returns the index of a role, or `None` for clients.
@@ -187,18 +187,18 @@ impl Charges {
             return charges;
         }
         match &choice.means {
-            Means::Execute(id) => {
+            Implementation::Execute(id) => {
                 let logical = prices.encoded.graph.analysis.payloads.logical(*id);
                 let mut charges = self.execution(space, prices, site, choice, logical);
                 charges.extend(self.barrier(space, prices, site, choice, logical));
                 charges
             }
-            Means::Enter(_) | Means::Move => {
+            Implementation::Enter(_) | Implementation::Move => {
                 let mut charges = self.message(space, prices, site, choice);
                 charges.extend(self.around_channel(space, prices, site, choice));
                 charges
             }
-            Means::Widen | Means::Refer(_) => Vec::new(),
+            Implementation::Widen | Implementation::Refer(_) => Vec::new(),
         }
     }
 
@@ -317,21 +317,21 @@ impl Charges {
 }
 
 fn is_outside(program: &Program, role: Role) -> bool {
-    matches!(program.location(role.family()).kind, LocationKind::External)
+    matches!(program.location(role.domain()).kind, LocationKind::External)
 }
 
 /// Returns the role that stands for `role` and the helpers that are fused with it.
 fn merged(leaders: &[LocationId], role: Role) -> Role {
     match role {
         Role::Home(_) => role,
-        Role::Solo(family, number) => Role::Solo(leaders[family.index()], number),
-        Role::Split(family, number) => Role::Split(leaders[family.index()], number),
+        Role::Solo(domain, number) => Role::Solo(leaders[domain.index()], number),
+        Role::Split(domain, number) => Role::Split(leaders[domain.index()], number),
     }
 }
 
 fn process_of(roles: &[Role], role: usize, fused: &[Vec<LocationId>]) -> usize {
-    let Role::Home(family) = roles[role] else { return role };
-    let Some(group) = fused.iter().find(|group| group.contains(&family)) else { return role };
-    let together = |other: &Role| matches!(other, Role::Home(family) if group.contains(family));
+    let Role::Home(domain) = roles[role] else { return role };
+    let Some(group) = fused.iter().find(|group| group.contains(&domain)) else { return role };
+    let together = |other: &Role| matches!(other, Role::Home(domain) if group.contains(domain));
     roles.iter().position(together).unwrap_or(role)
 }

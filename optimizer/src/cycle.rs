@@ -2,7 +2,7 @@
 //!
 //! If only a fixed number of elements may be in flight around a cycle, its round-trip time limits throughput regardless of CPU capacity.
 
-use crate::problem::{IdVec, Means, Plan, SiteId, StreamId, WayId};
+use crate::problem::{IdVec, Implementation, Plan, SiteId, StreamId, WayId};
 use crate::relaxation::Relaxation;
 use crate::score::Tally;
 
@@ -32,7 +32,7 @@ impl Relaxation<'_> {
         let problem = self.problem;
         let refers = |way: WayId| {
             let defined = problem.needs(way).first().map(|need| problem.sites[*need].stream);
-            problem.means(way) == Means::Refer && defined == Some(definition)
+            problem.means(way) == Implementation::Refer && defined == Some(definition)
         };
         let allowed = |site: SiteId| problem.ways(site).filter(move |way| allows(site, *way));
         let readers = problem.sites.ids().flat_map(|site| allowed(site).map(move |way| (site, way)));

@@ -7,7 +7,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use suki_ir::LocationId;
 use suki_rewrites::analyses::Encoded;
 use suki_rewrites::analyses::space::{Selection, Space};
-use suki_rewrites::language::Means;
+use suki_rewrites::language::Implementation;
 use suki_rewrites::{HopKind, Logical};
 
 /// Returns whether a network operator leaves its fault domain, so that a crash of the sender may lose its message. Clients crash too.
@@ -42,7 +42,9 @@ pub fn sends_copies(encoded: &Encoded, space: &Space, selection: &Selection) -> 
     let mut sent = FxHashSet::default();
     // An epoch closes only when all of its channels have delivered.
     selection.sites().filter(|site| encoded.scoped(space.sites[*site].stream).is_none()).any(|site| {
-        let Some(Means::Enter(hop)) = selection.at(space, site).map(|choice| &choice.means) else { return false };
+        let Some(Implementation::Enter(hop)) = selection.at(space, site).map(|choice| &choice.means) else {
+            return false;
+        };
         let Logical::Hop { from, to, .. } = encoded.graph.analysis.payloads.logical(*hop) else { return false };
         if from == to {
             return false;

@@ -21,9 +21,9 @@ pub(crate) fn configure_hosts(plan: &mut Program, problem: &Problem, score: &Sco
         let is_striped = problem.keys.find(host).is_some_and(suki_cost_model::KeySpread::is_striped);
         let largest = locations.iter().copied().rev().max_by_key(|at| plan.members(*at));
         for at in locations.iter().filter(|_| score.parts[host] > 1) {
-            let wishes = &mut plan.locations[at.index()].wishes;
-            wishes.striped = is_striped;
-            wishes.with_root = Some(*at) == largest && score.with_root.contains(&host);
+            let request = &mut plan.locations[at.index()].wishes;
+            request.striped = is_striped;
+            request.with_root = Some(*at) == largest && score.with_root.contains(&host);
         }
         if locations.len() > 1 {
             plan.affinities.push(Affinity { kind: AffinityKind::Fuse, locations, span: Span::NONE });

@@ -13,6 +13,7 @@ pub mod bound;
 pub mod bound_checker;
 pub mod charge;
 mod cycle;
+mod deprecated;
 mod disjoint_sets;
 mod duplicate_sends;
 pub mod export;
@@ -34,6 +35,8 @@ pub mod sharing;
 mod stop;
 pub mod volume;
 
+#[allow(deprecated)]
+pub use deprecated::{Missed, Wish, replay};
 pub use goal::{ConstraintViolation, Constraints, Goal, Interrupt, Objective};
 pub use helpers::configure_helpers;
 pub use optimize::{
@@ -42,17 +45,3 @@ pub use optimize::{
 };
 pub use outcome::{EGraphReport, ExtractionReport, Outcome, RuleUse};
 pub use stop::Stop;
-
-/// The former name of [`Constraints`].
-#[deprecated = "renamed to `Constraints`"]
-pub type Wish = Constraints;
-/// The former name of [`ConstraintViolation`].
-#[deprecated = "renamed to `ConstraintViolation`"]
-pub type Missed = ConstraintViolation;
-
-/// The former name of the module `bound_checker`.
-#[deprecated = "renamed to `bound_checker`"]
-pub mod replay {
-    #[allow(deprecated)]
-    pub use crate::bound_checker::*;
-}

@@ -1,10 +1,7 @@
 //! The limits of the optimizer.
 
 #[allow(deprecated)]
-mod deprecated;
-
-#[allow(deprecated)]
-pub use deprecated::*;
+pub use crate::deprecated::limits::*;
 
 /// The factor by which the algebraic rules may multiply the e-nodes of a program.
 ///

@@ -16,6 +16,8 @@ mod domains;
 mod ids;
 mod order;
 
+#[doc(hidden)]
+pub use crate::deprecated::Means;
 pub use calls::SharedCalls;
 pub(crate) use channels::{Channels, Form};
 pub use compile::Source;
@@ -148,7 +150,7 @@ pub struct Site {
 
 /// The action by which a way fills its site.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Means {
+pub enum Implementation {
     /// Runs the stream's operator.
     Run,
     /// Runs the stream's operator, which is a network operator.
@@ -159,10 +161,10 @@ pub enum Means {
     Refer,
 }
 
-impl Means {
+impl Implementation {
     /// Returns whether the stream's own operator runs.
     pub fn runs(self) -> bool {
-        matches!(self, Means::Run | Means::Hop)
+        matches!(self, Implementation::Run | Implementation::Hop)
     }
 }
 
@@ -178,7 +180,7 @@ pub enum Waits {
 /// One node of a site. `needs` and `amounts` are the start offsets of its entries in the problem's vectors of those names.
 #[derive(Clone, Copy, Debug)]
 struct Way {
-    means: Means,
+    means: Implementation,
     waits: Waits,
     delay_ns: f64,
     needs: u32,
@@ -241,7 +243,13 @@ impl Problem {
     }
 
     /// Adds a way to the last site. The sites that it needs may be added later.
-    pub fn way(&mut self, means: Means, needs: impl IntoIterator<Item = SiteId>, own: &[Amount], sending: &[Amount]) {
+    pub fn way(
+        &mut self,
+        means: Implementation,
+        needs: impl IntoIterator<Item = SiteId>,
+        own: &[Amount],
+        sending: &[Amount],
+    ) {
         let way = Way {
             means,
             waits: Waits::Any,
@@ -293,7 +301,7 @@ impl Problem {
     }
 
     /// Returns the action of a way.
-    pub fn means(&self, way: WayId) -> Means {
+    pub fn means(&self, way: WayId) -> Implementation {
         self.ways[way].means
     }
 
@@ -311,7 +319,7 @@ impl Problem {
     /// Returns the sites that must be filled before a way can be used. A read of a feedback variable has none, since it may close a
     /// cycle.
     pub fn strong_needs(&self, way: WayId) -> &[SiteId] {
-        if self.means(way) == Means::Refer { &[] } else { self.needs(way) }
+        if self.means(way) == Implementation::Refer { &[] } else { self.needs(way) }
     }
 
     /// Returns the costs of a way.
@@ -334,10 +342,10 @@ impl Problem {
 
     /// Returns the locations of all hosts, in ascending order and without duplicates.
     pub fn families(&self) -> Vec<u32> {
-        let mut families: Vec<u32> = self.hosts.iter().map(|host| host.family).collect();
-        families.sort_unstable();
-        families.dedup();
-        families
+        let mut fault_domains: Vec<u32> = self.hosts.iter().map(|host| host.family).collect();
+        fault_domains.sort_unstable();
+        fault_domains.dedup();
+        fault_domains
     }
 
     /// Returns the sites of each stream.

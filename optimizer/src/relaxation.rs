@@ -16,7 +16,7 @@ pub mod domain_loads;
 mod rounds;
 
 use crate::problem::{
-    Amount, ConsumerId, HostId, IdVec, Means, Order, Plan, Problem, SiteId, Slot, SlotId, StreamId, WayId,
+    Amount, ConsumerId, HostId, IdVec, Implementation, Order, Plan, Problem, SiteId, Slot, SlotId, StreamId, WayId,
 };
 use crate::sharing::Sharing;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -129,12 +129,12 @@ impl<'a> Relaxation<'a> {
         };
         let acyclic = order.groups().map(acyclic).collect();
         let (sharing, sites) = (Sharing::of(problem), problem.sites_of_streams());
-        let of_means = |sites: &Vec<SiteId>, accepts: &dyn Fn(Means) -> bool| -> Vec<(SiteId, WayId)> {
+        let of_means = |sites: &Vec<SiteId>, accepts: &dyn Fn(Implementation) -> bool| -> Vec<(SiteId, WayId)> {
             let ways = sites.iter().flat_map(|site| problem.ways(*site).map(move |way| (*site, way)));
             ways.filter(|(_, way)| accepts(problem.means(*way))).collect()
         };
-        let runs = sites.iter().map(|sites| of_means(sites, &Means::runs)).collect();
-        let arrives = |means: Means| matches!(means, Means::Hop | Means::Move);
+        let runs = sites.iter().map(|sites| of_means(sites, &Implementation::runs)).collect();
+        let arrives = |means: Implementation| matches!(means, Implementation::Hop | Implementation::Move);
         let arriving = problem.definitions.iter().map(|stream| of_means(&sites[*stream], &arrives)).collect();
         let mut possible = Mask::all(problem);
         let mut relaxation = Self {
@@ -258,7 +258,7 @@ impl<'a> Relaxation<'a> {
     #[inline]
     fn needs_cost(&self, table: &Table, way: WayId, shares: &IdVec<ConsumerId, f64>) -> f64 {
         // A reader pays for receiving its copy. The feedback variable pays for sending the stream and for computing it.
-        if self.problem.means(way) == Means::Refer {
+        if self.problem.means(way) == Implementation::Refer {
             return self.problem.needs(way).iter().map(|need| table.arrival[*need]).sum();
         }
         let needs = self.problem.needs(way).iter().zip(&self.sharing.payers[self.problem.needs_range(way)]);
@@ -292,7 +292,7 @@ impl<'a> Relaxation<'a> {
             while std::mem::take(&mut changed) {
                 for (site, way) in arriving.iter().filter(|(_, way)| mask.allows(*way)) {
                     let cost = match self.problem.means(*way) {
-                        Means::Move => arrival[self.problem.needs(*way)[0]] + own[*way],
+                        Implementation::Move => arrival[self.problem.needs(*way)[0]] + own[*way],
                         // The cost of a network operator does not depend on other sites, so one evaluation suffices.
                         _ if is_first => own[*way] - cost(self.problem.sending(*way), slots),
                         _ => continue,
@@ -322,7 +322,7 @@ impl<'a> Relaxation<'a> {
         let roots: f64 = self.problem.roots.iter().map(|root| table.cost[*root]).sum();
         let definitions = self.problem.definitions.iter().zip(&self.sharing.variables).map(|(stream, payer)| {
             let ways = self.sites[*stream].iter().flat_map(|site| self.problem.ways(*site));
-            let hops = ways.filter(|way| mask.allows(*way) && self.problem.means(*way) == Means::Hop);
+            let hops = ways.filter(|way| mask.allows(*way) && self.problem.means(*way) == Implementation::Hop);
             let costs = hops.map(|way| cost(self.problem.sending(way), slots) + self.needs_cost(table, way, shares));
             self.share(*payer, shares) * costs.reduce(f64::min).unwrap_or(0.0)
         });

@@ -24,7 +24,7 @@ moved! {
     facts => "moved to `analyses::facts`" { analyses::facts::* }
     lineage => "moved to `analyses::lineage`" { analyses::lineage::* }
     rule => "moved to `rules` and `language`" {
-        language::{Demand, Derived, Means as Means_, Need, Offer, Side},
+        language::{Demand, Derived, Implementation as Means, Need, Offer, Side},
         language::{GATHER_TOGETHER, PARTITION_TOGETHER, SEND_BY_KEY},
         rules::{Apply, Rule, Strength, rules},
     }
@@ -96,7 +96,14 @@ pub fn unplanned(program: &Program, streams: &[Stream]) -> Option<OperatorId> {
 impl Role {
     /// Returns [`Role::domain`].
     #[deprecated = "renamed to `domain`"]
-    pub fn family_(self) -> LocationId {
-        self.family()
+    pub fn family(self) -> LocationId {
+        self.domain()
     }
+}
+
+/// The former name of [`HELPERS_PER_DOMAIN`](crate::limits::HELPERS_PER_DOMAIN), which `limits` exports.
+pub(crate) mod limit_names {
+    /// The number of helpers of each kind that the e-graph has for one fault domain.
+    #[deprecated = "renamed to `HELPERS_PER_DOMAIN`"]
+    pub const HELPERS_PER_FAMILY: u8 = crate::limits::HELPERS_PER_DOMAIN;
 }

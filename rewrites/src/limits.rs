@@ -1,5 +1,8 @@
 //! Every limit of the rewriter, with its name. What a limit cuts off is reported, never called saturation.
 
+#[allow(deprecated)]
+pub use crate::deprecated::limit_names::HELPERS_PER_FAMILY;
+
 /// Functional dependencies kept per stream.
 pub const DEPENDENCIES_MAX: usize = 16;
 /// Facts before joins that are tested for being implied by others. The rest stay on their streams, which no rule bypasses.
@@ -19,7 +22,7 @@ pub const KEY_DEPTH_MAX: usize = 2;
 /// E-nodes of one program.
 pub const NODES_MAX: usize = 4_000_000;
 /// Helper roles of one instance, and of many, tried for each family.
-pub const HELPERS_PER_FAMILY: u8 = 1;
+pub const HELPERS_PER_DOMAIN: u8 = 1;
 /// The partitions of a helper in a scope. Each sends a marker to every partition of the next stage in each epoch.
 pub const SCOPE_PARTS_MAX: u32 = 256;
 /// Ways to split one tick group by a key.

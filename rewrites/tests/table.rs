@@ -49,3 +49,17 @@ fn conditions_are_dropped_one_by_one() {
     }
     assert!(Condition::ALL.iter().all(|condition| Conditions::default().hold(*condition)));
 }
+
+#[test]
+fn only_rules_that_run_in_both_directions_are_written_as_equations() {
+    let equations = rules().iter().filter(|rule| !rule.statement.contains(" => "));
+    let equations: Vec<_> = equations.map(|rule| (rule.name, rule.statement.contains(" = "))).collect();
+    assert_eq!(equations, [("push-down", true), ("push-down-tagged", true), ("stateless-before-union", true)]);
+}
+
+#[test]
+fn exactly_the_rules_of_the_algebra_group_unite_logical_classes() {
+    for rule in rules() {
+        assert_eq!(rule.group() == Some("algebra"), matches!(rule.apply, Apply::Algebra(_)), "{}", rule.name);
+    }
+}

@@ -10,6 +10,10 @@ pub struct Args {}
 
 /// Puts the table on standard output.
 pub fn run(_: &Args, ui: &Ui) -> Result<(), Problem> {
-    let table: String = rules().iter().map(|rule| ui.rule(rule)).collect();
+    let mut table = String::new();
+    for group in ["decoupling", "partitioning", "fusion", "algebra"] {
+        table += &ui.rule_group(group);
+        table.extend(rules().iter().filter(|rule| rule.group() == Some(group)).map(|rule| ui.rule(rule)));
+    }
     ui.write(&table)
 }

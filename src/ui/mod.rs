@@ -143,7 +143,15 @@ impl Ui {
         match self.format {
             MessageFormat::Human => rule::page(rule, self.product),
             MessageFormat::Short => rule::line(rule),
-            MessageFormat::Json => json::object(rule),
+            MessageFormat::Json => json::object(&rule::Grouped { rule, group: rule.group() }),
+        }
+    }
+
+    /// Formats the heading of a group of rules. The formats for tools have none.
+    pub fn rule_group(&self, group: &str) -> String {
+        match self.format {
+            MessageFormat::Human => format!("{}\n\n", self.product.bold(&format!("# {group}"))),
+            MessageFormat::Short | MessageFormat::Json => String::new(),
         }
     }
 

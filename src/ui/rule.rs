@@ -3,14 +3,22 @@
 use super::paint::Paint;
 use suki_rewrites::rules::{Rule, Strength};
 
-/// For people.
+/// A rule as JSON has it.
+#[derive(serde::Serialize)]
+pub struct Grouped<'a> {
+    #[serde(flatten)]
+    pub rule: &'a Rule,
+    pub group: Option<&'static str>,
+}
+
+/// Formats a rule for people.
 pub fn page(rule: &Rule, paint: Paint) -> String {
     let mut text = format!("{}: {}\n", paint.bold(rule.name), rule.statement);
     let needs: Vec<String> = condition_names(rule);
     let needs = if needs.is_empty() { "none".to_string() } else { needs.join(", ") };
     let rows = [
-        ("kind", kind(rule)),
         ("if", rule.condition),
+        ("kind", kind(rule)),
         ("because", rule.reason),
         ("otherwise", rule.counter_example),
         ("conditions", needs.as_str()),

@@ -232,17 +232,22 @@ fn programs_of_the_book_are_built_and_run() {
 fn the_catalogue_has_every_rule() {
     let mut page = String::from(
         "# Rewrite rules\n\nThis page is generated from `suki-opt rules`. The [glossary](glossary.md#rewrite-rules) explains \
-         the notation.\n\n*If* states everything that a rule requires, *Because* why it holds, and *Otherwise* what goes wrong \
+         the notation. `left => right` means that a plan may have `right` in place of `left`.\n`left = right` means that the \
+         rule runs in both directions.\n\n*If* states everything that a rule requires, *Because* why it holds, and *Otherwise* what goes wrong \
          without the requirement.\n*Conditions* lists only the requirements that have a name, so that tests can switch them off \
          one at a time. The *Theorem* is in\n`verification/proofs`.\n",
     );
+    let mut group = String::new();
     for line in suki_opt(&["rules", "--message-format", "json"]).stdout.lines() {
         let rule: serde_json::Value = serde_json::from_str(line).expect("it is JSON");
         let text = |field: &str| rule[field].as_str().unwrap_or_default().to_string();
         let conditions: Vec<&str> =
             rule["conditions"].as_array().into_iter().flatten().filter_map(|it| it.as_str()).collect();
         let conditions = if conditions.is_empty() { "none".to_string() } else { conditions.join(", ") };
-        page.push_str(&format!("\n## {}\n\n`{}`\n\n", text("name"), text("statement")));
+        if std::mem::replace(&mut group, text("group")) != group {
+            page.push_str(&format!("\n## {}{}\n", group[..1].to_uppercase(), &group[1..]));
+        }
+        page.push_str(&format!("\n### {}\n\n`{}`\n\n", text("name"), text("statement")));
         let rows = [
             ("If", text("condition")),
             ("Because", text("reason")),

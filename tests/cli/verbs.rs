@@ -40,8 +40,9 @@ fn rules_are_shown_with_their_theorems() {
     let people = suki_opt(&["rules"]);
     let expected = [
         "push-down: stateless(p, hop(x)) = hop(stateless(p, x))\n",
+        "\n  if          the sender is a process",
         "  kind        equal\n",
-        "  if          the sender is a process",
+        "# fusion\n\nfuse: hop from A to B => a queue",
         "  otherwise   flat_map(x -> [x, x]) moved to the sender",
         "  conditions  one-output-per-input, own-id-stays, transparent-types, total-closures\n",
         "  theorem     push_down\n",
@@ -57,7 +58,7 @@ fn rules_are_shown_with_their_theorems() {
     );
     let json = suki_opt(&["rules", "--message-format", "json"]).stdout;
     let rules: Vec<serde_json::Value> = json.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
-    assert_eq!(rules.len(), short.lines().count());
+    assert_eq!((rules.len(), short.lines().count()), (suki_rewrites::rules().len(), rules.len()));
     for rule in &rules {
         let words = ["name", "strength", "statement", "condition", "reason", "counter_example", "theorem"];
         assert!(words.iter().all(|field| rule[field].is_string()) && rule["conditions"].is_array(), "{rule}");

@@ -188,8 +188,8 @@ fn locations(costed: &CostedProgram<'_>) -> Vec<LocationCost> {
     let kept_bytes = kept_bytes(costed.program, &costed.rates);
     for id in costed.program.operator_ids() {
         let (operator, share) = (costed.program.operator(id), costed.shares[id.index()]);
-        let home = operator.inputs.first().map_or(id, |input| *input);
-        if let Some(own) = role(costed.streams[home.index()].at) {
+        let root = operator.inputs.first().map_or(id, |input| *input);
+        if let Some(own) = role(costed.streams[root.index()].at) {
             locations[own].work_ns += share.work_ns;
             locations[own].send_ns += share.send_ns;
             locations[own].sent_bytes += share.network_bytes;

@@ -143,8 +143,8 @@ pub fn costliest_operator(plan: &CheckedPlan, costed: &CostedProgram<'_>) -> Opt
     let binds = |at: LocationId| role_includes(&plan.after().bottleneck, &costed.program.location(at).name);
     let cost_ns = |id: &OperatorId| {
         let (operator, share) = (costed.program.operator(*id), costed.shares[id.index()]);
-        let home = operator.inputs.first().copied().unwrap_or(*id);
-        let sent_ns = if binds(costed.streams[home.index()].at) { share.work_ns + share.send_ns } else { 0.0 };
+        let root = operator.inputs.first().copied().unwrap_or(*id);
+        let sent_ns = if binds(costed.streams[root.index()].at) { share.work_ns + share.send_ns } else { 0.0 };
         sent_ns + if operator.op.target().is_some_and(binds) { share.receive_ns } else { 0.0 }
     };
     let all_ns: f64 = costed.program.operator_ids().map(|id| cost_ns(&id)).sum();

@@ -8,7 +8,7 @@ use suki_ir::barrier::{Step, has_barrier};
 use suki_ir::{Fact, Kind, Op, OperatorId, Program, Stream, Ty};
 use suki_rewrites::analyses::barrier;
 use suki_rewrites::analyses::space::{Choice, Site, Space};
-use suki_rewrites::language::Means;
+use suki_rewrites::language::Implementation;
 use suki_rewrites::limits::{RAISES_RATE, RARE_RATE_STEPS};
 use suki_rewrites::{Distribution, Logical, Place};
 
@@ -34,7 +34,8 @@ impl Charges {
             if input.place.role != role {
                 let place = Rc::new(Place { role, distribution: Distribution::Replicated });
                 let copies = Site { place, stream: input.stream, choices: Vec::new() };
-                let channel = Choice { means: Means::Move, needs: [*need].into_iter().collect(), rule: choice.rule };
+                let channel =
+                    Choice { means: Implementation::Move, needs: [*need].into_iter().collect(), rule: choice.rule };
                 charges.extend(self.message(space, prices, &copies, &channel));
             }
             if matches!(logical, Logical::Scan { .. }) {
@@ -63,7 +64,7 @@ impl Charges {
         let Prices { encoded, target, flush, .. } = *prices;
         let (program, role) = (encoded.program(), site.place.role);
         let at_each_member =
-            |rate: f64| Rate { hottest: rate, total: rate * f64::from(program.members(role.family())) };
+            |rate: f64| Rate { hottest: rate, total: rate * f64::from(program.members(role.domain())) };
         let least = at_each_member(if rare.is_empty() { RAISES_RATE } else { SIGNALS_MIN });
         let events = rare.iter().filter_map(|id| encoded.shared_events(*id, &prices.volumes.combiners));
         let rates = events.map(|class| prices.volumes.get(class).rate);

@@ -25,7 +25,7 @@ impl Charges {
                     let charge = charge(end, Rate { total: 1.0, hottest: 1.0 }, SEVERAL_PARTS_NS)?;
                     Some(Charge { every_part: true, for_each_part_of: Some(charge.role), ..charge })
                 };
-                let sender = &prices.encoded.program().location(source.place.role.family()).kind;
+                let sender = &prices.encoded.program().location(source.place.role.domain()).kind;
                 let interleaving = charge(site, rate(), ns(Op::ArrivalOrder));
                 [several(source), several(site), interleaving.filter(|_| *sender == LocationKind::Process)]
             }

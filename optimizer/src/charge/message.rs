@@ -9,7 +9,7 @@ use suki_cost_model::{
 use suki_ir::{Closure, LocationId, Op, Program, Span};
 use suki_rewrites::analyses::lineage;
 use suki_rewrites::analyses::space::{Choice, Site, Space};
-use suki_rewrites::language::{FUSE, Means, SEND_BY_KEY};
+use suki_rewrites::language::{FUSE, Implementation, SEND_BY_KEY};
 use suki_rewrites::{Distribution, HopKind, Key, Logical, Role};
 
 /// The cost that each field of a key adds: too little to decide anything but which of two equal keys is the narrower.
@@ -35,7 +35,7 @@ impl Charges {
         let is_copied = site.place.distribution == Distribution::Replicated;
         let replicas = is_copied.then(|| self.role(to)).flatten();
         let ends = self.ends(space, prices, site, choice);
-        let is_hop = matches!(choice.means, Means::Enter(_));
+        let is_hop = matches!(choice.means, Implementation::Enter(_));
         let keys = |role: Role| self.role(role).filter(|_| role.is_split()).map(|role| self.keys[role]);
         let aligned = is_hop && keys(from).zip(keys(to)).is_some_and(|(from, to)| from.is_aligned_with(&to));
         // Between the members of a cluster, an unpartitioned or aligned instance has the same peers for any number of partitions.
@@ -43,7 +43,7 @@ impl Charges {
         let keeps_key = source.place.distribution == site.place.distribution;
         let has_fixed_peers = is_hop && is_one_role && (aligned || keeps_key || !to.is_split());
         let within = is_one_role && !has_fixed_peers;
-        let receives = !matches!(choice.means, Means::Execute(_));
+        let receives = !matches!(choice.means, Implementation::Execute(_));
         let sending = self.end(from, sent, ends.send_ns, within, source, replicas);
         let mut charges: Vec<Charge> = sending.map(|charge| Charge { sends: true, ..charge }).into_iter().collect();
         if receives {
@@ -103,7 +103,7 @@ impl Charges {
         let sent = prices.volumes.get(source.stream);
         let arrives = prices.volumes.get(site.stream);
         let (hop, copies) = match &choice.means {
-            Means::Enter(id) => match prices.encoded.graph.analysis.payloads.logical(*id) {
+            Implementation::Enter(id) => match prices.encoded.graph.analysis.payloads.logical(*id) {
                 hop @ Logical::Hop { kind, .. } => (Some(*kind), copies(program, hop)),
                 _ => (None, 1.0),
             },
@@ -114,9 +114,9 @@ impl Charges {
         } else if hop.is_none() {
             LocalShare::ALL
         } else if hop == Some(HopKind::Demux) && from == to {
-            LocalShare::of_demux_within(sent.rate, arrives.rate, program.members(to.family()))
+            LocalShare::of_demux_within(sent.rate, arrives.rate, program.members(to.domain()))
         } else {
-            let [senders, receivers] = [from, to].map(|role| program.members(role.family()));
+            let [senders, receivers] = [from, to].map(|role| program.members(role.domain()));
             LocalShare::of_hop((sent.rate, senders), (arrives.rate, receivers), hop == Some(HopKind::Broadcast))
         };
         let key_ns = |key: Option<&Key>| {
@@ -138,14 +138,14 @@ impl Charges {
         let is_piggybacked =
             hop.is_some() && is_home(from) && is_home(to) && prices.piggyback.binary_search(&site.stream).is_ok();
         // The only executed operator that sends is an output.
-        let with_client = matches!(choice.means, Means::Execute(_)) || is_outside(program, from);
+        let with_client = matches!(choice.means, Implementation::Execute(_)) || is_outside(program, from);
         let with = if with_client { Peer::Client } else { Peer::Process };
         let calls = if is_piggybacked { MessageCalls::default() } else { prices.calls(with) };
         let receivers = if hop == Some(HopKind::Demux) { arrives.rate.members() } else { 1.0 };
         let calls_per_s = target.link.turn.turns_per_s * connections(target, with, sent.rate, receivers);
         let flush = prices.flush;
         // As in `dataflow::hands_over_directly`: a network operator to a helper always has a key.
-        let is_handed_over = hop.is_some() && !program.is_lazy(from.family()) && (is_home(to) || from != to);
+        let is_handed_over = hop.is_some() && !program.is_lazy(from.domain()) && (is_home(to) || from != to);
         let cost = MessageCost { target, flush, calls, bytes: sent.bytes, copies, is_handed_over };
         let network = prices.network.ns_per_byte(target);
         let send_ns = |local| cost.send_ns(local) + cost.network_bytes(local) * network.sends + hash_ns;
@@ -157,7 +157,7 @@ impl Charges {
             send_calls_ns: sent.map(|local| cost.send_calls_ns(local)),
             receive_calls_ns: received.map(|local| cost.receive_calls_ns(local)),
             calls_per_s,
-            logged: received.map(|local| LogCost::share(program, from.family(), local)),
+            logged: received.map(|local| LogCost::share(program, from.domain(), local)),
             leaves_process: local.average < 1.0,
         }
     }
@@ -167,24 +167,25 @@ impl Charges {
     /// `prices` must be those at low load. The time in local operators is negligible, and is ignored.
     pub fn delay_ns(&self, space: &Space, prices: &Prices, site: &Site, choice: &Choice) -> f64 {
         let sends = match &choice.means {
-            Means::Enter(_) | Means::Move => true,
-            Means::Execute(id) => {
+            Implementation::Enter(_) | Implementation::Move => true,
+            Implementation::Execute(id) => {
                 matches!(prices.encoded.graph.analysis.payloads.logical(*id), Logical::Sink { .. })
             }
-            Means::Widen | Means::Refer(_) => false,
+            Implementation::Widen | Implementation::Refer(_) => false,
         };
         if !sends {
             return 0.0;
         }
         let ends = self.ends(space, prices, site, choice);
-        let [from, to] = [&space.sites[choice.needs[0]], site].map(|site| site.place.role.family());
+        let [from, to] = [&space.sites[choice.needs[0]], site].map(|site| site.place.role.domain());
         let (program, target) = (prices.encoded.program(), prices.target);
-        let is_synced = matches!(choice.means, Means::Enter(_)) && prices.encoded.waits_for_sync(site.stream);
+        let is_synced = matches!(choice.means, Implementation::Enter(_)) && prices.encoded.waits_for_sync(site.stream);
         let logged_at = ends.leaves_process.then(|| self.logs_for(site.place.role));
         let link_ns = if ends.leaves_process { link_delay_ns(program, target, from, to) } else { 0.0 }
             + LogCost::wait_ns(program, target, is_synced.then_some(from), logged_at);
         // An output carries the delay of the gateway for both directions.
-        let gateway_ns = if matches!(choice.means, Means::Execute(_)) { gateway_delay_ns(target) } else { 0.0 };
+        let gateway_ns =
+            if matches!(choice.means, Implementation::Execute(_)) { gateway_delay_ns(target) } else { 0.0 };
         ends.send_ns[2] + link_ns + ends.receive_ns[2] + gateway_ns
     }
 
@@ -219,8 +220,10 @@ impl Charges {
         let replaces =
             |queue: &Choice| queue.rule == FUSE && (&queue.means, &queue.needs) == (&choice.means, &choice.needs);
         match choice.means {
-            Means::Enter(_) if choice.rule == FUSE => is_fused(),
-            Means::Enter(_) if choice.rule != SEND_BY_KEY => !(is_fused() && site.choices.iter().any(replaces)),
+            Implementation::Enter(_) if choice.rule == FUSE => is_fused(),
+            Implementation::Enter(_) if choice.rule != SEND_BY_KEY => {
+                !(is_fused() && site.choices.iter().any(replaces))
+            }
             _ => true,
         }
     }

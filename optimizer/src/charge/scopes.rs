@@ -8,7 +8,7 @@ use suki_rewrites::Role;
 use suki_rewrites::analyses::combiner;
 use suki_rewrites::analyses::epochs::{FILE_NAME, Form};
 use suki_rewrites::analyses::space::{Choice, Site, Space};
-use suki_rewrites::language::Means;
+use suki_rewrites::language::Implementation;
 
 /// The cost of the markers at each end of a channel, per unit of workload. Epochs are assumed to be long, so it only decides between
 /// otherwise equal plans: for fewer channels, and for those outside loops.
@@ -41,7 +41,7 @@ impl Charges {
                 let stream = if is_merge { site.stream } else { input.stream };
                 let sites = [input, site].map(|it| Site { place: it.place.clone(), stream, choices: Vec::new() });
                 let ends = Space { sites: sites.into(), roots: Vec::new() };
-                let means = if let Means::Enter(_) = means { means.clone() } else { Means::Move };
+                let means = if let Implementation::Enter(_) = means { means.clone() } else { Implementation::Move };
                 let channel = Choice { means, needs: [0].into_iter().collect(), rule: choice.rule };
                 let mut charges = self.message(&ends, prices, &ends.sites[1], &channel);
                 if is_merge {
@@ -54,7 +54,7 @@ impl Charges {
                 }
                 charges.into_iter().chain(run_at(from)).chain(markers(input)).collect()
             }
-            (_, Means::Execute(_), op @ Op::Read { .. }) => {
+            (_, Implementation::Execute(_), op @ Op::Read { .. }) => {
                 let dealt_ns = dealing_ns(target, flush, rates.bytes[id.index()]);
                 let ns = match form {
                     Form::Blocks => dealt_ns,
@@ -63,8 +63,10 @@ impl Charges {
                 };
                 Vec::from_iter(cpu(role, id, ns))
             }
-            (_, means, _) if matches!(means, Means::Execute(_)) || form == Form::Carried => run_at(role).collect(),
-            (_, Means::Move | Means::Enter(_), _) => self
+            (_, means, _) if matches!(means, Implementation::Execute(_)) || form == Form::Carried => {
+                run_at(role).collect()
+            }
+            (_, Implementation::Move | Implementation::Enter(_), _) => self
                 .message(space, prices, site, choice)
                 .into_iter()
                 .chain(markers(&space.sites[choice.needs[0]]))

@@ -5,7 +5,7 @@
 
 use super::metric::Cost;
 use super::scope::{Alternative, Need, Scope};
-use crate::problem::Means;
+use crate::problem::Implementation;
 use std::collections::BTreeMap;
 
 pub(super) struct Capacity<'a> {
@@ -25,7 +25,7 @@ pub(super) struct Capacity<'a> {
 
 /// Returns the share of an input's work that an alternative bears. The readers of a stream together bear it at most once.
 fn share(scope: &Scope, alternative: &Alternative, need: Need) -> f64 {
-    let refers = alternative.fill.is_some_and(|fill| scope.metric.problem.means(fill.way) == Means::Refer);
+    let refers = alternative.fill.is_some_and(|fill| scope.metric.problem.means(fill.way) == Implementation::Refer);
     if refers { 0.0 } else { need.share.into() }
 }
 

@@ -8,7 +8,7 @@ use super::labels::{Placement, Pruning, Solution, solve};
 use super::metric::{Axis, Cost};
 use super::scope::{Half, Scope};
 use crate::goal::{Constraints, Interrupt};
-use crate::problem::{HostId, Means, Problem};
+use crate::problem::{HostId, Implementation, Problem};
 use crate::score::Tally;
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -160,7 +160,7 @@ impl<'a> Frontier<'a> {
         let lower_bounds = lower_bounds.map(|costs| costs.into_iter().map(sketched).collect());
         let stride = scope.metric.hosts.iter().map(|host| problem.hosts[*host].members as usize).fold(0, gcd).max(1);
         let fills = scope.sites.iter().flat_map(|site| &site.alternatives).filter_map(|alternative| alternative.fill);
-        let moves = fills.filter(|fill| problem.means(fill.way) == Means::Move);
+        let moves = fills.filter(|fill| problem.means(fill.way) == Implementation::Move);
         let detour_ns = moves.map(|fill| problem.delay(fill.way).0).fold(f64::MIN_POSITIVE, f64::max);
         Self { scope, placements, sketches: Vec::new(), lower_bounds, cuts, stride, detour_ns, rows: Vec::new() }
     }

@@ -1,7 +1,7 @@
 //! A plan that supports incremental changes. Each change takes time proportional to its size, and can be undone.
 
 use super::undoable_tally::UndoableTally;
-use crate::problem::{IdVec, Means, Plan, Problem, SiteId, StreamId, WayId};
+use crate::problem::{IdVec, Implementation, Plan, Problem, SiteId, StreamId, WayId};
 use crate::relaxation::Relaxation;
 
 /// A mutable plan with its costs. Sites are reference counted: one is filled when it gets its first reader, and emptied when it loses
@@ -90,7 +90,7 @@ impl<'a> IncrementalPlan<'a> {
         let problem = self.problem();
         let stream = problem.sites[from].stream;
         let source = |draft: &Self, site: SiteId| -> Option<WayId> {
-            let mut ways = problem.ways(site).filter(|way| problem.means(*way) == Means::Move);
+            let mut ways = problem.ways(site).filter(|way| problem.means(*way) == Implementation::Move);
             ways.find(|way| problem.needs(*way) == [to]).filter(|way| draft.ways[site] != *way)
         };
         // Hold a temporary reference, so that the site stays filled while its readers are redirected.

@@ -1,7 +1,7 @@
 //! The division of a problem into fault domains, which only network operators connect.
 
 use crate::disjoint_sets::DisjointSets;
-use crate::problem::{HostId, Id, IdVec, Means, Problem, SiteId, WayId};
+use crate::problem::{HostId, Id, IdVec, Implementation, Problem, SiteId, WayId};
 
 /// The domain of each site and host. Fused locations form one domain. A stream at the clients is in a domain without hosts.
 pub(super) struct Partition {
@@ -34,7 +34,7 @@ impl Partition {
             if here.host != HostId::NONE {
                 sets.union(stream(site), here.host.index());
             }
-            for way in problem.ways(site).filter(|way| problem.means(*way) != Means::Hop) {
+            for way in problem.ways(site).filter(|way| problem.means(*way) != Implementation::Hop) {
                 problem.needs(way).iter().for_each(|need| sets.union(stream(site), stream(*need)));
                 for amount in problem.amounts(way) {
                     sets.union(stream(site), problem.slots[amount.slot].host.index());

@@ -8,7 +8,7 @@ mod order;
 
 use super::metric::{Cost, Metric};
 use super::partition::Partition;
-use crate::problem::{ConsumerId, HostId, IdVec, Means, SiteId, StreamId, WayId};
+use crate::problem::{ConsumerId, HostId, IdVec, Implementation, SiteId, StreamId, WayId};
 use crate::relaxation::{Mask, Relaxation};
 use rustc_hash::FxHashMap;
 use std::collections::BTreeMap;
@@ -203,7 +203,8 @@ impl<'a> Scope<'a> {
     fn find_implied_sites(&mut self) {
         let problem = self.metric.problem;
         for wide in 0..self.sites.len() {
-            let is_free = |fill: Fill| problem.means(fill.way) == Means::Move && problem.amounts(fill.way).is_empty();
+            let is_free =
+                |fill: Fill| problem.means(fill.way) == Implementation::Move && problem.amounts(fill.way).is_empty();
             let free = self.sites[wide].alternatives.iter().filter(|it| it.fill.is_some_and(is_free));
             for narrow in free.map(|it| it.needs[0].site as usize).collect::<Vec<_>>() {
                 if self.sites[narrow].host_bit == self.sites[wide].host_bit {
@@ -216,7 +217,7 @@ impl<'a> Scope<'a> {
     /// Gives the same class to the sites between which a stream can move in both directions, at a cost that is ignored.
     fn merge_free_sites(&mut self, context: Context, own: &[SiteId]) {
         let (relaxation, problem) = (context.relaxation, context.relaxation.problem);
-        let moving = |it: &Alternative| it.fill.filter(|fill| problem.means(fill.way) == Means::Move);
+        let moving = |it: &Alternative| it.fill.filter(|fill| problem.means(fill.way) == Implementation::Move);
         let mut is_free = vec![true; self.streams as usize];
         for site in &self.sites {
             let mut moves = site.alternatives.iter().filter_map(moving);
@@ -246,8 +247,9 @@ impl<'a> Scope<'a> {
     /// for a carried stream also the key.
     fn cut_cycle(&mut self, sites: &[usize], is_certain: bool) -> u32 {
         let problem = self.metric.problem;
-        let closes =
-            |it: &Alternative| it.fill.is_some_and(|it| it.half == Half::Both && problem.means(it.way) == Means::Hop);
+        let closes = |it: &Alternative| {
+            it.fill.is_some_and(|it| it.half == Half::Both && problem.means(it.way) == Implementation::Hop)
+        };
         let (mut is_optional, mut classes) = (!is_certain, FxHashMap::default());
         let mut by_host: BTreeMap<(u64, Option<usize>), (Need, Vec<Alternative>)> = BTreeMap::new();
         for site in sites {

@@ -1,7 +1,7 @@
 //! The neighborhood of the local search: the smallest changes to a plan.
 
 use super::incremental_plan::IncrementalPlan;
-use crate::problem::{Means, SiteId, WayId};
+use crate::problem::{Implementation, SiteId, WayId};
 use crate::relaxation::Relaxation;
 
 /// A change of one site.
@@ -41,7 +41,7 @@ pub(super) fn steps(relaxation: &Relaxation, draft: &IncrementalPlan, site: Site
         let moves = others.filter(|way| !(problem.is_single[stream] && problem.means(*way).runs()));
         for way in moves {
             found.push(Step::Switch(site, way));
-            if problem.means(way) == Means::Refer {
+            if problem.means(way) == Implementation::Refer {
                 found.extend(redirections(relaxation, draft, (site, way)));
             }
         }

@@ -4,7 +4,7 @@ use super::Task;
 use super::staircase::{Bounds, Staircase, Step};
 use super::sweep::{Best, at_partitions, is_worth, levels};
 use crate::limits::{GAIN_MIN, MEDIUM_STREAMS_MIN};
-use crate::problem::{HostId, IdVec, Means, Plan, Problem, StreamId, WayId};
+use crate::problem::{HostId, IdVec, Implementation, Plan, Problem, StreamId, WayId};
 use crate::relaxation::Relaxation;
 use crate::score::{Processes, Score};
 use std::rc::Rc;
@@ -84,7 +84,7 @@ impl Staircase {
         let mut is_stateful = IdVec::<StreamId, bool>::filled(false, problem.is_single.len());
         for (site, way) in self.steps[0].found.shape.plan.used() {
             let stream = problem.sites[site].stream;
-            is_stateful[stream] |= problem.is_single[stream] && problem.means(way) == Means::Run;
+            is_stateful[stream] |= problem.is_single[stream] && problem.means(way) == Implementation::Run;
         }
         for runs in is_stateful.entries().filter(|(_, is)| **is).map(|(stream, _)| &relaxation.runs[stream]) {
             let costs = runs.iter().map(|(site, way)| {

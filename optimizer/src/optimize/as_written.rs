@@ -1,15 +1,16 @@
 //! The certificate of the identity plan, in which every operator stays at its own location.
 
 use suki_ir::{Kind, Op, OperatorId, Program, Stream};
-use suki_rewrites::{Certificate, Distribution, FORMAT_VERSION, Origin, Placement, analyses};
+use suki_rewrites::analyses::{twins, variables};
+use suki_rewrites::{Certificate, Distribution, FORMAT_VERSION, Origin, Placement};
 
 /// Returns the certificate that a program is a plan of itself. The program must have no errors, and `streams` must be its inferred streams.
 pub fn certificate_as_written(program: &Program, streams: &[Stream]) -> Certificate {
     // The checker does not encode such a program with scopes. It has no feedback variables, and each of its operators names its origin.
     let has_scopes = program.has_scopes();
-    let is_variable = if has_scopes { vec![false; streams.len()] } else { encode::variables(program, streams) };
+    let is_variable = if has_scopes { vec![false; streams.len()] } else { variables(program, streams) };
     let variables: Vec<OperatorId> = program.operator_ids().filter(|id| is_variable[id.index()]).collect();
-    let twins = encode::twins(program);
+    let twins = twins(program);
     let is_listed = |id: &OperatorId| {
         has_scopes || names_its_origin(&program.operator(*id).op) || variables.contains(id) || twins.contains(id)
     };

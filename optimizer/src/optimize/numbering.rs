@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use suki_ir::{LocationId, LocationKind};
 use suki_rewrites::analyses::space::{Choice, Needs, Selection, Site, SiteIndex, Space};
-use suki_rewrites::language::{Head, Means, Node};
+use suki_rewrites::language::{Head, Implementation, Node};
 use suki_rewrites::{Distribution, Place, Role};
 
 /// The rules that move a stream to an unpartitioned helper, and from there to the root process.
@@ -108,7 +108,7 @@ impl<'a> Numbering<'a> {
     /// Returns whether `reader` takes `input` from its own process, without a message.
     fn is_local(&self, input: SiteIndex, reader: SiteIndex) -> bool {
         self.site(input).place.role == self.site(reader).place.role
-            && !matches!(self.choice(reader).means, Means::Enter(_) | Means::Move)
+            && !matches!(self.choice(reader).means, Implementation::Enter(_) | Implementation::Move)
     }
 
     /// Returns the choice that fills `site` as the plan does, if the sites that `is_moved` selects are at helpers instead.
@@ -136,7 +136,10 @@ impl<'a> Numbering<'a> {
     fn exchange(&self, site: SiteIndex) -> Option<(&'a Site, &'a Choice)> {
         let (encoded, helper) = (&self.saturated.encoded, *self.at_helper.get(&self.site(site).stream)?);
         let moves = |to: SiteIndex, from: SiteIndex, rule: &str| {
-            self.site(to).choices.iter().find(|it| it.means == Means::Move && it.rule == rule && it.needs[..] == [from])
+            self.site(to)
+                .choices
+                .iter()
+                .find(|it| it.means == Implementation::Move && it.rule == rule && it.needs[..] == [from])
         };
         let Site { place, stream, .. } = self.site(helper);
         let place = encoded.need(place.role, Distribution::One, *stream).place;
@@ -157,8 +160,9 @@ impl<'a> Numbering<'a> {
             let local =
                 self.readers.get(&site).into_iter().flatten().copied().filter(|reader| self.is_local(site, *reader));
             let exchange = self.exchange(site);
-            let (movable, tied): (Vec<_>, Vec<_>) =
-                local.partition(|reader| exchange.is_some() && !matches!(self.choice(*reader).means, Means::Refer(_)));
+            let (movable, tied): (Vec<_>, Vec<_>) = local.partition(|reader| {
+                exchange.is_some() && !matches!(self.choice(*reader).means, Implementation::Refer(_))
+            });
             let tied = tied.iter().map(|reader| numbers[reader]).chain((!self.is_movable(site)).then_some(0));
             tied.for_each(|other| groups.union(numbers[&site], other));
             cuts.extend(exchange.map(|exchange| (site, movable, exchange)));
@@ -198,7 +202,7 @@ impl<'a> Numbering<'a> {
         let place = |site: SiteIndex| {
             let own = &self.site(site).place;
             let at_helper = |number| {
-                Rc::new(Place { role: Role::Solo(own.role.family(), number), distribution: Distribution::One })
+                Rc::new(Place { role: Role::Solo(own.role.domain(), number), distribution: Distribution::One })
             };
             helper(site).map_or_else(|| own.clone(), at_helper)
         };
@@ -211,7 +215,7 @@ impl<'a> Numbering<'a> {
                 }
                 *known.entry((input, helper(site))).or_insert_with(|| {
                     let rule = if helper(site).is_some() { DECOUPLE } else { GATHER };
-                    let choices = vec![Choice { means: Means::Move, needs: smallvec![index[&input]], rule }];
+                    let choices = vec![Choice { means: Implementation::Move, needs: smallvec![index[&input]], rule }];
                     exchanges.push(Site { place: place(site), stream: self.site(input).stream, choices });
                     index.len() + exchanges.len() - 1
                 })

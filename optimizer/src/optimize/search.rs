@@ -210,7 +210,7 @@ impl Planner<'_> {
         let mut problem = Problem::restricted(&source, &|site, choice| {
             numbered.is_some() || traffic.admits(&self.saturated, site, choice)
         });
-        for (host, _) in charges.roles.iter().enumerate().filter(|(_, role)| traffic.unskewed.contains(&role.family()))
+        for (host, _) in charges.roles.iter().enumerate().filter(|(_, role)| traffic.unskewed.contains(&role.domain()))
         {
             problem.keys[HostId::new(host)] = KeySpread::default();
         }

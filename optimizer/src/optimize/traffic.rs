@@ -17,7 +17,7 @@ use suki_rewrites::analyses::combiner::{Combiner, PartialRates};
 use suki_rewrites::analyses::space;
 use suki_rewrites::analyses::space::Site;
 use suki_rewrites::decode::Draft;
-use suki_rewrites::language::Means;
+use suki_rewrites::language::Implementation;
 use suki_rewrites::limits::RATE_STEPS;
 
 /// The assumed number of distinct keys in a full batch.
@@ -40,11 +40,12 @@ pub(super) struct Traffic {
 impl Traffic {
     /// Returns whether these plans may fill `site` by `choice`.
     pub fn admits(&self, Saturated { encoded, space, .. }: &Saturated, site: &Site, choice: &space::Choice) -> bool {
-        if let (Distribution::Hash(key), Means::Enter(_) | Means::Move) = (&site.place.distribution, &choice.means)
-            && self.unskewed.contains(&site.place.role.family())
+        if let (Distribution::Hash(key), Implementation::Enter(_) | Implementation::Move) =
+            (&site.place.distribution, &choice.means)
+            && self.unskewed.contains(&site.place.role.domain())
         {
             let element = &encoded.graph[site.stream].data.stream().element;
-            if !ignores_keys(&key.to_closure_text(), element, choice.means != Means::Move) {
+            if !ignores_keys(&key.to_closure_text(), element, choice.means != Implementation::Move) {
                 return false;
             }
         }

@@ -3,7 +3,7 @@
 //! This is a must-analysis over bit sets. Each site of interest gets a bit, its *mark*. A site implies its own marks, and those that
 //! all of its ways imply through their needs. The marks that the roots imply are *certain*: they occur in every plan.
 
-use super::{HostId, IdVec, Means, Order, Problem, SiteId, StreamId, WayId};
+use super::{HostId, IdVec, Implementation, Order, Problem, SiteId, StreamId, WayId};
 use std::collections::BTreeMap;
 
 impl Problem {
@@ -28,26 +28,26 @@ impl Problem {
     /// Returns a lower bound on the number of instances of unpartitioned hosts in any plan.
     pub fn machines_certain(&self, order: &Order) -> u64 {
         // For each location, its least number of members and its root process. Fused locations have the same root process.
-        let mut families: Vec<(u32, u32, HostId)> = Vec::new();
+        let mut domains: Vec<(u32, u32, HostId)> = Vec::new();
         for host in self.hosts.iter().filter(|host| !host.is_split) {
-            match families.iter_mut().find(|(family, ..)| *family == host.family) {
+            match domains.iter_mut().find(|(domain, ..)| *domain == host.family) {
                 Some((_, members, process)) => {
                     *members = host.members.min(*members);
                     *process = if host.is_home { host.process } else { *process };
                 }
-                None => families.push((host.family, host.members, host.process)),
+                None => domains.push((host.family, host.members, host.process)),
             }
         }
         let definitions: Vec<(StreamId, u64)> = self.definitions.iter().map(|stream| (*stream, 0)).collect();
         let mut machines: BTreeMap<HostId, u32> = BTreeMap::new();
-        for families in families.chunks(u64::BITS as usize) {
+        for domains in domains.chunks(u64::BITS as usize) {
             let mark = |site: &super::Site| {
                 let host = self.hosts.find(site.host).filter(|host| !host.is_split);
-                let position = host.and_then(|host| families.iter().position(|(family, ..)| *family == host.family));
+                let position = host.and_then(|host| domains.iter().position(|(domain, ..)| *domain == host.family));
                 position.map_or(0, |position| 1 << position)
             };
             let found = self.certain(order, &self.sites.iter().map(mark).collect(), &definitions);
-            let certain = families.iter().enumerate().filter(|(position, _)| found >> position & 1 == 1);
+            let certain = domains.iter().enumerate().filter(|(position, _)| found >> position & 1 == 1);
             for (_, (_, members, process)) in certain {
                 let most = machines.entry(*process).or_default();
                 *most = (*most).max(*members);
@@ -113,7 +113,7 @@ impl Problem {
                     let of_way = |way: WayId| {
                         let needs = self.needs(way).iter().copied();
                         // The inputs of a definition come later in the order, so only its own mark is certain.
-                        let refers = self.means(way) == Means::Refer;
+                        let refers = self.means(way) == Implementation::Refer;
                         needs.fold(0, |all, need| all | if refers { marks[need] } else { always[need] })
                     };
                     let all = marks[here] | self.ways(*site).fold(u64::MAX, |all, way| all & of_way(way));

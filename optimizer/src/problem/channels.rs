@@ -3,7 +3,7 @@
 //! Rewrites move operators across a network operator, so one channel of the source program may carry the raw stream, the
 //! filtered one, or only some fields. Sender and receiver must agree on that form.
 
-use super::{Id, IdVec, Means, Problem, SiteId, StreamId, WayId};
+use super::{Id, IdVec, Implementation, Problem, SiteId, StreamId, WayId};
 use crate::disjoint_sets::DisjointSets;
 use crate::limits::MEDIUM_STREAMS_MIN;
 use rustc_hash::FxHashSet;
@@ -19,7 +19,7 @@ pub(crate) struct Channels {
     /// The ways that send each form, with the site at which it arrives.
     pub ways: BTreeMap<Form, Vec<(SiteId, WayId)>>,
     /// For each stream, the inputs of each operator that can produce it.
-    producers: IdVec<StreamId, Vec<(Means, Vec<StreamId>)>>,
+    producers: IdVec<StreamId, Vec<(Implementation, Vec<StreamId>)>>,
     readers: IdVec<StreamId, Vec<StreamId>>,
     roots: FxHashSet<StreamId>,
 }
@@ -27,7 +27,7 @@ pub(crate) struct Channels {
 impl Problem {
     /// Returns the form that a way sends, or `None` if it is not a network operator.
     pub(crate) fn form(&self, site: SiteId, way: WayId) -> Option<Form> {
-        let sent = self.needs(way).first().filter(|_| self.means(way) == Means::Hop)?;
+        let sent = self.needs(way).first().filter(|_| self.means(way) == Implementation::Hop)?;
         Some((self.sites[site].stream, self.sites[*sent].stream))
     }
 
@@ -56,11 +56,11 @@ impl Channels {
     /// Finds the channels among the ways that `allows` accepts.
     pub fn of(problem: &Problem, allows: impl Fn(WayId) -> bool) -> Self {
         let count = problem.is_single.len();
-        let mut producers: IdVec<StreamId, Vec<(Means, Vec<StreamId>)>> = IdVec::filled(Vec::new(), count);
+        let mut producers: IdVec<StreamId, Vec<(Implementation, Vec<StreamId>)>> = IdVec::filled(Vec::new(), count);
         let mut readers: IdVec<StreamId, Vec<StreamId>> = IdVec::filled(Vec::new(), count);
         let mut ways: BTreeMap<Form, Vec<(SiteId, WayId)>> = BTreeMap::new();
         for (site, here) in problem.sites.entries() {
-            for way in problem.ways(site).filter(|way| allows(*way) && problem.means(*way) != Means::Move) {
+            for way in problem.ways(site).filter(|way| allows(*way) && problem.means(*way) != Implementation::Move) {
                 let inputs = problem.needs(way).iter().map(|need| problem.sites[*need].stream);
                 let producer = (problem.means(way), inputs.collect::<Vec<_>>());
                 if let Some(form) = problem.form(site, way) {
@@ -85,7 +85,9 @@ impl Channels {
         let mut open: Vec<StreamId> = self.ways.keys().map(|(arrives, _)| *arrives).collect();
         open.iter().for_each(|stream| origins[*stream] = *stream);
         while let Some(stream) = open.pop() {
-            let is_unary = |(means, inputs): &(Means, Vec<StreamId>)| *means == Means::Run && *inputs == [stream];
+            let is_unary = |(means, inputs): &(Implementation, Vec<StreamId>)| {
+                *means == Implementation::Run && *inputs == [stream]
+            };
             for reader in self.readers[stream].iter().filter(|reader| self.producers[**reader].iter().any(is_unary)) {
                 if origins[*reader] == StreamId::NONE {
                     origins[*reader] = origins[stream];
@@ -105,10 +107,10 @@ impl Channels {
         let mut lost = FxHashSet::default();
         let mut open: Vec<StreamId> = forms.iter().map(|(arrives, _)| *arrives).collect();
         while let Some(stream) = open.pop() {
-            let is_lost = |(means, inputs): &(Means, Vec<StreamId>)| {
-                inputs
-                    .iter()
-                    .any(|input| lost.contains(input) || *means == Means::Hop && forms.contains(&(stream, *input)))
+            let is_lost = |(means, inputs): &(Implementation, Vec<StreamId>)| {
+                inputs.iter().any(|input| {
+                    lost.contains(input) || *means == Implementation::Hop && forms.contains(&(stream, *input))
+                })
             };
             if lost.contains(&stream) || !self.producers[stream].iter().all(is_lost) {
                 continue;

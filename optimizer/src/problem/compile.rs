@@ -1,8 +1,8 @@
 //! Construction of the [`Problem`] for a saturated program.
 
 use super::{
-    Amount, Cycle, Host, HostId, Id as _, IdVec, Machines, Means, Order, Problem, SharedCalls, SiteId, Slot, StreamId,
-    Waits,
+    Amount, Cycle, Host, HostId, Id as _, IdVec, Implementation, Machines, Order, Problem, SharedCalls, SiteId, Slot,
+    StreamId, Waits,
 };
 use crate::charge::{Charge, Charges, NetworkWeights, Prices};
 use crate::duplicate_sends;
@@ -14,7 +14,7 @@ use suki_cost_model::{Flush, Gateway, IdleRoot, Isolation, KeySpread, Target};
 use suki_ir::{Kind, Op, Program};
 use suki_rewrites::analyses::space::{Choice, Site, Space};
 use suki_rewrites::analyses::{Encoded, epochs, lineage};
-use suki_rewrites::{Distribution, Logical, Role, rules};
+use suki_rewrites::{Distribution, Logical, Role, language};
 
 /// The inputs from which a problem is built.
 #[derive(Clone, Copy)]
@@ -48,9 +48,9 @@ impl Problem {
         let low_load = Prices { target: &slow, flush: Flush::Each, network: NetworkWeights::default(), ..*prices };
         let host = |(role, process): (&Role, &usize)| Host {
             process: HostId::new(*process),
-            family: role.family().0,
+            family: role.domain().0,
             is_home: matches!(role, Role::Home(_)),
-            members: encoded.program().members(role.family()),
+            members: encoded.program().members(role.domain()),
             is_split: role.is_split(),
         };
         let machines = Machines {
@@ -63,11 +63,12 @@ impl Problem {
         let hosts = charges.roles.iter().zip(&charges.process).map(host).collect();
         let mut problem = Problem::new(hosts, machines);
         let keys = KeySpread::with_types(encoded.program(), encoded.streams());
-        problem.keys = charges.roles.iter().map(|role| keys[role.family().index()]).collect();
+        problem.keys = charges.roles.iter().map(|role| keys[role.domain().index()]).collect();
         if !machines.is_one_box {
             problem.root_of =
                 charges.roles.iter().map(|role| movable_root(encoded.program(), charges, *role)).collect();
-            let process = |at| charges.role(Role::Home(at)).map(|home| HostId::new(charges.process[home]));
+            let process =
+                |at| charges.role(Role::Home(at)).map(|root_process| HostId::new(charges.process[root_process]));
             let idle = |root: &HostId| match *root {
                 HostId::NONE => IdleRoot::default(),
                 root => IdleRoot::of(encoded.program(), target, |at| process(at) == Some(root)),
@@ -98,8 +99,10 @@ impl Problem {
             })
         };
         let of_site: Vec<StreamId> = space.sites.iter().map(&mut number).collect();
-        let may_lose = |means: &rule::Means| match means {
-            rule::Means::Enter(hop) => duplicate_sends::may_lose(encoded.graph.analysis.payloads.logical(*hop)),
+        let may_lose = |means: &language::Implementation| match means {
+            language::Implementation::Enter(hop) => {
+                duplicate_sends::may_lose(encoded.graph.analysis.payloads.logical(*hop))
+            }
             _ => false,
         };
         let sent = sends_once.then(|| duplicate_sends::sent(encoded));
@@ -115,7 +118,7 @@ impl Problem {
             for choice in &site.choices {
                 if !(charges.admits(space, site, choice) && admits(site, choice)) {
                     // No plan can use a way that needs its own site.
-                    problem.way(Means::Move, [here], &[], &[]);
+                    problem.way(Implementation::Move, [here], &[], &[]);
                     continue;
                 }
                 let of_choice = charges.of_choice(space, prices, site, choice);
@@ -135,7 +138,7 @@ impl Problem {
         problem.share_calls();
         let has_signals = |it: &Slot| it.every_part && it.each_part_of == it.host && !it.is_kept && it.shared.is_none();
         problem.signals = problem.slots.ids().filter(|slot| has_signals(&problem.slots[*slot])).collect();
-        let helpers = encoded.program().location_ids().filter_map(|family| charges.role(epochs::helper(family)));
+        let helpers = encoded.program().location_ids().filter_map(|domain| charges.role(epochs::helper(domain)));
         problem.scope_helpers = helpers.map(HostId::new).collect();
         let carried = encoded.scoped_classes().filter(|(_, form, _)| *form == epochs::Form::Carried);
         problem.carried = carried.filter_map(|(.., class)| streams.get(&class)).copied().collect();
@@ -165,7 +168,7 @@ impl Problem {
             self.slot(Slot { host, each_part_of: HostId::NONE, every_part: false, is_kept: false, shared: None });
         let stream = self.stream(false, false, true);
         let site = self.site(stream, host, 0, false);
-        self.way(Means::Run, [], &[Amount { slot, hottest_ns: load_ns, total_ns: load_ns }], &[]);
+        self.way(Implementation::Run, [], &[Amount { slot, hottest_ns: load_ns, total_ns: load_ns }], &[]);
         site
     }
 
@@ -202,13 +205,13 @@ impl Problem {
 /// Requests for CPU or memory hold for each process, and two of them may not fit one machine. Fused locations may also request other
 /// machines than the helper's location does.
 fn movable_root(program: &Program, charges: &Charges, helper: Role) -> HostId {
-    let may_share = helper.is_split() && helper != epochs::helper(helper.family());
-    let Some(home) = charges.role(Role::Home(helper.family())).filter(|_| may_share) else {
+    let may_share = helper.is_split() && helper != epochs::helper(helper.domain());
+    let Some(root_process) = charges.role(Role::Home(helper.domain())).filter(|_| may_share) else {
         return HostId::NONE;
     };
-    let (root, own) = (charges.process[home], &program.location(helper.family()).wishes);
+    let (root, own) = (charges.process[root_process], &program.location(helper.domain()).wishes);
     let fused = charges.roles.iter().zip(&charges.process).filter(|(_, process)| **process == root);
-    let fits = fused.map(|(role, _)| &program.location(role.family()).wishes).all(|it| {
+    let fits = fused.map(|(role, _)| &program.location(role.domain()).wishes).all(|it| {
         it.cpu_milli.is_none() && it.memory_mib.is_none() && (&it.machine, &it.region) == (&own.machine, &own.region)
     });
     if fits { HostId::new(root) } else { HostId::NONE }
@@ -250,18 +253,18 @@ fn source_order(encoded: &Encoded) -> impl Iterator<Item = Id> + '_ {
     placed.into_iter().map(|(_, class)| class)
 }
 
-fn means(choice: &Choice) -> Means {
+fn means(choice: &Choice) -> Implementation {
     match choice.means {
-        rule::Means::Execute(_) => Means::Run,
-        rule::Means::Enter(_) => Means::Hop,
-        rule::Means::Move | rule::Means::Widen => Means::Move,
-        rule::Means::Refer(_) => Means::Refer,
+        language::Implementation::Execute(_) => Implementation::Run,
+        language::Implementation::Enter(_) => Implementation::Hop,
+        language::Implementation::Move | language::Implementation::Widen => Implementation::Move,
+        language::Implementation::Refer(_) => Implementation::Refer,
     }
 }
 
 /// Returns the inputs that the choice's operator needs for its first element. A tick group may need any of its inputs.
 fn waits(encoded: &Encoded, choice: &Choice) -> Waits {
-    let rule::Means::Execute(id) = choice.means else { return Waits::All(1) };
+    let language::Implementation::Execute(id) = choice.means else { return Waits::All(1) };
     match encoded.graph.analysis.payloads.logical(id) {
         Logical::Union | Logical::Region { .. } | Logical::Whole(_) => Waits::Any,
         Logical::Keyed(Op::Join { .. }) => Waits::All(2),

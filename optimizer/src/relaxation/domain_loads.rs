@@ -4,7 +4,7 @@
 //! lane is almost free.
 
 use super::{Mask, Relaxation, is_less};
-use crate::problem::{ConsumerId, Domains, IdVec, Means, Problem, SiteId, SlotId, WayId};
+use crate::problem::{ConsumerId, Domains, IdVec, Implementation, Problem, SiteId, SlotId, WayId};
 
 /// The number of domains that one pass handles.
 pub const LANES: usize = 8;
@@ -69,7 +69,7 @@ impl Relaxation<'_> {
         (payers, shares): (&[ConsumerId], &IdVec<ConsumerId, f64>),
     ) -> Works {
         let mut sum = own.works(self.problem, way);
-        if self.problem.means(way) != Means::Refer {
+        if self.problem.means(way) != Implementation::Refer {
             let payers = &payers[self.problem.needs_range(way)];
             for (need, payer) in self.problem.needs(way).iter().zip(payers) {
                 let share = if *payer == ConsumerId::NONE { 1.0 } else { shares[*payer] };

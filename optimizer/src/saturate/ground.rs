@@ -5,7 +5,7 @@
 
 use crate::lists::Lists;
 use suki_rewrites::analyses::space::{Choice, SiteIndex, Space};
-use suki_rewrites::language::Means;
+use suki_rewrites::language::Implementation;
 
 /// Drops choices that no finite plan can use.
 pub fn ground(space: &mut Space) {
@@ -18,7 +18,7 @@ pub fn ground(space: &mut Space) {
         for site in (0..grounded.len()).filter(|site| !grounded[*site]).flat_map(|site| readers.list(site as u32)) {
             space.sites[*site as SiteIndex].choices.retain(|choice| {
                 let has_inputs = choice.needs.iter().all(|need| grounded[*need]);
-                is_variable_lost |= !has_inputs && matches!(choice.means, Means::Refer(_));
+                is_variable_lost |= !has_inputs && matches!(choice.means, Implementation::Refer(_));
                 has_inputs
             });
         }

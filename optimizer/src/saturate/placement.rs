@@ -5,7 +5,7 @@ use crate::stop::Stop;
 use egg::Id;
 use smallvec::{SmallVec, smallvec};
 use suki_rewrites::analyses::space::Site;
-use suki_rewrites::language::{Head, Means, Need, Node};
+use suki_rewrites::language::{Head, Implementation, Need, Node};
 use suki_rewrites::rules::Apply;
 use suki_rewrites::{Distribution, Encoded, Logical, Role, Sorts, admissible};
 
@@ -96,7 +96,7 @@ impl Driver<'_> {
         for rule in self.armed.by(sorts).iter() {
             let Apply::Placement(apply) = rule.apply else { continue };
             for offer in apply(&self.encoded, &demand) {
-                let widened = (offer.means == Means::Widen).then_some(class);
+                let widened = (offer.means == Implementation::Widen).then_some(class);
                 let needs = offer.needs.iter().map(|need| self.demand(*need, widened));
                 let Some(needs) = needs.collect::<Option<SmallVec<[Id; 2]>>>() else { continue };
                 self.encoded.implement(class, offer.node(&demand, needs), rule.name);

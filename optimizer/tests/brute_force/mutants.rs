@@ -32,7 +32,7 @@ use suki_optimizer::volume::Volumes;
 use suki_rewrites::analyses::Encoded;
 use suki_rewrites::decode::{Layout, certify, decode};
 use suki_rewrites::language::{
-    Demand, Derived, GATHER_TOGETHER, Head, Means, Need, Node, Offer, PARTITION_TOGETHER, SEND_BY_KEY,
+    Demand, Derived, GATHER_TOGETHER, Head, Implementation, Need, Node, Offer, PARTITION_TOGETHER, SEND_BY_KEY,
 };
 use suki_rewrites::limits::NODES_MAX;
 use suki_rewrites::rules::{Apply, Rule};
@@ -196,11 +196,11 @@ fn aside(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
 }
 
 fn apart(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    let Role::Home(family) = demand.place.role else { return Vec::new() };
+    let Role::Home(domain) = demand.place.role else { return Vec::new() };
     offers(encoded, demand, |logical, children| match logical {
         Logical::Region { batches, .. } => {
             let inputs = children[..batches.len()].iter();
-            Some(inputs.map(|stream| encoded.need(Role::Solo(family, 0), Distribution::One, *stream)).collect())
+            Some(inputs.map(|stream| encoded.need(Role::Solo(domain, 0), Distribution::One, *stream)).collect())
         }
         _ => None,
     })
@@ -220,7 +220,7 @@ fn offers(
 ) -> Vec<Offer> {
     let all = operators(encoded, demand).into_iter();
     let offers = all.filter_map(|(id, logical, children)| {
-        Some(Offer { means: Means::Execute(id), needs: needs(logical, children)?.into() })
+        Some(Offer { means: Implementation::Execute(id), needs: needs(logical, children)?.into() })
     });
     offers.collect()
 }
@@ -252,21 +252,21 @@ fn replicas_twice(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     })
 }
 
-fn replicas_of(encoded: &Encoded, family: LocationId, stream: egg::Id) -> Need {
-    encoded.need(Role::Split(family, 0), Distribution::Replicated, stream)
+fn replicas_of(encoded: &Encoded, domain: LocationId, stream: egg::Id) -> Need {
+    encoded.need(Role::Split(domain, 0), Distribution::Replicated, stream)
 }
 
 fn replicated_sink(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     offers(encoded, demand, |logical, children| {
-        let family = encoded.graph[*children.first()?].data.stream().family;
-        matches!(logical, Logical::Sink { .. }).then(|| vec![replicas_of(encoded, family, children[0])])
+        let domain = encoded.graph[*children.first()?].data.stream().family;
+        matches!(logical, Logical::Sink { .. }).then(|| vec![replicas_of(encoded, domain, children[0])])
     })
 }
 
 fn replicated_hop(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let hops = operators(encoded, demand).into_iter().filter_map(|(id, logical, children)| match logical {
         Logical::Hop { from, .. } if !matches!(encoded.program().location(*from).kind, LocationKind::External) => {
-            Some(Offer { means: Means::Enter(id), needs: smallvec![replicas_of(encoded, *from, children[0])] })
+            Some(Offer { means: Implementation::Enter(id), needs: smallvec![replicas_of(encoded, *from, children[0])] })
         }
         _ => None,
     });
@@ -274,43 +274,46 @@ fn replicated_hop(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
 }
 
 fn far_definition(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    let Role::Split(family, _) = demand.place.role else { return Vec::new() };
+    let Role::Split(domain, _) = demand.place.role else { return Vec::new() };
     let variables = operators(encoded, demand).into_iter().filter_map(|(_, logical, _)| match logical {
         Logical::Variable { origin } => Some(*origin),
         _ => None,
     });
     let definition = |variable| encoded.definition(variable).expect("a definition");
     let offers = variables.map(|variable| Offer {
-        means: Means::Refer(variable),
-        needs: smallvec![encoded.need(Role::Home(family), Distribution::One, definition(variable))],
+        means: Implementation::Refer(variable),
+        needs: smallvec![encoded.need(Role::Home(domain), Distribution::One, definition(variable))],
     });
     offers.collect()
 }
 
 fn aside_of_replicas(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    let Role::Solo(family, _) = demand.place.role else { return Vec::new() };
-    vec![Offer { means: Means::Move, needs: smallvec![replicas_of(encoded, family, demand.stream)] }]
+    let Role::Solo(domain, _) = demand.place.role else { return Vec::new() };
+    vec![Offer { means: Implementation::Move, needs: smallvec![replicas_of(encoded, domain, demand.stream)] }]
 }
 
 fn spread_replicas(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    let Role::Split(family, _) = demand.place.role else { return Vec::new() };
+    let Role::Split(domain, _) = demand.place.role else { return Vec::new() };
     match demand.place.distribution {
         Distribution::Hash(_) => {
-            vec![Offer { means: Means::Move, needs: smallvec![replicas_of(encoded, family, demand.stream)] }]
+            vec![Offer { means: Implementation::Move, needs: smallvec![replicas_of(encoded, domain, demand.stream)] }]
         }
         _ => Vec::new(),
     }
 }
 
 fn gathered_replicas(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    let Role::Home(family) = demand.place.role else { return Vec::new() };
-    vec![Offer { means: Means::Move, needs: smallvec![replicas_of(encoded, family, demand.stream)] }]
+    let Role::Home(domain) = demand.place.role else { return Vec::new() };
+    vec![Offer { means: Implementation::Move, needs: smallvec![replicas_of(encoded, domain, demand.stream)] }]
 }
 
 fn everywhere(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     match demand.place.distribution {
         Distribution::Replicated => {
-            vec![Offer { means: Means::Widen, needs: smallvec![at(encoded, demand, Distribution::Any, demand.stream)] }]
+            vec![Offer {
+                means: Implementation::Widen,
+                needs: smallvec![at(encoded, demand, Distribution::Any, demand.stream)],
+            }]
         }
         _ => Vec::new(),
     }
@@ -319,7 +322,10 @@ fn everywhere(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
 fn narrowed(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     match demand.place.distribution {
         Distribution::Hash(_) => {
-            vec![Offer { means: Means::Widen, needs: smallvec![at(encoded, demand, Distribution::Any, demand.stream)] }]
+            vec![Offer {
+                means: Implementation::Widen,
+                needs: smallvec![at(encoded, demand, Distribution::Any, demand.stream)],
+            }]
         }
         _ => Vec::new(),
     }

@@ -25,10 +25,10 @@ fn search(seeds: Range<u64>) {
     let (mut wrong, mut proved) = (Vec::new(), 0);
     for seed in seeds {
         let mut random = Random::of(seed);
-        let (operators, homes) = (2 + random.below(9), 1 + random.below(3));
+        let (operators, roots) = (2 + random.below(9), 1 + random.below(3));
         // So that there are at most some ten thousand placements.
         let candidates = if operators > 8 { 2 } else { 2 + random.below(2) };
-        let placement = Placement::random(operators, homes, candidates, 0.3, seed + 1);
+        let placement = Placement::random(operators, roots, candidates, 0.3, seed + 1);
         let problem = placement.problem();
         let relaxation = Relaxation::of(&problem);
         let found = extract(&relaxation, &Task::THROUGHPUT).expect("there are enough locations");

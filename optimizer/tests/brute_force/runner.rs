@@ -14,7 +14,7 @@ use suki_rewrites::analyses::Encoded;
 use suki_rewrites::analyses::facts::{Context, Graph};
 use suki_rewrites::analyses::space::{Site, Space};
 use suki_rewrites::analyses::spread::Shared;
-use suki_rewrites::language::{Children, Demand, Head, Means, Need, Node, Offer};
+use suki_rewrites::language::{Children, Demand, Head, Implementation, Need, Node, Offer};
 use suki_rewrites::rules::{Apply, Rule};
 use suki_rewrites::{Distribution, Logical, Role, admissible, encode, rules};
 
@@ -147,8 +147,8 @@ fn by_runner(encoded: Encoded) -> (Encoded, Space) {
                 Some(Logical::Sink { op: suki_ir::Op::Output { to, .. }, .. }) => Some(*to),
                 _ => None,
             });
-            let family = outside.unwrap_or_else(|| encoded.graph[stream].data.stream().family);
-            let need = encoded.need(Role::Home(family), Distribution::One, stream);
+            let domain = outside.unwrap_or_else(|| encoded.graph[stream].data.stream().family);
+            let need = encoded.need(Role::Home(domain), Distribution::One, stream);
             ask(&mut encoded, &mut shared, need)
         })
         .collect();
@@ -169,9 +169,9 @@ pub fn choice(encoded: &Encoded, space: &Space, (at, index): (usize, usize), cla
     };
     let choice = &space.sites[at].choices[index];
     let means = match &choice.means {
-        Means::Execute(id) => format!("execute {:?}", encoded.graph.analysis.payloads.logical(*id)),
-        Means::Enter(id) => format!("enter {:?}", encoded.graph.analysis.payloads.logical(*id)),
-        means @ (Means::Move | Means::Widen | Means::Refer(_)) => format!("{means:?}"),
+        Implementation::Execute(id) => format!("execute {:?}", encoded.graph.analysis.payloads.logical(*id)),
+        Implementation::Enter(id) => format!("enter {:?}", encoded.graph.analysis.payloads.logical(*id)),
+        means @ (Implementation::Move | Implementation::Widen | Implementation::Refer(_)) => format!("{means:?}"),
     };
     let needs: Vec<String> = choice.needs.iter().map(|need| site(*need)).collect();
     format!("{}: {means} of {needs:?}", site(at))

@@ -3,7 +3,7 @@
 use smallvec::smallvec;
 use suki_ir::Op;
 use suki_rewrites::analyses::Encoded;
-use suki_rewrites::language::{Demand, Derived, Head, Means, Node, Offer, Side};
+use suki_rewrites::language::{Demand, Derived, Head, Implementation, Node, Offer, Side};
 use suki_rewrites::{Distribution, Key, Logical};
 
 /// Two results of one element are counted in its tick; one copy of an element of a tick is enough.
@@ -108,7 +108,7 @@ pub fn by_client(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let need = |stream| encoded.need(demand.place.role, by_client.clone(), stream);
     let entries = encoded.graph[demand.stream].nodes.iter().filter_map(|node| match node.head {
         Head::Logical(id) if matches!(encoded.logical(node), Some(Logical::Trigger { .. })) => {
-            Some(Offer { means: Means::Execute(id), needs: smallvec![need(node.children[0])] })
+            Some(Offer { means: Implementation::Execute(id), needs: smallvec![need(node.children[0])] })
         }
         _ => None,
     });
@@ -125,7 +125,10 @@ pub fn at_every_partition(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
             _ => return None,
         };
         let Head::Logical(id) = node.head else { return None };
-        Some(Offer { means: Means::Execute(id), needs: needs.iter().map(|stream| demand.beside(*stream)).collect() })
+        Some(Offer {
+            means: Implementation::Execute(id),
+            needs: needs.iter().map(|stream| demand.beside(*stream)).collect(),
+        })
     });
     offers.collect()
 }

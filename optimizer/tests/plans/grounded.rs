@@ -5,7 +5,7 @@ use suki_ir::{LocationId, OperatorId};
 use suki_optimizer::lists::Lists;
 use suki_optimizer::saturate::ground;
 use suki_rewrites::analyses::space::{Choice, Site, Space};
-use suki_rewrites::language::Means;
+use suki_rewrites::language::Implementation;
 use suki_rewrites::{Distribution, Place, Role};
 
 /// Sites, by site its choices, by choice whether it reads a variable and what it needs; and what is left of them.
@@ -13,7 +13,7 @@ use suki_rewrites::{Distribution, Place, Role};
 fn check(sites: &[&[(bool, &[usize])]], left: &[usize]) {
     let choice = |(refers, needs): &(bool, &[usize])| Choice {
         rule: "",
-        means: if *refers { Means::Refer(OperatorId(0)) } else { Means::Move },
+        means: if *refers { Implementation::Refer(OperatorId(0)) } else { Implementation::Move },
         needs: needs.iter().copied().collect(),
     };
     let site = |choices: &&[(bool, &[usize])]| Site {

@@ -77,23 +77,23 @@ fn every_choice_and_effect_is_in_a_plan_once() {
 
 #[test]
 #[ignore = "slow: plans many or large programs"]
-fn state_stays_in_its_family() {
+fn state_stays_in_its_fault_domain() {
     let stateful = |op: &Op| {
         matches!(op.kind(), Kind::Keyed | Kind::InTick | Kind::Aggregate)
             || matches!(op, Op::Scan { .. })
             || is_linear(op)
     };
     for (name, source, streams, outcome) in plans() {
-        let mut families: BTreeMap<Op, BTreeSet<LocationId>> = BTreeMap::new();
+        let mut domains: BTreeMap<Op, BTreeSet<LocationId>> = BTreeMap::new();
         for id in source.operator_ids() {
-            let family = source.family(runs_at(source, streams, id));
-            families.entry(source.operator(id).op.clone()).or_default().insert(family);
+            let domain = source.family(runs_at(source, streams, id));
+            domains.entry(source.operator(id).op.clone()).or_default().insert(domain);
         }
         let (plan, streams) = (&outcome.plan, &outcome.streams);
         for id in plan.operator_ids().filter(|id| stateful(&plan.operator(*id).op)) {
             let op = &plan.operator(id).op;
-            let family = plan.family(runs_at(plan, streams, id));
-            assert!(families[op].contains(&family), "{name}: {} at {}\n{plan}", op.name(), plan.location(family).name);
+            let domain = plan.family(runs_at(plan, streams, id));
+            assert!(domains[op].contains(&domain), "{name}: {} at {}\n{plan}", op.name(), plan.location(domain).name);
         }
     }
 }

@@ -54,7 +54,7 @@ fn acceptors_vote_to_the_helper_and_reject_to_the_proposer() {
 }
 
 #[test]
-fn elections_and_stores_stay_at_home() {
+fn elections_and_stores_stay_at_the_root() {
     let outcome = plan();
     let plan = &outcome.plan;
     assert_eq!(Some(outcome.streams[named(plan, "shifts").index()].at), plan.location_named("proposers"));

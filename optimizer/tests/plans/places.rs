@@ -117,7 +117,7 @@ fn places(text: &str) -> String {
     let world = World::of(text, &[]);
     let mut found: Vec<&str> = Vec::new();
     for (site, _) in world.executions("y") {
-        assert!(!matches!(world.program.location(site.place.role.family()).kind, LocationKind::External));
+        assert!(!matches!(world.program.location(site.place.role.domain()).kind, LocationKind::External));
         found.push(match (&site.place.role, &site.place.distribution) {
             (Role::Home(_), _) => "1 home",
             (Role::Solo(..), _) => "2 aside",

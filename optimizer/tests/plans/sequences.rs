@@ -41,15 +41,15 @@ pub fn planned(text: &str, keeps_closures: bool) -> Outcome {
 
 /// The helper of a family that runs all of `ops`.
 #[track_caller]
-fn helper_with(outcome: &Outcome, family: &str, ops: &[&str]) -> LocationId {
-    let of_family = |id: &LocationId| matches!(outcome.plan.location(*id).kind, LocationKind::Helper { of, .. } if outcome.plan.location(of).name == family);
-    let all = helpers(&outcome.plan).into_iter().filter(of_family);
+fn helper_with(outcome: &Outcome, domain: &str, ops: &[&str]) -> LocationId {
+    let of_domain = |id: &LocationId| matches!(outcome.plan.location(*id).kind, LocationKind::Helper { of, .. } if outcome.plan.location(of).name == domain);
+    let all = helpers(&outcome.plan).into_iter().filter(of_domain);
     let found = all.into_iter().find(|helper| {
         let here = operators_at(outcome, *helper, |_| true);
         let names: BTreeSet<&str> = here.iter().map(|id| outcome.plan.operator(*id).op.name()).collect();
         ops.iter().all(|op| names.contains(op))
     });
-    found.unwrap_or_else(|| panic!("no helper of {family} runs {ops:?}:\n{}", outcome.plan))
+    found.unwrap_or_else(|| panic!("no helper of {domain} runs {ops:?}:\n{}", outcome.plan))
 }
 
 /// The keys by which the inputs of the operators called `op` at a helper are spread.

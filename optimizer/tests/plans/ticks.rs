@@ -122,7 +122,7 @@ fn a_tick_may_receive_replies_to_its_own_requests() {
 
 /// Whoever comes back reads the log at home, so that it is written there, whatever else helpers do.
 #[test]
-fn a_log_that_is_recovered_stays_at_home() {
+fn a_recovered_log_stays_at_the_root() {
     let text = include_str!("../../../tests/simulation/programs/store.ir");
     let outcome = Ask::whole_cores(8).of(text);
     assert!(gain(&outcome) > 5.0, "{}\n{}", gain(&outcome), outcome.plan);

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use suki_optimizer::problem::{
-    Amount, Host, HostId, Id, Machines, Means, Problem, SiteId, Slot, SlotId, StreamId, Waits,
+    Amount, Host, HostId, Id, Implementation, Machines, Problem, SiteId, Slot, SlotId, StreamId, Waits,
 };
 
 /// Operators in the order of their inputs. A message costs 1 at either end, and goes to a location once.
@@ -14,7 +14,7 @@ pub struct Placement {
     consumers: Vec<Vec<usize>>,
     /// Where each may run, its home first.
     candidates: Vec<Vec<usize>>,
-    homes: usize,
+    root_processes: usize,
     locations: usize,
 }
 
@@ -41,11 +41,11 @@ impl Random {
 impl Placement {
     /// `operators` operators, in equal numbers at `homes` homes; each may also run at `candidates - 1` locations that
     /// only those of its home may use. One in `1 / second` reads two streams.
-    pub fn random(operators: usize, homes: usize, candidates: usize, second: f64, seed: u64) -> Placement {
+    pub fn random(operators: usize, root_processes: usize, candidates: usize, second: f64, seed: u64) -> Placement {
         let mut random = Random(seed.wrapping_mul(2_654_435_761).wrapping_add(88_172_645_463_325_252));
         let mut inputs = vec![Vec::new(); operators];
         let mut consumers: Vec<Vec<usize>> = vec![Vec::new(); operators];
-        let each = operators.div_ceil(homes);
+        let each = operators.div_ceil(root_processes);
         for (operator, reads) in inputs.iter_mut().enumerate().skip(1) {
             let block = operator / each * each;
             let oldest = if random.unit() < 0.9 { block.min(operator - 1) } else { 0 };
@@ -62,15 +62,22 @@ impl Placement {
             *reads = read;
         }
         let costs = (0..operators).map(|_| 1.0 + random.below(9) as f64).collect();
-        let of_home = |home: usize| {
-            let others = (1..candidates).map(move |other| homes + home * (candidates - 1) + other - 1);
-            [home].into_iter().chain(others).collect()
+        let of_root = |root_process: usize| {
+            let others = (1..candidates).map(move |other| root_processes + root_process * (candidates - 1) + other - 1);
+            [root_process].into_iter().chain(others).collect()
         };
-        let candidates_of = (0..operators).map(|operator| of_home(operator / each)).collect();
-        Placement { costs, inputs, consumers, candidates: candidates_of, homes, locations: homes * candidates }
+        let candidates_of = (0..operators).map(|operator| of_root(operator / each)).collect();
+        Placement {
+            costs,
+            inputs,
+            consumers,
+            candidates: candidates_of,
+            root_processes,
+            locations: root_processes * candidates,
+        }
     }
 
-    fn home(&self, location: usize) -> usize {
+    fn root_process(&self, location: usize) -> usize {
         location.checked_sub(self.homes).map_or(location, |helper| helper / (self.locations / self.homes - 1))
     }
 
@@ -78,7 +85,7 @@ impl Placement {
     pub fn problem(&self) -> Problem {
         let host = |location: usize| Host {
             process: HostId::new(location),
-            family: self.home(location) as u32,
+            domain: self.home(location) as u32,
             members: 1,
             is_split: false,
             is_home: location < self.homes,
@@ -117,7 +124,7 @@ impl Placement {
             for location in places {
                 problem.site(StreamId::new(operator), HostId::new(*location), 0, false);
                 let needs = self.inputs[operator].iter().map(|input| at(*input, *location));
-                problem.way(Means::Run, needs, &[busy(*location, self.costs[operator])], &[]);
+                problem.way(Implementation::Run, needs, &[busy(*location, self.costs[operator])], &[]);
                 problem.takes(0.0, Waits::All(2));
             }
             for to in there {
@@ -131,7 +138,7 @@ impl Placement {
                     let (receive, send) = ([busy(*to, 1.0)], [busy(*location, 1.0)]);
                     let apart = if to == location { 0 } else { 1 };
                     problem.way(
-                        if is_hop { Means::Hop } else { Means::Move },
+                        if is_hop { Implementation::Hop } else { Implementation::Move },
                         [from],
                         &receive[..apart],
                         &send[..apart],
@@ -140,7 +147,10 @@ impl Placement {
             }
             if there.is_empty() {
                 let root = problem.site(StreamId::new(operator), HostId::NONE, 0, false);
-                (*runs..).map(SiteId::new).zip(places).for_each(|(from, _)| problem.way(Means::Move, [from], &[], &[]));
+                (*runs..)
+                    .map(SiteId::new)
+                    .zip(places)
+                    .for_each(|(from, _)| problem.way(Implementation::Move, [from], &[], &[]));
                 problem.roots.push(root);
             }
         }

@@ -6,7 +6,7 @@ use suki_ir::{LocationId, Program};
 use suki_optimizer::saturate::{Saturated, saturate};
 use suki_rewrites::analyses::encode::encode_with;
 use suki_rewrites::analyses::space::{Choice, Site, Space};
-use suki_rewrites::language::Means;
+use suki_rewrites::language::Implementation;
 use suki_rewrites::language::condition::{Condition, Conditions};
 use suki_rewrites::{Distribution, Key, Logical, Role};
 
@@ -67,7 +67,7 @@ impl World {
     #[track_caller]
     pub fn executions(&self, name: &str) -> Vec<(&Site, &Choice)> {
         let mut choices = self.choices_of(name);
-        choices.retain(|(_, choice)| matches!(choice.means, Means::Execute(_)));
+        choices.retain(|(_, choice)| matches!(choice.means, Implementation::Execute(_)));
         choices
     }
 
@@ -85,13 +85,15 @@ impl World {
     /// The operator that a choice executes or enters by.
     pub fn logical(&self, choice: &Choice) -> Option<&Logical> {
         match choice.means {
-            Means::Execute(id) | Means::Enter(id) => Some(self.saturated.encoded.graph.analysis.payloads.logical(id)),
-            Means::Move | Means::Widen | Means::Refer(_) => None,
+            Implementation::Execute(id) | Implementation::Enter(id) => {
+                Some(self.saturated.encoded.graph.analysis.payloads.logical(id))
+            }
+            Implementation::Move | Implementation::Widen | Implementation::Refer(_) => None,
         }
     }
 
     /// The family in which a site's stream arises.
-    pub fn family(&self, site: &Site) -> LocationId {
+    pub fn domain(&self, site: &Site) -> LocationId {
         self.saturated.encoded.graph[site.stream].data.stream().family
     }
 }
@@ -113,7 +115,7 @@ pub fn split(site: &Site) -> bool {
 }
 
 /// Whether a site is at home.
-pub fn home(site: &Site) -> bool {
+pub fn root(site: &Site) -> bool {
     matches!(site.place.role, Role::Home(_))
 }
 

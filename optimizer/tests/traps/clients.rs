@@ -1,8 +1,8 @@
 //! Plans must not require changes to clients.
 
 use super::Trap;
-use crate::support::world::{World, home};
-use suki_rewrites::language::Means;
+use crate::support::world::{World, root};
+use suki_rewrites::language::Implementation;
 use suki_rewrites::language::condition::Condition;
 
 const TEXT: &str = r#"
@@ -15,7 +15,7 @@ const TEXT: &str = r#"
 
 /// Whether some client sends to a helper at once.
 fn sends_to_helper(world: &World) -> bool {
-    world.choices_of("x").iter().any(|(site, choice)| !home(site) && matches!(choice.means, Means::Enter(_)))
+    world.choices_of("x").iter().any(|(site, choice)| !root(site) && matches!(choice.means, Implementation::Enter(_)))
 }
 
 pub fn traps() -> Vec<Trap> {

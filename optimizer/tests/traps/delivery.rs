@@ -1,8 +1,8 @@
 //! The delivery promises: each sender's order, watermarks behind their data, and `source_iter` before inputs.
 
 use super::Trap;
-use crate::support::world::{World, by, home, split};
-use suki_rewrites::language::Means;
+use crate::support::world::{World, by, root, split};
+use suki_rewrites::language::Implementation;
 use suki_rewrites::language::condition::Condition;
 
 /// Numbers the writes of all clients. The stage before may be spread.
@@ -75,12 +75,12 @@ const INDEXED: &str = r#"
 
 /// Whether the stream may be at whichever part because it is spread by a field that `fits`.
 fn is_widened(world: &World, name: &str, fits: impl Fn(&suki_rewrites::Distribution) -> bool) -> bool {
-    let widened = world.choices_of(name).into_iter().filter(|(_, choice)| choice.means == Means::Widen);
+    let widened = world.choices_of(name).into_iter().filter(|(_, choice)| choice.means == Implementation::Widen);
     widened.flat_map(|(_, choice)| world.needs(choice)).any(|need| fits(&need.place.distribution))
 }
 
 fn is_moved(world: &World, name: &str) -> bool {
-    world.choices_of(name).iter().any(|(_, choice)| choice.means == Means::Move)
+    world.choices_of(name).iter().any(|(_, choice)| choice.means == Implementation::Move)
 }
 
 pub fn traps() -> Vec<Trap> {
@@ -103,7 +103,7 @@ pub fn traps() -> Vec<Trap> {
             conditions: &[Condition::SenderOrder],
             wrong: |world| {
                 let members = world.location("members");
-                let mut hops = world.choices().filter(|(_, choice)| matches!(choice.means, Means::Enter(_)));
+                let mut hops = world.choices().filter(|(_, choice)| matches!(choice.means, Implementation::Enter(_)));
                 hops.any(|(_, hop)| world.needs(hop).any(|from| split(from) && world.family(from) == members))
             },
         },
@@ -117,13 +117,13 @@ pub fn traps() -> Vec<Trap> {
             name: "the watermark of one part overtakes the events of another",
             text: WINDOW,
             conditions: &[Condition::WatermarkBehindData],
-            wrong: |world| world.runs("pairs", |site| !home(site)),
+            wrong: |world| world.runs("pairs", |site| !root(site)),
         },
         Trap {
             name: "the watermark is computed at the sender, and overtakes the events on a hop of its own",
             text: WINDOW,
             conditions: &[Condition::WatermarkBehindData],
-            wrong: |world| world.choices_of("marks").iter().any(|(_, choice)| matches!(choice.means, Means::Enter(_))),
+            wrong: |world| world.choices_of("marks").iter().any(|(_, choice)| matches!(choice.means, Implementation::Enter(_))),
         },
         Trap {
             name: "a request reaches a part before the items of source_iter do",
@@ -137,7 +137,7 @@ pub fn traps() -> Vec<Trap> {
             conditions: &[Condition::SiblingsTogether],
             wrong: |world| {
                 let choices = world.choices_of("halves");
-                choices.iter().any(|(_, choice)| choice.means == Means::Move && !choice.rule.ends_with("-together"))
+                choices.iter().any(|(_, choice)| choice.means == Implementation::Move && !choice.rule.ends_with("-together"))
             },
         },
         Trap {

@@ -1,7 +1,7 @@
 //! Fault domains.
 
 use super::Trap;
-use crate::support::world::{home, split};
+use crate::support::world::{root, split};
 use suki_rewrites::language::condition::Condition;
 
 const BEATS: &str = r#"
@@ -32,7 +32,7 @@ pub fn traps() -> Vec<Trap> {
             conditions: &[Condition::StateInFamily],
             wrong: |world| {
                 let leader = world.location("leader");
-                world.runs("made", |site| site.place.role.family() == leader)
+                world.runs("made", |site| site.place.role.domain() == leader)
             },
         },
         Trap {
@@ -48,7 +48,7 @@ pub fn traps() -> Vec<Trap> {
             conditions: &[Condition::StateInFamily],
             wrong: |world| {
                 let third = world.location("c");
-                world.runs("y", |site| site.place.role.family() == third)
+                world.runs("y", |site| site.place.role.domain() == third)
             },
         },
         Trap {
@@ -64,7 +64,7 @@ pub fn traps() -> Vec<Trap> {
             conditions: &[Condition::StateInFamily],
             wrong: |world| {
                 let a = world.location("a");
-                world.runs("seen", |site| site.place.role.family() == a)
+                world.runs("seen", |site| site.place.role.domain() == a)
             },
         },
         Trap {
@@ -77,13 +77,13 @@ pub fn traps() -> Vec<Trap> {
             name: "a timer beats in a helper while its home is dead",
             text: BEATS,
             conditions: &[Condition::OneOracleOneMachine, Condition::TimerStays],
-            wrong: |world| world.runs("beats", |site| !home(site)),
+            wrong: |world| world.runs("beats", |site| !root(site)),
         },
         Trap {
             name: "heartbeats leave from a helper while their home is dead",
             text: BEATS,
             conditions: &[Condition::TimerStays],
-            wrong: |world| world.runs("told", |site| !home(site)),
+            wrong: |world| world.runs("told", |site| !root(site)),
         },
         Trap {
             name: "a tick group hears a timer from afar, and campaigns against a leader that it cut itself off from",
@@ -97,7 +97,7 @@ pub fn traps() -> Vec<Trap> {
                 clients.output("out", said.map(|(client, n)| (client, n)));
             "#,
             conditions: &[Condition::TimerStays],
-            wrong: |world| world.runs("said", |site| !home(site)),
+            wrong: |world| world.runs("said", |site| !root(site)),
         },
     ]
 }

@@ -1,8 +1,8 @@
 //! Unsound splits of tick groups: an operator that runs in another place than the rest of its group also runs in another tick.
 
 use super::Trap;
-use crate::support::world::{World, home, split};
-use suki_rewrites::language::Means;
+use crate::support::world::{World, root, split};
+use suki_rewrites::language::Implementation;
 use suki_rewrites::language::condition::Condition;
 
 const WHOLE: &[Condition] = &[Condition::TickGroupWhole];
@@ -80,7 +80,7 @@ const TWICE: &str = r#"
 "#;
 
 fn away(world: &World, name: &str) -> bool {
-    world.runs(name, |site| !home(site))
+    world.runs(name, |site| !root(site))
 }
 
 pub fn traps() -> Vec<Trap> {
@@ -115,7 +115,7 @@ pub fn traps() -> Vec<Trap> {
             conditions: WHOLE,
             wrong: |world| {
                 let moved =
-                    |site: &suki_rewrites::analyses::space::Site| site.choices.iter().any(|c| c.means == Means::Move);
+                    |site: &suki_rewrites::analyses::space::Site| site.choices.iter().any(|c| c.means == Implementation::Move);
                 world.executions("own").iter().any(|(_, choice)| world.needs(choice).any(moved))
             },
         },

@@ -1,7 +1,7 @@
 //! Logs that are recovered. Their conditions have no names: each trap is a small change of a program whose log is split.
 
 use crate::support::world::{World, split};
-use suki_rewrites::language::Means;
+use suki_rewrites::language::Implementation;
 
 const BANK: &str = r#"
     process bank; external clients;
@@ -45,7 +45,7 @@ fn a_log_is_recovered_where_it_is_written() {
     for (site, choice) in world.executions("old") {
         let written = world.needs(choice).next().expect("it needs its log");
         assert_eq!((&written.place, written.stream), (&site.place, world.stream("stored")));
-        assert!(written.choices.iter().all(|choice| matches!(choice.means, Means::Execute(_))));
+        assert!(written.choices.iter().all(|choice| matches!(choice.means, Implementation::Execute(_))));
     }
 }
 
@@ -53,6 +53,6 @@ fn a_log_is_recovered_where_it_is_written() {
 #[test]
 fn nothing_overtakes_recovered_elements() {
     let world = World::of(BANK, &[]);
-    let moves = |name| world.choices_of(name).iter().any(|(_, choice)| choice.means == Means::Move);
+    let moves = |name| world.choices_of(name).iter().any(|(_, choice)| choice.means == Implementation::Move);
     assert_eq!(["old", "all", "largest"].map(moves), [false, false, true]);
 }

@@ -7,7 +7,7 @@ mod support;
 
 mod clients;
 mod delivery;
-mod families;
+mod domains;
 mod groups;
 mod inventory;
 mod keys;
@@ -40,7 +40,7 @@ fn all() -> Vec<Trap> {
     [
         clients::traps(),
         delivery::traps(),
-        families::traps(),
+        domains::traps(),
         groups::traps(),
         keys::traps(),
         order::traps(),
@@ -105,7 +105,8 @@ fn every_rule_checks_its_conditions() {
         all
     };
     for rule in rules().iter().filter(|rule| !matches!(rule.apply, Apply::Process)) {
-        for condition in rule.conditions {
+        // The driver decides which locations may be fused, so `tests/plans` has the traps for that condition.
+        for condition in rule.conditions.iter().filter(|condition| **condition != Condition::AuthorAllowsFusion) {
             let asks = all().iter().filter(|trap| trap.conditions.contains(condition)).any(|trap| {
                 let held: Vec<_> = trap.conditions.iter().copied().filter(|dropped| dropped != condition).collect();
                 offers(trap.text, trap.conditions, rule.name) != offers(trap.text, &held, rule.name)

@@ -1,9 +1,9 @@
 //! The order that each distribution preserves.
 
 use super::Trap;
-use crate::support::world::{by, hashed, home, split};
+use crate::support::world::{by, hashed, root, split};
 use suki_rewrites::analyses::space::Site;
-use suki_rewrites::language::Means;
+use suki_rewrites::language::Implementation;
 use suki_rewrites::language::condition::Condition;
 
 const SEQUENCE: &str = r#"
@@ -69,7 +69,7 @@ pub fn traps() -> Vec<Trap> {
                 let moves = world.choices_of("ordered");
                 moves
                     .iter()
-                    .any(|(site, choice)| split(site) && choice.means == Means::Move && world.needs(choice).any(split))
+                    .any(|(site, choice)| split(site) && choice.means == Implementation::Move && world.needs(choice).any(split))
             },
         },
         Trap {
@@ -79,7 +79,7 @@ pub fn traps() -> Vec<Trap> {
             wrong: |world| {
                 let arrivals = world.choices_of("sent");
                 arrivals.iter().any(|(site, choice)| {
-                    home(site) && matches!(choice.means, Means::Enter(_)) && world.needs(choice).any(split)
+                    root(site) && matches!(choice.means, Implementation::Enter(_)) && world.needs(choice).any(split)
                 })
             },
         },
@@ -101,7 +101,7 @@ pub fn traps() -> Vec<Trap> {
                 world
                     .choices_of("y")
                     .iter()
-                    .any(|(site, choice)| !split(site) && choice.means == Means::Move && world.needs(choice).any(split))
+                    .any(|(site, choice)| !split(site) && choice.means == Implementation::Move && world.needs(choice).any(split))
             },
         },
         Trap {
@@ -144,7 +144,7 @@ pub fn traps() -> Vec<Trap> {
                 world
                     .choices_of("ordered")
                     .iter()
-                    .any(|(site, choice)| split(site) && choice.means == Means::Move && world.needs(choice).any(split))
+                    .any(|(site, choice)| split(site) && choice.means == Implementation::Move && world.needs(choice).any(split))
             },
         },
     ]

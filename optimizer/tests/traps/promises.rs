@@ -1,9 +1,9 @@
 //! Rewrites that keep the meaning of streams, but change an inferred type, a lossy encoding, a panic or the memory that is freed.
 
 use super::Trap;
-use crate::support::world::{World, home};
+use crate::support::world::{World, root};
 use suki_ir::Op;
-use suki_rewrites::language::Means;
+use suki_rewrites::language::Implementation;
 use suki_rewrites::language::condition::Condition;
 
 const SECRET: &str = r#"
@@ -35,7 +35,7 @@ fn derives(world: &World, rules: &[&str]) -> bool {
 }
 
 fn moves(world: &World, name: &str) -> bool {
-    world.choices_of(name).iter().any(|(_, choice)| choice.means == Means::Move)
+    world.choices_of(name).iter().any(|(_, choice)| choice.means == Implementation::Move)
 }
 
 pub fn traps() -> Vec<Trap> {
@@ -120,7 +120,7 @@ fn encodings() -> Vec<Trap> {
                 let back = clients.input::<u64>("in").send(a).map(|(client, nth)| (client, Visit { nth })).send(a);
                 clients.output("out", back.map(|(client, visit)| (client, visit.nth)));
             "#,
-            |world| world.choices_of("back").iter().any(|(site, _)| !home(site)),
+            |world| world.choices_of("back").iter().any(|(site, _)| !root(site)),
         ),
     ]
 }
@@ -140,7 +140,7 @@ fn panics() -> Vec<Trap> {
                 let divides = |op: &Op| op.closures().iter().any(|closure| closure.text().contains("100 /"));
                 world.choices().any(|(site, choice)| {
                     matches!(world.logical(choice), Some(suki_rewrites::Logical::Stateless(stages)) if stages.iter().any(divides))
-                        && site.place.role.family() != world.location("b")
+                        && site.place.role.domain() != world.location("b")
                 })
             },
         ),

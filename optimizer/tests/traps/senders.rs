@@ -4,7 +4,7 @@ use super::Trap;
 use crate::support::world::{World, by};
 use suki_ir::Op;
 use suki_rewrites::Logical;
-use suki_rewrites::language::Means;
+use suki_rewrites::language::Implementation;
 use suki_rewrites::language::condition::Condition;
 
 const LOOP: &str = r#"
@@ -26,7 +26,7 @@ const LOOP: &str = r#"
 fn runs_at(world: &World, location: &str, fits: fn(&Op) -> bool) -> bool {
     let at = world.location(location);
     world.choices().any(|(site, choice)| match world.logical(choice) {
-        Some(Logical::Stateless(stages)) => site.place.role.family() == at && stages.iter().any(fits),
+        Some(Logical::Stateless(stages)) => site.place.role.domain() == at && stages.iter().any(fits),
         _ => false,
     })
 }
@@ -35,7 +35,7 @@ fn is_referred_by_replicas(world: &World) -> bool {
     let is_replicated = |site: &suki_rewrites::analyses::space::Site| {
         site.place.distribution == suki_rewrites::Distribution::Replicated
     };
-    world.choices().any(|(site, choice)| matches!(choice.means, Means::Refer(_)) && is_replicated(site))
+    world.choices().any(|(site, choice)| matches!(choice.means, Implementation::Refer(_)) && is_replicated(site))
 }
 
 pub fn traps() -> Vec<Trap> {

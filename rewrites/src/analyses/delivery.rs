@@ -18,7 +18,7 @@ use suki_ir::{Kind, LocationKind, Op, OperatorId, Ty, scope};
 #[derive(Default)]
 pub(super) struct Restricted {
     /// Streams that are made at the home of their location only. This map and the next ones name the promise that requires it.
-    at_home: FxHashMap<Id, Condition>,
+    at_root: FxHashMap<Id, Condition>,
     /// Streams that are read where they are made.
     unmoved: FxHashMap<Id, Condition>,
     /// Streams on the paths of siblings, which are moved only in one message.
@@ -39,7 +39,7 @@ impl Restricted {
             let condition = Condition::of_bundle(encoded.program(), bundle);
             if condition == Condition::WatermarkBehindData {
                 let streams = bundle.local.iter().chain(&bundle.ends).flat_map(|id| encoded.classes_of(*id));
-                found.at_home.extend(streams.flat_map(|class| encoded.with_forgotten(class)).map(because(condition)));
+                found.at_root.extend(streams.flat_map(|class| encoded.with_forgotten(class)).map(because(condition)));
             } else {
                 let streams = bundle.local.difference(&bundle.roots).flat_map(|id| encoded.classes_of(*id));
                 found.unmoved.extend(streams.map(because(condition)));
@@ -49,10 +49,10 @@ impl Restricted {
         found.siblings = encoded.bags_of(&siblings.streams).collect();
         found.unmoved.extend(encoded.bags_of(&siblings.preloading).map(together));
         found.unmoved.extend(encoded.bags_of(&commits.unmoved).map(committed));
-        found.at_home.extend(encoded.bags_of(&commits.at_root).map(committed));
+        found.at_root.extend(encoded.bags_of(&commits.at_root).map(committed));
         for combiner in encoded.combiners() {
-            let Restricted { at_home, unmoved, siblings, .. } = &combiner.written.settled.restricted;
-            for (own, written) in [(&mut found.at_home, at_home), (&mut found.unmoved, unmoved)] {
+            let Restricted { at_root, unmoved, siblings, .. } = &combiner.written.settled.restricted;
+            for (own, written) in [(&mut found.at_root, at_root), (&mut found.unmoved, unmoved)] {
                 let promise = |id| combiner.written.classes_of(id).find_map(|class| written.get(&class).copied());
                 own.extend(combiner.partials().filter_map(|(id, class)| Some((class, promise(id)?))));
             }
@@ -65,7 +65,7 @@ impl Restricted {
             }
         }
         found
-            .at_home
+            .at_root
             .extend(encoded.bags_of(&encoded.sensitive_feeders()).map(because(Condition::WatermarkBehindData)));
         found
     }
@@ -135,8 +135,8 @@ impl Encoded {
     }
 
     /// Returns the promise for which only the root process may compute a stream. Helpers get it from there.
-    pub(crate) fn promise_at_home(&self, stream: Id) -> Option<Condition> {
-        self.settled.restricted.at_home.get(&stream).copied()
+    pub(crate) fn promise_at_root(&self, stream: Id) -> Option<Condition> {
+        self.settled.restricted.at_root.get(&stream).copied()
     }
 
     /// Returns the promise that moving the stream to the demanded place could break.

@@ -4,8 +4,8 @@ use super::Encoded;
 use super::Rejection;
 use crate::language::condition::Condition;
 use crate::language::{Demand, LogicalId, Need, PlaceId};
-use crate::language::{Means, Offer};
-use crate::limits::HELPERS_PER_FAMILY;
+use crate::language::{Implementation, Offer};
+use crate::limits::HELPERS_PER_DOMAIN;
 use crate::{Distribution, Key, Place, Role};
 use egg::Id;
 use smallvec::smallvec;
@@ -19,19 +19,19 @@ impl Encoded {
 
     /// The roles in which the streams of a family may be, each with the place of a stream that is spread over its parts in
     /// whatever way: all of it at a role of one part.
-    pub(crate) fn roles(&self, family: LocationId) -> &[(Role, PlaceId)] {
-        &self.settled.roles[family.index()]
+    pub(crate) fn roles(&self, domain: LocationId) -> &[(Role, PlaceId)] {
+        &self.settled.roles[domain.index()]
     }
 
     /// [`Self::roles`], looked up.
-    pub(super) fn roles_of(&self, family: LocationId) -> Vec<(Role, PlaceId)> {
-        let helpers = match self.program().location(family).kind {
+    pub(super) fn roles_of(&self, domain: LocationId) -> Vec<(Role, PlaceId)> {
+        let helpers = match self.program().location(domain).kind {
             LocationKind::External => 0,
-            _ => HELPERS_PER_FAMILY,
+            _ => HELPERS_PER_DOMAIN,
         };
-        let solo = (0..helpers).map(|helper| (Role::Solo(family, helper), Distribution::One));
-        let split = (0..helpers).map(|helper| (Role::Split(family, helper), Distribution::Any));
-        let all = std::iter::once((Role::Home(family), Distribution::One)).chain(solo).chain(split);
+        let solo = (0..helpers).map(|helper| (Role::Solo(domain, helper), Distribution::One));
+        let split = (0..helpers).map(|helper| (Role::Split(domain, helper), Distribution::Any));
+        let all = std::iter::once((Role::Home(domain), Distribution::One)).chain(solo).chain(split);
         let place = |(role, distribution)| (role, Place { role, distribution });
         all.map(place).map(|(role, place)| (role, self.graph.analysis.payloads.intern_place(place))).collect()
     }
@@ -95,7 +95,9 @@ pub(crate) fn moved(encoded: &Encoded, demand: &Demand, gives: impl Fn(Role) -> 
     let stays = stays || rejection().inspect(|reason| encoded.reject(demand, *reason)).is_some();
     let (is_sent_in_place, to) = (encoded.is_sent_in_place(demand.stream), demand.place.role);
     let may_give = move |role: Role| !(stays || is_sent_in_place && (role.is_split() || to.is_split())) && gives(role);
-    let roles = encoded.roles(to.family()).iter().filter(move |(role, _)| may_give(*role));
-    roles
-        .map(|(_, place)| Offer { means: Means::Move, needs: smallvec![Need { place: *place, stream: demand.stream }] })
+    let roles = encoded.roles(to.domain()).iter().filter(move |(role, _)| may_give(*role));
+    roles.map(|(_, place)| Offer {
+        means: Implementation::Move,
+        needs: smallvec![Need { place: *place, stream: demand.stream }],
+    })
 }

@@ -208,8 +208,8 @@ fn merge_streams(a: &mut StreamFacts, b: StreamFacts) -> DidMerge {
 fn logical_facts(graph: &Graph, logical: &Logical, children: &[Id]) -> StreamFacts {
     let program = &graph.analysis.program;
     let child = |index: usize| graph[children[index]].data.stream();
-    let make = |family, clock, order| StreamFacts {
-        family,
+    let make = |domain, clock, order| StreamFacts {
+        family: domain,
         clock,
         order,
         stays: false,

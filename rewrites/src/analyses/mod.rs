@@ -160,9 +160,9 @@ impl Encoded {
     }
 
     /// Adds a class for an operator of `family` that only plans have. Its rule of placement knows the inputs.
-    pub(crate) fn add_opaque(&mut self, op: Op, family: LocationId) -> Id {
+    pub(crate) fn add_opaque(&mut self, op: Op, domain: LocationId) -> Id {
         let origin = OperatorId::new(self.classes.len() + self.graph.analysis.added.len());
-        self.graph.analysis.added.push(family);
+        self.graph.analysis.added.push(domain);
         let head = self.intern(Logical::Source { origin, op });
         self.graph.add(Node { head, children: Default::default() })
     }

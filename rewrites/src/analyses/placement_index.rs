@@ -79,7 +79,7 @@ impl Encoded {
             packing: OnceCell::new(),
             splits: (0..self.program().ticks.len()).map(|tick| ticks::splits(self, TickId::new(tick))).collect(),
             stateless: (0..program.ticks.len()).map(TickId::new).filter(is_stateless).collect(),
-            roles: (0..self.program().locations.len()).map(|family| self.roles_of(LocationId::new(family))).collect(),
+            roles: (0..self.program().locations.len()).map(|domain| self.roles_of(LocationId::new(domain))).collect(),
         };
         self.match_derived_unions();
     }

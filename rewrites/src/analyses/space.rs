@@ -1,7 +1,7 @@
 //! The located classes of a saturated e-graph, as arrays for extraction.
 
 use crate::analyses::Encoded;
-use crate::language::{FUSE, Head, Means, Node};
+use crate::language::{FUSE, Head, Implementation, Node};
 use crate::{Logical, Place, Role};
 use egg::Id;
 use rustc_hash::FxHashMap;
@@ -41,7 +41,7 @@ impl Space {
             let (site, needs): (_, Needs) = (site_of(&id), node.children[1..].iter().map(site_of).collect());
             let means = means(encoded, node, needs.first().map(|need| sites[*need].stream));
             // An exchange between two unpartitioned helpers reads its own class. Extraction adds it when it numbers the helpers.
-            if matches!(means, Means::Refer(_)) || !needs.contains(&site) {
+            if matches!(means, Implementation::Refer(_)) || !needs.contains(&site) {
                 sites[site].choices.push(Choice { means, needs, rule: encoded.offered_by[usize::from(id)] });
             }
         }
@@ -50,12 +50,12 @@ impl Space {
 }
 
 /// Returns the implementation that a located node stands for. `input` is the logical class of its first operand.
-fn means(encoded: &Encoded, node: &Node, input: Option<Id>) -> Means {
+fn means(encoded: &Encoded, node: &Node, input: Option<Id>) -> Implementation {
     match node.head {
-        Head::Execute(_, id) => Means::Execute(id),
-        Head::Enter(.., id) => Means::Enter(id),
-        Head::Widen(..) => Means::Widen,
-        Head::Refer(_, variable) => Means::Refer(variable),
+        Head::Execute(_, id) => Implementation::Execute(id),
+        Head::Enter(.., id) => Implementation::Enter(id),
+        Head::Widen(..) => Implementation::Widen,
+        Head::Refer(_, variable) => Implementation::Refer(variable),
         // A plan writes the queue between fused locations as the network operator that it replaces.
         Head::Move(..) if input != Some(encoded.graph.find(node.children[0])) => {
             let hop =
@@ -67,9 +67,9 @@ fn means(encoded: &Encoded, node: &Node, input: Option<Id>) -> Means {
                     }
                     _ => None,
                 });
-            Means::Enter(hop.expect("only `fuse` moves a stream out of its fault domain"))
+            Implementation::Enter(hop.expect("only `fuse` moves a stream out of its fault domain"))
         }
-        Head::Move(..) => Means::Move,
+        Head::Move(..) => Implementation::Move,
         Head::Logical(_) | Head::At(_) => unreachable!("the node implements nothing"),
     }
 }
@@ -107,8 +107,8 @@ pub struct Site {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Choice {
     /// What is done.
-    pub means: Means,
-    /// The sites that it reads. For [`Means::Refer`] the definition, which may come later than the site.
+    pub means: Implementation,
+    /// The sites that it reads. For [`Implementation::Refer`] the definition, which may come later than the site.
     pub needs: Needs,
     /// The rule that offered it: last, since choices of one site are compared, and this takes longest.
     pub rule: &'static str,
@@ -133,7 +133,7 @@ impl Choice {
     /// The sites that must be filled before this one: none for a feedback variable.
     pub fn strong_needs(&self) -> &[SiteIndex] {
         match self.means {
-            Means::Refer(_) => &[],
+            Implementation::Refer(_) => &[],
             _ => &self.needs,
         }
     }

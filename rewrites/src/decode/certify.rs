@@ -4,7 +4,7 @@ use crate::analyses::combiner::Rewriting;
 use crate::analyses::space::{Selection, SiteIndex, Space};
 use crate::analyses::{Encoded, combiner, ticks, variables};
 use crate::decode::Decoded;
-use crate::language::{Derived, Head, Means, Node, Side};
+use crate::language::{Derived, Head, Implementation, Node, Side};
 use crate::rules::algebra::{forget_before_hop, forget_early};
 use crate::{Certificate, FORMAT_VERSION, HopKind, Instance, Logical, Term};
 use egg::{Id, Language};
@@ -29,14 +29,14 @@ pub fn certify(
     for site in selection.sites().filter(|site| !is_rewritten(*site)) {
         let Some(choice) = selection.at(space, site) else { continue };
         let head = match &choice.means {
-            Means::Execute(id) | Means::Enter(id) => {
+            Implementation::Execute(id) | Implementation::Enter(id) => {
                 // What enters a tick is also what is read of it inside.
                 if let Logical::Trigger { batch } = encoded.graph.analysis.payloads.logical(*id) {
                     writer.justify_argument(*batch, space.sites[choice.needs[0]].stream);
                 }
                 Head::Logical(*id)
             }
-            Means::Move | Means::Widen | Means::Refer(_) => continue,
+            Implementation::Move | Implementation::Widen | Implementation::Refer(_) => continue,
         };
         let barrier =
             encoded.shared_scan(space.sites[site].stream).filter(|_| choice.rule == crate::analyses::barrier::NAME);
@@ -252,12 +252,12 @@ impl<'a> Writer<'a> {
                 let choice = selection.at(space, site).filter(|_| !ordered.contains_key(&site));
                 let before = choice.and_then(|choice| choice.strong_needs().first().copied());
                 let head = choice.and_then(|choice| match &choice.means {
-                    Means::Execute(id) | Means::Enter(id) => {
+                    Implementation::Execute(id) | Implementation::Enter(id) => {
                         Some(self.encoded.graph.analysis.payloads.logical(*id).clone())
                     }
                     // The same stream, moved or spread otherwise.
-                    Means::Move | Means::Widen => Some(Logical::Stateless(Vec::new())),
-                    Means::Refer(_) => None,
+                    Implementation::Move | Implementation::Widen => Some(Logical::Stateless(Vec::new())),
+                    Implementation::Refer(_) => None,
                 });
                 let found = match (head, before) {
                     (Some(Logical::Forget), Some(before)) => Some(self.class(space.sites[before].stream)),

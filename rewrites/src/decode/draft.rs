@@ -34,8 +34,8 @@ impl Draft {
         parts: &BTreeMap<Role, u32>,
     ) -> Option<Self> {
         let scopes = encoded.scopes.as_ref()?;
-        let parts = |family| {
-            parts.get(&crate::analyses::epochs::helper(family)).copied().unwrap_or(0).clamp(2, SCOPE_PARTS_MAX)
+        let parts = |domain| {
+            parts.get(&crate::analyses::epochs::helper(domain)).copied().unwrap_or(0).clamp(2, SCOPE_PARTS_MAX)
         };
         Some(scopes.space.draft(&scopes.choice(space, selection), &parts))
     }
@@ -197,7 +197,7 @@ impl Writer<'_> {
     }
 
     fn location(&self, place: Place) -> LocationId {
-        if place.is_split { self.helpers[&place.family] } else { place.family }
+        if place.is_split { self.helpers[&place.domain] } else { place.domain }
     }
 
     fn push(
@@ -280,7 +280,7 @@ impl Writer<'_> {
 
     /// Adds a channel to `to` for an operator of the plan, which has the elements of the node `like`.
     fn add_channel(&mut self, input: OperatorId, like: &Node, to: Place, key: Option<Key>) -> OperatorId {
-        let crosses = self.draft.program.family(self.draft.streams[input.index()].at) != to.family;
+        let crosses = self.draft.program.family(self.draft.streams[input.index()].at) != to.domain;
         let (at, closure) = (self.location(to), key.as_ref().map(|key| combiner::closure(&key.to_closure_text())));
         let (op, rule) = match closure {
             key if crosses => (Op::Send { to: at, key }, crate::rules::decoupling::enter::RULE.name),
@@ -296,7 +296,7 @@ impl Writer<'_> {
     /// Returns the channel that takes an input to `to`. It has a key exactly if that is a helper.
     fn channel(&mut self, edge: Edge, to: Place, key: Option<Key>) -> OperatorId {
         let from = &self.graph[edge.from];
-        let crosses = from.result.family != to.family;
+        let crosses = from.result.domain != to.domain;
         // Two `send`s of one stream to one location are two streams of the source.
         let hop = edge.hop.filter(|_| crosses);
         let identity = (hop.map_or(edge.from, OperatorId::index), to, key.clone());

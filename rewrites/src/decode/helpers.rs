@@ -15,21 +15,21 @@ impl Helpers {
         let used: BTreeSet<Role> = selection.sites().map(|site| space.sites[site].place.role).collect();
         let mut helpers = BTreeMap::new();
         for role in
-            used.iter().copied().filter(|role| !matches!(role, Role::Home(_)) && *role != epochs::helper(role.family()))
+            used.iter().copied().filter(|role| !matches!(role, Role::Home(_)) && *role != epochs::helper(role.domain()))
         {
-            let family = role.family();
-            let replaces = !used.contains(&Role::Home(family));
+            let domain = role.domain();
+            let replaces = !used.contains(&Role::Home(domain));
             let name = fresh(plan, role, replaces);
             helpers.insert(role, LocationId::new(plan.locations.len()));
             let parts = parts.get(&role).copied().unwrap_or(1).max(1);
-            plan.locations.push(Location::new(name, LocationKind::Helper { of: family, parts }));
+            plan.locations.push(Location::new(name, LocationKind::Helper { of: domain, parts }));
         }
         Self(helpers)
     }
 
     /// The location of a role.
     pub fn location(&self, role: Role) -> LocationId {
-        self.0.get(&role).copied().unwrap_or(role.family())
+        self.0.get(&role).copied().unwrap_or(role.domain())
     }
 }
 
@@ -40,7 +40,7 @@ fn fresh(plan: &Program, role: Role, replaces: bool) -> String {
         Role::Split(..) => "helper",
         Role::Solo(..) | Role::Home(_) => "aside",
     };
-    let stem = format!("{}_{purpose}", plan.location(role.family()).name);
+    let stem = format!("{}_{purpose}", plan.location(role.domain()).name);
     let taken = |name: &str| {
         plan.locations.iter().any(|location| location.name == name) || plan.ticks.iter().any(|tick| tick.name == name)
     };

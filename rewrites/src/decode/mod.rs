@@ -19,7 +19,7 @@ pub use draft::Draft;
 use crate::analyses::Encoded;
 use crate::analyses::combiner::Rewriting;
 use crate::analyses::space::{Choice, Selection, SiteIndex, Space};
-use crate::language::{Means, SEND_BY_KEY};
+use crate::language::{Implementation, SEND_BY_KEY};
 use crate::limits::RATE_STEPS;
 use crate::{Distribution, HopKind, Key, Logical, Origin, Placement, Role};
 use egg::Id;
@@ -180,17 +180,17 @@ impl Decoder<'_> {
     fn fill(&mut self, site: SiteIndex) -> Wire {
         let choice = self.choice(site).clone();
         match choice.means {
-            Means::Execute(id) => {
+            Implementation::Execute(id) => {
                 let logical = self.encoded.graph.analysis.payloads.logical(id).clone();
                 self.execute(site, &choice, &logical)
             }
-            Means::Enter(id) => {
+            Implementation::Enter(id) => {
                 let logical = self.encoded.graph.analysis.payloads.logical(id).clone();
                 self.enter(site, &choice, &logical)
             }
-            Means::Move => self.relocate(site, &choice),
-            Means::Widen => self.done[&choice.needs[0]],
-            Means::Refer(variable) => {
+            Implementation::Move => self.relocate(site, &choice),
+            Implementation::Widen => self.done[&choice.needs[0]],
+            Implementation::Refer(variable) => {
                 let definition = choice.needs[0];
                 self.definitions.entry((definition, variable)).or_insert(None);
                 Wire::Variable(definition, variable)
@@ -362,7 +362,7 @@ impl Decoder<'_> {
         {
             self.origin(id, hop);
         }
-        let sender = &self.plan.location(self.space.sites[choice.needs[0]].place.role.family()).kind;
+        let sender = &self.plan.location(self.space.sites[choice.needs[0]].place.role.domain()).kind;
         if choice.rule != SEND_BY_KEY || *sender != suki_ir::LocationKind::Process {
             return Wire::Operator(id);
         }

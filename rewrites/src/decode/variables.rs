@@ -2,7 +2,7 @@
 
 use super::{Decoder, Wire};
 use crate::analyses::space::{Choice, SiteIndex};
-use crate::language::Means;
+use crate::language::Implementation;
 use suki_ir::{Fact, OperatorId};
 
 impl Decoder<'_> {
@@ -22,7 +22,7 @@ impl Decoder<'_> {
     fn definition(&mut self, site: SiteIndex, variable: OperatorId) -> OperatorId {
         let choice = self.choice(site).clone();
         let id = match &choice.means {
-            Means::Enter(id) => {
+            Implementation::Enter(id) => {
                 let input = self.emit(choice.needs[0]);
                 let logical = self.encoded.graph.analysis.payloads.logical(*id).clone();
                 let id = self.arrival(site, &choice, &logical, input);
@@ -49,7 +49,7 @@ impl Decoder<'_> {
                 id
             }
         };
-        if choice.means == Means::Widen {
+        if choice.means == Implementation::Widen {
             return input;
         }
         self.done.insert(inner, Wire::Operator(input));

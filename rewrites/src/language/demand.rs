@@ -37,7 +37,7 @@ pub struct Need {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Offer {
     /// What is done.
-    pub means: Means,
+    pub means: Implementation,
     /// What that needs in turn: nearly always one or two streams.
     pub needs: SmallVec<[Need; 2]>,
 }
@@ -48,11 +48,11 @@ impl Offer {
     pub fn node(&self, demand: &Demand, needs: impl IntoIterator<Item = Id>) -> Node {
         let (from, to) = (|| self.needs[0].place, demand.place_id);
         let head = match self.means {
-            Means::Execute(id) => Head::Execute(to, id),
-            Means::Enter(id) => Head::Enter(from(), to, id),
-            Means::Move => Head::Move(from(), to),
-            Means::Widen => Head::Widen(from(), to),
-            Means::Refer(variable) => Head::Refer(to, variable),
+            Implementation::Execute(id) => Head::Execute(to, id),
+            Implementation::Enter(id) => Head::Enter(from(), to, id),
+            Implementation::Move => Head::Move(from(), to),
+            Implementation::Widen => Head::Widen(from(), to),
+            Implementation::Refer(variable) => Head::Refer(to, variable),
         };
         Node { head, children: std::iter::once(demand.stream).chain(needs).collect() }
     }
@@ -60,7 +60,7 @@ impl Offer {
 
 /// What is done to meet a demand.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Means {
+pub enum Implementation {
     /// Execute the operator at the demand's place.
     Execute(LogicalId),
     /// Receive the hop from the need's place.

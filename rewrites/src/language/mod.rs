@@ -14,7 +14,7 @@ mod place;
 mod rule_names;
 
 pub use certificate::{Certificate, FORMAT_VERSION, Instance, Origin, Placement, Term};
-pub use demand::{Demand, Means, Need, Offer};
+pub use demand::{Demand, Implementation, Need, Offer};
 pub use equality::{Derived, Side};
 pub use key::Key;
 pub use logical::{HopKind, Logical, Sort, Sorts};

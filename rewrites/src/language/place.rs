@@ -17,9 +17,9 @@ pub enum Role {
 
 impl Role {
     /// The source location whose fault domain it belongs to.
-    pub fn family(self) -> LocationId {
+    pub fn domain(self) -> LocationId {
         match self {
-            Role::Home(family) | Role::Solo(family, _) | Role::Split(family, _) => family,
+            Role::Home(domain) | Role::Solo(domain, _) | Role::Split(domain, _) => domain,
         }
     }
 

@@ -8,7 +8,7 @@ use crate::analyses::Encoded;
 use crate::analyses::facts::StreamFacts;
 use crate::analyses::keys::{self, within_group_key};
 use crate::language::condition::Condition;
-use crate::language::{Demand, Head, LogicalId, Means, Need, Offer};
+use crate::language::{Demand, Head, Implementation, LogicalId, Need, Offer};
 use crate::{Distribution, Key, Logical, Place, Rejection, Role};
 use egg::Id;
 use suki_ir::{Op, Order};
@@ -18,7 +18,7 @@ pub(crate) fn operators<'a>(
     encoded: &'a Encoded,
     demand: &Demand,
 ) -> impl Iterator<Item = (LogicalId, &'a Logical, &'a [Id])> + use<'a> {
-    let promise = encoded.promise_at_home(demand.stream).filter(|_| !matches!(demand.place.role, Role::Home(_)));
+    let promise = encoded.promise_at_root(demand.stream).filter(|_| !matches!(demand.place.role, Role::Home(_)));
     let promise = promise.inspect(|promise| encoded.reject(demand, Rejection::Promise(*promise)));
     let nodes = if promise.is_some() { &[] } else { encoded.graph[demand.stream].nodes.as_slice() };
     nodes.iter().filter_map(|node| match node.head {
@@ -34,7 +34,7 @@ pub(crate) fn in_place(demand: &Demand, id: LogicalId, children: &[Id]) -> Offer
 
 /// The operator executed where it is demanded.
 pub(crate) fn execute(id: LogicalId, needs: impl IntoIterator<Item = Need>) -> Offer {
-    Offer { means: Means::Execute(id), needs: needs.into_iter().collect() }
+    Offer { means: Implementation::Execute(id), needs: needs.into_iter().collect() }
 }
 
 /// An effect that `is` says yes to, executed wherever its stream is: by each part on what it has, so never by replicas.
@@ -74,7 +74,7 @@ pub fn admissible(encoded: &Encoded, demand: &Demand) -> bool {
     let facts = encoded.graph[demand.stream].data.stream();
     let Place { role, distribution } = &*demand.place;
     let is_sink = || operators(encoded, demand).any(|(_, logical, _)| matches!(logical, Logical::Sink { .. }));
-    if role.family() != facts.family && encoded.conditions.hold(Condition::StateInFamily) && !is_sink() {
+    if role.domain() != facts.family && encoded.conditions.hold(Condition::StateInFamily) && !is_sink() {
         return false;
     }
     let is_away = !matches!(role, Role::Home(_));

@@ -7,7 +7,7 @@ use crate::analyses::Rejection;
 use crate::analyses::logs::reached;
 use crate::analyses::space::{Site, Space};
 use crate::analyses::{Encoded, Observed};
-use crate::language::{Means, Need};
+use crate::language::{Implementation, Need};
 use crate::rules::placement::{admissible, operators};
 use crate::rules::{Apply, Rule, rules};
 use crate::{Distribution, Logical, Sorts};
@@ -103,5 +103,8 @@ impl Encoded {
 fn is_partitioned(site: &&Site) -> bool {
     site.place.role.is_split()
         && site.place.distribution != Distribution::Replicated
-        && site.choices.iter().any(|choice| matches!(choice.means, Means::Execute(_) | Means::Enter(_)))
+        && site
+            .choices
+            .iter()
+            .any(|choice| matches!(choice.means, Implementation::Execute(_) | Implementation::Enter(_)))
 }

@@ -223,12 +223,15 @@ fn simulated(bug: Bug) -> SimulatedProgram {
 }
 
 fn run(bug: Bug, flags: &str) -> Report {
-    findings(bug, flags).report
+    findings(bug, flags, register).report
 }
 
-fn findings(bug: Bug, flags: &str) -> crate::report::Findings {
+fn findings<S>(bug: Bug, flags: &str, spec: fn() -> S) -> crate::report::Findings
+where
+    S: Spec<Request = Request, Reply = Reply> + 'static,
+{
     let flags = Flags::read(flags.split_whitespace().map(str::to_string), &PLAN).expect("they are right");
-    campaign(&simulated(bug), Default::default(), &Clients, &register, flags).expect("it asks no program")
+    campaign(&simulated(bug), Default::default(), &Clients, &spec, flags).expect("it asks no program")
 }
 
 #[test]
@@ -305,7 +308,15 @@ fn a_run_that_is_not_shrunk_ends_at_the_reply_that_conflicts() {
 
 #[test]
 fn histories_that_a_burst_leaves_undecided_are_counted() {
-    let undecided = |faults| findings(Bug::None, &format!("--seeds 100 --faults {faults}")).undecided;
+    // Only every eighth reply shows a value, so concurrent requests have many possible orders.
+    fn shown(seq: u64, value: u64) -> u64 {
+        if seq.is_multiple_of(8) { value } else { 0 }
+    }
+    fn spec() -> impl Spec<Request = Request, Reply = Reply> {
+        let step = |value: &mut u64, (seq, put): &Request| shown(*seq, std::mem::replace(value, put.unwrap_or(*value)));
+        Sequential::new(|_: &Request| Some(()), || 0, step, |(seq, value): &Reply| Some(shown(*seq, *value)))
+    }
+    let undecided = |faults| findings(Bug::None, &format!("--seeds 100 --faults {faults}"), spec).undecided;
     assert!(undecided("burst") > 0);
     assert_eq!(undecided("delay"), 0);
 }

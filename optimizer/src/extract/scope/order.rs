@@ -5,7 +5,7 @@
 
 use super::{Node, Scope};
 use crate::disjoint_sets::DisjointSets;
-use crate::problem::{Id, Means, Order, SiteId};
+use crate::problem::{Id, Implementation, Order, SiteId};
 use std::collections::BTreeSet;
 
 /// The number of ready nodes that are compared at each step.
@@ -36,7 +36,8 @@ impl Scope<'_> {
         let mut definitions = BTreeSet::new();
         for site in &self.sites {
             let refers = site.alternatives.iter();
-            let refers = refers.filter(|it| it.fill.is_some_and(|fill| problem.means(fill.way) == Means::Refer));
+            let refers =
+                refers.filter(|it| it.fill.is_some_and(|fill| problem.means(fill.way) == Implementation::Refer));
             let read = refers.flat_map(|it| &it.needs).map(|need| self.sites[need.site as usize].stream);
             definitions.extend(read.filter(|stream| component(*stream) == component(site.stream)));
         }

@@ -9,7 +9,7 @@ use crate::analyses::encode::encode_with;
 use crate::analyses::space::{Choice, Selection, Site, Space};
 use crate::analyses::{Encoded, reached};
 use crate::language::condition::Conditions;
-use crate::language::{Head, Means, Node};
+use crate::language::{Head, Implementation, Node};
 use crate::{Distribution, Logical};
 use egg::Id;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -164,10 +164,10 @@ impl Alternative {
     pub fn admits(&self, encoded: &Encoded, space: &Space, site: &Site, choice: &Choice) -> bool {
         let mut needs = choice.needs.iter().map(|need| &space.sites[*need]);
         match choice.means {
-            Means::Execute(_) if self.consumers.iter().any(|(class, _)| *class == site.stream) => {
+            Implementation::Execute(_) if self.consumers.iter().any(|(class, _)| *class == site.stream) => {
                 // Partial results without a key are still at the partition that has made them.
 needs.any(|need| self.carries(need.stream) && need.place.distribution != Distribution::Any) }
-            Means::Widen if self.ordered.contains(&site.stream) => needs.all(|need| {
+            Implementation::Widen if self.ordered.contains(&site.stream) => needs.all(|need| {
                 matches!(&need.place.distribution, Distribution::Hash(key) if encoded.sender_keys(site.stream).contains(key))
             }),
             _ => true,
@@ -180,7 +180,8 @@ needs.any(|need| self.carries(need.stream) && need.place.distribution != Distrib
         chosen.any(|(site, choice)| {
             let mut needs = choice.needs.iter().map(|need| &space.sites[*need]);
             needs.any(|need| {
-                self.carries(need.stream) && (choice.means == Means::Move || need.place.role != site.place.role)
+                self.carries(need.stream)
+                    && (choice.means == Implementation::Move || need.place.role != site.place.role)
             })
         })
     }

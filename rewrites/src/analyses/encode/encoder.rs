@@ -1,7 +1,7 @@
 //! Builds the logical term of each operator that some output needs.
 
 use super::structure;
-use super::structure::{Crossing, TickOperators, home_op, is_made_by_entry, shared};
+use super::structure::{Crossing, TickOperators, is_made_by_entry, root_op, shared};
 use crate::analyses::Constraints;
 use crate::analyses::epochs::adjacent_inputs;
 use crate::analyses::facts::{Facts, Graph};
@@ -124,7 +124,7 @@ impl Encoder {
         if self.variables[id.index()] {
             return self.add(Logical::Variable { origin: id }, Vec::new());
         }
-        let mut op = home_op(&program, &operator.op);
+        let mut op = root_op(&program, &operator.op);
         if self.is_inside[id.index()] {
             for closure in op.closures_mut() {
                 if let Some((bare, _)) = closure.without_origin() {

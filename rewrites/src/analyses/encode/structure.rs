@@ -132,7 +132,7 @@ pub(crate) fn dependences(program: &Program, streams: &[Stream], cut: &[bool], t
 }
 
 /// The operator as its source has it: helpers stand for their family and keys of hops are gone.
-pub(in crate::analyses) fn home_op(program: &Program, op: &Op) -> Op {
+pub(in crate::analyses) fn root_op(program: &Program, op: &Op) -> Op {
     match op {
         Op::Send { to, .. } => Op::Send { to: program.family(*to), key: None },
         Op::Broadcast { to, .. } => Op::Broadcast { to: program.family(*to), key: None },

@@ -6,7 +6,7 @@
 use super::{Choice, FILE_NAME, Space, Step};
 use crate::analyses::space::Selection;
 use crate::analyses::{Encoded, combiner, space};
-use crate::language::{Demand, LogicalId, Means};
+use crate::language::{Demand, Implementation, LogicalId};
 use crate::{Distribution, HopKind, Key, Logical, Role};
 use egg::Id;
 use rustc_hash::FxHashMap;
@@ -14,8 +14,8 @@ use std::collections::BTreeMap;
 use suki_ir::{LocationId, Op, OperatorId, Program};
 
 /// Returns the role of the partitions that run the scopes of a location.
-pub fn helper(family: LocationId) -> Role {
-    Role::Split(family, crate::limits::HELPERS_PER_FAMILY)
+pub fn helper(domain: LocationId) -> Role {
+    Role::Split(domain, crate::limits::HELPERS_PER_DOMAIN)
 }
 
 /// The classes that one operator of a scope can have.
@@ -61,21 +61,21 @@ impl Encoded {
         let space =
             Space::of(source, self.streams(), &vocabulary, self.keeps_closures || self.checks_overflow).into_owned();
         let (mut classes, mut channels) = (BTreeMap::new(), FxHashMap::default());
-        let family = |id: OperatorId| source.family(space.streams[id.index()].at);
+        let domain = |id: OperatorId| source.family(space.streams[id.index()].at);
         for id in Vec::from_iter(source.operator_ids().filter(|id| self.is_inside[id.index()])) {
             let op = space.op(id);
             let is_carried = matches!(op, Op::NextRound | Op::DeferTick { .. });
             classes.extend(self.class(id).map(|class| ((id, Form::Written), class)));
             if let Some(hop) = space.crossed_by(Step { id, is_partial: false }) {
-                classes.insert((id, Form::Early), self.add_opaque(op.clone(), family(space.inputs(hop)[0])));
+                classes.insert((id, Form::Early), self.add_opaque(op.clone(), domain(space.inputs(hop)[0])));
             } else if is_carried || matches!(op, Op::Read { .. }) {
                 classes.insert(
                     (id, if is_carried { Form::Carried } else { Form::Blocks }),
-                    self.add_opaque(op.clone(), family(id)),
+                    self.add_opaque(op.clone(), domain(id)),
                 );
             }
             if let Some(kind) = HopKind::of(op).or(is_carried.then_some(HopKind::Send)) {
-                let hop = Logical::Hop { kind, from: family(space.inputs(id)[0]), to: family(id) };
+                let hop = Logical::Hop { kind, from: domain(space.inputs(id)[0]), to: domain(id) };
                 channels.insert(id, self.graph.analysis.payloads.intern_logical(hop));
             }
         }
@@ -102,7 +102,7 @@ impl Encoded {
     pub(crate) fn is_within_scope(&self, demand: &Demand) -> bool {
         self.scoped(demand.stream).is_some() && {
             let role = demand.place.role;
-            matches!(role, Role::Home(_)) || role == helper(role.family())
+            matches!(role, Role::Home(_)) || role == helper(role.domain())
         }
     }
 }
@@ -122,14 +122,18 @@ impl Scopes {
                 (FILE_NAME, ..) => _ = found.formatted.insert(id),
                 (combiner::NAME, means, Some(input)) => {
                     found.combined.insert(id);
-                    found.early.extend(matches!(means, Means::Enter(_)).then_some(partial));
+                    found.early.extend(matches!(means, Implementation::Enter(_)).then_some(partial));
                     found.split.extend(input.role.is_split().then_some(partial));
                 }
-                (super::NAME, Means::Widen, Some(crate::Place { distribution: Distribution::Hash(key), .. })) => {
+                (
+                    super::NAME,
+                    Implementation::Widen,
+                    Some(crate::Place { distribution: Distribution::Hash(key), .. }),
+                ) => {
                     found.spreading_keys.insert(id, key.clone());
                     continue;
                 }
-                (_, Means::Execute(_) | Means::Refer(_), _) => {
+                (_, Implementation::Execute(_) | Implementation::Refer(_), _) => {
                     found.early.extend((form == Form::Early).then_some(whole))
                 }
                 _ => continue,

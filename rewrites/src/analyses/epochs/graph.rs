@@ -11,7 +11,7 @@ use suki_ir::{LocationId, Op, Operator, OperatorId, Order, Shape, Stream, Ty};
 /// The root process of a location, or the partitions of its helper.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Place {
-    pub family: LocationId,
+    pub domain: LocationId,
     pub is_split: bool,
 }
 
@@ -66,8 +66,8 @@ impl Space<'_> {
     /// Returns the place at which a step reads its inputs.
     pub(crate) fn place(&self, choice: &Choice, step: Step) -> Place {
         let reader = self.crossed_by(step).filter(|_| choice.early.contains(&step)).unwrap_or(step.id);
-        let family = self.streams[self.source.operator(reader).inputs.first().unwrap_or(&reader).index()].at;
-        Place { family, is_split: choice.split.contains(&step) && choice.helpers.contains(&family) }
+        let domain = self.streams[self.source.operator(reader).inputs.first().unwrap_or(&reader).index()].at;
+        Place { domain, is_split: choice.split.contains(&step) && choice.helpers.contains(&domain) }
     }
 
     fn node(&self, choice: &Choice, step: Step) -> Node {
@@ -83,7 +83,7 @@ impl Space<'_> {
             operator: Operator { inputs: Vec::new(), ..written.clone() },
             inputs: written.inputs.iter().map(edge).collect(),
             place,
-            result: if is_early { place } else { Place { family: stream.at, ..place } },
+            result: if is_early { place } else { Place { domain: stream.at, ..place } },
             stream,
             is_early,
             is_partial: step.is_partial,
@@ -121,7 +121,7 @@ impl Graph {
     pub fn helpers(&self) -> BTreeSet<LocationId> {
         self.nodes()
             .filter(|(_, node)| node.place.is_split || node.is_formatted)
-            .map(|(_, node)| node.place.family)
+            .map(|(_, node)| node.place.domain)
             .collect()
     }
 

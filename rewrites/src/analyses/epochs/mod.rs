@@ -131,7 +131,7 @@ impl Space<'_> {
             let (graph, before) = (Graph::of(self, &choice), choice.clone());
             for (node, edge) in graph.nodes().flat_map(|(_, node)| node.inputs.iter().map(move |edge| (node, edge))) {
                 let from = &graph[edge.from];
-                let crosses = from.result.family != node.place.family;
+                let crosses = from.result.domain != node.place.domain;
                 let is_sendable = from.can_send && from.stream.shape == Shape::Collection;
                 if node.is_early && !from.is_early && edge.hop.is_none() {
                     choice.early.remove(&node.step);

@@ -9,7 +9,7 @@
 use super::Origin;
 use crate::analyses::space::{Choice, Site, SiteIndex, Space};
 use crate::analyses::{Encoded, Rejection};
-use crate::language::Means;
+use crate::language::Implementation;
 use crate::language::condition::Condition;
 use crate::{Distribution, Logical};
 use egg::Id;
@@ -84,7 +84,7 @@ impl Encoded {
             choices.retain(|choice| match choice.means {
                 _ if !divided.contains(index) => is_whole(space, site, choice, &divided),
                 _ if !matches!(site.place.distribution, Distribution::Hash(_)) => false,
-                Means::Execute(_) => !self.scatters(space, site, choice),
+                Implementation::Execute(_) => !self.scatters(space, site, choice),
                 _ => divides(site, choice) && !divided.contains(&choice.needs[0]),
             });
             space.sites[*index].choices = choices;
@@ -93,7 +93,7 @@ impl Encoded {
 
     /// Returns whether a choice may yield the results of one element at several partitions.
     fn scatters(&self, space: &Space, site: &Site, choice: &Choice) -> bool {
-        let Means::Execute(id) = choice.means else { return false };
+        let Implementation::Execute(id) = choice.means else { return false };
         let is_copied = |need: &SiteIndex| space.sites[*need].place.distribution == Distribution::Replicated;
         match self.graph.analysis.payloads.logical(id) {
             Logical::Keyed(Op::Join { .. }) | Logical::Whole(Op::CrossProduct) => {
@@ -109,7 +109,7 @@ impl Encoded {
 
 /// Returns whether a choice on a path of siblings sends them to the partitions of their keys.
 fn divides(site: &Site, choice: &Choice) -> bool {
-    choice.means == Means::Move && matches!(site.place.distribution, Distribution::Hash(_))
+    choice.means == Implementation::Move && matches!(site.place.distribution, Distribution::Hash(_))
 }
 
 /// The copy of one fork that each site on its paths reads.
@@ -165,10 +165,10 @@ impl<'a> Copies<'a> {
         self.known.insert(site, None);
         let (stream, mut own) = (space.sites[site].stream, None);
         let mut choices = std::mem::take(&mut space.sites[site].choices);
-        choices.sort_by_key(|choice| !matches!(choice.means, Means::Execute(_)));
+        choices.sort_by_key(|choice| !matches!(choice.means, Implementation::Execute(_)));
         choices.retain(|choice| {
             // Discarding the order leaves the fork where it is, but a channel makes a copy.
-            if stream == self.unordered && !matches!(choice.means, Means::Execute(_)) {
+            if stream == self.unordered && !matches!(choice.means, Implementation::Execute(_)) {
                 return *own.get_or_insert(site) == site;
             }
             let mut copies = Vec::from_iter(choice.strong_needs().iter().filter_map(|it| self.passed_on(space, *it)));

@@ -3,7 +3,7 @@
 use crate::analyses::keys::within_group_key;
 use crate::analyses::{Encoded, keys};
 use crate::language::condition::Condition;
-use crate::language::{Demand, Means, Need, Offer};
+use crate::language::{Demand, Implementation, Need, Offer};
 use crate::rules::placement::{may_send, operators};
 use crate::rules::{Apply, Rule, Strength};
 use crate::{Distribution, Logical, Rejection, Role, Sort};
@@ -31,7 +31,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
 /// Returns whether a crash of `from` could leave the partitions that receive `sent` with gaps that the program cannot have.
 fn leaves_gaps(encoded: &Encoded, from: LocationId, sent: Id, demand: &Demand) -> bool {
     let Distribution::Hash(key) = &demand.place.distribution else { return false };
-    let to = demand.place.role.family();
+    let to = demand.place.role.domain();
     let is_from_process = from != to && encoded.program().location(from).kind == LocationKind::Process;
     is_from_process
         && encoded.conditions.hold(Condition::GapsUnobservable)
@@ -74,14 +74,15 @@ pub(crate) fn arrivals(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         let order = if encoded.keeps_senders(demand.stream) { sent } else { order };
         let senders = encoded.roles(*from).iter().filter(|(role, _)| may_send(encoded, order, *role));
         // What an instance sends to itself is not encoded, unless a helper is involved.
-        let stays_home = *from == demand.place.role.family() && !encoded.is_transparent(demand.stream);
-        let senders = senders.filter(|(role, _)| !stays_home || [*role, demand.place.role] == [Role::Home(*from); 2]);
+        let stays_at_root = *from == demand.place.role.domain() && !encoded.is_transparent(demand.stream);
+        let senders =
+            senders.filter(|(role, _)| !stays_at_root || [*role, demand.place.role] == [Role::Home(*from); 2]);
         // Where state may be in any family, so may the sender.
         let anywhere = !encoded.conditions.hold(Condition::StateInFamily);
-        let own = encoded.roles(demand.place.role.family()).iter();
+        let own = encoded.roles(demand.place.role.domain()).iter();
         let own = own.filter(|(role, _)| anywhere && *role == demand.place.role);
         let needs = senders.chain(own).map(|(_, place)| Need { place: *place, stream: children[0] });
-        offers.extend(needs.map(|need| Offer { means: Means::Enter(id), needs: smallvec![need] }));
+        offers.extend(needs.map(|need| Offer { means: Implementation::Enter(id), needs: smallvec![need] }));
     }
     offers
 }

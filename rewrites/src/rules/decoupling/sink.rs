@@ -23,7 +23,7 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    let outside = matches!(encoded.program().location(demand.place.role.family()).kind, LocationKind::External);
+    let outside = matches!(encoded.program().location(demand.place.role.domain()).kind, LocationKind::External);
     if !(outside && matches!(demand.place.role, Role::Home(_))) {
         return Vec::new();
     }

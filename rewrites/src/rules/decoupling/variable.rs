@@ -2,7 +2,7 @@
 
 use crate::analyses::Encoded;
 use crate::language::condition::Condition;
-use crate::language::{Demand, Means, Offer};
+use crate::language::{Demand, Implementation, Offer};
 use crate::rules::placement::operators;
 use crate::rules::{Apply, Rule, Strength};
 use crate::{Distribution, Logical, Sort};
@@ -34,7 +34,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         offers.extend(
             encoded
                 .definition(*origin)
-                .map(|stream| Offer { means: Means::Refer(*origin), needs: smallvec![demand.beside(stream)] }),
+                .map(|stream| Offer { means: Implementation::Refer(*origin), needs: smallvec![demand.beside(stream)] }),
         );
     }
     offers

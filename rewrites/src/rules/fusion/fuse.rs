@@ -2,7 +2,7 @@
 
 use crate::analyses::Encoded;
 use crate::language::condition::Condition;
-use crate::language::{Demand, FUSE, Means, Need, Offer};
+use crate::language::{Demand, FUSE, Implementation, Need, Offer};
 use crate::rules::decoupling::enter::arrivals;
 use crate::rules::partitioning::partition;
 use crate::rules::{Apply, Rule, Strength};
@@ -29,24 +29,24 @@ pub(crate) const RULE: Rule = Rule {
 /// Offers a queue in place of each channel whose ends could share a process. Extraction admits it only where they do.
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let (to, mut needs) = (demand.place.role, Vec::new());
-    if !encoded.colocated.iter().any(|group| group.contains(&to.family()))
+    if !encoded.colocated.iter().any(|group| group.contains(&to.domain()))
         || to.is_split() && !partition::can_route(encoded, demand)
     {
         return Vec::new();
     }
     for channel in arrivals(encoded, demand) {
-        let (Means::Enter(hop), sent) = (channel.means, channel.needs[0]) else { continue };
+        let (Implementation::Enter(hop), sent) = (channel.means, channel.needs[0]) else { continue };
         let from = encoded.demand(sent).place.role;
-        if discriminant(&from) != discriminant(&to) || !are_among(&encoded.colocated, from.family(), to.family()) {
+        if discriminant(&from) != discriminant(&to) || !are_among(&encoded.colocated, from.domain(), to.domain()) {
             continue;
         }
         needs.push(sent);
         let is_send = matches!(encoded.graph.analysis.payloads.logical(hop), Logical::Hop { kind: HopKind::Send, .. });
-        if is_send && may_align(encoded, from.family(), sent.stream, demand) {
+        if is_send && may_align(encoded, from.domain(), sent.stream, demand) {
             needs.push(encoded.need(from, demand.place.distribution.clone(), sent.stream));
         }
     }
-    needs.into_iter().map(|need: Need| Offer { means: Means::Move, needs: smallvec![need] }).collect()
+    needs.into_iter().map(|need: Need| Offer { means: Implementation::Move, needs: smallvec![need] }).collect()
 }
 
 /// Returns whether two different locations belong to one of the `groups`.
@@ -58,7 +58,7 @@ fn are_among(groups: &[Vec<LocationId>], from: LocationId, to: LocationId) -> bo
 fn may_align(encoded: &Encoded, from: LocationId, sent: Id, demand: &Demand) -> bool {
     let Distribution::Hash(key @ Key::Path(_)) = &demand.place.distribution else { return false };
     let sent = encoded.graph.find(sent);
-    are_among(&encoded.fusable, from, demand.place.role.family())
+    are_among(&encoded.fusable, from, demand.place.role.domain())
         && encoded.program().location(from).kind == LocationKind::Process
         && (!encoded.keeps_senders(sent)
             || encoded.observed(sent).fields().contains(key)

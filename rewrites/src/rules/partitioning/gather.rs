@@ -22,9 +22,9 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    let Role::Home(family) = demand.place.role else { return Vec::new() };
+    let Role::Home(domain) = demand.place.role else { return Vec::new() };
     let facts = encoded.graph[demand.stream].data.stream();
-    if matches!(encoded.program().location(family).kind, LocationKind::External) || facts.clock.is_some() {
+    if matches!(encoded.program().location(domain).kind, LocationKind::External) || facts.clock.is_some() {
         return Vec::new();
     }
     let gives = |role| role != demand.place.role && leaves_whole(encoded, facts.order, role);

@@ -2,7 +2,7 @@
 
 use crate::Distribution;
 use crate::analyses::Encoded;
-use crate::language::{Demand, GATHER_TOGETHER, Means, Need, Offer};
+use crate::language::{Demand, GATHER_TOGETHER, Implementation, Need, Offer};
 use crate::rules::{Apply, Rule, Strength};
 use smallvec::smallvec;
 use suki_ir::Order;
@@ -26,7 +26,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         return Vec::new();
     }
     let is_bag = encoded.graph[demand.stream].data.stream().order == Order::None;
-    let senders = encoded.roles(demand.place.role.family()).iter().filter(|(role, _)| is_bag && role.is_split());
+    let senders = encoded.roles(demand.place.role.domain()).iter().filter(|(role, _)| is_bag && role.is_split());
     let needs = senders.map(|(_, place)| Need { place: *place, stream: demand.stream });
-    needs.map(|need| Offer { means: Means::Move, needs: smallvec![need] }).collect()
+    needs.map(|need| Offer { means: Implementation::Move, needs: smallvec![need] }).collect()
 }

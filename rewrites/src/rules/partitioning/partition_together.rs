@@ -3,7 +3,7 @@
 use super::partition::can_route;
 use crate::Distribution;
 use crate::analyses::Encoded;
-use crate::language::{Demand, Means, Need, Offer, PARTITION_TOGETHER};
+use crate::language::{Demand, Implementation, Need, Offer, PARTITION_TOGETHER};
 use crate::rules::{Apply, Rule, Strength};
 use smallvec::smallvec;
 use suki_ir::Order;
@@ -32,7 +32,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     if matches!(&demand.place.distribution, Distribution::Hash(key) if key.to_closure_text().contains(ANY_KEY)) {
         return Vec::new();
     }
-    let senders = encoded.roles(demand.place.role.family()).iter();
+    let senders = encoded.roles(demand.place.role.domain()).iter();
     let needs = senders.map(|(_, place)| Need { place: *place, stream: demand.stream });
-    needs.map(|need| Offer { means: Means::Move, needs: smallvec![need] }).collect()
+    needs.map(|need| Offer { means: Implementation::Move, needs: smallvec![need] }).collect()
 }

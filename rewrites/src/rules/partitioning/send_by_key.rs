@@ -2,7 +2,7 @@
 
 use crate::analyses::{Encoded, keys};
 use crate::language::condition::Condition;
-use crate::language::{Demand, Means, Offer, SEND_BY_KEY};
+use crate::language::{Demand, Implementation, Offer, SEND_BY_KEY};
 use crate::limits::FIELDS_MAX;
 use crate::rules::partitioning::{partition, scan, widen};
 use crate::rules::placement::operators;
@@ -49,7 +49,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     for (id, logical, children) in operators(encoded, demand) {
         let Logical::Hop { kind, from, .. } = logical else { continue };
         let sent = encoded.graph.find(children[0]);
-        if *from == demand.place.role.family() || encoded.graph[sent].data.stream().order != Order::Total {
+        if *from == demand.place.role.domain() || encoded.graph[sent].data.stream().order != Order::Total {
             continue;
         }
         let key = if encoded.program().location(*from).kind == LocationKind::Process {
@@ -62,7 +62,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         let Some(key) = key.filter(|_| partition::can_route(encoded, demand)) else { continue };
         let senders = encoded.roles(*from).iter().filter(|(role, _)| role.is_split());
         let needs = senders.map(|(role, _)| encoded.need(*role, Distribution::Hash(key.clone()), sent));
-        offers.extend(needs.map(|need| Offer { means: Means::Enter(id), needs: smallvec![need] }));
+        offers.extend(needs.map(|need| Offer { means: Implementation::Enter(id), needs: smallvec![need] }));
     }
     offers
 }

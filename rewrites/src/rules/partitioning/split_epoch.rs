@@ -3,7 +3,7 @@
 use crate::analyses::Encoded;
 use crate::analyses::epochs::{Form, NAME, Scopes, adjacent_inputs, helper};
 use crate::analyses::epochs::{Space, Step, demands, keys};
-use crate::language::{Demand, Head, LogicalId, Means, Need, Offer};
+use crate::language::{Demand, Head, Implementation, LogicalId, Need, Offer};
 use crate::rules::{Apply, Rule, Strength};
 use crate::{Distribution, Key, Role};
 use egg::Id;
@@ -35,7 +35,7 @@ pub(crate) struct Request<'a> {
     form: Form,
 }
 
-fn offer(means: Means, needs: impl IntoIterator<Item = Need>) -> Offer {
+fn offer(means: Implementation, needs: impl IntoIterator<Item = Need>) -> Offer {
     Offer { means, needs: needs.into_iter().collect() }
 }
 
@@ -65,14 +65,14 @@ impl<'a> Request<'a> {
                 .iter()
                 .map(|place| Need { place: *place, stream });
             let keyed = asked.chain(own.map(|key| self.need(Distribution::Hash(key), stream)));
-            offers.extend(keyed.map(|need| offer(Means::Widen, [need])));
+            offers.extend(keyed.map(|need| offer(Implementation::Widen, [need])));
         }
         // A channel to partitions that need no key routes by the spreading key.
         let can_route = *distribution == Distribution::One || allowed.spreading_key.is_some();
         if can_route && allowed.is_crossable {
             offers.extend(self.arrivals(id, self.class(id, Form::Early)));
         } else if can_route && allowed.can_send {
-            offers.extend(self.anywhere(stream).map(|need| offer(Means::Move, [need])));
+            offers.extend(self.anywhere(stream).map(|need| offer(Implementation::Move, [need])));
             let is_forwarded = self.scopes.readers[id.index()].iter().any(|it| space.allowed[it.index()].is_crossable);
             let arrives =
                 self.form == Form::Written && !is_forwarded && space.streams[id.index()].shape == Shape::Collection;
@@ -110,12 +110,12 @@ impl<'a> Request<'a> {
         };
         fits.then_some(())?;
         if let Some(carried) = self.scopes.classes.get(&(id, Form::Carried)).filter(|_| self.form == Form::Written) {
-            return Some(offer(Means::Refer(id), [self.demand.beside(*carried)]));
+            return Some(offer(Implementation::Refer(id), [self.demand.beside(*carried)]));
         }
         if let Some(blocks) =
             self.scopes.classes.get(&(id, Form::Blocks)).filter(|_| *distribution != Distribution::One)
         {
-            return Some(offer(Means::Execute(self.head), [self.need(Distribution::One, *blocks)]));
+            return Some(offer(Implementation::Execute(self.head), [self.need(Distribution::One, *blocks)]));
         }
         let need = |(position, input): (usize, &OperatorId)| {
             let stream = self.class(*input, if self.form == Form::Early { Form::Early } else { Form::Written });
@@ -125,7 +125,8 @@ impl<'a> Request<'a> {
             Some(self.need(Distribution::Hash(demands::key_of(space.op(id), position).or_else(pulled_back)?), stream))
         };
         let needs = adjacent_inputs(&space.source, &self.encoded.is_inside, id).iter().enumerate().map(need);
-        let means = self.scopes.channels.get(&id).map_or(Means::Execute(self.head), |hop| Means::Enter(*hop));
+        let means =
+            self.scopes.channels.get(&id).map_or(Implementation::Execute(self.head), |hop| Implementation::Enter(*hop));
         Some(Offer { means, needs: needs.collect::<Option<_>>()? })
     }
 
@@ -137,11 +138,11 @@ impl<'a> Request<'a> {
 
     fn on_partitioned_input(&self) -> Offer {
         let input = self.class(self.space.inputs(self.id)[0], Form::Written);
-        offer(Means::Execute(self.head), [self.need(Distribution::Any, input)])
+        offer(Implementation::Execute(self.head), [self.need(Distribution::Any, input)])
     }
 
     fn arrivals(&self, hop: OperatorId, sent: Id) -> [Offer; 2] {
-        self.anywhere(sent).map(|need| offer(Means::Enter(self.scopes.channels[&hop]), [need]))
+        self.anywhere(sent).map(|need| offer(Implementation::Enter(self.scopes.channels[&hop]), [need]))
     }
 
     fn anywhere(&self, stream: Id) -> [Need; 2] {
@@ -149,8 +150,8 @@ impl<'a> Request<'a> {
     }
 
     fn need(&self, distribution: Distribution, stream: Id) -> Need {
-        let family = self.encoded.graph[stream].data.stream().family;
-        let role = if distribution == Distribution::One { Role::Home(family) } else { helper(family) };
+        let domain = self.encoded.graph[stream].data.stream().family;
+        let role = if distribution == Distribution::One { Role::Home(domain) } else { helper(domain) };
         self.encoded.need(role, distribution, stream)
     }
 

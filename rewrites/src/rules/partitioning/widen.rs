@@ -2,7 +2,7 @@
 
 use crate::analyses::{Encoded, keys};
 use crate::language::condition::Condition;
-use crate::language::{Demand, Means, Need, Offer};
+use crate::language::{Demand, Implementation, Need, Offer};
 use crate::rules::placement::{operators, outside_ticks};
 use crate::rules::{Apply, Rule, Strength};
 use crate::{Distribution, Key, Logical};
@@ -30,7 +30,7 @@ pub(crate) fn by_group(encoded: &Encoded, demand: &Demand, path: &[&str]) -> Vec
 }
 
 fn offer(need: Need) -> Offer {
-    Offer { means: Means::Widen, needs: smallvec![need] }
+    Offer { means: Implementation::Widen, needs: smallvec![need] }
 }
 
 /// Offers to partition by the element, by its owner, so that a client uses one partition, and by every key that another

@@ -1,6 +1,6 @@
 //! Constants of released versions that no longer affect the search.
 
-use super::{GAP_TOLERANCE, THROUGHPUT_MAX};
+use crate::limits::{GAP_TOLERANCE, THROUGHPUT_MAX};
 
 macro_rules! unused {
     ($($name:ident: $type:ty = $value:expr;)*) => {$(
