@@ -1,7 +1,7 @@
-//! Commits: the `#[synced]` hops and `ready` operators of lazy locations.
+//! Commits: the `#[synced]` network operators and the `ready` operators of lazy locations.
 //!
-//! A commit waits only for the logs of the processes that its element has passed. So once an input has several results, of which
-//! one may be committed, the others must reach their lasting state without leaving the process.
+//! A commit waits only for the logs of the processes that its element has passed through. So if an input has several results, of which one
+//! may be committed, the others must reach their durable state without leaving the process.
 
 use super::Encoded;
 use super::logs::reached;
@@ -76,7 +76,7 @@ impl Commits {
         self.unmoved.extend(reached(splits, |id| local_readers(id).filter(|id| before_state.contains(id)).collect()));
         self.single.extend(shared.iter().filter(|id| is_hop(**id) || is_fork(**id)).chain(&states));
 
-        // A state and a synced hop without a common input are related only by the log of their process.
+        // A state and a synced network operator without a common input are related only by the log of their process.
         let related = reached(shared, |id| local_readers(id).collect());
         let synced = commits.iter().filter(|id| is_hop(**id)).map(committed);
         if synced.clone().chain(states.iter().copied()).any(|id| !related.contains(&id)) {
@@ -86,7 +86,7 @@ impl Commits {
     }
 }
 
-/// Returns whether an operator yields at most one element for each input, and remembers none.
+/// Returns whether an operator yields at most one element for each input, and stores none.
 fn is_one_to_one(op: &Op) -> bool {
     match op.kind() {
         Kind::Stateless => !matches!(op, Op::FlatMap(_)),

@@ -1,7 +1,7 @@
-//! Constraints on rewriting that the meaning of streams does not show: inferred types, lossy encodings, panics and freed state.
+//! Constraints on rewriting beyond the semantics of streams: inferred types, lossy encodings, panics and freed state.
 //!
-//! The rules are proved for total functions with fixed types and for hops that change no value. This module finds the operators of a
-//! program for which Rust gives less, and the facts on which a join relies to free its pairs.
+//! The rules are proved for total functions with fixed types, and for channels that change no value. This module finds the operators for
+//! which Rust does not guarantee that, and the facts on which a join relies to free its pairs.
 
 use super::Encoded;
 use crate::Logical;
@@ -21,11 +21,11 @@ use suki_subset::{Passed, Reader};
 pub struct Constraints {
     /// The origin of its type.
     pub closedness: Closedness,
-    /// Whether a plan computes it once only. Each copy of an open stream would have its type inferred from its own readers.
+    /// True if a plan must compute it only once. Each copy of an open stream would have its type inferred from its own readers.
     pub is_single: bool,
-    /// Whether a join or a quorum frees its state because of a fact that is stated of this stream.
+    /// True if a join or a quorum relies on a declared fact of this stream to free its state.
     pub has_needed_fact: bool,
-    /// Whether it is the result of a join that frees each pair.
+    /// True if it is the result of a join that frees each pair.
     pub frees_pairs: bool,
 }
 
@@ -61,7 +61,7 @@ pub(super) fn constraints(program: &Program, vocabulary: &Vocabulary, conditions
                 let operator = program.operator(id);
                 found[id.index()].has_needed_fact = operator.facts.iter().any(is_key);
                 found[id.index()].frees_pairs = frees[id.index()] && matches!(operator.op, Op::Join { .. });
-                // No key of the inputs is known of the result of these.
+                // These operators do not preserve the keys of their inputs.
                 let forgets = matches!(operator.op, Op::Union | Op::FlatMap(_) | Op::Quorum { .. } | Op::Scan { .. })
                     || operator.op.kind() == Kind::Aggregate;
                 if !forgets || frees[id.index()] || is_enumerate(&operator.op) {
@@ -78,9 +78,11 @@ fn is_key(fact: &Fact) -> bool {
     matches!(fact, Fact::Unique(_) | Fact::Fd { .. })
 }
 
-/// Releases the facts without which the same operators free their state, the latest first. Each attempt infers the program again.
+/// Clears `has_needed_fact` where the same operators free their state without the fact, starting from the last operator.
+///
+/// Each attempt runs inference on the whole program again.
 fn release_implied_facts(program: &Program, frees: &[bool], found: &mut [Constraints]) {
-    // No rule bypasses a hop from clients.
+    // No rule bypasses a network operator from clients.
     let is_inner = |at: &usize| {
         program.operators[*at].inputs.iter().any(|input| !matches!(program.operator(*input).op, Op::Input { .. }))
     };
@@ -161,7 +163,7 @@ fn permits(conditions: Conditions, flaw: Option<Opaque>) -> bool {
     })
 }
 
-/// Returns the ends of the hops whose elements may change in transit. Within one process, a hop does not encode its elements.
+/// Returns the endpoints of the channels whose elements may change in transit. A channel within one process does not encode them.
 pub fn opaque_hops(program: &Program, conditions: Conditions) -> Vec<[LocationId; 2]> {
     let (streams, transparency) = (suki_ir::infer(program).0, Transparency::of(program, &Vocabulary::of(program)));
     let hops = program.operators.iter().zip(&streams).filter(|(operator, _)| operator.op.kind() == Kind::Hop);
@@ -185,7 +187,7 @@ impl Encoded {
         self.is_transparent(stream) || self.transparency.check(self.checked_type(stream)).is_ok()
     }
 
-    /// Returns the element type as the checker knows it, which is no more of an open stream than inference does.
+    /// Returns the element type as the checker knows it. For an open stream, that is only the type that inference found in the source.
     fn checked_type(&self, stream: Id) -> &Rc<Ty> {
         let facts = self.graph[stream].data.stream();
         if facts.constraints.closedness == Closedness::Open { &facts.element } else { &facts.inferred }

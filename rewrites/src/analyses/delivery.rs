@@ -1,4 +1,4 @@
-//! Classes that the delivery promises restrict: sender order, watermarks, `source_iter`, siblings and commits.
+//! The classes that delivery guarantees restrict: sender order, watermarks, `source_iter`, siblings and commits.
 
 use super::commits::Commits;
 use super::logs::reached;
@@ -14,14 +14,14 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use suki_ir::delivery::Bundle;
 use suki_ir::{Kind, LocationKind, Op, OperatorId, Ty, scope};
 
-/// The restricted classes of an e-graph whose algebra is complete.
+/// The restricted classes of an e-graph, computed after the algebraic rules.
 #[derive(Default)]
 pub(super) struct Restricted {
-    /// Streams that are made at the home of their location only. This map and the next ones name the promise that requires it.
+    /// The streams that only the root process may compute, each with the guarantee that requires it.
     at_root: FxHashMap<Id, Condition>,
-    /// Streams that are read where they are made.
+    /// The streams that must be read in the process that computes them, each with the guarantee that requires it.
     unmoved: FxHashMap<Id, Condition>,
-    /// Streams on the paths of siblings, which are moved only in one message.
+    /// The streams on the paths of siblings, which may be exchanged only in one message.
     siblings: FxHashSet<Id>,
     /// The partial results among them that may be partitioned as they are.
     merged_siblings: FxHashSet<Id>,
@@ -72,8 +72,10 @@ impl Restricted {
 }
 
 impl Encoded {
-    /// Returns whether an equality may be used. The paths of a [`Bundle`] stay as they are written: a stage that moved before
-    /// their common hop would travel on a channel of its own. So do the readers at the borders of volatile streams.
+    /// Returns whether an equality may be used.
+    ///
+    /// The paths of a [`Bundle`] stay as written, because a stage that moved before their common network operator would need a channel of
+    /// its own. The readers at the borders of volatile streams also stay as written.
     pub fn may_rewrite(&self, derived: &Derived) -> bool {
         let Side { outer, .. } = &derived.left;
         !derived.left.below().into_iter().chain([outer]).flat_map(|node| &node.children).any(|it| self.is_frozen(*it))
@@ -85,7 +87,7 @@ impl Encoded {
         self.frozen.iter().any(|class| self.graph.find(*class) == stream)
     }
 
-    /// Finds the paths that the promises restrict, and the classes whose readers [`Self::may_rewrite`] leaves alone.
+    /// Finds the paths that delivery guarantees restrict, and the classes whose readers [`Self::may_rewrite`] protects.
     pub(super) fn restrict_delivery(&mut self) {
         let (siblings, commits, borders) = (Siblings::of(self), Commits::of(self), self.volatile_borders());
         // A stage that moved before a union would be another stream, without these restrictions.
@@ -126,7 +128,7 @@ impl Encoded {
         self.with_forgotten(class).next().unwrap_or(class)
     }
 
-    /// The bundles that some output needs, and whose condition is in force.
+    /// Lists the bundles that some output needs, and whose condition is in force.
     pub(crate) fn bundles(&self) -> impl Iterator<Item = &Bundle> {
         self.delivery.bundles.iter().filter(|bundle| {
             let condition = Condition::of_bundle(self.program(), bundle);
@@ -134,12 +136,12 @@ impl Encoded {
         })
     }
 
-    /// Returns the promise for which only the root process may compute a stream. Helpers get it from there.
+    /// Returns the guarantee that confines the computation of a stream to the root process, if any. Helpers receive it from there.
     pub(crate) fn promise_at_root(&self, stream: Id) -> Option<Condition> {
         self.settled.restricted.at_root.get(&stream).copied()
     }
 
-    /// Returns the promise that moving the stream to the demanded place could break.
+    /// Returns the guarantee that an exchange to the demanded place could break.
     pub(crate) fn promise_against_move(&self, demand: &Demand) -> Option<Condition> {
         let Restricted { unmoved, merged_siblings, .. } = &self.settled.restricted;
         let is_by_key = matches!(demand.place.distribution, Distribution::Hash(_));
@@ -152,12 +154,12 @@ impl Encoded {
         self.settled.restricted.siblings.contains(&stream)
     }
 
-    /// Returns whether a promise forbids moving a stream, even in one message.
+    /// Returns whether a delivery guarantee forbids exchanging a stream, even in one message.
     pub(super) fn is_unmoved_for_delivery(&self, stream: Id) -> bool {
         self.settled.restricted.unmoved.contains_key(&stream)
     }
 
-    /// The fields of a stream's elements that name their sender: the first two levels are searched.
+    /// Returns the fields of a stream's elements that identify their sender. Only the first two levels of nesting are searched.
     pub(crate) fn sender_keys(&self, stream: Id) -> Vec<Key> {
         let mut fields = Vec::new();
         for (name, ty) in keys::fields(self, &self.graph[stream].data.stream().element) {
@@ -169,10 +171,13 @@ impl Encoded {
         senders.map(|(path, _)| Key::Path(path)).collect()
     }
 
-    /// Whether a field holds the id that a hop has tagged the element with. A field of that type may also name another sender.
+    /// Returns whether a field holds the sender ID that a network operator attached. The type is not enough, because such a field may also
+    /// name another client or member.
     fn is_sender(&self, mut stream: Id, mut path: Vec<String>) -> bool {
         for _ in 0..SENDER_DEPTH_MAX {
-            let Some(node) = self.graph[stream].nodes.iter().find(|node| self.passes_on(node)) else { return false };
+            let Some(node) = self.graph[stream].nodes.iter().find(|node| self.preserves_sender_order(node)) else {
+                return false;
+            };
             match self.logical(node) {
                 Some(Logical::Stateless(stages)) => {
                     let element = &self.graph[node.children[0]].data.stream().element;
@@ -201,12 +206,12 @@ impl Encoded {
         false
     }
 
-    /// Whether the node hands on the order of each sender.
-    fn passes_on(&self, node: &Node) -> bool {
+    /// Returns whether the node preserves the order of each sender.
+    fn preserves_sender_order(&self, node: &Node) -> bool {
         self.passed(node).is_some()
     }
 
-    /// The stream whose order of each sender the node hands on.
+    /// Returns the input whose per-sender order the node preserves.
     pub(super) fn passed(&self, node: &Node) -> Option<Id> {
         let input = match self.logical(node)? {
             Logical::Stateless(_) | Logical::Hop { .. } | Logical::Effect { .. } => node.children[0],
@@ -217,12 +222,12 @@ impl Encoded {
         Some(self.graph.find(input))
     }
 
-    /// The class of an operator's stream, and for a feedback variable also that of its definition.
+    /// Lists the class of an operator's stream and, for a feedback variable, the class of its definition.
     pub(crate) fn classes_of(&self, id: OperatorId) -> impl Iterator<Item = Id> {
         self.classes[id.index()].into_iter().chain(self.definition(id)).map(|class| self.graph.find(class))
     }
 
-    /// A class, and the class of the same elements without their order.
+    /// Lists the class of the same elements without their order, if there is one, and then `class` itself.
     pub(super) fn with_forgotten(&self, class: Id) -> impl Iterator<Item = Id> {
         let forgets = move |reader: &Id| {
             let is_it = |node: &Node| {
@@ -234,7 +239,7 @@ impl Encoded {
     }
 }
 
-/// The streams that carry the items of a `source_iter` to an operator of the same location that depends on timing.
+/// Returns the streams that carry the items of a `source_iter` to a timing-dependent operator of the same location.
 fn first_items(encoded: &Encoded) -> FxHashSet<Id> {
     let (graph, program) = (&encoded.graph, encoded.program());
     let is_source = |id: &OperatorId| matches!(program.operator(*id).op, Op::SourceIter { .. });
@@ -249,7 +254,7 @@ fn first_items(encoded: &Encoded) -> FxHashSet<Id> {
             let reads = |node: &&Node| node.children.iter().any(|child| graph.find(*child) == class);
             for node in graph[reader].nodes.iter().filter(reads) {
                 let Some(logical) = encoded.logical(node) else { continue };
-                let (waits, goes_on) = match logical {
+                let (waits, propagates) = match logical {
                     Logical::Trigger { .. } => (true, false),
                     Logical::Hop { .. } | Logical::Argument { .. } | Logical::Sink { .. } => (false, false),
                     Logical::ArrivalOrder { .. } | Logical::Keyed(Op::Quorum { until: Some(_), .. }) => (true, true),
@@ -261,7 +266,7 @@ fn first_items(encoded: &Encoded) -> FxHashSet<Id> {
                     _ => (false, true),
                 };
                 read.extend(waits.then_some(class));
-                open.extend(goes_on.then_some(reader));
+                open.extend(propagates.then_some(reader));
             }
         }
     }

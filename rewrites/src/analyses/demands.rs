@@ -1,4 +1,4 @@
-//! What is wanted where: places by number, and what has been asked for.
+//! Helpers for placement rules: interned places, the roles of each fault domain, and the keys demanded so far.
 
 use super::Encoded;
 use super::Rejection;
@@ -12,18 +12,17 @@ use smallvec::smallvec;
 use suki_ir::{LocationId, LocationKind, Op};
 
 impl Encoded {
-    /// A stream wanted at a place.
+    /// Returns the need for a stream at `role` with `distribution`.
     pub fn need(&self, role: Role, distribution: Distribution, stream: Id) -> Need {
         Need { place: self.graph.analysis.payloads.intern_place(Place { role, distribution }), stream }
     }
 
-    /// The roles in which the streams of a family may be, each with the place of a stream that is spread over its parts in
-    /// whatever way: all of it at a role of one part.
+    /// Returns the roles of a fault domain, each with its least specific place: `Any` for a partitioned helper, and `One` otherwise.
     pub(crate) fn roles(&self, domain: LocationId) -> &[(Role, PlaceId)] {
         &self.settled.roles[domain.index()]
     }
 
-    /// [`Self::roles`], looked up.
+    /// Computes the list that [`Self::roles`] returns.
     pub(super) fn roles_of(&self, domain: LocationId) -> Vec<(Role, PlaceId)> {
         let helpers = match self.program().location(domain).kind {
             LocationKind::External => 0,
@@ -36,13 +35,14 @@ impl Encoded {
         all.map(place).map(|(role, place)| (role, self.graph.analysis.payloads.intern_place(place))).collect()
     }
 
-    /// What rules are asked when something is needed.
+    /// Converts a need to the demand that placement rules receive.
     pub fn demand(&self, need: Need) -> Demand {
         Demand { place: self.graph.analysis.payloads.place(need.place), place_id: need.place, stream: need.stream }
     }
 
-    /// Where the input of stateless stages must be spread by a key for their result to be where it is demanded; none where
-    /// that cannot be read.
+    /// Returns the place at which stateless `stages` must read their input for their result to be partitioned by `key`.
+    ///
+    /// Returns `None` if lineage analysis cannot pull the key back through them.
     pub(crate) fn before(
         &self,
         demand: &Demand,
@@ -58,27 +58,30 @@ impl Encoded {
         })
     }
 
-    /// The places at the role where the stream has been asked for by a key.
+    /// Returns the hash-partitioned places of `role` at which the stream has been demanded.
     pub fn asked_by_key(&self, role: Role, stream: Id) -> &[PlaceId] {
         self.asked.get(&(role, stream)).map_or(&[], Vec::as_slice)
     }
 
-    /// Remembers that the stream is asked for; whether that is news for whoever does not mind the key.
+    /// Records a demand for a hash-partitioned stream, and returns whether it is new. Returns `false` for other distributions.
+    ///
+    /// A new key matters to the rules that accept any key, which read [`Self::asked_by_key`].
     pub fn ask(&mut self, demand: &Demand) -> bool {
         if !matches!(demand.place.distribution, Distribution::Hash(_)) {
             return false;
         }
         let places = self.asked.entry((demand.place.role, demand.stream)).or_default();
-        let news = !places.contains(&demand.place_id);
-        if news {
+        let is_new = !places.contains(&demand.place_id);
+        if is_new {
             places.push(demand.place_id);
         }
-        news
+        is_new
     }
 }
 
-/// The demanded stream, moved from each role of the demand's family that `gives` it. Running values, lattice streams and
-/// those that others must not overtake are read where they are made.
+/// Offers an exchange of the demanded stream from each role of its fault domain that `gives` accepts.
+///
+/// Running values, lattice streams and streams that others must not overtake are never exchanged.
 pub(crate) fn moved(encoded: &Encoded, demand: &Demand, gives: impl Fn(Role) -> bool) -> impl Iterator<Item = Offer> {
     let stays =
         encoded.graph[demand.stream].data.stream().stays && encoded.conditions.hold(Condition::OneOracleOneMachine);

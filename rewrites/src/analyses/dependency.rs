@@ -1,14 +1,14 @@
-//! Functional dependencies: through closures, and what a group of fields determines.
+//! Functional dependencies between fields: their propagation through closures, and the fields that a group determines.
 
 use crate::analyses::facts::Dependency;
 use crate::analyses::lineage;
 use crate::analyses::lineage::{Memo, Value};
 use suki_ir::{Op, Ty};
 
-/// Fields that together identify something, by their paths.
+/// A set of fields, each given by its path.
 pub type Fields = Vec<Vec<String>>;
 
-/// The dependencies of a stateless operator's output that follow from those of its input.
+/// Returns the dependencies of a stateless operator's output that follow from those of its input.
 pub fn image(dependencies: &[Dependency], stage: &Op) -> Vec<Dependency> {
     if dependencies.is_empty() {
         return Vec::new();
@@ -37,7 +37,9 @@ fn moved(dependencies: &[Dependency], places: &Places) -> Vec<Dependency> {
     dependencies.iter().filter_map(image).collect()
 }
 
-/// The keys of a stateless operator's output that follow from those of its input: through what only picks fields.
+/// Returns the unique keys of a stateless operator's output that follow from those of its input.
+///
+/// Only filters, `unordered` and maps that merely select fields preserve keys.
 pub fn keys_image(keys: Vec<Fields>, stage: &Op, lineage: &Memo) -> Vec<Fields> {
     match stage {
         _ if keys.is_empty() => keys,
@@ -50,7 +52,7 @@ pub fn keys_image(keys: Vec<Fields>, stage: &Op, lineage: &Memo) -> Vec<Fields> 
     }
 }
 
-/// Where the fields of an operator's input are in its output.
+/// The positions of input fields in an operator's output, as pairs of output path and input path.
 struct Places(Vec<(Vec<String>, Vec<String>)>);
 
 impl Places {
@@ -72,7 +74,7 @@ impl Places {
     }
 }
 
-/// Where the fields of the argument are in a value: position in the value, field of the argument.
+/// Appends a pair to `found` for each field of the closure's argument in `value`: its path in `value`, and its path in the argument.
 fn positions(value: &Value, at: &mut Vec<String>, found: &mut Vec<(Vec<String>, Vec<String>)>) {
     let parts: Vec<(String, &Value)> = match value {
         Value::Field(path) => {
@@ -90,7 +92,7 @@ fn positions(value: &Value, at: &mut Vec<String>, found: &mut Vec<(Vec<String>, 
     }
 }
 
-/// Whether `group` determines `path`: it is one of them, lies inside one, or follows by `dependencies`.
+/// Returns whether `group` determines `path`: the path is a field of the group, lies inside one, or follows by `dependencies`.
 pub fn determines(group: &[Vec<String>], path: &[String], dependencies: &[Dependency]) -> bool {
     let mut known = group.to_vec();
     loop {

@@ -1,4 +1,4 @@
-//! The e-graph's analysis: facts about classes. Every fact is about histories, so equal terms share all of them.
+//! The e-class analysis. Every fact is a property of a stream's history, so it holds for all terms of a class.
 
 use crate::analyses::Constraints;
 use crate::analyses::dependency::{Fields, confirmed_image, keys_image};
@@ -14,22 +14,22 @@ use suki_ir::{LocationId, LocationKind, Op, OperatorId, Order, Program, Stream, 
 /// The e-graph with its facts.
 pub type Graph = EGraph<Node, Context>;
 
-/// What the analysis needs to see: payloads and the program.
+/// The state of the e-class analysis: the interned payloads, the source program and caches.
 #[derive(Clone, Debug)]
 pub struct Context {
-    /// All payloads.
+    /// The interned operators and places.
     pub payloads: Payloads,
-    /// What closures have been read to be.
+    /// The cached results of lineage analysis for closures.
     pub lineage: Memo,
     /// The source program.
     pub program: Rc<Program>,
-    /// What inference found for each operator of it.
+    /// The inferred stream of each operator of the source program.
     pub streams: Rc<Vec<Stream>>,
-    /// The type of elements of which nothing is known.
+    /// A shared [`Ty::Unknown`].
     pub unknown: Rc<Ty>,
-    /// Classes that are new or have changed, until somebody takes them: whoever applies rules looks at these again.
+    /// The classes that are new or have changed. The saturation loop drains this list, and tries the rules on them again.
     pub learnt: Vec<Id>,
-    /// The items by which derived streams are typed; none while the program itself is encoded, whose types are known.
+    /// The declarations that type derived streams. `None` while the source is being encoded, because its types are already known.
     pub(crate) vocabulary: Option<Rc<Vocabulary>>,
     /// The fault domain of each operator that only plans have. Their IDs follow those of the source.
     pub(crate) added: Vec<LocationId>,
@@ -38,7 +38,7 @@ pub struct Context {
 }
 
 impl Context {
-    /// Nothing is known yet but the program.
+    /// Creates the analysis state for a program, with empty caches.
     pub fn new(program: Rc<Program>, streams: &[Stream]) -> Self {
         Self {
             payloads: Payloads::default(),
@@ -59,7 +59,7 @@ impl Context {
 pub enum Facts {
     /// A logical stream.
     Logical(StreamFacts),
-    /// A located stream: its place and the logical stream that it is.
+    /// A located stream: its place and its logical class.
     Located(PlaceId, Option<Id>),
 }
 
@@ -70,49 +70,48 @@ pub struct StreamFacts {
     pub family: LocationId,
     /// The tick it belongs to.
     pub clock: Option<TickId>,
-    /// The order that its history has.
+    /// The order of its history.
     pub order: Order,
-    /// Whether it is a running value or grows like a lattice, so that no operator moves it within a family.
+    /// True if it is a running value or a lattice stream, which cannot be exchanged within a fault domain.
     pub stays: bool,
-    /// Whether it carries beats of a timer that no state has absorbed yet.
+    /// True if it carries timer events that no stateful operator has absorbed yet.
     pub timed: bool,
     /// The element type as far as it is known.
     pub element: Rc<Ty>,
-    /// The element type that inference would find in a plan. Unlike `element`, it is known of derived streams, too; it decides
-    /// whether they can be sent, and affects no estimate.
+    /// The element type that inference would find in a plan. Unlike `element`, it is also known for derived streams. It decides whether they
+    /// can be sent, and affects no estimate.
     pub inferred: Rc<Ty>,
-    /// Properties that rules must preserve besides the meaning.
+    /// The properties that rules must preserve besides the semantics.
     pub constraints: Constraints,
     /// Functional dependencies between fields, at most [`crate::limits::DEPENDENCIES_MAX`].
     pub dependencies: Vec<Dependency>,
-    /// Sets of fields on which no two elements agree, at most [`crate::limits::KEYS_PER_STREAM_MAX`]. Then no element
-    /// comes twice.
+    /// The sets of fields on which no two elements agree, at most [`crate::limits::KEYS_PER_STREAM_MAX`]. A stream with such a key has no
+    /// duplicates.
     pub keys: Vec<Fields>,
-    /// The parts of its elements that the program reads, where it is worth to send no more. No fact but a hint, on which
-    /// no condition rests.
+    /// The fields that the program reads, if sending only these pays off. This is a hint, on which no side condition relies.
     pub kept: Option<Rc<Value>>,
-    /// Whether some of it has come by a hop, with nothing but stateless operators since: these might be before the hop.
-    /// A hint like `kept`.
+    /// True if some elements come from a network operator through only stateless operators, which might run at the sender instead. This is a
+    /// hint, like `kept`.
     pub arrives: bool,
-    /// Whether a rule has already left no more of its elements than what is read: to leave still less would spare nothing,
-    /// and the rules would never come to an end. A hint like `kept`.
+    /// True if a rule has already projected the elements to the fields that are read. Another projection would save nothing, and saturation
+    /// would not terminate. This is a hint, like `kept`.
     pub pared: bool,
 }
 
-/// `determinant -> dependent`: elements that agree on the first agree on the second.
+/// A functional dependency: elements that agree on `determinant` also agree on `dependent`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Dependency {
-    /// Paths of fields.
+    /// The paths of the determining fields.
     pub determinant: Vec<Vec<String>>,
-    /// A path of fields.
+    /// The path of the determined field.
     pub dependent: Vec<String>,
 }
 
 impl Facts {
-    /// The facts of a logical stream.
+    /// Returns the facts of a logical stream.
     ///
     /// # Panics
-    /// When the class is of sort S.
+    /// Panics if the class is a located class.
     pub fn stream(&self) -> &StreamFacts {
         match self {
             Facts::Logical(facts) => facts,
@@ -240,7 +239,7 @@ fn logical_facts(graph: &Graph, logical: &Logical, children: &[Id]) -> StreamFac
             let at = op.stands_at().unwrap_or(LocationId(0));
             StreamFacts { timed: known.timing == Timing::Beats, ..make(at, None, order) }
         }
-        // Known of a variable is only what its hop guarantees whatever it carries.
+        // A variable has only the facts that its network operator guarantees for any input.
         Logical::Variable { origin } => {
             let to = program.operator(*origin).op.target().map_or(LocationId(0), |to| program.family(to));
             make(to, None, Order::None)
@@ -256,7 +255,7 @@ fn logical_facts(graph: &Graph, logical: &Logical, children: &[Id]) -> StreamFac
             let dependencies = match (from_process, kind) {
                 (false, _) => Vec::new(),
                 (true, HopKind::Send | HopKind::Broadcast) => child(0).dependencies.clone(),
-                // The member that an element names does not arrive with it.
+                // `demux` strips the destination from each element.
                 (true, HopKind::Demux) => crate::analyses::dependency::image(&child(0).dependencies, &Op::Values),
             };
             StreamFacts { dependencies, stays: child(0).stays, ..make(*to, None, order) }
@@ -295,13 +294,13 @@ fn logical_facts(graph: &Graph, logical: &Logical, children: &[Id]) -> StreamFac
             make(at, tick, Order::None)
         }
         Logical::InTick(Op::FirstTick(tick)) => make(program.family(program.tick(*tick).at), Some(*tick), Order::Total),
-        // What order it has is known of the source's operators only.
+        // The order inside a tick is known only for the operators of the source.
         Logical::InTick(_) => make(child(0).family, child(0).clock, Order::None),
         Logical::Sink { .. } => child(0).clone(),
     }
 }
 
-/// The element type of a node that a rule may derive.
+/// Infers the element type of a node that a rule may derive.
 pub(crate) fn inferred(graph: &Graph, logical: &Logical, children: &[Id]) -> Rc<Ty> {
     let context = &graph.analysis;
     let child = |index: usize| graph[children[index]].data.stream().inferred.clone();
@@ -325,7 +324,7 @@ pub(crate) fn inferred(graph: &Graph, logical: &Logical, children: &[Id]) -> Rc<
     }
 }
 
-/// The keys that an operator's result has by itself, or keeps from its input.
+/// Returns the unique keys that an operator establishes, or preserves from its input.
 fn keys(graph: &Graph, logical: &Logical, children: &[Id]) -> Vec<Fields> {
     let of_input = children.first().and_then(|child| match &graph[*child].data {
         Facts::Logical(facts) => Some(facts.keys.clone()),
@@ -336,7 +335,7 @@ fn keys(graph: &Graph, logical: &Logical, children: &[Id]) -> Vec<Fields> {
     kept.into_iter().chain(unique.then(|| vec![Vec::new()])).collect()
 }
 
-/// The keys of an operator's first input that its result still has.
+/// Returns the unique keys of an operator's first input that also hold for its result.
 pub(crate) fn kept_keys(context: &Context, logical: &Logical, keys: Vec<Fields>) -> Vec<Fields> {
     match logical {
         Logical::Forget | Logical::ArrivalOrder { .. } | Logical::Effect { .. } | Logical::Keyed(Op::Unique) => keys,
@@ -370,7 +369,7 @@ fn stateless_facts(context: &Context, input: &StreamFacts, stages: &[Op]) -> Str
         facts.order = match stage.properties().order {
             ResultOrder::Same => facts.order,
             ResultOrder::PerKey => facts.order.min(Order::PerKey),
-            // No stateless operator makes an order.
+            // No stateless operator creates an order.
             ResultOrder::None | ResultOrder::Total | ResultOrder::Chosen => Order::None,
             ResultOrder::Hop | ResultOrder::Exchange => Order::None,
             ResultOrder::Gather | ResultOrder::Replicate => Order::None,
@@ -384,7 +383,7 @@ fn stateless_facts(context: &Context, input: &StreamFacts, stages: &[Op]) -> Str
 }
 
 impl HopKind {
-    /// The kind of a hop operator.
+    /// Returns the kind of a network operator, or `None` for any other operator.
     pub fn of(op: &Op) -> Option<HopKind> {
         match op {
             Op::Send { .. } => Some(HopKind::Send),

@@ -1,8 +1,8 @@
 //! Sequences that one process sends to another, and the gaps that a crash may leave in them.
 //!
 //! After a crash of the sender, the receiver has a prefix. If several partitions send or receive, each channel delivers a prefix of its
-//! share. That is allowed if the order is *free*: an `arrival_order` chose it and nothing else has seen it, so the program could have
-//! produced these elements first.
+//! share. That is allowed if the order is *free*: an `arrival_order` chose it and no other operator has observed it, so the program could
+//! have produced these elements first.
 
 use super::logs::reached;
 use super::{Encoded, Observed};
@@ -25,7 +25,7 @@ pub(super) struct FreeSend {
     unread: FxHashSet<OperatorId>,
 }
 
-/// The streams and channels that free orders affect, in an e-graph whose algebra is complete.
+/// The streams and channels that free orders affect, computed after the algebraic rules.
 #[derive(Default)]
 pub(super) struct Gaps {
     /// The streams between the `arrival_order` and the `send`.

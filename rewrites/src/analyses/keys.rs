@@ -1,4 +1,4 @@
-//! Which keys a keyed operator can be split by.
+//! The candidate keys for partitioning a keyed operator.
 
 use super::lineage::{self, Entries, EntryKey};
 use crate::Key;
@@ -12,11 +12,12 @@ use std::rc::Rc;
 use suki_ir::Op;
 use suki_ir::Ty;
 
-/// The group key at `path` of elements of type `element`, its fields, and the fields of these, as far as they are keys:
-/// whatever is spread by one of them already need not be spread again.
+/// Returns the group key at `path` in `element`, followed by those of its nested fields that are valid keys.
+///
+/// A stream that is already partitioned by one of them needs no further exchange.
 pub(crate) fn candidates(encoded: &Encoded, element: &Ty, path: &[&str]) -> Vec<Key> {
     let group: Vec<String> = path.iter().map(ToString::to_string).collect();
-    // Equal group keys must have equal fields: a field of a key with an equality of its own does not do.
+    // Equal group keys must have equal fields, which a handwritten equality does not guarantee.
     let Some(ty) = type_at(encoded, element, &group).filter(|ty| is_key(encoded, ty)) else { return Vec::new() };
     let mut found = vec![(group, ty)];
     let mut level = 0..1;
@@ -34,7 +35,8 @@ pub(crate) fn candidates(encoded: &Encoded, element: &Ty, path: &[&str]) -> Vec<
     found.into_iter().map(|(path, _)| Key::Path(path)).collect()
 }
 
-/// Whether elements of type `element` can be spread by `key`: the checker can read it, it cannot panic, and equal keys are hashed alike.
+/// Returns whether elements of type `element` can be partitioned by `key`: the checker can analyze it, it cannot panic, and equal keys have
+/// equal hashes.
 pub(crate) fn spreads(encoded: &Encoded, element: &Ty, key: &Key) -> bool {
     if encoded.has_gateway && is_client_id(encoded, element, key) {
         return false;
@@ -85,14 +87,14 @@ pub(crate) fn has_key_at(encoded: &Encoded, stream: egg::Id, path: &[&str]) -> b
     group.is_some_and(|ty| is_key(encoded, &ty))
 }
 
-/// The type of the field at `path`; none when it is not known.
+/// Returns the type of the field at `path`, or `None` if it is not known.
 pub(crate) fn type_at(encoded: &Encoded, ty: &Ty, path: &[String]) -> Option<Ty> {
     path.iter().try_fold(ty.peeled().clone(), |ty, name| {
         fields(encoded, &ty).into_iter().find(|(field, _)| field == name).map(|(_, ty)| ty.peeled().clone())
     })
 }
 
-/// The fields of a tuple or struct with their types.
+/// Returns the fields of a tuple or struct with their types.
 pub(crate) fn fields(encoded: &Encoded, ty: &Ty) -> Vec<(String, Ty)> {
     match ty.peeled() {
         Ty::Tuple(items) => items.iter().enumerate().map(|(i, item)| (i.to_string(), item.clone())).collect(),
@@ -101,7 +103,7 @@ pub(crate) fn fields(encoded: &Encoded, ty: &Ty) -> Vec<(String, Ty)> {
     }
 }
 
-/// Whether equality of values of the type is equality of their canonical encoding.
+/// Returns whether values of the type are equal exactly if their canonical encodings are.
 pub(crate) fn is_key(encoded: &Encoded, ty: &Ty) -> bool {
     if !encoded.conditions.hold(Condition::CanonicalKey) {
         return *ty != Ty::Unknown;
@@ -109,7 +111,7 @@ pub(crate) fn is_key(encoded: &Encoded, ty: &Ty) -> bool {
     encoded.graph.analysis.lineage.is_key(ty)
 }
 
-/// Whether a key of `(K, V)` elements is a function of `K`.
+/// Returns whether a key of `(K, V)` elements depends only on `K`.
 pub(crate) fn within_group_key(key: &Key) -> bool {
     lineage::fields(key).is_some_and(|fields| fields.iter().all(|path| path.first().is_some_and(|name| name == "0")))
 }

@@ -6,7 +6,7 @@ use rustc_hash::FxHashSet;
 use suki_ir::durability::Durability;
 use suki_ir::{Fact, Kind, Op, OperatorId, Program, Stream};
 
-/// The classes of an e-graph whose algebra is complete, by their use of the disk.
+/// The classes that need no log entry, and those that wait for a sync. They are computed after the algebraic rules.
 #[derive(Default)]
 pub(super) struct DiskUse {
     unlogged: FxHashSet<Id>,
@@ -40,7 +40,7 @@ impl Encoded {
         !self.settled.disk.unlogged.contains(&stream)
     }
 
-    /// Returns whether the stream is a hop whose elements have waited for a sync at their lazy sender.
+    /// Returns whether the stream comes from a network operator whose elements wait for a sync at their lazy sender.
     pub fn waits_for_sync(&self, stream: Id) -> bool {
         self.settled.disk.synced.contains(&stream)
     }
@@ -57,7 +57,7 @@ impl Encoded {
             downstream.extend(is_marked.then_some(id));
             match operator.op.kind() {
                 Kind::Hop => {}
-                // A rule could remove the operator, or move the stages before it behind it.
+                // A rule could remove the operator, or move earlier stages past it.
                 kind if is_marked && kind != Kind::Stateless => downstream.extend(&operator.inputs),
                 _ if durability.is_volatile(id) => {}
                 _ => upstream.extend(operator.inputs.iter().copied().filter(|input| durability.is_volatile(*input))),

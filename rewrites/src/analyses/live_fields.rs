@@ -1,6 +1,7 @@
-//! What a program reads of its elements, so that no more need be sent.
+//! Live-field analysis: finds the fields of each stream that the program reads, so that plans need not send the others.
 //!
-//! A hint for the rules, and none rests on it: what a closure reads is looked at again where it is rewritten.
+//! The analysis runs backwards to a fixed point. Its result is only a hint: a rule that rewrites a closure checks again which fields the
+//! closure reads.
 
 use crate::analyses::lineage::{Value, parts, remaining};
 use crate::limits::{PARTS_READ_MAX, SPARED_BYTES_MIN};
@@ -12,20 +13,20 @@ use suki_ir::{Fact, LocationKind, Op, Operator, OperatorId, Program, Shape, Stre
 
 type Path = Vec<String>;
 
-/// For each operator what is read of its elements, where that is worth sending instead of all of them.
+/// Returns for each operator the projection to its live fields, if that saves at least [`SPARED_BYTES_MIN`] bytes.
 pub(super) fn live_fields(program: &Program, streams: &[Stream], vocabulary: &Vocabulary) -> Vec<Option<Rc<Value>>> {
     let reader = Reader { program, streams, vocabulary, widths: RefCell::default() };
     let mut kept = vec![None; program.operators.len()];
-    // What owns more than its fields cannot be taken apart.
-    let owns = program.items.iter().any(|item| item.text.contains("Drop"));
-    let wide: Vec<OperatorId> = program.operator_ids().filter(|id| !owns && reader.is_wide(*id)).collect();
+    // A type that implements `Drop` cannot be destructured.
+    let has_drop = program.items.iter().any(|item| item.text.contains("Drop"));
+    let wide: Vec<OperatorId> = program.operator_ids().filter(|id| !has_drop && reader.is_wide(*id)).collect();
     if wide.is_empty() {
         return kept;
     }
     let read = reader.read();
     for id in wide {
         let element = &streams[id.index()].element;
-        let parts = reader.cut(element, &mut Path::new(), &read[id.index()].0);
+        let parts = reader.projection(element, &mut Path::new(), &read[id.index()].0);
         let left = reader.width(&parts_type(vocabulary, element, &parts));
         if reader.width(element) >= left + SPARED_BYTES_MIN {
             kept[id.index()] = Some(Rc::new(parts));
@@ -45,7 +46,7 @@ pub(super) fn widths(program: &Program, streams: &[Stream], vocabulary: &Vocabul
     program.operators.iter().zip(streams).map(width).collect()
 }
 
-/// The type of what is picked of elements of type `element`.
+/// Returns the type of the projection `parts` of an `element`.
 pub(crate) fn parts_type(vocabulary: &Vocabulary, element: &Ty, parts: &Value) -> Ty {
     match parts {
         Value::Field(path) => {
@@ -60,7 +61,7 @@ fn field(vocabulary: &Vocabulary, ty: &Ty, name: &str) -> Option<Ty> {
     fields(vocabulary, ty)?.into_iter().find(|(field, _)| field == name).map(|(_, ty)| ty)
 }
 
-/// The fields of a tuple or of a struct without parameters.
+/// Returns the fields of a tuple, or of a struct without type parameters.
 pub(crate) fn fields(vocabulary: &Vocabulary, ty: &Ty) -> Option<Vec<(String, Ty)>> {
     match ty {
         Ty::Tuple(items) => Some(items.iter().enumerate().map(|(i, item)| (i.to_string(), item.clone())).collect()),
@@ -69,7 +70,7 @@ pub(crate) fn fields(vocabulary: &Vocabulary, ty: &Ty) -> Option<Vec<(String, Ty
     }
 }
 
-/// Parts none of which is inside another; the empty path is all of the element.
+/// A set of field paths, none of which is a prefix of another. The empty path is the whole element.
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Parts(Vec<Path>);
 
@@ -91,12 +92,12 @@ struct Reader<'a> {
     program: &'a Program,
     streams: &'a [Stream],
     vocabulary: &'a Vocabulary,
-    /// Of structs and enums, by name.
+    /// The cached widths of structs and enums, by name.
     widths: RefCell<BTreeMap<String, u64>>,
 }
 
 impl Reader<'_> {
-    /// Whether a stream outside ticks has elements that could spare something.
+    /// Returns whether a stream is a collection outside ticks whose elements are wide enough for a projection to pay off.
     fn is_wide(&self, id: OperatorId) -> bool {
         let stream = &self.streams[id.index()];
         stream.group().is_none()
@@ -105,7 +106,7 @@ impl Reader<'_> {
             && self.width(&stream.element) >= SPARED_BYTES_MIN
     }
 
-    /// Roughly how many bytes a value has when it is sent: what may be of any length is long.
+    /// Estimates the encoded size of a value in bytes. A value of variable length counts as wide.
     fn width(&self, ty: &Ty) -> u64 {
         match ty {
             Ty::Ref(inner) => self.width(inner),
@@ -125,7 +126,7 @@ impl Reader<'_> {
         if let Some(known) = self.widths.borrow().get(name) {
             return *known;
         }
-        // Until it is known: of a type that contains itself.
+        // This placeholder ends the recursion for a type that contains itself.
         self.widths.borrow_mut().insert(name.to_string(), SPARED_BYTES_MIN);
         let all = |fields: &[(String, Ty)]| fields.iter().map(|(_, ty)| self.width(ty)).fold(0, u64::saturating_add);
         let variants = self.vocabulary.enums.get(name);
@@ -135,8 +136,10 @@ impl Reader<'_> {
         width
     }
 
-    /// The parts of an element, as a tuple where it is one: its places stay, and what is not read is `()`.
-    fn cut(&self, ty: &Ty, at: &mut Path, read: &[Path]) -> Value {
+    /// Returns the projection of the value at `at` to the paths in `read`.
+    ///
+    /// A tuple keeps its positions, with `()` for each unread field. A struct becomes a tuple of its live fields, or its only live field.
+    fn projection(&self, ty: &Ty, at: &mut Path, read: &[Path]) -> Value {
         if read.is_empty() {
             return Value::Tuple(Vec::new());
         }
@@ -148,7 +151,7 @@ impl Reader<'_> {
                 |path: &Path| path.split_first().filter(|(first, _)| **first == name).map(|(_, rest)| rest.to_vec());
             let read: Vec<Path> = read.iter().filter_map(inside).collect();
             at.push(name);
-            let item = self.cut(&ty, at, &read);
+            let item = self.projection(&ty, at, &read);
             whole &= item == Value::Field(at.clone());
             items.push(item);
             at.pop();
@@ -163,21 +166,21 @@ impl Reader<'_> {
         }
     }
 
-    /// What is read of the elements of each operator, from the ends of the program back to its beginnings.
+    /// Computes the live fields of each operator's elements, by propagating them from the sinks to the sources.
     fn read(&self) -> Vec<Parts> {
         let mut read = vec![Parts::default(); self.program.operators.len()];
         for id in self.program.operator_ids().filter(|id| matches!(self.program.operator(*id).op, Op::Join { .. })) {
-            // Less than its key cannot be joined by.
+            // A join needs its whole key.
             read[id.index()].add(vec!["0".to_string()]);
         }
         let mut open: Vec<OperatorId> = self.program.operator_ids().collect();
         while let Some(id) = open.pop() {
             let operator = self.program.operator(id);
             for (position, input) in operator.inputs.iter().enumerate() {
-                let asked = self.of_input(id, position, &read[id.index()]);
-                let mut news = false;
-                asked.into_iter().for_each(|path| news |= read[input.index()].add(path));
-                if news {
+                let needed = self.live_in_input(id, position, &read[id.index()]);
+                let mut has_changed = false;
+                needed.into_iter().for_each(|path| has_changed |= read[input.index()].add(path));
+                if has_changed {
                     open.push(*input);
                 }
             }
@@ -185,11 +188,11 @@ impl Reader<'_> {
         read
     }
 
-    /// What an operator reads of the elements of an input, when `read` is read of its own.
-    fn of_input(&self, id: OperatorId, position: usize, read: &Parts) -> Vec<Path> {
+    /// Returns the fields that an operator reads of its input at `position`, if `read` are the live fields of its result.
+    fn live_in_input(&self, id: OperatorId, position: usize, read: &Parts) -> Vec<Path> {
         let whole = || vec![Path::new()];
         let operator = self.program.operator(id);
-        // Of `strip`'s field, and of everything where that is not told apart.
+        // Makes a path relative to the field `strip`. A path that contains that field reads all of it.
         let inside = |path: &Path, strip: &[&str]| -> Option<Path> {
             let common = path.iter().zip(strip).all(|(a, b)| a == b);
             common.then(|| path.get(strip.len()..).unwrap_or_default().to_vec())
@@ -223,7 +226,7 @@ impl Reader<'_> {
     }
 }
 
-/// The fields of the argument that a value is made of.
+/// Returns the fields of the closure's argument that a value consists of.
 fn leaves(value: &Value) -> Vec<Path> {
     match value {
         Value::Field(path) => vec![path.clone()],

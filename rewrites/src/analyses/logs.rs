@@ -1,4 +1,4 @@
-//! Logs that are recovered: which of them may be split by a key, and which streams stay where they are made.
+//! Recovered logs: the logs that may be partitioned by key, and the streams that must stay in the process that computes them.
 
 use super::{Encoded, dependences, variables};
 use crate::Logical;
@@ -12,7 +12,7 @@ use suki_ir::{Kind, Op, OperatorId, Order, dataflow};
 pub(super) struct Logs {
     /// For each `recover` of a log that may be split, the stream of its `persist_to`.
     writers: FxHashMap<OperatorId, Id>,
-    /// Streams that carry recovered elements to where an order is chosen.
+    /// The streams that carry recovered elements to an operator that chooses an order.
     first: FxHashSet<Id>,
 }
 
@@ -31,7 +31,8 @@ impl Logs {
         let readers = program.consumers();
         let writers = recovers.iter().filter_map(|recover| {
             let writer = dataflow::writer(program, streams, *recover)?;
-            let splits = !behind.contains(&NodeIndex::new(writer.index())) && !is_known(encoded, &readers, writer);
+            let splits =
+                !behind.contains(&NodeIndex::new(writer.index())) && !has_observable_order(encoded, &readers, writer);
             let written = class(writer)?;
             (splits && encoded.is_routable(written)).then_some((*recover, written))
         });
@@ -40,25 +41,29 @@ impl Logs {
 }
 
 impl Encoded {
-    /// The stream that is written to the log of a `recover`, if that log may be split.
+    /// Returns the stream that is written to the log of a `recover`, if that log may be partitioned.
     pub(crate) fn split_log(&self, recover: OperatorId) -> Option<Id> {
         self.settled.logs.writers.get(&recover).copied()
     }
 
-    /// Whether it is such a stream.
+    /// Returns whether the stream is written to a log that may be partitioned.
     pub(crate) fn is_split_log(&self, stream: Id) -> bool {
         self.settled.logs.writers.values().any(|writer| *writer == stream)
     }
 
-    /// Whether a log keeps the stream where it is made. Recovered elements come before all others, which could overtake them on a
-    /// channel. The stream of a `persist_to` tells its `recover` where the log is.
+    /// Returns whether a log forbids exchanging the stream.
+    ///
+    /// Recovered elements must precede all others, which could overtake them on a channel. The place of a `persist_to` stream determines
+    /// where its `recover` finds the log.
     pub(crate) fn stays_with_log(&self, stream: Id) -> bool {
         self.settled.logs.first.contains(&stream) || self.is_split_log(stream)
     }
 }
 
-/// Whether the log is a sequence whose order others may know. A crash leaves a prefix of each part's log, and so gaps in the sequence.
-fn is_known(encoded: &Encoded, readers: &[Vec<OperatorId>], writer: OperatorId) -> bool {
+/// Returns whether the log is a sequence whose order other operators may observe.
+///
+/// A crash leaves a prefix of each partition's log, and therefore gaps in the sequence.
+fn has_observable_order(encoded: &Encoded, readers: &[Vec<OperatorId>], writer: OperatorId) -> bool {
     let operator = |id: OperatorId| encoded.program().operator(id);
     let is_sequence = |id: OperatorId| encoded.streams()[id.index()].order == Order::Total;
     let is_stateless = |id: OperatorId| operator(id).op.kind() == Kind::Stateless;
@@ -74,7 +79,7 @@ fn is_known(encoded: &Encoded, readers: &[Vec<OperatorId>], writer: OperatorId) 
     operator(start).op != Op::ArrivalOrder || reached([start], next).iter().any(reads_order)
 }
 
-/// The streams between those that are `recovered` and an order of arrival or a tick of the same location.
+/// Returns the streams between the `recovered` ones and an `arrival_order` or a tick of the same location.
 fn first(encoded: &Encoded, recovered: impl Iterator<Item = Id>) -> FxHashSet<Id> {
     let graph = &encoded.graph;
     let inputs = |class: Id, is: fn(&Logical) -> bool| -> Vec<Id> {
@@ -88,7 +93,7 @@ fn first(encoded: &Encoded, recovered: impl Iterator<Item = Id>) -> FxHashSet<Id
     &reached(carrying.iter().flat_map(|class| inputs(*class, chooses)), local) & &carrying
 }
 
-/// `from`, and all that `next` leads to.
+/// Returns all items that are reachable from `from` through `next`, including `from` itself.
 pub(crate) fn reached<T: Copy + Eq + Hash>(
     from: impl IntoIterator<Item = T>,
     next: impl Fn(T) -> Vec<T>,

@@ -1,7 +1,7 @@
 //! The `merge` operators that may be partitioned, because each of their readers preserves joins.
 //!
-//! Two readers are one too many: they would get incomparable values from different partitions, whereas the values of one `merge`
-//! form a chain.
+//! Each stream must have a single reader. Two readers would get incomparable values from different partitions, whereas the values of one
+//! `merge` form a chain.
 
 use super::Encoded;
 use super::encode::structure::variables;
@@ -76,7 +76,7 @@ fn path_to_output(
             Op::Output { .. } => return is_tagged.then_some(path),
             Op::Union => is_tagged,
             Op::Merge if !is_tagged => false,
-            // Every cycle has a hop that is a variable.
+            // The loop terminates, because every cycle has a network operator that is a variable.
             Op::Send { .. } if !is_variable[reader.index()] && (from_process || !is_tagged) => {
                 is_tagged || !from_process
             }

@@ -62,44 +62,43 @@ use suki_ir::check::{Closedness, Transparency, Vocabulary};
 use suki_ir::delivery::Delivery;
 use suki_ir::{LocationId, Op, OperatorId, Program, Stream, TickId, Ty};
 
-/// A program in the e-graph.
+/// A program in the e-graph, with the results of its analyses.
 pub struct Encoded {
     /// The e-graph.
     pub graph: Graph,
-    /// How many nodes are of the program itself: the first of the graph. All others are derived.
+    /// The number of nodes that encode the source program. They come first in the graph, and all later nodes are derived.
     pub written: usize,
-    /// The class of each operator's stream; none for operators that no output needs.
+    /// The class of each operator's stream, or `None` if no output needs the operator.
     pub classes: Vec<Option<Id>>,
-    /// The classes of all sinks, in order of the operators, and of logs and inspections that nothing reads; then of scopes and
-    /// their inputs; then of
-    /// unneeded operators that may decide the type of an open stream.
+    /// The classes that every plan must compute. First come the sinks and the unread logs and inspections, in operator order. Then come the
+    /// operators of scopes and their inputs, and last the unneeded operators that may decide the type of an open stream.
     pub sinks: Vec<Id>,
-    /// Each feedback variable with the class of its definition, ascending.
+    /// The feedback variables in ascending order, each with the class of its definition.
     pub definitions: Vec<(OperatorId, Id)>,
     /// The conditions that rules must obey.
     pub conditions: Conditions,
-    /// Whether plans may have no closures but those of the program: then keys are fields.
+    /// True if plans may use only the closures that the program already has. Partitioning keys must then be fields.
     pub keeps_closures: bool,
-    /// Whether closures may be compiled with overflow checks, so that arithmetic can panic. Implied by `keeps_closures`.
+    /// True if closures may be compiled with overflow checks, so that arithmetic can panic. Implied by `keeps_closures`.
     pub checks_overflow: bool,
-    /// Whether requests come through a gateway. A gateway is a single client, so a `ClientId` spreads no work.
+    /// True if requests come through a gateway. A gateway is a single client, so partitioning by `ClientId` spreads no work.
     pub has_gateway: bool,
     /// The groups of locations whose helpers may be fused, so that a `send` by an unchanged key stays in its process.
     pub fusable: Vec<Vec<LocationId>>,
     /// The groups of locations that may be fused.
     #[doc(hidden)]
     pub colocated: Vec<Vec<LocationId>>,
-    /// The items of the program.
+    /// The types and other items that the program declares.
     pub vocabulary: Vocabulary,
-    /// Types whose equality is written by hand, which makes them no keys.
+    /// The types with a handwritten equality, which therefore cannot be keys.
     pub own_equality: BTreeSet<String>,
-    /// What may leave tick groups.
+    /// The stateless operators that may move out of their tick groups.
     pub edges: Edges,
     pub(crate) barriers: crate::analyses::barrier::Barriers,
     pub(crate) combiners: Combiners,
-    /// By operator: whether the rules for scopes place it.
+    /// For each operator, whether the rules for scopes place it.
     pub(crate) is_inside: Vec<bool>,
-    /// A source with scopes, until [`Self::settle`] analyzes them under the final settings.
+    /// The source program if it has scopes, kept until [`Self::settle`] analyzes them under the final settings.
     unsettled: Option<Program>,
     pub(crate) scopes: Option<crate::analyses::epochs::Scopes>,
     /// The name of the rule that has added each located node, by the node's ID.
@@ -108,16 +107,16 @@ pub struct Encoded {
     asked: FxHashMap<(Role, Id), Vec<PlaceId>>,
     /// The streams for which a rule has rejected a demand, with the reasons.
     pub(crate) rejected: RefCell<FxHashSet<(Id, Rejection)>>,
-    /// By place and stateless operator: where what comes in must be for its result to be there.
+    /// The cache of [`Self::before`], keyed by demanded place, stateless operator and input class.
     before: Known<(PlaceId, LogicalId, Id), Option<PlaceId>>,
-    /// The unions that each stateless operator has been tried before.
+    /// For each stateless operator, the unions that rules have tried to push it through.
     passed: FxHashMap<Head, FxHashSet<Id>>,
-    /// Locations that come back with their logs.
+    /// The locations that recover their logs after a crash.
     recovering: FxHashSet<LocationId>,
     pub(crate) delivery: Delivery,
     siblings: siblings::Siblings,
     commits: commits::Commits,
-    /// Classes whose readers are not rewritten.
+    /// The classes whose readers must not be rewritten.
     frozen: Vec<Id>,
     free_sends: Vec<gaps::FreeSend>,
     settled: PlacementIndex,
@@ -125,22 +124,22 @@ pub struct Encoded {
     undecided: FxHashMap<Op, Closedness>,
     pub(crate) transparency: Transparency,
     transparent: Known<Rc<Ty>, bool>,
-    /// By stages and input type: whether they cannot panic.
+    /// The cache of [`Self::are_total`], keyed by stages and input type.
     total: Known<(Vec<Op>, Rc<Ty>), bool>,
 }
 
 impl Encoded {
-    /// The source program, with the closures of [`twins`] marked.
+    /// Returns the source program, with the closures of [`twins`] marked.
     pub fn program(&self) -> &Program {
         &self.graph.analysis.program
     }
 
-    /// What inference found for each operator of the source program.
+    /// Returns the inferred stream of each operator of the source program.
     pub fn streams(&self) -> &[Stream] {
         &self.graph.analysis.streams
     }
 
-    /// The head of a node of sort D.
+    /// Returns the operator of a logical node, or `None` for a located node.
     pub fn logical(&self, node: &Node) -> Option<&Logical> {
         match node.head {
             Head::Logical(id) => Some(self.graph.analysis.payloads.logical(id)),
@@ -159,7 +158,7 @@ impl Encoded {
         self.classes[id.index()].map(|class| self.graph.find(class))
     }
 
-    /// Adds a class for an operator of `family` that only plans have. Its rule of placement knows the inputs.
+    /// Adds a leaf class for an operator in `domain` that only plans have. The operator's placement rule supplies its inputs.
     pub(crate) fn add_opaque(&mut self, op: Op, domain: LocationId) -> Id {
         let origin = OperatorId::new(self.classes.len() + self.graph.analysis.added.len());
         self.graph.analysis.added.push(domain);
@@ -172,57 +171,58 @@ impl Encoded {
         origin.index() >= self.classes.len()
     }
 
-    /// Whether some output needs the operator.
+    /// Returns whether some output needs the operator.
     pub fn is_needed(&self, operator: OperatorId) -> bool {
         self.classes[operator.index()].is_some()
     }
 
-    /// Whether the stream defines a feedback variable: then it is executed as the hop that buffers the cycle.
+    /// Returns whether the stream defines a feedback variable. It then runs as the network operator that buffers the cycle.
     pub fn is_definition(&self, stream: Id) -> bool {
         self.settled.definitions.contains(&self.graph.find(stream))
     }
 
-    /// Whether it is a hop that may lose elements.
+    /// Returns whether `hop` is a network operator that may lose elements.
     pub(crate) fn may_be_lost(&self, hop: OperatorId) -> bool {
         self.program().may_lose(self.streams(), hop)
     }
 
-    /// The ways to split a tick group by a key.
+    /// Returns the ways to partition a tick group by key.
     pub fn splits(&self, tick: TickId) -> &[Split] {
         self.settled.splits.get(tick.index()).map_or(&[], Vec::as_slice)
     }
 
-    /// The class that defines a variable.
+    /// Returns the class that defines a feedback variable.
     pub fn definition(&self, variable: OperatorId) -> Option<Id> {
         let position = self.definitions.binary_search_by_key(&variable, |(variable, _)| *variable).ok()?;
         Some(self.definitions[position].1)
     }
 
-    /// The head for a logical operator.
+    /// Interns a logical operator, and returns its head.
     pub fn intern(&mut self, logical: Logical) -> Head {
         Head::Logical(self.graph.analysis.payloads.intern_logical(logical))
     }
 
-    /// Whether the stream is a hop that the client library may route.
+    /// Returns whether the stream is the result of a network operator that the client library may route by key.
     pub fn is_routed(&self, stream: Id) -> bool {
         self.settled.routed.contains(&self.graph.find(stream))
     }
 
-    /// The key by which all elements of one client are together; none where elements do not say whose they are.
+    /// Returns the key that keeps all elements of one client together, or `None` if the elements do not start with a `ClientId`.
     pub fn client_key(&self, stream: Id) -> Option<Key> {
         let Ty::Tuple(fields) = self.graph[stream].data.stream().element.peeled() else { return None };
-        let says = matches!(fields.first(), Some(Ty::Path(name, _)) if name == "ClientId");
-        says.then(|| Key::Path(vec!["0".to_string()]))
+        let has_client_id = matches!(fields.first(), Some(Ty::Path(name, _)) if name == "ClientId");
+        has_client_id.then(|| Key::Path(vec!["0".to_string()]))
     }
 
-    /// Whether an operator may be tried before a union: as it has been, or as long as there have been few.
+    /// Returns whether a rule may try to push `operator` through `union`, and records the attempt.
+    ///
+    /// Each operator may be tried on at most [`UNIONS_PASSED_MAX`] different unions. Repeated attempts are always allowed.
     pub(crate) fn pass(&mut self, operator: Head, union: Id) -> bool {
         let passed = self.passed.entry(operator).or_default();
         passed.contains(&union) || (passed.len() < UNIONS_PASSED_MAX && passed.insert(union))
     }
 
-    /// Whether a location comes back with its log after a crash: what it had been told before is told again, and what it
-    /// had said it says again.
+    /// Returns whether a location recovers its log after a crash. It then replays its earlier input, and repeats its earlier output.
     pub(crate) fn recovers(&self, location: LocationId) -> bool {
         self.recovering.contains(&location)
     }

@@ -31,7 +31,7 @@ impl Observed {
     /// An order that is read by keys of which no field is known.
     const BY_SOME_KEY: Self = Self::ByKey(Vec::new());
 
-    /// Returns what two readers observe together.
+    /// Returns the order that two readers observe together.
     fn and(self, other: &Self) -> Self {
         match (self, other) {
             (Self::None, other) => other.clone(),
@@ -144,7 +144,7 @@ fn read(encoded: &Encoded, node: &Node, behind: &Observed) -> Observed {
             let before = encoded.graph.analysis.lineage.pull_back_confirmed(field, stages, &input().element);
             before.iter().filter_map(lineage::fields).flatten().map(|path| Key::Path(path.to_vec())).collect()
         }),
-        // A crash shows the order of a process, because the receiver has a prefix.
+        // A crash reveals the order of a process, because the receiver has a prefix.
         Logical::Hop { from, .. } if is_ordered() => {
             let is_process = encoded.program().location(*from).kind == LocationKind::Process;
             if is_process && !encoded.has_free_order(node.children[0]) { Observed::Total } else { by_some_key() }

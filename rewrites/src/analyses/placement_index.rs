@@ -1,4 +1,4 @@
-//! What rules of placement ask for again and again, looked up once.
+//! Precomputed answers to the queries that placement rules make repeatedly.
 
 use super::delivery::Restricted;
 use super::gaps::Gaps;
@@ -28,11 +28,11 @@ pub(super) struct PlacementIndex {
     /// These two read closures and the other fields, so they are computed on first use.
     pub(super) observed: OnceCell<FxHashMap<Id, Observed>>,
     pub(super) packing: OnceCell<Packing>,
-    /// By tick.
+    /// The ways to partition each tick.
     pub(super) splits: Vec<Vec<Split>>,
     /// The ticks that every partition may run.
     stateless: FxHashSet<TickId>,
-    /// By location of the source program.
+    /// The roles of each location of the source program.
     pub(super) roles: Vec<Vec<(Role, PlaceId)>>,
 }
 
@@ -47,7 +47,7 @@ impl Encoded {
         !self.splits(tick).is_empty() || self.is_stateless(tick) || self.shared_tick(tick).is_some()
     }
 
-    /// Looks up what rules of placement ask of classes, which no algebra merges any more.
+    /// Completes the analyses that placement rules read. Call this after the algebraic rules, when logical classes no longer merge.
     pub fn settle(&mut self) {
         self.add_combiners();
         if let Some(source) = self.unsettled.take() {
@@ -59,7 +59,7 @@ impl Encoded {
         let graph = &self.graph;
         let program = self.program();
         let is_input = |id: &OperatorId| program.hop_of(*id, &Fact::Routed) == Some(*id);
-        // One hop that stays as it is keeps all that carry the same.
+        // If equal network operators share a class, it is routed only if all of them are.
         let (routed, fixed): (Vec<_>, Vec<_>) =
             program.operator_ids().filter(is_input).partition(|id| program.is_routed(*id));
         let classes = |hops: Vec<OperatorId>| -> FxHashSet<Id> {

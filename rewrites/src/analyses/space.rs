@@ -11,10 +11,10 @@ use std::rc::Rc;
 /// The position of a site in [`Space::sites`].
 pub type SiteIndex = usize;
 
-/// Everything that extraction may choose from.
+/// The search space of extraction: all sites with their choices.
 #[derive(Clone, Debug, Default)]
 pub struct Space {
-    /// All located streams that some demand led to.
+    /// The located classes that some demand has reached.
     pub sites: Vec<Site>,
     /// The sites that a plan must fill: one for each sink.
     pub roots: Vec<SiteIndex>,
@@ -39,7 +39,7 @@ impl Space {
         let site_of = |class: &Id| index[&graph.find(*class)];
         for (id, node) in nodes().filter(|(_, node)| !matches!(node.head, Head::Logical(_) | Head::At(_))) {
             let (site, needs): (_, Needs) = (site_of(&id), node.children[1..].iter().map(site_of).collect());
-            let means = means(encoded, node, needs.first().map(|need| sites[*need].stream));
+            let means = implementation_of(encoded, node, needs.first().map(|need| sites[*need].stream));
             // An exchange between two unpartitioned helpers reads its own class. Extraction adds it when it numbers the helpers.
             if matches!(means, Implementation::Refer(_)) || !needs.contains(&site) {
                 sites[site].choices.push(Choice { means, needs, rule: encoded.offered_by[usize::from(id)] });
@@ -50,7 +50,7 @@ impl Space {
 }
 
 /// Returns the implementation that a located node stands for. `input` is the logical class of its first operand.
-fn means(encoded: &Encoded, node: &Node, input: Option<Id>) -> Implementation {
+fn implementation_of(encoded: &Encoded, node: &Node, input: Option<Id>) -> Implementation {
     match node.head {
         Head::Execute(_, id) => Implementation::Execute(id),
         Head::Enter(.., id) => Implementation::Enter(id),
@@ -92,29 +92,29 @@ impl Encoded {
     }
 }
 
-/// One class of sort S: a stream at a place.
+/// A located class as extraction sees it: a stream at a place.
 #[derive(Clone, Debug)]
 pub struct Site {
     /// The place.
     pub place: Rc<Place>,
-    /// The class of the stream, of sort D.
+    /// The logical class of the stream.
     pub stream: Id,
-    /// The ways to fill it, in a fixed order.
+    /// The choices that implement the site, in a fixed order.
     pub choices: Vec<Choice>,
 }
 
-/// One way to fill a site.
+/// One way to implement a site: a node of its located class.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Choice {
-    /// What is done.
+    /// The operation that produces the stream.
     pub means: Implementation,
-    /// The sites that it reads. For [`Implementation::Refer`] the definition, which may come later than the site.
+    /// The sites that it reads. For [`Implementation::Refer`] this is the definition, which may come later than the site.
     pub needs: Needs,
-    /// The rule that offered it: last, since choices of one site are compared, and this takes longest.
+    /// The rule that offered it. This field is last because it is the slowest to compare.
     pub rule: &'static str,
 }
 
-/// The sites that a choice reads: nearly always one or two.
+/// The sites that a choice reads, which are nearly always one or two.
 pub type Needs = SmallVec<[SiteIndex; 2]>;
 
 impl Choice {
@@ -130,7 +130,7 @@ impl Choice {
         }
     }
 
-    /// The sites that must be filled before this one: none for a feedback variable.
+    /// Returns the sites that must be filled before this one. A feedback variable has none.
     pub fn strong_needs(&self) -> &[SiteIndex] {
         match self.means {
             Implementation::Refer(_) => &[],
@@ -139,20 +139,20 @@ impl Choice {
     }
 }
 
-/// What a plan picks: the choice at each site that it uses.
+/// The result of extraction: one choice for each site that the plan uses.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Selection {
-    /// By site: the position in [`Site::choices`]; none where the plan has nothing.
+    /// For each site, the position in [`Site::choices`], or `None` if the plan does not use the site.
     pub chosen: Vec<Option<usize>>,
 }
 
 impl Selection {
-    /// The choice at a site that the plan uses.
+    /// Returns the choice at a site, if the plan uses the site.
     pub fn at<'a>(&self, space: &'a Space, site: SiteIndex) -> Option<&'a Choice> {
         self.chosen[site].map(|choice| &space.sites[site].choices[choice])
     }
 
-    /// The sites that the plan uses, ascending.
+    /// Lists the sites that the plan uses, in ascending order.
     pub fn sites(&self) -> impl Iterator<Item = SiteIndex> + '_ {
         (0..self.chosen.len()).filter(|site| self.chosen[*site].is_some())
     }

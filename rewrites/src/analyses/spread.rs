@@ -1,8 +1,8 @@
-//! Whether a key spreads: an estimate that guides the search, never a condition.
+//! Detects partitioning keys with too few distinct values. This heuristic guides the search, and correctness never depends on it.
 //!
-//! Elements of one tick that take a value from the same singleton share it, as all accepts of a leader share its
-//! ballot; so do elements that say which of few members sent them, and there is little to say of a yes or a no. Split by such
-//! a key, one part does all the work.
+//! A field is *shared* if many elements have the same value in it. That holds for a value taken from a tick's singleton, such as the ballot
+//! in all accepts of a leader. It also holds for the ID of a cluster member, a `bool`, and an enum without fields. With such a key, few
+//! partitions would do all the work.
 
 use crate::analyses::{Encoded, keys, lineage};
 use crate::language::{Demand, Head, LogicalId};
@@ -15,17 +15,17 @@ use smallvec::SmallVec;
 use std::rc::Rc;
 use suki_ir::{LocationKind, Op, Ty};
 
-/// What has been found, by stream and field: streams ask for much the same of those before them.
+/// A cache of the shared fields of each stream. The queries for different streams often reach the same upstream fields.
 #[derive(Clone, Debug, Default)]
 pub struct Shared(Known);
 
 #[derive(Clone, Debug, Default)]
 struct Known {
-    /// Fields by number: there are few, and many streams have them.
+    /// The interned field paths. There are few, and many streams have the same ones.
     paths: IndexSet<Vec<String>, FxBuildHasher>,
-    /// By stream: fields, and whether they are shared.
+    /// For each stream, the fields examined so far, and whether each is shared.
     streams: FxHashMap<Id, SmallVec<[(u32, bool); 4]>>,
-    /// By stateless operator and field of its result: the fields of its input that it is made of, where that can be read.
+    /// For each stateless operator and field of its result, the input fields that it consists of. Empty if they are unknown.
     before: FxHashMap<(LogicalId, u32), Rc<[u32]>>,
 }
 
@@ -35,14 +35,14 @@ impl Known {
         u32::try_from(number).expect("fewer than 2^32 fields")
     }
 
-    /// The fields that a key reads; none for a closure.
+    /// Returns the numbers of the fields that a key reads. The list is empty for a closure.
     fn numbers(&mut self, key: &Key) -> Rc<[u32]> {
         lineage::fields(key).into_iter().flatten().map(|path| self.number(path)).collect()
     }
 }
 
 impl Shared {
-    /// Whether a stream is wanted by a key that most of its elements share: one part would do all the work.
+    /// Returns whether the demand partitions a stream by a key that most of its elements share, and records a rejection if so.
     pub fn is_useless(&mut self, encoded: &Encoded, demand: &Demand) -> bool {
         let Distribution::Hash(key) = &demand.place.distribution else { return false };
         let is_shared = Tracer { encoded, known: &mut self.0, depth: 0 }.key(demand.stream, key);
@@ -83,11 +83,11 @@ impl Tracer<'_> {
         if let Some((_, shared)) = fields.iter().find(|(known, _)| *known == number) {
             return *shared;
         }
-        // What a cycle leads back to adds nothing.
+        // A field that a cycle reaches again counts as not shared.
         let position = fields.len();
         fields.push((number, false));
         self.depth += 1;
-        let shared = self.look(stream, number);
+        let shared = self.is_shared_uncached(stream, number);
         self.depth -= 1;
         if shared && let Some(fields) = self.known.streams.get_mut(&stream) {
             fields[position].1 = true;
@@ -95,7 +95,7 @@ impl Tracer<'_> {
         shared
     }
 
-    fn look(&mut self, stream: Id, number: u32) -> bool {
+    fn is_shared_uncached(&mut self, stream: Id, number: u32) -> bool {
         let encoded = self.encoded;
         let path = self.known.paths[number as usize].clone();
         let path = path.as_slice();

@@ -3,9 +3,9 @@
 //! Every partition gets a copy of that state, and a [barrier](suki_ir::barrier) keeps the copies consistent. A barrier is one more way
 //! to fill a site, which reads its rare events from the root process. Decoding adds their channel and the operators of the barrier.
 //!
-//! Which events are rare depends on predicted rates, so barriers are no part of encoding. [`Encoded::find_barriers`] reads the closure
-//! summaries, the observable order and the delivery promises of the encoded program, and returns either barriers or an obstacle for
-//! each `scan` and tick. The rule offers nothing until [`Encoded::use_barriers`] has been called with that result.
+//! Rarity depends on predicted rates, so barriers are not part of encoding. [`Encoded::find_barriers`] reads the closure summaries, the
+//! observable order and the delivery guarantees of the encoded program, and returns either barriers or an obstacle for each `scan` and tick.
+//! The rule offers nothing until [`Encoded::use_barriers`] has been called with that result.
 
 mod obstacle;
 mod operands;
@@ -45,7 +45,7 @@ pub struct Barriers {
 }
 
 impl Barriers {
-    /// Returns whether there is none.
+    /// Returns whether no `scan` or tick can have a barrier.
     pub fn is_empty(&self) -> bool {
         self.scans.is_empty() && self.ticks.is_empty()
     }
@@ -130,7 +130,7 @@ impl Encoded {
         safe.min_by_key(|it| self.keeps_closures && it.needs_new_code()).cloned()
     }
 
-    /// Matches the scans that have had no `union` in their input class again, after the algebraic rules may have added one.
+    /// Retries the scans whose input class had no `union`, because the algebraic rules may have added one.
     pub(crate) fn match_derived_unions(&mut self) {
         let rate = |id: OperatorId| self.barriers.rates[id.index()];
         let finder = LazyCell::new(|| Finder::new(self, &rate));

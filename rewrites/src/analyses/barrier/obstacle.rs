@@ -8,7 +8,7 @@ use suki_subset::Unknown;
 /// A condition of barriers that a `scan` or tick does not meet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Obstacle {
-    /// It has no shared state, or none that the analysis finds.
+    /// The analysis finds no shared state.
     NothingShared,
     NoUnion,
     OrderObserved,
@@ -31,7 +31,7 @@ pub(super) enum Obstacle {
 
 impl Obstacle {
     /// Returns the reason, as a predicate of the operator, and a fix.
-    fn words(self) -> Option<(&'static str, &'static str)> {
+    fn reason_and_fix(self) -> Option<(&'static str, &'static str)> {
         Some(match self {
             Obstacle::NothingShared => return None,
             Obstacle::NoUnion => (
@@ -114,8 +114,11 @@ impl Encoded {
 impl Finder<'_> {
     /// Describes the obstacle at an operator. For a `scan`, an expression of its step may be the more precise cause.
     fn describe(&self, id: OperatorId, obstacle: Obstacle) -> Option<Unknown> {
-        let plain =
-            obstacle.words().map(|(reason, fix)| Unknown { expression: self.op(id).name().into(), reason, fix });
+        let plain = obstacle.reason_and_fix().map(|(reason, fix)| Unknown {
+            expression: self.op(id).name().into(),
+            reason,
+            fix,
+        });
         let (Op::Scan { init, step }, false) = (self.op(id), matches!(obstacle, Obstacle::Operator(_))) else {
             return plain;
         };

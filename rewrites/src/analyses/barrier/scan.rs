@@ -27,7 +27,7 @@ pub(crate) struct SharedScan {
     /// The classes of the frequent and then the rare operands, where they differ from those streams.
     derived: Vec<Option<Id>>,
     pub results: Results,
-    /// Whether it has accumulators, and whether one may overflow where the source does not.
+    /// True if it has accumulators. `may_overflow` is true if one of them may overflow where the source does not.
     accumulates: bool,
     pub(super) may_overflow: bool,
     keys: Rc<Entries>,
@@ -38,9 +38,9 @@ pub(crate) struct SharedScan {
 pub(crate) enum Results {
     /// They come from sweeps, so each partition has its own.
     Own,
-    /// All partitions have the same, so only one may emit them. The filter passes those events whose results come from sweeps.
+    /// All partitions compute the same results, so only one may emit them. The filter passes the events whose results come from sweeps.
     Muted(Option<Closure>),
-    /// Some have partial values.
+    /// Some results are partial, and must be gathered and merged.
     Gathered(Gathering),
 }
 

@@ -47,7 +47,7 @@ pub(crate) struct SharedTick {
     pub flows: BTreeMap<OperatorId, Flow>,
     /// The operators that depend only on the rare events.
     pub copied: BTreeSet<OperatorId>,
-    /// Whether the partitioned streams have state or meet one another, so that they need a key.
+    /// True if the partitioned streams have state or are combined with one another, so that they need a key.
     pub has_keys: bool,
 }
 
@@ -106,8 +106,8 @@ impl Finder<'_> {
         group.iter().copied().filter(|id| is_entry(*id) && before.contains(id)).collect()
     }
 
-    /// Returns whether the readers of an aggregate cannot tell its elements: its step is empty, or it is a singleton that only
-    /// constant maps read.
+    /// Returns whether the readers of an aggregate cannot observe its input: its step is empty, or it is a singleton that only constant maps
+    /// read.
     fn acts_as_constant(&self, id: OperatorId) -> bool {
         let stream = &self.streams[id.index()];
         let is_constant = |reader: &OperatorId| matches!(self.op(*reader), Op::Map(f) if self.lineage.subset().over(&stream.element).is_constant(f.text()));
@@ -167,7 +167,7 @@ impl Finder<'_> {
         })
     }
 
-    /// Divides the operators of a tick, inputs first, if its shared values derive from `sources`.
+    /// Classifies the operators of a tick, inputs first, assuming that its shared values derive from `sources`.
     fn shared_from(&self, tick: TickId, group: &[OperatorId], sources: &[OperatorId]) -> Result<SharedTick, Obstacle> {
         let mut found = self.with_sources(tick, sources)?;
         let is_maximum = found.rare.is_empty();
@@ -216,7 +216,7 @@ impl Finder<'_> {
         Ok(SharedTick { has_keys, ..found })
     }
 
-    /// Returns whether a maximum is likely to change seldom: some elements bring a value, and are themselves checked against it.
+    /// Returns whether a maximum is likely to change seldom: some elements contribute a value, and are themselves checked against it.
     fn is_epoch(&self, tick: &SharedTick) -> bool {
         let has = |id: &OperatorId, flow| tick.flows.get(id) == Some(&flow);
         let reads_value = |id: &OperatorId| self.inputs(*id).get(1).is_some_and(|value| has(value, Flow::Value));

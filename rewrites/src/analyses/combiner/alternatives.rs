@@ -275,7 +275,7 @@ impl Encoded {
         &self.combiners.all
     }
 
-    /// Adds the classes of all combiners to an e-graph whose algebra is complete.
+    /// Adds the classes of all combiners. Call this after the algebraic rules.
     pub(crate) fn add_combiners(&mut self) {
         let mut all = std::mem::take(&mut self.combiners.all);
         all.iter_mut().filter(|it| it.consumers.is_empty()).for_each(|it| it.add_to(self));

@@ -144,7 +144,7 @@ impl Builder<'_> {
         let (tick, name) = self.tick(root);
         let entry = self.push(Op::Batch(tick), &[root]);
         let stays = |id: &OperatorId| matches!(source.operator(*id).op, Op::Batch(_) | Op::Persist);
-        // The facts of a `batch` speak of elements, which it no longer carries.
+        // The facts of a `batch` describe the original elements, which it no longer carries.
         if combiner.tree.iter().any(|id| stays(id) && !source.operator(*id).facts.is_empty()) {
             self.label(entry, format!("{name}_elements"), Some(rates.elements));
         }

@@ -1,4 +1,4 @@
-//! Combiners that stand before their root: before the batches of a `union` in a tick, before a `send`, or before the `send` of each
+//! Combiners that are hoisted above their root: before the batches of a `union` in a tick, before a `send`, or before the `send` of each
 //! operand of a `union`.
 
 use super::{Combiner, Finder, Obstacle, closure, path, require, selects};

@@ -48,9 +48,9 @@ const PARAMETERS: [&str; 4] = ["partial", "merged", "packed", "key"];
 /// Restrictions on the combiners that [`find`] returns.
 #[derive(Clone, Copy)]
 pub struct Scope<'a> {
-    /// Whether the program is compiled already. Then only the closures of [`suki_ir::combiner`] may be added.
+    /// True if the program is already compiled. Then only the closures of [`suki_ir::combiner`] may be added.
     pub keeps_closures: bool,
-    /// Whether keyed aggregates are combined.
+    /// True if keyed aggregates may be combined.
     pub with_keys: bool,
     /// Selects the roots that carry enough elements.
     pub is_busy: &'a dyn Fn(OperatorId) -> bool,
@@ -75,11 +75,11 @@ pub struct Combiner {
 /// The way in which partial results of an aggregate are merged.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Merge {
-    /// By the aggregate itself, because a partial result has the type and key of an element.
+    /// The aggregate itself merges them, because a partial result has the type and key of an element.
     Same,
-    /// By adding them, as `u64`.
+    /// They are added as `u64`.
     Sum,
-    /// By one operation for each field.
+    /// Each field is merged by its own operation.
     Fields(BTreeMap<FieldPath, Combine>),
 }
 
@@ -221,7 +221,7 @@ impl<'a> Finder<'a> {
         let (mut delivery, first) = (Delivery::of(program, self.streams), self.first_elements());
         delivery.bundles.retain(|bundle| conditions.hold(Condition::of_bundle(program, bundle)));
         found.retain(|combiner| !first.contains(&combiner.root) && self.keeps_bundles(combiner, &delivery));
-        // Of nested trees the largest wins, which keeps its aggregates consistent with one another.
+        // Among nested trees the largest wins, which keeps its aggregates consistent with one another.
         found.sort_by_key(|combiner| std::cmp::Reverse(combiner.tree.len()));
         let mut taken = BTreeSet::new();
         found.retain(|combiner| combiner.tree.iter().all(|id| taken.insert(*id)));

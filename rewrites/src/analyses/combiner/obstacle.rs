@@ -37,7 +37,7 @@ pub(super) fn require(holds: bool, otherwise: Obstacle) -> Result<(), Obstacle> 
 
 impl Obstacle {
     /// Returns the reason, as a predicate of the aggregate, and a fix.
-    fn words(self) -> (&'static str, &'static str) {
+    fn reason_and_fix(self) -> (&'static str, &'static str) {
         match self {
             Obstacle::ResultType => (
                 "has a result whose type is not known, or could not be a key",
@@ -108,9 +108,9 @@ impl Obstacle {
     }
 }
 
-/// Returns whether one of the [`obstacles`] says only that a possible combiner was not chosen.
+/// Returns whether one of the [`obstacles`] only reports that a possible combiner was not chosen.
 pub fn was_not_chosen(cause: &Unknown) -> bool {
-    cause.reason == Obstacle::NoGain.words().0
+    cause.reason == Obstacle::NoGain.reason_and_fix().0
 }
 
 /// Lists the aggregates of busy streams that have no combiner in the plan of `certificate`, each with the reason.
@@ -144,7 +144,7 @@ pub fn obstacles(
         Err(if first.contains(&root) { Obstacle::FirstElements } else { Obstacle::SenderOrder })
     };
     let described = |id: OperatorId| {
-        let (reason, fix) = check(id).err()?.words();
+        let (reason, fix) = check(id).err()?.reason_and_fix();
         Some((id, Unknown { expression: finder.op(id).name().into(), reason, fix }))
     };
     finder.aggregates().filter(|id| (scope.is_busy)(finder.input(*id))).filter_map(described).collect()

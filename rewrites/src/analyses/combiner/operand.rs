@@ -14,7 +14,7 @@ impl Finder<'_> {
         let Op::Batch(tick) = self.op(batch) else { return None };
         let (root, mut id, mut has_union) = (self.input(batch), batch, false);
         while merges.get(&id) != Some(&Merge::Same) {
-            // The facts of these streams speak of elements, which they no longer carry.
+            // The facts of these streams describe the original elements, which they would no longer carry.
             let is_plain = self.is_closed(id) && self.program.operator(id).facts.is_empty();
             let [reader] = self.readers[id.index()][..] else { return None };
             (is_plain && (id == batch || matches!(self.op(id), Op::Union | Op::Persist))).then_some(())?;

@@ -1,4 +1,4 @@
-//! Facts that the author declares of a stream: functional dependencies and unique fields.
+//! The facts that the author declares for a stream: functional dependencies and unique fields.
 
 use super::encoder::Encoder;
 use crate::HopKind;
@@ -30,7 +30,8 @@ impl Encoder {
         }
         facts.dependencies.truncate(crate::limits::DEPENDENCIES_MAX);
         facts.dependencies.sort();
-        // What is said of other streams than what clients send is not needed. Elements may come again where the author says so.
+        // Declared keys are needed only for streams that are sent directly from a source, such as client input. They do not hold if elements
+        // may be retried.
         let from_source = |input: &OperatorId| self.program.operator(*input).op.kind() == Kind::Source;
         let once = self.graph.analysis.streams[id.index()].retries == Retries::ExactlyOnce
             && HopKind::of(&self.program.operator(id).op).is_some()

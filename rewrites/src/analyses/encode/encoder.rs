@@ -21,7 +21,7 @@ pub(super) struct Encoder {
     pub graph: Graph,
     pub program: Rc<Program>,
     pub variables: Vec<bool>,
-    /// By operator: whether it belongs to a scope, and is therefore encoded as a source.
+    /// For each operator, whether it belongs to a scope, and is therefore encoded as a source.
     pub is_inside: Vec<bool>,
     pub ticks: Vec<TickOperators>,
     pub delivery: Delivery,
@@ -32,14 +32,15 @@ pub(super) struct Encoder {
     pub vocabulary: Vocabulary,
     /// The fields that are read of each operator's elements, if sending only these pays off.
     pub kept: Vec<Option<Rc<Value>>>,
-    /// The element types so far: many streams share one.
+    /// The interned element types, which many streams share.
     pub types: FxHashSet<Rc<Ty>>,
-    /// The operators that share their class with no equal one.
+    /// The operators that must not share a class with an equal operator.
     pub distinct: FxHashSet<OperatorId>,
 }
 
 impl Encoder {
-    /// The class of `root`, with everything below it, in an order that a deep program cannot overflow the stack with.
+    /// Encodes `root` and its transitive inputs, and returns its class. An explicit stack keeps deep programs from overflowing the call
+    /// stack.
     pub(super) fn build(&mut self, root: OperatorId) -> Id {
         let mut stack = vec![root];
         while let Some(&id) = stack.last() {
@@ -61,7 +62,7 @@ impl Encoder {
         self.classes[root.index()].expect("built above")
     }
 
-    /// The operators whose classes the term of `id` is made of.
+    /// Returns the operators that must be encoded before `id`.
     fn needs(&self, id: OperatorId) -> Vec<OperatorId> {
         let operator = self.program.operator(id);
         match self.crossing(id) {
@@ -151,7 +152,8 @@ impl Encoder {
             _ if in_group => self.add_for(id, Logical::InTick(op), inputs),
             Kind::Source => self.add(Logical::Source { origin: id, op }, inputs),
             Kind::Sink => {
-                // Members answer with what they have: but for maps, spreading it would only make the search longer.
+                // A sink reads the replies of cluster members in their order. Unless a partitionable scan computes them, spreading them
+                // would only lengthen the search.
                 let from = self.program.location(self.graph.analysis.streams[operator.inputs[0].index()].at);
                 let is_whole =
                     from.kind != LocationKind::Process && !is_made_by_entry(&self.graph.analysis, operator.inputs[0]);
@@ -167,19 +169,19 @@ impl Encoder {
             }
             Kind::Ordered => self.ordered(id, op, inputs),
             Kind::Aggregate => self.add_for(id, Logical::Whole(op), inputs),
-            // No rule implements it outside of a tick, so that there is no plan with it.
+            // No rule implements these outside a tick, so no plan contains such a node.
             Kind::Hop | Kind::Boundary | Kind::InTick => self.add(Logical::InTick(op), inputs),
         }
     }
 
-    /// An operator with one state for all of its input.
+    /// Encodes an operator that has one state for all of its input.
     fn ordered(&mut self, id: OperatorId, op: Op, inputs: Vec<Id>) -> Id {
         let keyed = self.keyed(id);
         match op {
             Op::ArrivalOrder => self.add(Logical::ArrivalOrder { origin: id, keyed }, inputs),
             Op::Scan { .. } => self.add(Logical::Scan { op, keyed }, inputs),
             Op::Deal { .. } => self.add(Logical::Deal { origin: id, op }, inputs),
-            // Functions of bags.
+            // The remaining operators ignore the order of their inputs.
             _ => {
                 let children = self.all_forgotten(&self.program.operator(id).inputs.clone());
                 self.add(Logical::Whole(op), children)
@@ -203,8 +205,8 @@ impl Encoder {
         self.add(Logical::Hop { kind, from, to }, vec![child])
     }
 
-    /// The input of an operator that does not see its order. A watermark is read as a running maximum: its order
-    /// does not matter either.
+    /// Returns the class of `input` without its order, for a reader that ignores order. That includes the reader of a watermark, which uses
+    /// only the running maximum.
     pub(super) fn forgotten(&mut self, input: OperatorId) -> Id {
         let class = self.class(input);
         match self.graph.analysis.streams[input.index()].order {
@@ -234,7 +236,7 @@ impl Encoder {
         self.add(Logical::Project { output: id }, vec![body, region])
     }
 
-    /// Adds what inference and the author know of an operator's stream to its class.
+    /// Adds the inferred and the declared facts of an operator's stream to its class.
     fn seed(&mut self, id: OperatorId, class: Id) {
         let Facts::Logical(mut facts) = self.graph[class].data.clone() else { return };
         let stream = &self.graph.analysis.streams[id.index()];
@@ -257,7 +259,7 @@ impl Encoder {
         }
     }
 
-    /// Builds the definition of every variable that is reached, and of those that these reach.
+    /// Builds the definition of every encoded variable, including the variables that these definitions reach.
     pub(super) fn define_variables(&mut self) {
         let variables: Vec<OperatorId> = self.program.operator_ids().filter(|id| self.variables[id.index()]).collect();
         let mut defined: FxHashSet<OperatorId> = self.definitions.iter().map(|(variable, _)| *variable).collect();
@@ -279,7 +281,7 @@ impl Encoder {
         self.definitions.sort();
     }
 
-    /// The definition has the type of its variable; what else holds of it says nothing about the variable.
+    /// Gives a definition the type and the declared facts of its variable. Other facts of the definition need not hold for the variable.
     fn share_facts(&mut self, id: OperatorId, definition: Id) {
         self.seed(id, definition);
         if !self.conditions.hold(Condition::InductiveFacts) {

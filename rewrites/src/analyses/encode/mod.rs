@@ -50,7 +50,7 @@ pub fn encode(program: &Program, streams: &[Stream]) -> Encoded {
     encode_with(program, streams, Conditions::all())
 }
 
-/// Encodes with some conditions dropped: for tests that show what they are for.
+/// Encodes a program with only `conditions` in force. Tests use this to show why each condition is needed.
 pub fn encode_with(program: &Program, streams: &[Stream], conditions: Conditions) -> Encoded {
     encode_with_combiners(program, streams, conditions, Combiners::default())
 }

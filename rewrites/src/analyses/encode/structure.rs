@@ -1,4 +1,4 @@
-//! What of a program its terms are made by: boundaries of ticks, hops on cycles, effects.
+//! The structure of a program that the encoder needs: tick boundaries, feedback variables and the dependence graph.
 
 use crate::analyses::facts::Context;
 use petgraph::graph::{DiGraph, NodeIndex};
@@ -9,7 +9,7 @@ use suki_ir::check::parsed_items;
 use suki_ir::op::{Ticks, Timing};
 use suki_ir::{Kind, LocationId, Op, OperatorId, Program, Stream, Ty};
 
-/// The types for which some item implements equality, order or hashing by hand.
+/// Returns the types with a handwritten implementation of equality, order or hashing.
 pub(in crate::analyses) fn own_equality(program: &Program) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     let files = parsed_items(program);
@@ -29,7 +29,7 @@ pub(in crate::analyses) fn own_equality(program: &Program) -> BTreeSet<String> {
     found
 }
 
-/// The boundary operators of one tick domain, each ascending.
+/// The boundary operators of one tick, each list in ascending order.
 #[derive(Clone, Debug, Default)]
 pub(super) struct TickOperators {
     pub batches: Vec<OperatorId>,
@@ -37,24 +37,24 @@ pub(super) struct TickOperators {
     pub deferred: Vec<OperatorId>,
 }
 
-/// How an operator takes part in the boundary of a tick group.
+/// The role of an operator at the boundary of a tick group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Crossing {
     /// It brings a stream into the tick.
     Enters,
-    /// It yields what an earlier tick has made.
+    /// It yields a result of an earlier tick.
     Kept,
     /// It takes a stream out of the tick.
     Leaves,
 }
 
-/// How the operator takes part in the boundary of a tick group, if it does.
+/// Returns the role of the operator at the boundary of a tick group, if it has one.
 pub(crate) fn crossing(program: &Program, streams: &[Stream], id: OperatorId) -> Option<Crossing> {
     let operator = program.operator(id);
     let properties = operator.op.properties();
     match properties.ticks {
         Ticks::Enter => Some(Crossing::Enters),
-        // A value of the tick's own atomic region is made of all the ticks before.
+        // A value of the tick's own atomic region is computed by the earlier ticks.
         Ticks::Read => match streams[operator.inputs[0].index()].atomic {
             Some(tick) if operator.op.tick() == Some(tick) => Some(Crossing::Kept),
             _ => Some(Crossing::Enters),
@@ -65,7 +65,7 @@ pub(crate) fn crossing(program: &Program, streams: &[Stream], id: OperatorId) ->
     }
 }
 
-/// Those of each tick domain.
+/// Returns the boundary operators of each tick.
 pub(super) fn ticks(program: &Program, streams: &[Stream]) -> Vec<TickOperators> {
     let mut ticks = vec![TickOperators::default(); program.ticks.len()];
     for id in program.operator_ids() {
@@ -84,9 +84,11 @@ pub(super) fn ticks(program: &Program, streams: &[Stream]) -> Vec<TickOperators>
     ticks
 }
 
-/// Which operators are variables: hops that may lose elements, since what arrives is a choice of theirs; and hops on a
-/// cycle, where feedback is cut. First cycles of operators; then, of what is left, those through a tick, since what leaves
-/// it depends on all that enters it.
+/// Returns for each operator whether it is encoded as a variable.
+///
+/// A network operator is a variable if it may lose elements, because the delivered elements are a nondeterministic choice, or if it lies on
+/// a cycle. Cycles of operators are cut first. Then the remaining cycles through ticks are cut, because each result of a tick depends on all
+/// of its inputs.
 pub fn variables(program: &Program, streams: &[Stream]) -> Vec<bool> {
     let count = program.operators.len();
     let mut cut: Vec<bool> = program.operator_ids().map(|id| program.may_lose(streams, id)).collect();
@@ -94,7 +96,7 @@ pub fn variables(program: &Program, streams: &[Stream]) -> Vec<bool> {
         let graph = dependences(program, streams, &cut, through_ticks);
         for component in petgraph::algo::kosaraju_scc(&graph) {
             if component.len() > 1 || graph.contains_edge(component[0], component[0]) {
-                // Ticks stand behind the operators.
+                // The nodes from `count` on represent ticks.
                 for index in component.into_iter().map(|node| node.index()).filter(|index| *index < count) {
                     cut[index] |= program.operators[index].op.kind() == Kind::Hop;
                 }
@@ -104,8 +106,10 @@ pub fn variables(program: &Program, streams: &[Stream]) -> Vec<bool> {
     cut
 }
 
-/// What each operator depends on, but for those that are `cut`. With `through_ticks` the ticks stand behind the operators:
-/// each depends on all that enters it, whatever leaves it on the tick, and what one tick keeps for the next is no edge.
+/// Builds the dependence graph of a program, without the edges into the operators that are `cut`.
+///
+/// The nodes are the operators, followed by the ticks. With `through_ticks`, each tick depends on all of its inputs, each of its outputs
+/// depends on the tick, and an operator that carries values to the next tick has no incoming edge.
 pub(crate) fn dependences(program: &Program, streams: &[Stream], cut: &[bool], through_ticks: bool) -> DiGraph<(), ()> {
     let count = program.operators.len();
     let mut graph = DiGraph::new();
@@ -131,7 +135,7 @@ pub(crate) fn dependences(program: &Program, streams: &[Stream], cut: &[bool], t
     graph
 }
 
-/// The operator as its source has it: helpers stand for their family and keys of hops are gone.
+/// Returns the operator as the source program has it: helpers are replaced by their fault domain, and routing keys are removed.
 pub(in crate::analyses) fn root_op(program: &Program, op: &Op) -> Op {
     match op {
         Op::Send { to, .. } => Op::Send { to: program.family(*to), key: None },
@@ -144,12 +148,12 @@ pub(in crate::analyses) fn root_op(program: &Program, op: &Op) -> Op {
     }
 }
 
-/// Locations that come back with their logs after a crash.
+/// Returns the locations that recover their logs after a crash.
 pub(in crate::analyses) fn recovering(program: &Program) -> FxHashSet<LocationId> {
     program.operators.iter().filter_map(|operator| operator.op.recovers()).map(|(_, at)| program.family(at)).collect()
 }
 
-/// The one copy of a type that all streams share.
+/// Interns a type, so that all streams share one copy.
 pub(in crate::analyses) fn shared(types: &mut FxHashSet<Rc<Ty>>, ty: Ty) -> Rc<Ty> {
     types.get(&ty).cloned().unwrap_or_else(|| {
         let ty = Rc::new(ty);
@@ -158,7 +162,7 @@ pub(in crate::analyses) fn shared(types: &mut FxHashSet<Rc<Ty>>, ty: Ty) -> Rc<T
     })
 }
 
-/// Returns whether a scan whose state may be partitioned or shared makes the stream, with nothing but stateless operators since.
+/// Returns whether the stream comes, through only stateless operators, from a scan whose state may be partitioned or shared.
 pub(in crate::analyses) fn is_made_by_entry(context: &Context, mut id: OperatorId) -> bool {
     for _ in 0..context.program.operators.len() {
         let operator = context.program.operator(id);

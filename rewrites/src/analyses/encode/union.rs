@@ -1,4 +1,4 @@
-//! Unions: one of unions is one union.
+//! Encodes unions, and flattens nested ones into a single node.
 
 use super::encoder::Encoder;
 use crate::Logical;

@@ -1,10 +1,12 @@
-//! What the rules do not speak of.
+//! Detects the programs that the rewrite rules do not support.
 
 use crate::analyses::dependences;
 use suki_ir::{Kind, Op, OperatorId, Program, Stream};
 
-/// Returns the first operator that keeps a program out of the e-graph. No rule speaks of a tick that hears again of what it has caused
-/// without leaving the location, or of a `defer_tick` on a cycle that no stream of a tick enters.
+/// Returns the first operator that keeps a program out of the e-graph.
+///
+/// The rules do not support a tick whose output feeds back into it without a network operator, or a `defer_tick` on a cycle that belongs to
+/// no tick.
 ///
 /// ```
 /// let text = "process p; tick t at p; let beats = p.interval(1s); let seen = beats.batch(t).max().all_ticks();
@@ -23,7 +25,7 @@ pub fn unsupported(program: &Program, streams: &[Stream]) -> Option<OperatorId> 
     program.operator_ids().find(is_tickless).or_else(|| looped_tick(program, streams))
 }
 
-/// Where a tick hears of itself: feedback variables are hops, and this loop has none.
+/// Returns an entry at which a tick reads its own output. Only network operators can be feedback variables, and this cycle has none.
 fn looped_tick(program: &Program, streams: &[Stream]) -> Option<OperatorId> {
     let hops: Vec<bool> = program.operators.iter().map(|operator| operator.op.kind() == Kind::Hop).collect();
     let graph = dependences(program, streams, &hops, true);
@@ -31,13 +33,13 @@ fn looped_tick(program: &Program, streams: &[Stream]) -> Option<OperatorId> {
     for (number, component) in petgraph::algo::kosaraju_scc(&graph).into_iter().enumerate() {
         component.into_iter().for_each(|node| component_of[node.index()] = number);
     }
-    let hears_itself = |id: &OperatorId| {
+    let reads_own_output = |id: &OperatorId| {
         let operator = program.operator(*id);
         let Some(tick) = operator.op.tick() else { return false };
         let own = component_of[hops.len() + tick.index()];
         operator.inputs.iter().any(|input| component_of[input.index()] == own)
     };
-    program.operator_ids().find(hears_itself)
+    program.operator_ids().find(reads_own_output)
 }
 
 #[cfg(test)]
@@ -55,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    fn ticks_that_hear_of_themselves() {
+    fn local_feedback_into_a_tick_is_unsupported() {
         let x = "let x = clients.input::<u64>(\"in\").send(a); let y = x.batch(t).max().all_ticks();";
         check(&format!("{x} let z = y.batch(t).count().all_ticks();"), Some("batch"));
         check(&format!("{x} let z = y.batch(u).max().all_ticks().batch(t).count().all_ticks();"), Some("batch"));
@@ -66,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn cycles_that_belong_to_no_tick() {
+    fn defer_tick_outside_any_tick_is_unsupported() {
         let cycle = "let next = round.map(|n| n + 1); let round: u64 = next.defer_tick(|| 0u64);";
         check(&format!("{cycle} let rounds = round.all_ticks();"), Some("defer_tick"));
     }

@@ -108,7 +108,7 @@ impl Encoded {
 }
 
 impl Scopes {
-    /// Reads the decisions about scopes off a selection.
+    /// Derives the decisions about scopes from a selection.
     pub fn choice(&self, space: &space::Space, selection: &Selection) -> Choice {
         let mut found =
             Choice { helpers: self.space.source.location_ids().collect(), has_keys: true, ..Choice::default() };

@@ -1,4 +1,4 @@
-//! The decisions that the operators of a program allow.
+//! The side conditions that determine how a plan may place each operator of an epoch.
 
 use super::{Step, keys};
 use crate::Key;
@@ -23,20 +23,20 @@ pub struct Space<'a> {
     pub(crate) merges: BTreeMap<OperatorId, Merge>,
     /// The [feeds](split::feed) of the files that can be split. Each is split entirely or not at all.
     pub(crate) feeds: Vec<Vec<OperatorId>>,
-    /// By operator.
+    /// The allowed decisions for each operator.
     pub(crate) allowed: Vec<Allowed>,
 }
 
-/// The freedom that a plan has with one operator.
+/// The decisions that a plan may make for one operator.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Allowed {
-    /// Whether a new channel may carry its result.
+    /// True if a new channel may carry its result.
     pub can_send: bool,
     /// A key that distributes its result if no reader needs a certain one.
     pub spreading_key: Option<Key>,
-    /// Whether it is a `send` that a plan replaces by its own channels.
+    /// True if it is a `send` that a plan replaces by its own channels.
     pub is_crossable: bool,
-    /// Whether it is a `write_to` whose rows partitions may encode.
+    /// True if it is a `write_to` whose rows partitions may encode.
     pub can_format: bool,
     can_split: bool,
     /// The `send` before which it may run.
@@ -183,7 +183,7 @@ impl<'a> Space<'a> {
         }
     }
 
-    /// Returns by operator whether a plan may consider it at all.
+    /// Returns for each operator whether a plan may change its placement.
     ///
     /// These are the live operators of processes in `whole` or `windows`. An epoch of `batches` is so short that the markers
     /// between partitions would cost more than its elements.
@@ -261,7 +261,7 @@ impl<'a> Space<'a> {
         })
     }
 
-    /// Returns by operator whether its elements may borrow from `cross_singleton`.
+    /// Returns for each operator whether its elements may borrow from `cross_singleton`.
     fn borrowed_streams(&self) -> Vec<bool> {
         fn may_borrow(ty: &Ty) -> bool {
             match ty {

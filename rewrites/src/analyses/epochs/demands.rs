@@ -7,7 +7,7 @@ use super::{Choice, Space, keys};
 use crate::Key;
 use suki_ir::{Kind, Op};
 
-/// Returns by node the key that a reader demands of its result.
+/// Returns for each node the key that a reader demands of its result.
 ///
 /// # Errors
 /// Returns the position of a split node that cannot have its input or its result partitioned as required.

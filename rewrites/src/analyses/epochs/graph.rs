@@ -24,7 +24,7 @@ pub(crate) struct Edge {
     pub hop: Option<OperatorId>,
 }
 
-/// An operator of the plan that is no new channel.
+/// An operator of the plan, other than a new channel.
 #[derive(Clone)]
 pub(crate) struct Node {
     /// The step that decides its place.
@@ -39,9 +39,9 @@ pub(crate) struct Node {
     /// The shape and type of its result.
     pub stream: Stream,
     pub is_early: bool,
-    /// Whether its result consists of partial results.
+    /// True if its stream consists of partial results.
     pub is_partial: bool,
-    /// Whether it is a `write_to` whose rows the partitions encode.
+    /// True if it is a `write_to` whose rows the partitions encode.
     pub is_formatted: bool,
     pub can_send: bool,
     pub spreading_key: Option<Key>,

@@ -32,7 +32,7 @@ pub(crate) fn spreading(subset: &Subset, stream: &Stream) -> Option<Key> {
     keys.find(|key| is_hashable(subset, &stream.element, key))
 }
 
-/// Returns the key of an input of `op` that equals `key` of the elements that `op` makes of it.
+/// Pulls `key` back through `op`: returns the key of an input element that equals `key` of the resulting elements.
 pub(crate) fn pulled_back(memo: &Memo, op: &Op, element: &Ty, key: &Key) -> Option<Key> {
     let before = match op {
         Op::Filter(_) | Op::Entries | Op::Unordered | Op::Union | Op::DeferTick { .. } => key.clone(),
@@ -42,7 +42,7 @@ pub(crate) fn pulled_back(memo: &Memo, op: &Op, element: &Ty, key: &Key) -> Opti
         }
         _ => return None,
     };
-    // A constant is no key, because it fills one partition.
+    // A constant is useless as a key, because all elements would go to one partition.
     (!lineage::fields(&before)?.is_empty() && is_hashable(memo.subset(), element, &before)).then_some(before)
 }
 

@@ -1,15 +1,15 @@
 //! Plans for the inside of epochs.
 //!
-//! A stream in an epoch is one complete collection for each time, so a plan only has to compute the same collections. No tick
-//! group, delivery promise or watermark restricts it. The rule `split-epoch` places each operator in the e-graph, and extraction
-//! yields a [`Choice`], which decides these things about an operator:
+//! A stream in an epoch is one complete collection for each time, so a plan only has to compute the same collections. No tick group,
+//! delivery guarantee or watermark restricts it. The rule `split-epoch` places each operator in the e-graph, and extraction yields a
+//! [`Choice`], which decides these things about an operator:
 //!
 //! - It is *split* if it runs at every partition of its location's helper.
 //! - It is *early* if it runs at the sender of the `send` that it follows in the source.
 //! - An aggregate is *combined* if a copy, which is split or early, computes partial results for it.
 //! - A `write_to` is *formatted* if partitions encode its rows. See [`suki_ir::scope::split`].
 //!
-//! [`Space`] knows which of these are allowed, and writes the channels between the places.
+//! [`Space`] determines which of these decisions are allowed, and writes the channels between the places.
 
 mod classes;
 mod conditions;
@@ -50,9 +50,9 @@ pub struct Choice {
     early: BTreeSet<Step>,
     combined: BTreeSet<OperatorId>,
     formatted: BTreeSet<OperatorId>,
-    /// Whether extraction has chosen the keys. Otherwise each stream gets the key that its first reader needs.
+    /// True if extraction has chosen the keys. Otherwise each stream gets the key that its first reader needs.
     pub(crate) has_keys: bool,
-    /// The keys by which split operators have their results.
+    /// The keys by which the results of split operators are partitioned.
     pub(crate) keys: BTreeMap<OperatorId, Key>,
     /// The keys by which streams reach the split readers that need none.
     pub(crate) spreading_keys: BTreeMap<OperatorId, Key>,

@@ -42,7 +42,7 @@ impl Space<'_> {
             // It gets none of the elements in the epoch.
             Op::Late => OrderUse::Ignores,
             Op::Fold { step, .. } | Op::Reduce(step) if step.has_attribute("commutative") => OrderUse::Ignores,
-            // With comparisons of its own, a type may have distinct elements that tie.
+            // A type with handwritten comparisons may have distinct elements that tie.
             Op::Sort | Op::Unique | Op::Delta | Op::Max | Op::Min
                 if input.is_some_and(|element| keys::is_hashable(self.lineage.subset(), element, &Key::whole())) =>
             {
@@ -55,7 +55,7 @@ impl Space<'_> {
         }
     }
 
-    /// Returns by operator whether its result has an order that affects the results of the program.
+    /// Returns for each operator whether its result has an order that affects the results of the program.
     pub(crate) fn observed_orders(&self) -> Vec<bool> {
         let uses: Vec<OrderUse> = self.source.operator_ids().map(|id| self.order_use(id)).collect();
         let observers = self.source.operator_ids().filter(|id| uses[id.index()] == OrderUse::Observes);

@@ -120,7 +120,7 @@ struct Copies<'a> {
     unordered: Id,
     /// The streams that only some of the siblings pass.
     bypassed: FxHashSet<Id>,
-    /// By site: the site of the fork, if it is on a branch.
+    /// For each site on a branch, the site of the fork that it reads.
     known: FxHashMap<SiteIndex, Option<SiteIndex>>,
 }
 

@@ -110,9 +110,9 @@ struct Paths<'a> {
     readers: Vec<Vec<OperatorId>>,
     /// The operators at which other input could come between siblings.
     observers: Operators,
-    /// By operator: whether it is a join that matches each element at most once.
+    /// For each operator, whether it is a join that matches each element at most once.
     frees: OnceCell<Vec<bool>>,
-    /// By fork: the places where its paths meet, even if their filters exclude each other.
+    /// For each fork, the operators at which its paths meet, even if their filters exclude each other.
     meetings: RefCell<FxHashMap<OperatorId, Vec<OperatorId>>>,
 }
 

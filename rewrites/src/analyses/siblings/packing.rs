@@ -10,7 +10,7 @@ use rustc_hash::FxHashSet;
 use suki_ir::check::Closedness;
 use suki_ir::{Kind, Op, OperatorId, Shape};
 
-/// The classes of these streams, with and without their order.
+/// The classes of the streams that can be packed, with and without their order.
 #[derive(Default)]
 pub(in crate::analyses) struct Packing {
     /// The streams that may travel in one list for each batch.

@@ -1,4 +1,6 @@
-//! Which tick groups are stutter invariant: a tick in which nothing comes yields nothing and leaves the state alone.
+//! Stutter invariance: a tick group has this property if an *idle* tick, one without input, emits nothing and changes no state.
+//!
+//! The analysis evaluates the group's operators in topological order over the abstract values of [`Idle`].
 
 use super::remainder::{Remainder, remainders};
 use crate::analyses::lineage::Memo;
@@ -6,19 +8,19 @@ use petgraph::algo::toposort;
 use petgraph::graph::{DiGraph, NodeIndex};
 use suki_ir::{Kind, Op, OperatorId, Program, Shape, Stream, TickId};
 
-/// What an operator yields in a tick in which nothing comes.
+/// The result of an operator in an idle tick.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Idle {
     Nothing,
-    /// What it yielded in the tick before.
+    /// Its own result of the previous tick.
     Same,
-    /// What this `defer_tick` yields.
+    /// The result of this `defer_tick`.
     Kept(OperatorId),
-    /// Something else, perhaps.
+    /// An unknown result.
     Other,
 }
 
-/// Whether the group of `tick` is stutter invariant.
+/// Returns whether the group of `tick` is stutter invariant.
 pub fn is_stutter_invariant(program: &Program, streams: &[Stream], lineage: &Memo, tick: TickId) -> bool {
     let is_inside = |id: &OperatorId| streams[id.index()].group() == Some(tick);
     let mut graph = DiGraph::<OperatorId, ()>::new();
@@ -27,7 +29,7 @@ pub fn is_stutter_invariant(program: &Program, streams: &[Stream], lineage: &Mem
     }
     for id in program.operator_ids() {
         let operator = program.operator(id);
-        // What goes round is kept for the next tick, and is asked for at the end.
+        // The input of a `defer_tick` is used only in the next tick, so it is checked at the end.
         let inputs = operator.inputs.iter().filter(|_| !matches!(operator.op, Op::DeferTick { .. }));
         for input in inputs.filter(|input| is_inside(input)) {
             graph.add_edge(NodeIndex::new(input.index()), NodeIndex::new(id.index()), ());
@@ -42,7 +44,7 @@ pub fn is_stutter_invariant(program: &Program, streams: &[Stream], lineage: &Mem
         let inputs: Vec<Idle> = operator.inputs.iter().map(|input| found[input.index()]).collect();
         let shape = |id: OperatorId| streams[id.index()].shape;
         let of_value = operator.inputs.iter().any(|input| shape(*input) == Shape::Singleton);
-        // Nothing has come to what was found incomplete.
+        // The groups that were incomplete in the previous tick have received no new elements.
         let waits = |is: fn(&Remainder) -> OperatorId| {
             remainders.iter().find(|known| is(known) == id && found[known.open.index()] == Idle::Kept(known.defer))
         };
@@ -51,30 +53,32 @@ pub fn is_stutter_invariant(program: &Program, streams: &[Stream], lineage: &Mem
             (Op::DeferTick { .. }, _) => Idle::Kept(id),
             _ if waits(|known| known.complete).is_some() => Idle::Nothing,
             (_, Some(_)) if remains.is_some() => remains.map_or(Idle::Other, |known| Idle::Kept(known.defer)),
-            // The elements of a value are there in the first tick, even if nothing comes, and in none before.
+            // A singleton has a value even in an idle first tick, so its elements may be new.
             (Op::FlatMap(_), Some(_)) if of_value => Idle::Other,
             (_, Some(idle)) => idle,
             (_, None) => return false,
         };
     }
-    // An idle tick must hand on to the next one what it has got from the one before.
-    let hands_on = |id: OperatorId| {
+    // An idle tick must pass the deferred elements on unchanged.
+    let preserves_deferred = |id: OperatorId| {
         let operator = program.operator(id);
         !matches!(operator.op, Op::DeferTick { .. }) || found[operator.inputs[0].index()] == Idle::Kept(id)
     };
-    program.operator_ids().filter(is_inside).all(hands_on)
+    program.operator_ids().filter(is_inside).all(preserves_deferred)
 }
 
-/// What an operator yields, by what its inputs do; none when an idle tick shows outside or later.
+/// Returns the result of an operator in an idle tick, given those of its inputs.
+///
+/// Returns `None` if the idle tick may be observable outside the group or in a later tick.
 fn idle(op: &Op, shape: Shape, inputs: &[Idle]) -> Option<Idle> {
     let all = |what| inputs.iter().all(|input| *input == what);
     let if_nothing = |then| (inputs[0] == Idle::Nothing).then_some(then);
-    // What an operator makes of its first input.
+    // The result of an operator that transforms its first input.
     let changed = match inputs.first() {
         Some(Idle::Kept(_)) | None => Idle::Other,
         Some(idle) => *idle,
     };
-    // With nothing on one of these sides there is no result.
+    // If one of the `decisive` inputs is empty, so is the result.
     let product = |decisive: &[Idle]| match decisive.contains(&Idle::Nothing) {
         true => Idle::Nothing,
         false if all(Idle::Same) => Idle::Same,

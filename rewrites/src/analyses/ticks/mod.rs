@@ -1,7 +1,7 @@
-//! Rules at the boundary of a tick group: what needs not be simultaneous with the rest of it leaves it.
+//! Analyses of tick groups: the operators that may move out of a group, and the ways to partition it.
 //!
-//! Only [`Edges`] leave: operators that the rest of the group does not read. So the group stays one node, and each of
-//! its boundary operators has as many places as there are operators that could leave by it.
+//! Only [`Edges`] may move out: chains of stateless operators next to an entry or exit that the rest of the group does not read. The group
+//! therefore stays one node, and its boundary may lie at any point of such a chain.
 
 mod idle;
 mod remainder;
@@ -20,8 +20,7 @@ use suki_ir::check::Closedness;
 use suki_ir::{Kind, Order};
 use suki_ir::{Op, OperatorId, Program, Shape, Stream, TickId, Ty};
 
-/// For each `batch` and `all_ticks`, the stateless operators beside it that nothing else in the tick reads; the one
-/// next to the boundary first.
+/// The stateless operators next to each `batch` and `all_ticks` that nothing else in the tick reads. Each chain starts at the boundary.
 #[derive(Clone, Debug, Default)]
 pub struct Edges {
     beside: FxHashMap<OperatorId, Vec<OperatorId>>,
@@ -29,7 +28,7 @@ pub struct Edges {
 }
 
 impl Edges {
-    /// Those of a program.
+    /// Finds the operators that may move out of the ticks of a program.
     pub(crate) fn of(
         program: &Program,
         streams: &[Stream],
@@ -50,8 +49,8 @@ impl Edges {
             _ => None,
         };
         let boundaries = |is: fn(&Op) -> bool| program.operator_ids().filter(move |id| is(&program.operator(*id).op));
-        let anyway = !conditions.hold(Condition::StutterInvariant);
-        let idles = |tick: TickId| anyway || idle::is_stutter_invariant(program, streams, lineage, tick);
+        let skips_check = !conditions.hold(Condition::StutterInvariant);
+        let idles = |tick: TickId| skips_check || idle::is_stutter_invariant(program, streams, lineage, tick);
         let idles: Vec<bool> = (0..program.ticks.len()).map(|tick| idles(TickId::new(tick))).collect();
         for batch in boundaries(|op| matches!(op, Op::Batch(_))) {
             let filters = program.operator(batch).op.tick().is_some_and(|tick| idles[tick.index()]);
@@ -90,18 +89,18 @@ impl Edges {
         self.beside.insert(boundary, beside);
     }
 
-    /// Whether an operator may leave its tick.
+    /// Returns whether an operator may move out of its tick.
     pub fn contains(&self, operator: OperatorId) -> bool {
         self.all.contains(&operator)
     }
 
-    /// The operators beside a boundary operator, the one next to it first.
+    /// Returns the movable operators next to a boundary operator, the nearest first.
     pub fn beside(&self, boundary: OperatorId) -> &[OperatorId] {
         self.beside.get(&boundary).map_or(&[], Vec::as_slice)
     }
 }
 
-/// Whether a value of this type may outlive its tick. What is not known may borrow from a singleton.
+/// Returns whether a value of this type may outlive its tick. A value of unknown type may borrow from a singleton.
 fn is_owned(ty: &Ty) -> bool {
     match ty {
         Ty::Unknown | Ty::Ref(_) => false,
@@ -110,7 +109,7 @@ fn is_owned(ty: &Ty) -> bool {
     }
 }
 
-/// What a `batch` yields in each tick when `stream` enters by it.
+/// Returns the class that `batch` yields inside the tick when its input is `stream`.
 pub(crate) fn argument(encoded: &Encoded, batch: OperatorId, stream: Id) -> Option<Id> {
     let stream = encoded.graph.find(stream);
     let is_argument = |node: &Node| {
@@ -119,7 +118,7 @@ pub(crate) fn argument(encoded: &Encoded, batch: OperatorId, stream: Id) -> Opti
     encoded.readers(stream).find(|parent| encoded.graph[*parent].nodes.iter().any(is_argument))
 }
 
-/// The operators beside `batch` that are still inside when `stream` enters by it.
+/// Returns the movable operators after `batch` that are still inside the tick when its input is `stream`.
 pub fn entered(encoded: &Encoded, batch: OperatorId, stream: Id) -> &[OperatorId] {
     let beside = encoded.edges.beside(batch);
     let Some(argument) = argument(encoded, batch, stream) else { return beside };
@@ -129,13 +128,13 @@ pub fn entered(encoded: &Encoded, batch: OperatorId, stream: Id) -> &[OperatorId
     }
 }
 
-/// What is made in each tick of what leaves by `output` as `stream`.
+/// Returns the class inside the tick that the exit `output` turns into `stream`.
 pub fn leaving(encoded: &Encoded, output: OperatorId, stream: Id) -> Option<Id> {
     let leaves = |node: &&Node| encoded.logical(node) == Some(&Logical::Project { output });
     encoded.graph[stream].nodes.iter().find(leaves).map(|node| encoded.graph.find(node.children[0]))
 }
 
-/// The operators beside `output` that are still inside when `body` leaves by it.
+/// Returns the movable operators before the exit `output` that are still inside the tick when its input is `body`.
 pub fn left(encoded: &Encoded, output: OperatorId, body: Id) -> &[OperatorId] {
     let beside = encoded.edges.beside(output);
     match beside.iter().position(|id| is_class(encoded, *id, body)) {

@@ -1,27 +1,28 @@
-//! What waits in a tick until its group is complete: elements that go round by `defer_tick`, without the groups that have been
-//! found complete. A group stays whole or leaves whole. So what remains has no complete group, and has none in the next tick
-//! unless something comes.
+//! Recognizes ticks that buffer elements until their group is complete.
+//!
+//! Such a tick carries its elements over with `defer_tick`, and removes the complete groups with `anti_join`. A group is kept or removed as
+//! a whole. The remainder therefore has no complete group, and has none in the next tick unless new input arrives.
 
 use crate::Key;
 use crate::analyses::lineage::Memo;
 use suki_ir::{Kind, Op, OperatorId, Program, Shape, Stream};
 
-/// Elements that wait.
+/// The operators that buffer the elements of incomplete groups.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Remainder {
-    /// What hands them to the next tick.
+    /// The `defer_tick` that carries the elements to the next tick.
     pub defer: OperatorId,
-    /// All that are there in a tick.
+    /// The stream of all elements that are present in a tick.
     pub open: OperatorId,
-    /// Yields something only of groups that are complete.
+    /// The filter that yields results only for complete groups.
     pub complete: OperatorId,
     /// The keys of complete groups.
     pub leaving: OperatorId,
-    /// What remains, as it was in `open`.
+    /// The elements of incomplete groups, in the form that they have in `open`.
     pub remaining: OperatorId,
 }
 
-/// Those of the operators that `inside` says yes to.
+/// Returns the remainders whose `defer_tick` satisfies `inside`.
 pub(super) fn remainders(
     program: &Program,
     streams: &[Stream],
@@ -36,36 +37,38 @@ pub(super) fn remainders(
 fn remainder(program: &Program, streams: &[Stream], lineage: &Memo, defer: OperatorId) -> Option<Remainder> {
     let is_map = |op: &Op| matches!(op, Op::Map(_));
     let remaining = program.operator(defer).inputs[0];
-    let (anti_join, after) = back(program, remaining, is_map);
+    let (anti_join, after) = chain_before(program, remaining, is_map);
     let [left, leaving] = program.operator(anti_join).inputs[..] else { return None };
     if !matches!(program.operator(anti_join).op, Op::AntiJoin) {
         return None;
     }
-    let (open, mut pairs) = back(program, left, is_map);
-    let (aggregate, told) = back(program, leaving, |op| op.kind() == Kind::Stateless);
+    let (open, mut pairs) = chain_before(program, left, is_map);
+    let (aggregate, key_stages) = chain_before(program, leaving, |op| op.kind() == Kind::Stateless);
     let is_keyed = streams[aggregate.index()].shape == Shape::Keyed;
     if program.operator(aggregate).op.kind() != Kind::Aggregate || !is_keyed {
         return None;
     }
     let (all, grouped) =
-        back(program, program.operator(aggregate).inputs[0], |op| is_map(op) || matches!(op, Op::KeyBy(_)));
+        chain_before(program, program.operator(aggregate).inputs[0], |op| is_map(op) || matches!(op, Op::KeyBy(_)));
     let first = Key::Path(vec!["0".into()]);
     let pull_back = |key: &Key, stages: &[Op], input: OperatorId| {
         lineage.pull_back_confirmed(key, stages, &streams[input.index()].element)
     };
     let group = pull_back(&first, &grouped, all)?;
-    // Complete groups are told by their keys, and taken out by the same keys.
-    let by_key = pull_back(&Key::whole(), &told, aggregate)? == first && pull_back(&first, &pairs, open)? == group;
+    // Complete groups must be reported and removed by the key that they are grouped by.
+    let by_key =
+        pull_back(&Key::whole(), &key_stages, aggregate)? == first && pull_back(&first, &pairs, open)? == group;
     pairs.extend(after);
     let is_same = pull_back(&Key::whole(), &pairs, open)? == Key::whole();
     let chain = std::iter::successors(Some(leaving), |id| program.operator(*id).inputs.first().copied());
     let decides = |id: &OperatorId| matches!(program.operator(*id).op, Op::Filter(_) | Op::FilterMap(_));
-    let complete = chain.take(told.len()).find(decides)?;
+    let complete = chain.take(key_stages.len()).find(decides)?;
     (all == open && by_key && is_same).then_some(Remainder { defer, open, complete, leaving, remaining })
 }
 
-/// The operators that `is` says yes to, before and with `id`, in the order of the stream, and the one before them.
-fn back(program: &Program, id: OperatorId, is: impl Fn(&Op) -> bool) -> (OperatorId, Vec<Op>) {
+/// Follows the chain of unary operators that satisfy `is` backwards from `id`. Returns the input of the chain, and its operators in dataflow
+/// order.
+fn chain_before(program: &Program, id: OperatorId, is: impl Fn(&Op) -> bool) -> (OperatorId, Vec<Op>) {
     let (mut at, mut stages) = (id, Vec::new());
     // Cycles end at a `defer_tick` at the latest.
     while let ([input], true) = (&program.operator(at).inputs[..], is(&program.operator(at).op)) {

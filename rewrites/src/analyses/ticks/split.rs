@@ -1,4 +1,7 @@
-//! Tick groups that can be split by a key: whatever meets in a tick has the same key.
+//! Partitioning of tick groups by key.
+//!
+//! A group can be partitioned if all elements that interact in a tick have the same key. Each candidate key of one keyed operator is
+//! propagated forwards and backwards through the group, and is dropped if two streams disagree.
 
 use crate::Key;
 use crate::analyses::keys::within_group_key;
@@ -15,13 +18,13 @@ use suki_ir::{Kind, Op, OperatorId, Order, Shape, TickId, Ty};
 pub struct Split(FxHashMap<Id, Key>);
 
 impl Split {
-    /// The key of a stream of the group; none where it cannot be told.
+    /// Returns the key of a stream of the group, or `None` if it has no known key.
     pub fn key(&self, encoded: &Encoded, stream: Id) -> Option<&Key> {
         self.0.get(&encoded.graph.find(stream))
     }
 }
 
-/// The ways to split a tick group. It must be stutter invariant: then it is so key by key.
+/// Returns the ways to partition a tick group. The group must be stutter invariant, which then also holds for each key.
 pub fn splits(encoded: &Encoded, tick: TickId) -> Vec<Split> {
     if !is_stutter_invariant(encoded.program(), encoded.streams(), &encoded.graph.analysis.lineage, tick) {
         return Vec::new();
@@ -35,12 +38,12 @@ pub fn splits(encoded: &Encoded, tick: TickId) -> Vec<Split> {
     if !group.inside.iter().all(|id| group.is_keyed(*id)) {
         return Vec::new();
     }
-    // Whoever keeps something for a key says by which the group can be split.
+    // The first operator that groups by key supplies the candidate keys.
     let Some(anchor) = group.inside.iter().copied().find(|id| group.has_group_key(*id)) else { return Vec::new() };
     let candidates = group.paths(&encoded.streams()[anchor.index()].element);
     let splits = candidates.into_iter().filter_map(|key| group.spread(anchor, key));
     let splits = splits.filter(|split| group.stays_in_step(split));
-    // A shared value shows the order of requests with different keys, so each sender must keep to one partition.
+    // A shared value reveals the order of requests with different keys, so all requests of a sender must go to one partition.
     let requests = encoded.shared_tick(tick).map_or_else(Vec::new, |shared| shared.requests(encoded.program()));
     let splits = splits.filter(|split| requests.iter().all(|batch| group.keeps_senders_together(split, *batch)));
     splits.take(SPLITS_PER_TICK_MAX).collect()
@@ -48,7 +51,7 @@ pub fn splits(encoded: &Encoded, tick: TickId) -> Vec<Split> {
 
 struct Group<'a> {
     encoded: &'a Encoded,
-    /// By operator, who reads its result.
+    /// The readers of each operator.
     readers: Vec<Vec<OperatorId>>,
     inside: Vec<OperatorId>,
 }
@@ -58,16 +61,16 @@ impl Group<'_> {
         &self.encoded.program().operator(id).op
     }
 
-    /// Whether the operator yields for a key only what its inputs have for that key.
+    /// Returns whether the operator's results for a key depend only on its inputs with that key.
     fn is_keyed(&self, id: OperatorId) -> bool {
         let shape = self.encoded.streams()[id.index()].shape;
         match self.op(id) {
             _ if !matches!(shape, Shape::Collection | Shape::Keyed) => false,
-            Op::Batch(_) => !self.hears_in_order(id),
+            Op::Batch(_) => !self.has_observable_input_order(id),
             Op::Persist | Op::Delta | Op::AntiJoin | Op::Unique | Op::Join { until: None } => true,
             Op::DeferTick { init: None } => true,
             Op::Snapshot(_) => self.is_by_key(id),
-            // Behind a barrier, the value is no part of the group.
+            // Behind a barrier, the shared value is not part of the group.
             Op::CrossSingleton | Op::FilterIfSome | Op::FilterIfNone => {
                 !self.inside.contains(&self.encoded.program().operator(id).inputs[1])
             }
@@ -76,9 +79,11 @@ impl Group<'_> {
         }
     }
 
-    /// Whether what enters is a sequence that others may know: whoever has seen what came of its last element has an answer that
-    /// is made of those before it, whatever their keys are. An order that is decided for this tick alone tells nobody anything.
-    fn hears_in_order(&self, batch: OperatorId) -> bool {
+    /// Returns whether the input of `batch` is a sequence whose order is observable elsewhere.
+    ///
+    /// An observer that has seen the result of one element then expects it to reflect all earlier elements, whatever their keys. An order
+    /// that an `arrival_order` chooses for this tick alone is not observable.
+    fn has_observable_input_order(&self, batch: OperatorId) -> bool {
         let program = self.encoded.program();
         let mut at = program.operator(batch).inputs[0];
         if self.encoded.streams()[at.index()].order != Order::Total {
@@ -96,14 +101,14 @@ impl Group<'_> {
         }
     }
 
-    /// Whether a snapshot is of a value for each key, and of none that the group's own ticks make.
+    /// Returns whether a snapshot reads a keyed running value that no atomic region computes.
     fn is_by_key(&self, id: OperatorId) -> bool {
         let read = self.encoded.program().operator(id).inputs[0];
         let stream = &self.encoded.streams()[read.index()];
         stream.shape == Shape::RunningKeyed && stream.atomic.is_none()
     }
 
-    /// Whether entries that are fed by one stream want it by one key: else it would reach them on several channels.
+    /// Returns whether all entries that one stream feeds need it by the same key. Otherwise it would reach them on several channels.
     fn stays_in_step(&self, split: &Split) -> bool {
         let (encoded, program) = (self.encoded, self.encoded.program());
         encoded.bundles().filter(|bundle| bundle.ends.iter().any(|end| self.inside.contains(end))).all(|bundle| {
@@ -140,7 +145,7 @@ impl Group<'_> {
         matches!(self.op(id), Op::Join { .. } | Op::AntiJoin | Op::Scan { .. }) || self.op(id).kind() == Kind::Aggregate
     }
 
-    /// The keys of all streams when that of `anchor` is `key`; none when two of them do not agree.
+    /// Propagates `key` from `anchor` to all streams of the group. Returns `None` if a stream gets no key, or two different ones.
     fn spread(&self, anchor: OperatorId, key: Key) -> Option<Split> {
         let mut found: FxHashMap<OperatorId, Key> = FxHashMap::from_iter([(anchor, key)]);
         let mut open = VecDeque::from([anchor]);
@@ -156,7 +161,7 @@ impl Group<'_> {
                         open.push_back(*input);
                     }
                     (Some(before), Some(known)) if before == *known => {}
-                    // Beside a boundary, what has no key can leave.
+                    // An operator without a key is acceptable if it can move out of the tick.
                     (None, None) if self.encoded.edges.contains(id) => {}
                     _ => return None,
                 }
@@ -186,7 +191,7 @@ impl Group<'_> {
         all.then(|| Split(by_class.collect()))
     }
 
-    /// The key of an input, given that of the result.
+    /// Returns the key of the input at `position`, given the key of the result.
     fn before(&self, id: OperatorId, position: usize, key: &Key) -> Option<Key> {
         let op = self.op(id);
         let element = &self.encoded.streams()[self.encoded.program().operator(id).inputs[position].index()].element;
@@ -198,7 +203,7 @@ impl Group<'_> {
             Op::Unique if !is_key(&[]) => None,
             Op::Union | Op::Unique | Op::Persist | Op::Delta | Op::DeferTick { .. } => Some(key.clone()),
             Op::FilterIfSome | Op::FilterIfNone => Some(key.clone()),
-            // The keys to leave out come by themselves.
+            // The second input of an `anti_join` consists of bare keys, and `cross_singleton` puts its element first in a pair.
             Op::AntiJoin | Op::CrossSingleton if position == 1 || *op == Op::CrossSingleton => match key {
                 Key::Path(path) if path.first().is_some_and(|name| name == "0") => Some(Key::Path(path[1..].to_vec())),
                 _ => None,
@@ -212,7 +217,7 @@ impl Group<'_> {
         }
     }
 
-    /// The element and its fields, as far as they are keys.
+    /// Returns the element and those of its nested fields that are valid keys, breadth first.
     fn paths(&self, element: &Ty) -> Vec<Key> {
         let mut open = VecDeque::from([(Vec::new(), element.clone())]);
         let mut found = Vec::new();
