@@ -86,7 +86,7 @@ pub mod barrier {
     }
 }
 
-/// The first operator that is never moved: a lossy hop, or what [`unsupported`] finds.
+/// Returns the first lossy network operator, or else the operator that [`unsupported`] finds.
 #[deprecated(note = "lossy hops are planned around: `unsupported` says what is not")]
 pub fn unplanned(program: &Program, streams: &[Stream]) -> Option<OperatorId> {
     let is_lossy = |id: &OperatorId| program.operator(*id).facts.contains(&Fact::Lossy);

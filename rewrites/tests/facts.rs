@@ -1,4 +1,4 @@
-//! What is known of a stream: order, timers, functional dependencies.
+//! Tests of the facts that are derived for a stream: order, timers and functional dependencies.
 #![allow(missing_docs)]
 
 use suki_ir::{Diagnostic, Order, infer, parse};
@@ -47,7 +47,7 @@ fn no_errors(diagnostics: &[Diagnostic]) {
     assert!(errors.is_empty(), "{errors:#?}");
 }
 
-/// The facts of a stream of the program, by its name.
+/// Returns the facts of the stream `name` of the program.
 fn facts(name: &str) -> StreamFacts {
     let (program, diagnostics) = parse(PROGRAM);
     no_errors(&diagnostics);
@@ -59,12 +59,12 @@ fn facts(name: &str) -> StreamFacts {
 }
 
 #[test]
-fn order() {
+fn order_is_inferred_for_each_stream() {
     let check = |name: &str, expect: Order| assert_eq!(facts(name).order, expect, "{name}");
     check("input", Order::None);
     check("ordered", Order::Total);
     check("sent", Order::Total);
-    // Every member hears the one process in order; the process hears the members in any.
+    // Each member receives from the one process in order. The process receives from the members in any order.
     check("spread", Order::Total);
     check("back", Order::None);
     check("keyed", Order::None);
@@ -73,7 +73,7 @@ fn order() {
     check("either", Order::None);
 }
 
-/// Two requests for the same are two requests: what looks alike and chooses by itself is not merged.
+/// Two nondeterministic operators with equal inputs make independent choices, so their classes stay apart.
 #[test]
 fn equal_choices_are_two() {
     let text = r#"
@@ -96,7 +96,7 @@ fn equal_choices_are_two() {
 }
 
 #[test]
-fn timers() {
+fn timer_dependence_ends_at_state_and_channels() {
     let check = |name: &str, expect: bool| assert_eq!(facts(name).timed, expect, "{name}");
     check("beats", true);
     check("counted", true);
@@ -116,7 +116,7 @@ fn dependency(text: &str) -> Dependency {
 }
 
 #[test]
-fn dependencies_of_streams() {
+fn functional_dependencies_propagate_through_operators() {
     let check = |name: &str, expect: &[&str]| {
         let expect: Vec<Dependency> = expect.iter().map(|text| dependency(text)).collect();
         assert_eq!(facts(name).dependencies, expect, "{name}");
@@ -133,7 +133,7 @@ fn dependencies_of_streams() {
 }
 
 #[test]
-fn what_fields_determine() {
+fn functional_dependencies_are_transitive_and_cover_subfields() {
     let check = |group: &[&str], field: &str, known: &[&str], expect: bool| {
         let group: Vec<_> = group.iter().map(|field| path(field)).collect();
         let known: Vec<_> = known.iter().map(|text| dependency(text)).collect();
@@ -156,7 +156,7 @@ fn what_fields_determine() {
 }
 
 #[test]
-fn images_under_closures() {
+fn maps_preserve_dependencies_between_copied_fields() {
     let check = |closure: &str, known: &str, expect: Option<&str>| {
         let op = suki_ir::Op::Map(suki_ir::Closure::from_canonical(closure, suki_ir::Span::NONE));
         let expect: Vec<_> = expect.map(dependency).into_iter().collect();

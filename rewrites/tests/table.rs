@@ -7,7 +7,7 @@ use suki_rewrites::rules;
 use suki_rewrites::rules::{Apply, Strength};
 
 #[test]
-fn every_rule_says_what_it_is() {
+fn every_rule_has_complete_and_consistent_metadata() {
     for rule in rules() {
         let texts = [rule.name, rule.statement, rule.condition, rule.reason, rule.counter_example, rule.theorem];
         assert!(texts.iter().all(|text| !text.trim().is_empty()), "{} leaves something out", rule.name);
@@ -31,10 +31,10 @@ fn names_are_unique_and_algebra_comes_first() {
 }
 
 #[test]
-fn every_condition_is_of_some_rule_or_fact() {
+fn every_condition_is_used_by_a_rule_or_the_encoder() {
     for condition in Condition::ALL {
         let named = rules().iter().any(|rule| rule.conditions.contains(&condition));
-        // What is known of a variable is decided when a program is encoded, by no rule.
+        // The facts of a feedback variable are decided during encoding, not by a rule.
         assert!(named || condition == Condition::InductiveFacts, "no rule needs {condition:?}");
     }
 }

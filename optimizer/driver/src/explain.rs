@@ -16,19 +16,19 @@ use suki_optimizer::alternatives::{
 use suki_optimizer::{Objective, Stop};
 use suki_rewrites::language::condition::{Condition, Conditions};
 
-/// A change that gains less than this is not worth telling.
+/// The smallest gain that is worth reporting.
 const GAIN_MIN: f64 = 1.02;
-/// Operators of a program beyond which [`next_step`] tries no changes of the program itself.
+/// The number of operators beyond which [`next_step`] tries no changes of the program itself.
 const OPERATORS_MAX: usize = 40;
-/// Operators of a program beyond which [`changes_that_gain`] and [`conditions_that_bind`] skip unpromising changes.
+/// The number of operators beyond which [`changes_that_gain`] and [`conditions_that_bind`] skip unpromising changes.
 const EXHAUSTIVE_OPERATORS_MAX: usize = 100;
-/// Elements per unit of workload from which a channel of a large program is worth changing.
+/// The rate per unit of workload from which a channel of a large program is worth changing.
 const BUSY_RATE_MIN: f64 = 0.5;
-/// A change that gains less may owe it to the search.
+/// The gain below which an improvement may be noise of the heuristic search.
 const GAIN_BY_LUCK_MAX: f64 = 1.6;
-/// Facts and orders that are tried together at most: each is left out once.
+/// The maximum number of declarations that are tried together. Each takes one more plan, in which it is left out.
 const STATEMENTS_MAX: usize = 12;
-/// Operators of a program beyond which [`next_step`] and [`new_closure`] try nothing.
+/// The number of operators beyond which [`next_step`] and [`new_closure`] try nothing.
 pub(crate) const BUDGET_OPERATORS_MAX: usize = 200;
 
 /// The placement of one operator in a plan, and the rule behind it.
@@ -79,7 +79,7 @@ pub fn placed(plan: &CheckedPlan, place: Option<&str>) -> Result<Vec<Placed>, Un
     Ok(placed.collect())
 }
 
-/// The name of the rule that puts an operator of the plan where it is.
+/// Returns the name of the rule that places an operator of the plan.
 fn rule_of(plan: &CheckedPlan, id: OperatorId) -> String {
     plan.certificate().placements.get(id.index()).map_or(String::new(), |placement| placement.rule.clone())
 }
@@ -88,7 +88,7 @@ fn location_of(picture: &Picture, id: OperatorId) -> String {
     picture.lanes[picture.cards[picture.card_of[id.index()]].lane].name.clone()
 }
 
-/// The operators of the plan that a word means: all at a location, those of a family, or those of a statement.
+/// Lists the operators of the plan that `place` names: those of a helper, a fault domain or a statement.
 fn operators_at(plan: &Program, picture: &Picture, place: Option<&str>) -> Result<Vec<OperatorId>, UnknownPlace> {
     let Some(word) = place else { return Ok(plan.operator_ids().collect()) };
     if let Some(location) = plan.location_named(word) {
@@ -207,7 +207,7 @@ pub fn conditions_that_bind(plan: &CheckedPlan) -> Vec<Alternative> {
     let recorded: Option<Vec<Condition>> = is_large.then(|| obstacles(plan).into_iter().flat_map(behind).collect());
     let is_tried = |condition| recorded.as_ref().is_none_or(|recorded| recorded.contains(&condition));
     let lift = |change: Change| match change {
-        // The author chooses the fault domains, and a state in another one has another price.
+        // The author chooses the fault domains, and state in another one has different costs.
         Change::Without { condition } if condition != Condition::StateInFamily && is_tried(condition) => {
             Some((change, Conditions::all().without(condition)))
         }
@@ -250,7 +250,7 @@ pub fn best_first(found: impl IntoIterator<Item = Alternative>) -> Vec<Alternati
     found
 }
 
-/// Adds what gains clearly more than all that is known.
+/// Inserts `more` if it gains clearly more than the changes in `found`, apart from one write per turn.
 fn add(found: &mut Vec<Alternative>, more: Option<Alternative>) {
     let best = found.iter().filter(|known| known.change != Change::FlushTurn).map(|known| known.gain);
     let known = best.fold(1.0, f64::max);
@@ -268,7 +268,7 @@ pub fn statements_that_gain(plan: &CheckedPlan) -> Option<Alternative> {
 }
 
 fn fewest_that_gain(plan: &CheckedPlan, mut changes: Vec<Change>) -> Option<Alternative> {
-    // Many streams have many orders, and each is planned without.
+    // A large program may have many declarations, and each needs a plan without it.
     if plan.goal().objective != Objective::Throughput || changes.is_empty() || changes.len() > STATEMENTS_MAX {
         return None;
     }
@@ -282,7 +282,7 @@ fn fewest_that_gain(plan: &CheckedPlan, mut changes: Vec<Change>) -> Option<Alte
         alternative(plan.source(), profile, target, plan.goal(), asked).ok()
     };
     let mut best = with(&changes).filter(|all| all.gain >= GAIN_MIN)?;
-    // What promises most is given up first.
+    // The strongest declarations come last, and are dropped first.
     for position in (0..changes.len()).rev() {
         let mut fewer = changes.clone();
         fewer.remove(position);
@@ -319,8 +319,8 @@ pub fn next_step(plan: &CheckedPlan) -> Option<Alternative> {
     found.into_iter().next()
 }
 
-/// The changes that gain something, best first. One with which nothing can be planned is left out. Gains are those of
-/// throughput, so there are none where the goal is another.
+/// Returns the changes that raise throughput, best first, and skips those for which planning fails. The result is empty if
+/// the objective is not throughput.
 fn gains(plan: &CheckedPlan, changes: Vec<Change>) -> Vec<Alternative> {
     if plan.goal().objective != Objective::Throughput {
         return Vec::new();

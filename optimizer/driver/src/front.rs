@@ -5,9 +5,9 @@ use serde::Serialize;
 use suki_cost_model::Estimate;
 use suki_rewrites::Certificate;
 
-/// Operators of a program beyond which [`few_budgets`] has none: planning for each would take long.
+/// The number of operators beyond which [`few_budgets`] returns none, because planning for each would take too long.
 const FEW_OPERATORS_MAX: usize = 120;
-/// Budgets of [`few_budgets`].
+/// The maximum number of budgets that [`few_budgets`] returns.
 const FEW_BUDGETS_MAX: u32 = 6;
 
 /// A checked plan, or the program as written, with its predicted performance.
@@ -116,7 +116,7 @@ fn point(estimate: &Estimate, bound_throughput_per_s: Option<f64>, text: String)
     }
 }
 
-/// JSON has no infinity.
+/// Returns `value` if it is finite, because JSON has no infinity.
 fn finite(value: f64) -> Option<f64> {
     value.is_finite().then_some(value)
 }

@@ -96,12 +96,12 @@ impl Machines {
     }
 }
 
-/// Whether an edge is a message: a hop has been taken between its ends.
+/// Returns whether an edge carries messages, because a channel lies between its ends.
 fn is_sent(program: &Program, edge: &Edge, lane: impl Fn(OperatorId) -> usize) -> bool {
     program.operator(edge.from).op.target().is_some() || lane(edge.from) != lane(edge.to)
 }
 
-/// The location that helpers called `name` help.
+/// Returns the location that the helper `name` belongs to.
 fn helped(program: &Program, name: &str) -> Option<String> {
     match program.location(program.location_named(name)?).kind {
         LocationKind::Helper { of, .. } => Some(program.location(of).name.clone()),

@@ -1,11 +1,11 @@
-//! The same work on several things at a time, as many as there are cores.
+//! A parallel map, with at most one thread for each core.
 
 use std::num::NonZero;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread::{Builder, available_parallelism, scope};
 
-/// What `work` makes of each item, in their order.
+/// Applies `work` to each item in parallel, and returns the results in the order of the items.
 pub fn each<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
     let next = AtomicUsize::new(0);
     let made = Mutex::new(Vec::with_capacity(items.len()));
@@ -20,7 +20,7 @@ pub fn each<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec
     let others = available_parallelism().map_or(1, NonZero::get).min(items.len()).saturating_sub(1);
     scope(|scope| {
         for _ in 0..others {
-            // Without another thread this one does it all.
+            // If no thread can be spawned, the current one does all the work.
             let _ = Builder::new().stack_size(crate::STACK_BYTES).spawn_scoped(scope, take);
         }
         take();

@@ -31,7 +31,7 @@ pub struct CheckedPlan {
 }
 
 impl CheckedPlan {
-    /// For [`Request`] alone, which has checked the certificate.
+    /// Wraps an outcome. Only [`Request`] may call this, after it has checked the certificate.
     pub(crate) fn new(
         request: Request,
         goal: Goal,
@@ -95,7 +95,7 @@ impl CheckedPlan {
         self.after().throughput_per_s / self.before().throughput_per_s
     }
 
-    /// Returns whether the plan uses nearly all of its budget. A machine or two that are left over do not mean that more would be.
+    /// Returns whether the plan uses nearly all of its budget. With only a few machines left over, a larger budget may still help.
     pub(crate) fn uses_budget(&self) -> bool {
         self.after().machines * 10 >= u64::from(self.outcome.machines_max) * 9
     }

@@ -6,11 +6,11 @@ use suki_cost_model::{Estimate, estimate, rates};
 use suki_ir::{LocationKind, Program, infer};
 use suki_optimizer::{Goal, Objective};
 
-/// How often all locations are tried in all regions; most programs need one time, and one to see that nothing is better.
+/// The maximum number of rounds that try each location in each region. Most programs need one, and another to confirm the result.
 const ROUNDS_MAX: usize = 4;
-/// Locations times regions beyond which all open locations share a region: each pair is an estimate of the whole program.
+/// The number of pairs of a location and a region beyond which all unassigned locations share a region. Each pair needs an estimate.
 const PAIRS_MAX: usize = 500;
-/// Differences that are none.
+/// The relative difference below which two scores count as equal.
 const SAME: f64 = 1e-9;
 
 /// The region that the optimizer chose for a location that specifies none.
@@ -38,12 +38,12 @@ pub struct RegionChoice {
     pub traffic_price_per_hour: f64,
 }
 
-/// What counts, first things first; less is better.
+/// The criteria of an assignment, compared lexicographically. Less is better.
 type Score = [f64; 4];
 /// The latency, the price of machines and the price of traffic.
 type Figures = (f64, Option<f64>, f64);
 
-/// Gives each location of `program` a region, where the target has some.
+/// Assigns a region to each location of `program` that has none, if the target has regions.
 pub fn choose(program: &mut Program, options: &Options) -> Vec<ChosenRegion> {
     let Some(regions) = &options.target.regions else { return Vec::new() };
     let is_open = |at: &usize| {
@@ -58,7 +58,7 @@ pub fn choose(program: &mut Program, options: &Options) -> Vec<ChosenRegion> {
     let streams = infer(program).0;
     let (names, rates) = (&regions.names, rates(program, &streams, &options.profile));
     let units_per_hour = options.goal.throughput_per_s_min.unwrap_or(0.0) * 3_600.0;
-    // What the program does if each of the open locations is in the region of that number.
+    // Evaluates the program with each unassigned location in the region whose index `places` gives.
     let mut figures = |places: &[usize]| -> (Score, Figures) {
         for (at, region) in open.iter().zip(places) {
             program.locations[*at].wishes.region = Some(names[*region].clone());
@@ -67,7 +67,7 @@ pub fn choose(program: &mut Program, options: &Options) -> Vec<ChosenRegion> {
         let traffic = regions.traffic_price(program, &streams, &rates) * units_per_hour;
         (score(&found, traffic, &options.goal), (found.latency_ns_p50, found.price_per_hour, traffic))
     };
-    // Locations that talk to each other move together or not at all.
+    // Start with all locations in one region, because locations that communicate seldom gain from moving alone.
     let together: Vec<_> = (0..names.len()).map(|region| figures(&vec![region; open.len()])).collect();
     let first =
         (1..names.len()).fold(0, |best, at| if is_better(&together[at].0, &together[best].0) { at } else { best });
@@ -116,7 +116,7 @@ fn score(found: &Estimate, traffic_price: f64, goal: &Goal) -> Score {
     let is_slow = goal.latency_ns_max.is_some_and(|most| found.latency_ns_p50 > most);
     let is_dear = goal.price_per_hour_max.is_some_and(|most| price > most);
     let broken = f64::from(u8::from(is_slow) + u8::from(is_dear));
-    // Of answers that are slower in any case, the others count, too.
+    // The sum over all outputs breaks ties, so that the faster outputs count too.
     let all_ns: f64 = found.latencies.iter().map(|output| output.latency_ns_p50).sum();
     match goal.objective {
         Objective::Price => [broken, price + traffic_price, found.latency_ns_p50, all_ns],
@@ -144,7 +144,7 @@ mod tests {
         Options { target: Target::shipped("aws-three-regions").expect("it is built in"), ..Options::default() }
     }
 
-    /// A program some of whose locations are where `named` says.
+    /// Parses a program, and assigns the regions in `named` to their locations.
     fn program(text: &str, named: &[(&str, &str)]) -> Program {
         let mut program = suki_ir::parse(text).0;
         for (location, region) in named {
@@ -183,7 +183,7 @@ mod tests {
         assert_eq!(choose(limited), "ap-northeast-1");
     }
 
-    /// What the search finds is what trying everything finds.
+    /// The local search finds as good an assignment as an exhaustive one.
     #[test]
     fn nothing_is_better_than_the_choice() {
         let options = options();
@@ -195,7 +195,7 @@ mod tests {
         };
         for (text, clients) in PROGRAMS.iter().flat_map(|text| names.iter().map(move |region| (text, region))) {
             let mut chosen = program(text, &[("clients", clients)]);
-            // One location is elsewhere, so that something has to be far.
+            // One location is fixed in Europe, so that some traffic may have to cross regions.
             chosen.locations.iter_mut().rfind(|it| it.kind != LocationKind::External).expect("one").wishes.region =
                 Some("eu-central-1".into());
             let open: Vec<usize> =

@@ -9,7 +9,7 @@ use suki_optimizer::alternatives::estimates_within;
 use suki_optimizer::{Failure, Goal, Interrupt, Objection, Outcome, are_separated, optimize_checked};
 use suki_verification::{Permissions, Refusal, Side, Site, slice_checked};
 
-/// What counts as answering sooner: latency over that of another plan.
+/// The ratio of two latencies below which the first counts as lower.
 const SOONER: f64 = 0.995;
 
 /// A program with validated planning options. It can be planned repeatedly, for different goals.
@@ -142,7 +142,7 @@ impl Request {
             (Ok((outcome, refused)), Ok(checked)) => {
                 Ok(CheckedPlan::new(self.clone(), goal.clone(), outcome, (checked, refused)))
             }
-            // The last that was refused is the program as it is written.
+            // The last rejected candidate is the unchanged program.
             (Err(Failure::Plan(_)) | Ok(_), Err(refusals)) if !refusals.is_empty() => Err(PlanError::Refused(refusals)),
             (Err(failure), _) => Err(failure.into()),
             (Ok(_), Err(_)) => unreachable!("no plan comes back that was not checked"),
@@ -150,7 +150,7 @@ impl Request {
     }
 }
 
-/// States `#[fixed_address]` of every input of which nothing is said.
+/// Adds `#[fixed_address]` to every client input that has neither this fact nor `#[routed]`.
 fn fix_addresses(program: &mut Program) {
     for id in program.operator_ids() {
         let hop = program.hop_of(id, &Fact::Routed) == Some(id);
@@ -161,7 +161,7 @@ fn fix_addresses(program: &mut Program) {
     }
 }
 
-/// What of a refusal helps the search for the next plan.
+/// Extracts the operator and the rule of a refusal, so that the next search can avoid them.
 fn objection(refusal: &Refusal) -> Objection {
     let of_plan = |site: &Site| (site.side == Side::Plan).then_some(site.id);
     let (operator, rule) = match refusal {
@@ -177,11 +177,11 @@ fn objection(refusal: &Refusal) -> Objection {
     Objection { operator, rule, reason: refusal.to_string() }
 }
 
-/// What ends a search after `time`.
+/// Returns an interrupt that stops a search after `time`.
 fn alarm(time: Duration) -> Interrupt {
     let interrupt = Interrupt::default();
     let cancelled = interrupt.clone();
-    // Not joined: a search that has ended ignores it.
+    // The thread is never joined. Cancelling a search that has ended has no effect.
     std::thread::spawn(move || {
         std::thread::sleep(time);
         cancelled.cancel();
@@ -213,7 +213,7 @@ fn unknown_measurements(program: &Program, profile: &Profile) -> Vec<UnknownMeas
     unknown
 }
 
-/// Refuses regions that the target does not have: the plan could not keep a location there.
+/// Rejects regions that the target does not define, because no plan could place a location there.
 fn known_regions(program: &Program, target: &Target) -> Result<(), PlanError> {
     let Some(regions) = &target.regions else { return Ok(()) };
     let mut bound =
@@ -248,7 +248,7 @@ pub fn permissions(program: &Program, colocate: &[Vec<String>]) -> Result<Permis
     Ok(Permissions { colocate: groups.collect::<Result<_, PlanError>>()? })
 }
 
-/// The locations called `names`, when they can share their processes.
+/// Resolves `names` to locations, and checks that they may share their processes.
 fn mergeable(program: &Program, names: &[String]) -> Result<Vec<LocationId>, PlanError> {
     let has_process = |kind: &LocationKind| matches!(kind, LocationKind::Process | LocationKind::Cluster { .. });
     let places = program.locations.iter().filter(|location| has_process(&location.kind));

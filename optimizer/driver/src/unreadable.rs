@@ -135,7 +135,7 @@ pub fn unreadable(plan: &CheckedPlan) -> Vec<Unreadable> {
             Op::Scan { .. } if !is_harmless[id.index()] => {
                 table_cause(plan, &source, id).filter(|cause| state_cause(plan, &source, id).as_ref() == Some(cause))
             }
-            // Programs in Rust route by no closure.
+            // Programs in Rust cannot route by a closure.
             Op::KeyBy(key) if !plan.goal().keeps_closures => Memo::of(program).why_not_routed(key, &input.element),
             _ => None,
         }?;

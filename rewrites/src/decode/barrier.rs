@@ -191,7 +191,7 @@ impl Decoder<'_> {
         rare.iter().filter_map(|id| self.shared_events(*id)).map(self.rates).sum()
     }
 
-    /// Sends the signals `own` to all partitions. Returns those that a partition receives, and all that it knows.
+    /// Sends the signals `own` to all partitions. Returns the signals that a partition receives, and their union with its own.
     fn exchange_signals(&mut self, own: OperatorId, replicate: Op) -> (OperatorId, OperatorId) {
         let received = self.add(replicate, &[own]);
         let signals = self.add(Op::Union, &[own, received]);
@@ -229,7 +229,7 @@ impl Decoder<'_> {
     }
 }
 
-/// Returns whether `split-behind-barrier` has placed something at a helper that got only one partition. Such a plan is useless, and not valid.
+/// Returns whether `split-behind-barrier` placed an operator at a helper with only one partition. Such a plan is useless and invalid.
 pub fn is_degenerate(decoded: &super::Decoded) -> bool {
     decoded.placements.iter().any(|placement| {
         placement.rule == crate::analyses::barrier::NAME && placement.distribution == Distribution::One

@@ -1,4 +1,7 @@
-//! Writing certificates: the algebraic instances that a plan needs, and nothing else.
+//! Writes the certificate of a plan.
+//!
+//! The first node of each logical class represents it in terms. For each node that the plan uses, a breadth-first search of the
+//! derived equalities finds a path to that representative. The certificate lists only the rule instances on these paths.
 
 use crate::analyses::combiner::Rewriting;
 use crate::analyses::space::{Selection, SiteIndex, Space};
@@ -13,7 +16,7 @@ use smallvec::SmallVec;
 use std::collections::VecDeque;
 use suki_ir::{LocationKind, OperatorId};
 
-/// The certificate of a decoded selection, from the log of the driver.
+/// Returns the certificate of a decoded selection. `derivations` is the log of the equalities that saturation derived.
 pub fn certify(
     encoded: &Encoded,
     derivations: &[(&'static str, Derived)],
@@ -30,7 +33,7 @@ pub fn certify(
         let Some(choice) = selection.at(space, site) else { continue };
         let head = match &choice.means {
             Implementation::Execute(id) | Implementation::Enter(id) => {
-                // What enters a tick is also what is read of it inside.
+                // The stream that triggers a tick is also read inside it, as an argument.
                 if let Logical::Trigger { batch } = encoded.graph.analysis.payloads.logical(*id) {
                     writer.justify_argument(*batch, space.sites[choice.needs[0]].stream);
                 }
@@ -65,16 +68,16 @@ pub fn certify(
 
 struct Writer<'a> {
     encoded: &'a Encoded,
-    /// All equalities, each of which has made one class of two.
+    /// All equalities that merged two classes.
     derivations: &'a [(&'static str, Derived)],
-    /// By node, with canonical children: the equalities that it is a side of.
+    /// For each node with canonical children, the equalities that have it as a side.
     sides: FxHashMap<Node, SmallVec<[usize; 2]>>,
-    /// The first node of each class, which stands for it in terms.
+    /// The first node of each class, which represents it in terms.
     first: FxHashMap<Id, Node>,
-    /// By node the equality, and its other side, that leads towards the first node of its class; of classes in which some node
-    /// was justified.
+    /// For each node, the next equality on the path to the first node of its class, and the other side of that equality.
+    /// It covers only classes in which some node has been justified.
     steps: FxHashMap<Node, (usize, Node)>,
-    /// By class the term that stands for it, once it is written.
+    /// The term that represents each class, once it is written.
     classes: FxHashMap<Id, u32>,
     terms: Vec<Term>,
     index: FxHashMap<Term, u32>,
@@ -113,7 +116,7 @@ impl<'a> Writer<'a> {
         writer
     }
 
-    /// Makes the terms of the source with combiners stand for the operators that merge partial results, and for all ticks.
+    /// Uses the terms of the source with combiners for the operators that merge partial results, and for all ticks.
     fn substitute(&mut self, Rewriting { encoded: rewritten, combiners, .. }: &Rewriting) {
         let (encoded, mut other) = (self.encoded, Writer::of(rewritten, &[]));
         let merging = combiners.iter().flat_map(|it| it.merging()).map(|id| encoded.class(id).zip(rewritten.class(id)));
@@ -127,7 +130,7 @@ impl<'a> Writer<'a> {
         (self.terms, self.index) = (other.terms, other.index);
     }
 
-    /// The instances with the terms that they are made of, and no others.
+    /// Returns the instances, and only the terms that they refer to.
     fn sliced(self) -> (Vec<Term>, Vec<Instance>) {
         let mut kept = vec![false; self.terms.len()];
         for instance in &self.instances {
@@ -159,7 +162,7 @@ impl<'a> Writer<'a> {
         node.clone().map_children(|child| self.encoded.graph.find(child))
     }
 
-    /// The nodes of a class with the given head.
+    /// Returns the nodes of a class that have the given head.
     fn nodes(&self, class: Id, head: Head) -> Vec<Node> {
         self.encoded.graph[class].nodes.iter().filter(|node| node.head == head).cloned().collect()
     }
@@ -182,7 +185,7 @@ impl<'a> Writer<'a> {
         }
     }
 
-    /// The program may say in several ways what turned out to be the same: then each is justified.
+    /// Justifies the nodes of the source itself, which may express one stream in several ways that the rules found equal.
     fn justify_program(&mut self) {
         for node in &self.encoded.graph.nodes()[..self.encoded.written] {
             let node = self.canonical(node);
@@ -192,7 +195,7 @@ impl<'a> Writer<'a> {
         }
     }
 
-    /// The equality that leads from `node` towards the first node of its class, and its other side; none for that one.
+    /// Returns the next equality from `node` towards the first node of its class, with its other side, or `None` for the first node.
     fn step(&mut self, node: &Node) -> Option<(usize, Node)> {
         if !self.sides.contains_key(node) {
             return None;
@@ -227,7 +230,7 @@ impl<'a> Writer<'a> {
         node.iter().for_each(|node| self.justify(node));
     }
 
-    /// A run of stateless operators is written one by one in a plan: that this is the same is an instance as well.
+    /// Adds the instances that equate a fused chain of stateless operators with the single operators that a plan contains.
     fn spell_out(&mut self, node: &Node) {
         let Some(Logical::Stateless(stages)) = self.encoded.logical(node) else { return };
         let stages = stages.clone();
@@ -241,10 +244,10 @@ impl<'a> Writer<'a> {
         }
     }
 
-    /// Where the e-graph forgets an order before stateless operators or a `send`, a plan may still have it behind them, and forget it
-    /// only then: that this is the same is an instance as well.
+    /// Adds the instances that move a `forget` across stateless operators or a `send`. The e-graph may discard an order before
+    /// these operators, whereas the plan still has it after them.
     fn justify_orders(&mut self, space: &Space, selection: &Selection) {
-        // By site: its stream with the order that the e-graph has forgotten; none where it has not.
+        // For each site, the term of its stream with the discarded order, or `None` if no order was discarded.
         let mut ordered: FxHashMap<SiteIndex, Option<u32>> = FxHashMap::default();
         for site in selection.sites() {
             let mut stack = vec![site];
@@ -255,7 +258,7 @@ impl<'a> Writer<'a> {
                     Implementation::Execute(id) | Implementation::Enter(id) => {
                         Some(self.encoded.graph.analysis.payloads.logical(*id).clone())
                     }
-                    // The same stream, moved or spread otherwise.
+                    // An exchange or a widening leaves the logical stream unchanged.
                     Implementation::Move | Implementation::Widen => Some(Logical::Stateless(Vec::new())),
                     Implementation::Refer(_) => None,
                 });
@@ -263,7 +266,7 @@ impl<'a> Writer<'a> {
                     (Some(Logical::Forget), Some(before)) => Some(self.class(space.sites[before].stream)),
                     (Some(head), Some(before)) if self.keeps_order(&head) => match ordered.get(&before) {
                         Some(input) => input.map(|input| self.ordered(&head, input)),
-                        // A stream that goes round has no order.
+                        // A stream on a cycle has no order.
                         None if stack.contains(&before) => None,
                         None => {
                             stack.push(before);
@@ -288,7 +291,7 @@ impl<'a> Writer<'a> {
         }
     }
 
-    /// Returns the result of such an operator for `input` in its order.
+    /// Returns the term that applies `head` to the ordered `input`, and adds the instances that move `forget` across it.
     fn ordered(&mut self, head: &Logical, input: u32) -> u32 {
         let (rule, heads) = match head {
             Logical::Stateless(stages) => {
@@ -327,7 +330,7 @@ impl<'a> Writer<'a> {
         self.encoded.logical(node).expect("the algebra derives nodes of sort D").clone()
     }
 
-    /// The term that stands for a class: that of its first node, whose children are older than it.
+    /// Returns the term that represents a class. It is that of the first node, whose children are older, so the term is finite.
     fn class(&mut self, class: Id) -> u32 {
         let root = self.encoded.graph.find(class);
         let mut stack = vec![root];

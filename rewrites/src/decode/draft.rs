@@ -1,4 +1,4 @@
-//! Writes a choice as a program: picks the keys of its partitions, and adds the channels between its places.
+//! Writes the placement of scopes as a program: picks the keys of its partitions, and adds the channels between its places.
 
 use crate::analyses::epochs::graph::{Edge, Graph, Node, Place};
 use crate::analyses::epochs::{Choice, FILE_NAME, NAME, Space, demands};
@@ -17,11 +17,11 @@ pub struct Draft {
     pub program: Program,
     /// The location, shape and type of each operator's result. Orders are those of the source.
     pub streams: Vec<Stream>,
-    /// By operator: the operator of the source whose elements or partial results it yields.
+    /// For each operator, the operator of the source whose elements or partial results it yields.
     pub origins: Vec<OperatorId>,
-    /// By operator: the number of instances whose partial results it yields, if it does.
+    /// For each operator that yields partial results, the number of instances that compute them.
     pub partials: Vec<Option<u32>>,
-    /// By operator: the rule that allows its place, unless it is unchanged, and the distribution of its result.
+    /// For each operator, the rule that allows its place (`None` if it is unchanged), and the distribution of its result.
     pub(crate) claims: Vec<(Option<&'static str>, Distribution)>,
 }
 
@@ -117,11 +117,11 @@ struct Writer<'a> {
     graph: &'a Graph,
     choice: &'a Choice,
     helpers: BTreeMap<LocationId, LocationId>,
-    /// By node at a helper: the key by which a reader there wants its result to be partitioned.
+    /// For each node at a helper, the key by which a reader there prefers its result to be partitioned.
     wanted: Vec<Option<Key>>,
-    /// By node: that key, if no channel can establish it afterwards.
+    /// For each node, the key that its result must have because no channel can establish it afterwards.
     demanded: Vec<Option<Key>>,
-    /// By node: its operator in the plan.
+    /// The operator of the plan for each node.
     ids: Vec<OperatorId>,
     /// The channel for each node, destination and key.
     channels: BTreeMap<(usize, Place, Option<Key>), OperatorId>,
@@ -155,7 +155,7 @@ impl Writer<'_> {
         demands::input_key(self.space, self.graph, (position, input), own.as_ref())
     }
 
-    /// Passes the keys that nodes prefer to their inputs at the same helper. Returns whether a node has got its first one.
+    /// Passes the keys that nodes prefer to their inputs at the same helper. Returns whether any node got a new key.
     fn propagate_keys(&mut self) -> bool {
         let mut has_changed = false;
         for (position, node) in self.graph.nodes().rev().filter(|(_, node)| node.place.is_split) {

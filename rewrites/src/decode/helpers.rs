@@ -27,13 +27,13 @@ impl Helpers {
         Self(helpers)
     }
 
-    /// The location of a role.
+    /// Returns the location of a role.
     pub fn location(&self, role: Role) -> LocationId {
         self.0.get(&role).copied().unwrap_or(role.domain())
     }
 }
 
-/// A name that says whose helper it is: `leader_helper`, or `server_part` where it takes the location's place.
+/// Returns an unused name for a helper, such as `leader_helper`, or `server_part` if it replaces the root process.
 fn fresh(plan: &Program, role: Role, replaces: bool) -> String {
     let purpose = match role {
         Role::Split(..) if replaces => "part",

@@ -1,4 +1,7 @@
-//! From a selection back to a program: a plan is an `.ir` text like any other.
+//! Decoding: turns the extracted choices into a plan, which is an ordinary program, and writes its certificate.
+//!
+//! The decoder visits the selected sites from the roots, and writes operands first. It connects cycles last, after the definitions of
+//! feedback variables are written. It then adds barriers and packing, and sorts the operators into canonical order.
 
 mod barrier;
 mod certify;
@@ -30,34 +33,34 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use suki_ir::{Affinity, AffinityKind, Closure, Fact, Kind, LocationId, Op, Operator, OperatorId, Program, Span};
 
-/// A plan as a program, with what its certificate says about each operator.
+/// A plan, with the data that its certificate records about each operator.
 pub struct Decoded {
     /// The plan.
     pub program: Program,
-    /// One for each operator of the plan.
+    /// The placement of each operator of the plan.
     pub placements: Vec<Placement>,
-    /// Which operator of the source an operator of the plan is.
+    /// The source operators that the plan's operators implement.
     pub origins: Vec<Origin>,
-    /// The logical stream that each operator of the plan yields, where it is one.
+    /// The logical class that each operator of the plan yields, if there is one.
     pub streams: Vec<Option<Id>>,
     /// The location of each helper role that the plan uses.
     pub helpers: BTreeMap<Role, LocationId>,
 }
 
-/// What of a plan is not in its selection.
+/// The decisions of a plan that are not in its selection.
 pub struct Layout<'a> {
-    /// Parts of each helper role that the plan uses.
+    /// The number of partitions of each helper role that the plan uses.
     pub parts: &'a BTreeMap<Role, u32>,
     /// Locations that share their processes.
     pub fused: &'a [Vec<LocationId>],
-    /// Elements per unit of workload that a stream is expected to carry: where operators stand elsewhere than in the source,
-    /// its facts do not say so.
+    /// The expected elements of a stream per unit of workload. The facts of the source do not cover the streams that rewrites
+    /// have created.
     pub rates: &'a dyn Fn(Id) -> f64,
-    /// Streams whose messages share the writes of others when they go from home to home; ascending.
+    /// The streams whose messages share the writes of others between root processes, ascending.
     pub piggyback: &'a [Id],
 }
 
-/// Writes a selection down as a program.
+/// Writes a selection as a program.
 pub fn decode(encoded: &Encoded, space: &Space, selection: &Selection, layout: &Layout) -> Decoded {
     decode_around(Draft::of(encoded, space, selection, layout.parts).as_ref(), encoded, space, selection, layout)
 }
@@ -113,14 +116,14 @@ pub fn decode_around(
     decoder.finish()
 }
 
-/// Where an operand comes from while operators are still being written.
+/// A reference to an operand, which may not have been written yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Wire {
-    /// An operator that stands.
+    /// An operator that has been written.
     Operator(OperatorId),
-    /// A feedback variable as its definition's site yields it.
+    /// A feedback variable, with the site of its definition.
     Variable(SiteIndex, OperatorId),
-    /// What a tick defers, by region site and `defer_tick`.
+    /// A deferred value, identified by the site of its region and its `defer_tick`.
     Deferred(SiteIndex, OperatorId),
 }
 
@@ -136,9 +139,9 @@ struct Decoder<'a> {
     placements: Vec<Placement>,
     origins: Vec<Origin>,
     streams: Vec<Option<Id>>,
-    /// What stands for each site.
+    /// The wire of each site that has been written.
     done: FxHashMap<SiteIndex, Wire>,
-    /// Definitions of variables that something reads: none while they are to be written.
+    /// The definitions of the variables that are read. An entry is `None` until it is written.
     definitions: FxHashMap<(SiteIndex, OperatorId), Option<OperatorId>>,
     regions: FxHashMap<SiteIndex, region::Bodies>,
     /// Names for operators that carry a copy of a named stream.
@@ -155,7 +158,7 @@ impl Decoder<'_> {
         self.selection.at(self.space, site).expect("a selection has a choice at every site that it needs")
     }
 
-    /// Writes what fills `root`, with everything below it.
+    /// Writes the choice at `root`, after the sites that it depends on.
     fn emit(&mut self, root: SiteIndex) -> Wire {
         let mut stack = vec![root];
         while let Some(&site) = stack.last() {
@@ -215,14 +218,14 @@ impl Decoder<'_> {
         id
     }
 
-    /// The same operator with the same operands once more.
+    /// Writes a copy of an operator, with the same operands.
     fn written_again(&mut self, id: OperatorId) -> Wire {
         let (op, wires) = (self.plan.operators[id.index()].op.clone(), self.wires[id.index()].clone());
         let Placement { rule, distribution } = self.placements[id.index()].clone();
         Wire::Operator(self.push(&rule, op, wires, distribution))
     }
 
-    /// How the stream of a site is spread in the plan: a helper that has got one part has all of it.
+    /// Returns the distribution of a site's stream in the plan. A helper with one partition has the whole stream.
     fn spread(&self, site: SiteIndex) -> Distribution {
         let place = &self.space.sites[site].place;
         if self.plan.parts(self.helpers.location(place.role)) > 1 {
@@ -247,7 +250,7 @@ impl Decoder<'_> {
         }
     }
 
-    /// Names copies of a named stream after the place that they are at, where several operators read them.
+    /// Names each copy of a named stream after its location, if several operators read it.
     fn name_copies(&mut self) {
         let readers = self.plan.consumers();
         let mut taken: BTreeSet<String> =
@@ -290,7 +293,7 @@ impl Decoder<'_> {
             | Logical::Scan { op, .. }
             | Logical::Deal { op, .. }
             | Logical::Effect { op, .. } => Wire::Operator(self.push(choice.rule, op.clone(), inputs, distribution)),
-            // Its distribution is that of what it puts out, which may still come.
+            // A sink has the distribution of its input, which may not be written yet. `finish` sets it.
             Logical::Sink { op, .. } => Wire::Operator(self.push(choice.rule, op.clone(), inputs, Distribution::One)),
             Logical::ArrivalOrder { .. } => {
                 Wire::Operator(self.push(choice.rule, Op::ArrivalOrder, inputs, distribution))
@@ -320,7 +323,7 @@ impl Decoder<'_> {
         id
     }
 
-    /// A source at its site: a log that is recovered by key is at a helper.
+    /// Returns the source operator for a site. A log that is recovered by key is read at a helper.
     fn source(&self, site: SiteIndex, op: &Op) -> Op {
         let place = &self.space.sites[site].place;
         match (op.clone(), &place.distribution) {
@@ -331,7 +334,7 @@ impl Decoder<'_> {
         }
     }
 
-    /// A run of stateless operators, one by one, each with the distribution that the next one asks for.
+    /// Writes a chain of stateless operators one by one, each with the distribution that the next one requires.
     fn stages(&mut self, choice: &Choice, stages: &[Op], input: Wire, distribution: Distribution) -> Wire {
         let graph = &self.encoded.graph;
         let keys = match &distribution {
@@ -407,7 +410,7 @@ impl Decoder<'_> {
         Wire::Operator(id)
     }
 
-    /// Writes the inputs that nothing reads: clients may send to them all the same.
+    /// Writes the inputs that no operator reads, because clients may still send to them.
     fn keep_inputs(&mut self) {
         let program = self.encoded.program();
         let written: BTreeSet<OperatorId> = self.origins.iter().map(|origin| origin.source).collect();
@@ -448,7 +451,7 @@ impl Decoder<'_> {
         self.add_packing();
         self.name_copies();
         for (position, operator) in self.plan.operators.iter_mut().enumerate() {
-            // Canonical order is another one: the span carries the present position across.
+            // Canonicalization reorders the operators, so the span records the current position.
             operator.span = Span { start: position as u32, end: 0 };
             for closure in operator.op.closures_mut() {
                 if let Some((bare, source)) = closure.without_origin() {
@@ -477,12 +480,12 @@ impl Decoder<'_> {
     }
 }
 
-/// The key by which a hop chooses the part of a helper; none at home.
+/// Returns the key by which a network operator selects a helper's partition, or `None` for a root process.
 fn hop_key(role: Role, distribution: &Distribution) -> Option<Closure> {
     match (role, distribution) {
         (Role::Home(_), _) => None,
         (_, Distribution::Hash(key)) => Some(closure(key)),
-        // A helper of one part has it all, whatever the key.
+        // A helper with one partition receives everything, so any key will do.
         _ => Some(closure(&Key::Tuple(Vec::new()))),
     }
 }

@@ -1,4 +1,4 @@
-//! Names and facts of the source, for the streams of a plan that are the same.
+//! Transfers the names and facts of the source to the equal streams of a plan.
 
 use crate::analyses::Encoded;
 use crate::analyses::logs::reached;
@@ -9,10 +9,10 @@ use std::mem::discriminant;
 use suki_ir::check::Closedness;
 use suki_ir::{Fact, Op, Operator, OperatorId, Program};
 
-/// Which source operators yield each class, and which of their names are taken.
+/// The source operators that yield each class, and the names that the plan has used.
 pub(super) struct Names {
     by_class: FxHashMap<Id, Vec<OperatorId>>,
-    /// What the source states of operators.
+    /// The selectivities that the source declares, by operator.
     selectivities: FxHashMap<Op, Fact>,
     taken: FxHashSet<String>,
 }
@@ -52,8 +52,8 @@ impl Names {
     }
 
     /// Gives `operator`, which yields the stream of class `stream`, the name and the facts of the source's operator.
-    /// A stream that only moves keeps the facts that are true of it wherever it is. Yields the source's name where
-    /// another operator has it already.
+    /// An exchange (`moved`) gets only the facts that hold at every place. Returns the source's name if the operator does not
+    /// get it, because it is an exchange or the name is taken.
     pub fn assign_name(
         &mut self,
         encoded: &Encoded,
@@ -78,7 +78,7 @@ impl Names {
             | Fact::AtLeastOnce
             | Fact::Piggyback => !moved && source.op.name() == operator.op.name(),
             Fact::Keys(_) | Fact::HotKey(_) => !moved,
-            // Said of the hop that is the origin, and of no other that carries the same.
+            // These facts belong to one network operator of the source, not to others that carry the same stream.
             Fact::Lossy | Fact::Synced => false,
             Fact::Volatile => !moved && !encoded.is_definition(stream),
             Fact::Rate(_) | Fact::Bytes(_) | Fact::InFlight(_) | Fact::Fd { .. } | Fact::Unique(_) => true,
@@ -116,18 +116,18 @@ impl Names {
         self.taken.insert(name.into())
     }
 
-    /// Whether some operator of the source yields the stream.
+    /// Returns whether some operator of the source yields the stream.
     pub fn knows(&self, stream: Id) -> bool {
         self.by_class.contains_key(&stream)
     }
 
-    /// Gives a stateless operator the selectivity that the source states of the same operator.
+    /// Gives a stateless operator the selectivity that the source declares for the same operator.
     pub fn stage_facts(&self, operator: &mut Operator) {
         operator.facts.extend(self.selectivities.get(&operator.op).cloned());
     }
 }
 
-/// Gives each operator the `#[synced]` and `#[volatile]` of the source operator that it is.
+/// Gives each operator the `#[synced]` and `#[volatile]` of its origin in the source.
 pub(super) fn preserve_durability(source: &Program, plan: &mut Program, origins: &[Origin]) {
     for origin in origins {
         let facts = &mut plan.operators[origin.plan.index()].facts;

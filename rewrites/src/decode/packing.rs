@@ -25,7 +25,7 @@ impl Decoder<'_> {
                 closure(&format!("|| Vec::<{}>::new()", encoded.graph.analysis.lineage.subset().qualified(element)));
             let (fold, to) =
                 (Op::Fold { init, step: closure(PUSH) }, self.helpers.location(space.sites[site].place.role));
-            // A helper that has got one partition needs all keys in one list.
+            // A helper with one partition needs all keys in one list.
             let (rule, packing, unpack) = match &self.plan.operators[channel.index()].op {
                 Op::Exchange { key, .. } if self.plan.parts(to) > 1 => {
                     let exchange = Op::Exchange { to, key: closure(ROUTE) };

@@ -1,4 +1,4 @@
-//! Tick groups: their bodies are written where the group lives.
+//! Writes the operators of tick groups at the location that the plan chose for each group.
 
 use super::{Decoder, Wire};
 use crate::analyses::space::{Choice, SiteIndex};
@@ -10,23 +10,23 @@ use egg::Id;
 use rustc_hash::FxHashMap;
 use suki_ir::OperatorId;
 
-/// What is written of a tick group.
+/// The operators of a tick group that have been written so far.
 pub(super) struct Bodies {
-    /// The rule that puts the group where it is.
+    /// The rule that places the group.
     rule: &'static str,
     inside: FxHashMap<Id, Wire>,
     deferred: FxHashMap<OperatorId, Wire>,
 }
 
 impl Bodies {
-    /// The operator behind a `defer_tick`.
+    /// Returns the operator that was written for a `defer_tick`.
     pub fn deferred(&self, defer: OperatorId) -> Wire {
         self.deferred[&defer]
     }
 }
 
 impl Decoder<'_> {
-    /// Writes how a stream enters its tick.
+    /// Writes the `batch` or `snapshot` through which a stream enters its tick.
     pub(super) fn entry(&mut self, site: SiteIndex, choice: &Choice, batch: OperatorId, input: Wire) -> Wire {
         let op = self.encoded.program().operator(batch).op.clone();
         let argument = self.argument(choice, batch);
@@ -39,7 +39,7 @@ impl Decoder<'_> {
         Wire::Operator(id)
     }
 
-    /// How a stream of the tick group at `site` is spread.
+    /// Returns the distribution of a stream inside the tick group at `site`.
     fn held(&self, site: SiteIndex, stream: Id) -> Distribution {
         match self.spread(site) {
             Distribution::One => Distribution::One,
@@ -47,12 +47,12 @@ impl Decoder<'_> {
         }
     }
 
-    /// What a batch yields inside.
+    /// Returns the class that a batch yields inside its tick.
     fn argument(&self, choice: &Choice, batch: OperatorId) -> Option<Id> {
         ticks::argument(self.encoded, batch, self.space.sites[choice.needs[0]].stream)
     }
 
-    /// Writes what a tick group keeps from tick to tick; the wire only says that it is written.
+    /// Writes the values that a tick group carries from tick to tick. The returned wire is only a placeholder.
     pub(super) fn region(&mut self, site: SiteIndex, choice: &Choice, logical: &Logical) -> Wire {
         let Logical::Region { tick, batches, deferred } = logical else { unreachable!("called for regions only") };
         let role = self.space.sites[site].place.role;
@@ -66,13 +66,13 @@ impl Decoder<'_> {
         self.regions.insert(site, Bodies { rule: choice.rule, inside, deferred: FxHashMap::default() });
         for (defer, body) in deferred.iter().zip(bodies) {
             let wire = match self.body(site, body) {
-                // Equal ones are one class, and each has an operator of its own all the same.
+                // Equal deferred values share a class, but each needs its own operator.
                 Wire::Operator(id) if self.origins.iter().any(|origin| origin.plan == id) => self.written_again(id),
                 wire => wire,
             };
             if let Wire::Operator(id) = wire {
                 self.origin(id, *defer);
-                // The name that readers of the deferred value know belongs to its operator.
+                // The operator gets the name under which the source reads the deferred value.
                 if let Some(class) = self.encoded.classes[defer.index()] {
                     let class = self.encoded.graph.find(class);
                     self.placements[id.index()].distribution = self.held(site, class);
@@ -84,7 +84,7 @@ impl Decoder<'_> {
         Wire::Operator(OperatorId(0))
     }
 
-    /// The children of a D-node of a site.
+    /// Returns the children of the site's logical node with the head `logical`.
     fn children(&self, site: SiteIndex, logical: &Logical) -> Vec<Id> {
         let class = self.space.sites[site].stream;
         let nodes = &self.encoded.graph[class].nodes;
@@ -106,7 +106,7 @@ impl Decoder<'_> {
                 inside.insert(class, self.copy_tree(&rewriting, id, (rule, &self.held(site, class), Some(class))));
                 continue;
             }
-            // What could enter and does not is made inside.
+            // A class may also contain an argument that this plan does not use. The value is then computed inside the tick.
             let is_made = |node: &&Node| !matches!(self.encoded.logical(node), Some(Logical::Argument { .. }) | None);
             let node = self.encoded.graph[class].nodes.iter().find(is_made);
             let node = node.expect("a class inside a tick has a logical node").clone();
@@ -146,7 +146,7 @@ impl Decoder<'_> {
         self.regions.get_mut(&region).expect("a region is written before what it is made of")
     }
 
-    /// One output of a tick group.
+    /// Writes one output of a tick group.
     pub(super) fn project(&mut self, site: SiteIndex, choice: &Choice, output: OperatorId) -> Wire {
         let made = self.children(site, &Logical::Project { output })[0];
         let (body, distribution) = (self.body(choice.needs[0], made), self.held(choice.needs[0], made));

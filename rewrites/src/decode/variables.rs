@@ -6,7 +6,7 @@ use crate::language::Implementation;
 use suki_ir::{Fact, OperatorId};
 
 impl Decoder<'_> {
-    /// Writes the definitions of all variables that something reads, until no more turn up.
+    /// Writes the definitions of all variables that are read, including those that these definitions read.
     pub(super) fn define(&mut self) {
         loop {
             let mut open: Vec<(SiteIndex, OperatorId)> =
@@ -18,7 +18,7 @@ impl Decoder<'_> {
         }
     }
 
-    /// The hop that defines a variable. Each variable has its own, even where two hops carry the same stream.
+    /// Writes the network operator that defines a variable. Each variable has its own, even if two carry the same stream.
     fn definition(&mut self, site: SiteIndex, variable: OperatorId) -> OperatorId {
         let choice = self.choice(site).clone();
         let id = match &choice.means {
@@ -26,13 +26,13 @@ impl Decoder<'_> {
                 let input = self.emit(choice.needs[0]);
                 let logical = self.encoded.graph.analysis.payloads.logical(*id).clone();
                 let id = self.arrival(site, &choice, &logical, input);
-                // Another hop may send the same, and lose nothing.
+                // The fact belongs to this operator alone: another one may send the same stream without loss.
                 if self.encoded.program().operator(variable).facts.contains(&Fact::Lossy) {
                     self.plan.operators[id.index()].facts.push(Fact::Lossy);
                 }
                 id
             }
-            // The definition arrives elsewhere and is moved: the hop is written for the other place.
+            // The definition arrives at another place and is then exchanged, so the network operator targets that place.
             _ => return self.moved_definition(site, &choice, variable),
         };
         self.origin(id, variable);

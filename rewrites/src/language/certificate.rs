@@ -1,6 +1,6 @@
-//! What a plan carries to prove that it means the same: ground instances of rules over a term table.
+//! The certificate that a plan may replace its source: ground instances of rules over a term table.
 //!
-//! Only data lives here. The checker is in `suki-verification` and shares no code with the rules.
+//! This module defines only the data. The checker is in `suki-verification` and shares no code with the rules.
 
 use crate::{Distribution, Logical};
 use serde::{Deserialize, Serialize};
@@ -11,29 +11,29 @@ pub const FORMAT_VERSION: u32 = 1;
 
 /// A certificate for one source program and one plan.
 ///
-/// How a checker reads it:
-/// 1. It encodes the source into D-terms: the hops in `variables` become feedback variables.
-/// 2. It encodes the plan into D-terms as well: moves (`exchange`, `gather`, `replicate`) disappear, helpers stand
-///    for their family, runs of stateless operators become one [`Logical::Stateless`], and `origins` says which
-///    operator of the source a choice, effect, hop on a cycle or tick boundary of the plan is.
-/// 3. It checks each of `instances` against its rule, closes the equalities under congruence, and demands that
+/// The checker validates it in four steps:
+/// 1. It encodes the source as logical terms. The network operators in `variables` become feedback variables.
+/// 2. It encodes the plan likewise. Exchanges (`exchange`, `gather`, `replicate`) disappear, helpers stand for their fault domain,
+///    and chains of stateless operators become one [`Logical::Stateless`]. `origins` maps each choice, effect, network operator
+///    on a cycle and tick boundary to its operator in the source.
+/// 3. It checks each of `instances` against its rule, closes the equalities under congruence, and requires that
 ///    every sink and every definition of a variable is equal in both programs.
-/// 4. It checks each of `placements` against the conditions of placement.
+/// 4. It checks each of `placements` against the conditions of its placement rule.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Certificate {
-    /// [`FORMAT_VERSION`].
+    /// The [`FORMAT_VERSION`] of the writer.
     pub version: u32,
     /// Terms, hash-consed; children come before parents.
     pub terms: Vec<Term>,
     /// Ground instances of algebraic rules.
     pub instances: Vec<Instance>,
-    /// The hops of the source that are feedback variables, ascending.
+    /// The network operators of the source that are feedback variables, ascending.
     pub variables: Vec<OperatorId>,
-    /// Which operator of the source an operator of the plan is, ascending by the plan's. Listed: sources, sinks,
-    /// `arrival_order`, `persist_to`, `batch`, `all_ticks`, `defer_tick`, hops on cycles, and operators with the text of another
-    /// whose types rustc may infer differently. In terms, the first closure of the latter ends with its origin in a comment.
+    /// The source operators of the plan's operators, sorted by the latter. The list covers sources, sinks, `arrival_order`,
+    /// `persist_to`, `batch`, `all_ticks`, `defer_tick`, network operators on cycles, and operators with the text of another whose
+    /// types rustc may infer differently. In a term, the first closure of such an operator ends with its origin in a comment.
     pub origins: Vec<Origin>,
-    /// One for each operator of the plan, in its order.
+    /// The placement of each operator of the plan, in order.
     pub placements: Vec<Placement>,
 }
 
@@ -57,7 +57,7 @@ pub struct Instance {
     pub right: u32,
 }
 
-/// Which operator of the source an operator of the plan is.
+/// An operator of the plan, and the operator of the source that it implements.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Origin {
     /// The operator of the plan.
@@ -66,11 +66,11 @@ pub struct Origin {
     pub source: OperatorId,
 }
 
-/// Why an operator of the plan may be where it is. Its role is the location in the plan's text.
+/// The justification of an operator's placement. Its role is the location in the plan's text.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Placement {
-    /// The rule of placement that allows it.
+    /// The placement rule that allows it.
     pub rule: String,
-    /// How the operator's result is spread over the parts of its location.
+    /// The distribution of the operator's result over the partitions of its location.
     pub distribution: Distribution,
 }

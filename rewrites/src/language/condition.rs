@@ -1,43 +1,43 @@
-//! The conditions of the rules, by name, so that each can be shown to matter.
+//! The side conditions of the rules. Each has a name, so that a test can disable it and show that it is necessary.
 
 use serde::Serialize;
 use suki_ir::delivery::Bundle;
 use suki_ir::{Kind, Program};
 
-/// A condition that some rule needs. Each has a counter-example: a program that changes its meaning without it.
+/// A side condition of a rule. Each has a counterexample: a program whose semantics change without it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Condition {
-    /// Operators live in the family of their stream: a hop into a fault domain is implemented by that domain.
+    /// Operators run in the fault domain of their stream: a network operator into a fault domain is implemented by that domain.
     StateInFamily,
-    /// A stream of total order is distributed from one instance and by a key, whose elements stay in order; one ordered per
-    /// key only by what the key determines.
+    /// A totally ordered stream is distributed only from one instance and by a key, so that the elements of each key stay in order.
+    /// A stream that is ordered per key is distributed only by a function of that key.
     OrderOnWire,
-    /// State is split only by what its group key determines.
+    /// State is partitioned only by a function of its group key.
     KeyDetermined,
-    /// The two sides of a join are distributed by the same part of the join key.
+    /// The two sides of a join are distributed by the same component of the join key.
     SameKeyBothSides,
-    /// An un-keyed choice is made in one place.
+    /// A nondeterministic choice without a key is made at one instance.
     OneOracleOneMachine,
-    /// A tick group stays whole.
+    /// All operators of a tick group run at one place.
     TickGroupWhole,
     /// Filters cross the boundary of a group only if a tick without input changes nothing in it.
     StutterInvariant,
-    /// A timer stays at home with the state that hears it.
+    /// A timer stays at the root process, with the state that reads it.
     TimerStays,
-    /// A watermark reaches every part.
+    /// A watermark reaches every partition.
     WatermarkEverywhere,
     /// A key is built from types whose equality is equality of their encoding.
     CanonicalKey,
-    /// The first hop from a client stays where the input has a `#[fixed_address]`.
+    /// The first network operator from a client keeps its destination if the input has a `#[fixed_address]`.
     ClientsDoNotChange,
-    /// A stateless operator crosses a hop towards the sender only with at most one output per input.
+    /// A stateless operator moves before a network operator only if it has at most one output per input.
     OneOutputPerInput,
-    /// A closure that asks for its member's id stays with that member.
+    /// A closure that reads its member's ID stays with that member.
     OwnIdStays,
     /// Facts of a feedback variable's definition are not facts of the variable.
     InductiveFacts,
-    /// Two fault domains are merged only with the author's word.
+    /// Two fault domains are fused only if the author allows it.
     AuthorAllowsFusion,
     /// An operator whose type rustc infers from its readers is not merged, copied or rewritten, and neither are these readers.
     ClosedTypes,
@@ -47,17 +47,17 @@ pub enum Condition {
     StateIsFreed,
     /// A closure that may panic runs only on the elements, and in the fault domain, where the program runs it.
     TotalClosures,
-    /// The elements of one sender reach a state in order: stages on the way are spread by the sender, and paths that meet again at
-    /// a tick have no channel of their own.
+    /// The elements of one sender reach a state in order: the stages in between are partitioned by sender, and paths that meet again
+    /// at a tick have no channel of their own.
     SenderOrder,
-    /// An operator whose watermark is derived from its data stays at home, with the paths from their common stream.
+    /// An operator whose watermark is derived from its data stays at the root process, with the paths from their common stream.
     WatermarkBehindData,
-    /// The items of a `source_iter` are not moved on their way to an operator that depends on timing.
+    /// The items of a `source_iter` pass no exchange before they reach an operator that depends on timing.
     ItemsFirst,
     /// A sequence that leaves a process loses its order, or reaches several partitions, only if the program could deliver
     /// whatever survives a crash of the sender.
     GapsUnobservable,
-    /// A `merge` is partitioned only if its readers make the same of the partitions' joins as of the whole join.
+    /// A `merge` is partitioned only if its readers compute the same result from the joins of the partitions as from the whole join.
     ReadersDistribute,
     /// The results of one element reach a tick or a `scan` together. If a key partitions it, those with the same key do.
     SiblingsTogether,
@@ -66,7 +66,7 @@ pub enum Condition {
 }
 
 impl Condition {
-    /// The conditions that keep the delivery promises. They restrict all rules of placement alike, and lie outside the Coq model.
+    /// The conditions that preserve the delivery guarantees. They restrict all placement rules alike, and lie outside the Coq model.
     pub const DELIVERY: [Condition; 3] =
         [Condition::SenderOrder, Condition::WatermarkBehindData, Condition::ItemsFirst];
 
@@ -109,7 +109,7 @@ impl Condition {
     }
 }
 
-/// The conditions in force: all of them, except in a test that shows what one is for.
+/// The set of enforced conditions. It contains all of them, except in tests and advice that show the effect of one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Conditions(u32);
 
@@ -120,17 +120,17 @@ impl Default for Conditions {
 }
 
 impl Conditions {
-    /// All conditions. Nothing else is sound.
+    /// Returns the set of all conditions. No other set is sound.
     pub fn all() -> Self {
         Self(u32::MAX)
     }
 
-    /// All but `condition`: for tests that show that the wrong rewrite fires without it.
+    /// Removes `condition`, to show which unsound rewrites it prevents.
     pub fn without(self, condition: Condition) -> Self {
         Self(self.0 & !(1 << condition as u32))
     }
 
-    /// Whether `condition` is in force.
+    /// Returns whether `condition` is enforced.
     pub fn hold(self, condition: Condition) -> bool {
         self.0 & (1 << condition as u32) != 0
     }

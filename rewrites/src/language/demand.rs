@@ -6,39 +6,39 @@ use smallvec::SmallVec;
 use std::rc::Rc;
 use suki_ir::OperatorId;
 
-/// A stream wanted at a place, as rules are asked for it.
+/// A request for a stream at a place, which is the input of a placement rule.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Demand {
-    /// Where: shared by all that is wanted there.
+    /// The place, shared by all demands for it.
     pub place: Rc<Place>,
-    /// The number of the place.
+    /// The interned ID of the place.
     pub place_id: PlaceId,
-    /// The class of the stream, of sort D.
+    /// The logical class of the stream.
     pub stream: Id,
 }
 
 impl Demand {
-    /// Another stream, wanted at the same place.
+    /// Returns a need for another stream at the same place.
     pub fn beside(&self, stream: Id) -> Need {
         Need { place: self.place_id, stream }
     }
 }
 
-/// A stream wanted at a place, as offers have it: [`Encoded::demand`] says more.
+/// The compact form of a [`Demand`], as offers store it. [`Encoded::demand`](crate::Encoded::demand) expands it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Need {
-    /// The number of the place.
+    /// The interned ID of the place.
     pub place: PlaceId,
-    /// The class of the stream, of sort D.
+    /// The logical class of the stream.
     pub stream: Id,
 }
 
 /// One way to meet a demand.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Offer {
-    /// What is done.
+    /// The operation that produces the stream.
     pub means: Implementation,
-    /// What that needs in turn: nearly always one or two streams.
+    /// The located streams that the operation reads, nearly always one or two.
     pub needs: SmallVec<[Need; 2]>,
 }
 
@@ -58,16 +58,16 @@ impl Offer {
     }
 }
 
-/// What is done to meet a demand.
+/// The operation that meets a demand.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Implementation {
     /// Execute the operator at the demand's place.
     Execute(LogicalId),
-    /// Receive the hop from the need's place.
+    /// Receive the stream through a network operator from the need's place.
     Enter(LogicalId),
-    /// Move the stream from the need's place, within the family.
+    /// Exchange the stream from the need's place, within the fault domain.
     Move,
-    /// Use the stream as the need's place has it.
+    /// Use the stream at the need's place unchanged, under a less specific distribution.
     Widen,
     /// Read the feedback variable; the need is its definition and may come later.
     Refer(OperatorId),

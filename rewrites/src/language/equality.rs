@@ -11,27 +11,27 @@ pub struct Derived {
     pub right: Side,
 }
 
-/// One side of an equality: a node, and the nodes that its children are, as deep as the rule looks.
+/// One side of an equality: a node and its descendants, to the depth that the rule matches.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Side {
     /// The outermost node.
     pub outer: Node,
-    /// By child: what it is. None, and what is not listed: whatever is in the child's class.
+    /// The term of each child. `None`, or a missing entry, stands for any term of the child's class.
     pub inner: Vec<Option<Side>>,
 }
 
 impl Side {
-    /// A node over whatever is in its children's classes.
+    /// Creates a side whose children are any terms of their classes.
     pub fn leaf(outer: Node) -> Self {
         Self { outer, inner: Vec::new() }
     }
 
-    /// A node whose first child is `inner`.
+    /// Creates a side whose first child is `inner`.
     pub fn over(outer: Node, inner: Side) -> Self {
         Self { outer, inner: vec![Some(inner)] }
     }
 
-    /// The nodes below the outermost.
+    /// Lists the nodes below the outermost one.
     pub fn below(&self) -> Vec<&Node> {
         self.inner.iter().flatten().flat_map(|inner| std::iter::once(&inner.outer).chain(inner.below())).collect()
     }

@@ -1,27 +1,27 @@
-//! What a stream is distributed by.
+//! Partitioning keys.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use suki_ir::Closure;
 
-/// A function of an element whose hash names the part that the element goes to.
+/// A function of an element whose hash selects the element's partition.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Key {
-    /// A field, by the names from the outside in; tuple fields are `0`, `1`, .. The empty path is the element itself.
+    /// A path of field names, outermost first. Tuple fields are `0`, `1` and so on. The empty path is the element itself.
     Path(Vec<String>),
-    /// Several.
+    /// A tuple of keys.
     Tuple(Vec<Key>),
-    /// What could not be read: a closure that takes a reference to the element.
+    /// A computed key: a closure that takes a reference to the element.
     Closure(Closure),
 }
 
 impl Key {
-    /// The element itself.
+    /// Returns the key that is the element itself.
     pub fn whole() -> Key {
         Key::Path(Vec::new())
     }
 
-    /// The closure that computes it: `|x| x.1.slot.clone()`.
+    /// Returns the text of a closure that computes the key, such as `|x| x.1.slot.clone()`.
     pub fn to_closure_text(&self) -> String {
         fn expression(key: &Key, x: &str) -> String {
             match key {

@@ -1,12 +1,12 @@
-//! The sort **D**: logical streams, without physical location. All algebra happens here, once.
+//! Logical operators, which describe streams without a physical placement. The algebraic rules rewrite only these.
 
 use serde::{Deserialize, Serialize};
 use suki_ir::{LocationId, Op, OperatorId, TickId};
 
-/// The head of a D-term. Ids are those of the source program.
+/// The head of a logical term. Its IDs are those of the source program.
 ///
-/// Whatever makes a nondeterministic choice or has an effect carries its `origin`, the operator of the
-/// source program that it is; otherwise hash-consing would merge two independent choices.
+/// An operator that makes a nondeterministic choice or has an effect carries its `origin` in the source program.
+/// Otherwise hash-consing would merge two independent choices.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Logical {
     /// A source such as `input`, or a [pinned](suki_ir::scope::is_pinned) operator, whose inputs are roots of their own. No children.
@@ -16,48 +16,48 @@ pub enum Logical {
         /// Its parameters.
         op: Op,
     },
-    /// A feedback variable: the result of a hop that lies on a cycle. No children; opaque.
+    /// A feedback variable: the result of a network operator that lies on a cycle. No children; opaque.
     /// Its definition is a root of its own.
     Variable {
-        /// The hop.
+        /// The network operator.
         origin: OperatorId,
     },
-    /// A stream enters the fault domain of `to`: fan-out, tagging with the sender, and `via(to)` in one. One child.
+    /// A network operator into the fault domain of `to`. It combines fan-out, tagging with the sender, and delivery. One child.
     Hop {
-        /// How targets are chosen.
+        /// The way in which receivers are chosen.
         kind: HopKind,
-        /// The sender's family.
+        /// The sender's fault domain.
         from: LocationId,
-        /// The receiver's family.
+        /// The receiver's fault domain.
         to: LocationId,
     },
     /// `map`, `filter`, `filter_map`, `flat_map`, `key_by`, `values`, `keys`, `unordered`, in the order of
     /// application. One child.
     Stateless(Vec<Op>),
-    /// All children, in no order. Nested unions are one list.
+    /// The unordered union of all children. Nested unions are flattened.
     Union,
-    /// The same elements, their order forgotten. One child.
+    /// The elements of the child, without their order. One child.
     Forget,
-    /// `join`, `quorum`, `unique`: state for each key, in no order. Children are the operator's inputs.
+    /// `join`, `quorum` or `unique`: an unordered operator with state for each key. Children are the operator's inputs.
     Keyed(Op),
     /// `scan`: a function of the history. One child.
     Scan {
         /// The scan.
         op: Op,
-        /// Whether the state is per key.
+        /// True if the state is per key.
         keyed: bool,
     },
-    /// `arrival_order`: a choice. One child.
+    /// `arrival_order`: a nondeterministic choice. One child.
     ArrivalOrder {
         /// The oracle.
         origin: OperatorId,
-        /// Whether the order is per key: then the oracle is a family, one for each key.
+        /// True if the order is per key. Each key then has its own oracle.
         keyed: bool,
     },
     /// A running value, `merge` or `cross_product`: a function of the whole of its inputs. Children are the
     /// operator's inputs.
     Whole(Op),
-    /// `deal`: a choice. One child.
+    /// `deal`: a nondeterministic choice. One child.
     Deal {
         /// The oracle.
         origin: OperatorId,
@@ -71,8 +71,8 @@ pub enum Logical {
         /// Its parameters.
         op: Op,
     },
-    /// A tick group, its atomic region included: when it ticks, and what it keeps from tick to tick. Children: the
-    /// triggers, then the bodies of the deferred values; in the order of `batches` and `deferred`.
+    /// A tick group with its atomic region: the schedule of its ticks, and the state between them. Children: the
+    /// triggers, then the bodies of the deferred values, in the order of `batches` and `deferred`.
     Region {
         /// The tick domain.
         tick: TickId,
@@ -81,27 +81,27 @@ pub enum Logical {
         /// The `defer_tick` operators and the snapshots of values of the atomic region, ascending.
         deferred: Vec<OperatorId>,
     },
-    /// That something has come for a `batch` or `snapshot`, which makes its group tick. One child: what enters.
+    /// The arrival of input at a `batch` or `snapshot`, which makes its group tick. One child: the entering stream.
     Trigger {
         /// The `batch` or `snapshot` operator.
         batch: OperatorId,
     },
-    /// What leaves a region, tick after tick. Children: what is made in each tick, and the region.
+    /// An output of a region, over all ticks. Children: the value of each tick, and the region.
     Project {
         /// The `all_ticks` or `end_atomic` operator.
         output: OperatorId,
     },
-    /// Inside a region: what a `batch` or `snapshot` yields in each tick. One child: what enters.
+    /// Inside a region: the value of a `batch` or `snapshot` in each tick. One child: the entering stream.
     Argument {
         /// The `batch` or `snapshot` operator.
         batch: OperatorId,
     },
-    /// Inside a region: what an earlier tick made. No children; its definition is a body of the region.
+    /// Inside a region: a value from an earlier tick. No children; its definition is a body of the region.
     Deferred {
         /// The `defer_tick`, or the `snapshot` of a value of the atomic region.
         defer: OperatorId,
     },
-    /// Inside a region or its atomic region: any other operator; stateless ones one by one. Children are the operator's inputs.
+    /// Inside a region or its atomic region: any other operator. Stateless ones are not fused. Children are the operator's inputs.
     InTick(Op),
     /// `output`. One child.
     Sink {
@@ -112,7 +112,7 @@ pub enum Logical {
     },
 }
 
-/// How a hop chooses its targets.
+/// The way in which a network operator chooses its receivers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum HopKind {
     /// The one instance of a process.
@@ -123,7 +123,7 @@ pub enum HopKind {
     Demux,
 }
 
-/// The sort of an operator: its head without parameters. Rules are armed by it.
+/// The kind of a logical operator: its head without parameters. A rule is tried only on classes with suitable sorts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 #[allow(missing_docs, reason = "they are those of `Logical`")]
 pub enum Sort {
@@ -153,7 +153,7 @@ pub enum Sort {
 pub struct Sorts(u32);
 
 impl Sorts {
-    /// Whether `sort` is one of them.
+    /// Returns whether the set contains `sort`.
     pub fn contains(self, sort: Sort) -> bool {
         self.0 & (1 << sort as u32) != 0
     }
@@ -166,7 +166,7 @@ impl FromIterator<Sort> for Sorts {
 }
 
 impl Logical {
-    /// Its sort.
+    /// Returns the sort of the operator.
     pub fn sort(&self) -> Sort {
         match self {
             Logical::Source { .. } => Sort::Source,
@@ -191,7 +191,7 @@ impl Logical {
         }
     }
 
-    /// The operator of the source program whose choice or effect this is.
+    /// Returns the operator of the source program that makes this choice or has this effect.
     pub fn origin(&self) -> Option<OperatorId> {
         match self {
             Logical::Source { origin, .. }
@@ -203,7 +203,7 @@ impl Logical {
         }
     }
 
-    /// The operators that it has as parameters.
+    /// Returns the operators that the head has as parameters.
     pub fn ops_mut(&mut self) -> &mut [Op] {
         match self {
             Logical::Stateless(ops) => ops,
@@ -228,7 +228,7 @@ impl Logical {
         }
     }
 
-    /// Whether a plan may contain it in one place only (in one place for each key, for a keyed family).
+    /// Returns whether a plan may contain the operator only once (once for each key, if its oracles are keyed).
     pub fn is_linear(&self) -> bool {
         self.origin().is_some() || matches!(self, Logical::Region { .. })
     }

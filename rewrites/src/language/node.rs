@@ -1,4 +1,4 @@
-//! The e-graph's language: two sorts, heads interned, so that a node is two words and its children.
+//! The e-nodes of logical and located classes. The payloads of heads are interned, so nodes are small and cheap to compare.
 
 use crate::{Logical, Place};
 use egg::{Id, Language};
@@ -34,7 +34,7 @@ pub struct PlaceId(u32);
 pub enum Head {
     /// A logical operator, whose children are logical classes.
     Logical(LogicalId),
-    /// The specification of a located class: any behavior of the stream, distributed as the place says. It is never extracted.
+    /// The specification of a located class: any behavior of the stream, with the place's distribution. It is never extracted.
     At(PlaceId),
     /// A logical operator that runs at the place.
     Execute(PlaceId, LogicalId),
@@ -49,7 +49,7 @@ pub enum Head {
 }
 
 impl Head {
-    /// Where the node's stream is; none for sort D.
+    /// Returns the place of the node's stream, or `None` for a logical node.
     pub fn place(self) -> Option<PlaceId> {
         match self {
             Head::Logical(_) => None,
@@ -60,7 +60,7 @@ impl Head {
 }
 
 impl Head {
-    /// Whether it reads a feedback variable: then its definition is no child.
+    /// Returns whether the node reads a feedback variable, whose definition may depend on the node.
     pub fn is_reference(self) -> bool {
         matches!(self, Head::Refer(..))
     }
@@ -69,17 +69,17 @@ impl Head {
 /// An e-node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Node {
-    /// What it is.
+    /// The operator.
     pub head: Head,
-    /// Its operands.
+    /// The operands.
     pub children: Children,
 }
 
-/// The operands of a node: nearly all have four at most, and nodes are copied all the time.
+/// The operands of a node. They are stored inline, because nearly all nodes have at most four, and nodes are copied often.
 pub type Children = SmallVec<[Id; 4]>;
 
 impl Language for Node {
-    /// Coarser than the head: egg keeps the classes of each, and nobody looks for the nodes of one head.
+    /// The variant of the head. It is coarse because egg indexes the classes of each discriminant, and no rule searches by head.
     type Discriminant = std::mem::Discriminant<Head>;
 
     fn discriminant(&self) -> Self::Discriminant {
@@ -99,7 +99,7 @@ impl Language for Node {
     }
 }
 
-/// Hash-consed payloads: equal payloads, equal ids, in order of first appearance.
+/// Hash-consed payloads. Equal payloads get equal IDs, in order of first appearance.
 #[derive(Clone, Debug)]
 struct Interner<T>(IndexSet<T, FxBuildHasher>);
 
@@ -117,7 +117,7 @@ impl<T: Hash + Eq> Interner<T> {
 #[derive(Clone, Debug)]
 pub struct Payloads {
     logicals: Interner<Rc<Logical>>,
-    /// Rules name places that nobody has asked for yet.
+    /// The places. Rules intern new ones through a shared reference.
     places: RefCell<Interner<Rc<Place>>>,
 }
 
@@ -128,28 +128,28 @@ impl Default for Payloads {
 }
 
 impl Payloads {
-    /// The id of `logical`.
+    /// Interns `logical`, and returns its ID.
     pub fn intern_logical(&mut self, logical: Logical) -> LogicalId {
         LogicalId(self.logicals.find(&logical).unwrap_or_else(|| self.logicals.intern(Rc::new(logical))), 0)
     }
 
-    /// The id of `place`.
+    /// Interns `place`, and returns its ID.
     pub fn intern_place(&self, place: Place) -> PlaceId {
         let mut places = self.places.borrow_mut();
         PlaceId(places.find(&place).unwrap_or_else(|| places.intern(Rc::new(place))))
     }
 
-    /// The payload of `id`.
+    /// Returns the logical head with this ID.
     pub fn logical(&self, id: LogicalId) -> &Logical {
         &self.logicals.0[id.0 as usize]
     }
 
-    /// The payload of `id`, to be kept while others are interned.
+    /// Returns a shared handle to the logical head, which the caller can hold while it interns others.
     pub fn shared_logical(&self, id: LogicalId) -> Rc<Logical> {
         self.logicals.0[id.0 as usize].clone()
     }
 
-    /// The payload of `id`.
+    /// Returns the place with this ID.
     pub fn place(&self, id: PlaceId) -> Rc<Place> {
         self.places.borrow().0[id.0 as usize].clone()
     }

@@ -1,44 +1,44 @@
-//! Where a located stream is: a role of a family, and how the stream is spread over the role's parts.
+//! The place of a located stream: a role in a fault domain, and the distribution over the role's partitions.
 
 use crate::Key;
 use serde::{Deserialize, Serialize};
 use suki_ir::LocationId;
 
-/// A role in the family of a source location. Interchangeable roles are numbered.
+/// A role in the fault domain of a source location. Interchangeable roles are numbered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Role {
-    /// The location itself; for externals, the clients.
+    /// The root process of the location, or the clients of an external location.
     Home(LocationId),
-    /// A helper that always has one part: it can keep order and unkeyed state.
+    /// A helper that always has one partition, so it can preserve order and hold unkeyed state.
     Solo(LocationId, u8),
-    /// A helper whose number of parts is chosen at extraction.
+    /// A helper whose number of partitions is chosen at extraction.
     Split(LocationId, u8),
 }
 
 impl Role {
-    /// The source location whose fault domain it belongs to.
+    /// Returns the source location whose fault domain contains the role.
     pub fn domain(self) -> LocationId {
         match self {
             Role::Home(domain) | Role::Solo(domain, _) | Role::Split(domain, _) => domain,
         }
     }
 
-    /// Whether it may have more than one part.
+    /// Returns whether the role may have more than one partition.
     pub fn is_split(self) -> bool {
         matches!(self, Role::Split(..))
     }
 }
 
-/// How a stream is spread over the parts of a role.
+/// The distribution of a stream over the partitions of a role.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Distribution {
-    /// One instance has it all.
+    /// One instance has all elements.
     One,
-    /// Each element is at one part, whichever.
+    /// Each element is at one arbitrary partition.
     Any,
-    /// Each element is at the part that the hash of its key names.
+    /// Each element is at the partition that the hash of its key selects.
     Hash(Key),
-    /// Every part has it all.
+    /// Every partition has all elements.
     Replicated,
 }
 
@@ -47,6 +47,6 @@ pub enum Distribution {
 pub struct Place {
     /// The role.
     pub role: Role,
-    /// The distribution over its parts.
+    /// The distribution over the role's partitions.
     pub distribution: Distribution,
 }

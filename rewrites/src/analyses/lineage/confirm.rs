@@ -13,7 +13,7 @@ use suki_subset::{Passed, Reader, Sharing, Type, Unknown, Value};
 /// The initializer, the step and the element type of a `scan`.
 type Scan = (Closure, Closure, Ty);
 
-/// The answers of the subset so far.
+/// The cached results of the subset's checks.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Confirmed {
     keys: Known<Ty, bool>,
@@ -107,7 +107,7 @@ impl Memo {
 
     /// Returns the keys of a scan that can be partitioned only behind a barrier, because its partitions share a part of its state.
     ///
-    /// If they share all of it, there is one key without tables, which means nothing.
+    /// If they share all of it, the result is one placeholder key without tables.
     pub fn shared_keys(&self, init: &Closure, step: &Closure, element: &Ty) -> Option<Rc<Entries>> {
         self.confirmed.shared.get(&(init.clone(), step.clone(), element.clone()), || {
             let needs_none =

@@ -57,7 +57,7 @@ impl Memo {
         self.pull_back_typed(key, stages, element).filter(is_known)
     }
 
-    /// Pulls `key` back like [`Memo::routing_key`], if the result says no more about the elements that `stages` drop.
+    /// Pulls `key` back like [`Memo::routing_key`], unless the result uses substitute fields for variants that `stages` drop.
     pub(crate) fn pull_back_confirmed(&self, key: &Key, stages: &[Op], element: &Ty) -> Option<Key> {
         let reader = self.subset().over(element);
         let is_same = |before: &Key| {

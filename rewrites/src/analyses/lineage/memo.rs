@@ -1,4 +1,4 @@
-//! Closures, each read once, however many streams and places ask what it does.
+//! A cache of closure analyses, so that each closure is analyzed once for all streams and places.
 
 use super::confirm::Confirmed;
 use super::{Entries, Functions, Value, parts, remaining, state};
@@ -22,29 +22,29 @@ pub struct Memo {
     pub(super) vocabulary: Rc<Vocabulary>,
     /// The functions of the program.
     pub(super) functions: Rc<Functions>,
-    /// [`Memo::is_projection`].
+    /// The results of [`Memo::is_projection`].
     projections: Known<(Closure, Ty), bool>,
-    /// [`Memo::output`].
+    /// The results of [`Memo::output`].
     pub(super) outputs: Known<(Op, Ty), Rc<suki_subset::Value>>,
     /// The key of an operator's input, by the key of its output.
     pub(super) inputs: Known<(Key, Op, Ty), Option<Key>>,
-    /// [`remaining::picks`].
+    /// The results of [`remaining::picks`].
     picked: Known<Closure, Option<Rc<Value>>>,
-    /// [`Memo::reads_parts`].
+    /// The results of [`Memo::reads_parts`].
     reads_parts: Known<Closure, bool>,
     /// The facts about keys and the states of scans.
     pub(super) confirmed: Confirmed,
-    /// [`state::entries`] of what a scan begins with and does.
+    /// The results of [`state::entries`], by the initializer and the step of a scan.
     entries: Known<(Closure, Closure), Rc<Entries>>,
-    /// [`remaining::keep`].
+    /// The results of [`remaining::keep`].
     keeping: Known<Value, Option<Closure>>,
-    /// [`remaining::remaining`].
+    /// The results of [`remaining::remaining`].
     remaining: Known<(Rc<Value>, Stages), Option<Stages>>,
-    /// What members may do instead of stages behind their message, by the stages: found by `push-down-tagged`.
+    /// For the stages after a network operator, the stages that the sending members may run instead. `push-down-tagged` fills it.
     pub(crate) before_hop: Known<Stages, Option<(Stages, bool)>>,
 }
 
-/// What has been found so far.
+/// A memo table, which its clones share.
 #[derive(Clone, Debug)]
 pub(crate) struct Known<K, V>(Rc<RefCell<FxHashMap<K, V>>>);
 
@@ -55,7 +55,7 @@ impl<K, V> Default for Known<K, V> {
 }
 
 impl<K: Clone + Eq + Hash, V: Clone> Known<K, V> {
-    /// What is known of `key`, or else what `find` finds, once and for all.
+    /// Returns the cached value for `key`. The first call computes it with `find`.
     pub(crate) fn get(&self, key: &K, find: impl FnOnce() -> V) -> V {
         if let Some(known) = self.0.borrow().get(key) {
             return known.clone();
@@ -67,10 +67,10 @@ impl<K: Clone + Eq + Hash, V: Clone> Known<K, V> {
 }
 
 impl Memo {
-    /// Of closures of `program`.
+    /// Returns the memo for the closures of `program`.
     pub fn of(program: &Program) -> Self {
         thread_local! {
-            /// The last program with its items, which advice would otherwise read again for each change that it tries.
+            /// The last program and its memo. Advice would otherwise parse the items again for each change that it tries.
             static LAST: RefCell<Option<(Program, Memo)>> = const { RefCell::new(None) };
         }
         LAST.with_borrow_mut(|last| {
@@ -109,23 +109,23 @@ impl Memo {
         self.entries.get(&(init.clone(), step.clone()), found)
     }
 
-    /// What a closure only picks from its argument.
+    /// Returns the result of a closure that only selects fields of its argument.
     pub(crate) fn picks(&self, f: &Closure) -> Option<Rc<Value>> {
         self.picked.get(f, || remaining::picks(f).map(Rc::new))
     }
 
-    /// Whether a closure is known to read some parts of its argument only.
+    /// Returns whether a closure is known to read only some fields of its argument.
     pub(crate) fn reads_parts(&self, f: &Closure) -> bool {
         let found = || parts::read_by(f).is_some_and(|read| !read.contains(&Vec::new()));
         self.reads_parts.get(f, found)
     }
 
-    /// The closure that keeps `kept` of an element.
+    /// Returns the closure that projects an element to `kept`.
     pub(crate) fn keep(&self, kept: &Value) -> Option<Closure> {
         self.keeping.get(kept, || remaining::keep(kept))
     }
 
-    /// The stages that make of what is `kept` of an element what `stages` make of all of it.
+    /// Rewrites `stages` to compute the same results from the projection `kept` of their input.
     pub(crate) fn remaining(&self, kept: &Rc<Value>, stages: &[Op]) -> Option<Vec<Op>> {
         self.remaining.get(&(kept.clone(), stages.to_vec()), || remaining::remaining(kept, stages))
     }

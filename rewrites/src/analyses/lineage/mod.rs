@@ -1,4 +1,4 @@
-//! Key lineage: which partitioning of an operator's input gives its output a certain partitioning.
+//! Key lineage: finds the partitioning of an operator's input that gives its output a required partitioning.
 //!
 //! `suki-subset` evaluates each closure once, and a [`Memo`] derives the facts that the rules need from the result. The checker uses the
 //! same evaluator, so it accepts these keys.
@@ -29,7 +29,7 @@ pub use value::Value;
 use crate::Key;
 use syn::Member;
 
-/// The name of a field: `id`, `0`.
+/// Returns the name of a field, such as `id` or `0`.
 fn member_name(member: &Member) -> String {
     match member {
         Member::Named(ident) => ident.to_string(),
@@ -37,7 +37,7 @@ fn member_name(member: &Member) -> String {
     }
 }
 
-/// The key with `prefix` before each of its fields; none for a closure.
+/// Prepends `prefix` to each path of a key. Returns `None` if the key contains a closure.
 pub fn prefixed(key: &Key, prefix: &str) -> Option<Key> {
     match key {
         Key::Path(path) => Some(Key::Path(std::iter::once(prefix.to_string()).chain(path.iter().cloned()).collect())),
@@ -46,7 +46,7 @@ pub fn prefixed(key: &Key, prefix: &str) -> Option<Key> {
     }
 }
 
-/// The fields that a key reads; none for a closure.
+/// Lists the fields that a key reads. Returns `None` if the key contains a closure.
 pub fn fields(key: &Key) -> Option<Vec<&[String]>> {
     match key {
         Key::Path(path) => Some(vec![path.as_slice()]),

@@ -1,7 +1,7 @@
-//! Closures by the parts of their argument that they read.
+//! Finds and replaces the parts of its argument that a closure reads.
 //!
-//! A part is a path of fields. What a closure does with a part is none of our business: the same may be done with the
-//! same value, wherever it comes from.
+//! A *part* is a path of fields. The analysis ignores how a closure uses a part, because an equal value from another expression
+//! gives the same result.
 
 use super::{Value, member_name};
 use syn::parse::ParseStream;
@@ -9,19 +9,19 @@ use syn::punctuated::Punctuated;
 use syn::visit_mut::{self, VisitMut};
 use syn::{Expr, Pat, Token};
 
-/// Field names from the outside in.
+/// A path of field names, outermost first.
 type Path = Vec<String>;
 
-/// How a closure takes its argument.
+/// The way in which a closure takes its argument.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Taking {
-    /// As it is: `map`.
+    /// By value, as in `map`.
     Value,
-    /// By reference, so that what a pattern binds are references: `filter`.
+    /// By reference, as in `filter`. The variables of its pattern are then references.
     Reference,
 }
 
-/// The parts that a closure of one parameter reads; none where some use of its argument cannot be seen.
+/// Lists the parts that a closure of one parameter reads. Returns `None` if some use of its argument cannot be analyzed.
 pub(crate) fn read(closure: &syn::ExprClosure) -> Option<Vec<Path>> {
     let mut found = Vec::new();
     over(closure, Taking::Value, &mut |path| {
@@ -31,12 +31,12 @@ pub(crate) fn read(closure: &syn::ExprClosure) -> Option<Vec<Path>> {
     Some(found)
 }
 
-/// [`read`] of a closure as the program has it.
+/// Applies [`read`] to a closure of the program.
 pub(crate) fn read_by(closure: &suki_ir::Closure) -> Option<Vec<Path>> {
     closure.parsed().and_then(|closure| read(&closure))
 }
 
-/// What a closure of one parameter picks of its argument and does nothing else with: a part, or a tuple of what it picks.
+/// Returns the result of a closure that only selects parts of its one argument, possibly in nested tuples.
 pub(crate) fn picked(closure: &syn::ExprClosure) -> Option<Value> {
     fn value(expression: &Expr, names: &[(String, Path)]) -> Option<Value> {
         match expression {
@@ -50,8 +50,8 @@ pub(crate) fn picked(closure: &syn::ExprClosure) -> Option<Value> {
     value(&closure.body, &parameter(closure)?)
 }
 
-/// The body of a closure of one parameter, with what `part` puts in the place of each part that it reads; none where some
-/// use of its argument cannot be seen, or `part` has nothing to put there.
+/// Returns the body of a closure of one parameter, with each part that it reads replaced by the result of `part`.
+/// Returns `None` if some use of the argument cannot be analyzed, or if `part` has no replacement.
 pub(crate) fn over(
     closure: &syn::ExprClosure,
     taking: Taking,
@@ -64,12 +64,12 @@ pub(crate) fn over(
     uses.all_seen.then_some(body)
 }
 
-/// The names that a closure of one parameter binds by it.
+/// Lists the variables that the only parameter of a closure binds.
 pub(crate) fn names(closure: &syn::ExprClosure) -> Option<Vec<String>> {
     Some(parameter(closure)?.into_iter().map(|(name, _)| name).collect())
 }
 
-/// The names of the only parameter, where nothing else is said of the closure.
+/// Lists the variables of the only parameter with their parts. Fails for a closure with attributes, `async` or a return type.
 fn parameter(closure: &syn::ExprClosure) -> Option<Vec<(String, Path)>> {
     let plain = closure.attrs.is_empty() && closure.asyncness.is_none() && closure.output == syn::ReturnType::Default;
     let plain = plain && suki_subset::has_plain_names(quote::ToTokens::to_token_stream(closure));
@@ -78,7 +78,7 @@ fn parameter(closure: &syn::ExprClosure) -> Option<Vec<(String, Path)>> {
     bind(only, Path::new(), &mut names).then_some(names)
 }
 
-/// The names of a parameter with the parts that they stand for; false where a pattern is not followed.
+/// Adds the variables of a pattern to `names`, each with its part. Returns `false` for an unsupported pattern.
 fn bind(pattern: &Pat, at: Path, names: &mut Vec<(String, Path)>) -> bool {
     let field = |name: String| [at.as_slice(), &[name]].concat();
     match pattern {
@@ -92,7 +92,7 @@ fn bind(pattern: &Pat, at: Path, names: &mut Vec<(String, Path)>) -> bool {
         Pat::Tuple(tuple) => {
             let mut items = tuple.elems.iter().enumerate();
             let before = items.by_ref().take_while(|(_, item)| !matches!(item, Pat::Rest(_)));
-            // Behind a `..` positions are not known.
+            // The positions after a `..` are unknown.
             before.into_iter().all(|(index, item)| bind(item, field(index.to_string()), names))
                 && items.next().is_none()
         }
@@ -101,7 +101,7 @@ fn bind(pattern: &Pat, at: Path, names: &mut Vec<(String, Path)>) -> bool {
     }
 }
 
-/// The part that an expression is, and whether it is a name of the parameter.
+/// Returns the part that an expression denotes, and whether the expression is just a variable of the parameter.
 fn place(expression: &Expr, names: &[(String, Path)]) -> Option<(Path, bool)> {
     match expression {
         Expr::Path(path) => {
@@ -145,7 +145,7 @@ impl Uses<'_> {
     }
 }
 
-/// `(&part)`, also of a part that stands for nothing and could not be parsed.
+/// Builds `(&part)` without parsing, because `part` may be a placeholder.
 fn reference_to(part: Expr) -> Expr {
     let reference =
         syn::ExprReference { attrs: Vec::new(), and_token: Default::default(), mutability: None, expr: Box::new(part) };
@@ -174,14 +174,14 @@ impl VisitMut for Uses<'_> {
         visit_mut::visit_field_value_mut(self, field);
     }
 
-    /// A name that is bound anew may stand for something else.
+    /// Gives up if a pattern shadows a variable of the parameter.
     fn visit_pat_ident_mut(&mut self, ident: &mut syn::PatIdent) {
         self.all_seen &= !self.hides(&ident.ident.to_string());
         visit_mut::visit_pat_ident_mut(self, ident);
     }
 
-    /// `vec![a, b]` and `matches!(a, pattern)` read expressions. What another macro makes of its tokens is its own affair;
-    /// `{id}` in a text is a use of `id` as well.
+    /// Visits the expressions in `vec![a, b]` and `matches!(a, pattern)`. Other macros are opaque, so they must not mention the
+    /// parameter, not even as `{id}` in a string.
     fn visit_macro_mut(&mut self, call: &mut syn::Macro) {
         if call.path.is_ident("vec")
             && let Ok(mut items) = call.parse_body_with(Punctuated::<Expr, Token![,]>::parse_terminated)

@@ -1,4 +1,6 @@
-//! Runs of stateless operators on elements of which only some parts are kept.
+//! Rewrites chains of stateless operators to read a projection of their input.
+//!
+//! A projection, called `kept` here, is a [`Value`] that consists of fields and tuples of fields.
 
 use super::parts;
 use super::parts::Taking;
@@ -7,22 +9,21 @@ use crate::limits::REWRITTEN_CLOSURE_MAX;
 use suki_ir::{Closure, Op, Span};
 use syn::Expr;
 
-/// The closure that keeps `kept` of an element: fields, and tuples of fields.
+/// Returns the closure that projects an element to `kept`.
 pub(crate) fn keep(kept: &Value) -> Option<Closure> {
     let x = name("", &[]);
     Some(closure(&x, &picked(kept, &mut |path| Some(at(&x, path)))?))
 }
 
-/// What a closure only picks from its argument, by its text: a part, or a tuple of what it picks. None where it does
-/// anything else.
+/// Returns the projection that a closure computes, or `None` if its text does anything but select fields and build tuples.
 pub(crate) fn picks(f: &Closure) -> Option<Value> {
     if f.text().len() > REWRITTEN_CLOSURE_MAX { None } else { parts::picked(&*f.parsed()?) }
 }
 
-/// The stages that make of what is `kept` of an element what `stages` make of all of it. None where they read more than
-/// that, or where what they read cannot be seen.
+/// Rewrites `stages` to compute the same results from the projection `kept` of their input. Returns `None` if they read other
+/// fields, or cannot be analyzed.
 ///
-/// Stages that only pick parts of their element vanish into those behind them.
+/// Stages that are projections themselves are fused into the following ones.
 pub(crate) fn remaining(kept: &Value, stages: &[Op]) -> Option<Vec<Op>> {
     let mut seen = Value::argument();
     let mut found = Vec::new();
@@ -55,7 +56,7 @@ pub(crate) fn remaining(kept: &Value, stages: &[Op]) -> Option<Vec<Op>> {
     Some(found)
 }
 
-/// The condition `f` of an element as one of what is `kept` of it.
+/// Rewrites the condition `f` of an element as a condition of its projection `kept`.
 pub(crate) fn look(kept: &Value, f: &Closure) -> Option<Closure> {
     over_kept(f, Taking::Reference, &Value::argument(), kept)
 }
@@ -65,7 +66,7 @@ pub(crate) fn look_before(result: &Value, f: &Closure) -> Option<Closure> {
     over_kept(f, Taking::Reference, result, &Value::argument())
 }
 
-/// What `f` makes of a `(MemberId, T)` when it leaves the id as it is: the closure without the id.
+/// Returns `f` without the ID in its result, if `f` maps a `(MemberId, T)` to a pair with the same ID.
 pub(crate) fn tagged(f: &Closure) -> Option<Closure> {
     let mut closure = (*f.parsed()?).clone();
     let Expr::Tuple(tuple) = &*closure.body else { return None };
@@ -79,25 +80,25 @@ pub(crate) fn tagged(f: &Closure) -> Option<Closure> {
     Some(Closure::from_canonical(suki_ir::text::tokens(quote::quote!(#closure)), Span::NONE))
 }
 
-/// `f`, applied to what has been `seen` of an element, as a function of what is `kept` of it.
+/// Rewrites `f`, a function of the projection `seen`, as a function of the projection `kept`.
 fn over_kept(f: &Closure, taking: Taking, seen: &Value, kept: &Value) -> Option<Closure> {
     let text = Some(f.text()).filter(|text| text.len() <= REWRITTEN_CLOSURE_MAX)?;
     let f = f.parsed()?;
-    // Those of the parameter are all replaced, so that what is rewritten twice is spelled as if it were rewritten once.
+    // The old parameter's names may be reused, so that rewriting twice gives the same text as rewriting once.
     let x = name(text, &parts::names(&f)?);
     let body = parts::over(&f, taking, &mut |path| match seen.at(path) {
         Value::Field(part) => Some(match position(kept, &part)? {
-            // Only the access to a field dereferences the parameter by itself.
+            // Only a field access dereferences the parameter implicitly.
             whole if whole.is_empty() && matches!(taking, Taking::Reference) => syn::parse_quote!((*#x)),
             path => at(&x, &path),
         }),
-        // To make it anew would move it.
+        // Rebuilding a tuple would move its fields.
         _ => None,
     })?;
     Some(closure(&x, &body))
 }
 
-/// `value`, picked from an element, as picked from what is `kept` of it.
+/// Expresses `value`, a projection of an element, in terms of the projection `kept`.
 pub(crate) fn within(kept: &Value, value: &Value) -> Option<Value> {
     match value {
         Value::Field(part) => position(kept, part).map(Value::Field),
@@ -106,7 +107,7 @@ pub(crate) fn within(kept: &Value, value: &Value) -> Option<Value> {
     }
 }
 
-/// Where a part of the element is in what is kept of it.
+/// Returns the path at which a field of the element is found in the projection `kept`.
 fn position(kept: &Value, part: &[String]) -> Option<Vec<String>> {
     match kept {
         Value::Field(path) => part.strip_prefix(path.as_slice()).map(<[String]>::to_vec),
@@ -118,7 +119,7 @@ fn position(kept: &Value, part: &[String]) -> Option<Vec<String>> {
     }
 }
 
-/// The expression of fields and tuples of fields, with what `part` makes of each field.
+/// Builds the expression for a projection. `part` returns the expression for each field.
 fn picked(value: &Value, part: &mut dyn FnMut(&[String]) -> Option<Expr>) -> Option<Expr> {
     match value {
         Value::Field(path) => part(path),
@@ -133,7 +134,7 @@ fn picked(value: &Value, part: &mut dyn FnMut(&[String]) -> Option<Expr>) -> Opt
     }
 }
 
-/// A name for a parameter that `text` does not use, but for those that are `free`.
+/// Returns a parameter name that does not occur in `text`, or that is one of the `free` names.
 fn name(text: &str, free: &[String]) -> syn::Ident {
     let words = text.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
     let used = |name: &String| !free.contains(name) && words.clone().any(|word| word == name);
@@ -142,7 +143,7 @@ fn name(text: &str, free: &[String]) -> syn::Ident {
     quote::format_ident!("{}", free.unwrap_or_default())
 }
 
-/// `x.1.slot`
+/// Builds a field access, such as `x.1.slot`.
 fn at(x: &syn::Ident, path: &[String]) -> Expr {
     path.iter().fold(syn::parse_quote!(#x), |base: Expr, field| {
         let member = match field.parse::<usize>() {
@@ -174,7 +175,7 @@ mod tests {
         }
     }
 
-    /// What `stages` are once `kept` is left of their elements; `?` when they need more.
+    /// Checks the rewritten `stages` for the projection `kept`. `?` means that they cannot be rewritten.
     #[track_caller]
     fn check(kept: &str, stages: &[&str], expect: &str) {
         let kept = picks(&Closure::from_canonical(kept, Span::NONE)).expect("fields and tuples");
@@ -187,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_to_do() {
+    fn stages_are_rewritten_to_read_the_projection() {
         let kept = "|x| (x.0, x.1.id)";
         check(kept, &["map |(client, request)| (request.id, client)"], "map |x| (x.1, x.0)");
         check(
@@ -211,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn filters_look_at_references() {
+    fn rewritten_filters_take_references() {
         let kept = "|x| (x.0, x.1.id)";
         check(kept, &["filter |(_, r)| r.id > 3", "map |(c, _)| c"], "filter |x| x.1 > 3; map |x| x.0");
         check(kept, &["filter |(c, _)| *c == ME", "map |(_, r)| r.id"], "filter |x| x.0 == ME; map |x| x.1");
@@ -225,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn what_reads_more_or_cannot_be_seen() {
+    fn stages_that_read_dropped_fields_or_are_opaque_are_not_rewritten() {
         let kept = "|x| (x.0, x.1.id)";
         for f in [
             "|(_, request)| request",

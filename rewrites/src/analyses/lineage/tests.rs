@@ -1,5 +1,5 @@
-//! What closures do to keys: `key` of the result as a key of the argument. A wrong `Some` makes wrong plans; a `None`
-//! only costs.
+//! Tests that pull a key of a closure's result back to a key of its argument. A wrong `Some` causes wrong plans, whereas a `None`
+//! only loses an optimization.
 
 use super::{Absent, Memo, Value, call, fields, key_of, prefixed, pull_back, result, substitute};
 use crate::Key;
@@ -9,7 +9,7 @@ fn closure(text: &str) -> Closure {
     Closure::from_canonical(text, Span::NONE)
 }
 
-/// `1.slot`, `(0, 1)`, or the element itself as the empty text.
+/// Parses a key such as `1.slot` or `(0, 1)`. The empty string is the element itself.
 fn key(text: &str) -> Key {
     let path = |text: &str| Key::Path(text.split('.').filter(|name| !name.is_empty()).map(str::to_string).collect());
     match text.strip_prefix('(').and_then(|text| text.strip_suffix(')')) {
@@ -37,7 +37,7 @@ fn filter_map(text: &str, of: &str, expect: &str) {
 }
 
 #[test]
-fn tuples() {
+fn keys_follow_tuple_fields() {
     map("|x| x", "", "");
     map("|x| x", "1.slot", "1.slot");
     map("|(a, b)| (b, a)", "0", "1");
@@ -56,7 +56,7 @@ fn tuples() {
 }
 
 #[test]
-fn rests() {
+fn positions_after_a_rest_pattern_are_unknown() {
     map("|(a, ..)| a", "", "0");
     map("|(.., b)| b", "", UNKNOWN);
     map("|(a, .., c)| (a, c)", "1", UNKNOWN);
@@ -64,7 +64,7 @@ fn rests() {
 }
 
 #[test]
-fn structs() {
+fn keys_follow_struct_fields() {
     map("|request| Vote { id: request.id }", "id", "id");
     map("|id| Vote { id }", "id", "");
     map("|Vote { id }| id", "", "id");
@@ -80,7 +80,7 @@ fn structs() {
 }
 
 #[test]
-fn what_is_computed_is_unknown() {
+fn computed_values_are_unknown() {
     map("|x| x as u32", "", UNKNOWN);
     map("|x| x + 1", "", UNKNOWN);
     map("|(a, b)| (a + b, b)", "0", UNKNOWN);
@@ -99,7 +99,7 @@ fn what_is_computed_is_unknown() {
 }
 
 #[test]
-fn references_and_clones() {
+fn keys_follow_references_and_clones() {
     map("|x| x.id.clone()", "", "id");
     map("|x| (x.clone(), x.id)", "0", "");
     map("|x| &x.id", "", "id");
@@ -114,7 +114,7 @@ fn references_and_clones() {
 }
 
 #[test]
-fn blocks() {
+fn keys_follow_let_bindings() {
     map("|x| { let id = x.1.id; (id, x) }", "0", "1.id");
     map("|x| { let Vote { id, .. } = x; id }", "", "id");
     map("|x| { let y = x.0; let y = (x.1, y); y.1 }", "", "0");
@@ -131,7 +131,7 @@ fn blocks() {
     map("|x| { let y; y = x.0; y }", "", UNKNOWN);
 }
 
-/// What a name stands for may change under it.
+/// A mutable variable may no longer hold the field that it was bound to.
 #[test]
 fn mutation_is_unknown() {
     map("|mut x| { x.key = 0; x }", "key", UNKNOWN);
@@ -146,9 +146,9 @@ fn mutation_is_unknown() {
     map("|(a, ref mut b)| { let c = bump(b); (a, b) }", "1", UNKNOWN);
 }
 
-/// Another way out has another result.
+/// An early exit may return another value than the last expression.
 #[test]
-fn early_returns_count() {
+fn early_returns_must_agree_with_the_result() {
     map("|x| { let y = if x.0 > 3 { return (x.1, x.0) } else { x.0 }; (x.0, y) }", "0", UNKNOWN);
     map("|x| 'out: { let y = if x.0 > 3 { break 'out (x.1, x.0) } else { x.0 }; (x.0, y) }", "0", UNKNOWN);
     map("|x| { let Some(y) = x.2 else { return (x.1, x.0) }; (x.0, y) }", "0", UNKNOWN);
@@ -174,7 +174,7 @@ fn branches_must_agree() {
 }
 
 #[test]
-fn names_of_a_condition_hide_others() {
+fn bindings_in_conditions_shadow_outer_variables() {
     map("|(a, b)| if let Some(a) = b { (a, 1) } else { (a, 2) }", "0", UNKNOWN);
     map("|(a, b)| if let Some(c) = b { (a, c) } else { (a, 2) }", "0", "0");
     map("|(a, b, c)| if let Some(a) = b && c > 3 { (a, c) } else { (c, c) }", "0", UNKNOWN);
@@ -184,7 +184,7 @@ fn names_of_a_condition_hide_others() {
 }
 
 #[test]
-fn constructors() {
+fn keys_follow_constructed_variants() {
     filter_map("|x| Some((x.1, x.0))", "0", "1");
     filter_map("|x| if x.0 > 3 { Some(x.1) } else { None }", "", "1");
     filter_map("|x| match x.0 { 0 => None, n => Some((x.1, n)) }", "0", "1");
@@ -194,7 +194,7 @@ fn constructors() {
     filter_map("|x| x.maybe", "", UNKNOWN);
     filter_map("|x| x.maybe.map(|y| (x.id, y))", "0", UNKNOWN);
     filter_map("|x| if x.0 { Some(x.1) } else { Some(x.2) }", "", UNKNOWN);
-    // What was made is known to be of its variant.
+    // The variant of a constructed value is known.
     map("|x| match Event::Put(x.1, x.0) { Event::Get(k) => k, Event::Put(k, _) => k }", "", "1");
     map("|x| match Some(x.1) { None => x.0, Some(y) => y }", "", "1");
 }
@@ -211,7 +211,7 @@ fn a_lone_name_may_be_a_variant_or_a_constant() {
 }
 
 #[test]
-fn or_patterns() {
+fn or_patterns_must_bind_one_field() {
     map("|x| match Event::Put(x.1, x.0) { Event::Get(k) | Event::Put(k, _) => k }", "", "1");
     map("|x| match x { Event::Get(k) | Event::Put(k, _) => k }", "", UNKNOWN);
     map("|x| { let (Left(a) | Right(a)) = x; a }", "", UNKNOWN);
@@ -219,7 +219,7 @@ fn or_patterns() {
 }
 
 #[test]
-fn closures_that_are_no_plain_functions() {
+fn unsupported_closure_forms_are_unknown() {
     map("|x, y| x", "", UNKNOWN);
     map("|| 3", "", UNKNOWN);
     map("|[a, b]| a", "", UNKNOWN);
@@ -230,7 +230,7 @@ fn closures_that_are_no_plain_functions() {
 }
 
 #[test]
-fn other_stages() {
+fn keys_pass_filter_values_and_key_by() {
     assert_eq!(pull_back(&key("1.slot"), &Op::Filter(closure("|x| x.0 > 3"))), Some(key("1.slot")));
     assert_eq!(pull_back(&key("0"), &Op::FlatMap(closure("|x| vec![(x.0, 1)]"))), None);
     assert_eq!(pull_back(&key("slot"), &Op::Values), Some(key("1.slot")));
@@ -238,13 +238,13 @@ fn other_stages() {
     assert_eq!(pull_back(&key("0"), &by("|x| x.slot")), Some(key("slot")));
     assert_eq!(pull_back(&key("0.1"), &by("|x| (x.ballot, x.slot)")), Some(key("slot")));
     assert_eq!(pull_back(&key("1.slot"), &by("|x| x.ballot")), Some(key("slot")));
-    // What cannot be read is still a function of the element.
+    // A closure that cannot be analyzed is still a function of the element.
     assert_eq!(pull_back(&key("0"), &by("|x| x.slot % 7")), Some(Key::Closure(closure("|x| x.slot % 7"))));
     assert_eq!(pull_back(&key("0.1"), &by("|x| x.pair()")), None);
 }
 
 #[test]
-fn closures_as_keys() {
+fn closure_keys_pass_only_stages_that_copy_their_input() {
     let modulo = Key::Closure(closure("|x| x.slot % 7"));
     assert_eq!(pull_back(&modulo, &Op::Filter(closure("|x| x.slot > 3"))), Some(modulo.clone()));
     assert_eq!(pull_back(&modulo, &Op::Map(closure("|x| x"))), Some(modulo.clone()));
@@ -258,7 +258,7 @@ fn closures_as_keys() {
 }
 
 #[test]
-fn keys_of_closures() {
+fn key_closures_that_select_fields_become_paths() {
     assert_eq!(key_of(&closure("|vote| (vote.ballot, vote.slot)")), key("(ballot, slot)"));
     assert_eq!(key_of(&closure("|(_, vote)| vote.slot")), key("1.slot"));
     assert_eq!(key_of(&closure("|x| x.clone()")), Key::whole());
@@ -266,7 +266,7 @@ fn keys_of_closures() {
 }
 
 #[test]
-fn results_of_what_emits_many_are_unknown() {
+fn flat_map_results_are_unknown() {
     assert_eq!(result(&Op::FlatMap(closure("|x| x.items"))), Value::Unknown);
 }
 
@@ -320,7 +320,7 @@ fn typed(element: &[&str], stages: &[Op], key: Key, expect: &str) {
 }
 
 #[test]
-fn functions_of_the_program() {
+fn keys_follow_calls_of_program_functions() {
     let check = |f: &str, expect: &str| typed(&["u64", "Add"], &[Op::Map(closure(f))], Key::whole(), expect);
     check("|(_, add)| of(&add)", "1.counter");
     check("|(_, add)| add.key()", "1.counter");
@@ -403,7 +403,7 @@ fn only_routing_chooses_keys_for_dropped_variants() {
     assert_eq!(memo(ITEMS).pull_back_confirmed(&Key::whole(), &seen, &ty(&["Ack"])), None);
 }
 
-/// The items that the page speaks of.
+/// The items that the examples in the book use.
 const BOOK: &str = "
     struct Request { id: u64, slot: u64, ballot: u64, name: String, command: String, items: Vec<u64>, maybe: Option<u64> }
     struct Vote { id: u64, yes: bool }
@@ -411,9 +411,9 @@ const BOOK: &str = "
     enum Event { Put(u64, u64), Get(u64) }
     fn id_of(request: &Request) -> u64 { request.id }";
 
-/// The table of the book: operator, part of what leaves, part of what came in.
+/// Checks each row of the book's table: an operator, a field of its output, and the field of its input.
 #[test]
-fn the_book_says_what_is_read() {
+fn lineage_matches_the_table_in_the_book() {
     let page = include_str!("../../../../book/src/closures.md");
     let page =
         page.split("### Following a key").nth(1).and_then(|rest| rest.split("\n## ").next()).expect("the section");

@@ -11,7 +11,7 @@ use suki_ir::{Closure, Item, Op, Program, Span, Ty};
 use suki_subset::Passed;
 use syn::visit::{self, Visit};
 
-/// Whether alternatives that yield `None` count: they do not where `None` means that no element leaves.
+/// The treatment of branches that yield `None`. They can be ignored if `None` means that no element is emitted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Absent {
     /// Every alternative counts.
@@ -83,7 +83,7 @@ impl Memo {
 #[derive(Default)]
 struct Constructors {
     fields: BTreeMap<Vec<String>, BTreeSet<String>>,
-    /// Those in patterns that may fail. A single name among them may be an imported variant.
+    /// The constructors in refutable patterns. A single name among them may be an imported variant.
     refutable: BTreeSet<Vec<String>>,
 }
 

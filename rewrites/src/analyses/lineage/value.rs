@@ -3,10 +3,10 @@
 use crate::Key;
 use suki_subset::Value as Symbolic;
 
-/// What an expression's value is, as far as the text of a closure shows it.
+/// The value of an expression, in terms of the fields of a closure's argument.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Value {
-    /// A field of the closure's argument, by the names from the outside in.
+    /// A field of the closure's argument, as a path of names, outermost first.
     Field(Vec<String>),
     /// A tuple.
     Tuple(Vec<Value>),
@@ -17,7 +17,7 @@ pub enum Value {
         /// Its fields.
         fields: Vec<(String, Value)>,
     },
-    /// Not readable. Never a guess.
+    /// A value that the analysis cannot determine. It never guesses.
     Unknown,
 }
 
@@ -52,17 +52,17 @@ impl Value {
         }
     }
 
-    /// The whole argument.
+    /// Returns the whole argument.
     pub fn argument() -> Value {
         Value::Field(Vec::new())
     }
 
-    /// The field called `name`.
+    /// Returns the field called `name`.
     pub fn field(&self, name: &str) -> Value {
         self.at(&[name])
     }
 
-    /// The value behind a path of fields.
+    /// Returns the value at a path of fields.
     pub fn at(&self, path: &[impl AsRef<str>]) -> Value {
         let Some((name, rest)) = path.split_first() else { return self.clone() };
         let part = match self {
@@ -79,7 +79,7 @@ impl Value {
         part.map_or(Value::Unknown, |part| part.at(rest))
     }
 
-    /// Fields, and tuples of fields, of `value` instead of the argument; none where one is not known.
+    /// Substitutes `value` for the argument. Returns `None` unless this is a field or a tuple of fields, and all of them are known.
     pub(crate) fn of(&self, value: &Value) -> Option<Value> {
         match self {
             Value::Field(path) => Some(value.at(path)).filter(|part| *part != Value::Unknown),
@@ -88,7 +88,7 @@ impl Value {
         }
     }
 
-    /// What is certain when the value is one of two.
+    /// Returns the structure that two alternative values have in common. The fields in which they differ are unknown.
     pub fn or(self, other: Value) -> Value {
         match (self, other) {
             (a, b) if a == b => a,
@@ -105,7 +105,7 @@ impl Value {
         }
     }
 
-    /// The key that computes this value; none when some part is not readable or is no tuple of fields.
+    /// Returns the key that computes this value, or `None` unless it consists only of fields and tuples.
     pub fn to_key(&self) -> Option<Key> {
         match self {
             Value::Field(path) => Some(Key::Path(path.clone())),

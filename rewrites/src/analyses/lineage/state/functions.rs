@@ -5,69 +5,69 @@ use std::rc::Rc;
 use suki_ir::Program;
 use syn::visit::Visit;
 
-/// Functions by their names, as far as their bodies can be followed.
+/// The functions and types of a program, indexed by name.
 #[derive(Clone, Debug, Default)]
 pub struct Functions {
-    /// By type, or none for a function by itself, and name.
+    /// The functions that mutate no argument, by type (`None` for a free function) and name.
     by_path: FxHashMap<(Option<String>, String), Rc<Function>>,
-    /// By name alone; none where several types have one of that name: the text of a closure does not show its types.
+    /// The methods by name alone, because closures show no types. An entry is `None` if it is ambiguous or cannot be followed.
     methods: FxHashMap<String, Option<(String, Rc<Function>)>>,
-    /// Types that may have other methods, by traits.
+    /// The types that may have further methods through traits.
     with_traits: FxHashSet<String>,
     /// Structs, and variants as `Event::Put`, without type parameters.
     constructors: FxHashSet<String>,
     constants: FxHashSet<String>,
-    /// Those whose values are copied.
+    /// The constants whose type is in [`COPIED`].
     numbers: FxHashSet<String>,
-    /// Fields of structs and variants: whether all of that name are texts.
+    /// For each field name, whether all fields of that name are `String`s.
     texts: FxHashMap<String, bool>,
     /// Enums without type parameters, with their variants.
     enums: FxHashMap<String, Vec<String>>,
-    /// All functions, by type and name, whatever they change.
+    /// All functions, including those that mutate arguments, by type and name.
     procedures: FxHashMap<(Option<String>, String), Rc<Procedure>>,
     /// Structs with a derived `Default`.
     by_default: FxHashMap<String, syn::Fields>,
-    /// Whether the items may give `clone` and the like another meaning: the checker reads no closure then.
+    /// True if the items may redefine `clone` or a similar method. No step is analyzed then.
     is_opaque: bool,
-    /// Whether there was a program to read.
+    /// True if the items come from a program, and false for the default value.
     is_read: bool,
 }
 
-/// A function whose result is a value of its arguments.
+/// A function that mutates none of its arguments.
 #[derive(Debug)]
 pub(super) struct Function {
-    /// `self` first, for a method.
+    /// The parameters, beginning with `self` for a method.
     pub parameters: Vec<syn::Pat>,
-    /// Which of them are references.
+    /// For each parameter, whether it is a reference.
     pub borrows: Vec<bool>,
     pub body: syn::Expr,
 }
 
-/// Any function.
+/// A function that may mutate its arguments.
 #[derive(Debug)]
 pub(super) struct Procedure {
-    /// The type that it is of.
+    /// The type of its `impl` block.
     pub of: Option<String>,
-    /// `self` first, for a method.
+    /// The parameters, beginning with `self` for a method.
     pub parameters: Vec<syn::Pat>,
     pub body: syn::Block,
 }
 
-/// Types whose values are copied.
+/// The primitive types that are known to be `Copy`.
 pub(super) const COPIED: [&str; 14] =
     ["u8", "u16", "u32", "u64", "u128", "usize", "i8", "i16", "i32", "i64", "i128", "isize", "bool", "char"];
-/// What the readers take for the identity, or for an option.
+/// The methods that the reader assumes to be the identity, or to build an `Option`.
 const TRUSTED: [&str; 4] = ["clone", "to_owned", "then_some", "then"];
-/// The traits behind these, and behind `*x`.
+/// The traits that define these methods and `*x`.
 const TRUSTED_TRAITS: [&str; 4] = ["Clone", "ToOwned", "Deref", "DerefMut"];
-/// Traits whose methods take references, so that those of the type itself come first.
-const BESIDE_OWN: [&str; 10] =
+/// Traits whose methods take references, so that a type's inherent methods take precedence.
+const BY_REF_TRAITS: [&str; 10] =
     ["PartialEq", "Eq", "Hash", "PartialOrd", "Ord", "Debug", "Display", "Default", "From", "Lattice"];
-/// Methods that a value has by traits that every program uses, before any of its own that takes a reference.
-const OF_ANY_VALUE: [&str; 5] = ["into", "try_into", "max", "min", "clamp"];
+/// Methods of prelude traits that take `self` by value, and so take precedence over an inherent method that takes a reference.
+const PRELUDE_METHODS: [&str; 5] = ["into", "try_into", "max", "min", "clamp"];
 
 impl Functions {
-    /// Those of the items of `program`.
+    /// Indexes the items of `program`.
     pub fn of(program: &Program) -> Self {
         let mut functions = Self { is_read: true, ..Self::default() };
         for item in suki_ir::check::parsed_items(program) {
@@ -79,29 +79,29 @@ impl Functions {
         functions
     }
 
-    /// Whether closures over these items cannot be read at all.
+    /// Returns whether the items prevent the analysis of any closure.
     pub(super) fn is_opaque(&self) -> bool {
         self.is_opaque
     }
 
-    /// Whether a path means a struct or a variant of the program, or one of an option.
+    /// Returns whether a path names a struct or variant of the program, or a variant of `Option`.
     pub(super) fn makes(&self, path: &syn::Path) -> bool {
         let names: Vec<String> = path.segments.iter().map(|segment| segment.ident.to_string()).collect();
         let name = names.join("::");
         self.constructors.contains(&name) || matches!(name.as_str(), "Some" | "None" | "Option::Some" | "Option::None")
     }
 
-    /// Whether it is the name of a constant number.
+    /// Returns whether a path names a constant whose type is in [`COPIED`].
     pub(super) fn is_number(&self, name: &syn::Path) -> bool {
         name.get_ident().is_some_and(|name| self.numbers.contains(&name.to_string()))
     }
 
-    /// Whether it is the name of a constant.
+    /// Returns whether `name` is a constant of the program.
     pub(super) fn is_constant(&self, name: &str) -> bool {
         self.constants.contains(name)
     }
 
-    /// The function that a path means: `of`, `Add::key`.
+    /// Returns the function at a path, such as `of` or `Add::key`.
     pub(super) fn at(&self, path: &syn::Path) -> Option<&Rc<Function>> {
         let names: Vec<String> = path.segments.iter().map(|segment| segment.ident.to_string()).collect();
         match names.as_slice() {
@@ -116,56 +116,56 @@ impl Functions {
         Some(&self.at(path)?.borrows)
     }
 
-    /// Whether a function always yields a result, by its arguments alone.
+    /// Returns whether a function always returns a result that depends only on its arguments.
     pub(super) fn is_total(&self, function: &Function) -> bool {
         self.is_read && super::total::is_total(self, &function.body, 0)
     }
 
-    /// The method of that name.
+    /// Returns the method called `name`, if it is unambiguous and mutates no argument.
     pub(super) fn method(&self, name: &str) -> Option<&Rc<Function>> {
         let (of, function) = self.methods.get(name)?.as_ref()?;
         (!self.with_traits.contains(of)).then_some(function)
     }
 
-    /// A function, or one of a type, whatever it changes.
+    /// Returns a free function, or a function of the type `of`, even if it mutates its arguments.
     pub(super) fn procedure(&self, of: Option<&str>, name: &str) -> Option<&Rc<Procedure>> {
-        let is_clear = of.is_none_or(|of| !self.with_traits.contains(of) && !OF_ANY_VALUE.contains(&name));
+        let is_clear = of.is_none_or(|of| !self.with_traits.contains(of) && !PRELUDE_METHODS.contains(&name));
         self.procedures.get(&(of.map(str::to_string), name.to_string())).filter(|_| is_clear)
     }
 
-    /// The method of that name, if one type has one.
+    /// Returns the method called `name`, if exactly one type has it.
     pub(super) fn only_procedure(&self, name: &str) -> Option<&Rc<Procedure>> {
         let mut all = self.procedures.iter().filter(|((of, known), _)| of.is_some() && known == name);
         let ((of, _), _) = all.next().filter(|_| self.methods.contains_key(name))?;
         if all.next().is_some() { None } else { self.procedure(of.as_deref(), name) }
     }
 
-    /// Whether some type of the program has a method of that name.
+    /// Returns whether some type of the program has a method called `name`.
     pub(super) fn has_method(&self, name: &str) -> bool {
         self.methods.contains_key(name)
     }
 
-    /// Whether the items of a program are known.
+    /// Returns whether the items of a program are known.
     pub(super) fn is_read(&self) -> bool {
         self.is_read
     }
 
-    /// Whether all fields called `name` are texts.
+    /// Returns whether all fields called `name` are `String`s.
     pub(super) fn is_text(&self, name: &str) -> bool {
         self.texts.get(name).is_some_and(|is_text| *is_text)
     }
 
-    /// The variants of an enum.
+    /// Returns the variants of an enum.
     pub(super) fn variants(&self, of: &str) -> Option<&Vec<String>> {
         self.enums.get(of)
     }
 
-    /// Whether it is the name of a struct.
+    /// Returns whether `name` is a struct of the program.
     pub(super) fn is_struct(&self, name: &str) -> bool {
         self.constructors.contains(name)
     }
 
-    /// The fields of a struct that `default` makes of those of their types.
+    /// Returns the fields of a struct, if it derives `Default`.
     pub(super) fn derives_default(&self, of: &str) -> Option<&syn::Fields> {
         self.by_default.get(of)
     }
@@ -192,7 +192,7 @@ impl Functions {
                 self.enums.insert(item.ident.to_string(), variants.collect());
                 item.variants.iter().for_each(|variant| self.note_texts(&variant.fields));
             }
-            // A crate brings nothing but its own name.
+            // An `extern crate` imports only its own name.
             syn::Item::Struct(_) | syn::Item::Enum(_) | syn::Item::ExternCrate(_) => {}
             syn::Item::Fn(item) => {
                 let found = function(&item.sig, &item.block);
@@ -200,7 +200,7 @@ impl Functions {
                 self.by_path.extend(found.map(|found| ((None, item.sig.ident.to_string()), found)));
             }
             syn::Item::Impl(block) => self.read_impl(block),
-            syn::Item::Use(item) => self.is_opaque |= brings_anything(&item.tree, true),
+            syn::Item::Use(item) => self.is_opaque |= has_unknown_glob(&item.tree, true),
             syn::Item::Trait(item) => {
                 for function in &item.items {
                     let syn::TraitItem::Fn(function) = function else { continue };
@@ -230,7 +230,7 @@ impl Functions {
         if let (Some(of), Some(name)) = (&of, &implemented) {
             let is_any = block.generics.type_params().any(|parameter| parameter.ident == of);
             self.is_opaque |= is_any;
-            if !BESIDE_OWN.contains(&name.as_str()) {
+            if !BY_REF_TRAITS.contains(&name.as_str()) {
                 self.with_traits.insert(of.clone());
             }
         }
@@ -261,25 +261,25 @@ impl Functions {
 
     fn note_method(&mut self, name: &str, found: Option<(String, Rc<Function>)>) {
         self.is_opaque |= TRUSTED.contains(&name);
-        let found = found.filter(|_| !OF_ANY_VALUE.contains(&name) && !self.methods.contains_key(name));
+        let found = found.filter(|_| !PRELUDE_METHODS.contains(&name) && !self.methods.contains_key(name));
         self.methods.insert(name.to_string(), found);
     }
 }
 
-/// Whether a `use` may bring names that are not written; those of the standard library are known.
-fn brings_anything(tree: &syn::UseTree, is_first: bool) -> bool {
+/// Returns whether a `use` has a glob import from outside the standard library, which may import unknown names.
+fn has_unknown_glob(tree: &syn::UseTree, is_first: bool) -> bool {
     match tree {
         syn::UseTree::Path(path) => {
             let is_known = is_first && ["std", "core", "alloc"].iter().any(|name| path.ident == name);
-            !is_known && brings_anything(&path.tree, false)
+            !is_known && has_unknown_glob(&path.tree, false)
         }
         syn::UseTree::Name(_) | syn::UseTree::Rename(_) => false,
         syn::UseTree::Glob(_) => true,
-        syn::UseTree::Group(group) => group.items.iter().any(|tree| brings_anything(tree, is_first)),
+        syn::UseTree::Group(group) => group.items.iter().any(|tree| has_unknown_glob(tree, is_first)),
     }
 }
 
-/// A function that changes none of its arguments.
+/// Returns the function if it mutates no argument, and is simple enough to inline.
 fn function(signature: &syn::Signature, body: &syn::Block) -> Option<Rc<Function>> {
     struct Mutable(bool);
     impl Visit<'_> for Mutable {
@@ -306,7 +306,7 @@ fn function(signature: &syn::Signature, body: &syn::Block) -> Option<Rc<Function
     let is_generic = signature.generics.type_params().next().is_some();
     let mut mutable = Mutable(is_generic || signature.asyncness.is_some() || signature.unsafety.is_some());
     mutable.visit_signature(signature);
-    // What `Self` makes has another name outside.
+    // `Self` would name another type, or none, once the body is inlined.
     let names_self = |path: &syn::Path| path.segments.iter().any(|segment| segment.ident == "Self");
     if mutable.0 || mentions(body, &names_self) {
         return None;
@@ -331,7 +331,7 @@ fn parameters(signature: &syn::Signature) -> Vec<syn::Pat> {
 fn derives_default(attributes: &[syn::Attribute]) -> bool {
     let is_default = |attribute: &syn::Attribute| {
         let mut found = false;
-        // Others are not read: what follows them is not found either.
+        // A parse error only hides the remaining derives, which is conservative.
         let _ = attribute.parse_nested_meta(|meta| {
             found |= meta.path.is_ident("Default");
             Ok(())
@@ -341,7 +341,7 @@ fn derives_default(attributes: &[syn::Attribute]) -> bool {
     attributes.iter().any(|attribute| attribute.path().is_ident("derive") && is_default(attribute))
 }
 
-/// Whether some path in `body` is one that `is` says yes to.
+/// Returns whether some path in `body` satisfies the predicate `is`.
 fn mentions(body: &syn::Block, is: &dyn Fn(&syn::Path) -> bool) -> bool {
     struct Paths<'a>(&'a dyn Fn(&syn::Path) -> bool, bool);
     impl<'ast> Visit<'ast> for Paths<'_> {

@@ -1,11 +1,11 @@
-//! Methods of texts and numbers in the standard library whose result depends on nothing but what they are given.
+//! The methods of strings and numbers in the standard library whose results depend only on their arguments.
 
 use super::Functions;
 use syn::parse::Parser;
 use syn::punctuated::Punctuated;
 use syn::{Expr, Lit, Token};
 
-/// Those that yield a part of the text that they are called on, which an owner has to copy.
+/// The methods that return a slice of their receiver, which must be copied to get an owned key.
 const SLICES: [&str; 6] = ["trim", "trim_start", "trim_end", "trim_matches", "trim_start_matches", "trim_end_matches"];
 
 const OTHERS: [&str; 18] = [
@@ -29,7 +29,7 @@ const OTHERS: [&str; 18] = [
     "rotate_right",
 ];
 
-/// Whether `method` is one of these: no type of the program has one of that name, or shows itself as a text in its own way.
+/// Returns whether `method` is listed here, and the program can redefine it neither directly nor through `Display`.
 pub(super) fn computes(functions: &Functions, method: &str) -> bool {
     let is_shown = method != "to_string" || !functions.has_method("fmt");
     (SLICES.contains(&method) || OTHERS.contains(&method))
@@ -38,19 +38,19 @@ pub(super) fn computes(functions: &Functions, method: &str) -> bool {
         && !functions.has_method(method)
 }
 
-/// Whether it yields what is borrowed.
+/// Returns whether the result of `method` borrows from its receiver.
 pub(super) fn borrows(method: &str) -> bool {
     SLICES.contains(&method)
 }
 
-/// Whether `method` yields the text that it is called on. `field` is the last one on the way to that text.
+/// Returns whether `method` returns its receiver's string unchanged. `field` is the last field in the receiver's path.
 pub(super) fn keeps(functions: &Functions, method: &str, field: Option<&str>) -> bool {
     let is_text = field.is_some_and(|field| functions.is_text(field));
     is_text && matches!(method, "to_string" | "as_str") && functions.is_read() && !functions.has_method(method)
 }
 
-/// What `format!` is given: its text, with `{}` wherever something is put in, and that in its order. None for other macros, and where it
-/// says how wide or how exact.
+/// Returns the template of a `format!` call with each placeholder as `{}`, and the arguments in order. Returns `None` for other
+/// macros, and for placeholders with options such as a width or precision.
 pub(super) fn formatted(call: &syn::Macro) -> Option<(String, Vec<Expr>)> {
     let arguments = Punctuated::<Expr, Token![,]>::parse_terminated.parse2(call.tokens.clone()).ok()?;
     let mut arguments = arguments.into_iter();

@@ -21,23 +21,23 @@ use std::collections::BTreeMap;
 use step::Access;
 use suki_ir::{Closure, Span};
 
-/// What tells the entries of its state that a step looks at for an element.
+/// The keys that determine which entries of its state a step accesses for an element.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Entries {
-    /// Functions of the element, each by itself: equal ones mean that two elements may look at the same entry.
+    /// Alternative keys. For each one, two elements can access the same entry only if they have the same value of it.
     pub keys: Vec<EntryKey>,
 }
 
-/// A function of an element that the names of all entries contain that it looks at.
+/// A function of an element whose value is a component of the key of every entry that the step accesses for that element.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EntryKey {
     /// The function.
     pub key: Key,
-    /// For each table, by the fields that lead to it in the state: which field of its keys has that value.
+    /// For each table, its path in the state, and the path in its keys that has this value.
     pub tables: Vec<(Vec<String>, Vec<String>)>,
 }
 
-/// What tells the entries that `step` looks at, in the tables that `init` makes; nothing where it may look at others, too.
+/// Returns the keys of the entries that `step` accesses in the tables that `init` creates. There are none if it may access others.
 pub(super) fn entries(functions: &Functions, init: &Closure, step: &Closure) -> Entries {
     let found = || {
         let (init, step) = (init.parsed()?, step.parsed()?);
@@ -48,7 +48,7 @@ pub(super) fn entries(functions: &Functions, init: &Closure, step: &Closure) -> 
     Entries { keys: keys(functions, &accesses) }
 }
 
-/// The sort of elements that an access is made for: a variant of a part of them; none if for all.
+/// The elements for which an access happens: an enum inside the element, and its variant. `None` stands for all elements.
 type Sort = Option<(Name, String)>;
 
 fn keys(functions: &Functions, accesses: &[Access]) -> Vec<EntryKey> {
@@ -61,7 +61,7 @@ fn keys(functions: &Functions, accesses: &[Access]) -> Vec<EntryKey> {
     if tables.is_empty() || tables.len() > TABLES_MAX {
         return Vec::new();
     }
-    // Where the key is in the names of each table's entries: in the same place for all elements.
+    // The candidate positions of the key in a table's entry keys. The position must be the same for all elements.
     let places = |table: &Vec<String>| {
         let first = accesses.iter().find(|access| access.table == *table);
         first.map_or_else(Vec::new, |access| access.name.places())
@@ -91,7 +91,7 @@ fn keys(functions: &Functions, accesses: &[Access]) -> Vec<EntryKey> {
     found
 }
 
-/// One function for elements of all sorts; none where some sort looks at no entry.
+/// Combines the keys of all variants into one function. Returns `None` if some variant accesses no entry.
 fn to_key(functions: &Functions, by_sort: &BTreeMap<&Sort, Name>) -> Option<Key> {
     let closure = |text: String| Some(Key::Closure(Closure::from_canonical(canonical(&text)?, Span::NONE)));
     let (first, name) = by_sort.first_key_value()?;

@@ -1,4 +1,4 @@
-//! How a step names an entry: a function of the element, in one form however it is written.
+//! The key of a table entry, here called its *name*, as a function of the element in a normal form.
 
 use super::library;
 use crate::Key;
@@ -12,7 +12,7 @@ pub(crate) enum Name {
     /// A field of one variant.
     Payload {
         of: Box<Name>,
-        /// `Request::Reserve`
+        /// The path of the variant, such as `Request::Reserve`.
         variant: String,
         field: String,
     },
@@ -21,16 +21,16 @@ pub(crate) enum Name {
     Constant(String),
     /// An operation on values that are copied: `/`, `as u64`; or a method: `.trim`.
     Computed(String, Vec<Name>),
-    /// What a function of the program yields that is not followed.
+    /// A call of a function of the program that is not inlined.
     Called {
         function: String,
-        /// What it is given, and whether that is lent.
+        /// The arguments, each with whether it is borrowed.
         given: Vec<(bool, Name)>,
     },
 }
 
 impl Name {
-    /// The field called `field`; none where that is not known.
+    /// Returns the field called `field`, or `None` if it is unknown.
     pub fn field(&self, field: &str) -> Option<Name> {
         match self {
             Name::Element | Name::Field(..) | Name::Payload { .. } => {
@@ -41,7 +41,7 @@ impl Name {
         }
     }
 
-    /// The field that it is, if it is one.
+    /// Returns the name of the field, if this is a field access.
     pub fn last_field(&self) -> Option<&str> {
         match self {
             Name::Field(_, field) | Name::Payload { field, .. } => Some(field),
@@ -49,12 +49,12 @@ impl Name {
         }
     }
 
-    /// The value behind a path of fields.
+    /// Returns the value at a path of fields.
     pub fn at(&self, path: &[String]) -> Option<Name> {
         path.iter().try_fold(self.clone(), |name, field| name.field(field))
     }
 
-    /// Where else than in the whole name a key may be: its first fields, if it is a tuple.
+    /// Lists the positions at which a partitioning key may be: the whole name and, for a tuple, each of its fields.
     pub fn places(&self) -> Vec<Vec<String>> {
         let items = match self {
             Name::Tuple(items) => items.len(),
@@ -77,13 +77,13 @@ impl Name {
         1 + self.parts().into_iter().map(Name::size).sum::<usize>()
     }
 
-    /// Whether it depends on the element at all.
+    /// Returns whether the name depends on the element.
     pub fn is_of_element(&self) -> bool {
         *self == Name::Element || self.parts().iter().any(|part| part.is_of_element())
     }
 
-    /// The variant whose fields it reads, and the part of the element that is one; inner none if it reads none, outer none if
-    /// there are several.
+    /// Returns the enum inside the element whose fields the name reads, and its variant. Returns `Some(None)` if it reads no
+    /// variant, and `None` if it reads several.
     pub fn sort(&self) -> Option<Option<(Name, String)>> {
         let inside = self.parts().into_iter().map(Name::sort).collect::<Option<Vec<_>>>()?;
         let own = match self {
@@ -95,7 +95,7 @@ impl Name {
         all.all(|other| Some(&other) == first.as_ref()).then_some(first)
     }
 
-    /// Fields and tuples of fields as a key.
+    /// Converts a field, or a tuple of fields, to a key.
     pub fn to_key(&self) -> Option<Key> {
         match self {
             Name::Element => Some(Key::whole()),
@@ -108,7 +108,7 @@ impl Name {
         }
     }
 
-    /// `x.1.id`, of fields of an element that is called `x`.
+    /// Prints a field of the element `x`, such as `x.1.id`.
     pub fn place(&self, x: &str) -> Option<String> {
         match self {
             Name::Element => Some(x.to_string()),
@@ -117,7 +117,7 @@ impl Name {
         }
     }
 
-    /// An expression for it, of an element `x`, with what `bound` calls the fields of variants.
+    /// Prints the name as an expression over the element `x`. `bound` returns the variable for each field of a variant.
     pub fn text(&self, bound: &dyn Fn(&str) -> Option<String>) -> Option<String> {
         let operand = |name: &Name| {
             let text = name.text(bound)?;
@@ -165,7 +165,7 @@ impl Name {
         }
     }
 
-    /// The arm of a `match` that yields it for one variant: `Put(_, y, ..) => y.key.clone()`.
+    /// Prints the `match` arm that computes the name for one variant, such as `Put(_, y, ..) => y.key.clone()`.
     pub fn arm(&self, variant: &str) -> Option<String> {
         let mut fields = Vec::new();
         self.payloads(&mut fields);
@@ -189,7 +189,7 @@ impl Name {
         Some(format!("{pattern} => {}", self.text(&called)?))
     }
 
-    /// Adds the fields of variants that it reads, in the order in which it does.
+    /// Adds the fields of variants that the name reads to `found`, in order of first use.
     fn payloads(&self, found: &mut Vec<String>) {
         if let Name::Payload { field, .. } = self
             && !found.contains(field)

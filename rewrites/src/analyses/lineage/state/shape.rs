@@ -1,11 +1,11 @@
-//! What a state is at first: empty tables, literals, and structs and tuples of these.
+//! The shape of a scan's initial state: empty tables, literals, and structs and tuples of these.
 
 use super::functions::COPIED;
 use crate::analyses::lineage::{Functions, member_name};
 use crate::limits::CALLS_DEPTH_MAX;
 use syn::{Expr, Pat, Stmt};
 
-/// A part of a state.
+/// The shape of a state, or of one of its fields.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Shape {
     /// An empty map or set of the standard library.
@@ -23,7 +23,7 @@ pub(super) enum Shape {
 }
 
 impl Shape {
-    /// The part behind a path of fields.
+    /// Returns the shape at a path of fields.
     pub fn at(&self, path: &[String]) -> &Shape {
         let Some((name, rest)) = path.split_first() else { return self };
         match self {
@@ -35,19 +35,19 @@ impl Shape {
     }
 }
 
-/// Tables of the standard library.
+/// The map and set types of the standard library, which this module calls *tables*.
 pub const TABLES: [&str; 4] = ["BTreeMap", "HashMap", "BTreeSet", "HashSet"];
 
-/// What an expression makes.
+/// Returns the shape of an expression's value.
 pub(super) fn of(functions: &Functions, made: &Expr) -> Shape {
     Maker { functions, given: Vec::new(), this: None, depth: 0 }.made(made)
 }
 
 struct Maker<'a> {
     functions: &'a Functions,
-    /// The parameters of the function that is being read.
+    /// The parameters of the current function, with the shapes of their arguments.
     given: Vec<(String, Shape)>,
-    /// What `Self` means.
+    /// The type that `Self` names.
     this: Option<String>,
     depth: usize,
 }
@@ -79,7 +79,7 @@ impl Maker<'_> {
         }
     }
 
-    /// The segments of a path, with the name of the type for `Self`.
+    /// Returns the segments of a path, with `Self` replaced by its type.
     fn names(&self, path: &syn::Path) -> Vec<String> {
         let name = |segment: &syn::PathSegment| match &self.this {
             Some(this) if segment.ident == "Self" => this.clone(),
@@ -122,7 +122,7 @@ impl Maker<'_> {
         }
     }
 
-    /// What a derived `default` makes.
+    /// Returns the shape that a derived `Default` creates.
     fn by_default(&self, of: &str, depth: usize) -> Shape {
         let Some(fields) = self.functions.derives_default(of).filter(|_| depth < CALLS_DEPTH_MAX) else {
             return Shape::Other;

@@ -1,4 +1,4 @@
-//! What a step does with its state: every place that mentions it is looked at, in functions and methods of the program, too.
+//! Lists the table accesses of a step. It visits every use of the state, including those in the program's functions and methods.
 
 use super::functions::{Function, Procedure};
 use super::library;
@@ -11,8 +11,8 @@ use proc_macro2::{TokenStream, TokenTree};
 use quote::ToTokens;
 use syn::{BinOp, Expr, Pat, Stmt};
 
-/// Methods of maps and sets that look at the entry of their first argument, and at no other.
-const OF_ONE_ENTRY: [&str; 11] = [
+/// The methods of maps and sets that access only the entry of their first argument.
+const ENTRY_METHODS: [&str; 11] = [
     "entry",
     "get",
     "get_mut",
@@ -26,7 +26,7 @@ const OF_ONE_ENTRY: [&str; 11] = [
     "replace",
 ];
 
-/// A look at one entry.
+/// An access to one entry of a table.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Access {
     /// The fields that lead to the table in the state.
@@ -34,19 +34,19 @@ pub(super) struct Access {
     pub name: Name,
 }
 
-/// What a variable stands for.
+/// The abstract value of a variable.
 #[derive(Clone, Debug)]
 enum Meaning {
-    /// The state, or the part of it behind these fields.
+    /// The state, or the field of it at this path.
     State(Vec<String>),
     Known(Name),
     Unknown,
 }
 
-/// Variables; later ones hide earlier ones.
+/// The variables in scope. Later ones shadow earlier ones.
 type Scope = Vec<(String, Meaning)>;
 
-/// All that `step` looks at in `state`; none where it may do anything else with it.
+/// Lists the accesses of `step` to `state`. Returns `None` if it may use the state in any other way.
 pub(super) fn accesses(functions: &Functions, state: &Shape, step: &syn::ExprClosure) -> Option<Vec<Access>> {
     let [first, element, out] = step.inputs.iter().collect::<Vec<_>>()[..] else { return None };
     let mut reader = Reader { functions, state, found: Vec::new(), this: None, calls: 0, left: STEP_EXPRESSIONS_MAX };
@@ -65,15 +65,15 @@ struct Reader<'a> {
     functions: &'a Functions,
     state: &'a Shape,
     found: Vec<Access>,
-    /// What `Self` means.
+    /// The type that `Self` names.
     this: Option<String>,
-    /// Calls of functions around what is being read.
+    /// The number of enclosing function calls.
     calls: usize,
-    /// Expressions that may still be looked at.
+    /// The number of expressions that may still be visited.
     left: usize,
 }
 
-/// Methods of this: none means that the state may be used in a way that is not known.
+/// The visiting methods return `None` if the state may be used in an unknown way.
 impl Reader<'_> {
     fn visit(&mut self, expression: &Expr, scope: &Scope) -> Option<()> {
         self.left = self.left.checked_sub(1)?;
@@ -150,7 +150,7 @@ impl Reader<'_> {
         expressions.into_iter().try_for_each(|expression| self.visit(expression, scope))
     }
 
-    /// An assignment: what it changes is no part of the state.
+    /// Visits an assignment, whose target must not be a field of the state.
     fn written(&mut self, sides: [&Expr; 2], scope: &Scope) -> Option<()> {
         if place(sides[0], scope).is_some() { None } else { self.all(sides, scope) }
     }
@@ -177,7 +177,7 @@ impl Reader<'_> {
         Some(())
     }
 
-    /// A condition, with what its `let`s bind.
+    /// Visits a condition, and adds the variables of its `let`s to `scope`.
     fn condition(&mut self, condition: &Expr, scope: &mut Scope) -> Option<()> {
         match condition {
             Expr::Paren(inner) => self.condition(&inner.expr, scope),
@@ -193,7 +193,7 @@ impl Reader<'_> {
         }
     }
 
-    /// Binds what `pattern` does if `expression` matches.
+    /// Visits `expression`, and adds the variables that `pattern` binds in it to `inner`.
     fn matched(&mut self, pattern: &Pat, expression: &Expr, scope: &Scope, inner: &mut Scope) -> Option<()> {
         if let (Pat::Tuple(patterns), Expr::Tuple(items)) = (pattern, expression)
             && patterns.elems.len() == items.elems.len()
@@ -227,7 +227,7 @@ impl Reader<'_> {
             return self.enter(procedure, &arguments(), scope);
         };
         match self.state.at(&place) {
-            Shape::Table if OF_ONE_ENTRY.contains(&name.as_str()) => {
+            Shape::Table if ENTRY_METHODS.contains(&name.as_str()) => {
                 self.access(place, call.args.first()?, scope)?;
                 self.all(call.args.iter().skip(1), scope)
             }
@@ -235,7 +235,7 @@ impl Reader<'_> {
                 let procedure = self.functions.procedure(Some(of), &name)?;
                 self.enter(procedure, &arguments(), scope)
             }
-            // Numbers are copied, but for methods that assign.
+            // A method gets a copy of a number, unless it assigns to its receiver.
             Shape::Literal
                 if name != "clone_from" && !name.ends_with("_assign") && !self.functions.has_method(&name) =>
             {
@@ -260,12 +260,12 @@ impl Reader<'_> {
         self.enter(procedure, &call.args.iter().collect::<Vec<_>>(), scope)
     }
 
-    /// Whether an argument passes on the state, or more of it than a value that is copied.
+    /// Returns whether an argument passes the state or a field of it, other than a copy of a literal.
     fn is_state(&self, argument: &Expr, scope: &Scope) -> bool {
         matches!(self.meaning(argument, scope), Meaning::State(_))
     }
 
-    /// Reads the body of a function that is given the state.
+    /// Visits the body of a function that receives the state.
     fn enter(&mut self, procedure: &Procedure, arguments: &[&Expr], scope: &Scope) -> Option<()> {
         if self.calls == CALLS_DEPTH_MAX || procedure.parameters.len() != arguments.len() {
             return None;
@@ -291,7 +291,7 @@ impl Reader<'_> {
         Some(())
     }
 
-    /// What an expression is of the element, where that can be read.
+    /// Returns an expression as a function of the element, if it can be analyzed.
     fn name(&self, expression: &Expr, scope: &Scope, calls: usize) -> Option<Name> {
         let inner = |expression: &Expr| self.name(expression, scope, calls);
         let computed = |sign: String, of: &[&Expr]| {
@@ -335,7 +335,7 @@ impl Reader<'_> {
                     if library::keeps(self.functions, &name, receiver.last_field()) {
                         return Some(receiver);
                     }
-                    // References are not written again: what is given to the method is copied.
+                    // The printed key omits references, so the arguments must not depend on the element.
                     let given = call.args.iter().map(|argument| inner(argument).filter(|name| !name.is_of_element()));
                     let given = given.collect::<Option<Vec<_>>>()?;
                     let all = std::iter::once(receiver).chain(given).collect();
@@ -363,7 +363,7 @@ impl Reader<'_> {
         }
     }
 
-    /// What a function yields that changes nothing.
+    /// Returns the result of a function that mutates no argument, by inlining its body.
     fn applied(&self, function: &Function, arguments: Vec<Name>, calls: usize) -> Option<Name> {
         if calls == CALLS_DEPTH_MAX || function.parameters.len() != arguments.len() {
             return None;
@@ -375,7 +375,7 @@ impl Reader<'_> {
         self.name(&function.body, &scope, calls + 1)
     }
 
-    /// What a block of `let`s yields.
+    /// Returns the value of a block that consists of `let`s and a final expression.
     fn yielded(&self, block: &syn::Block, scope: &Scope, calls: usize) -> Option<Name> {
         let (Stmt::Expr(result, None), before) = block.stmts.split_last()? else { return None };
         let mut inner = scope.clone();
@@ -387,7 +387,7 @@ impl Reader<'_> {
         self.name(result, &inner, calls)
     }
 
-    /// Binds the names of a pattern. None where they would hide a part of the state.
+    /// Binds the variables of a pattern. Returns `None` if the analysis would lose track of a field of the state.
     fn bind(&self, pattern: &Pat, meaning: Meaning, scope: &mut Scope) -> Option<()> {
         match (pattern, &meaning) {
             (Pat::Wild(_) | Pat::Rest(_) | Pat::Lit(_) | Pat::Range(_) | Pat::Path(_), _) => Some(()),
@@ -423,7 +423,7 @@ impl Reader<'_> {
         }
     }
 
-    /// A field of what a pattern takes apart.
+    /// Returns the abstract value of a field that a pattern destructures.
     fn part(&self, of: &Meaning, made: Option<&syn::Path>, field: &str) -> Option<Meaning> {
         match of {
             Meaning::State(path) => {
@@ -449,7 +449,7 @@ impl Reader<'_> {
     }
 }
 
-/// The part of the state that an expression is, or refers to.
+/// Returns the path in the state that an expression denotes or borrows.
 fn place(expression: &Expr, scope: &Scope) -> Option<Vec<String>> {
     match expression {
         Expr::Paren(inner) => place(&inner.expr, scope),
@@ -469,7 +469,7 @@ fn place(expression: &Expr, scope: &Scope) -> Option<Vec<String>> {
     }
 }
 
-/// Whether tokens that are no expressions name the state, be it in a text as `{name}`.
+/// Returns whether the tokens of a macro call mention the state, even as `{name}` in a string.
 fn mentions(tokens: TokenStream, scope: &Scope) -> bool {
     let states = || scope.iter().filter(|(_, meaning)| matches!(meaning, Meaning::State(_)));
     tokens.into_iter().any(|token| match token {

@@ -1,9 +1,9 @@
-//! What expressions and patterns are by their form alone.
+//! Syntactic properties of expressions and patterns.
 
 use syn::visit::Visit;
 use syn::{BinOp, Expr, Pat};
 
-/// Whether an operator changes its left side.
+/// Returns whether an operator is a compound assignment.
 pub(super) fn assigns(op: &BinOp) -> bool {
     use BinOp::*;
     matches!(
@@ -21,7 +21,7 @@ pub(super) fn assigns(op: &BinOp) -> bool {
     )
 }
 
-/// Whether an expression lends what it names to be changed.
+/// Returns whether an expression is a mutable borrow.
 pub(super) fn is_lent(expression: &Expr) -> bool {
     match expression {
         Expr::Paren(inner) => is_lent(&inner.expr),
@@ -32,7 +32,7 @@ pub(super) fn is_lent(expression: &Expr) -> bool {
     }
 }
 
-/// The patterns of which one must match.
+/// Lists the alternatives of an or-pattern.
 pub(super) fn cases(pattern: &Pat) -> Vec<&Pat> {
     match pattern {
         Pat::Or(or) => or.cases.iter().flat_map(cases).collect(),
@@ -41,12 +41,12 @@ pub(super) fn cases(pattern: &Pat) -> Vec<&Pat> {
     }
 }
 
-/// Behind a `..` positions are not known.
+/// Returns whether `..` occurs at most as the last item. The positions after it would be unknown.
 pub(super) fn rest_is_last(items: &syn::punctuated::Punctuated<Pat, syn::Token![,]>) -> bool {
     items.iter().rev().skip(1).all(|item| !matches!(item, Pat::Rest(_)))
 }
 
-/// The names that a pattern binds.
+/// Lists the variables that a pattern binds.
 pub(super) fn names_bound(pattern: &Pat) -> Vec<String> {
     let mut names = Names(Vec::new());
     names.visit_pat(pattern);

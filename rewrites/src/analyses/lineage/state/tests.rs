@@ -33,7 +33,7 @@ const ITEMS: &str = "
     #[derive(Default)] struct Lists { open: BTreeSet<u64>, done: BTreeSet<u64>, limit: u64 }
     fn moved(lists: &mut Lists, id: u64) { if lists.open.remove(&id) { lists.done.insert(id); } }";
 
-/// The keys that tell the entries that `step` looks at, with commas between; `-` for none.
+/// Checks the comma-separated keys that determine the entries which `step` accesses. `-` means that there is none.
 #[track_caller]
 fn check(init: &str, step: &str, expect: &str) {
     let item = Item { text: ITEMS.into(), span: Span::NONE };
@@ -45,7 +45,7 @@ fn check(init: &str, step: &str, expect: &str) {
 }
 
 #[test]
-fn one_map() {
+fn accesses_to_one_table_must_share_a_key() {
     let map = |step: &str, expect: &str| check("|| BTreeMap::<u64, u64>::new()", step, expect);
     map("|map, (client, put), out| out.push((client, map.insert(put.key, put.value)))", "1.key");
     map("|map, x, out| { *map.entry(x.1).or_default() += 1; out.push(map[&x.1]); }", "1");
@@ -77,7 +77,7 @@ fn one_map() {
 }
 
 #[test]
-fn several_tables() {
+fn accesses_to_several_tables_must_share_a_key() {
     let store = |step: &str, expect: &str| check("|| Store::new(7)", step, expect);
     store("|store, (client, put), out| out.push((client, store.put(put)))", "1.key");
     store("|store, x, out| store.hold(x.0, x.1)", "1");
@@ -99,9 +99,9 @@ fn several_tables() {
     );
 }
 
-/// Each sort of element may name its entry in its own way.
+/// Each variant of the element may compute the key of its entry differently.
 #[test]
-fn names_by_variants() {
+fn each_variant_may_have_its_own_key() {
     let map = |step: &str, expect: &str| check("|| BTreeMap::<u64, u64>::new()", step, expect);
     map(
         "|map, event, out| match event { Event::Put(_, put) => { map.insert(put.key, 1); } \
@@ -123,7 +123,7 @@ fn names_by_variants() {
 }
 
 #[test]
-fn computed_names() {
+fn computed_entry_keys_become_closures() {
     let map = |step: &str, expect: &str| check("|| BTreeMap::new()", step, expect);
     map("|m, x, out| { m.insert(x.1.text.to_string(), 1); m.remove(x.1.text.as_str()); }", "1.text");
     map(

@@ -1,5 +1,6 @@
-//! Functions that yield a result for all arguments, and the same one each time: what they compute can be a key though their body
-//! is not followed. A key is computed for elements, too, that the program never hands to the function.
+//! Recognizes total, deterministic functions. Their results can be keys even if their bodies cannot be inlined.
+//!
+//! Totality matters because a routing key is also computed for elements that the program never passes to the function.
 
 use super::Functions;
 use crate::limits::{CALLS_DEPTH_MAX, STEP_EXPRESSIONS_MAX};
@@ -7,7 +8,7 @@ use quote::ToTokens;
 use syn::visit::{self, Visit};
 use syn::{BinOp, Expr};
 
-/// Methods of the standard library that neither fail nor depend on anything but what they are given.
+/// Methods of the standard library that cannot fail, and depend only on their arguments.
 const SAFE: [&str; 66] = [
     "all",
     "any",
@@ -77,13 +78,13 @@ const SAFE: [&str; 66] = [
     "zip",
 ];
 
-/// Whether a body is one of such a function. `depth`: calls around it.
+/// Returns whether a function body is total and deterministic. `depth` is the number of enclosing calls.
 pub(super) fn is_total(functions: &Functions, body: &Expr, depth: usize) -> bool {
     let left = std::cell::Cell::new(STEP_EXPRESSIONS_MAX);
-    !branches(body) && ends(functions, body, depth, &left)
+    !branches(body) && terminates(functions, body, depth, &left)
 }
 
-/// Whether a body yields one of several things: the checker then takes each by itself.
+/// Returns whether a body ends in an `if` or a `match`, whose branches the checker evaluates separately.
 fn branches(body: &Expr) -> bool {
     match body {
         Expr::Block(block) => matches!(block.block.stmts.last(), Some(syn::Stmt::Expr(last, None)) if branches(last)),
@@ -91,7 +92,7 @@ fn branches(body: &Expr) -> bool {
     }
 }
 
-fn ends(functions: &Functions, body: &Expr, depth: usize, left: &std::cell::Cell<usize>) -> bool {
+fn terminates(functions: &Functions, body: &Expr, depth: usize, left: &std::cell::Cell<usize>) -> bool {
     let mut steps = Steps { functions, depth, left, is_safe: true };
     steps.visit_expr(body);
     steps.is_safe
@@ -100,7 +101,7 @@ fn ends(functions: &Functions, body: &Expr, depth: usize, left: &std::cell::Cell
 struct Steps<'a> {
     functions: &'a Functions,
     depth: usize,
-    /// Expressions that may still be looked at.
+    /// The number of expressions that may still be visited.
     left: &'a std::cell::Cell<usize>,
     is_safe: bool,
 }
@@ -111,7 +112,7 @@ impl Steps<'_> {
             |of: &str| path.segments.len() == 2 && path.segments[0].ident == of && path.segments[1].ident == "new";
         match self.functions.at(path) {
             Some(function) => {
-                self.depth < CALLS_DEPTH_MAX && ends(self.functions, &function.body, self.depth + 1, self.left)
+                self.depth < CALLS_DEPTH_MAX && terminates(self.functions, &function.body, self.depth + 1, self.left)
             }
             None if path.segments.last().is_some_and(|last| last.ident == "stable_hash") => true,
             None => self.functions.makes(path) || is_new("String") || is_new("Vec"),
@@ -133,7 +134,7 @@ impl<'ast> Visit<'ast> for Steps<'_> {
                 SAFE.contains(&name.as_str()) && !self.functions.has_method(&name)
             }
             Expr::Call(call) => matches!(&*call.func, Expr::Path(path) if self.is_called(&path.path)),
-            // Nothing is divided by zero.
+            // A divisor must be a nonzero literal or a named constant.
             Expr::Binary(binary) => match binary.op {
                 BinOp::Div(_) | BinOp::Rem(_) | BinOp::DivAssign(_) | BinOp::RemAssign(_) => match &*binary.right {
                     Expr::Lit(literal) => !literal.to_token_stream().to_string().starts_with('0'),

@@ -142,7 +142,7 @@ pub(super) fn components(subset: &Subset, reader: &Reader<'_>, value: &Value) ->
 struct Search<'a> {
     subset: &'a Subset,
     reader: Reader<'a>,
-    /// Whether variants that use different tables may have keys of different types.
+    /// True if variants that use different tables may have keys of different types.
     mixes_types: bool,
     /// The distinct accesses so far, each with its table.
     accesses: Vec<(&'a str, &'a Value)>,

@@ -1,8 +1,8 @@
 //! Routing keys for values that only some variants of an enum have.
 //!
 //! An operator such as `filter_map(|ack| match ack { Ack::Seen { id } => Some(id), _ => None })` needs its input partitioned by `id`, but
-//! the sender must route the other variants too. Any field does for them. One with the same name is preferred, so that the readers of
-//! different variants ask for the same key, and share one channel.
+//! the sender must route the other variants too. Any field can route them. One with the same name is preferred, so that the readers of
+//! different variants demand the same key, and share one channel.
 
 use super::{Cases, Search, print};
 use crate::Key;
