@@ -26,9 +26,9 @@ pub struct Point {
     /// An upper bound on the throughput of any plan in the e-graph with this machine budget. `None` for the program as
     /// written.
     pub bound_throughput_per_s: Option<f64>,
-    /// Whether the plan meets all requested limits.
+    /// True if the plan meets all requested limits.
     pub meets: bool,
-    /// Whether this plan is the recommended one.
+    /// True if this plan is the recommended one.
     pub chosen: bool,
     /// The plan as program text.
     #[serde(skip)]

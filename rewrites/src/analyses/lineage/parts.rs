@@ -15,9 +15,9 @@ type Path = Vec<String>;
 /// The way in which a closure takes its argument.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Taking {
-    /// By value, as in `map`.
+    /// The argument is passed by value, as in `map`.
     Value,
-    /// By reference, as in `filter`. The variables of its pattern are then references.
+    /// The argument is passed by reference, as in `filter`. The variables of its pattern are then references.
     Reference,
 }
 
