@@ -2,12 +2,15 @@
 //!
 //! Each rule is one module in the folder of its group:
 //!
-//! - `algebra` unites equal logical terms.
+//! - `algebra` merges the classes of equal logical terms.
 //! - `decoupling` runs an operator in a process of its choice, and connects the processes.
 //! - `partitioning` runs an operator on many processes, and divides its input among them.
 //! - `fusion` replaces a channel by a queue in one process.
 //!
 //! No rule reads the table, which is the only place where one can be registered.
+//!
+//! Each module shows a fragment of a program before and after its rule. A placement rule rarely applies alone, so its example also
+//! has the helper and the channels that other rules add. Unless it is sent elsewhere, a stream is at the process `server`.
 
 pub(crate) mod algebra;
 pub(crate) mod decoupling;
@@ -27,7 +30,7 @@ macro_rules! table {
     };
 }
 
-// Of two plans that cost the same, extraction prefers the one whose rule comes first.
+// If two plans cost the same, extraction prefers the one whose rule comes first.
 table! {
     algebra::fuse_stateless,
     algebra::push_down,
@@ -47,7 +50,7 @@ table! {
     algebra::filter_across_batch,
     algebra::stateless_across_all_ticks,
     decoupling::source,
-    // Before stateless operators: of two plans that cost the same, the one that leaves them in their tick.
+    // Listed before `stateless`, so that stateless operators stay in their tick if moving them out gains nothing.
     decoupling::region,
     decoupling::stateless,
     decoupling::union,

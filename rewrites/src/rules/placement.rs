@@ -13,7 +13,7 @@ use crate::{Distribution, Key, Logical, Place, Rejection, Role};
 use egg::Id;
 use suki_ir::{Op, Order};
 
-/// The D-operators that may make the demanded stream at its place, with their heads and children.
+/// Returns the logical nodes that may compute the demanded stream at its place, with their heads and children.
 pub(crate) fn operators<'a>(
     encoded: &'a Encoded,
     demand: &Demand,
@@ -27,21 +27,21 @@ pub(crate) fn operators<'a>(
     })
 }
 
-/// The operator executed where it is demanded, with all operands at the same place.
+/// Offers to run an operator at the demanded place, with all of its inputs at the same place.
 pub(crate) fn in_place(demand: &Demand, id: LogicalId, children: &[Id]) -> Offer {
     execute(id, children.iter().map(|child| demand.beside(*child)))
 }
 
-/// The operator executed where it is demanded.
+/// Offers to run an operator at the demanded place, with the inputs `needs`.
 pub(crate) fn execute(id: LogicalId, needs: impl IntoIterator<Item = Need>) -> Offer {
     Offer { means: Implementation::Execute(id), needs: needs.into_iter().collect() }
 }
 
-/// An effect that `is` says yes to, executed wherever its stream is: by each part on what it has, so never by replicas.
-/// `in_order`: those of one sequence happen one after the other, at one instance.
+/// Offers to run the effects that satisfy `is` at the demanded place. Replicas would repeat an effect, so they get no offer.
+/// If `in_order` is set, the effects of a sequence must happen in order, at one instance.
 pub(crate) fn effect(encoded: &Encoded, demand: &Demand, is: fn(&Op) -> bool, in_order: bool) -> Vec<Offer> {
     let distribution = &demand.place.distribution;
-    // At whichever part is the same as at that of its key.
+    // For a stream with an order per key, `Any` adds nothing to partitioning by that key.
     let is_spread = match encoded.graph[demand.stream].data.stream().order {
         Order::None => false,
         Order::PerKey => *distribution == Distribution::Any,
@@ -55,7 +55,7 @@ pub(crate) fn effect(encoded: &Encoded, demand: &Demand, is: fn(&Op) -> bool, in
     effects.map(|(id, _, children)| in_place(demand, id, children)).collect()
 }
 
-/// An operator of two inputs that `is` says yes to, on parts of which each has some of the left and all of the right.
+/// Offers to run the binary operators that satisfy `is` with a partitioned left input and a replicated right input.
 pub(crate) fn beside_replicas(encoded: &Encoded, demand: &Demand, is: fn(&Logical) -> bool) -> Vec<Offer> {
     if demand.place.distribution != Distribution::Any {
         return Vec::new();
@@ -66,7 +66,7 @@ pub(crate) fn beside_replicas(encoded: &Encoded, demand: &Demand, is: fn(&Logica
     found.map(|(id, _, children)| offer(id, children)).collect()
 }
 
-/// Whether the stream may be at the place at all: family, timers, clock and order.
+/// Returns whether the stream's fault domain, timers, tick and order allow it to be at the demanded place.
 pub fn admissible(encoded: &Encoded, demand: &Demand) -> bool {
     if encoded.is_within_scope(demand) {
         return true;
@@ -101,7 +101,7 @@ pub fn admissible(encoded: &Encoded, demand: &Demand) -> bool {
     *distribution != Distribution::One && is_in_order()
 }
 
-/// The order condition: what a distribution leaves of an order must be what the stream promises.
+/// Returns whether a distribution preserves the order that the stream guarantees.
 fn order_survives(encoded: &Encoded, order: Order, distribution: &Distribution) -> bool {
     if !encoded.conditions.hold(Condition::OrderOnWire) {
         return true;
@@ -109,30 +109,30 @@ fn order_survives(encoded: &Encoded, order: Order, distribution: &Distribution) 
     match (order, distribution) {
         (Order::None, _) | (_, Distribution::Replicated) => true,
         (Order::PerKey, Distribution::Hash(key)) => within_group_key(key),
-        // No rule moves a stream to whichever part: it is there because it is spread by some function of its key.
+        // No exchange routes arbitrarily: such a stream is in fact partitioned by some function of its key.
         (Order::PerKey, Distribution::Any) => true,
-        // Whatever the key is, elements with the same one are at one part, in order.
+        // For any key, the elements that share it are at one partition, in order.
         (Order::Total, Distribution::Hash(_)) => true,
         (Order::PerKey, Distribution::One) | (Order::Total, Distribution::Any | Distribution::One) => false,
     }
 }
 
-/// Whether a stream of that order may be taken from a role: several parts keep no order among them.
+/// Returns whether a stream keeps its order when it is collected from `role`. There is no order across partitions.
 pub(crate) fn leaves_whole(encoded: &Encoded, order: Order, role: Role) -> bool {
     order == Order::None || !role.is_split() || !encoded.conditions.hold(Condition::OrderOnWire)
 }
 
-/// Whether a stream of that order may leave its family from a role: each part has all of some keys.
+/// Returns whether `role` may send a stream to another fault domain. An order per key survives, because each key has one partition.
 pub(crate) fn may_send(encoded: &Encoded, order: Order, role: Role) -> bool {
     order == Order::PerKey || leaves_whole(encoded, order, role)
 }
 
-/// Whether a stream may be moved: what belongs to a tick is simultaneous with the rest of it.
+/// Returns whether a stream is outside all ticks, and so may be exchanged. The streams of a tick must stay simultaneous.
 pub(crate) fn outside_ticks(encoded: &Encoded, facts: &StreamFacts) -> bool {
     facts.clock.is_none() || !encoded.conditions.hold(Condition::TickGroupWhole)
 }
 
-/// Returns whether state for each first component of the demanded elements may be split by `key`.
+/// Returns whether state that is keyed by the first component of the demanded elements may be partitioned by `key`.
 pub(crate) fn is_by_group(encoded: &Encoded, demand: &Demand, key: &Key) -> bool {
     within_group_key(key) && keys::is_group_key(encoded, demand, &["0"])
 }

@@ -99,7 +99,7 @@ impl Encoded {
     }
 }
 
-/// Returns whether some plan can compute or receive the stream of a site in parts.
+/// Returns whether some plan can compute or receive the stream of a site at partitions.
 fn is_partitioned(site: &&Site) -> bool {
     site.place.role.is_split()
         && site.place.distribution != Distribution::Replicated

@@ -5,46 +5,46 @@ use crate::language::condition::Condition;
 use crate::language::{Demand, Derived, Node, Offer, Sort, Sorts};
 use serde::Serialize;
 
-/// How a rule may be used.
+/// The relation between the two sides of a rule, which decides whether they may share a class.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Strength {
     /// Both sides denote the same histories for every schedule: a union in the e-graph.
     Equal,
-    /// Every schedule of the right side maps to one of the left with the same outputs: one way, never a union. No
-    /// algebraic rule is of this kind.
+    /// Every schedule of the right side maps to one of the left with the same outputs. The rule holds in one direction, so it is never
+    /// a union. No algebraic rule is of this kind.
     Refines,
 }
 
-/// One rule.
+/// A rewrite rule, with its documentation, its theorem and its implementation.
 #[derive(Clone, Copy, Serialize)]
 pub struct Rule {
-    /// The name, as users meet it in plans and certificates.
+    /// The name that appears in plans and certificates.
     pub name: &'static str,
-    /// How it may be used.
+    /// The relation between the two sides.
     pub strength: Strength,
-    /// What it says.
+    /// The two sides of the rule, in the notation of the glossary.
     pub statement: &'static str,
-    /// When it holds, in words.
+    /// The side condition, in words.
     pub condition: &'static str,
-    /// Why it holds.
+    /// The reason why the rule is sound.
     pub reason: &'static str,
-    /// What goes wrong without the condition.
+    /// An example that fails without the condition.
     pub counter_example: &'static str,
     /// The name of its theorem in `verification/proofs/`.
     pub theorem: &'static str,
     /// The conditions that it needs, by name.
     pub conditions: &'static [Condition],
-    /// The sorts of operators that the rule has anything to say of; none: whatever the stream is. The driver asks no
-    /// other rules.
+    /// The sorts of operators that the rule can match. If empty, it applies to every stream. The driver calls a rule only for the
+    /// streams that it can match.
     #[serde(skip)]
     pub armed_by: &'static [Sort],
-    /// How it is applied.
+    /// The function that applies the rule.
     #[serde(skip)]
     pub apply: Apply,
 }
 
-/// Rules whose results may have closures that are not the program's. Keys that choose parts do not count: they are fields.
+/// The rules that may add closures to a program. Partitioning keys do not count, because they only select fields.
 const INVENTIVE: [&str; 7] = [
     "push-down-tagged",
     "project-early",
@@ -56,26 +56,26 @@ const INVENTIVE: [&str; 7] = [
 ];
 
 impl Rule {
-    /// Whether plans may get closures by it that the program does not have. A program whose closures are compiled already, as
-    /// those in Rust are, is planned without such rules.
+    /// Returns whether the rule may add closures that the program does not have. A program whose closures are already compiled, such
+    /// as one in Rust, is planned without these rules.
     pub fn invents_closures(&self) -> bool {
         INVENTIVE.contains(&self.name)
     }
 
-    /// Whether the rule has anything to say of a stream that operators of these sorts yield.
+    /// Returns whether the rule can match a class that contains operators of these sorts.
     pub fn is_armed_by(&self, sorts: Sorts) -> bool {
         self.armed_by.is_empty() || self.armed_by.iter().any(|sort| sorts.contains(*sort))
     }
 }
 
-/// How a rule is applied.
+/// The implementation of a rule.
 #[derive(Clone, Copy)]
 pub enum Apply {
-    /// To a D-node of a class: equal terms.
+    /// Takes a logical node, and returns the equalities that it derives.
     Algebra(fn(&mut Encoded, &Node) -> Vec<Derived>),
-    /// To a demand: ways to meet it.
+    /// Takes a demand, and returns the offers that meet it.
     Placement(fn(&Encoded, &Demand) -> Vec<Offer>),
-    /// To a whole program or plan, outside the e-graph.
+    /// Applies to a whole program or plan, outside the e-graph.
     Process,
 }
 

@@ -1,4 +1,14 @@
-//! What is combined in the end is combined before it is sent as well.
+//! Repeats a `unique` or a lattice `merge` at the senders, so that they send less. The receiver keeps its own operator, which combines
+//! the elements of different senders.
+//!
+//! ```text
+//! before:
+//!     let received = sightings.send(server).map(|(_, id)| id);
+//!     let distinct = received.unique();
+//! after:
+//!     let received = sightings.unique().send(server).map(|(_, id)| id);
+//!     let distinct = received.unique();
+//! ```
 
 use crate::analyses::lineage::Value;
 use crate::analyses::lineage::remaining::{keep, picks};
@@ -27,11 +37,11 @@ pub(crate) const RULE: Rule = Rule {
     apply: Apply::Algebra(apply),
 };
 
-/// Before the hops of clusters, and of processes where `unique-early` does not say more.
+/// Handles `merge` for processes and clusters, but `unique` only for clusters: `unique-early` covers processes.
 fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
     let found = match encoded.logical(node) {
         Some(Logical::Keyed(Op::Unique)) if encoded.graph[node.children[0]].data.stream().arrives => {
-            once(encoded, node.head, node.children[0], COMBINED_DEPTH_MAX)
+            deduplicated(encoded, node.head, node.children[0], COMBINED_DEPTH_MAX)
         }
         Some(Logical::Whole(Op::Merge)) if !join_may_grow(encoded, node) && !may_panic(encoded, node) => {
             merged(encoded, node.head, node.children[0])
@@ -45,8 +55,8 @@ fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
     derived.into_iter().collect()
 }
 
-/// A run of stateless operators on what members send, and the same with each member's copies removed.
-fn once(encoded: &mut Encoded, unique: Head, stream: Id, depth: usize) -> Option<(Side, Side)> {
+/// Matches stateless operators after a network operator from a cluster. Returns that term, and the one in which each member deduplicates.
+fn deduplicated(encoded: &mut Encoded, unique: Head, stream: Id, depth: usize) -> Option<(Side, Side)> {
     let depth = depth.checked_sub(1)?;
     // After any other stage the receiver may keep few elements of many, and the senders would keep them all.
     let is_free = !encoded.conditions.hold(Condition::StateIsFreed);
@@ -57,7 +67,7 @@ fn once(encoded: &mut Encoded, unique: Head, stream: Id, depth: usize) -> Option
             if has_copies { combined(encoded, unique, node, &head) } else { None }
         }
         Logical::Stateless(stages) if stages.len() == 1 && keeps_as_many(&stages[0]) => {
-            let (left, right) = once(encoded, unique, node.children[0], depth)?;
+            let (left, right) = deduplicated(encoded, unique, node.children[0], depth)?;
             let outer = Node { head: node.head, children: smallvec![encoded.graph.add(right.outer.clone())] };
             Some((Side::over(node, left), Side::over(outer, right)))
         }
@@ -65,7 +75,7 @@ fn once(encoded: &mut Encoded, unique: Head, stream: Id, depth: usize) -> Option
     })
 }
 
-/// The points that arrive, and those of them that have been merged by their senders.
+/// Matches lattice values that arrive by a network operator. Returns that term, and the one in which each sender merges them first.
 fn merged(encoded: &mut Encoded, merge: Head, stream: Id) -> Option<(Side, Side)> {
     algebra::nodes(encoded, stream).into_iter().find_map(|(node, head)| match &*head {
         Logical::Hop { from, .. } if !is_cluster(encoded, *from) => combined(encoded, merge, node, &head),
@@ -79,7 +89,7 @@ fn merged(encoded: &mut Encoded, merge: Head, stream: Id) -> Option<(Side, Side)
                 Logical::Hop { from, .. } if is_cluster(encoded, *from) => combined(encoded, merge, hop, &head),
                 _ => None,
             })?;
-            // What has been merged may only grow on its way.
+            // The results of `merge` may feed only monotone closures.
             let drop = Closure::from_canonical(format!("{MONOTONE}{}", keep(&value)?.text()), Span::NONE);
             let head = encoded.intern(Logical::Stateless(vec![Op::Map(drop)]));
             let outer = Node { head, children: smallvec![encoded.graph.add(right.outer.clone())] };
@@ -91,17 +101,17 @@ fn merged(encoded: &mut Encoded, merge: Head, stream: Id) -> Option<(Side, Side)
 
 /// Returns whether a stage maps `(MemberId, T)` to `T`.
 fn drops_sender(stage: &Op) -> bool {
-    matches!(stage, Op::Map(f) if picks(&plain(f)) == Some(Value::argument().field("1")))
+    matches!(stage, Op::Map(f) if picks(&without_monotone(f)) == Some(Value::argument().field("1")))
 }
 
 const MONOTONE: &str = "#[monotone] ";
 
-/// The closure without what it says of itself.
-fn plain(f: &Closure) -> Closure {
+/// Returns the closure without its `#[monotone]` attribute.
+fn without_monotone(f: &Closure) -> Closure {
     Closure::from_canonical(f.text().trim_start_matches(MONOTONE), Span::NONE)
 }
 
-/// A hop, and the same hop of what its sender has combined.
+/// Returns the terms `hop(x)` and `hop(combine(x))`, or `None` if the sender may not combine `x` or already does.
 fn combined(encoded: &mut Encoded, combine: Head, hop: Node, head: &Logical) -> Option<(Side, Side)> {
     let Logical::Hop { kind: HopKind::Send | HopKind::Broadcast, from, to } = head else { return None };
     let sent = encoded.graph[hop.children[0]].data.stream();
@@ -117,13 +127,13 @@ fn combined(encoded: &mut Encoded, combine: Head, hop: Node, head: &Logical) -> 
     Some((Side::leaf(hop), Side::over(outer, Side::leaf(inner))))
 }
 
-/// Whether the join of many points may be larger than one: a set would be sent whole whenever it has grown.
+/// Returns whether the join of many lattice values may be larger than one of them. A set would be sent whole each time it grows.
 fn join_may_grow(encoded: &Encoded, merge: &Node) -> bool {
     fn grows(encoded: &Encoded, point: &Ty) -> bool {
         match point {
             Ty::Path(name, _) if ["Max", "Min", "Lww"].contains(&name.as_str()) => false,
             Ty::Path(name, sides) if name == "Pair" => sides.iter().any(|side| grows(encoded, side)),
-            // Of the program's own those have one size that are made of numbers and the like.
+            // A user-defined lattice has a fixed size if it consists of numbers and similar types.
             other => !keys::is_key(encoded, other),
         }
     }

@@ -109,7 +109,7 @@ fn is_from_cluster(encoded: &Encoded, found: &mut Match) -> bool {
     matches!(sender(encoded, found), Some(LocationKind::Cluster { .. }))
 }
 
-/// Returns the kind of the sender, unless the hop is a `demux`.
+/// Returns the kind of the sender, unless the network operator is a `demux`.
 fn sender<'a>(encoded: &'a Encoded, found: &Match) -> Option<&'a LocationKind> {
     match encoded.logical(found.node("hop"))? {
         Logical::Hop { kind: HopKind::Send | HopKind::Broadcast, from, .. } => {

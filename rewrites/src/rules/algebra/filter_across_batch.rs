@@ -1,4 +1,14 @@
-//! Filters enter a tick group later than what they are applied to: what they drop need not come.
+//! Moves a `filter` or `filter_map` across `batch`, so that it can run outside the tick. Dropped elements then trigger no tick, so the
+//! group must be stutter invariant.
+//!
+//! ```text
+//! before:
+//!     tick round at server;
+//!     let large = orders.batch(round).filter(|order| order.amount > 100);
+//! after:
+//!     tick round at server;
+//!     let large = orders.filter(|order| order.amount > 100).batch(round);
+//! ```
 
 use crate::Sort;
 use crate::analyses::Encoded;

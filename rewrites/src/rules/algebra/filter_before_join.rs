@@ -1,4 +1,14 @@
-//! What a filter drops need not be joined.
+//! Moves a `filter` before a `join` if it reads only the key and one side's value. The join then neither stores nor matches the dropped
+//! elements.
+//!
+//! ```text
+//! before:
+//!     let pairs = bids.join(asks);
+//!     let large = pairs.filter(|(_, (bid, _))| *bid > 100);
+//! after:
+//!     let large_bids = bids.filter(|(_, bid)| *bid > 100);
+//!     let large = large_bids.join(asks);
+//! ```
 
 use crate::Sort;
 use crate::analyses::Encoded;
@@ -23,7 +33,7 @@ pub(crate) const RULE: Rule = Rule {
     apply: Apply::Algebra(|encoded, node| equalities::apply("filter-before-join", encoded, node)),
 };
 
-/// In a join that frees its pairs, the partners of dropped elements would stay forever.
+/// Returns whether the join retains its pairs. If it freed them, the partners of dropped elements would stay forever.
 pub(crate) fn retains_pairs(encoded: &Encoded, found: &mut Match) -> bool {
     !encoded.constraints(found.input()).frees_pairs
 }
@@ -35,7 +45,7 @@ pub(crate) fn defines_early<const SIDE: usize>(encoded: &Encoded, found: &mut Ma
         && found.define("early", look(&element(SIDE), f).map(Op::Filter))
 }
 
-/// What a pair `(K, (A, B))` has of the element of one side.
+/// Returns the element of one input, expressed in the fields of the join's result `(K, (A, B))`.
 pub(super) fn element(side: usize) -> Value {
     let value = Value::argument().field("1").field(&side.to_string());
     Value::Tuple(vec![Value::argument().field("0"), value])

@@ -1,4 +1,13 @@
-//! A filter that reads only copied fields runs before an expensive map.
+//! Moves a `filter` before an expensive `map` if it reads only fields that the map copies.
+//!
+//! ```text
+//! before:
+//!     let scored = orders.map(#[cost_ns(5000)] |order| (order.key, score(&order)));
+//!     let even = scored.filter(|(key, _)| key % 2 == 0);
+//! after:
+//!     let even_orders = orders.filter(|order| order.key % 2 == 0);
+//!     let even = even_orders.map(#[cost_ns(5000)] |order| (order.key, score(&order)));
+//! ```
 
 use crate::Sort;
 use crate::analyses::Encoded;
@@ -35,7 +44,7 @@ pub(crate) fn defines_early(encoded: &Encoded, found: &mut Match) -> bool {
     found.define("early", earlier(encoded, &filter[0], map, found.inner().children[0]))
 }
 
-/// An equality holds in both directions, so a plan may apply the map to all elements.
+/// Returns whether the map may see all elements. An equality holds in both directions, so a plan may apply the map before the filter.
 pub(crate) fn adds_no_panic(encoded: &Encoded, found: &mut Match) -> bool {
     algebra::is_written(encoded, found.input())
         || encoded.are_total(algebra::ops(encoded, found.inner()), found.inner().children[0])

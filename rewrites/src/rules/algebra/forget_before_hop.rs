@@ -1,4 +1,13 @@
-//! An order that the receiver does not read is discarded by the sender, whose partitions may then all send.
+//! Discards an order at the sender if the receiver does not observe it. All partitions of the sender may then send the stream.
+//!
+//! ```text
+//! before:
+//!     let sequence = orders.arrival_order().filter(|order| order.amount > 100);
+//!     let received = sequence.send(store).unordered();
+//! after:
+//!     let sequence = orders.arrival_order().filter(|order| order.amount > 100);
+//!     let received = sequence.unordered().send(store);
+//! ```
 
 use crate::Sort;
 use crate::analyses::Encoded;

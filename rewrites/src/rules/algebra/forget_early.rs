@@ -1,4 +1,14 @@
-//! Order is forgotten as early as it can be.
+//! Discards an order before a stateless operator instead of after it, so that the operator may run at partitions. The e-graph has a
+//! `forget` node wherever a reader ignores an order; the example writes it as `unordered()`.
+//!
+//! ```text
+//! before:
+//!     let sequence = orders.arrival_order();
+//!     let amounts = sequence.map(|order| order.amount).unordered();
+//! after:
+//!     let sequence = orders.arrival_order();
+//!     let amounts = sequence.unordered().map(|order| order.amount);
+//! ```
 
 use crate::Sort;
 use crate::analyses::Encoded;
@@ -18,7 +28,7 @@ pub(crate) const RULE: Rule = Rule {
     apply: Apply::Algebra(|encoded, node| equalities::apply("forget-early", encoded, node)),
 };
 
-/// No operator of a plan changes, but a plan could compute the stream both with and without its order.
+/// Returns whether the stream may be duplicated. No operator changes, but a plan could compute it both with and without its order.
 pub(crate) fn may_be_computed_twice(encoded: &Encoded, found: &mut Match) -> bool {
     !encoded.constraints(found.input()).is_single
 }

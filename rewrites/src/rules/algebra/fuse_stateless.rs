@@ -1,4 +1,14 @@
-//! Runs of stateless operators are lists.
+//! Represents two consecutive stateless operators as one e-node, so that other rules can match them together. Both operators still
+//! appear in the plan.
+//!
+//! ```text
+//! before:
+//!     let large = orders.filter(|order| order.amount > 100); // two e-nodes
+//!     let ids = large.map(|order| order.id);
+//! after:
+//!     let ids = orders
+//!         .filter(|order| order.amount > 100).map(|order| order.id); // one e-node with two stages
+//! ```
 
 use crate::Sort;
 use crate::analyses::Encoded;
@@ -18,7 +28,7 @@ pub(crate) const RULE: Rule = Rule {
     apply: Apply::Algebra(|encoded, node| equalities::apply("fuse-stateless", encoded, node)),
 };
 
-/// Two at a time: what runs of three are equal to follows, and each pair is one node however long the run is.
+/// Defines the chain of both stages. Only pairs are fused: longer chains follow from them, and the number of nodes stays linear.
 pub(crate) fn defines_both(encoded: &Encoded, found: &mut Match) -> bool {
     found.define("both", [found.inner(), found.root()].map(|node| algebra::ops(encoded, node)).concat())
 }

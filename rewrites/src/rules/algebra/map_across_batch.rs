@@ -1,4 +1,13 @@
-//! Maps enter a tick group later than what they are applied to.
+//! Moves a `map` across `batch`, so that it can run outside the tick, and thus in another process.
+//!
+//! ```text
+//! before:
+//!     tick round at server;
+//!     let amounts = orders.batch(round).map(|order| order.amount);
+//! after:
+//!     tick round at server;
+//!     let amounts = orders.map(|order| order.amount).batch(round);
+//! ```
 
 use crate::Sort;
 use crate::analyses::Encoded;

@@ -1,4 +1,4 @@
-//! Rules on D: equal histories, whatever the place.
+//! The algebraic rules: equalities between logical terms, which hold wherever the operators run.
 
 pub mod combine_early;
 pub(crate) mod equalities;
@@ -32,14 +32,14 @@ use egg::Id;
 use std::rc::Rc;
 use suki_ir::Op;
 
-/// The D-nodes of a class that a rule may replace together with their reader, with their heads.
+/// Returns the logical nodes of a class that a rule may replace together with their reader, with their heads.
 pub(crate) fn nodes(encoded: &Encoded, class: Id) -> Vec<(Node, Rc<Logical>)> {
     let mut nodes = if encoded.may_bypass(class) { all_nodes(encoded, class) } else { Vec::new() };
     nodes.retain(|(node, _)| encoded.is_closed(node));
     nodes
 }
 
-/// The D-nodes of a class with their heads.
+/// Returns all logical nodes of a class, with their heads.
 pub(crate) fn all_nodes(encoded: &Encoded, class: Id) -> Vec<(Node, Rc<Logical>)> {
     let payloads = &encoded.graph.analysis.payloads;
     let nodes = encoded.graph[class].nodes.iter().filter_map(|node| match node.head {
@@ -49,7 +49,7 @@ pub(crate) fn all_nodes(encoded: &Encoded, class: Id) -> Vec<(Node, Rc<Logical>)
     nodes.collect()
 }
 
-/// Lists the stateless operators that yield `stream`, and that may gain by running behind its reader.
+/// Lists the stateless operators that yield `stream`, and that may gain by running after its reader.
 pub(crate) fn delayable(encoded: &Encoded, stream: Id) -> Vec<Node> {
     if !encoded.graph[stream].nodes.iter().any(|node| encoded.may_gain_by_delay(node)) || encoded.is_frozen(stream) {
         return Vec::new();
@@ -77,7 +77,7 @@ pub(crate) fn add_typed(encoded: &mut Encoded, node: Node) -> Id {
     class
 }
 
-/// Whether a class has a node that `is` the one: to be asked before closures are read, which takes longer.
+/// Returns whether a class has a node that satisfies `is`. Rules check this first, because analyzing closures takes longer.
 pub(crate) fn has(encoded: &Encoded, class: Id, is: impl Fn(&Logical) -> bool) -> bool {
     encoded.graph[class].nodes.iter().any(|node| encoded.logical(node).is_some_and(&is))
 }
@@ -92,7 +92,7 @@ fn ops<'a>(encoded: &'a Encoded, node: &Node) -> &'a [Op] {
     if let Some(Logical::Stateless(stages)) = encoded.logical(node) { stages } else { &[] }
 }
 
-/// The stages of a stateless head that may be rewritten.
+/// Returns the stages of a stateless node if it is closed, and so may be rewritten.
 pub(crate) fn stages<'a>(encoded: &'a Encoded, node: &Node) -> Option<&'a [Op]> {
     match encoded.logical(node)? {
         Logical::Stateless(stages) if encoded.is_closed(node) => Some(stages),
@@ -100,7 +100,7 @@ pub(crate) fn stages<'a>(encoded: &'a Encoded, node: &Node) -> Option<&'a [Op]> 
     }
 }
 
-/// Whether no more is left of a stream's elements than is read.
+/// Returns whether a stream is *pared*: a rule has already projected it onto the fields that the program reads.
 pub(crate) fn is_pared(encoded: &Encoded, stream: Id) -> bool {
     encoded.graph[stream].data.stream().pared
 }
@@ -112,14 +112,14 @@ fn inherit_pared(encoded: &mut Encoded, found: &Match, stream: Id) {
     }
 }
 
-/// Returns whether the result of a stateless node can be sent in place of its input, which arrives by a hop.
+/// Returns whether the result of a stateless node can be sent in place of its input, which arrives by a network operator.
 pub(crate) fn is_transparent(encoded: &Encoded, node: &Node) -> bool {
     let result = encoded.logical(node).map(|head| inferred(&encoded.graph, head, &node.children));
     encoded.is_transparent(node.children[0]) && result.is_some_and(|ty| encoded.is_transparent_type(&ty))
 }
 
-/// Whether fewer elements leave the stage than come in from `input`, or less of each: else it can stay behind the hop as
-/// well.
+/// Returns whether the stage may drop elements or fields of `input`. Otherwise, running it at the sender saves
+/// no traffic.
 pub(crate) fn sends_less(encoded: &Encoded, input: Id, stage: &Op) -> bool {
     match stage {
         Op::Filter(_) | Op::FilterMap(_) => true,

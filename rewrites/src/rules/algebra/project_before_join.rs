@@ -1,4 +1,13 @@
-//! What nobody reads of a pair need not be joined.
+//! Moves a projection before a `join`, so that the join does not store fields that are dropped afterwards.
+//!
+//! ```text
+//! before:
+//!     let by_key = orders.map(|order| (order.key, order));
+//!     let priced = by_key.join(prices).map(|(key, (order, price))| (key, (order.amount, price)));
+//! after:
+//!     let by_key = orders.map(|order| (order.key, order));
+//!     let priced = by_key.map(|(key, order)| (key, order.amount)).join(prices);
+//! ```
 
 use super::filter_before_join::element;
 use super::project_early::project;
@@ -51,7 +60,9 @@ fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
     derived
 }
 
-/// What is kept of each side's `(K, V)`; none for all of it. None at all where the pair does not stay a pair.
+/// Returns the projection of each input's `(K, V)`, which is `None` for an input that is kept whole.
+///
+/// Returns `None` if `picked` changes the key or the shape `(K, (A, B))`, or projects neither input.
 fn sides(picked: &Value) -> Option<[Option<Value>; 2]> {
     let Value::Tuple(pair) = picked else { return None };
     let [key, Value::Tuple(values)] = pair.as_slice() else { return None };

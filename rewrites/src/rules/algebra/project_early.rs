@@ -1,4 +1,14 @@
-//! Only what is read further on is kept.
+//! Splits a stateless operator into a projection onto the fields that the program reads, and the rest. Other rules can then move the
+//! projection before a network operator or a join.
+//!
+//! ```text
+//! before:
+//!     let received = orders.send(store);
+//!     let sums = received.map(|order| order.key + order.amount);
+//! after:
+//!     let received = orders.send(store);
+//!     let sums = received.map(|order| (order.key, order.amount)).map(|(key, amount)| key + amount);
+//! ```
 
 use crate::analyses::Encoded;
 use crate::analyses::facts::Facts;
@@ -26,7 +36,7 @@ pub(crate) const RULE: Rule = Rule {
     apply: Apply::Algebra(|encoded, node| equalities::apply("project-early", encoded, node)),
 };
 
-/// All who read a stream share what they read together, so that it can be sent once.
+/// Defines the projection and the remaining stages. It keeps the fields that any reader needs, so that the stream is sent only once.
 pub(crate) fn defines_keep_and_rest(encoded: &Encoded, found: &mut Match) -> bool {
     let (stages, lineage) = (algebra::ops(encoded, found.root()), &encoded.graph.analysis.lineage);
     let input = encoded.graph[found.input()].data.stream();
@@ -45,7 +55,7 @@ pub(crate) fn annotate(encoded: &mut Encoded, found: &Match, _: Id) {
     }
 }
 
-/// The stream of what is `kept` of the elements of a stream, with its class.
+/// Adds the projection of `stream` onto the fields `kept`, and returns the new node with its class.
 pub(super) fn project(encoded: &mut Encoded, stream: Id, kept: &Value) -> Option<(Node, Id)> {
     let kept_only = encoded.graph.analysis.lineage.keep(kept)?;
     let head = encoded.intern(Logical::Stateless(vec![Op::Map(kept_only)]));

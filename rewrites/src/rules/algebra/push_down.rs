@@ -1,4 +1,14 @@
-//! Stateless operators cross a hop, so that less is sent.
+//! Moves a stateless operator across a network operator whose sender is a process. At the sender it may reduce the traffic; in the
+//! other direction, the receiver takes over its work.
+//!
+//! ```text
+//! before:
+//!     let received = orders.send(store);
+//!     let large = received.filter(|order| order.amount > 100);
+//! after:
+//!     let sent = orders.filter(|order| order.amount > 100);
+//!     let large = sent.send(store);
+//! ```
 
 use crate::analyses::{Constraints, Encoded};
 use crate::language::condition::Condition;
@@ -57,7 +67,7 @@ pub(crate) fn may_cross(encoded: &Encoded, found: &mut Match) -> bool {
     crosses(encoded, &algebra::ops(encoded, found.root())[0])
 }
 
-/// Returns whether the stage has the same types before the hop, and both survive encoding.
+/// Returns whether the stage has the same types at the sender, and both survive encoding.
 pub(crate) fn keeps_types(encoded: &Encoded, found: &mut Match) -> bool {
     let node = found.root();
     let is_transparent = match annotated(encoded, node) {
@@ -67,7 +77,7 @@ pub(crate) fn keeps_types(encoded: &Encoded, found: &mut Match) -> bool {
     is_transparent && !encoded.reads_open(node)
 }
 
-/// Without its order the stream may be spread over the sender's partitions, and then a crash leaves gaps.
+/// Returns whether a crash of the sender still leaves a prefix. A stream without its order may be partitioned there, which leaves gaps.
 pub(crate) fn leaves_no_gaps(encoded: &Encoded, found: &mut Match) -> bool {
     encoded.graph[found.input()].data.stream().order == Order::None
         || algebra::ops(encoded, found.root())[0].properties().order != ResultOrder::None
@@ -82,7 +92,7 @@ fn annotated(encoded: &Encoded, stage: &Node) -> Option<Id> {
         .filter(|_| encoded.closedness(&algebra::ops(encoded, stage)[0]) == Closedness::Annotated)
 }
 
-/// A process sends elements as they are, so an annotation decides the type from behind the hop, too.
+/// Copies an annotated type to the sent stream. A process sends elements unchanged, so the receiver's annotation decides that type too.
 pub(crate) fn annotate(encoded: &mut Encoded, found: &Match, sent: Id) {
     algebra::inherit_pared(encoded, found, sent);
     if let Some(class) = annotated(encoded, found.root()) {
@@ -94,7 +104,7 @@ pub(crate) fn annotate(encoded: &mut Encoded, found: &Match, sent: Id) {
 
 /// Returns whether the stage's input is neither known to be its own result, nor sent in too many ways already.
 ///
-/// If `f(x) = x` behind a hop, then `x` is also the hop of `f(y)`, of `f(f(y))`, and so on without end.
+/// If `f(x) = x` for `x = hop(y)`, then `x` also equals `hop(f(y))`, `hop(f(f(y)))`, and so on without end.
 pub(crate) fn is_new(encoded: &Encoded, found: &mut Match) -> bool {
     let (graph, node, input) = (&encoded.graph, found.root(), encoded.graph.find(found.input()));
     let is_same = |other: &Node| other.head == node.head && graph.find(other.children[0]) == input;
@@ -102,7 +112,7 @@ pub(crate) fn is_new(encoded: &Encoded, found: &mut Match) -> bool {
     !graph[input].nodes.iter().any(is_same) && graph[input].nodes.iter().filter(is_hop).count() <= HOPS_PER_STREAM_MAX
 }
 
-/// Whether a stage may be executed on either side of a hop.
+/// Returns whether a stage may run on either side of a network operator.
 pub(super) fn crosses(encoded: &Encoded, stage: &Op) -> bool {
     let one_output = match stage {
         Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) => true,

@@ -1,4 +1,14 @@
-//! Stateless operators cross a hop from a cluster, whose elements arrive with the sender's id.
+//! Moves a stateless operator across a network operator whose sender is a cluster, in either direction. Such elements arrive as
+//! `(MemberId, T)`, so the closure is rewritten to drop or add the sender's ID.
+//!
+//! ```text
+//! before:
+//!     let votes = ballots.send(server);
+//!     let recent = votes.filter(|(_, vote)| vote.id > 100);
+//! after:
+//!     let sent = ballots.filter(|vote| vote.id > 100);
+//!     let recent = sent.send(server);
+//! ```
 
 use super::push_down::crosses;
 use crate::analyses::Encoded;
@@ -45,7 +55,7 @@ fn delay(encoded: &mut Encoded, hop: &Node, stage: Node) -> Option<Derived> {
     let [sent] = algebra::stages(encoded, &stage)? else { return None };
     let late = with_sender(sent).filter(|_| encoded.graph.analysis.lineage.subset().can_bind(SENDER))?;
     let holds = crosses(encoded, sent)
-        && before(std::slice::from_ref(&late)).is_some_and(|(_, keeps_id)| keeps_id)
+        && at_sender(std::slice::from_ref(&late)).is_some_and(|(_, keeps_id)| keeps_id)
         && algebra::is_transparent(encoded, &stage);
     let (early, arrived) = holds.then(|| algebra::send_instead(encoded, hop, stage.children[0]))??;
     encoded.are_total(std::slice::from_ref(&late), arrived).then_some(())?;
@@ -56,7 +66,7 @@ fn delay(encoded: &mut Encoded, hop: &Node, stage: Node) -> Option<Derived> {
 /// The parameter that [`with_sender`] adds.
 const SENDER: &str = "sender";
 
-/// Returns the operator that does to the payload of a `(MemberId, T)` what `stage` does to a `T`.
+/// Lifts `stage` from `T` to the payload of a `(MemberId, T)`.
 fn with_sender(stage: &Op) -> Option<Op> {
     let (Op::Map(f) | Op::Filter(f)) = stage else { return None };
     let parsed = f.parsed().filter(|it| it.attrs.is_empty() && matches!(it.output, syn::ReturnType::Default))?;
@@ -70,10 +80,10 @@ fn with_sender(stage: &Op) -> Option<Op> {
     })
 }
 
-/// Defines the stages that the sender runs instead, if they send less. `KEEPS_ID` is whether the result has the sender's ID.
+/// Defines the stages that the sender runs instead, if they send less. `KEEPS_ID` is set if the result has the sender's ID.
 pub(crate) fn defines_sent<const KEEPS_ID: bool>(encoded: &Encoded, found: &mut Match) -> bool {
     let (stages, input) = (algebra::ops(encoded, found.root()).to_vec(), found.node("hop").children[0]);
-    let Some((sent, keeps_id)) = encoded.graph.analysis.lineage.before_hop.get(&stages, || before(&stages)) else {
+    let Some((sent, keeps_id)) = encoded.graph.analysis.lineage.before_hop.get(&stages, || at_sender(&stages)) else {
         return false;
     };
     keeps_id == KEEPS_ID
@@ -83,23 +93,23 @@ pub(crate) fn defines_sent<const KEEPS_ID: bool>(encoded: &Encoded, found: &mut 
 }
 
 pub(crate) fn defines_payload(encoded: &Encoded, found: &mut Match) -> bool {
-    found.define("payload", encoded.graph.analysis.lineage.keep(&value()).map(Op::Map))
+    found.define("payload", encoded.graph.analysis.lineage.keep(&payload()).map(Op::Map))
 }
 
-/// What has been sent, of `(MemberId, T)`.
-fn value() -> Value {
+/// Returns the payload `T` of a `(MemberId, T)`.
+fn payload() -> Value {
     Value::argument().field("1")
 }
 
-/// What the sender may do instead, and whether the sender's id is still wanted behind it.
-fn before(stages: &[Op]) -> Option<(Vec<Op>, bool)> {
+/// Returns the stages that the sender can run instead, and whether the result still has the sender's ID.
+fn at_sender(stages: &[Op]) -> Option<(Vec<Op>, bool)> {
     let found = match stages {
-        [Op::Filter(f)] => (vec![Op::Filter(look(&value(), f)?)], true),
+        [Op::Filter(f)] => (vec![Op::Filter(look(&payload(), f)?)], true),
         [Op::Map(f)] => match tagged(f) {
-            Some(inner) => (remaining(&value(), &[Op::Map(inner)])?, true),
-            None => (remaining(&value(), stages)?, false),
+            Some(inner) => (remaining(&payload(), &[Op::Map(inner)])?, true),
+            None => (remaining(&payload(), stages)?, false),
         },
-        _ => (remaining(&value(), stages)?, false),
+        _ => (remaining(&payload(), stages)?, false),
     };
     Some(found).filter(|(sent, _)| !sent.is_empty())
 }

@@ -1,4 +1,14 @@
-//! Three streams that are joined on one key may be joined in any order.
+//! Changes the order in which three streams are joined on one key, which may shrink the intermediate result. A `map` restores the shape
+//! of the original tuples.
+//!
+//! ```text
+//! before:
+//!     let pairs = bids.join(asks);
+//!     let triples = pairs.join(prices);
+//! after:
+//!     let pairs = bids.join(prices);
+//!     let triples = pairs.join(asks).map(|x| (x.0, ((x.1.0.0, x.1.1), x.1.0.1)));
+//! ```
 
 use crate::analyses::combiner::closure;
 use crate::analyses::{Encoded, keys};

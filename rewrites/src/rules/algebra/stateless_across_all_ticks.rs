@@ -1,4 +1,13 @@
-//! Stateless operators leave a tick group with what they are applied to.
+//! Moves a stateless operator from the end of a tick to after `all_ticks`, where it may run in another process.
+//!
+//! ```text
+//! before:
+//!     tick round at server;
+//!     let ids = orders.batch(round).unique().map(|order| order.id).all_ticks();
+//! after:
+//!     tick round at server;
+//!     let ids = orders.batch(round).unique().all_ticks().map(|order| order.id);
+//! ```
 
 use crate::analyses::{Encoded, ticks};
 use crate::rules::algebra::{Match, equalities};

@@ -1,4 +1,14 @@
-//! Stateless operators look at what comes together before it does, where that is before a hop.
+//! Distributes a stateless operator over the inputs of a `union`, from where it may cross their network operators. In the other
+//! direction, the rule factors a common operator out of the inputs.
+//!
+//! ```text
+//! before:
+//!     let all = bids.send(store).union(asks.send(store));
+//!     let large = all.filter(|x| x.1 > 100);
+//! after:
+//!     let large_bids = bids.send(store).filter(|x| x.1 > 100);
+//!     let large = large_bids.union(asks.send(store).filter(|x| x.1 > 100));
+//! ```
 
 use crate::analyses::Encoded;
 use crate::language::condition::Condition;
@@ -37,7 +47,7 @@ fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
         encoded.graph[input].data.stream().arrives && algebra::sends_less(encoded, input, stage)
             || encoded.hides_union(node)
     };
-    if !algebra::has(encoded, input, |head| *head == Logical::Union) || !may_gain() || is_united(encoded, node) {
+    if !algebra::has(encoded, input, |head| *head == Logical::Union) || !may_gain() || is_read_by_union(encoded, node) {
         return Vec::new();
     }
     let mut derived = Vec::new();
@@ -74,7 +84,7 @@ fn delay(encoded: &mut Encoded, union: &Node, stage: Head) -> Option<Derived> {
     let element = |input: &Id| &encoded.graph[*input].data.stream().inferred;
     let has_one_type =
         children.iter().all(|it| element(it) == element(&children[0])) && encoded.can_name(element(&children[0]));
-    let is_free = !is_united(encoded, union) && !encoded.is_frozen(encoded.graph.lookup(union.clone())?);
+    let is_free = !is_read_by_union(encoded, union) && !encoded.is_frozen(encoded.graph.lookup(union.clone())?);
     (has_one_type && is_free && children.len() <= UNION_INPUTS_MAX).then_some(())?;
     children.sort();
     let early = Node { head: union.head, children };
@@ -83,8 +93,8 @@ fn delay(encoded: &mut Encoded, union: &Node, stage: Head) -> Option<Derived> {
     Some(Derived { left: Side::over(left, Side::leaf(early)), right })
 }
 
-/// Whether a union reads the stream. A union of unions is one union of all, which is no instance of this rule.
-fn is_united(encoded: &Encoded, node: &Node) -> bool {
+/// Returns whether a union reads the stream. Nested unions are flattened into one, which would be no instance of this rule.
+fn is_read_by_union(encoded: &Encoded, node: &Node) -> bool {
     let graph = &encoded.graph;
     let is_union = |reader: Id| encoded.logical(graph.id_to_node(reader)) == Some(&Logical::Union);
     graph.lookup(node.clone()).is_some_and(|class| graph[class].parents().any(is_union))

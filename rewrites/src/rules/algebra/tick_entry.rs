@@ -7,8 +7,8 @@ use egg::Id;
 use smallvec::smallvec;
 use suki_ir::{Op, OperatorId};
 
-/// Operators beside a `batch` that `fits` says yes to, applied before it: to what enters, and to what makes the group
-/// tick.
+/// Derives the equalities that move an operator satisfying `fits` from after a `batch` to before it. They rewrite both the stream
+/// that enters the tick and the trigger that runs it.
 pub(crate) fn enter_later(encoded: &mut Encoded, node: &Node, fits: fn(&Op) -> bool) -> Vec<Derived> {
     match encoded.logical(node) {
         Some(&Logical::Trigger { batch }) => {
@@ -40,7 +40,7 @@ fn over(encoded: &mut Encoded, head: Head, stage: Node) -> Side {
     Side::over(Node { head, children: smallvec![stream] }, Side::leaf(stage))
 }
 
-/// The operator that `stream`, which enters by `batch`, comes to first inside: by itself, and applied before.
+/// Returns the next operator that `stream` meets after entering by `batch`, and a node that applies it outside the tick.
 fn next_inside(encoded: &mut Encoded, batch: OperatorId, stream: Id) -> Option<(Op, Node)> {
     let input = encoded.program().operator(batch).inputs[0];
     let mut before = encoded.graph.find(encoded.classes[input.index()]?);

@@ -1,4 +1,13 @@
-//! What is there twice is sent once.
+//! Moves `unique` before a network operator, so that duplicates are not sent.
+//!
+//! ```text
+//! before:
+//!     let received = orders.send(store);
+//!     let distinct = received.unique();
+//! after:
+//!     let sent = orders.unique();
+//!     let distinct = sent.send(store);
+//! ```
 
 use crate::analyses::Encoded;
 use crate::language::condition::Condition;
@@ -31,7 +40,7 @@ pub(crate) fn has_same_duplicates_at_sender(encoded: &Encoded, found: &mut Match
         return false;
     };
     encoded.program().location(from).kind != LocationKind::External
-// A unique reads no order: the hop may have forgotten one.
+// `unique` needs an unordered input, and the sent stream may have an order that the network operator discards.
 && encoded.graph[hop.children[0]].data.stream().order == Order::None
 && ![from, to].iter().any(|end| encoded.recovers(*end))
 && encoded.is_transparent(found.input())

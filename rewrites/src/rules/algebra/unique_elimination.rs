@@ -1,4 +1,15 @@
-//! What is unique already.
+//! Removes a `unique` whose input is known to have no duplicates, because of a `#[unique]` fact, an earlier `unique` or a `quorum`.
+//!
+//! ```text
+//! before:
+//!     #[unique(id)]
+//!     let requests = clients.input::<Request>("requests").send(server);
+//!     let ids = requests.unique().map(|(_, request)| request.id);
+//! after:
+//!     #[unique(id)]
+//!     let requests = clients.input::<Request>("requests").send(server);
+//!     let ids = requests.map(|(_, request)| request.id);
+//! ```
 
 use crate::analyses::Encoded;
 use crate::analyses::dependency::Fields;
@@ -38,7 +49,7 @@ fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
     derived.into_iter().collect()
 }
 
-/// A stream that has keys, spelled out down to the operator that they come from, with the keys.
+/// Returns the unique keys of a stream, with the term that justifies them, down to the operator that establishes them.
 fn keyed(encoded: &Encoded, stream: Id, depth: usize) -> Option<(Side, Vec<Fields>)> {
     let keys = &encoded.graph[stream].data.stream().keys;
     let depth = depth.checked_sub(1).filter(|_| !keys.is_empty())?;
@@ -46,7 +57,7 @@ fn keyed(encoded: &Encoded, stream: Id, depth: usize) -> Option<(Side, Vec<Field
         let made = matches!(*logical, Logical::Keyed(Op::Unique | Op::Quorum { .. }));
         let source = |(_, below): &(Node, Rc<Logical>)| matches!(**below, Logical::Source { .. });
         let input = *node.children.first()?;
-        // What clients send is as the author says.
+        // The keys of a client input are facts that the author declares.
         if made || (matches!(*logical, Logical::Hop { .. }) && algebra::all_nodes(encoded, input).iter().any(source)) {
             return Some((Side::leaf(node), keys.clone()));
         }

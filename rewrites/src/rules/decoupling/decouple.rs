@@ -1,4 +1,15 @@
-//! Decoupling: a helper of one instance.
+//! Brings a stream to a helper with one instance, so that its readers can run there. The stream comes from another process of the fault
+//! domain, or its network operator is redirected to the helper.
+//!
+//! ```text
+//! before:
+//!     let orders = requests.map(|(_, request)| request);
+//!     let checked = orders.filter(|order| is_valid(order));
+//! after:
+//!     helper server_aside of server[1];
+//!     let orders = requests.map(|(_, request)| request);
+//!     let checked = orders.gather(server_aside).filter(|order| is_valid(order));
+//! ```
 
 use crate::Role;
 use crate::analyses::{Encoded, moved};

@@ -1,4 +1,15 @@
-//! A hop arrives at the home of the fault domain that it enters.
+//! Delivers a network operator's elements to the root process of the receiver. The root process or any helper of the sender may send
+//! them, if that preserves the order of the stream.
+//!
+//! ```text
+//! before:
+//!     let valid = orders.filter(|order| is_valid(order));
+//!     let received = valid.send(store);
+//! after:
+//!     helper server_helper of server[4];
+//!     let valid = orders.exchange(server_helper, |x| x.clone()).filter(|order| is_valid(order));
+//!     let received = valid.send(store); // from each partition to the root process of `store`
+//! ```
 
 use crate::analyses::keys::within_group_key;
 use crate::analyses::{Encoded, keys};
@@ -43,7 +54,7 @@ fn leaves_gaps(encoded: &Encoded, from: LocationId, sent: Id, demand: &Demand) -
         }
 }
 
-/// All ways in which a hop can arrive at the demanded place.
+/// Returns an offer for each place from which a network operator can send the stream to the demanded place.
 pub(crate) fn arrivals(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let mut offers = Vec::new();
     let order = encoded.graph[demand.stream].data.stream().order;
@@ -73,11 +84,11 @@ pub(crate) fn arrivals(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         let sent = encoded.graph[children[0]].data.stream().order;
         let order = if encoded.keeps_senders(demand.stream) { sent } else { order };
         let senders = encoded.roles(*from).iter().filter(|(role, _)| may_send(encoded, order, *role));
-        // What an instance sends to itself is not encoded, unless a helper is involved.
+        // Elements that an instance sends to itself are not encoded, so an opaque type may loop back only at the root process.
         let stays_at_root = *from == demand.place.role.domain() && !encoded.is_transparent(demand.stream);
         let senders =
             senders.filter(|(role, _)| !stays_at_root || [*role, demand.place.role] == [Role::Home(*from); 2]);
-        // Where state may be in any family, so may the sender.
+        // If state may be in any fault domain, the sender may be in that of the receiver.
         let anywhere = !encoded.conditions.hold(Condition::StateInFamily);
         let own = encoded.roles(demand.place.role.domain()).iter();
         let own = own.filter(|(role, _)| anywhere && *role == demand.place.role);

@@ -1,4 +1,14 @@
-//! What people are shown of a stream is shown where the stream is.
+//! Runs `inspect` wherever its input is, unless the input is replicated. Also places `ready`, which runs only at the root process.
+//!
+//! ```text
+//! before:
+//!     let valid = orders.filter(|order| is_valid(order));
+//!     let shown = valid.inspect(|order| format!("{order:?}"));
+//! after:
+//!     helper server_helper of server[4];
+//!     let valid = orders.exchange(server_helper, |x| x.clone()).filter(|order| is_valid(order));
+//!     let shown = valid.inspect(|order| format!("{order:?}")); // each partition prints its own elements
+//! ```
 
 use crate::analyses::Encoded;
 use crate::language::{Demand, Offer};

@@ -1,4 +1,15 @@
-//! A log is written where its stream is.
+//! Runs `persist_to` wherever its input is, unless the input is replicated. A location that recovers writes its logs at the root
+//! process, unless `split-log` partitions them.
+//!
+//! ```text
+//! before:
+//!     let valid = orders.filter(|order| is_valid(order));
+//!     let stored = valid.persist_to("audit");
+//! after:
+//!     helper server_helper of server[4];
+//!     let valid = orders.exchange(server_helper, |x| x.clone()).filter(|order| is_valid(order));
+//!     let stored = valid.persist_to("audit"); // one file for each partition
+//! ```
 
 use crate::analyses::Encoded;
 use crate::language::{Demand, Offer};

@@ -1,4 +1,15 @@
-//! A tick group moves whole or not at all.
+//! Runs a whole tick group in one process: the root process, or a helper with one instance. The operators of a group stay together,
+//! because they must see the same batches.
+//!
+//! ```text
+//! before:
+//!     tick round at server;
+//!     let sizes = orders.batch(round).count().all_ticks();
+//! after:
+//!     helper server_aside of server[1];
+//!     tick round at server_aside;
+//!     let sizes = orders.gather(server_aside).batch(round).count().all_ticks();
+//! ```
 
 use crate::analyses::Encoded;
 use crate::language::condition::Condition;
@@ -44,14 +55,14 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     offers
 }
 
-/// Without the condition: each operator of a group wherever it is demanded, in a tick of its own.
+/// Offers to run one operator of a group at the demanded place, in a tick of its own. Used only if `TickGroupWhole` is disabled.
 fn split_region(encoded: &Encoded, demand: &Demand, id: LogicalId) -> Option<Offer> {
     let (_, logical, children) = operators(encoded, demand).find(|(known, ..)| *known == id)?;
     let inside = match logical {
         Logical::InTick(_) | Logical::Argument { .. } => children.to_vec(),
         Logical::Deferred { defer: origin } => {
             let operator = encoded.program().operator(*origin);
-            // What the tick before left behind depends on itself.
+            // A value that the previous tick deferred depends on itself, so it has no input to demand.
             let delayed = operator.op.kind() == Kind::InTick;
             if delayed { Vec::new() } else { vec![encoded.classes[operator.inputs[0].index()]?] }
         }

@@ -1,4 +1,15 @@
-//! Outputs leave from wherever their stream is.
+//! Sends an output to the clients from wherever its stream is. An ordered output must come from one instance, or from one for each key
+//! or client.
+//!
+//! ```text
+//! before:
+//!     let replies = requests.map(|(client, request)| (client, request.id));
+//!     clients.output("replies", replies);
+//! after:
+//!     helper server_helper of server[4];
+//!     let replies = requests.exchange(server_helper, |x| x.0.clone()).map(|(client, request)| (client, request.id));
+//!     clients.output("replies", replies); // each partition replies directly
+//! ```
 
 use crate::analyses::Encoded;
 use crate::language::condition::Condition;
@@ -36,7 +47,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
             if may_send(encoded, facts.order, *role) {
                 offers.push(execute(id, [Need { place: *place, stream: children[0] }]));
             }
-            // Each client hears from one part, so that what it hears has an order.
+            // Each client receives from one partition, which preserves the order of its results.
             let by_client = encoded.client_key(children[0]).filter(|_| role.is_split());
             let needs = by_client.map(|key| encoded.need(*role, Distribution::Hash(key), children[0]));
             offers.extend(needs.map(|need| execute(id, [need])));

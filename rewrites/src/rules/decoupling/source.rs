@@ -1,4 +1,15 @@
-//! Sources stay where they are.
+//! Runs a source at the root process, where the program has it. Its readers may run elsewhere, but the source is never copied to
+//! partitions, which would each produce its elements.
+//!
+//! ```text
+//! before:
+//!     let numbers = server.source_iter(|| 0..100u64);
+//!     let squares = numbers.map(|n| n * n);
+//! after:
+//!     helper server_aside of server[1];
+//!     let numbers = server.source_iter(|| 0..100u64); // stays at the root process
+//!     let squares = numbers.gather(server_aside).map(|n| n * n);
+//! ```
 
 use crate::analyses::Encoded;
 use crate::language::condition::Condition;
@@ -26,7 +37,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         return Vec::new();
     }
     let sources = operators(encoded, demand).filter_map(|(id, logical, _)| match logical {
-        // A log that could be elsewhere is written where it is recovered.
+        // A log that may be partitioned must be written at the place that recovers it.
         Logical::Source { origin, .. } if !encoded.is_added(*origin) => {
             Some(in_place(demand, id, encoded.split_log(*origin).as_slice()))
         }

@@ -1,4 +1,15 @@
-//! Stateless operators live wherever their family does.
+//! Runs a stateless operator in any process of its fault domain. If the result must be partitioned by a key, the rule traces that key
+//! back through the closures, and partitions the input by it.
+//!
+//! ```text
+//! before:
+//!     let keys = requests.map(|(_, request)| request.key);
+//!     let distinct = keys.unique();
+//! after:
+//!     helper server_helper of server[4];
+//!     let keys = requests.exchange(server_helper, |x| x.1.key.clone()).map(|(_, request)| request.key);
+//!     let distinct = keys.unique(); // already partitioned by its element
+//! ```
 
 use crate::analyses::Encoded;
 use crate::language::{Demand, Need, Offer};
@@ -22,7 +33,7 @@ pub(crate) const RULE: Rule = Rule {
     apply: Apply::Placement(apply),
 };
 
-/// Where a class has runs of several lengths the shortest does the same work, and can share what comes before.
+/// Offers only the shortest chains of stateless operators in the class. They do the same work, and can share their input with others.
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     if encoded.is_definition(demand.stream) {
         return Vec::new();
@@ -40,7 +51,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
                 let place = encoded.before(demand, id, key, stages, children[0])?;
                 Some(execute(id, [Need { place, stream: children[0] }]))
             }
-            // What has no order at the parts has none for each key either.
+            // Arbitrary partitioning would lose the order of the input, and with it the order of each key.
             (Logical::Stateless(_), Distribution::Any)
                 if order(demand.stream) == Order::PerKey && order(children[0]) == Order::Total =>
             {

@@ -1,4 +1,14 @@
-//! A union lives where all its inputs are.
+//! Runs a `union` at any place where all of its inputs have the same distribution.
+//!
+//! ```text
+//! before:
+//!     let all = bids.union(asks);
+//!     let distinct = all.unique();
+//! after:
+//!     helper server_helper of server[4];
+//!     let all = bids.exchange(server_helper, |x| x.0.clone()).union(asks.exchange(server_helper, |x| x.0.clone()));
+//!     let distinct = all.unique();
+//! ```
 
 use crate::analyses::Encoded;
 use crate::language::{Demand, Offer};

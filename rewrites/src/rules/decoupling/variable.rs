@@ -1,4 +1,15 @@
-//! A feedback variable can be read wherever its definition can be had.
+//! Reads a feedback variable, the stream that closes a cycle, at any place to which its defining network operator can deliver. A cycle
+//! can therefore run at helpers, without passing through the root process.
+//!
+//! ```text
+//! before:
+//!     let seen: u64 = seeds.union(halves).unique();
+//!     let halves = seen.map(|n| n / 2).send(server);
+//! after:
+//!     helper server_helper of server[4];
+//!     let seen: u64 = seeds.exchange(server_helper, |x| x.clone()).union(halves).unique();
+//!     let halves = seen.map(|n| n / 2).send(server_helper, |x| x.clone());
+//! ```
 
 use crate::analyses::Encoded;
 use crate::language::condition::Condition;

@@ -1,4 +1,15 @@
-//! Running values, lattices, products and choices are made in one piece.
+//! Runs an operator that needs all of its input in one process: the root process, or a helper with one instance. This applies to
+//! running aggregates, `merge`, `cross_product` and `deal`.
+//!
+//! ```text
+//! before:
+//!     let pairs = bids.cross_product(asks);
+//!     let total = pairs.count();
+//! after:
+//!     helper server_aside of server[1];
+//!     let pairs = bids.gather(server_aside).cross_product(asks.gather(server_aside));
+//!     let total = pairs.count();
+//! ```
 
 use crate::analyses::Encoded;
 use crate::language::condition::Condition;

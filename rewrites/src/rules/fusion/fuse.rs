@@ -1,4 +1,14 @@
-//! Fusion: two locations in one process.
+//! Runs two locations in one process, and replaces the channel between them by a queue. The author must allow this with `colocate`,
+//! because the locations then fail together.
+//!
+//! ```text
+//! before:
+//!     colocate(server, store);
+//!     let received = orders.send(store);
+//! after:
+//!     fuse(server, store);
+//!     let received = orders.send(store); // a queue in the shared process
+//! ```
 
 use crate::analyses::Encoded;
 use crate::language::condition::Condition;

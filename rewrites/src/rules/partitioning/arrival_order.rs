@@ -1,4 +1,15 @@
-//! The order of arrival is decided in one place, or in one place for each key.
+//! Runs `arrival_order` at one instance, or at partitions if no reader observes the order across keys. Each partition then chooses the
+//! order of its own keys.
+//!
+//! ```text
+//! before:
+//!     let by_key = orders.key_by(|order| order.key);
+//!     let ordered = by_key.arrival_order();
+//! after:
+//!     helper server_helper of server[4];
+//!     let by_key = orders.exchange(server_helper, |x| x.key.clone()).key_by(|order| order.key);
+//!     let ordered = by_key.arrival_order();
+//! ```
 
 use crate::analyses::{Encoded, Observed};
 use crate::language::condition::Condition;

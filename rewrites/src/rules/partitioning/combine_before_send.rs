@@ -1,4 +1,17 @@
-//! Aggregates each batch of a stream before it is sent.
+//! Adds a *combiner*: a tick that aggregates each batch of a stream where it is, so that only partial results are sent. The original
+//! aggregate then merges them.
+//!
+//! ```text
+//! before:
+//!     let amounts = orders.map(|order| order.amount);
+//!     let peak = amounts.max();
+//! after:
+//!     helper server_helper of server[4];
+//!     tick combiner_1 at server_helper;
+//!     let amounts = orders.exchange(server_helper, |x| x.clone()).map(|order| order.amount);
+//!     let peak_partial = amounts.batch(combiner_1).max();
+//!     let peak = peak_partial.flat_map(|partial| [partial]).unordered().all_ticks().gather(server).max();
+//! ```
 
 use super::split_epoch::Request;
 use crate::Sort;

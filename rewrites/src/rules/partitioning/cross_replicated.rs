@@ -1,4 +1,14 @@
-//! A product with a side that every part has.
+//! Partitions a `cross_product`: each partition gets some of the left input, and a copy of the whole right input.
+//!
+//! ```text
+//! before:
+//!     let pairs = bids.cross_product(asks);
+//!     let matches = pairs.filter(|(bid, ask)| bid.1 >= ask.1);
+//! after:
+//!     helper server_helper of server[4];
+//!     let pairs = bids.exchange(server_helper, |x| x.clone()).cross_product(asks.replicate(server_helper));
+//!     let matches = pairs.filter(|(bid, ask)| bid.1 >= ask.1);
+//! ```
 
 use crate::analyses::Encoded;
 use crate::language::{Demand, Offer};

@@ -1,4 +1,14 @@
-//! Back to the home.
+//! Collects a stream from a helper at the root process. The stream must be unordered, or come from one instance.
+//!
+//! ```text
+//! before:
+//!     let distinct = orders.unique();
+//!     let total = distinct.count();
+//! after:
+//!     helper server_helper of server[4];
+//!     let distinct = orders.exchange(server_helper, |x| x.clone()).unique();
+//!     let total = distinct.gather(server).count();
+//! ```
 
 use crate::Role;
 use crate::analyses::{Encoded, moved};

@@ -1,4 +1,18 @@
-//! The results of one element leave a partition in one message.
+//! Collects a stream from partitions at one instance, and keeps the results of one element in one message. Each partition packs a batch
+//! into a list, and the receiver unpacks it.
+//!
+//! ```text
+//! before:
+//!     let changes = transfers.flat_map(|(from, to, n)| [(from, -n), (to, n)]);
+//!     let ordered = changes.arrival_order();
+//! after:
+//!     helper server_helper of server[4];
+//!     tick packing_1 at server_helper;
+//!     let changes = transfers.exchange(server_helper, |x| x.clone()).flat_map(|(from, to, n)| [(from, -n), (to, n)]);
+//!     let lists = changes.arrival_order().batch(packing_1).fold(|| Vec::<(u64, i64)>::new(), |packed, partial| packed.push(partial));
+//!     let packed_results = lists.flat_map(|partial| [partial]).all_ticks().gather(server);
+//!     let ordered = packed_results.flat_map(|packed| packed).arrival_order();
+//! ```
 
 use crate::Distribution;
 use crate::analyses::Encoded;

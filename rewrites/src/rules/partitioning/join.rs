@@ -1,4 +1,15 @@
-//! A join is split by its key.
+//! Runs a `join` at one instance, or partitions both inputs by the same function of the join key. A watermark is replicated to all
+//! partitions.
+//!
+//! ```text
+//! before:
+//!     let pairs = bids.join(asks);
+//!     let matches = pairs.filter(|(_, (bid, ask))| bid >= ask);
+//! after:
+//!     helper server_helper of server[4];
+//!     let pairs = bids.exchange(server_helper, |x| x.0.clone()).join(asks.exchange(server_helper, |x| x.0.clone()));
+//!     let matches = pairs.filter(|(_, (bid, ask))| bid >= ask);
+//! ```
 
 use crate::analyses::{Encoded, keys};
 use crate::language::condition::Condition;
@@ -77,7 +88,7 @@ fn split(
     execute(id, needs)
 }
 
-/// How a watermark reaches the parts of a split operator.
+/// Returns the distribution of the watermark of a partitioned operator.
 pub(crate) fn watermark_distribution(encoded: &Encoded) -> Distribution {
     if encoded.conditions.hold(Condition::WatermarkEverywhere) { Distribution::Replicated } else { Distribution::Any }
 }

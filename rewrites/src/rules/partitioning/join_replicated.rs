@@ -1,4 +1,15 @@
-//! A join with a side that every part has.
+//! Partitions a `join` without using its key, like a broadcast join: each partition gets some of the left input, and a copy of the
+//! whole right input.
+//!
+//! ```text
+//! before:
+//!     let priced = sales.join(prices);
+//!     let revenue = priced.map(|(_, (amount, price))| amount * price);
+//! after:
+//!     helper server_helper of server[4];
+//!     let priced = sales.exchange(server_helper, |x| x.clone()).join(prices.replicate(server_helper));
+//!     let revenue = priced.map(|(_, (amount, price))| amount * price);
+//! ```
 
 use crate::analyses::Encoded;
 use crate::language::condition::Condition;
@@ -21,9 +32,9 @@ pub(crate) const RULE: Rule = Rule {
     apply: Apply::Placement(apply),
 };
 
-/// Not where keys are forgotten at a watermark: each part would have to forget them at the same time.
+/// Skips joins with a watermark, because all partitions would have to free a key at the same time.
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    // A replicated element meets its partner at one part, and the others would keep it forever.
+    // A replicated element meets its partner at one partition, and the others would keep it forever.
     if encoded.constraints(demand.stream).frees_pairs {
         return Vec::new();
     }

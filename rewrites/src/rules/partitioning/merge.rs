@@ -1,4 +1,17 @@
-//! A `merge` whose partitions each join their share of the values.
+//! Partitions a lattice `merge` whose result only flows to an output that is observed as a lattice. Each partition emits the join of
+//! its own values, and the client merges these.
+//!
+//! ```text
+//! before:
+//!     let seen = seeds.map(|n| SetUnion::from_one(n)).merge();
+//!     clients.output("seen", seen.map(#[monotone] |all| (ClientId(0), all)));
+//!     workload { observe("seen", lattice); }
+//! after:
+//!     helper server_helper of server[4];
+//!     let seen = seeds.exchange(server_helper, |x| x.clone()).map(|n| SetUnion::from_one(n)).merge();
+//!     clients.output("seen", seen.map(#[monotone] |all| (ClientId(0), all)));
+//!     workload { observe("seen", lattice); }
+//! ```
 
 use crate::analyses::Encoded;
 use crate::language::condition::Condition;

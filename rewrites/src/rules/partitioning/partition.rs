@@ -1,4 +1,15 @@
-//! Partitioning: helpers of one role, one for each bucket of a key.
+//! Routes each element of a stream to the partition of its key. The rule redirects a network operator to the partitions, as below, or
+//! adds an `exchange` within the fault domain.
+//!
+//! ```text
+//! before:
+//!     let requests = clients.input::<Request>("requests").send(server);
+//!     let by_key = requests.key_by(|(_, request)| request.key);
+//! after:
+//!     helper server_part of server[4];
+//!     let requests = clients.input::<Request>("requests").send(server_part, |x| x.1.key.clone());
+//!     let by_key = requests.key_by(|(_, request)| request.key);
+//! ```
 
 use crate::analyses::{Encoded, keys, moved};
 use crate::language::condition::Condition;
@@ -29,7 +40,7 @@ pub(crate) const RULE: Rule = Rule {
     apply: Apply::Placement(apply),
 };
 
-/// Returns whether a channel can spread the stream as it is demanded.
+/// Returns whether a channel can partition the stream by the demanded key.
 pub(crate) fn can_route(encoded: &Encoded, demand: &Demand) -> bool {
     let Distribution::Hash(key) = &demand.place.distribution else { return false };
     let element = &encoded.graph[demand.stream].data.stream().element;
@@ -37,7 +48,7 @@ pub(crate) fn can_route(encoded: &Encoded, demand: &Demand) -> bool {
     if !demand.place.role.is_split() || !(is_any_routing || keys::spreads(encoded, element, key)) {
         return false;
     }
-    // The sender computes the key before encoding, and the part needs the key of the decoded element.
+    // The sender computes the key before encoding, and the partition needs the key of the decoded element.
     let is_routable = encoded.is_routable(demand.stream);
     if !is_routable {
         encoded.reject(demand, Rejection::OpaqueType);

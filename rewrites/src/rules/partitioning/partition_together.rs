@@ -1,4 +1,18 @@
-//! The results of one element that have the same key reach its partition in one message.
+//! Partitions a stream by key, and keeps the results of one element that have the same key in one message. The sender packs each batch
+//! into one list for each key, and the partition unpacks it.
+//!
+//! ```text
+//! before:
+//!     let changes = transfers.flat_map(|(from, to, n)| [(from, -n), (to, n)]);
+//!     let by_account = changes.key_by(|change| change.0);
+//! after:
+//!     helper server_helper of server[4];
+//!     tick packing_1 at server;
+//!     let changes = transfers.flat_map(|(from, to, n)| [(from, -n), (to, n)]).arrival_order().batch(packing_1);
+//!     let lists = changes.key_by(|x| x.0.clone()).fold(|| Vec::<(u64, i64)>::new(), |packed, partial| packed.push(partial));
+//!     let packed_results = lists.entries().all_ticks().exchange(server_helper, |(key, _)| key.clone());
+//!     let by_account = packed_results.flat_map(|(_, packed)| packed).key_by(|change| change.0);
+//! ```
 
 use super::partition::can_route;
 use crate::Distribution;

@@ -1,4 +1,15 @@
-//! A quorum is split by what its key determines.
+//! Runs a `quorum` at one instance, or partitions its votes by a value that the quorum key determines. All votes for one key then reach
+//! the same partition.
+//!
+//! ```text
+//! before:
+//!     let votes = ballots.send(server);
+//!     let decided = votes.quorum(|vote| vote.id, 2);
+//! after:
+//!     helper server_part of server[4];
+//!     let votes = ballots.send(server_part, |x| x.1.id.clone());
+//!     let decided = votes.quorum(|vote| vote.id, 2);
+//! ```
 
 use crate::analyses::dependency::determines;
 use crate::analyses::facts::Dependency;
@@ -58,13 +69,13 @@ fn split(encoded: &Encoded, demand: &Demand, id: LogicalId, inputs: &[Id], votes
     execute(id, needs)
 }
 
-/// The key of a vote, a `(MemberId, T)`, that equals `key` of the quorum key that `group` makes of `T`.
+/// Translates `key`, a function of the quorum key, into a key of the vote `(MemberId, T)`. `group` computes the quorum key from `T`.
 fn vote_key(encoded: &Encoded, key: &Key, group: &Closure, votes: Id) -> Option<Key> {
     encoded.graph.analysis.lineage.vote_key(key, group, &encoded.graph[votes].data.stream().element)
 }
 
-/// Fields of a vote that the quorum key determines by a functional dependency and does not contain; without the
-/// condition any field.
+/// Returns the fields of a vote that are outside the quorum key, but functionally depend on it. If `KeyDetermined` is disabled,
+/// the dependency is not required.
 fn determined(encoded: &Encoded, votes: Id, group: &Closure) -> Vec<Key> {
     let facts = encoded.graph[votes].data.stream();
     let group = vote_key(encoded, &Key::whole(), group, votes);

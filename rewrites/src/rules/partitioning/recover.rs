@@ -1,4 +1,14 @@
-//! Logs by key: each part recovers what it has written.
+//! Partitions a log by key. Each partition writes its own log, and recovers from it after a restart.
+//!
+//! ```text
+//! before:
+//!     let stored = bids.arrival_order().persist_to("log");
+//!     let recovered = server.recover::<(u64, u64)>("log");
+//! after:
+//!     helper server_part of server[4];
+//!     let stored = bids.exchange(server_part, |x| x.0.clone()).arrival_order().persist_to("log");
+//!     let recovered = server_part.recover_part::<(u64, u64)>("log", |x| x.0.clone());
+//! ```
 
 use crate::analyses::{Encoded, keys};
 use crate::language::{Demand, Offer};

@@ -1,4 +1,16 @@
-//! To every part.
+//! Copies a stream to every partition of a helper, for an operator that needs all of it at each partition.
+//!
+//! ```text
+//! before:
+//!     let watermark = requests.map(|(_, request)| request.id);
+//!     let pairs = bids.join(asks).until(watermark, |time| *time);
+//! after:
+//!     helper server_helper of server[4];
+//!     let watermark = requests.map(|(_, request)| request.id);
+//!     let pairs = bids.exchange(server_helper, |x| x.0.clone())
+//!         .join(asks.exchange(server_helper, |x| x.0.clone()))
+//!         .until(watermark.replicate(server_helper), |time| *time);
+//! ```
 
 use crate::Distribution;
 use crate::analyses::{Encoded, moved};

@@ -1,4 +1,14 @@
-//! Running values of a keyed stream are made where the elements of their keys are.
+//! Partitions a running aggregate of a keyed stream by a function of its key. Each partition holds the values of its own keys.
+//!
+//! ```text
+//! before:
+//!     let by_key = orders.key_by(|order| order.key);
+//!     let counts = by_key.count();
+//! after:
+//!     helper server_helper of server[4];
+//!     let by_key = orders.exchange(server_helper, |x| x.key.clone()).key_by(|order| order.key);
+//!     let counts = by_key.count();
+//! ```
 
 use crate::analyses::Encoded;
 use crate::language::condition::Condition;
@@ -30,7 +40,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     wholes.map(|(id, _, children)| in_place(demand, id, children)).collect()
 }
 
-/// Whether the demanded stream is a value for each key.
+/// Returns whether the demanded stream is a running value for each key.
 fn is_keyed(encoded: &Encoded, demand: &Demand) -> bool {
     let is_demanded = |id: &suki_ir::OperatorId| {
         encoded.classes[id.index()].is_some_and(|class| encoded.graph.find(class) == encoded.graph.find(demand.stream))

@@ -1,4 +1,15 @@
-//! A scan stays whole, unless its state is per key, or consists of tables in which each element concerns the entries of one key.
+//! Runs a `scan` at one instance, or partitions it by key. The key is that of a keyed stream or, if the state consists of tables, one
+//! that all entries accessed by an element share.
+//!
+//! ```text
+//! before:
+//!     let by_key = orders.key_by(|order| order.key).arrival_order();
+//!     let totals = by_key.scan(|| 0, |sum, order, out| { *sum += order.amount; out.push(*sum); });
+//! after:
+//!     helper server_helper of server[4];
+//!     let by_key = orders.exchange(server_helper, |x| x.key.clone()).key_by(|order| order.key).arrival_order();
+//!     let totals = by_key.scan(|| 0, |sum, order, out| { *sum += order.amount; out.push(*sum); });
+//! ```
 
 use crate::analyses::keys::entries;
 use crate::analyses::lineage::EntryKey;
@@ -69,7 +80,7 @@ pub(crate) fn may_scatter(encoded: &Encoded, mut stream: Id) -> bool {
     false
 }
 
-/// The scan on parts that each have some of the entries.
+/// Offers to run an unkeyed scan at partitions that each hold some entries of its tables.
 fn by_entry(encoded: &Encoded, demand: &Demand, id: LogicalId, scan: &Logical, input: Id) -> Vec<Offer> {
     let element = &encoded.graph[input].data.stream().element;
     let (Some(entries), Logical::Scan { op: Op::Scan { init, step }, .. }) = (entries(encoded, scan, &[input]), scan)

@@ -1,4 +1,18 @@
-//! A sequence whose order is read by key travels between two helpers that have this key.
+//! Sends a sequence directly between two helpers that are partitioned by the same key, if only the order of each key is observed.
+//! Below, both steps access only the table entries for the element's `key`.
+//!
+//! ```text
+//! before:
+//!     let applied = orders.arrival_order().scan(|| Table::new(), |table, order, out| apply(table, order, out));
+//!     let copied = applied.send(store).scan(|| Table::new(), |table, order, out| apply(table, order, out));
+//! after:
+//!     helper server_helper of server[4];
+//!     helper store_part of store[4];
+//!     let applied = orders.exchange(server_helper, |x| x.key.clone())
+//!         .arrival_order().scan(|| Table::new(), |table, order, out| apply(table, order, out));
+//!     let copied = applied.send(store_part, |x| x.key.clone())
+//!         .arrival_order().scan(|| Table::new(), |table, order, out| apply(table, order, out));
+//! ```
 
 use crate::analyses::{Encoded, keys};
 use crate::language::condition::Condition;
@@ -26,7 +40,7 @@ pub(crate) const RULE: Rule = Rule {
     apply: Apply::Placement(apply),
 };
 
-/// Returns whether `stream` receives the results of a scan that may be partitioned. Only its key can spread them over the receiver.
+/// Returns whether `stream` receives the results of a scan that may be partitioned. The receiver can partition them only by that key.
 pub(crate) fn receives_shares(encoded: &Encoded, stream: Id) -> bool {
     let mut hops =
         encoded.graph[stream].nodes.iter().filter(|node| matches!(encoded.logical(node), Some(Logical::Hop { .. })));
@@ -35,7 +49,7 @@ pub(crate) fn receives_shares(encoded: &Encoded, stream: Id) -> bool {
 }
 
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    // A receiver without a key of its own tries each field for that of the sender.
+    // A receiver that needs no particular key tries each field as the key of the sender.
     if demand.place.distribution == Distribution::Any && receives_shares(encoded, demand.stream) {
         let fields = keys::fields(encoded, &encoded.graph[demand.stream].data.stream().element);
         return fields

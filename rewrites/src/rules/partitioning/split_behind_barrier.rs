@@ -1,4 +1,18 @@
-//! Partitions a `scan` or a tick whose elements all read a shared state that seldom changes.
+//! Partitions a `scan` or a tick whose elements all read a shared state that seldom changes. The rare events that change it are
+//! replicated, and a barrier holds each result until all partitions have applied the events that it depends on.
+//!
+//! ```text
+//! before:
+//!     let events = uses.union(limits).arrival_order();
+//!     let verdicts = events.scan(|| Meter::new(), |meter, event, out| meter.step(event, out)).unordered();
+//! after:
+//!     helper server_helper of server[4];
+//!     let rare = limits.arrival_order().replicate(server_helper);
+//!     let barrier_own = rare.barrier_begin();
+//!     let events = uses.exchange(server_helper, |x| user_of(x)).union(rare).arrival_order();
+//!     let verdicts = events.scan(|| Meter::new(), |meter, event, out| meter.step(event, out))
+//!         .barrier_hold(barrier_own.union(barrier_own.replicate(server_helper))).unordered();
+//! ```
 
 use crate::analyses::Encoded;
 use crate::analyses::barrier::{NAME, SharedTick};

@@ -1,4 +1,15 @@
-//! A tick group that keeps one state for each key is split by it: each part ticks by itself.
+//! Partitions a tick group in which all state has the same key. Each partition runs its own ticks, independently of the others.
+//!
+//! ```text
+//! before:
+//!     tick round at server;
+//!     let priced = sales.batch(round).join(prices.batch(round).persist()).all_ticks();
+//! after:
+//!     helper server_helper of server[4];
+//!     tick round at server_helper;
+//!     let known = prices.exchange(server_helper, |x| x.0.clone()).batch(round).persist();
+//!     let priced = sales.exchange(server_helper, |x| x.0.clone()).batch(round).join(known).all_ticks();
+//! ```
 
 use crate::analyses::{Encoded, ticks};
 use crate::language::{Demand, Offer};
@@ -58,12 +69,12 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     offers
 }
 
-/// How a group is spread: it has no elements, only ways to be split, by their number.
+/// Returns the distribution that stands for the split with index `number`. A tick group has no elements, so the key encodes the index.
 pub(crate) fn way(number: usize) -> Distribution {
     Distribution::Hash(Key::Path(vec![number.to_string()]))
 }
 
-/// The key of a stream of a group that is spread so.
+/// Returns the partitioning key of a stream in a tick group that has the distribution `group`.
 pub(crate) fn key(encoded: &Encoded, group: &Distribution, stream: Id) -> Option<Key> {
     let splits = encoded.splits(encoded.graph[stream].data.stream().clock?);
     let number = (0..splits.len()).find(|number| way(*number) == *group)?;

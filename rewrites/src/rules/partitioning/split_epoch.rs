@@ -1,4 +1,17 @@
-//! Runs the operators of an epoch or a loop at every partition.
+//! Runs the operators of an epoch or a loop at every partition, each on its share of the elements. The inputs of a keyed operator are
+//! partitioned by its key.
+//!
+//! ```text
+//! before:
+//!     epoch job at server: whole;
+//!     let words = server.read_from::<String>(lines("words.txt")).batch(job);
+//!     let counts = words.send(store).key_by(|word| word.clone()).count();
+//! after:
+//!     helper store_part of store[4];
+//!     epoch job at server: whole;
+//!     let words = server.read_from::<String>(lines("words.txt")).batch(job);
+//!     let counts = words.send(store_part, |x| x.clone()).key_by(|word| word.clone()).count();
+//! ```
 
 use crate::analyses::Encoded;
 use crate::analyses::epochs::{Form, NAME, Scopes, adjacent_inputs, helper};

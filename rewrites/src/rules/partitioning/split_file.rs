@@ -1,4 +1,15 @@
-//! Lets partitions parse or format the blocks of a file.
+//! Lets partitions parse or format the blocks of a file. This module offers the formatting; the offers to parse, as below, are made in
+//! `split_epoch`.
+//!
+//! ```text
+//! before:
+//!     epoch job at server: whole;
+//!     let rows = server.read_from::<String>(lines("book.txt")).batch(job);
+//! after:
+//!     helper server_helper of server[4];
+//!     epoch job at server: whole;
+//!     let rows = server_helper.read_from::<String>(#[split] lines("book.txt")).batch(job);
+//! ```
 
 use super::split_epoch::{self, Request};
 use crate::Sort;

@@ -1,4 +1,16 @@
-//! Partitioning of a tick that only aggregates its own batch: each partition aggregates the elements that it has.
+//! Partitions a tick that keeps no state between ticks, without a key. Each partition aggregates its own batch, which is a batch that
+//! the single tick could have taken.
+//!
+//! ```text
+//! before:
+//!     tick round at server;
+//!     let counts = orders.batch(round).key_by(|order| order.key).count().entries().all_ticks();
+//! after:
+//!     helper server_helper of server[4];
+//!     tick round at server_helper;
+//!     let batch = orders.exchange(server_helper, |x| x.clone()).batch(round);
+//!     let counts = batch.key_by(|order| order.key).count().entries().all_ticks();
+//! ```
 
 use crate::analyses::Encoded;
 use crate::language::{Demand, Offer};

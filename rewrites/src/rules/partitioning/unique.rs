@@ -1,4 +1,15 @@
-//! Duplicates meet under any key.
+//! Runs `unique` at one instance, or partitions it by any canonical key of the element. Equal elements have equal keys, so all
+//! duplicates reach the same partition.
+//!
+//! ```text
+//! before:
+//!     let orders = requests.map(|(_, request)| request);
+//!     let distinct = orders.unique();
+//! after:
+//!     helper server_helper of server[4];
+//!     let orders = requests.map(|(_, request)| request);
+//!     let distinct = orders.exchange(server_helper, |x| x.id.clone()).unique();
+//! ```
 
 use crate::analyses::{Encoded, keys};
 use crate::language::condition::Condition;

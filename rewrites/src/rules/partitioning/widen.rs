@@ -1,4 +1,16 @@
-//! What is spread by a key is spread.
+//! Meets a demand for any distribution with a stream that is partitioned by some key. The rule adds no operator: it chooses the key, so
+//! that `filter` below can share the `exchange` that `unique` needs.
+//!
+//! ```text
+//! before:
+//!     let distinct = orders.unique();
+//!     let valid = orders.filter(|order| is_valid(order));
+//! after:
+//!     helper server_helper of server[4];
+//!     let by_id = orders.exchange(server_helper, |x| x.id.clone());
+//!     let distinct = by_id.unique();
+//!     let valid = by_id.filter(|order| is_valid(order));
+//! ```
 
 use crate::analyses::{Encoded, keys};
 use crate::language::condition::Condition;
@@ -22,7 +34,7 @@ pub(crate) const RULE: Rule = Rule {
     apply: Apply::Placement(apply),
 };
 
-/// The demand met by the same stream spread by the group key at `path` of its elements, or by a field of it.
+/// Offers the demanded stream partitioned by the group key at `path` in its elements, or by a field of that key.
 pub(crate) fn by_group(encoded: &Encoded, demand: &Demand, path: &[&str]) -> Vec<Offer> {
     let element = &encoded.graph[demand.stream].data.stream().element;
     let by = |key| encoded.need(demand.place.role, Distribution::Hash(key), demand.stream);
@@ -37,7 +49,7 @@ fn offer(need: Need) -> Offer {
 /// operator demands of this stream at this role. An ordered key or sender stays in one partition. The first of several offers
 /// with equal cost wins.
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    // A tick group is placed as a whole, so none of its parts stands in for another. Partial results must stay in order.
+    // A tick group is placed as a whole, so its streams cannot choose their own keys. Partial results must stay in order.
     if demand.place.distribution != Distribution::Any
         || encoded.is_within_scope(demand)
         || encoded.is_partial(demand.stream)
@@ -47,7 +59,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     }
     let (role, stream) = (demand.place.role, demand.stream);
     if encoded.graph[stream].data.stream().order == Order::PerKey && encoded.conditions.hold(Condition::OrderOnWire) {
-        // Those that make an order for each key offer that by themselves.
+        // The rules for `scan` and `arrival_order` make these offers themselves.
         let makes = |logical: &Logical| matches!(logical, Logical::Scan { .. } | Logical::ArrivalOrder { .. });
         if !operators(encoded, demand).any(|(_, logical, _)| makes(logical)) {
             return by_group(encoded, demand, &["0"]);
@@ -63,7 +75,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let client = encoded.client_key(stream).map(by);
     let asked = encoded.asked_by_key(role, stream).iter().map(|place| Need { place: *place, stream });
     let asked = asked.filter(|need| Some(*need) != client);
-    // A client that sends to its own part has one connection. Elsewhere elements spread better, since some clients say more.
+    // A client that sends to its own partition needs one connection. Otherwise the element balances better, as some clients send more.
     let either = if encoded.is_routed(stream) { [client, whole] } else { [whole, client] };
     let member = encoded.member_key(stream).map(by).filter(|need| !either.contains(&Some(*need)));
     let asked = asked.filter(|need| Some(*need) != member);
