@@ -5,16 +5,16 @@
 //! both find the same nodes.
 
 mod algebra;
-mod armed;
 mod ground;
 mod placement;
+mod rule_index;
 
 pub use ground::ground;
 pub(crate) use placement::located_class;
 
 use crate::stop::Stop;
-use armed::Armed;
 use egg::Id;
+use rule_index::RuleIndex;
 use rustc_hash::FxHashSet;
 use serde::Serialize;
 use std::rc::Rc;
@@ -78,7 +78,7 @@ pub fn saturate_within(encoded: Encoded, nodes_max: usize) -> Saturated {
 /// Runs [`saturate_within`] with custom `rules`. Tests use it to show the effect of an unsound rule.
 pub fn saturate_by(rules: &[Rule], encoded: Encoded, nodes_max: usize) -> Saturated {
     let mut driver = Driver {
-        armed: Armed::of(rules),
+        armed: RuleIndex::of(rules),
         encoded,
         nodes_max,
         work: 0,
@@ -112,7 +112,7 @@ pub fn saturate_by(rules: &[Rule], encoded: Encoded, nodes_max: usize) -> Satura
 
 /// The state of a saturation in progress.
 struct Driver<'a> {
-    armed: Armed<'a>,
+    armed: RuleIndex<'a>,
     encoded: Encoded,
     nodes_max: usize,
     /// The work of the algebraic rules so far, which [`crate::limits::ALGEBRA_WORK_MAX`] limits.

@@ -112,7 +112,7 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
     (
         "Of other operators they know nothing, refuse them, or pass them on to a function that asks.",
         &[
-            "rewrites/src/analyses/ticks/split.rs::hears_in_order",
+            "rewrites/src/analyses/ticks/split.rs::has_observable_input_order",
             "verification/src/conditions/groups.rs::heard_in_order",
             "ir/src/check/closure/mod.rs::stage_type",
             "ir/src/check/element.rs::told_by_readers",

@@ -32,13 +32,13 @@ pub(super) struct AsWritten<'a> {
 pub(super) struct Candidate {
     pub outcome: Outcome,
     /// The choices that the plan was decoded from, or `None` if it is the unchanged program.
-    pub made_of: Option<MadeOf>,
+    pub made_of: Option<Provenance>,
     /// The errors that the static checks found in the plan. If there are any, its estimate is that of the source.
     pub errors: Vec<Objection>,
 }
 
 /// The choices that a candidate was decoded from.
-pub(super) struct MadeOf {
+pub(super) struct Provenance {
     pub selection: Selection,
     /// The sites that `selection` refers to, unless they are those of the e-graph.
     pub numbered: Option<Rc<Space>>,
@@ -53,7 +53,7 @@ struct DecodedPlan {
     certificate: Certificate,
     estimate: Estimate,
     fused: usize,
-    made_of: Option<MadeOf>,
+    made_of: Option<Provenance>,
     errors: Vec<Objection>,
 }
 
@@ -252,8 +252,11 @@ impl Planner<'_> {
             decoded.streams = vec![None; decoded.program.operators.len()];
         }
         let (profile, carried) = (self.profile, fusion.traffic.volumes.carried(&decoded.streams));
-        let made_of =
-            Some(MadeOf { selection: selection.clone(), numbered: fusion.numbered.clone(), streams: decoded.streams });
+        let made_of = Some(Provenance {
+            selection: selection.clone(),
+            numbered: fusion.numbered.clone(),
+            streams: decoded.streams,
+        });
         let (mut plan, fused) = (decoded.program, fusion.fused.len());
         self.inference.of(&plan.clone(), |streams, diagnostics, items| {
             if diagnostics.iter().any(Diagnostic::is_error) {

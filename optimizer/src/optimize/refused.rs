@@ -1,6 +1,6 @@
 //! Rejected candidates, and the rules and placements that are excluded from the next search.
 
-use super::candidate::MadeOf;
+use super::candidate::Provenance;
 use crate::outcome::Outcome;
 use crate::saturate::{Saturated, ground};
 use suki_ir::{LocationId, OperatorId};
@@ -61,7 +61,7 @@ impl Forbidden {
         objections: &[Objection],
         rules: &[Rule],
         saturated: &Saturated,
-        (made_of, outcome): (&MadeOf, &Outcome),
+        (made_of, outcome): (&Provenance, &Outcome),
     ) -> bool {
         let known = self.rules.len();
         let placed = self.placements.len();

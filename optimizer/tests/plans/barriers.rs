@@ -30,7 +30,7 @@ fn assert_gains(text: &str, gain_min: f64) {
 #[test]
 #[allow(deprecated)]
 fn the_deprecated_functions_find_barriers_and_obstacles() {
-    use suki_rewrites::analyses::barrier::{find, obstacles};
+    use suki_rewrites::barrier::{find, obstacles};
     let (program, streams) = read(&reading("", "changes.batch(t).persist().count()"));
     let rate = |id| if program.operator(id).name.as_deref() == Some("changes") { 0.0 } else { 1.0 };
     let mut encoded = suki_rewrites::encode(&program, &streams);

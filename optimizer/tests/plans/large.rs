@@ -103,7 +103,7 @@ fn rules_without_end_are_stopped() {
     }
 }
 
-/// Where families are many, each is given a helper for what it can do without, and the checker agrees.
+/// Each of many fault domains gets a helper for its stateless work, and the checker agrees.
 #[test]
 #[ignore = "slow: plans many or large programs"]
 fn large_programs_are_spread_over_helpers() {

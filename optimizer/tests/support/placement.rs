@@ -78,17 +78,19 @@ impl Placement {
     }
 
     fn root_process(&self, location: usize) -> usize {
-        location.checked_sub(self.homes).map_or(location, |helper| helper / (self.locations / self.homes - 1))
+        location
+            .checked_sub(self.root_processes)
+            .map_or(location, |helper| helper / (self.locations / self.root_processes - 1))
     }
 
     /// As extraction sees it: for each operator the sites where it may run, and those where its stream may be.
     pub fn problem(&self) -> Problem {
         let host = |location: usize| Host {
             process: HostId::new(location),
-            domain: self.home(location) as u32,
+            family: self.root_process(location) as u32,
             members: 1,
             is_split: false,
-            is_home: location < self.homes,
+            is_home: location < self.root_processes,
         };
         let count = self.costs.len();
         let machines = Machines { instances_max: self.locations as u32, ..Machines::default() };
@@ -128,9 +130,11 @@ impl Placement {
                 problem.takes(0.0, Waits::All(2));
             }
             for to in there {
-                let is_hop = self.home(*to) != places[0];
+                let is_hop = self.root_process(*to) != places[0];
                 let mut arrival = || {
-                    *arrivals.entry((operator, self.home(*to))).or_insert_with(|| problem.stream(false, false, false))
+                    *arrivals
+                        .entry((operator, self.root_process(*to)))
+                        .or_insert_with(|| problem.stream(false, false, false))
                 };
                 let stream = if is_hop { arrival() } else { StreamId::new(operator) };
                 problem.site(stream, HostId::new(*to), 0, false);

@@ -104,7 +104,7 @@ pub fn traps() -> Vec<Trap> {
             wrong: |world| {
                 let members = world.location("members");
                 let mut hops = world.choices().filter(|(_, choice)| matches!(choice.means, Implementation::Enter(_)));
-                hops.any(|(_, hop)| world.needs(hop).any(|from| split(from) && world.family(from) == members))
+                hops.any(|(_, hop)| world.needs(hop).any(|from| split(from) && world.domain(from) == members))
             },
         },
         Trap {
@@ -123,7 +123,9 @@ pub fn traps() -> Vec<Trap> {
             name: "the watermark is computed at the sender, and overtakes the events on a hop of its own",
             text: WINDOW,
             conditions: &[Condition::WatermarkBehindData],
-            wrong: |world| world.choices_of("marks").iter().any(|(_, choice)| matches!(choice.means, Implementation::Enter(_))),
+            wrong: |world| {
+                world.choices_of("marks").iter().any(|(_, choice)| matches!(choice.means, Implementation::Enter(_)))
+            },
         },
         Trap {
             name: "a request reaches a part before the items of source_iter do",
@@ -137,7 +139,9 @@ pub fn traps() -> Vec<Trap> {
             conditions: &[Condition::SiblingsTogether],
             wrong: |world| {
                 let choices = world.choices_of("halves");
-                choices.iter().any(|(_, choice)| choice.means == Implementation::Move && !choice.rule.ends_with("-together"))
+                choices
+                    .iter()
+                    .any(|(_, choice)| choice.means == Implementation::Move && !choice.rule.ends_with("-together"))
             },
         },
         Trap {

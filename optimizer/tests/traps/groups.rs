@@ -114,8 +114,9 @@ pub fn traps() -> Vec<Trap> {
             text: PAIRS,
             conditions: WHOLE,
             wrong: |world| {
-                let moved =
-                    |site: &suki_rewrites::analyses::space::Site| site.choices.iter().any(|c| c.means == Implementation::Move);
+                let moved = |site: &suki_rewrites::analyses::space::Site| {
+                    site.choices.iter().any(|c| c.means == Implementation::Move)
+                };
                 world.executions("own").iter().any(|(_, choice)| world.needs(choice).any(moved))
             },
         },

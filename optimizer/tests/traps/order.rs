@@ -67,9 +67,9 @@ pub fn traps() -> Vec<Trap> {
             conditions: &[Condition::OrderOnWire],
             wrong: |world| {
                 let moves = world.choices_of("ordered");
-                moves
-                    .iter()
-                    .any(|(site, choice)| split(site) && choice.means == Implementation::Move && world.needs(choice).any(split))
+                moves.iter().any(|(site, choice)| {
+                    split(site) && choice.means == Implementation::Move && world.needs(choice).any(split)
+                })
             },
         },
         Trap {
@@ -98,10 +98,9 @@ pub fn traps() -> Vec<Trap> {
             text: SEQUENCE,
             conditions: &[Condition::OrderOnWire],
             wrong: |world| {
-                world
-                    .choices_of("y")
-                    .iter()
-                    .any(|(site, choice)| !split(site) && choice.means == Implementation::Move && world.needs(choice).any(split))
+                world.choices_of("y").iter().any(|(site, choice)| {
+                    !split(site) && choice.means == Implementation::Move && world.needs(choice).any(split)
+                })
             },
         },
         Trap {
@@ -141,10 +140,9 @@ pub fn traps() -> Vec<Trap> {
             text: ACCOUNTS,
             conditions: &[Condition::OrderOnWire],
             wrong: |world| {
-                world
-                    .choices_of("ordered")
-                    .iter()
-                    .any(|(site, choice)| split(site) && choice.means == Implementation::Move && world.needs(choice).any(split))
+                world.choices_of("ordered").iter().any(|(site, choice)| {
+                    split(site) && choice.means == Implementation::Move && world.needs(choice).any(split)
+                })
             },
         },
     ]

@@ -54,7 +54,7 @@ fn sender_discards_order(world: &World) -> bool {
     let unordered = Logical::Stateless(vec![Op::Unordered]);
     world
         .choices()
-        .any(|(site, choice)| world.logical(choice) == Some(&unordered) && world.family(site) == world.location("a"))
+        .any(|(site, choice)| world.logical(choice) == Some(&unordered) && world.domain(site) == world.location("a"))
 }
 
 pub fn traps() -> Vec<Trap> {
@@ -89,7 +89,7 @@ pub fn traps() -> Vec<Trap> {
             conditions: &[Condition::GapsUnobservable],
             wrong: |world| {
                 let enters = |choice| matches!(world.logical(choice), Some(Logical::Hop { .. }));
-                world.choices().any(|(site, it)| enters(it) && split(site) && world.family(site) == world.location("b"))
+                world.choices().any(|(site, it)| enters(it) && split(site) && world.domain(site) == world.location("b"))
             },
         },
         Trap {

@@ -131,7 +131,7 @@ impl Analysis<Node> for Context {
                 let passed_on = matches!(logical, Logical::Stateless(_) | Logical::Forget | Logical::Union);
                 let arrives = matches!(logical, Logical::Hop { .. }) || (passed_on && facts.arrives);
                 let keys = keys(graph, logical, &node.children);
-                let pared = is_pared(graph, logical, &node.children);
+                let pared = is_projected(graph, logical, &node.children);
                 let inferred = inferred(graph, logical, &node.children);
                 // A stream without its order is yielded by the same operator of a plan.
                 let constraints = if *logical == Logical::Forget { facts.constraints } else { Constraints::default() };
@@ -349,7 +349,7 @@ pub(crate) fn kept_keys(context: &Context, logical: &Logical, keys: Vec<Fields>)
     }
 }
 
-fn is_pared(graph: &Graph, logical: &Logical, children: &[Id]) -> bool {
+fn is_projected(graph: &Graph, logical: &Logical, children: &[Id]) -> bool {
     let passed_on = match logical {
         Logical::Stateless(stages) => stages.iter().all(|stage| matches!(stage, Op::Filter(_))),
         Logical::Hop { .. } | Logical::Forget | Logical::Union => true,

@@ -56,7 +56,7 @@ pub(crate) fn effect(encoded: &Encoded, demand: &Demand, is: fn(&Op) -> bool, in
 }
 
 /// Offers to run the binary operators that satisfy `is` with a partitioned left input and a replicated right input.
-pub(crate) fn beside_replicas(encoded: &Encoded, demand: &Demand, is: fn(&Logical) -> bool) -> Vec<Offer> {
+pub(crate) fn with_replicated_right(encoded: &Encoded, demand: &Demand, is: fn(&Logical) -> bool) -> Vec<Offer> {
     if demand.place.distribution != Distribution::Any {
         return Vec::new();
     }
@@ -118,13 +118,13 @@ fn order_survives(encoded: &Encoded, order: Order, distribution: &Distribution) 
 }
 
 /// Returns whether a stream keeps its order when it is collected from `role`. There is no order across partitions.
-pub(crate) fn leaves_whole(encoded: &Encoded, order: Order, role: Role) -> bool {
+pub(crate) fn keeps_order_when_gathered(encoded: &Encoded, order: Order, role: Role) -> bool {
     order == Order::None || !role.is_split() || !encoded.conditions.hold(Condition::OrderOnWire)
 }
 
 /// Returns whether `role` may send a stream to another fault domain. An order per key survives, because each key has one partition.
 pub(crate) fn may_send(encoded: &Encoded, order: Order, role: Role) -> bool {
-    order == Order::PerKey || leaves_whole(encoded, order, role)
+    order == Order::PerKey || keeps_order_when_gathered(encoded, order, role)
 }
 
 /// Returns whether a stream is outside all ticks, and so may be exchanged. The streams of a tick must stay simultaneous.

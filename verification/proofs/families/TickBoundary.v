@@ -43,7 +43,7 @@ Proof.
 Qed.
 
 (** rule: map-across-batch *)
-(** statement: batch(map(f, x)) => map(f, batch(x)) *)
+(** statement: map(f, batch(x)) => batch(map(f, x)) *)
 (** condition: the stream is a sequence or a bag *)
 (** needs: none *)
 Theorem map_across_batch {A B} (f : A -> B) (o : order A) (o' : order B) x : same_order o o' ->
@@ -153,7 +153,7 @@ Qed.
 
 (** A group that is stutter invariant yields the same from both. *)
 (** rule: filter-across-batch *)
-(** statement: batch(filter_map(f, x)) => filter_map(f, batch(x)) *)
+(** statement: filter_map(f, batch(x)) => batch(filter_map(f, x)) *)
 (** condition: the stream is a sequence or a bag; in a tick without input, the group emits nothing and its state is unchanged *)
 (** needs: stutter-invariant *)
 Theorem filter_across_batch {A B St O} (f : A -> option B) (body : St -> list B -> St * list O) (s0 : St) (o : order A)

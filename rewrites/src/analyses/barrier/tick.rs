@@ -1,10 +1,10 @@
 //! Barriers for a tick whose frequent elements read values that depend only on rare inputs, or on one maximum.
 
 use super::{Finder, Obstacle, require};
+use crate::analyses::ticks::split_distribution;
 use crate::analyses::{Encoded, reached};
 use crate::language::{Demand, Need};
 use crate::limits::SHARED_SOURCES_MAX;
-use crate::rules::partitioning::split_by_key::way;
 use crate::{Distribution, Key};
 use egg::Id;
 use std::collections::{BTreeMap, BTreeSet};
@@ -308,7 +308,7 @@ impl SharedTick {
             (Distribution::Any, false) => vec![vec![demand.beside(region)]],
             (Distribution::Any, true) if self.flows.get(&exit) == Some(&Flow::Events) => {
                 let ways = 0..encoded.splits(self.tick).len();
-                ways.map(|number| vec![encoded.need(demand.place.role, way(number), region)]).collect()
+                ways.map(|number| vec![encoded.need(demand.place.role, split_distribution(number), region)]).collect()
             }
             _ => Vec::new(),
         }

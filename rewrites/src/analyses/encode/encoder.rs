@@ -1,7 +1,7 @@
 //! Builds the logical term of each operator that some output needs.
 
 use super::structure;
-use super::structure::{Crossing, TickOperators, is_made_by_entry, root_op, shared};
+use super::structure::{Crossing, TickOperators, comes_from_partitionable_scan, root_op, shared};
 use crate::analyses::Constraints;
 use crate::analyses::epochs::adjacent_inputs;
 use crate::analyses::facts::{Facts, Graph};
@@ -155,8 +155,8 @@ impl Encoder {
                 // A sink reads the replies of cluster members in their order. Unless a partitionable scan computes them, spreading them
                 // would only lengthen the search.
                 let from = self.program.location(self.graph.analysis.streams[operator.inputs[0].index()].at);
-                let is_whole =
-                    from.kind != LocationKind::Process && !is_made_by_entry(&self.graph.analysis, operator.inputs[0]);
+                let is_whole = from.kind != LocationKind::Process
+                    && !comes_from_partitionable_scan(&self.graph.analysis, operator.inputs[0]);
                 let seen = self.program.shows_order(&op) || is_whole;
                 let inputs = if seen { inputs } else { self.all_forgotten(&operator.inputs) };
                 self.add(Logical::Sink { origin: id, op }, inputs)

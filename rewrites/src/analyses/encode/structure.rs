@@ -163,7 +163,7 @@ pub(in crate::analyses) fn shared(types: &mut FxHashSet<Rc<Ty>>, ty: Ty) -> Rc<T
 }
 
 /// Returns whether the stream comes, through only stateless operators, from a scan whose state may be partitioned or shared.
-pub(in crate::analyses) fn is_made_by_entry(context: &Context, mut id: OperatorId) -> bool {
+pub(in crate::analyses) fn comes_from_partitionable_scan(context: &Context, mut id: OperatorId) -> bool {
     for _ in 0..context.program.operators.len() {
         let operator = context.program.operator(id);
         match (&operator.op, operator.inputs.first()) {

@@ -168,3 +168,8 @@ pub(crate) fn is_stateless(program: &Program, streams: &[Stream], tick: TickId) 
     });
     fits && (batches == 1 || program.tick(tick).name.starts_with(suki_ir::combiner::TICK_PREFIX)) && aggregates > 0
 }
+
+/// Returns the distribution that stands for the split with index `number`. A tick group has no elements, so the key encodes the index.
+pub(crate) fn split_distribution(number: usize) -> crate::Distribution {
+    crate::Distribution::Hash(crate::Key::Path(vec![number.to_string()]))
+}

@@ -4,7 +4,7 @@
 
 use super::pattern::{Annotation, Match, Pattern};
 use super::{
-    filter_before_join, filter_before_map, forget_before_hop, forget_early, fuse_stateless, inherit_pared,
+    filter_before_join, filter_before_map, forget_before_hop, forget_early, fuse_stateless, inherit_projected,
     project_early, push_down, push_down_tagged, unique_early,
 };
 use crate::analyses::Encoded;
@@ -44,10 +44,10 @@ static TABLE: LazyLock<Vec<Equality>> = LazyLock::new(|| {
         push_down: "(stage (hop ?x))" => "(hop (stage ?x))"
             if is_from_process, may_bypass, may_cross, is_new, keeps_types, is_total, leaves_no_gaps => annotate("stage");
         push_down_tagged: "(stages (hop ?x))" => "(hop (sent ?x))"
-            if is_from_cluster, is_closed, may_bypass, is_transparent, is_total, defines_sent::<true> => inherit_pared("sent");
+            if is_from_cluster, is_closed, may_bypass, is_transparent, is_total, defines_sent::<true> => inherit_projected("sent");
         push_down_tagged: "(stages (hop ?x))" => "(payload (hop (sent ?x)))"
             if is_from_cluster, is_closed, may_bypass, is_transparent, is_total, defines_sent::<false>, defines_payload
-            => inherit_pared("sent");
+            => inherit_projected("sent");
         forget_early: "(forget (stage ?x))" => "(stage (forget ?x))"
             if may_be_computed_twice;
         forget_before_hop: "(forget (hop ?x))" => "(hop (forget ?x))"

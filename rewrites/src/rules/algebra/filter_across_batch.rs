@@ -20,7 +20,7 @@ use suki_ir::Op;
 pub(crate) const RULE: Rule = Rule {
     name: "filter-across-batch",
     strength: Strength::Equal,
-    statement: "batch(filter_map(f, x)) => filter_map(f, batch(x))",
+    statement: "filter_map(f, batch(x)) => batch(filter_map(f, x))",
     condition: "the stream is a sequence or a bag; in a tick without input, the group emits nothing and its state is unchanged",
     reason: "A dropped element can only trigger a tick, and no output reveals whether it did.",
     counter_example: "A tick that counts the remaining elements emits 0 for a dropped element, but nothing if that \
@@ -32,5 +32,5 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
-    super::tick_entry::enter_later(encoded, node, |op| matches!(op, Op::Filter(_) | Op::FilterMap(_)))
+    super::tick_entry::move_before_batch(encoded, node, |op| matches!(op, Op::Filter(_) | Op::FilterMap(_)))
 }

@@ -18,7 +18,7 @@ use suki_ir::Op;
 pub(crate) const RULE: Rule = Rule {
     name: "map-across-batch",
     strength: Strength::Equal,
-    statement: "batch(map(f, x)) => map(f, batch(x))",
+    statement: "map(f, batch(x)) => batch(map(f, x))",
     condition: "the stream is a sequence or a bag",
     reason: "Each element has one result, in the same tick as the element, so the group ticks as before.",
     counter_example: "With flat_map outside, two results of one element may arrive in two ticks, each of which counts one.",
@@ -29,5 +29,5 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
-    super::tick_entry::enter_later(encoded, node, |op| matches!(op, Op::Map(_)))
+    super::tick_entry::move_before_batch(encoded, node, |op| matches!(op, Op::Map(_)))
 }

@@ -101,13 +101,13 @@ pub(crate) fn stages<'a>(encoded: &'a Encoded, node: &Node) -> Option<&'a [Op]> 
 }
 
 /// Returns whether a stream is *pared*: a rule has already projected it onto the fields that the program reads.
-pub(crate) fn is_pared(encoded: &Encoded, stream: Id) -> bool {
+pub(crate) fn is_projected(encoded: &Encoded, stream: Id) -> bool {
     encoded.graph[stream].data.stream().pared
 }
 
 /// Marks a new stream as pared if the matched one is.
-fn inherit_pared(encoded: &mut Encoded, found: &Match, stream: Id) {
-    if encoded.graph.lookup(found.root().clone()).is_some_and(|class| is_pared(encoded, class)) {
+fn inherit_projected(encoded: &mut Encoded, found: &Match, stream: Id) {
+    if encoded.graph.lookup(found.root().clone()).is_some_and(|class| is_projected(encoded, class)) {
         update(encoded, stream, |facts| facts.pared = true);
     }
 }
@@ -123,7 +123,7 @@ pub(crate) fn is_transparent(encoded: &Encoded, node: &Node) -> bool {
 pub(crate) fn sends_less(encoded: &Encoded, input: Id, stage: &Op) -> bool {
     match stage {
         Op::Filter(_) | Op::FilterMap(_) => true,
-        Op::Map(f) => !is_pared(encoded, input) && encoded.graph.analysis.lineage.reads_parts(f),
+        Op::Map(f) => !is_projected(encoded, input) && encoded.graph.analysis.lineage.reads_parts(f),
         _ => false,
     }
 }

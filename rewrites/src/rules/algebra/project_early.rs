@@ -40,8 +40,8 @@ pub(crate) const RULE: Rule = Rule {
 pub(crate) fn defines_keep_and_rest(encoded: &Encoded, found: &mut Match) -> bool {
     let (stages, lineage) = (algebra::ops(encoded, found.root()), &encoded.graph.analysis.lineage);
     let input = encoded.graph[found.input()].data.stream();
-    let is_pared = |class| algebra::is_pared(encoded, class);
-    let pares = stages.len() == 1 && encoded.graph.lookup(found.root().clone()).is_some_and(is_pared);
+    let is_projected = |class| algebra::is_projected(encoded, class);
+    let pares = stages.len() == 1 && encoded.graph.lookup(found.root().clone()).is_some_and(is_projected);
     input.kept.as_ref().filter(|_| !pares && !input.pared).is_some_and(|kept| {
         found.define("rest", lineage.remaining(kept, stages).unwrap_or_default())
             && found.define("keep", lineage.keep(kept).map(Op::Map))

@@ -94,7 +94,7 @@ fn annotated(encoded: &Encoded, stage: &Node) -> Option<Id> {
 
 /// Copies an annotated type to the sent stream. A process sends elements unchanged, so the receiver's annotation decides that type too.
 pub(crate) fn annotate(encoded: &mut Encoded, found: &Match, sent: Id) {
-    algebra::inherit_pared(encoded, found, sent);
+    algebra::inherit_projected(encoded, found, sent);
     if let Some(class) = annotated(encoded, found.root()) {
         let element = encoded.graph[class].data.stream().element.clone();
         crate::analyses::update(encoded, sent, |facts| facts.element = element);

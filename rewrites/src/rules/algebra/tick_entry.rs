@@ -9,7 +9,7 @@ use suki_ir::{Op, OperatorId};
 
 /// Derives the equalities that move an operator satisfying `fits` from after a `batch` to before it. They rewrite both the stream
 /// that enters the tick and the trigger that runs it.
-pub(crate) fn enter_later(encoded: &mut Encoded, node: &Node, fits: fn(&Op) -> bool) -> Vec<Derived> {
+pub(crate) fn move_before_batch(encoded: &mut Encoded, node: &Node, fits: fn(&Op) -> bool) -> Vec<Derived> {
     match encoded.logical(node) {
         Some(&Logical::Trigger { batch }) => {
             let next = next_inside(encoded, batch, node.children[0]).filter(|(op, _)| fits(op));

@@ -16,7 +16,7 @@ use crate::analyses::{Encoded, moved};
 use crate::language::condition::Condition;
 use crate::language::{Demand, Offer};
 use crate::rules::decoupling::enter::arrivals;
-use crate::rules::placement::{leaves_whole, outside_ticks};
+use crate::rules::placement::{keeps_order_when_gathered, outside_ticks};
 use crate::rules::{Apply, Rule, Strength};
 
 pub(crate) const RULE: Rule = Rule {
@@ -42,7 +42,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let facts = encoded.graph[demand.stream].data.stream();
     if outside_ticks(encoded, facts) {
         // The role stands for any number of helpers, so it may also get the stream from itself.
-        let gives = |role| leaves_whole(encoded, facts.order, role);
+        let gives = |role| keeps_order_when_gathered(encoded, facts.order, role);
         offers.extend(moved(encoded, demand, gives));
     }
     offers

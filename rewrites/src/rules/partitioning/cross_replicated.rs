@@ -12,7 +12,7 @@
 
 use crate::analyses::Encoded;
 use crate::language::{Demand, Offer};
-use crate::rules::placement::beside_replicas;
+use crate::rules::placement::with_replicated_right;
 use crate::rules::{Apply, Rule, Strength};
 use crate::{Logical, Sort};
 use suki_ir::Op;
@@ -31,5 +31,5 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    beside_replicas(encoded, demand, |logical| *logical == Logical::Whole(Op::CrossProduct))
+    with_replicated_right(encoded, demand, |logical| *logical == Logical::Whole(Op::CrossProduct))
 }

@@ -14,7 +14,7 @@ use crate::Role;
 use crate::analyses::{Encoded, moved};
 use crate::language::condition::Condition;
 use crate::language::{Demand, Offer};
-use crate::rules::placement::leaves_whole;
+use crate::rules::placement::keeps_order_when_gathered;
 use crate::rules::{Apply, Rule, Strength};
 use suki_ir::LocationKind;
 
@@ -37,6 +37,6 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     if matches!(encoded.program().location(domain).kind, LocationKind::External) || facts.clock.is_some() {
         return Vec::new();
     }
-    let gives = |role| role != demand.place.role && leaves_whole(encoded, facts.order, role);
+    let gives = |role| role != demand.place.role && keeps_order_when_gathered(encoded, facts.order, role);
     moved(encoded, demand, gives).collect()
 }

@@ -14,7 +14,7 @@
 use crate::analyses::Encoded;
 use crate::language::condition::Condition;
 use crate::language::{Demand, Offer};
-use crate::rules::placement::beside_replicas;
+use crate::rules::placement::with_replicated_right;
 use crate::rules::{Apply, Rule, Strength};
 use crate::{Logical, Sort};
 use suki_ir::Op;
@@ -38,5 +38,5 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     if encoded.constraints(demand.stream).frees_pairs {
         return Vec::new();
     }
-    beside_replicas(encoded, demand, |logical| matches!(logical, Logical::Keyed(Op::Join { until: None })))
+    with_replicated_right(encoded, demand, |logical| matches!(logical, Logical::Keyed(Op::Join { until: None })))
 }

@@ -15,7 +15,7 @@ use crate::analyses::{Encoded, keys, moved};
 use crate::language::condition::Condition;
 use crate::language::{Demand, Offer};
 use crate::rules::decoupling::enter::arrivals;
-use crate::rules::placement::leaves_whole;
+use crate::rules::placement::keeps_order_when_gathered;
 use crate::rules::{Apply, Rule, Strength};
 use crate::{Distribution, Key, Rejection};
 use suki_ir::Order;
@@ -65,7 +65,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let moves = |role| match facts.order {
         Order::None => true,
         Order::PerKey => !encoded.conditions.hold(Condition::OrderOnWire),
-        Order::Total => leaves_whole(encoded, facts.order, role),
+        Order::Total => keeps_order_when_gathered(encoded, facts.order, role),
     };
     if facts.clock.is_none() {
         offers.extend(moved(encoded, demand, moves));

@@ -68,7 +68,7 @@ pub(crate) fn may_scatter(encoded: &Encoded, mut stream: Id) -> bool {
         let mut nodes =
             encoded.graph[stream].nodes.iter().filter_map(|node| Some((encoded.logical(node)?, &node.children)));
         if encoded.shared_scan(stream).is_some()
-            || send_by_key::receives_shares(encoded, stream)
+            || send_by_key::receives_partitioned_scan(encoded, stream)
             || nodes.clone().any(|(head, inputs)| entries(encoded, head, inputs).is_some())
         {
             return true;

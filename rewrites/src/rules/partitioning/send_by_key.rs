@@ -41,7 +41,7 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 /// Returns whether `stream` receives the results of a scan that may be partitioned. The receiver can partition them only by that key.
-pub(crate) fn receives_shares(encoded: &Encoded, stream: Id) -> bool {
+pub(crate) fn receives_partitioned_scan(encoded: &Encoded, stream: Id) -> bool {
     let mut hops =
         encoded.graph[stream].nodes.iter().filter(|node| matches!(encoded.logical(node), Some(Logical::Hop { .. })));
     encoded.graph[stream].data.stream().order == Order::Total
@@ -50,7 +50,7 @@ pub(crate) fn receives_shares(encoded: &Encoded, stream: Id) -> bool {
 
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     // A receiver that needs no particular key tries each field as the key of the sender.
-    if demand.place.distribution == Distribution::Any && receives_shares(encoded, demand.stream) {
+    if demand.place.distribution == Distribution::Any && receives_partitioned_scan(encoded, demand.stream) {
         let fields = keys::fields(encoded, &encoded.graph[demand.stream].data.stream().element);
         return fields
             .iter()

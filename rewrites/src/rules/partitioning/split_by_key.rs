@@ -51,7 +51,9 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
                         Distribution::Any => split.key(encoded, keyed.unwrap_or(children[0])).is_some(),
                         Distribution::One | Distribution::Replicated => false,
                     };
-                    offers.extend(fits.then(|| execute(id, [encoded.need(role, way(number), children[1])])));
+                    offers.extend(
+                        fits.then(|| execute(id, [encoded.need(role, split_distribution(number), children[1])])),
+                    );
                 }
             }
             Logical::Region { batches, .. } if *distribution != Distribution::Any => {
@@ -69,14 +71,9 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     offers
 }
 
-/// Returns the distribution that stands for the split with index `number`. A tick group has no elements, so the key encodes the index.
-pub(crate) fn way(number: usize) -> Distribution {
-    Distribution::Hash(Key::Path(vec![number.to_string()]))
-}
-
 /// Returns the partitioning key of a stream in a tick group that has the distribution `group`.
 pub(crate) fn key(encoded: &Encoded, group: &Distribution, stream: Id) -> Option<Key> {
     let splits = encoded.splits(encoded.graph[stream].data.stream().clock?);
-    let number = (0..splits.len()).find(|number| way(*number) == *group)?;
+    let number = (0..splits.len()).find(|number| split_distribution(*number) == *group)?;
     splits[number].key(encoded, stream).cloned()
 }

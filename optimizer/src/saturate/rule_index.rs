@@ -5,12 +5,12 @@ use std::rc::Rc;
 use suki_rewrites::{Rule, Sorts};
 
 /// The rules, with a cache of those that apply to each set of operator kinds.
-pub(super) struct Armed<'a> {
+pub(super) struct RuleIndex<'a> {
     rules: &'a [Rule],
     known: FxHashMap<Sorts, Rc<[&'a Rule]>>,
 }
 
-impl<'a> Armed<'a> {
+impl<'a> RuleIndex<'a> {
     pub(super) fn of(rules: &'a [Rule]) -> Self {
         Self { rules, known: FxHashMap::default() }
     }
