@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::time::{Duration, Instant};
 use suki_driver::cost_model::Flush;
-use suki_driver::rewrites::lineage::Memo;
+use suki_driver::rewrites::analyses::lineage::Memo;
 use suki_driver::{CheckedPlan, Options};
 use suki_ir::{Diagnostic, Op, Program};
 

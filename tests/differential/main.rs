@@ -33,7 +33,7 @@ mod translate;
 
 use campaign::Report;
 use case::{Case, Language, Tier};
-use suki_driver::rewrites::barrier;
+use suki_driver::rewrites::analyses::barrier;
 
 /// Planning takes a quarter less time with it.
 #[global_allocator]

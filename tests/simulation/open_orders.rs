@@ -57,6 +57,7 @@ fn note(all: &mut Vec<u64>, element: u64) {
 
 /// Has the numbers of `programs/open_orders.ir`.
 #[suki::flow]
+#[allow(clippy::redundant_closure, reason = "operators take closures, and facts annotate them")]
 fn orders(server: Server, clients: Clients, folded: Folded, counted: Counted) {
     let requests = clients.input::<u64>("requests").send(server);
     clients.output("replies", requests);

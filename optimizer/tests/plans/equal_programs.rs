@@ -88,7 +88,7 @@ impl Term {
 /// Returns the text of a program with `$` in place of a term, and that term.
 fn program(random: &mut Random) -> (String, Term) {
     let some = |random: &mut Random, term: Term, stages: &[&'static str]| {
-        (0..=random.below(2)).fold(term, |term, _| term.stage(*random.pick(stages)))
+        (0..=random.below(2)).fold(term, |term, _| term.stage(stages[random.below(stages.len())]))
     };
     let requests = |random: &mut Random, term| some(random, term, &[MAPS[0], MAPS[1], FILTER]);
     let input = |port: &str| format!("clients.input::<u64>(\"{port}\").send(front)");

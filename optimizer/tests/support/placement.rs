@@ -39,7 +39,7 @@ impl Random {
 }
 
 impl Placement {
-    /// `operators` operators, in equal numbers at `homes` homes; each may also run at `candidates - 1` locations that
+    /// `operators` operators, in equal numbers at `root_processes` root processes; each may also run at `candidates - 1` locations that
     /// only those of its home may use. One in `1 / second` reads two streams.
     pub fn random(operators: usize, root_processes: usize, candidates: usize, second: f64, seed: u64) -> Placement {
         let mut random = Random(seed.wrapping_mul(2_654_435_761).wrapping_add(88_172_645_463_325_252));

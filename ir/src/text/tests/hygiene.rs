@@ -80,6 +80,7 @@ fn a_parameter_does_not_shadow_a_name_in_the_definition_of_a_constant() {
 }
 
 #[test]
+#[allow(clippy::unnecessary_cast, reason = "rustc and the evaluator get the same text")]
 fn constants_have_the_values_that_rustc_computes() {
     macro_rules! check {
         ($($value:expr),*) => { $(

@@ -11,6 +11,7 @@
 //!     let priced = sales.exchange(server_helper, |x| x.0.clone()).batch(round).join(known).all_ticks();
 //! ```
 
+use crate::analyses::ticks::split_distribution;
 use crate::analyses::{Encoded, ticks};
 use crate::language::{Demand, Offer};
 use crate::rules::placement::{execute, operators};

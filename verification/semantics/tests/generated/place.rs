@@ -43,8 +43,12 @@ impl<'p> Plans<'p> {
         let scope = Scope { keeps_closures: false, with_keys: true, is_busy: &|_| true };
         let rates = |_: &Combiner| PartialRates { elements: 1.0, ticks: 1.0, entries: 1.0 };
         let combiners = Combiners::of((source, &streams), (scope, Conditions::all()), &rates);
-        let mut saturated =
-            saturate(suki_rewrites::analyses::encode_with_combiners(source, &streams, Conditions::all(), combiners));
+        let mut saturated = saturate(suki_rewrites::analyses::encode::encode_with_combiners(
+            source,
+            &streams,
+            Conditions::all(),
+            combiners,
+        ));
         let (encoded, space) = (&saturated.encoded, saturated.space.clone());
         let all = encoded.combiners();
         for (_, combiner) in
