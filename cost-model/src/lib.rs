@@ -1,11 +1,11 @@
 //! The cost model: predicts the rates, loads, throughput, latency and machine count of a placed program.
 //!
-//! A [`Target`] specifies the prices of messages, operators and machines, and an optional [`Profile`] supplies measurements. [`rates`]
+//! **Scope**: a [`Target`] specifies the prices of messages, operators and machines, and an optional [`Profile`] supplies measurements. [`rates`]
 //! computes how many elements each stream carries. [`op_ns`] and [`edge`] price one element at an operator and on a channel; extraction
 //! sums these prices. [`throughput`] finds the bottleneck among *roles*, which are locations or groups of fused locations. [`estimate`]
 //! combines these steps for a whole program or plan, and [`shares`] breaks the result down by operator.
 //!
-//! The crate does not depend on the e-graph or the search, and does no I/O: callers pass targets and profiles as TOML text.
+//! **Out of scope**: the e-graph, the search, and I/O. Callers pass targets and profiles as TOML text.
 //!
 //! Rates and costs are per *unit of workload*: one element at each input that clients drive. Times are CPU nanoseconds on one whole
 //! core unless a name indicates otherwise. The *hottest* member or partition is the one with the highest load. All functions are

@@ -16,7 +16,9 @@ const MAPS: [&str; 2] = ["map(|(c, n)| (c, n ^ 5))", "map(#[cost_ns(5_000)] |(c,
 const FILTER: &str = "filter(|(c, _)| *c != ClientId::new(7))";
 /// A stage that makes a request much larger.
 const WIDEN: &str = "map(|(c, n)| (c, [[n; 25]; 20]))";
-const EVENT_FILTERS: [&str; 2] = [
+const EVENT_STAGES: [&str; 4] = [
+    "map(|event| match event { Event::Limit(limit) => Event::Limit(limit.min(99)), other => other })",
+    "filter_map(|event| match event { Event::Limit(7) => None, other => Some(other) })",
     "filter(|event| !matches!(event, Event::Use(_, 0)))",
     "filter(#[cost_ns(2_000)] |event| !matches!(event, Event::Limit(0)))",
 ];
@@ -107,7 +109,7 @@ fn program(random: &mut Random) -> (String, Term) {
                 input("limits"),
                 input("uses")
             );
-            (text, some(random, Term::Source("uses").union(Term::Source("limits")), &EVENT_FILTERS))
+            (text, some(random, Term::Source("uses").union(Term::Source("limits")), &EVENT_STAGES))
         }
         // Two sequential processes share the stages, and the size of a message matters.
         1 => {
@@ -202,8 +204,12 @@ fn colocated_tables_with_one_key_scale_like_one_process() {
 
 #[test]
 fn each_sender_of_a_union_aggregates_its_own_elements() {
-    let aggregates =
-        ["max()", "count()", "filter(|n| *n > 3).reduce(#[commutative] #[associative] |all, n| *all |= n)"];
+    let aggregates = [
+        "max()",
+        "count()",
+        "fold(|| 0u64, #[commutative] |sum, n| *sum += n)",
+        "filter(|n| *n > 3).reduce(#[commutative] #[associative] |all, n| *all |= n)",
+    ];
     for aggregate in aggregates {
         let outcome = checked(
             &format!(

@@ -103,7 +103,7 @@ Section Movement.
   (** Within the family, the identity; from outside, what arrived before the family failed. A family fails as one: what
       arrives at the part ([there]) is what would have arrived at the home. A client that is not routed sends home. *)
   (** rule: decouple *)
-  (** statement: at(helper of A, one, x) = the channel from at(L, d, x), L in A's fault domain; or the network operator, redirected there *)
+  (** statement: at(helper of A, one, x) => the channel from at(L, d, x), L in A's fault domain; or the network operator, redirected there *)
   (** condition: the helper is in A's fault domain; an ordered stream comes from one instance; clients send directly to the helper only if their input has no fixed address *)
   (** needs: clients-do-not-change, order-on-wire, state-in-family *)
   Theorem decouple {A} n (d : distribution A) o s x y (alive there : A -> bool) (client routed : bool) :

@@ -115,6 +115,10 @@ impl<'a> Conditions<'a> {
             Op::Filter(f) | Op::KeyBy(f) => (f, Passed::ByReference),
             // A `reduce` that can be merged only compares and combines fields.
             Op::Unordered | Op::Batch(_) | Op::Persist | Op::Count | Op::Max | Op::Min | Op::Reduce(_) => return Ok(()),
+            Op::Fold { init, step } if self.streams[operator.inputs[0].index()].shape == Shape::Collection => {
+                let accumulator = &self.streams[id.index()].element;
+                return require(self.subset.is_total_fold(init.text(), step.text(), accumulator), MAY_PANIC);
+            }
             _ => return Err(MAY_PANIC),
         };
         self.subset

@@ -25,6 +25,15 @@ impl Tag {
     }
 }
 
+/// The operators through which the variant of an element is traced.
+const COMPOSED_MAX: usize = 32;
+
+/// Returns whether a value, or a component of a tuple, is of one known variant.
+fn has_variant(value: &Value) -> bool {
+    let is_variant = |value: &Value| matches!(value, Value::Made(name, _) if name.contains("::"));
+    is_variant(value) || matches!(value, Value::Tuple(items) if items.iter().any(is_variant))
+}
+
 impl Subset {
     /// Lists the forms that the elements of a stream may have, each as the result of the closure that makes it.
     pub fn forms(&self, plan: &Program, streams: &[Stream], stream: OperatorId) -> Vec<Value> {
@@ -51,6 +60,7 @@ impl Subset {
                         value if is_unkeyed && tag == Tag::Same && value == Value::Element.field("1") => {
                             open.extend(inputs(Tag::Dropped))
                         }
+                        value if is_unkeyed => found.push(tag.apply(self.refined(plan, streams, id, value))),
                         value => found.push(tag.apply(value)),
                     }
                 }
@@ -68,6 +78,31 @@ impl Subset {
             }
         }
         found
+    }
+
+    /// Composes `form`, the result of the operator `id`, with the stateless operators before it until its variant is known. Returns
+    /// `form` itself if that does not happen.
+    fn refined(&self, plan: &Program, streams: &[Stream], mut id: OperatorId, form: Value) -> Value {
+        let mut composed = form.clone();
+        for _ in 0..COMPOSED_MAX {
+            if has_variant(&composed) {
+                return composed;
+            }
+            id = plan.operator(id).inputs[0];
+            let Some(from) = plan.operator(id).inputs.first().map(|input| &streams[input.index()]) else { break };
+            let is_untagged = plan.location(plan.family(from.at)).kind == LocationKind::Process;
+            let earlier = match &plan.operator(id).op {
+                _ if from.shape != Shape::Collection || streams[id.index()].shape != Shape::Collection => None,
+                op @ (Op::Map(_) | Op::FilterMap(_) | Op::FlatMap(_) | Op::Filter(_) | Op::Unordered) => {
+                    self.over(&from.element).yielded(op, Value::Element)
+                }
+                Op::Send { .. } | Op::Broadcast { .. } if is_untagged => Some(Value::Element),
+                op => (op.kind() == Kind::Move).then_some(Value::Element),
+            };
+            let Some(earlier) = earlier else { break };
+            composed = composed.over(&earlier);
+        }
+        form
     }
 
     /// Lists the operands of the nested unions that only yield `stream`, each with its [`forms`](Self::forms).

@@ -42,6 +42,21 @@ impl Subset {
         operations(&store).filter(|merges| merges.iter().all(is_neutral))
     }
 
+    /// Returns whether a `fold` cannot panic if overflow checks are off, because it only combines fields of its accumulator with
+    /// constants and with fields of the element.
+    pub fn is_total_fold(&self, init: &str, step: &str, accumulator: &Ty) -> bool {
+        let starts = self.with(init, |init| {
+            let mut evaluator = Evaluator::new(&self.items);
+            evaluator.initial(init, &self.items.inferred(accumulator))?;
+            evaluator.failures.partial.map_or(Ok(()), Err)
+        });
+        let is_plain = |store: Store| {
+            let is_field = |(place, _): &(store::Place, Combine)| place.keys.is_empty() && place.ty.is_scalar();
+            !store.computes && !store.indexes && store.defaults.is_empty() && store.operations.iter().all(is_field)
+        };
+        starts.is_ok() && self.execute(step, accumulator).is_some_and(is_plain)
+    }
+
     /// Returns the operations of [`fold_merges`](Self::fold_merges) without checking the initial values.
     pub fn fold_updates(&self, step: &str, accumulator: &Ty) -> Option<BTreeMap<FieldPath, Combine>> {
         operations(&self.execute(step, accumulator)?)
@@ -52,7 +67,7 @@ impl Subset {
     /// The step either selects one of its arguments by comparing them, or combines each field with the same field of the other
     /// argument. With `overflow_checks`, signed sums are refused: a partial sum may overflow although no prefix does.
     pub fn is_associative(&self, step: &str, element: &Ty, key: Option<&str>, overflow_checks: bool) -> bool {
-        let Some(Store { operations, writes, defaults, selects, computes }) = self.execute(step, element) else {
+        let Some(Store { operations, writes, defaults, selects, computes, .. }) = self.execute(step, element) else {
             return false;
         };
         // Free code would also run on partial results, and could panic on them.

@@ -147,3 +147,21 @@ fn only_plain_records_are_merged_through_serde() {
         assert!(!is_data(fields), "{fields}");
     }
 }
+
+#[test]
+fn a_fold_is_total_if_it_only_combines_fields() {
+    let pair = Ty::Tuple(vec![Ty::path("u64"), Ty::Array(Box::new(Ty::path("u64")), Some(2))]);
+    for (init, body, is_total) in [
+        ("0", "s.0 += v", true),
+        ("0", "s.0 = s.0.max(v)", true),
+        ("0", "s.0 += 1", true),
+        ("0", "s.0 += 8 / v", false),
+        ("0", "s.0 += check(v)", false),
+        ("0", "assert!(v > 0)", false),
+        ("0", "s.1[v as usize] += 1", false),
+        ("None.unwrap()", "s.0 = s.0.max(v)", false),
+    ] {
+        let (init, step) = (format!("|| ({init}, [0, 0])"), format!("|s, v| {{ {body}; }}"));
+        assert_eq!(subset("").is_total_fold(&init, &step, &pair), is_total, "{init}, {step}");
+    }
+}

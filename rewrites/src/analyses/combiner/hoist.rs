@@ -161,7 +161,10 @@ impl Finder<'_> {
                 Op::Map(f) | Op::FilterMap(f) | Op::FlatMap(f) => reader.total(f.text(), Passed::ByValue).is_ok(),
                 Op::Filter(f) | Op::KeyBy(f) => reader.total(f.text(), Passed::ByReference).is_ok(),
                 Op::Batch(_) => !is_filtered(*id),
-                // The step of a `fold` may panic.
+                Op::Fold { init, step } => {
+                    self.streams[self.input(*id).index()].shape == suki_ir::Shape::Collection
+                        && self.subset.is_total_fold(init.text(), step.text(), &self.streams[id.index()].element)
+                }
                 op => matches!(op, Op::Unordered | Op::Persist | Op::Count | Op::Max | Op::Min | Op::Reduce(_)),
             }
         };

@@ -22,7 +22,7 @@ use crate::rules::{Apply, Rule, Strength};
 pub(crate) const RULE: Rule = Rule {
     name: "decouple",
     strength: Strength::Equal,
-    statement: "at(helper of A, one, x) = the channel from at(L, d, x), L in A's fault domain; or the network operator, \
+    statement: "at(helper of A, one, x) => the channel from at(L, d, x), L in A's fault domain; or the network operator, \
          redirected there",
     condition: "the helper is in A's fault domain; an ordered stream comes from one instance; clients send directly to \
                 the helper only if their input has no fixed address",

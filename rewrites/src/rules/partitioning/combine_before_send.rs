@@ -29,7 +29,7 @@ pub(crate) const RULE: Rule = Rule {
     strength: Strength::Refines,
     statement: "aggregate(x) => merge(all_ticks(aggregate(batch(x))))",
     condition: "x is unordered or a watermark; the aggregate is count, max, min, an associative reduce, or a fold whose results \
-                can be merged; outside the theorem: only stateless operators, send, batch and persist lie between x and the \
+                can be merged; outside the theorem: only stateless operators, send, union, batch and persist lie between x and the \
                 aggregate, and nothing else reads them; the partial results of a partition stay in order; no delivery \
                 guarantee relates these paths to others",
     reason: "A partial result stands for a batch that the aggregate could have received at once.",

@@ -174,6 +174,7 @@ impl<'a> Step<'a> {
         let result = match expr {
             Expr::Field(of, name) => self.evaluate(of).and_then(|of| self.field(&of, name))?,
             Expr::Index(of, index) => {
+                self.store.indexes = true;
                 let list = self.evaluate(of)?.place()?;
                 let compared = self.guard.as_ref().map(|guard| guard.held.place.clone());
                 let item = list.item(self.value(index)?.free()?).filter(|_| !self.items.implements("index"))?;

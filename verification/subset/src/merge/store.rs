@@ -149,6 +149,8 @@ pub(super) struct Store {
     pub selects: bool,
     /// Whether the step has free code that does more than select a field of the element.
     pub computes: bool,
+    /// Whether the step indexes a part of the accumulator, which may panic.
+    pub indexes: bool,
 }
 
 impl Store {
