@@ -8,9 +8,17 @@ use syn::{Attribute, Field, Item, Meta};
 /// The attributes of fields that only the derives of serde know.
 const KNOWN: [&str; 3] = ["serde", "default", "was"];
 
+/// Returns whether an attribute is `#[serde(..)]`, also inside a `cfg_attr`.
+pub(crate) fn is_for_serde(attribute: &Attribute) -> bool {
+    let is_serde =
+        |token: proc_macro2::TokenTree| matches!(token, proc_macro2::TokenTree::Ident(name) if name == "serde");
+    let conditional = attribute.meta.require_list().ok().filter(|list| list.path.is_ident("cfg_attr"));
+    attribute.path().is_ident("serde") || conditional.is_some_and(|list| list.tokens.clone().into_iter().any(is_serde))
+}
+
 /// Removes these attributes, for code without serde.
 pub(crate) fn strip(items: &mut [Item]) {
-    let strip = |attributes: &mut Vec<Attribute>| attributes.retain(|attribute| !attribute.path().is_ident("serde"));
+    let strip = |attributes: &mut Vec<Attribute>| attributes.retain(|attribute| !is_for_serde(attribute));
     for item in items.iter_mut() {
         match item {
             Item::Struct(item) => strip(&mut item.attrs),

@@ -146,8 +146,12 @@ impl<'a> Context<'a> {
 }
 
 fn type_name(ty: &syn::Type) -> String {
-    let name = if let syn::Type::Path(path) = ty { path.path.get_ident() } else { None };
-    name.map(ToString::to_string).unwrap_or_default()
+    let syn::Type::Path(syn::TypePath { qself: None, path }) = ty else { return String::new() };
+    match Vec::from_iter(path.segments.iter().map(|segment| &segment.ident))[..] {
+        [name] => name.to_string(),
+        [_, module, name] if module == "primitive" => name.to_string(),
+        _ => String::new(),
+    }
 }
 
 impl<'a> Table<'a> {
@@ -232,12 +236,18 @@ impl<'a> Table<'a> {
                 combine(both.op, operand(&both.left)?, operand(&both.right)?, context.ty).map_err(fail)
             }
             Expr::Cast(cast) => {
-                let target = self.primitive(&type_name(&cast.ty)).ok_or_else(|| fail(Fault::Unsupported))?;
+                let inferred = context.ty.filter(|_| matches!(*cast.ty, syn::Type::Infer(_)));
+                let target = inferred.or_else(|| self.primitive(&type_name(&cast.ty)));
+                let target = target.ok_or_else(|| fail(Fault::Unsupported))?;
                 // A float literal takes the type of its cast, and so is rounded only once.
                 let of_literal = Some(target).filter(|ty| ty.is_float() && is_float_literal(&cast.expr));
                 let ty = self.type_of(&cast.expr, context).or(of_literal);
                 let value = self.value(&cast.expr, Context { ty, is_measure: false, ..context })?;
-                target.cast(value).ok_or_else(|| fail(Fault::Overflow))
+                match (value, ty) {
+                    (Number::Integer(value), Some(ty)) if context.references > 0 && !fits(value, ty) => None,
+                    _ => target.cast(value),
+                }
+                .ok_or_else(|| fail(Fault::Overflow))
             }
             Expr::Path(syn::ExprPath { qself: None, path, .. }) => self.path(path, context).map_err(fail),
             _ => Err(fail(Fault::Unsupported)),

@@ -120,7 +120,7 @@ pub(crate) fn lattices() -> String {
         .retain(|item| !matches!(item, syn::Item::Use(used) if used.to_token_stream().to_string().contains("serde")));
     for item in &mut file.items {
         if let syn::Item::Struct(item) = item {
-            item.attrs.retain(|attribute| !attribute.path().is_ident("serde"));
+            item.attrs.retain(|attribute| !crate::versions::is_for_serde(attribute));
         }
     }
     file.to_token_stream().to_string().replace(", Serialize , Deserialize", "")

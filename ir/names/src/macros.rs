@@ -54,6 +54,18 @@ impl Walker<'_> {
         }
     }
 
+    /// Visits the format string and the arguments in an attribute of a derive. A name in lower case may be a field there.
+    pub(crate) fn message(&mut self, tokens: &TokenStream) {
+        let outer = std::mem::replace(&mut self.is_in_macro, true);
+        let text = tokens.clone().into_iter().next().and_then(|first| syn::parse2::<LitStr>(first.into()).ok());
+        if let Some(text) = text {
+            let constants = placeholders(&text).into_iter().filter(crate::is_constant);
+            constants.for_each(|name| self.name(&name, Namespace::Value, Role::PossibleFormat));
+            self.unknown_tokens(tokens.clone(), false);
+        }
+        self.is_in_macro = outer;
+    }
+
     fn matches(&mut self, call: &syn::Macro) -> Option<()> {
         let parse = |input: ParseStream| {
             let (value, _) = (input.parse::<Expr>()?, input.parse::<Token![,]>()?);

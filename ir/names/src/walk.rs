@@ -370,12 +370,16 @@ impl Visit<'_> for Walker<'_> {
         }
     }
 
-    /// Visits the value in `#[default(..)]`. No other attribute contains code.
+    /// Visits the value in `#[default(..)]`, and the messages of the derives for `Error` and `Display`.
     fn visit_attribute(&mut self, attribute: &syn::Attribute) {
         if attribute.path().is_ident("default")
             && let Ok(value) = attribute.parse_args()
         {
             self.visit_expr(&value);
+        } else if let syn::Meta::List(list) = &attribute.meta
+            && ["error", "display"].iter().any(|name| list.path.is_ident(name))
+        {
+            self.message(&list.tokens);
         }
     }
 

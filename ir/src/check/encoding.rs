@@ -76,6 +76,7 @@ fn define(item: &Item, span: Span, vocabulary: &Vocabulary) -> Option<(String, D
     let mut definition = Definition { span, flaw: None, parts: Vec::new() };
     // Such a type is encoded as another one.
     if own.has("into") && (own.has("from") || own.has("try_from")) {
+        definition.parts.extend(own.ty("into").map(|ty| vocabulary.ty(&ty)));
         return Some((name.to_string(), definition));
     }
     let mut flaws = Vec::new();
@@ -120,9 +121,32 @@ struct Arguments(Vec<Meta>);
 
 impl Arguments {
     fn of(attributes: &[Attribute]) -> Self {
-        let own = attributes.iter().filter(|attribute| attribute.path().is_ident("serde"));
-        let lists = own.filter_map(|it| it.parse_args_with(Punctuated::<Meta, Token![,]>::parse_terminated).ok());
-        Arguments(lists.flatten().collect())
+        let inside = |meta: &Meta| {
+            let parsed =
+                meta.require_list().and_then(|it| it.parse_args_with(Punctuated::<Meta, Token![,]>::parse_terminated));
+            Vec::from_iter(parsed.into_iter().flatten())
+        };
+        // Generated crates have no features and are no tests, so only these conditions hold.
+        let holds = |condition: &Meta| match &inside(condition)[..] {
+            [] => condition.path().is_ident("all"),
+            [negated] => {
+                condition.path().is_ident("not") && ["test", "feature"].iter().any(|it| negated.path().is_ident(it))
+            }
+            _ => false,
+        };
+        let enabled = attributes.iter().flat_map(|attribute| match attribute.path().is_ident("cfg_attr") {
+            true => Some(inside(&attribute.meta)).filter(|all| all.first().is_some_and(holds)).unwrap_or_default(),
+            false => vec![attribute.meta.clone()],
+        });
+        Arguments(enabled.filter(|meta| meta.path().is_ident("serde")).flat_map(|meta| inside(&meta)).collect())
+    }
+
+    /// Returns the type in the string of an argument such as `into = "T"`.
+    fn ty(&self, name: &str) -> Option<syn::Type> {
+        match &self.0.iter().find(|argument| argument.path().is_ident(name))?.require_name_value().ok()?.value {
+            syn::Expr::Lit(syn::ExprLit { lit: syn::Lit::Str(text), .. }) => text.parse().ok(),
+            _ => None,
+        }
     }
 
     fn has(&self, name: &str) -> bool {

@@ -77,6 +77,11 @@ fn never_runs(graph: &Graph, tick: TickId, entries: &[OperatorId]) -> Option<Dia
     )))
 }
 
+/// Returns whether an operator is the `filter_map` by which a timer runs a tick without adding elements.
+fn drops_all(op: &Op) -> bool {
+    matches!(op, Op::FilterMap(closure) if ["|()| None", "|_| None"].contains(&closure.text()))
+}
+
 /// A local tick that runs.
 struct Tick<'a> {
     graph: &'a Graph<'a>,
@@ -101,7 +106,7 @@ impl Tick<'_> {
         let mut open: Vec<OperatorId> = self.entries.iter().copied().filter(|id| is_batch(id) == has_batch).collect();
         let mut seen = BTreeSet::new();
         while let Some(id) = open.pop() {
-            for input in self.graph.inputs(id).filter(|input| seen.insert(*input)) {
+            for input in self.graph.inputs(id).filter(|input| seen.insert(*input) && !drops_all(self.op(*input))) {
                 if self.contains(input) || matches!(self.op(input), Op::Interval { .. } | Op::Random { .. }) {
                     return true;
                 }
@@ -119,7 +124,17 @@ impl Tick<'_> {
             return false;
         }
         let filled = self.filled_when_idle();
-        let undelayed = self.outputs(input, |id| !matches!(self.op(id), Op::DeferTick { .. }));
+        // A pair with a deferred element is delayed, although its other half is not.
+        let is_deferred = |id: OperatorId| {
+            let is_stage = |id: &OperatorId| self.op(*id).kind() == Kind::Stateless && *self.op(*id) != Op::Union;
+            let chain = std::iter::successors(Some(id), |id| self.graph.input(*id, 0).filter(|_| is_stage(id)));
+            !before.contains(&defer) && chain.take(self.places.len()).any(|id| id == defer)
+        };
+        let undelayed = self.outputs(input, |id| match self.op(id) {
+            Op::DeferTick { .. } => false,
+            Op::Join { .. } | Op::CrossProduct | Op::CrossSingleton => !self.graph.inputs(id).any(is_deferred),
+            _ => true,
+        });
         !self.outputs(defer, |id| filled.contains(&id)).is_subset(&undelayed)
     }
 

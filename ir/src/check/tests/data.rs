@@ -134,6 +134,10 @@ fn serde_attributes_that_need_field_names_are_refused() {
     let flat = "struct Inner { n: u8 } struct Flat { #[serde(flatten)] inner: Inner }";
     check_attribute(&format!("{flat} enum Sent {{ One(Option<Flat>) }}"), Some("flatten"));
     check_attribute("#[serde(untagged)] enum Sent { A(u8) }", Some("untagged"));
+    check_attribute("#[cfg_attr(all(), serde(untagged))] enum Sent { A(u8) }", Some("untagged"));
+    check_attribute("#[cfg_attr(test, serde(untagged))] enum Sent { A(u8) }", None);
+    let converted = r#"#[serde(from = "I", into = "I")] struct Sent(u8); #[serde(untagged)] enum I { A(u8) }"#;
+    check_attribute(converted, Some("untagged"));
     check_attribute("enum Sent { A(u8), #[serde(untagged)] B(u8) }", Some("untagged"));
     check_attribute(r#"#[serde(tag = "t")] enum Sent { A { n: u8 } }"#, Some("tag"));
     check_attribute(r#"#[serde(tag = "t", content = "c")] enum Sent { A(u8) }"#, Some("tag"));

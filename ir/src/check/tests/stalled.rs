@@ -26,6 +26,9 @@ fn a_tick_that_no_source_starts_is_reported() {
 #[test]
 fn results_that_need_another_tick_are_reported() {
     let waits = |name: &str| format!("S0038 deferred elements of `{name}` may wait forever");
+    check("let out = x.defer_tick().cross_singleton(x.count()).map(|(n, _)| n);", &[&waits("x")]);
+    let woken = "let wake = p.interval(10ms).batch(u).filter_map(|()| None); let y = numbers.batch(u).union(wake);";
+    check(&format!("tick u at p; {woken} let z = y.all_ticks().batch(t); let out = z.defer_tick();"), &[&waits("z")]);
     check("let out = x.defer_tick();", &[&waits("x")]);
     check("let n = x.count(); let out = n.defer_tick(|| 0u64).flat_map(|n| [n]);", &[&waits("n")]);
     let queue = "let all: u64 = x.union(rest.defer_tick());";

@@ -11,7 +11,9 @@ use crate::text::groups::Tokens;
 use crate::text::tokens::canonical;
 use crate::{Diagnostic, Quoted, Span};
 use std::collections::{HashMap, HashSet};
-use suki_names::Code;
+use suki_names::{Code, Edits};
+use syn::punctuated::Punctuated;
+use syn::visit::Visit;
 
 /// What stands for the parameters of one use.
 #[derive(Default)]
@@ -25,6 +27,8 @@ pub(super) struct Substitution {
     pub(super) integers: HashMap<String, i128>,
     /// The constants that have the name of a type, which takes precedence in a generic argument.
     pub(super) also_types: HashSet<String>,
+    /// The names of constants, and the names in their arguments, that a glob import could hide.
+    pub(super) importable: HashSet<String>,
     pub(super) types: HashMap<String, String>,
     /// The new names of the flow's constants and functions whose own names are taken.
     pub(super) values: HashMap<String, String>,
@@ -48,6 +52,29 @@ impl Syntax {
             Syntax::Type => read(Code::Type(&syn::parse_str(text).ok()?)),
             Syntax::Item => read(Code::Item(&syn::parse_str(text).ok()?)),
         })
+    }
+}
+
+/// The strings in `serde` attributes that contain code.
+#[derive(Default)]
+struct SerdePaths(Vec<(syn::LitStr, Syntax)>);
+
+impl Visit<'_> for SerdePaths {
+    fn visit_attribute(&mut self, attribute: &syn::Attribute) {
+        let arguments = attribute.parse_args_with(Punctuated::<syn::Meta, syn::Token![,]>::parse_terminated);
+        for argument in arguments.into_iter().flatten().filter(|_| attribute.path().is_ident("serde")) {
+            let syn::Meta::NameValue(syn::MetaNameValue { path, value: syn::Expr::Lit(value), .. }) = argument else {
+                continue;
+            };
+            let syntax = match path.get_ident().map(ToString::to_string).as_deref() {
+                Some("from" | "try_from" | "into" | "remote" | "with") => Syntax::Type,
+                Some("default" | "serialize_with" | "deserialize_with" | "skip_serializing_if") => Syntax::Expression,
+                _ => continue,
+            };
+            if let syn::Lit::Str(text) = value.lit {
+                self.0.push((text, syntax));
+            }
+        }
     }
 }
 
@@ -93,7 +120,7 @@ impl Substitution {
     /// # Errors
     /// Fails if the result exceeds a limit, or if an argument cannot stand where its parameter does.
     pub(super) fn item(&self, text: &str, span: Span) -> Result<String, Diagnostic> {
-        let text = self.replaced(text, Syntax::Item, span)?;
+        let text = self.with_serde_paths(&self.replaced(text, Syntax::Item, span)?, span)?;
         if let Some(tokens) = Tokens::of_rust(&text) {
             let all = 0..tokens.list.len();
             let at = |error| Diagnostic { span, ..error };
@@ -101,6 +128,22 @@ impl Substitution {
             bounds::fragment(&tokens, all, span).map_err(at)?;
         }
         Ok(text)
+    }
+
+    /// Substitutes into the strings by which the `serde` attributes of an item name functions and types.
+    fn with_serde_paths(&self, item: &str, span: Span) -> Result<String, Diagnostic> {
+        let mut paths = SerdePaths::default();
+        if let Some(parsed) = item.contains("serde").then(|| syn::parse_str(item).ok()).flatten() {
+            paths.visit_item(&parsed);
+        }
+        let mut edits = Edits::default();
+        for (path, syntax) in paths.0 {
+            let written = self.replaced(&path.value(), syntax, span)?;
+            if written != path.value() {
+                edits.replace(path.span().byte_range(), format!("{written:?}"));
+            }
+        }
+        Ok(edits.apply(item))
     }
 
     /// Returns the name that an item of the flow has at this use, if that is another one.

@@ -96,8 +96,42 @@ fn constants_have_the_values_that_rustc_computes() {
         999.9 as u8 as usize,
         (16_777_217_u32 as f32 - 16_777_210.0) as usize,
         (1_f32 / 3.0 * 9.0) as usize,
-        u8::MAX as usize - 5
+        u8::MAX as usize - 5,
+        300_u32 as std::primitive::u8 as usize
     );
+}
+
+#[test]
+fn a_cast_may_take_the_type_of_its_constant() {
+    assert_eq!(sound("const A: u32 = 3; const N: usize = A as _; cluster c[N];").members(LocationId(0)), 3);
+}
+
+#[test]
+fn an_item_of_a_flow_does_not_hide_a_name_of_the_standard_library() {
+    let first = |import: &str, item: &str| {
+        let program = sound(&format!("{PRELUDE}{import} flow f(x) {{ {item} x.map(|n| n) }} let y = requests.f();"));
+        program.items.last().expect("the flow has an item").text.clone()
+    };
+    assert!(first("", "enum Result { A }").contains("Result2"));
+    assert!(first("use std::cmp::*;", "fn max() {}").contains("max_2"));
+    assert!(first("", "fn max() {}").contains("max()"));
+}
+
+#[test]
+fn attributes_name_the_items_and_arguments_of_their_own_use() {
+    let last = |flow: &str| sound(&program(&format!("{flow} x.map(|n| n)"), "7, 2")).items.pop().expect("items").text;
+    assert!(last(r#"fn d() -> u64 { k } struct M { #[serde(skip, default = "d")] a: u64 }"#).contains(r#""d_2""#));
+    assert!(last(r#"struct I; #[serde(from = "I", into = "I")] struct M;"#).contains(r#"from = "I_2", into = "I_2""#));
+    assert!(last(r#"enum E { #[error("{} {k}", K)] A { k: u8 } }"#).contains(r#""{} {k}", 2"#));
+    let message = "cannot tell whether a macro reads `K` from the string with `{K}`";
+    check_error(r#"enum E { #[error("{K}")] A } x.map(|n| n)"#, "7, 2", message);
+}
+
+#[test]
+fn a_glob_import_that_may_hide_a_parameter_or_its_argument_is_refused() {
+    let flow = "enum E { LIMIT, B } x.map(|n| { use E::*; (B, k) })";
+    check(flow, "7, 2", "|n| { use E_2::*; (B, 7) }");
+    check_error(flow, "LIMIT, 2", "a glob import may hide `LIMIT`");
 }
 
 #[test]
@@ -107,5 +141,6 @@ fn a_constant_without_a_known_value_is_refused() {
         error("const N: u8 = (200 + 100) / 2; cluster c[N];"),
         "`N`: this expression divides by zero or overflows"
     );
+    assert!(error("const A: u8 = 200; const N: usize = (A * 2) as usize; cluster c[N];").ends_with("overflows"));
     assert!(error("cluster c[3 as Wide];").starts_with("not a constant"));
 }

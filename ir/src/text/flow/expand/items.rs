@@ -9,6 +9,22 @@ use crate::text::items::{format, item_key};
 use crate::text::names::Entity;
 use crate::{Code, Diagnostic, LocationKind, Quoted};
 
+/// The names that every Rust module has, and that an item may hide.
+const PRELUDE: &str = "Option Some None Result Ok Err Vec String Box drop size_of";
+
+/// Glob imports from the standard library, each with the names that it brings.
+const GLOBS: [(&str, &str); 5] = [
+    ("cmp::*", "max min max_by min_by max_by_key min_by_key Ordering Reverse"),
+    ("collections::*", "BTreeMap BTreeSet BinaryHeap HashMap HashSet LinkedList VecDeque"),
+    ("convert::*", "identity Infallible"),
+    ("iter::*", "empty from_fn once once_with repeat repeat_n repeat_with successors zip"),
+    ("mem::*", "discriminant forget replace swap take"),
+];
+
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|letter: char| !letter.is_alphanumeric() && letter != '_').filter(|word| !word.is_empty())
+}
+
 impl Expander<'_, '_> {
     /// Says what types, sizes of locations and items are called at this use.
     pub(super) fn substitute_types(&mut self, one: &mut Use, types: &[Quoted]) {
@@ -36,6 +52,9 @@ impl Expander<'_, '_> {
             if let Some(value) = self.reader.constants.exact_integer(argument) {
                 one.substitution.integers.insert(name.clone(), value);
             }
+            let mentioned = words(argument.quoted.text()).chain([name.as_str()]);
+            let importable = mentioned.filter(|word| self.may_be_imported(one.definition, word));
+            one.substitution.importable.extend(importable.map(str::to_string));
             let is_type = self.reader.item_names.contains_key(&item_key(name, false));
             if is_type || self.reader.imports.declares(name) || one.definition.declares(name) {
                 one.substitution.also_types.insert(name.clone());
@@ -51,6 +70,19 @@ impl Expander<'_, '_> {
             }
         }
         self.rename_items(one);
+    }
+
+    /// Returns whether a glob import could bring `name`, from the standard library or from an enum of the program or the flow.
+    fn may_be_imported(&self, flow: &Definition, name: &str) -> bool {
+        let own =
+            flow.body.iter().filter_map(|part| if let Part::Item { text, .. } = part { Some(&**text) } else { None });
+        let mut items = self.reader.program.items.iter().map(|item| &*item.text).chain(own);
+        let has_variant = |text: &str| {
+            text.contains("enum ")
+                && text.contains(name)
+                && syn::parse_str(text).is_ok_and(|it: syn::ItemEnum| it.variants.iter().any(|it| it.ident == name))
+        };
+        GLOBS.iter().any(|(_, names)| words(names).any(|it| it == name)) || items.any(has_variant)
     }
 
     /// Renames the items whose names are taken. A constant keeps its name if the program has the same constant.
@@ -85,6 +117,10 @@ impl Expander<'_, '_> {
         self.reader.names.get(name).is_some_and(|entity| entity != Entity::Stream)
             || self.reader.item_names.contains_key(&item_key(name, is_value))
             || self.reader.imports.declares(name)
+            || words(PRELUDE).any(|it| it == name)
+            || GLOBS.iter().any(|(glob, names)| {
+                words(names).any(|it| it == name) && self.reader.program.items.iter().any(|it| it.text.contains(glob))
+            })
     }
 
     /// Returns `wanted` with the first number that makes it a new name.

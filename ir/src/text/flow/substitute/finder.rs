@@ -19,14 +19,19 @@ pub(super) fn substitute(
     text: &str,
     span: Span,
 ) -> Result<String, Diagnostic> {
-    let mut finder =
-        Finder { substitution, span, edits: Edits::default(), inserted: HashMap::new(), captors: BTreeMap::new() };
-    let mut result = Ok(());
+    let (edits, inserted, captors, hidden) = Default::default();
+    let mut finder = Finder { substitution, span, edits, inserted, captors, hidden };
+    let (mut result, mut has_glob) = (Ok(()), false);
     walk(code, &mut |event, scope| match event {
         Event::Name(name) if name.binding.is_none() && result.is_ok() => result = finder.free(name, scope),
+        Event::Glob => has_glob = true,
         _ => {}
     });
     result?;
+    if let Some(name) = finder.hidden.as_ref().filter(|_| has_glob) {
+        let error = Diagnostic::new(Code::FlowArgumentKind, span, format!("a glob import may hide `{name}`"));
+        return Err(error.help("import the names that the code uses one by one, instead of `*`"));
+    }
     let Finder { mut edits, inserted, mut captors, .. } = finder;
     if captors.is_empty() {
         return Ok(edits.apply(text));
@@ -57,6 +62,8 @@ struct Finder<'a> {
     inserted: HashMap<String, Vec<(String, Namespace)>>,
     /// The local names that would capture one of those, with their new names once these are chosen.
     captors: BTreeMap<String, String>,
+    /// A replaced parameter, or a name in its argument, that a glob import could hide.
+    hidden: Option<String>,
 }
 
 impl Finder<'_> {
@@ -75,6 +82,8 @@ impl Finder<'_> {
                 return Err(possible_format(name, self.span));
             }
             self.protect(&text, syntax, scope);
+            let mut names = self.inserted[&text].iter().map(|(name, _)| name.clone()).chain([name.ident.to_string()]);
+            self.hidden = self.hidden.take().or(names.find(|name| self.substitution.importable.contains(name)));
             // `T::new()` becomes `<Vec<u64>>::new()`.
             let is_prefix = matches!(name.role, Role::Prefix { .. })
                 && self.substitution.types.contains_key(&name.ident.to_string());
