@@ -43,7 +43,9 @@ impl Motion {
         let mut before_scan = FxHashSet::default();
         let scans = program.operator_ids().filter(|id| matches!(op(*id), Op::Scan { .. }));
         for order in scans.map(|scan| inputs(scan)[0]).filter(|order| *op(*order) == Op::ArrivalOrder) {
-            let is_stage = |id: &OperatorId| is_stateless(id) && !matches!(op(*id), Op::Union | Op::KeyBy(_));
+            // An operand of a plan's union may still have its order, so an `unordered` on it would be another term.
+            let is_stage =
+                |id: &OperatorId| is_stateless(id) && !matches!(op(*id), Op::Union | Op::KeyBy(_) | Op::Unordered);
             let chain = std::iter::successors(Some(inputs(order)[0]), |id| is_stage(id).then(|| inputs(*id)[0]));
             if let [stages @ .., first] = &Vec::from_iter(chain)[..]
                 && *op(*first) == Op::Union
