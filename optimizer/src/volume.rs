@@ -259,7 +259,13 @@ impl Volumes {
             (Some(before), Some(after)) if before.rate.total > 0.0 => after.rate.total / before.rate.total,
             _ => 1.0,
         };
-        inputs.into_iter().map(|(stream, volume)| (stream, scale_rate(volume, share))).collect()
+        // A closure that keeps the type may still decide the size, by the variants that it builds.
+        let element = |stream: Id| &encoded.graph[stream].data.stream().element;
+        let keeps_type = encoded.logical(node) == Some(&Logical::Union) && element(whole.children[0]) == element(this);
+        let resized =
+            before.zip(self.known.get(&this)).filter(|(before, after)| keeps_type && before.bytes != after.bytes);
+        let sized = |volume: Volume| Volume { bytes: resized.map_or(volume.bytes, |(_, after)| after.bytes), ..volume };
+        inputs.into_iter().map(|(stream, volume)| (stream, sized(scale_rate(volume, share)))).collect()
     }
 }
 

@@ -97,6 +97,7 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
             "ir/src/check/scope/whole.rs::unread_late",
             "ir/src/check/stalled.rs::check",
             "ir/src/check/stalled.rs::filled_when_idle",
+            "ir/src/check/stalled.rs::drops_all",
             "ir/src/check/stalled.rs::holds_results",
             "ir/src/check/stalled.rs::is_woken",
             "ir/src/check/stalled.rs::outputs",

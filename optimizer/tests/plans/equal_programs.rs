@@ -208,7 +208,7 @@ fn each_sender_of_a_union_aggregates_its_own_elements() {
         "max()",
         "count()",
         "fold(|| 0u64, #[commutative] |sum, n| *sum += n)",
-        "filter(|n| *n > 3).reduce(#[commutative] #[associative] |all, n| *all |= n)",
+        "filter(|n| *n > 3).reduce(#[commutative] |all, n| *all |= n)",
     ];
     for aggregate in aggregates {
         let outcome = checked(

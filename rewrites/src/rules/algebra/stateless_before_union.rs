@@ -58,7 +58,12 @@ fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
         }
         let each = union.children.iter().map(|child| {
             let inner = Node { head: node.head, children: smallvec![*child] };
-            (encoded.graph.add(inner.clone()), Some(Side::leaf(inner)))
+            // A barrier routes these operands by key, and so needs their types.
+            let class = match encoded.hides_union(node) {
+                true => algebra::add_typed(encoded, inner.clone()),
+                false => encoded.graph.add(inner.clone()),
+            };
+            (class, Some(Side::leaf(inner)))
         });
         let mut each: Vec<_> = each.collect();
         each.sort_by_key(|(class, _)| *class);
