@@ -42,7 +42,11 @@ impl Space {
             let means = implementation_of(encoded, node, needs.first().map(|need| sites[*need].stream));
             // An exchange between two unpartitioned helpers reads its own class. Extraction adds it when it numbers the helpers.
             if matches!(means, Implementation::Refer(_)) || !needs.contains(&site) {
-                sites[site].choices.push(Choice { means, needs, rule: encoded.offered_by[usize::from(id)] });
+                // A queue follows the channel that it replaces, and so wins the same ties.
+                let (choices, rule) = (&mut sites[site].choices, encoded.offered_by[usize::from(id)]);
+                let is_replaced = |it: &Choice| (&it.means, &it.needs) == (&means, &needs);
+                let channel = if rule == FUSE { choices.iter().position(is_replaced) } else { None };
+                choices.insert(channel.map_or(choices.len(), |at| at + 1), Choice { means, needs, rule });
             }
         }
         Self { sites, roots: roots.iter().map(site_of).collect() }
