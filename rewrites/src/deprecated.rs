@@ -70,7 +70,7 @@ pub mod barrier {
         }
     }
 
-    /// Lists the [`Encoded::barrier_obstacles`] of a program without errors.
+    /// Lists the [`barrier_obstacles`](crate::Encoded::barrier_obstacles) of a program without errors.
     #[deprecated(note = "use `Encoded::barrier_obstacles`, which does not encode the program again")]
     pub fn obstacles(
         program: &Program,
