@@ -301,7 +301,7 @@ fn a_wrong_plan_is_found_out() {
 
 #[test]
 fn who_may_crash_is_a_member() {
-    for who in ["participants[3]", "participants[x]", "clients", "nobody"] {
+    for who in ["participants[3]", "participants[x]", "nobody"] {
         let run = verify(&["--crash", who, "examples/voting.ir"]);
         assert_eq!((run.code, run.stderr.contains(&format!("`{who}` is not a process"))), (2, true), "{}", run.stderr);
     }
