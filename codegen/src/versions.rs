@@ -1,19 +1,24 @@
 //! Fields that earlier versions of a program did not have, or called otherwise: `#[default(expression)]` and `#[was(name)]`. They
 //! say how a saved state is read that an earlier version has written.
 
-use proc_macro2::{Ident, TokenStream};
+use proc_macro2::{Ident, TokenStream, TokenTree};
 use quote::{ToTokens, format_ident};
 use syn::{Attribute, Field, Item, Meta};
 
-/// The attributes of fields that only the derives of serde know.
-const KNOWN: [&str; 3] = ["serde", "default", "was"];
+/// The attributes of fields that are translated for serde.
+const KNOWN: [&str; 2] = ["default", "was"];
 
 /// Returns whether an attribute is `#[serde(..)]`, also inside a `cfg_attr`.
 pub(crate) fn is_for_serde(attribute: &Attribute) -> bool {
-    let is_serde =
-        |token: proc_macro2::TokenTree| matches!(token, proc_macro2::TokenTree::Ident(name) if name == "serde");
-    let conditional = attribute.meta.require_list().ok().filter(|list| list.path.is_ident("cfg_attr"));
-    attribute.path().is_ident("serde") || conditional.is_some_and(|list| list.tokens.clone().into_iter().any(is_serde))
+    fn has_serde(tokens: TokenStream) -> bool {
+        tokens.into_iter().any(|token| match token {
+            TokenTree::Ident(name) => name == "serde",
+            TokenTree::Group(group) => has_serde(group.stream()),
+            _ => false,
+        })
+    }
+    attribute.path().is_ident("serde")
+        || (attribute.path().is_ident("cfg_attr") && arguments(attribute).is_some_and(has_serde))
 }
 
 /// Removes these attributes, for code without serde.
@@ -30,6 +35,7 @@ pub(crate) fn strip(items: &mut [Item]) {
         }
     }
     each_field(items, &mut |_, field| {
+        strip(&mut field.attrs);
         field.attrs.retain(|attribute| !KNOWN.iter().any(|known| attribute.path().is_ident(known)));
     });
 }
@@ -96,5 +102,14 @@ mod tests {
         assert_eq!(quote!(#(#items)*).to_string(), quote!(#(#expect)*).to_string());
         strip(&mut bare);
         assert!(!quote!(#(#bare)*).to_string().contains('#'));
+    }
+
+    #[test]
+    fn conditional_serde_attributes_are_stripped_everywhere() {
+        let text = "#[cfg_attr(all(), serde(deny_unknown_fields))] enum E {
+            #[cfg_attr(unix, cfg_attr(all(), serde(alias = \"B\")))] A { #[cfg_attr(all(), serde(skip))] a: u8 } }";
+        let mut items = syn::parse_file(text).expect("it is Rust").items;
+        strip(&mut items);
+        assert_eq!(quote!(#(#items)*).to_string(), "enum E { A { a : u8 } }");
     }
 }

@@ -53,6 +53,7 @@ mod program;
 pub mod projection;
 mod reading;
 pub mod scope;
+mod serde_attribute;
 pub mod slots;
 mod source;
 mod span;

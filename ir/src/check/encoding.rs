@@ -2,10 +2,10 @@
 
 use super::graph::Graph;
 use super::vocabulary::{Vocabulary, parsed};
+use crate::serde_attribute::{arguments, holds_in_generated_code};
 use crate::{Code, Diagnostic, Op, OperatorId, Span, Ty};
 use std::collections::{BTreeMap, BTreeSet};
-use syn::punctuated::Punctuated;
-use syn::{Attribute, Item, Meta, Token};
+use syn::{Attribute, Item, Meta};
 
 /// The fix for an attribute that selects a representation.
 const DEFAULT_FORM: &str = "remove the attribute; if clients need this JSON, convert the value in the client";
@@ -121,24 +121,7 @@ struct Arguments(Vec<Meta>);
 
 impl Arguments {
     fn of(attributes: &[Attribute]) -> Self {
-        let inside = |meta: &Meta| {
-            let parsed =
-                meta.require_list().and_then(|it| it.parse_args_with(Punctuated::<Meta, Token![,]>::parse_terminated));
-            Vec::from_iter(parsed.into_iter().flatten())
-        };
-        // Generated crates have no features and are no tests, so only these conditions hold.
-        let holds = |condition: &Meta| match &inside(condition)[..] {
-            [] => condition.path().is_ident("all"),
-            [negated] => {
-                condition.path().is_ident("not") && ["test", "feature"].iter().any(|it| negated.path().is_ident(it))
-            }
-            _ => false,
-        };
-        let enabled = attributes.iter().flat_map(|attribute| match attribute.path().is_ident("cfg_attr") {
-            true => Some(inside(&attribute.meta)).filter(|all| all.first().is_some_and(holds)).unwrap_or_default(),
-            false => vec![attribute.meta.clone()],
-        });
-        Arguments(enabled.filter(|meta| meta.path().is_ident("serde")).flat_map(|meta| inside(&meta)).collect())
+        Arguments(attributes.iter().flat_map(|it| arguments(&it.meta, &holds_in_generated_code)).collect())
     }
 
     /// Returns the type in the string of an argument such as `into = "T"`.

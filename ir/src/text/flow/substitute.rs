@@ -12,7 +12,6 @@ use crate::text::tokens::canonical;
 use crate::{Diagnostic, Quoted, Span};
 use std::collections::{HashMap, HashSet};
 use suki_names::{Code, Edits};
-use syn::punctuated::Punctuated;
 use syn::visit::Visit;
 
 /// What stands for the parameters of one use.
@@ -61,8 +60,7 @@ struct SerdePaths(Vec<(syn::LitStr, Syntax)>);
 
 impl Visit<'_> for SerdePaths {
     fn visit_attribute(&mut self, attribute: &syn::Attribute) {
-        let arguments = attribute.parse_args_with(Punctuated::<syn::Meta, syn::Token![,]>::parse_terminated);
-        for argument in arguments.into_iter().flatten().filter(|_| attribute.path().is_ident("serde")) {
+        for argument in crate::serde_attribute::arguments(&attribute.meta, &|_| true) {
             let syn::Meta::NameValue(syn::MetaNameValue { path, value: syn::Expr::Lit(value), .. }) = argument else {
                 continue;
             };

@@ -121,6 +121,11 @@ fn an_item_of_a_flow_does_not_hide_a_name_of_the_standard_library() {
 fn attributes_name_the_items_and_arguments_of_their_own_use() {
     let last = |flow: &str| sound(&program(&format!("{flow} x.map(|n| n)"), "7, 2")).items.pop().expect("items").text;
     assert!(last(r#"fn d() -> u64 { k } struct M { #[serde(skip, default = "d")] a: u64 }"#).contains(r#""d_2""#));
+    for attribute in
+        [r#"cfg_attr(all(), serde(default = "d"))"#, r#"cfg_attr(unix, cfg_attr(all(), serde(default = "d")))"#]
+    {
+        assert!(last(&format!("fn d() -> u64 {{ k }} struct M {{ #[{attribute}] a: u64 }}")).contains(r#""d_2""#));
+    }
     assert!(last(r#"struct I; #[serde(from = "I", into = "I")] struct M;"#).contains(r#"from = "I_2", into = "I_2""#));
     assert!(last(r#"enum E { #[error("{} {k}", K)] A { k: u8 } }"#).contains(r#""{} {k}", 2"#));
     let message = "cannot tell whether a macro reads `K` from the string with `{K}`";
