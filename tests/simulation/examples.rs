@@ -6,13 +6,14 @@ use crate::{RELEASE, Simulation, built, built_as, root, shown, violation};
 use std::path::PathBuf;
 
 /// All examples: as they are written, and as they are planned.
-const EXAMPLES: [&str; 16] = [
+const EXAMPLES: [&str; 17] = [
     "cart",
     "documents",
     "echo",
     "gossip_membership",
     "kvs",
     "lock_service",
+    "multipaxos",
     "paxos",
     "primary_backup",
     "reliable_broadcast",
@@ -115,6 +116,15 @@ fn the_proxies_of_one_log_lose_no_request() {
     let files = [root().join("tests/simulation/programs/rosters_one_log.ir")];
     let planned = built_as("optimised", &["--target", "emulated-cluster", "--flush", "each"], &files, "one-log-plan");
     built(&files, "one-log").iter().chain(&planned).for_each(|simulation| check(simulation, seeds()));
+}
+
+/// One proposer, one acceptor and one learner may crash, and every request must still get a linearizable reply.
+#[test]
+#[ignore = "slow: simulates 2,000 seeds"]
+fn multipaxos_is_linearizable_when_leaders_crash() {
+    let files = [root().join("examples/multipaxos.ir")];
+    let planned = built_as("optimised", &["--target", "emulated-cluster"], &files, "multipaxos-plan");
+    built(&files, "multipaxos").iter().chain(&planned).for_each(|simulation| check(simulation, seeds_or(1_000)));
 }
 
 /// The workers start as 2, and are resized up to 16, killed, wiped and duplicated.

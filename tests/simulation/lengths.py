@@ -19,6 +19,7 @@ PAXOS = ["--survives", "proposers=1", "--survives", "acceptors=1", "--survives",
 # The flags of `survives` in main.rs, with which the seeds were found.
 FLAGS = {
     "paxos": PAXOS,
+    "multipaxos": ["--survives", "proposers=1", "--survives", "acceptors=1", "--survives", "learners=1"],
     "settings": PAXOS,
     "locks": PAXOS,
     "paxos.plan": [*PAXOS, "--faults", "crash,delay,drift,partition,pause,reset"],

@@ -37,7 +37,9 @@ struct Simulation {
 
 /// Rare things happen soon.
 fn options(files: &[PathBuf]) -> &'static [&'static str] {
-    let any = |name: &str| files.iter().any(|file| file.display().to_string().contains(name));
+    // `multipaxos` has none of these constants.
+    let names = || files.iter().map(|file| file.display().to_string()).filter(|file| !file.contains("multipaxos"));
+    let any = |name: &str| names().any(|file| file.contains(name));
     match (any("bugs-paxos"), any("paxos") || any("audited-")) {
         // All requests meet in one log, where bugs are found soon.
         (true, _) => &["--set", "SHARDS=1", "--set", "CHECKPOINT_SLOTS=4", "--set", "PIECE_BYTES=64"],
@@ -57,6 +59,8 @@ fn survives(program: &str) -> &'static [&'static str] {
         // This plan has a simpler Paxos than the library, whose leader stays even if it is cut off.
         const FAULTS: &str = "crash,delay,drift,partition,pause,reset";
         &["--survives", "proposers=1", "--survives", "acceptors=1", "--survives", "replicas=1", "--faults", FAULTS]
+    } else if program.contains("multipaxos") {
+        &["--survives", "proposers=1", "--survives", "acceptors=1", "--survives", "learners=1"]
     } else if ["paxos", "documents", "settings", "locks", "rosters"].iter().any(|name| program.contains(name)) {
         &["--survives", "proposers=1", "--survives", "acceptors=1", "--survives", "replicas=1"]
     } else if program.contains("who_leads") || is_store(program) {
