@@ -42,7 +42,7 @@ fn rule(program: &Program, streams: &[Stream], id: OperatorId) -> &'static str {
             "implement-region"
         }
         op if op.kind() == Kind::Source => "implement-source",
-        op if op.kind() == Kind::Hop => "enter",
+        op if op.kind() == Kind::Hop => suki_rewrites::language::ENTER,
         Op::Union => "implement-union",
         Op::Join { .. } => "implement-join",
         Op::Quorum { .. } => "implement-quorum",

@@ -18,12 +18,8 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use suki_ir::{LocationId, LocationKind};
 use suki_rewrites::analyses::space::{Choice, Needs, Selection, Site, SiteIndex, Space};
-use suki_rewrites::language::{Head, Implementation, Node};
+use suki_rewrites::language::{DECOUPLE, GATHER, Head, Implementation, Node};
 use suki_rewrites::{Distribution, Place, Role};
-
-/// The rules that move a stream to an unpartitioned helper, and from there to the root process.
-const DECOUPLE: &str = "decouple";
-const GATHER: &str = "gather";
 
 /// Returns the charges of a choice, each with its role.
 pub(super) type Price<'a> = &'a dyn Fn(&Site, &Choice) -> Vec<(Role, Charge)>;

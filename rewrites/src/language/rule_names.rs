@@ -12,3 +12,19 @@ pub const GATHER_TOGETHER: &str = "gather-together";
 
 /// The name of the rule that partitions the results of one element with one message for each key.
 pub const PARTITION_TOGETHER: &str = "partition-together";
+
+/// The name of the rule that implements a channel between two locations.
+#[doc(hidden)]
+pub const ENTER: &str = "enter";
+
+/// The name of the rule that moves a stream to an unpartitioned helper.
+#[doc(hidden)]
+pub const DECOUPLE: &str = "decouple";
+
+/// The name of the rule that divides a stream among the partitions of a helper.
+#[doc(hidden)]
+pub const PARTITION: &str = "partition";
+
+/// The name of the rule that brings a stream from a helper to the root process.
+#[doc(hidden)]
+pub const GATHER: &str = "gather";

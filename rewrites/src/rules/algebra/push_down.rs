@@ -1,5 +1,5 @@
 //! Moves a stateless operator across a network operator whose sender is a process. At the sender it may reduce the traffic; in the
-//! other direction, the receiver takes over its work.
+//! other direction, the receiver does its work.
 //!
 //! ```text
 //! before:

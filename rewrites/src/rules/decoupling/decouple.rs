@@ -20,7 +20,7 @@ use crate::rules::placement::{keeps_order_when_gathered, outside_ticks};
 use crate::rules::{Apply, Rule, Strength};
 
 pub(crate) const RULE: Rule = Rule {
-    name: "decouple",
+    name: crate::language::DECOUPLE,
     strength: Strength::Equal,
     statement: "at(helper of A, one, x) => the channel from at(L, d, x), L in A's fault domain; or the network operator, \
          redirected there",

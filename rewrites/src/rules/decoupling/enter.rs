@@ -23,7 +23,7 @@ use smallvec::smallvec;
 use suki_ir::{LocationId, LocationKind, Order};
 
 pub(crate) const RULE: Rule = Rule {
-    name: "enter",
+    name: crate::language::ENTER,
     strength: Strength::Equal,
     statement: "at(root of B, one, hop(x)) => the channel from at(L, d, x), L in the sender's fault domain",
     condition: "an ordered stream, or each of its keys, is sent by one instance",

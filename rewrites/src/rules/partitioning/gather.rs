@@ -19,7 +19,7 @@ use crate::rules::{Apply, Rule, Strength};
 use suki_ir::LocationKind;
 
 pub(crate) const RULE: Rule = Rule {
-    name: "gather",
+    name: crate::language::GATHER,
     strength: Strength::Equal,
     statement: "at(root, one, x) => the channels from at(helper, d, x)",
     condition: "the stream is unordered or comes from one instance; it is not replicated",
