@@ -7,6 +7,7 @@ use super::cuts::Cuts;
 use super::labels::{Placement, Pruning, Solution, solve};
 use super::metric::{Axis, Cost};
 use super::scope::{Half, Scope};
+use super::sparse_tally::SparseTally;
 use crate::goal::{Constraints, Interrupt};
 use crate::problem::{HostId, Implementation, Problem};
 use crate::score::Tally;
@@ -57,7 +58,7 @@ struct Sketch {
     split_instances: usize,
     /// The number of single instances that may share their machines with partitions.
     shared_instances: usize,
-    tally: OnceCell<Tally>,
+    tally: OnceCell<SparseTally>,
 }
 
 pub(super) struct Frontier<'a> {
@@ -75,6 +76,11 @@ pub(super) struct Frontier<'a> {
 }
 
 impl Sketch {
+    /// Returns the tally, which `compute` provides on the first call.
+    fn tally(&self, problem: &Problem, compute: impl FnOnce() -> Tally) -> Tally {
+        self.tally.get_or_init(|| SparseTally::of(compute())).expand(problem)
+    }
+
     fn of(scope: &Scope, cost: &Cost) -> Self {
         let problem = scope.metric.problem;
         let mut members: BTreeMap<HostId, usize> = BTreeMap::new();
@@ -225,7 +231,7 @@ impl<'a> Frontier<'a> {
         leaner.retain(|position| self.sketches[*position].bound_per_s(problem, instances) >= per_s);
         leaner.sort_by_key(work);
         let reaches = |position: &usize| {
-            let tally = self.sketches[*position].tally.get_or_init(|| self.tally(&self.placements[*position]));
+            let tally = self.sketches[*position].tally(problem, || self.tally(&self.placements[*position]));
             tally.parts_within(problem, 1e9 / per_s * problem.machines.share, instances as u64).is_some()
         };
         leaner.into_iter().filter(reaches).take(ENTRIES_MAX).collect()
@@ -240,7 +246,7 @@ impl<'a> Frontier<'a> {
                 break;
             }
             let (cost, sketch) = &bounds[position];
-            let tally = sketch.tally.get_or_init(|| metric.tally(cost));
+            let tally = &sketch.tally(metric.problem, || metric.tally(cost));
             best = exceeding(metric.problem, tally, instances, best).unwrap_or(best);
         }
         best
@@ -262,7 +268,7 @@ impl<'a> Frontier<'a> {
             if promise <= needed {
                 continue;
             }
-            let tally = self.sketches[position].tally.get_or_init(|| self.tally(placement));
+            let tally = &self.sketches[position].tally(problem, || self.tally(placement));
             let Some(per_s) = exceeding(problem, tally, instances, needed) else { continue };
             group.insert(
                 group.partition_point(|entry| entry.per_s >= per_s),

@@ -79,7 +79,9 @@ pub(super) struct Metric<'a> {
     /// For each axis, the least share of it that falls to one instance.
     shares: Vec<f64>,
     links: Vec<Link>,
-    targets: IdVec<SlotId, Target>,
+    /// The position of each slot's coordinate in `targets`. Every domain has such a table for all slots, so its entries are small.
+    target_of: IdVec<SlotId, u32>,
+    targets: Vec<Target>,
 }
 
 impl Cost {
@@ -119,9 +121,9 @@ impl<'a> Metric<'a> {
             Some((process, f64::from(fused.map(|host| host.members).min()?)))
         };
         let processes = hosts.iter().copied().filter_map(members).collect();
-        let targets = IdVec::filled(Target::Outside, problem.slots.len());
+        let (target_of, targets) = (IdVec::filled(0, problem.slots.len()), vec![Target::Outside]);
         let (axes, shares, links) = (Vec::new(), Vec::new(), Vec::new());
-        let mut metric = Self { problem, hosts, axes, busy_ns, processes, shares, links, targets };
+        let mut metric = Self { problem, hosts, axes, busy_ns, processes, shares, links, target_of, targets };
         // All hosts of a neighbor count as one peer.
         let peer = |host: HostId| match partition.of_host.find(host) {
             Some(other) if *other != domain => {
@@ -132,15 +134,19 @@ impl<'a> Metric<'a> {
         let mut slots: Vec<(SlotId, Slot)> = problem.slots.entries().map(|(id, slot)| (id, *slot)).collect();
         slots.retain(|(_, slot)| partition.of_host[slot.host] == domain);
         slots.sort_by_key(|(_, slot)| slot.is_kept);
-        let mut known: FxHashMap<Slot, Target> = FxHashMap::default();
+        let mut known: FxHashMap<Slot, u32> = FxHashMap::default();
         for (id, slot) in slots {
             let shared = slot.shared.map(|calls| calls.with_peer(peer(calls.with())));
             let key = Slot { host: problem.hosts[slot.host].process, shared, ..slot };
-            let reduces = match known.get(&Slot { is_kept: false, ..key }) {
-                Some(Target::Axis { axis, .. }) if slot.is_kept => Some(*axis),
+            let reduces = match known.get(&Slot { is_kept: false, ..key }).map(|at| metric.targets[*at as usize]) {
+                Some(Target::Axis { axis, .. }) if slot.is_kept => Some(axis),
                 _ => None,
             };
-            metric.targets[id] = *known.entry(key).or_insert_with(|| metric.add_target(id, reduces));
+            metric.target_of[id] = *known.entry(key).or_insert_with(|| {
+                let target = metric.add_target(id, reduces);
+                metric.targets.push(target);
+                metric.targets.len() as u32 - 1
+            });
         }
         if has_delay {
             metric.axes.push(Axis::Delay);
@@ -172,7 +178,7 @@ impl<'a> Metric<'a> {
         let amounts = ways.flat_map(|way| problem.amounts(way));
         let mut most_ns = vec![0.0f64; self.links.len()];
         for amount in amounts.clone() {
-            if let Target::Link(link) = self.targets[amount.slot] {
+            if let Target::Link(link) = self.target(amount.slot) {
                 most_ns[link] = most_ns[link].max(amount.hottest_ns);
             }
         }
@@ -185,7 +191,7 @@ impl<'a> Metric<'a> {
             link.threshold_ns = if is_ignored { f64::INFINITY } else { (4.0 * capped_ns).min(most_ns / 4.0) };
         }
         for amount in amounts {
-            if let Target::Link(link) = self.targets[amount.slot]
+            if let Target::Link(link) = self.target(amount.slot)
                 && amount.hottest_ns >= self.links[link].threshold_ns
             {
                 let link = &mut self.links[link];
@@ -200,8 +206,12 @@ impl<'a> Metric<'a> {
         self.problem.hosts[slot.host].is_split && !slot.every_part
     }
 
+    fn target(&self, slot: SlotId) -> Target {
+        self.targets[self.target_of[slot] as usize]
+    }
+
     pub fn contains(&self, slot: SlotId) -> bool {
-        !matches!(self.targets[slot], Target::Outside)
+        !matches!(self.target(slot), Target::Outside)
     }
 
     /// Returns the CPU time that an amount in a slot takes with a typical number of partitions.
@@ -229,7 +239,7 @@ impl<'a> Metric<'a> {
 
     /// Returns the load that a way causes in this domain, without shared calls.
     pub fn load_ns(&self, way: WayId) -> f64 {
-        let own = self.problem.amounts(way).iter().filter(|it| matches!(self.targets[it.slot], Target::Axis { .. }));
+        let own = self.problem.amounts(way).iter().filter(|it| matches!(self.target(it.slot), Target::Axis { .. }));
         own.map(|amount| amount.hottest_ns).sum()
     }
 
@@ -256,7 +266,7 @@ impl<'a> Metric<'a> {
     pub fn charge(&self, cost: &mut Cost, way: WayId, delay_ns: f64) {
         let width = 1 + usize::from(self.problem.machines.is_one_box);
         for amount in self.problem.amounts(way) {
-            match self.targets[amount.slot] {
+            match self.target(amount.slot) {
                 Target::Outside => {}
                 Target::Link(link) if amount.hottest_ns < self.links[link].threshold_ns => {}
                 Target::Link(link) => cost.links |= 1 << link,
@@ -340,7 +350,7 @@ impl<'a> Metric<'a> {
         for (position, ns) in cost.ns.iter().enumerate() {
             let Axis::Hottest(slot) = self.axes[position] else { continue };
             let total_ns = if self.problem.machines.is_one_box { cost.ns[position + 1] } else { *ns };
-            let reduced = match self.targets[slot] {
+            let reduced = match self.target(slot) {
                 Target::Axis { reduces: Some(axis), .. } => self.axes[axis].slot(),
                 _ => None,
             };

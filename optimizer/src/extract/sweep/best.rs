@@ -2,10 +2,11 @@
 
 use crate::extract::Task;
 use crate::extract::climb::{Aim, climb};
+use crate::extract::sparse_tally::SparseTally;
 use crate::goal::{Constraints, Objective};
 use crate::problem::Plan;
 use crate::relaxation::Relaxation;
-use crate::score::{Processes, Score, Tally};
+use crate::score::{Processes, Score};
 use std::cell::OnceCell;
 use std::rc::Rc;
 
@@ -14,7 +15,7 @@ pub(crate) struct Shape {
     pub plan: Plan,
     /// True if the plan has no helpers.
     pub is_plain: bool,
-    tally: Tally,
+    tally: SparseTally,
     /// A lower bound on the latency, or 0 if latency does not count.
     latency_least_ns: f64,
     /// The latency that the task reports. It is expensive, and hardly depends on the partitions.
@@ -58,7 +59,13 @@ impl<'a> Best<'a> {
         let is_plain =
             plan.used().all(|(site, _)| problem.hosts.find(problem.sites[site].host).is_none_or(|it| it.is_home));
         let latency_least_ns = if self.constraints.needs_latency() { relaxation.latency_least_ns(&plan) } else { 0.0 };
-        Rc::new(Shape { tally: relaxation.tally(&plan), plan, is_plain, latency_least_ns, latency_ns: OnceCell::new() })
+        Rc::new(Shape {
+            tally: SparseTally::of(relaxation.tally(&plan)),
+            plan,
+            is_plain,
+            latency_least_ns,
+            latency_ns: OnceCell::new(),
+        })
     }
 
     /// Returns the throughput that another plan must reach to compete.
@@ -73,17 +80,18 @@ impl<'a> Best<'a> {
     /// Keeps `shape` if it is better than the best so far, and returns whether it was kept.
     pub fn offer(&mut self, shape: &Rc<Shape>) -> bool {
         let (problem, constraints) = (self.relaxation.problem, &self.constraints);
+        let tally = shape.tally.expand(problem);
         let mut latency_ns = shape.latency_ns.get().copied().unwrap_or(shape.latency_least_ns);
         if let Some(found) = self.found.as_ref().filter(|found| found.score.keeps(constraints)) {
             let is_objective = constraints.objective == Objective::Latency;
             let latency_ns_max =
                 if is_objective { found.score.latency_ns * (1.0 + 1e-9) } else { constraints.latency_ns_max };
             let limit_ns = 1e9 / self.per_s_to_beat() * problem.machines.share * (1.0 + 1e-9);
-            if latency_ns > latency_ns_max || shape.tally.parts_within(problem, limit_ns, self.machines).is_none() {
+            if latency_ns > latency_ns_max || tally.parts_within(problem, limit_ns, self.machines).is_none() {
                 return false;
             }
         }
-        let mut score = Score { latency_ns, ..shape.tally.score_within(problem, constraints, self.machines) };
+        let mut score = Score { latency_ns, ..tally.score_within(problem, constraints, self.machines) };
         let is_better =
             |score: &Score| self.found.as_ref().is_none_or(|it| score.rank(constraints) < it.score.rank(constraints));
         if score.per_s == 0.0 || !is_better(&score) {
