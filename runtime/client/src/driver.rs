@@ -296,8 +296,10 @@ where
         self.figures.counts.requests += 1;
         self.figures.note(self.shared.asked(request));
         let (routes, flush, dirty) = (&self.routes, self.load.flush, &mut self.dirty);
-        let mut out = ClientOutbox { routes, links, flush, dirty, client, limit: self.message_bytes, longest: 0 };
+        let mut out =
+            ClientOutbox { routes, links, flush, dirty, client, limit: self.message_bytes, longest: 0, link: 0 };
         self.program.send(*id, request, &mut out);
+        requests.set_first_destination(i, out.link);
         let bytes = out.longest;
         self.sent(client, Some(i), bytes, now_ns);
         true
@@ -333,8 +335,10 @@ where
             return true;
         }
         let (routes, flush, dirty) = (&self.routes, self.load.flush, &mut self.dirty);
-        let mut out = ClientOutbox { routes, links, flush, dirty, client, limit: self.message_bytes, longest: 0 };
+        let mut out =
+            ClientOutbox { routes, links, flush, dirty, client, limit: self.message_bytes, longest: 0, link: 0 };
         self.program.send(*id, request, &mut out);
+        requests.set_first_destination(i, out.link);
         // A request that is too long gets no answer either.
         let bytes = out.longest;
         *one_way += usize::from(requests.waiting() == waiting || bytes > self.message_bytes);
@@ -359,7 +363,7 @@ where
         let requests = &mut self.clients[client as usize].requests;
         match requests.reply(&self.program, &reply, payload, now_ns) {
             Outcome::Answered(waiting) => {
-                self.timeouts.answered(now_ns.saturating_sub(waiting.sent_ns));
+                self.timeouts.answered(waiting.last_attempt(), now_ns);
                 self.figures.counts.replies += 1;
                 self.clients[client as usize].one_way = 0;
                 self.figures.note(self.shared.answered(&waiting.request, &reply));

@@ -2,9 +2,11 @@
 
 mod failover;
 mod issuing;
+mod retrying;
 
 use super::limits::{ANSWERED_MAX, OUTSTANDING_MAX};
 use super::rng::Rng;
+use super::timeouts::Attempt;
 use super::workload::{Call, Meaning, Workload};
 use crate::idempotency::Tag;
 use failover::Failover;
@@ -39,8 +41,18 @@ pub struct Waiting<Q> {
     /// Number of timeouts.
     retries: u32,
     target: u32,
+    /// The link on which it was last sent.
+    destination: u32,
     key: Option<u64>,
     tag: Option<Tag>,
+}
+
+impl<Q> Waiting<Q> {
+    /// Returns what the timeout of this request depends on.
+    #[inline]
+    pub(super) fn last_attempt(&self) -> Attempt {
+        Attempt { destination: self.destination as usize, sent_ns: self.sent_ns, retries: self.retries }
+    }
 }
 
 /// The effect of a reply.
@@ -87,6 +99,8 @@ pub struct Requests<W: Workload> {
     failover: Failover,
     slots: Vec<Option<Waiting<W::Request>>>,
     free: Vec<usize>,
+    /// The slot of the request that was added last.
+    newest: usize,
     by_key: FxHashMap<u64, usize>,
     /// Slots that are not in `by_key`, oldest first.
     others: Vec<usize>,
@@ -120,6 +134,7 @@ impl<W: Workload> Requests<W> {
             failover: Failover::default(),
             slots: Vec::new(),
             free: Vec::new(),
+            newest: 0,
             by_key: FxHashMap::default(),
             others: Vec::new(),
             recent: VecDeque::new(),
@@ -227,9 +242,11 @@ impl<W: Workload> Requests<W> {
             redirects: 0,
             retries: 0,
             target,
+            destination: 0,
             key,
             tag: None,
         });
+        self.newest = slot;
         Some(slot)
     }
 
@@ -237,6 +254,22 @@ impl<W: Workload> Requests<W> {
     pub(super) fn set_tag(&mut self, slot: usize, tag: Option<Tag>) {
         if let Some(waiting) = &mut self.slots[slot] {
             waiting.tag = tag;
+        }
+    }
+
+    /// Records the link on which the request in `slot` has been sent.
+    #[inline]
+    pub(super) fn set_destination(&mut self, slot: usize, link: usize) {
+        if let Some(waiting) = &mut self.slots[slot] {
+            waiting.destination = link as u32;
+        }
+    }
+
+    /// Records the link on which the new request `i` has been sent, if that request is outstanding.
+    #[inline]
+    pub(super) fn set_first_destination(&mut self, i: u64, link: usize) {
+        if self.number(self.newest) == Some(i) {
+            self.set_destination(self.newest, link);
         }
     }
 
@@ -266,46 +299,6 @@ impl<W: Workload> Requests<W> {
                 None => self.again(workload, key, reply, payload),
             },
         }
-    }
-
-    /// Repeats all requests that have waited for too long, for another member; `patience_ns` gives the timeout by the
-    /// number of retries. Returns their slots.
-    pub fn overdue(&mut self, workload: &W, patience_ns: impl Fn(u32) -> u64, now_ns: u64) -> Vec<usize> {
-        let is_late = |waiting: &Waiting<W::Request>| {
-            !waiting.is_optional && now_ns.saturating_sub(waiting.sent_ns) >= patience_ns(waiting.retries)
-        };
-        let late = |slot: &usize| self.slots[*slot].as_ref().is_some_and(is_late);
-        let slots: Vec<usize> = (0..self.slots.len()).filter(late).collect();
-        for slot in &slots {
-            let waiting = self.slots[*slot].as_mut().filter(|waiting| waiting.target == self.target);
-            if waiting.is_some() {
-                // No member has answered yet, so the next one is tried.
-                self.target = self.failover.next(self.target + 1, workload.targets());
-            }
-            if let Some(waiting) = &mut self.slots[*slot] {
-                waiting.redirects = 0;
-                waiting.retries += 1;
-            }
-        }
-        self.repeat_lost(workload, slots, now_ns)
-    }
-
-    /// Repeats requests that were sent once, at least `patience_ns` ago, for the same member: another process may answer the
-    /// repetition. Returns their slots.
-    pub fn repeat_early(&mut self, workload: &W, patience_ns: u64, now_ns: u64) -> Vec<usize> {
-        let is_late = |waiting: &Waiting<W::Request>| {
-            waiting.attempt == 0 && !waiting.is_optional && now_ns.saturating_sub(waiting.sent_ns) >= patience_ns
-        };
-        let late = |slot: &usize| self.slots[*slot].as_ref().is_some_and(is_late);
-        let slots: Vec<usize> = (0..self.slots.len()).filter(late).collect();
-        self.repeat_lost(workload, slots, now_ns)
-    }
-
-    /// Repeats the requests in `slots`, whose last attempts may still be in flight. Returns the slots.
-    fn repeat_lost(&mut self, workload: &W, slots: Vec<usize>, now_ns: u64) -> Vec<usize> {
-        self.has_lost_attempts |= !slots.is_empty();
-        slots.iter().for_each(|slot| self.repeat(workload, *slot, now_ns));
-        slots
     }
 
     /// Gives up requests that were invoked before `invoked`; returns those that had not been given up.

@@ -13,7 +13,7 @@ use crate::releases::Releases;
 use crate::requests::{Outcome, Requests};
 use crate::rng::Rng;
 use crate::routes::Routes;
-use crate::timeouts::Timeouts;
+use crate::timeouts::{Check, Timeouts};
 use crate::transfers::Transfers;
 use crate::transport::Writing;
 use crate::wire::hello::{From, Refusal, Welcome};
@@ -257,12 +257,15 @@ impl State {
         let i = self.next;
         let call = self.requests.first_attempt(i);
         let request = self.program.again(request, &tag.map_or(call, |tag| call.tagged(tag)), &mut Rng::new(0, 0, 0));
-        self.put(self.encode(&request), skips_full)?;
+        let encoded = self.encode(&request);
+        let destination = self.destination(&encoded);
+        self.put(encoded, skips_full)?;
         self.next += 1;
         let now_ns = self.now_ns();
         // More than fit are not let in.
         if let Some(slot) = self.requests.adopt(&self.program, request, i, 0, now_ns, now_ns) {
             self.requests.set_tag(slot, tag);
+            self.requests.set_destination(slot, destination);
         }
         let (sender, answer) = oneshot::channel();
         self.waiting.insert(i, sender);
@@ -287,8 +290,14 @@ impl State {
         let is_recent = Duration::from_nanos(age_ns) <= RESEND_MAX;
         let Some(request) = self.requests.request(slot).filter(|_| is_recent) else { return };
         let encoded = self.encode(request);
+        self.requests.set_destination(slot, self.destination(&encoded));
         // If the limit has been lowered since the first attempt, the request times out.
         let _ = self.put(encoded, true);
+    }
+
+    /// Returns the link of a request, or the last one if it goes to several processes.
+    fn destination(&self, encoded: &Collected) -> usize {
+        encoded.messages.iter().rev().find_map(|(to, ..)| self.routes.link(*to)).unwrap_or(0)
     }
 
     fn encode(&self, request: &Request) -> Collected {
@@ -376,7 +385,7 @@ impl State {
         match self.requests.reply(&self.program, &reply, payload, now_ns) {
             Outcome::Answered(request) => {
                 self.window.answered(payload.len());
-                self.timeouts.answered(now_ns.saturating_sub(request.sent_ns));
+                self.timeouts.answered(request.last_attempt(), now_ns);
                 if let Some(waiting) = self.waiting.remove(&request.i) {
                     // Whoever asked may have gone.
                     let _ = waiting.send(error().map_or(Ok(reply), Err));
@@ -407,13 +416,11 @@ impl State {
         let Some(after_ms) = self.program.retry_after_ms().filter(|_| !self.waiting.is_empty()) else { return };
         let now_ns = self.now_ns();
         let extension_ns = self.transfers.extension_ns(now_ns);
-        let (timeouts, is_failing_over) = (self.timeouts, self.requests.is_failing_over(now_ns));
-        let patience_ns = |retries| timeouts.retry_ns(after_ms, retries, is_failing_over) + extension_ns;
-        let mut late = self.requests.overdue(&self.program, patience_ns, now_ns);
-        // Requests that take much longer than usual may be those that the missing process would answer.
+        let check = Check { after_ms, now_ns, extension_ns, is_failing_over: self.requests.is_failing_over(now_ns) };
+        let mut late = self.requests.retry_if(&self.program, |it| self.timeouts.take_retry(it, &check), now_ns);
         if self.is_degraded(now_ns) {
-            let early_ns = self.timeouts.early_ns(after_ms) + extension_ns;
-            late.extend(self.requests.repeat_early(&self.program, early_ns, now_ns));
+            let is_late = |attempt| self.timeouts.is_unusually_late(attempt, &check);
+            late.extend(self.requests.repeat_early_if(&self.program, is_late, now_ns));
         }
         late.into_iter().for_each(|slot| self.send_again(slot));
     }

@@ -59,6 +59,8 @@ pub(super) struct ClientOutbox<'a> {
     pub limit: usize,
     /// The length of the longest request so far, sent or not.
     pub longest: usize,
+    /// The link of the latest request.
+    pub link: usize,
 }
 
 impl Outbox for ClientOutbox<'_> {
@@ -71,6 +73,7 @@ impl Outbox for ClientOutbox<'_> {
     fn send_encoded(&mut self, channel: u16, to: Instance, payload: &[u8]) {
         self.longest = self.longest.max(payload.len());
         let Some(position) = self.routes.link(to).filter(|_| payload.len() <= self.limit) else { return };
+        self.link = position;
         let Batched { link, is_dirty, is_blocked } = &mut self.links[position];
         let has_room = if link.is_connected() {
             link.waiting_bytes() <= QUEUE_BYTES_MAX || link.has_session()

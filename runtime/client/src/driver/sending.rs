@@ -6,6 +6,7 @@ use crate::application::Error;
 use crate::check::Spec;
 use crate::program::Program;
 use crate::requests::Outcome;
+use crate::timeouts::Check;
 use crate::wire::WireError;
 use crate::wire::message::TooLong;
 
@@ -19,8 +20,10 @@ where
         let Client { id, requests, links, .. } = &mut self.clients[client as usize];
         let Some(request) = requests.request(slot) else { return };
         let (routes, flush, dirty) = (&self.routes, self.load.flush, &mut self.dirty);
-        let mut out = ClientOutbox { routes, links, flush, dirty, client, limit: self.message_bytes, longest: 0 };
+        let mut out =
+            ClientOutbox { routes, links, flush, dirty, client, limit: self.message_bytes, longest: 0, link: 0 };
         self.program.send(*id, request, &mut out);
+        requests.set_destination(slot, out.link);
         let (bytes, i) = (out.longest, requests.number(slot));
         self.sent(client, i, bytes, self.now_ns());
     }
@@ -30,15 +33,16 @@ where
         let Some(after_ms) = self.program.retry_after_ms().filter(|_| self.proxied.is_none()) else { return };
         let now_ns = self.now_ns();
         let extension_ns = self.transfers.extension_ns(now_ns);
-        let early_ns = self.timeouts.early_ns(after_ms) + extension_ns;
         for client in 0..self.clients() {
             let Client { requests, links, .. } = &mut self.clients[client as usize];
-            let is_failing_over = requests.is_failing_over(now_ns);
-            let patience_ns = |retries| self.timeouts.retry_ns(after_ms, retries, is_failing_over) + extension_ns;
-            let mut late = requests.overdue(&self.program, patience_ns, now_ns);
-            // Requests that take much longer than usual may be those that the missing process would answer.
-            if is_failing_over || self.routes.lacks_fixed(|link| links[link].link.is_connected()) {
-                late.extend(requests.repeat_early(&self.program, early_ns, now_ns));
+            let check = Check { after_ms, now_ns, extension_ns, is_failing_over: requests.is_failing_over(now_ns) };
+            let mut late = requests.retry_if(&self.program, |it| self.timeouts.take_retry(it, &check), now_ns);
+            if check.is_failing_over || self.routes.lacks_fixed(|link| links[link].link.is_connected()) {
+                late.extend(requests.repeat_early_if(
+                    &self.program,
+                    |it| self.timeouts.is_unusually_late(it, &check),
+                    now_ns,
+                ));
             }
             self.figures.counts.retried += late.len() as u64;
             late.into_iter().for_each(|slot| self.send(client, slot));
@@ -96,7 +100,8 @@ where
         let is_unique = self.load.identity.is_none() && !self.program.names_clients();
         for (client, Client { id, requests, releases, links, .. }) in (0..).zip(&mut self.clients) {
             let (routes, flush, dirty) = (&self.routes, self.load.flush, &mut self.dirty);
-            let mut out = ClientOutbox { routes, links, flush, dirty, client, limit: self.message_bytes, longest: 0 };
+            let mut out =
+                ClientOutbox { routes, links, flush, dirty, client, limit: self.message_bytes, longest: 0, link: 0 };
             let closing = releases.closing(&self.program, requests, is_unique);
             closing.iter().for_each(|release| self.program.send(*id, release, &mut out));
         }

@@ -1,0 +1,65 @@
+//! Repeats the requests that have waited too long for their answer.
+
+use super::{Requests, Waiting};
+use crate::timeouts::Attempt;
+use crate::workload::Workload;
+
+impl<W: Workload> Requests<W> {
+    /// Repeats all requests that have waited for too long, for another member; `patience_ns` gives the timeout by the
+    /// number of retries. Returns their slots.
+    pub fn overdue(&mut self, workload: &W, patience_ns: impl Fn(u32) -> u64, now_ns: u64) -> Vec<usize> {
+        self.retry_if(workload, |it| now_ns.saturating_sub(it.sent_ns) >= patience_ns(it.retries), now_ns)
+    }
+
+    /// Repeats the requests whose last attempt `is_late`, for another member. Returns their slots.
+    pub(crate) fn retry_if(
+        &mut self,
+        workload: &W,
+        mut is_late: impl FnMut(Attempt) -> bool,
+        now_ns: u64,
+    ) -> Vec<usize> {
+        let slots = self.awaited_slots(|waiting| is_late(waiting.last_attempt()));
+        for slot in &slots {
+            let waiting = self.slots[*slot].as_mut().filter(|waiting| waiting.target == self.target);
+            if waiting.is_some() {
+                // No member has answered yet, so the next one is tried.
+                self.target = self.failover.next(self.target + 1, workload.targets());
+            }
+            if let Some(waiting) = &mut self.slots[*slot] {
+                waiting.redirects = 0;
+                waiting.retries += 1;
+            }
+        }
+        self.repeat_lost(workload, slots, now_ns)
+    }
+
+    /// Repeats requests that were sent once, at least `patience_ns` ago, for the same member: another process may answer the
+    /// repetition. Returns their slots.
+    pub fn repeat_early(&mut self, workload: &W, patience_ns: u64, now_ns: u64) -> Vec<usize> {
+        self.repeat_early_if(workload, |it| now_ns.saturating_sub(it.sent_ns) >= patience_ns, now_ns)
+    }
+
+    /// Repeats the requests whose only attempt `is_late`, for the same member. Returns their slots.
+    pub(crate) fn repeat_early_if(
+        &mut self,
+        workload: &W,
+        is_late: impl Fn(Attempt) -> bool,
+        now_ns: u64,
+    ) -> Vec<usize> {
+        let slots = self.awaited_slots(|waiting| waiting.attempt == 0 && is_late(waiting.last_attempt()));
+        self.repeat_lost(workload, slots, now_ns)
+    }
+
+    /// Returns the slots of the selected requests among those that must be answered.
+    fn awaited_slots(&self, mut is_selected: impl FnMut(&Waiting<W::Request>) -> bool) -> Vec<usize> {
+        let selected = |slot: &usize| self.slots[*slot].as_ref().is_some_and(|it| !it.is_optional && is_selected(it));
+        (0..self.slots.len()).filter(selected).collect()
+    }
+
+    /// Repeats the requests in `slots`, whose last attempts may still be in flight. Returns the slots.
+    pub(super) fn repeat_lost(&mut self, workload: &W, slots: Vec<usize>, now_ns: u64) -> Vec<usize> {
+        self.has_lost_attempts |= !slots.is_empty();
+        slots.iter().for_each(|slot| self.repeat(workload, *slot, now_ns));
+        slots
+    }
+}
