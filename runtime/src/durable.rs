@@ -154,7 +154,7 @@ pub(crate) fn write_turns(net: &mut Net, again: bool) {
     let Some(log) = net.cx.storage.durable().filter(|_| net.cx.ended.is_none()) else { return };
     let Some(shared) = log.shared() else { return };
     let mut tail = shared.lock();
-    if log.is_due() || again {
+    if log.is_due() || again || !tail.interval.is_zero() {
         return shared.hand_over(&mut tail);
     }
     shared.write(&mut tail);

@@ -3,6 +3,7 @@
 //! It knows neither the node nor the network. [`crate::durable`] runs and replays the turns that it records.
 
 mod entry;
+mod group_commit;
 mod log_writer;
 #[cfg(feature = "durable")]
 pub(crate) mod memory;
@@ -16,6 +17,7 @@ pub(crate) use crate::stored::head::Head;
 pub(crate) use crate::stored::log_file::{MAGIC, first_block, refused};
 pub(crate) use crate::stored::writer;
 pub(crate) use entry::Entry;
+pub(crate) use group_commit::GroupCommit;
 pub(crate) use log_writer::{LogWriter, Shared, Tail};
 pub(crate) use settling::Settling;
 pub(crate) use writer::{executable_fingerprint, own_executable};

@@ -5,7 +5,7 @@ use crate::durable::lazy;
 use crate::limits::{FRAME_ROUNDS_MAX, MAINTENANCE_MS};
 use crate::log::Level;
 use crate::tls::Tls;
-use crate::turn_log::TurnLog;
+use crate::turn_log::{GroupCommit, TurnLog};
 use std::rc::Rc;
 use std::time::Duration;
 use tokio::time::{MissedTickBehavior, interval};
@@ -15,9 +15,11 @@ use tokio::time::{MissedTickBehavior, interval};
 pub async fn maintain(core: Rc<Core>) {
     let mut interval = interval(Duration::from_millis(MAINTENANCE_MS));
     interval.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut group_commit = GroupCommit::default();
     loop {
-        interval.tick().await;
+        let due = interval.tick().await;
         core.throttle();
+        group_syncs(&core, &mut group_commit, due.elapsed());
         // Reads what has arrived meanwhile before looking for silent peers.
         tokio::task::yield_now().await;
         change::follow_file(&core);
@@ -49,5 +51,15 @@ pub async fn maintain(core: Rc<Core>) {
             core.turn.notify_one();
         }
         net.cx.log.end_round();
+    }
+}
+
+/// Adapts the interval between the syncs of the log to the `lateness` of this round.
+fn group_syncs(core: &Core, group_commit: &mut GroupCommit, lateness: Duration) {
+    let cx = &core.net.borrow().cx;
+    if let Some(shared) = cx.storage.log().and_then(TurnLog::shared) {
+        let messages = cx.counters.channels.iter().map(|traffic| traffic.messages_in).sum();
+        let mut tail = shared.lock();
+        tail.interval = group_commit.interval(lateness, messages, tail.written);
     }
 }

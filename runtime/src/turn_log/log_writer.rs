@@ -47,6 +47,8 @@ pub struct Tail {
     is_rotating: bool,
     /// The process needs the file itself: the next block waits.
     pub is_wanted: bool,
+    /// The least time between the starts of two writes of the thread. See [`GroupCommit`](super::GroupCommit).
+    pub interval: Duration,
     /// Why nothing is written any more.
     pub error: Option<io::Error>,
     is_over: bool,
@@ -177,8 +179,15 @@ impl Shared {
         let mut tail = self.lock();
         loop {
             let Some(job) = self.wait_while(tail, |tail| !tail.has_next() && !tail.is_over).begin_job() else { return };
+            let began = Instant::now();
             tail = self.perform(job);
             self.changed.notify_all();
+            if let Some(rest) = tail.interval.checked_sub(began.elapsed()) {
+                // The turns of this time join the next block. Waiting for `changed` instead would cost a wake-up for each of them.
+                drop(tail);
+                std::thread::sleep(rest);
+                tail = self.lock();
+            }
         }
     }
 
@@ -293,6 +302,24 @@ mod tests {
         writer.shared.write(&mut tail);
         assert!(tail.error.as_ref().is_some_and(|error| error.to_string().starts_with("cannot sync out.csv")));
         assert_eq!((tail.written, tail.file_bytes), (0, length));
+    }
+
+    #[test]
+    fn the_thread_leaves_the_interval_between_two_writes() {
+        let path = std::env::temp_dir().join(format!("suki-interval-{}", std::process::id()));
+        let file = BlockFile::begin(&path, *b"sukitest", &mut [0; BLOCK_HEADER_BYTES]).expect("it is new");
+        std::fs::remove_file(path).expect("it is there");
+        let (writer, interval) = (LogWriter::new(file, None).expect("there is a thread"), Duration::from_millis(300));
+        writer.shared.lock().interval = interval;
+        let began = Instant::now();
+        for written in 1..=2 {
+            let mut tail = writer.shared.lock();
+            tail.block = vec![0; 2 * BLOCK_HEADER_BYTES];
+            writer.shared.hand_over(&mut tail);
+            drop(tail);
+            assert_eq!(writer.shared.lock_at_rest().written, written);
+        }
+        assert!(began.elapsed() >= interval);
     }
 
     #[test]
