@@ -3,6 +3,9 @@
 //! The throttle imitates the quota of a control group, so that both give batches of the same size. A process runs at full speed until it
 //! has used the CPU time of one period, and then sleeps for the rest of the period. The processes of one emulated machine share a quota
 //! through a [`CpuAccount`].
+//!
+//! The kernel stops a running process only at its next tick, and makes it pay for the excess later. With a tick of 4 ms and a quota of
+//! 1 ms, a busy process therefore runs for 3 ms at a time on average. The throttle allows the same excess.
 
 use crate::cpu_time::{CpuAccount, monotonic_ns, process_cpu_ns};
 use std::io;
@@ -21,7 +24,7 @@ const SLEEP_NS_MAX: u64 = 100_000_000;
 #[derive(Debug)]
 pub struct CpuThrottle {
     share: f64,
-    /// The CPU time in one period.
+    /// The CPU time between two sleeps: that of one period, and the mean excess.
     slice_ns: u64,
     /// The CPU time that has been charged.
     charged_ns: u64,
@@ -42,7 +45,7 @@ impl CpuThrottle {
             };
             CpuAccount::open(path.as_ref()).inspect_err(warn).ok()
         });
-        let slice_ns = SLICE_NS_MIN.max((PERIOD_NS_MIN as f64 * share) as u64);
+        let slice_ns = SLICE_NS_MIN.max((PERIOD_NS_MIN as f64 * share) as u64) + kernel_tick_ns() / 2;
         CpuThrottle { share, slice_ns, charged_ns: used_ns(), next_check_ns: 0, paid_at_ns: 0, account }
     }
 
@@ -88,6 +91,17 @@ impl CpuThrottle {
     }
 }
 
+/// Returns the time between two ticks of the kernel, which is the resolution of its coarse clock.
+#[cfg(target_os = "linux")]
+fn kernel_tick_ns() -> u64 {
+    rustix::time::clock_getres(rustix::time::ClockId::MonotonicCoarse).tv_nsec as u64
+}
+
+#[cfg(not(target_os = "linux"))]
+fn kernel_tick_ns() -> u64 {
+    0
+}
+
 /// Returns the CPU time of this process, and the time for which this thread has waited for other programs, which run on its machine.
 fn used_ns() -> u64 {
     process_cpu_ns() + crate::answers::waited_ns()
@@ -102,7 +116,16 @@ mod tests {
     /// Checks when a process has paid for `used_ms`, if it is charged at 1,000 ms.
     #[track_caller]
     fn check(share: f64, earlier_ms: u64, used_ms: u64, expect_ms: u64) {
-        assert_eq!(CpuThrottle::new(share).paid_at(earlier_ms * MS, used_ms * MS, 1_000 * MS), expect_ms * MS);
+        let throttle = CpuThrottle::new(share);
+        let throttle = CpuThrottle { slice_ns: throttle.slice_ns - kernel_tick_ns() / 2, ..throttle };
+        assert_eq!(throttle.paid_at(earlier_ms * MS, used_ms * MS, 1_000 * MS), expect_ms * MS);
+    }
+
+    /// Linux has between 100 and 1,000 ticks in a second.
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn a_process_exceeds_its_quota_by_half_a_tick() {
+        assert!((3 * MS / 2..=6 * MS).contains(&CpuThrottle::new(0.05).slice_ns));
     }
 
     #[test]

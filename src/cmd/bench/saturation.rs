@@ -10,11 +10,11 @@ use suki_benches::validity;
 const RAISES_MAX: usize = 6;
 
 /// The use of its quota below which the busiest process of a trial is idle. The kernel enforces quotas only at its ticks, so a
-/// short run can fall several percent short, and more load than necessary would lower the throughput.
+/// short run can fall several percent short.
 pub const IDLE_BELOW: f64 = 0.94;
 
 /// The usual number of trials of [`settle`].
-pub const SETTLE_TRIALS: usize = 5;
+pub const SETTLE_TRIALS: usize = 6;
 
 /// The usual number of trials of [`climb`].
 pub const CLIMB_TRIALS: usize = 5;
@@ -22,8 +22,11 @@ pub const CLIMB_TRIALS: usize = 5;
 /// The largest number of times that [`climb`] doubles the load.
 const DOUBLINGS_MAX: usize = 8;
 
-/// The factor by which a doubled load must raise the throughput.
-const GAIN_MIN: f64 = 1.05;
+/// The share of the best throughput that a larger load must reach to be preferred.
+///
+/// Larger batches cost less, so throughput rises with the load until queues outgrow the caches or clients retry. The last doublings gain
+/// less than two trials differ by chance, so demanding a gain would leave each side of a pair at an arbitrary load.
+const RETAINED_MIN: f64 = 0.9;
 
 /// The longest mean time that a load may keep requests in flight. Under more, the slowest ones reach the gateway's timeout.
 const IN_FLIGHT_S_MAX: f64 = 1.5;
@@ -49,7 +52,7 @@ pub struct Trial {
 }
 
 impl Trial {
-    /// Returns the ratio of the throughputs at equal core speed. A shared core drifts by more than [`GAIN_MIN`].
+    /// Returns the ratio of the throughputs at equal core speed. The speed of a shared core can halve between two trials.
     fn gain_over(&self, other: &Trial) -> f64 {
         (self.per_s / self.core_speed) / (other.per_s / other.core_speed)
     }
@@ -83,7 +86,7 @@ pub fn settle<E>(
     Ok(clients)
 }
 
-/// Doubles a load while that raises the throughput, until requests would be in flight for more than `in_flight_s_max`.
+/// Doubles a load while that does not clearly lower the throughput, until requests would be in flight for more than `in_flight_s_max`.
 ///
 /// A longer pipeline needs more requests for equal batches. `think_ms` returns the pause of the clients for a time in flight.
 fn double<E>(
@@ -92,7 +95,7 @@ fn double<E>(
     think_ms: impl Fn(f64) -> u32,
     mut run: impl FnMut(Clients) -> Result<Trial, E>,
 ) -> Result<Clients, E> {
-    let mut last = best;
+    let (mut last, mut fastest) = (best, best_trial);
     for _ in 0..DOUBLINGS_MAX {
         let doubled = last.with_outstanding(2 * last.outstanding);
         let in_flight_s = in_flight_s(doubled, &best_trial);
@@ -101,9 +104,12 @@ fn double<E>(
         }
         let clients = Clients { think_ms: think_ms(in_flight_s), ..doubled };
         let trial = run(clients)?;
-        let gain = trial.gain_over(&best_trial);
-        // A faster trial counts even if it is idle: larger batches can free the quota that many small turns have used up.
-        if gain > GAIN_MIN || (best_trial.is_idle && gain > 1.0 / GAIN_MIN) {
+        let gain = trial.gain_over(&fastest);
+        if gain > 1.0 {
+            fastest = trial;
+        }
+        // A trial counts even if it is idle: larger batches can free the quota that many small turns have used up.
+        if gain >= RETAINED_MIN {
             (best, best_trial) = (clients, trial);
         } else if last != best {
             // One miss is tolerated, because other work on the machine may have slowed that trial.
@@ -203,15 +209,20 @@ mod tests {
                 let per_s = offered_per_s(clients).min(capacity_per_s);
                 Ok::<_, ()>(Trial { per_s, core_speed: 1.0, is_idle: per_s < capacity_per_s })
             });
-            let load = offered_per_s(found.expect("no trial fails")) / capacity_per_s;
-            assert!((1.0..3.0).contains(&load), "{capacity_per_s}, {latency_s}: {load}");
+            let found = found.expect("no trial fails");
+            let in_flight_s = f64::from(found.connections * found.outstanding) / capacity_per_s;
+            assert!(
+                (0.2..=DIRECT_IN_FLIGHT_S_MAX).contains(&in_flight_s),
+                "{capacity_per_s}, {latency_s}: {in_flight_s}"
+            );
         }
     }
 
     #[test]
-    fn a_busy_process_gets_larger_batches_while_they_pay() {
+    fn a_busy_process_gets_larger_batches_until_they_cost_throughput() {
         let quota = Quota::for_locations(1);
-        let per_s = |it: Clients| 80_000.0 * (f64::from(it.outstanding) / 1_200.0).min(1.0).powf(0.3);
+        let relative = |it: Clients| f64::from(it.outstanding) / 1_200.0;
+        let per_s = |it: Clients| 80_000.0 * relative(it).min(1.0 / relative(it)).powf(0.3);
         let found = settle(Clients::of_throughput(80_000.0, When::Turn, quota), When::Turn, quota, |clients| {
             Ok::<_, ()>(Trial { per_s: per_s(clients), core_speed: 1.0, is_idle: false })
         });
@@ -228,7 +239,16 @@ mod tests {
             Ok::<_, ()>(Trial { per_s, core_speed: 1.0, is_idle: (10_000.0..40_000.0).contains(&per_s) })
         });
         let outstanding = found.expect("no trial fails").outstanding;
-        assert!((560..1_200).contains(&outstanding), "{outstanding}");
+        assert!((800..=1_600).contains(&outstanding), "{outstanding}");
+    }
+
+    #[test]
+    fn noise_that_hides_the_gain_of_a_doubling_does_not_end_the_search() {
+        let found = climb(Clients { connections: 10, outstanding: 40, think_ms: 0 }, |clients| {
+            let per_s = 1_000.0 * f64::from(clients.outstanding).powf(0.1);
+            Ok::<_, ()>(Trial { per_s, core_speed: if clients.outstanding == 10 { 0.88 } else { 1.0 }, is_idle: false })
+        });
+        assert_eq!(found.expect("no trial fails").outstanding, 160);
     }
 
     #[test]
