@@ -147,7 +147,12 @@ impl Costs<'_> {
                 let here = (self.streams[input.index()].at, self.rates.of(*input));
                 let work = Each { hottest_ns: op_ns, average_ns: op_ns };
                 let is_replicated = replicated[input.index()];
-                charges.push(charge(What::Work, here, work, is_replicated));
+                let working = charge(What::Work, here, work, is_replicated);
+                charges.push(working);
+                if let Some(log) = LogCost::of_operator(self.program, self.target, self.flush, &operator.op, here.0) {
+                    let (ns, is_by_time) = self.sync_ns(&log, self.at_instance(&working));
+                    charges.push(Charge { each: Each { hottest_ns: ns, average_ns: ns }, is_by_time, ..working });
+                }
                 if let Some(message) = message {
                     let sending = charge(What::Send, here, message.send, is_replicated);
                     charges.extend(with_calls(sending, message.send_calls));
@@ -178,15 +183,20 @@ impl Costs<'_> {
         let charges = received.iter().flat_map(|(charge, [hottest, average], log)| {
             let each = |ns: f64| Each { hottest_ns: ns * hottest, average_ns: ns * average };
             let bytes = self.rates.bytes[self.program.operator(charge.operator).inputs[0].index()];
-            let messages = messages[&process(charge)];
-            let is_shared = messages > 0.0 && messages * self.per_s > log.syncs_per_s;
-            let sync_ns = log.sync_cpu_ns * if is_shared { log.syncs_per_s / messages } else { 1.0 };
+            let (sync_ns, is_shared) = self.sync_ns(log, messages[&process(charge)]);
             [
                 Charge { each: each(log.message_ns(bytes)), ..*charge },
                 Charge { each: each(sync_ns), is_by_time: is_shared, ..*charge },
             ]
         });
         charges.map(|charge| Charge { what: What::Log, ..charge }).collect()
+    }
+
+    /// Returns each record's part of the syncs of a log that gets `records` for each unit of workload, and whether records share syncs.
+    /// If they do, the time is that per second.
+    fn sync_ns(&self, log: &LogCost, records: f64) -> (f64, bool) {
+        let is_shared = records > 0.0 && records * self.per_s > log.syncs_per_s;
+        (log.sync_cpu_ns * if is_shared { log.syncs_per_s / records } else { 1.0 }, is_shared)
     }
 
     fn charge(&self, loads: &mut [RoleLoad], charge: &Charge) {

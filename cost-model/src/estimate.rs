@@ -8,6 +8,7 @@ use crate::queueing_delay::waits_ns;
 use crate::rate::rates_by;
 use crate::role::Roles;
 use crate::throughput_limit::ceiling;
+use crate::turn_rate::with_turn_rate;
 use crate::{
     Assumption, Bound, Flush, Gateway, GatewayEstimate, Isolation, KeySpread, Profile, Rates, RoleLoad, Target,
     Throughput, throughput,
@@ -113,7 +114,7 @@ pub fn estimate_within(
     let connections = &sharing(program, streams, &rates, target, flush);
     let keys = &KeySpread::of_plan(program, streams, &rates, target);
     let durability = &suki_ir::durability::Durability::of(program, streams);
-    let mut costs = Costs {
+    let stated = Costs {
         program,
         streams,
         rates: &rates,
@@ -125,6 +126,8 @@ pub fn estimate_within(
         keys,
         durability,
     };
+    let target = &with_turn_rate(&stated);
+    let mut costs = Costs { target, ..stated };
     let machines = roles.machines(target);
     let instances: u64 = machines.iter().sum();
     let spare = machines_max.saturating_sub(u32::try_from(instances).unwrap_or(u32::MAX)).max(1);
@@ -396,6 +399,27 @@ mod tests {
         assert!(lost(1) > 0.01 && lost(20) < lost(1) * 1.01, "{} {}", lost(1), lost(20));
         // With more turns than messages, each message has exactly one call.
         assert!((per_s(3, 1e9) / per_s(3, 1e12) - 1.0).abs() < 1e-9);
+    }
+
+    #[test]
+    fn each_log_is_synced_once_in_a_turn() {
+        let target = cluster();
+        let busy_share = |logs: usize, target: &Target| {
+            let mut draft = Draft::default();
+            let (clients, p) = (draft.clients(), draft.process("p"));
+            let input = draft.input(clients);
+            let mut stream = draft.ops([send(p)], input);
+            for log in 0..logs {
+                stream = draft.op(Op::PersistTo { log: format!("log{log}") }, &[stream]);
+            }
+            draft.output(stream);
+            let (per_s, rates) = (1e5, crate::rates(&draft.program, &draft.streams, &Profile::default()));
+            let shares = crate::shares(&draft.program, &draft.streams, &rates, target, Flush::Turn, per_s);
+            shares.iter().map(|share| (share.work_ns * per_s).round()).sum::<f64>()
+        };
+        let (records_ns, syncs_ns) = (60.0 * 1e5, target.runtime.sync_cpu_ns * target.link.turn.turns_per_s);
+        near(busy_share(2, &target), 2.0 * (records_ns + syncs_ns));
+        near(busy_share(2, &target.durable()), 2.0 * records_ns);
     }
 
     #[test]

@@ -26,7 +26,15 @@ use suki_ir::{Kind, Op, OperatorId};
 /// take it, such as the round trip from a leader to its followers.
 pub(crate) fn latencies(costs: &Costs, waits_ns: &[f64]) -> Vec<OutputLatency> {
     let target = at_low_load(costs);
-    let arrivals = arrivals(&Costs { flush: Flush::Each, target: &target, ..*costs }, waits_ns);
+    let costs = &Costs { flush: Flush::Each, target: &target, ..*costs };
+    let queueing_ns = |id: OperatorId| {
+        let to = costs.program.operator(id).op.target().filter(|_| leaves_process(costs, id));
+        to.and_then(|to| costs.roles.role(to)).map_or(0.0, |role| waits_ns[role])
+    };
+    let waits = frequent_inputs(costs);
+    let siblings_ns = sibling_work_ns(costs, &waits.inputs);
+    let before_ns = |input, id| siblings_ns.get(&(input, id)).copied().unwrap_or(0.0);
+    let arrivals = arrivals(costs, &waits, &before_ns, &|id| service_ns(costs, id) + queueing_ns(id));
     let outputs = costs.program.operator_ids().filter_map(|id| match &costs.program.operator(id).op {
         Op::Output { port, .. } => Some(OutputLatency {
             port: port.clone(),
@@ -35,6 +43,21 @@ pub(crate) fn latencies(costs: &Costs, waits_ns: &[f64]) -> Vec<OutputLatency> {
         _ => None,
     });
     outputs.collect()
+}
+
+/// Returns the median number of messages between processes on the path from a request to its reply, at the output that has the most.
+///
+/// It follows the same paths as [`latencies`].
+pub(crate) fn hops(costs: &Costs) -> f64 {
+    let target = at_low_load(costs);
+    let costs = &Costs { flush: Flush::Each, target: &target, ..*costs };
+    let counts = arrivals(costs, &frequent_inputs(costs), &|_, _| 0.0, &|id| f64::from(leaves_process(costs, id)));
+    let outputs = costs.program.operator_ids().filter(|id| matches!(costs.program.operator(*id).op, Op::Output { .. }));
+    outputs.filter_map(|id| Some(counts[id.index()]?.median())).fold(0.0, f64::max)
+}
+
+fn leaves_process(costs: &Costs, id: OperatorId) -> bool {
+    costs.message(id).is_some_and(|message| message.leaves_process)
 }
 
 /// Returns the time that the gateway adds to a request: its work, and one more link in each direction. It is 0 without one.
@@ -80,8 +103,15 @@ fn at_low_load(costs: &Costs) -> Target {
     Target { link: costs.target.link.at_low_load(), ..costs.target.clone() }
 }
 
-/// Returns the distribution of the time at which elements leave each operator.
-fn arrivals(costs: &Costs, waits_ns: &[f64]) -> Vec<Option<Distribution>> {
+/// The paths that most requests take.
+struct Waits {
+    /// The inputs that each operator waits for.
+    inputs: Vec<Vec<usize>>,
+    /// The result of [`ranks`].
+    ranks: Vec<Option<usize>>,
+}
+
+fn frequent_inputs(costs: &Costs) -> Waits {
     let min_common_rate = min_common_rate(costs);
     let mut waits: Vec<Vec<usize>> =
         costs.program.operator_ids().map(|id| waits_for(costs, min_common_rate, id)).collect();
@@ -89,34 +119,38 @@ fn arrivals(costs: &Costs, waits_ns: &[f64]) -> Vec<Option<Distribution>> {
     let near = costs.target.regions.is_some().then(|| Target { regions: None, ..costs.target.clone() });
     let ranks = ranks(&Costs { target: near.as_ref().unwrap_or(costs.target), ..*costs }, &waits);
     drop_rare_feedback(costs, &ranks, &mut waits);
-    let queueing_ns = |id: OperatorId| {
-        let to =
-            costs.program.operator(id).op.target().filter(|_| costs.message(id).is_some_and(|it| it.leaves_process));
-        to.and_then(|to| costs.roles.role(to)).map_or(0.0, |role| waits_ns[role])
-    };
+    Waits { inputs: waits, ranks }
+}
+
+/// Returns the distribution of the length of the path to each operator's result.
+///
+/// An operator adds its `own` length, and the edge from an input to it adds `before`.
+fn arrivals(
+    costs: &Costs,
+    Waits { inputs: waits, ranks }: &Waits,
+    before: &dyn Fn(usize, usize) -> f64,
+    own: &dyn Fn(OperatorId) -> f64,
+) -> Vec<Option<Distribution>> {
     let rate = |i: usize| costs.rates.of(OperatorId::new(i)).total;
     let operators = &costs.program.operators;
     let requests: f64 = (0..waits.len()).filter(|i| matches!(operators[*i].op, Op::Input { .. })).map(rate).sum();
-    let siblings_ns = sibling_work_ns(costs, &waits);
     let mut times: Vec<Option<Distribution>> = vec![None; waits.len()];
-    for mut component in components(&waits) {
+    for mut component in components(waits) {
         component.retain(|i| ranks[*i].is_some());
         component.sort_by_key(|i| ranks[*i]);
-        let order = forward_order(&component, &waits);
+        let order = forward_order(&component, waits);
         // The first pass ignores feedback. The second adds the round trip to the location that it comes back to, and no further:
         // whatever leaves the cycle elsewhere has already travelled along it.
         let is_local = |i: &&usize| order.len() > 1 && costs.program.operators[**i].op.kind() != Kind::Hop;
         for &i in order.iter().chain(order.iter().filter(is_local)) {
-            let mut inputs = waits[i].iter().filter_map(|&input| {
-                Some((times[input]?.delayed(siblings_ns.get(&(input, i)).copied().unwrap_or(0.0)), rate(input)))
-            });
-            let before = match (inputs.next(), inputs.next()) {
+            let mut inputs =
+                waits[i].iter().filter_map(|&input| Some((times[input]?.delayed(before(input, i)), rate(input))));
+            let ready = match (inputs.next(), inputs.next()) {
                 (Some(one), Some(other)) if operators[i].op == Op::Union => Distribution::union([one, other], requests),
                 (Some((one, _)), Some((other, _))) => one.latest(other),
                 (only, _) => only.unwrap_or_default().0,
             };
-            let id = OperatorId::new(i);
-            times[i] = Some(before.delayed(service_ns(costs, id) + queueing_ns(id)));
+            times[i] = Some(ready.delayed(own(OperatorId::new(i))));
         }
     }
     times

@@ -48,6 +48,7 @@ mod shares;
 mod target;
 mod throughput_limit;
 mod toml_error;
+mod turn_rate;
 mod usage;
 mod variants;
 

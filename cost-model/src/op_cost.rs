@@ -5,6 +5,9 @@ use crate::{Calls, Flush, Target, edge};
 use suki_ir::connectors::calls_program;
 use suki_ir::{Kind, Op};
 
+/// The CPU time for adding one record to the next write of a log, unless the target has `disk_turn_ns`.
+const RECORD_NS: f64 = 60.0;
+
 /// Returns the CPU time for each element that arrives at any input of `op`.
 ///
 /// The time includes the cost of closures, which `#[cost_ns(..)]` declares or a profile measures. A closure without one adds nothing to
@@ -40,7 +43,7 @@ pub(crate) fn own_ns(target: &Target, flush: Flush, op: &Op) -> f64 {
         | Op::Demux { key: Some(_), .. } => operators.stateless_ns,
         Op::PersistTo { .. } => match flush {
             Flush::Each => operators.disk_ns,
-            Flush::Turn => operators.disk_turn_ns.unwrap_or(operators.disk_ns),
+            Flush::Turn => operators.disk_turn_ns.unwrap_or(RECORD_NS),
         },
         Op::Scan { .. } => operators.scan_ns,
         Op::ArrivalOrder | Op::Barrier(_) => operators.stateless_ns,

@@ -3,9 +3,9 @@
 //! `TARGETS.md` gives the measurement behind each default.
 
 use crate::target::not_negative;
-use crate::{Isolation, PriceFactors, Target};
+use crate::{Flush, Isolation, PriceFactors, Target};
 use serde::{Deserialize, Serialize};
-use suki_ir::{AffinityKind, LocationId, LocationKind, Program};
+use suki_ir::{AffinityKind, LocationId, LocationKind, Op, Program};
 
 /// The `[runtime]` table of a target. All fields are optional, and all times are CPU nanoseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
@@ -108,6 +108,21 @@ impl LogCost {
             sync_cpu_ns: runtime.sync_cpu_ns,
             syncs_per_s: target.link.turn.turns_per_s,
             delay_ns: target.link.sync_ns,
+        })
+    }
+
+    /// Returns the costs of the syncs of `op` at location `at`, if it is a `persist_to` whose log is synced once in each turn.
+    ///
+    /// A durable process needs none, because the sync of its own log covers the records. With [`Flush::Each`], the operator's
+    /// [price](crate::op_ns) includes its syncs.
+    pub fn of_operator(program: &Program, target: &Target, flush: Flush, op: &Op, at: LocationId) -> Option<Self> {
+        let has_syncs = matches!(op, Op::PersistTo { .. }) && flush == Flush::Turn;
+        (has_syncs && Self::at(program, target, at).is_none()).then(|| Self {
+            fixed_ns: 0.0,
+            ns_per_byte: 0.0,
+            sync_cpu_ns: target.runtime.sync_cpu_ns,
+            syncs_per_s: target.link.turn.turns_per_s,
+            delay_ns: target.operators.disk_delay_ns_p50,
         })
     }
 

@@ -2,6 +2,7 @@
 
 use crate::charge::{Costs, What, sharing};
 use crate::role::Roles;
+use crate::turn_rate::with_turn_rate;
 use crate::{Flush, KeySpread, Profile, Rates, Target};
 use serde::Serialize;
 use suki_ir::durability::Durability;
@@ -69,6 +70,7 @@ pub fn shares(
     let keys = &KeySpread::of_plan(program, streams, rates, target);
     let durability = &Durability::of(program, streams);
     let costs = Costs { program, streams, rates, target, flush, per_s, roles: &roles, connections, keys, durability };
+    let costs = Costs { target: &with_turn_rate(&costs), ..costs };
     let mut shares = vec![Share::default(); program.operators.len()];
     for charge in costs.charges().iter().filter(|charge| roles.role(charge.at).is_some()) {
         let share = &mut shares[charge.operator.index()];
@@ -129,6 +131,7 @@ mod tests {
                 connections,
                 keys,
             };
+            let costs = Costs { target: &with_turn_rate(&costs), ..costs };
             let all_ns = costs.loads().iter().map(|load| load.total_ns + load.total_calls * 1e9 / per_s).sum::<f64>();
             let found = shares(program, streams, &rates, &target, flush, per_s);
             let shares_ns: f64 = found.iter().map(Share::total_ns).sum();

@@ -146,7 +146,8 @@ impl Link {
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Turn {
-    /// The number of turns per second of a busy process. In each turn it reads and writes each active connection once.
+    /// The number of turns per second of a busy process, if a request takes at most four hops. Each further hop adds a quarter. In each
+    /// turn the process reads and writes each active connection once.
     #[serde(deserialize_with = "not_negative")]
     pub turns_per_s: f64,
     /// The number of clients connected to each process that serves clients.
@@ -190,7 +191,8 @@ pub struct Operators {
     /// The median time until a record of `persist_to` is on disk.
     #[serde(deserialize_with = "not_negative")]
     pub disk_delay_ns_p50: f64,
-    /// The CPU time of `persist_to` for one record when the records of a turn share a write. Defaults to `disk_ns`.
+    /// The CPU time of `persist_to` for one record when the records of a turn share a write, without the write and its sync.
+    /// Defaults to 60.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "not_negative_if_any")]
     pub disk_turn_ns: Option<f64>,
     /// The median time in microseconds until a durable process has the input of a turn on disk. Defaults to `disk_delay_ns_p50`.
@@ -355,7 +357,7 @@ mod tests {
         assert_eq!(target.isolation, Isolation::Machine);
         let link = target.link;
         assert_eq!((link.write_ns, link.read_ns, link.codec_ns, link.codec_ns_per_byte), (7_000.0, 200.0, 35.0, 0.1));
-        assert_eq!((target.operators.disk_ns, target.operators.disk_turn_ns), (5_500.0, Some(1_300.0)));
+        assert_eq!((target.operators.disk_ns, target.operators.disk_turn_ns), (5_500.0, Some(60.0)));
     }
 
     #[test]

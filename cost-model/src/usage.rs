@@ -4,6 +4,7 @@
 
 use crate::charge::{Costs, sharing};
 use crate::role::Roles;
+use crate::turn_rate::with_turn_rate;
 use crate::{Estimate, Flush, Gateway, KeySpread, Profile, Target, rates};
 use serde::Serialize;
 use suki_ir::durability::Durability;
@@ -43,6 +44,7 @@ pub fn usage(
     let keys = &KeySpread::of_plan(program, streams, rates, target);
     let (durability, per_s) = (&Durability::of(program, streams), estimate.throughput_per_s);
     let costs = Costs { program, streams, rates, target, flush, per_s, roles, connections, keys, durability };
+    let target = &with_turn_rate(&costs);
     let cpu_ns = |target: &Target| -> Vec<f64> {
         Costs { target, ..costs }.loads().iter().map(|load| load.total_ns + load.total_calls * 1e9 / per_s).collect()
     };

@@ -13,7 +13,7 @@ pub(crate) use channel::state_packed_sizes;
 
 use crate::volume::Volumes;
 use egg::Id;
-use suki_cost_model::{Flush, KeySpread, Rate, Rates, Target, op_ns};
+use suki_cost_model::{Flush, KeySpread, LogCost, Rate, Rates, Target, op_ns};
 use suki_ir::{LocationId, LocationKind, Op, OperatorId, Program, TickId};
 use suki_rewrites::analyses::space::{Choice, Site, Space};
 use suki_rewrites::analyses::{Encoded, ticks};
@@ -227,11 +227,17 @@ impl Charges {
             Logical::Stateless(stages) => stages.iter().flat_map(each_input).collect(),
             Logical::Union => self.union(space, prices, site, choice),
             Logical::ArrivalOrder { .. } => each_input(&Op::ArrivalOrder),
-            Logical::Keyed(op)
-            | Logical::Whole(op)
-            | Logical::Scan { op, .. }
-            | Logical::Deal { op, .. }
-            | Logical::Effect { op, .. } => each_input(op),
+            Logical::Keyed(op) | Logical::Whole(op) | Logical::Scan { op, .. } | Logical::Deal { op, .. } => {
+                each_input(op)
+            }
+            Logical::Effect { op, .. } => {
+                let (program, at) = (prices.encoded.program(), self.logs_for(site.place.role));
+                let syncs = LogCost::of_operator(program, prices.target, prices.flush, op, at).and_then(|log| {
+                    let input = &space.sites[choice.needs[0]];
+                    self.sync(&log, prices.volumes.get(input.stream).rate, [1.0; 3], site)
+                });
+                each_input(op).into_iter().chain(syncs).collect()
+            }
             Logical::Region { tick, batches, .. } => self.region(prices, site, *tick, batches),
             Logical::Trigger { batch } => {
                 let entering = space.sites[choice.needs[0]].stream;

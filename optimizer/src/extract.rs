@@ -24,6 +24,7 @@ mod labels;
 mod metric;
 mod partition;
 mod scope;
+mod sparse_tally;
 pub(crate) mod staircase;
 mod step;
 mod sweep;
@@ -91,14 +92,14 @@ pub fn extract(relaxation: &Relaxation, task: &Task) -> Option<Extracted> {
     use crate::bound_checker::{Case, Claim, Proof};
     let Staircase { steps, bounds, has_withheld, ended, .. } = Staircase::of(relaxation, task, true)?;
     let (constraints, budget) = (&task.constraints, relaxation.problem.machines.instances_max.into());
-    let (position, score, ()) = choose(steps.iter(), constraints, |step| Some((steps[step].found.score.clone(), ())))?;
-    let (shape, bound) = (&steps[position].found.shape, bounds.figure(constraints, budget));
+    let chosen = choose(steps.iter(), constraints, |step| Some((steps[step].found.score.clone(), ())))?;
+    let (shape, bound) = (&steps[chosen.position].found.shape, bounds.figure(constraints, budget));
     let sharing = &relaxation.sharing;
     let (payers, variables, parties) = (sharing.payers.clone(), sharing.variables.clone(), sharing.party.clone());
     Some(Extracted {
         plan: shape.plan.clone(),
-        stop: stop((&score, shape.is_plain), (bound, constraints), steps.iter(), (ended, has_withheld)),
-        score,
+        stop: stop((&chosen, shape.is_plain), (bound, constraints), (ended, has_withheld)),
+        score: chosen.score,
         bound_per_s: bounds.per_s(budget),
         bound,
         claim: Claim { period_ns: 0.0, latency_ns: 0.0, machines: 0 },

@@ -218,7 +218,13 @@ fn optimize_with(
     };
     let saturated = saturate_by(rules, encoded(conditions), NODES_MAX);
     let machines_max = machines_max(program, goal, target);
-    let mut planner = Planner { profile, rates: &rates, target, goal, machines_max, saturated, inference, purpose };
+    // Only fusion removes hops, so without it no plan makes fewer turns than the source.
+    let prices = &match colocated.is_empty() {
+        true => target.with_turns_of(program, &streams, &rates, goal.flush),
+        false => target.clone(),
+    };
+    let mut planner =
+        Planner { profile, rates: &rates, target, prices, goal, machines_max, saturated, inference, purpose };
     planner.limit_price(&fusions, &written)?;
     let saturate = |conditions| saturate_by(rules, encoded(conditions), NODES_MAX);
     if let Some(outcome) = planner.without_plan(&written, &mut fusions, &saturate)? {
@@ -262,6 +268,8 @@ struct Planner<'a> {
     profile: &'a Profile,
     rates: &'a Rates,
     target: &'a Target,
+    /// The target with the lowest rate of turns that a plan can have. Choices are priced with it, and whole plans with their own rate.
+    prices: &'a Target,
     goal: &'a Goal,
     machines_max: u32,
     saturated: Saturated,

@@ -23,6 +23,7 @@ pub struct Volume {
 }
 
 /// The volumes of all logical streams of a saturated e-graph.
+#[derive(Clone)]
 pub struct Volumes {
     known: FxHashMap<Id, Volume>,
     /// The positions of the combiners that these volumes presuppose.

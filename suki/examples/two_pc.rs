@@ -22,7 +22,7 @@ pub fn two_pc(coordinator: Coordinator, participants: Participants, clients: Cli
     let (replies, outcomes) = commit(requests, coordinator, participants);
     clients.output("replies", replies);
 
-    clients.drive("requests", |i, rng| Transaction { id: i, key: rng.below(1_000) });
+    clients.drive("requests", |i, rng| Transaction { id: i, key: rng.below(200_000) });
     let answers =
         clients.answer("requests", "replies", |transaction: &Transaction, reply: &Outcome| transaction.id == reply.id);
     clients.observe("replies", View::Bag);

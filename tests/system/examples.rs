@@ -59,12 +59,13 @@ fn fused_paxos_is_linearizable() {
 }
 
 /// Examples that have no more to show than that their answers are right.
-const OTHERS: [&str; 12] = [
+const OTHERS: [&str; 13] = [
     "cart",
     "documents",
     "echo",
     "gossip_membership",
     "lock_service",
+    "multipaxos",
     "primary_backup",
     "reliable_broadcast",
     "store",
@@ -75,7 +76,7 @@ const OTHERS: [&str; 12] = [
 ];
 
 #[test]
-#[ignore = "slow: builds 24 workspaces"]
+#[ignore = "slow: builds 26 workspaces"]
 fn the_other_examples() {
     OTHERS.iter().for_each(|name| drop(both(name, &[])));
 }

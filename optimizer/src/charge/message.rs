@@ -79,8 +79,14 @@ impl Charges {
         charges
     }
 
-    /// Returns the charge for the syncs that the messages arriving at `site` cause. All messages of a process share them.
-    fn sync(&self, log: &LogCost, rate: Rate, [_, hottest, average]: [f64; 3], site: &Site) -> Option<Charge> {
+    /// Returns the charge for the syncs that the elements at `site` cause. All records of a log share them.
+    pub(super) fn sync(
+        &self,
+        log: &LogCost,
+        rate: Rate,
+        [_, hottest, average]: [f64; 3],
+        site: &Site,
+    ) -> Option<Charge> {
         let charge = self.cpu(site.place.role, rate, log.sync_cpu_ns * average, site)?;
         Some(Charge {
             role: self.process[charge.role],

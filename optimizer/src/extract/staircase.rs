@@ -10,6 +10,7 @@ use crate::problem::Problem;
 use crate::relaxation::Relaxation;
 use crate::score::{Rank, Score};
 use crate::stop::Stop;
+use std::collections::BTreeMap;
 
 /// The factor by which each further sweep of a thorough search has more labels.
 const THOROUGH: usize = 16;
@@ -26,15 +27,15 @@ pub(crate) struct Step {
     /// The smallest budget that offers it. The plan may use fewer machines.
     pub level: u64,
     pub found: Scored,
-    /// The least throughput of a plan that may be preferred to this one because it has fewer machines.
-    per_s_min: f64,
+    /// The least share of this plan's throughput that a plan needs to be preferred because it has fewer machines.
+    share_min: f64,
 }
 
 impl Step {
     pub fn new(problem: &Problem, level: u64, found: Scored) -> Self {
         // More processes on one machine compete for its cores, so each must earn its gain.
-        let per_s_min = if problem.machines.is_one_box { 0.0 } else { found.score.per_s * (1.0 - SPARED_MAX) };
-        Self { level, found, per_s_min }
+        let share_min = if problem.machines.is_one_box { 0.0 } else { 1.0 - SPARED_MAX };
+        Self { level, found, share_min }
     }
 }
 
@@ -168,35 +169,80 @@ fn preference(score: &Score, level: u64, constraints: &Constraints, per_s_min: f
     (rank.0, penalty, rank)
 }
 
-/// Returns the position of the preferred step, with the two results of `price` for it.
+/// The step that [`choose`] prefers.
+pub(crate) struct Chosen<T> {
+    pub position: usize,
+    /// The real score of the step.
+    pub score: Score,
+    /// The second result of pricing it.
+    pub priced: T,
+    /// True if a step with more machines is faster.
+    pub spares_machines: bool,
+}
+
+/// Returns the preferred step.
 ///
 /// `price` returns the real score of a step, which is no better than its estimate, or `None` to reject it. It is called only for the
-/// most promising steps.
+/// most promising steps, and at most once for each.
 pub(crate) fn choose<'s, T>(
-    steps: impl Iterator<Item = &'s Step> + Clone,
+    steps: impl Iterator<Item = &'s Step>,
     constraints: &Constraints,
     mut price: impl FnMut(usize) -> Option<(Score, T)>,
-) -> Option<(usize, Score, T)> {
-    let allowed = steps.clone().filter(|step| step.found.score.keeps(constraints));
-    let per_s_min = allowed.map(|step| step.per_s_min).fold(0.0, f64::max);
+) -> Option<Chosen<T>> {
+    let steps: Vec<&Step> = steps.collect();
+    let mut priced = BTreeMap::new();
+    let mut real = |position: usize| {
+        priced.entry(position).or_insert_with(|| price(position)).as_ref().map(|(score, _)| score.clone())
+    };
+    let fastest =
+        (constraints.objective == Objective::Throughput).then(|| fastest(&steps, constraints, &mut real)).flatten();
+    let per_s_min = fastest.as_ref().map_or(0.0, |(step, score)| score.per_s * step.share_min);
     let promises = steps
+        .iter()
         .enumerate()
-        .map(|(at, step)| (preference(&step.found.score, step.level, constraints, per_s_min), at, step.level));
+        .map(|(at, step)| (preference(&step.found.score, step.level, constraints, per_s_min), at));
     let mut promises: Vec<_> = promises.collect();
     promises.sort_unstable();
     let mut best = None;
-    for (promise, position, level) in promises {
-        if best.as_ref().is_some_and(|(known, _)| *known <= promise) {
+    for (promise, position) in promises {
+        if best.is_some_and(|(known, _)| known <= promise) {
             break;
         }
-        let Some((score, priced)) = price(position) else { continue };
+        let Some(score) = real(position) else { continue };
         // A step never counts as better than its estimate, or the result would depend on which steps were priced.
-        let real = preference(&score, level, constraints, per_s_min).max(promise);
-        if best.as_ref().is_none_or(|(known, _)| real < *known) {
-            best = Some((real, (position, score, priced)));
+        let found = preference(&score, steps[position].level, constraints, per_s_min).max(promise);
+        if best.is_none_or(|(known, _)| found < known) {
+            best = Some((found, position));
         }
     }
-    best.map(|(_, best)| best)
+    let position = best?.1;
+    let (score, priced) = priced.remove(&position)??;
+    let spares_machines = fastest
+        .is_some_and(|(_, fastest)| fastest.per_s > score.per_s * (1.0 + SAME) && fastest.machines > score.machines);
+    Some(Chosen { position, score, priced, spares_machines })
+}
+
+/// Returns the step with the highest `real` throughput among those that meet the constraints, and its score.
+fn fastest<'s>(
+    steps: &[&'s Step],
+    constraints: &Constraints,
+    real: &mut impl FnMut(usize) -> Option<Score>,
+) -> Option<(&'s Step, Score)> {
+    let promised = |position: &usize| steps[*position].found.score.per_s;
+    let mut positions: Vec<usize> = (0..steps.len()).filter(|at| steps[*at].found.score.keeps(constraints)).collect();
+    positions.sort_by(|one, other| promised(other).total_cmp(&promised(one)));
+    let mut best: Option<(&Step, Score)> = None;
+    for position in positions {
+        let is_faster = |per_s: f64| best.as_ref().is_none_or(|(_, best)| per_s > best.per_s * (1.0 + SAME));
+        if !is_faster(promised(&position)) {
+            break;
+        }
+        let score = real(position).map(|score| Score { per_s: score.per_s.min(promised(&position)), ..score });
+        if let Some(score) = score.filter(|score| score.keeps(constraints) && is_faster(score.per_s)) {
+            best = Some((steps[position], score));
+        }
+    }
+    best
 }
 
 /// Returns the relative distance between the objective's value and its bound.
@@ -209,22 +255,17 @@ pub(crate) fn gap(score: &Score, bound: f64, objective: Objective) -> f64 {
     if bound > 0.0 && bound.is_finite() { (excess / bound).max(0.0) } else { 0.0 }
 }
 
-/// Returns why `chosen` is the result, out of `steps` from a search that ended for the reason `ended`.
-pub(crate) fn stop<'s>(
-    (chosen, is_plain): (&Score, bool),
+/// Returns why `chosen` is the result of a search that ended for the reason `ended`.
+pub(crate) fn stop<T>(
+    (Chosen { score: chosen, spares_machines, .. }, is_plain): (&Chosen<T>, bool),
     (bound, constraints): (f64, &Constraints),
-    mut steps: impl Iterator<Item = &'s Step>,
     (ended, has_withheld): (Stop, bool),
 ) -> Stop {
-    let is_faster = |step: &Step| {
-        let score = &step.found.score;
-        score.per_s > chosen.per_s * (1.0 + SAME) && score.machines > chosen.machines && score.keeps(constraints)
-    };
     let is_unbounded = bound.is_infinite() && chosen.per_s.is_finite();
     match ended {
         _ if !is_unbounded && gap(chosen, bound, constraints.objective) <= SAME => Stop::Optimal,
         Stop::Time => Stop::Time,
-        _ if constraints.objective == Objective::Throughput && steps.any(is_faster) => Stop::MachinesSpared,
+        _ if *spares_machines => Stop::MachinesSpared,
         _ if is_plain && has_withheld => Stop::GainTooSmall,
         _ => ended,
     }

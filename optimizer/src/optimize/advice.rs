@@ -67,7 +67,7 @@ impl Planner<'_> {
     fn best_score(&self, fusions: &[Vec<Vec<LocationId>>]) -> Option<Score> {
         let steps = self.search(fusions)?.steps;
         let score = |step: usize| Some((steps[step].0.found.score.clone(), ()));
-        choose(steps.iter().map(|(step, _)| step), &Constraints::from(self.goal), score).map(|(_, best, ())| best)
+        choose(steps.iter().map(|(step, _)| step), &Constraints::from(self.goal), score).map(|chosen| chosen.score)
     }
 }
 

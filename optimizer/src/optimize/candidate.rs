@@ -21,6 +21,9 @@ use suki_rewrites::analyses::space::{Selection, Space};
 use suki_rewrites::decode::certify;
 use suki_rewrites::{Certificate, Origin};
 
+/// The number of operators, over all decoded plans, after which no further plan with helpers is estimated.
+const PRICED_OPERATORS_MAX: usize = 25_000;
+
 /// The unchanged source program, which is itself a plan.
 pub(super) struct AsWritten<'a> {
     pub program: &'a Program,
@@ -150,9 +153,14 @@ impl Planner<'_> {
         let is_source_an_option = goal.objective == Objective::Throughput && source.keeps(goal, machines_max).is_ok();
         // Moving the operators of an epoch changes its stages, which is not worth a small gain.
         let per_s_min = before.throughput_per_s * if source.program.has_scopes() { GAIN_MIN } else { 1.0 };
+        let mut priced_operators = 0;
         let price = |position: usize| {
             let (step, fusion) = steps[position];
+            if priced_operators > PRICED_OPERATORS_MAX && !step.found.shape.is_plain {
+                return None;
+            }
             let mut written = self.write(step, fusion, source)?;
+            priced_operators += written.plan.operators.len();
             if !written.errors.is_empty() {
                 // The caller reports the errors, and searches again without their cause.
                 return Some((step.found.score.clone(), written));
@@ -167,8 +175,8 @@ impl Planner<'_> {
             let latency_ns = if constraints.needs_latency() { latency_ns_p50 } else { 0.0 };
             (machines <= budget).then(|| (Score { per_s, machines, latency_ns, ..step.found.score.clone() }, written))
         };
-        let all = || steps.iter().map(|(step, _)| step);
-        let (position, score, written) = choose(all(), &constraints, price).ok_or_else(too_few)?;
+        let chosen = choose(steps.iter().map(|(step, _)| step), &constraints, price).ok_or_else(too_few)?;
+        let (score, written) = (&chosen.score, &chosen.priced);
         if let Some(missed) = ConstraintViolation::of(goal, &written.estimate).filter(|_| written.errors.is_empty()) {
             return Err(Failure::Unmet(missed));
         }
@@ -177,11 +185,11 @@ impl Planner<'_> {
             Objective::Throughput => bound_throughput_per_s,
             Objective::Latency | Objective::Machines | Objective::Price => bounds.figure(&constraints, budget),
         };
-        let is_plain = steps[position].0.found.shape.is_plain;
-        let stop = stop((&score, is_plain), (bound, &constraints), all(), (*ended, *has_withheld));
+        let is_plain = steps[chosen.position].0.found.shape.is_plain;
+        let stop = stop((&chosen, is_plain), (bound, &constraints), (*ended, *has_withheld));
         let extraction =
-            ExtractionReport { bound_throughput_per_s, bound, gap: gap(&score, bound, goal.objective), stop };
-        Ok(self.report(written, extraction, before))
+            ExtractionReport { bound_throughput_per_s, bound, gap: gap(score, bound, goal.objective), stop };
+        Ok(self.report(chosen.priced, extraction, before))
     }
 
     /// Returns the unchanged program as the fallback plan. `bounds` are those of a rejected candidate, if there is one.

@@ -192,7 +192,7 @@ impl Planner<'_> {
     }
 
     fn prices<'p>(&'p self, traffic: &'p Traffic, piggyback: &'p [Id], network: NetworkWeights) -> Prices<'p> {
-        let (encoded, target, flush) = (&self.saturated.encoded, self.target, self.goal.flush);
+        let (encoded, target, flush) = (&self.saturated.encoded, self.prices, self.goal.flush);
         let Traffic { volumes, rates, .. } = traffic;
         Prices { encoded, volumes, rates, target, flush, most_per_s: THROUGHPUT_MAX, piggyback, network }
     }

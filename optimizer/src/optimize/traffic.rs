@@ -4,13 +4,16 @@
 //! the streams behind its aggregate, or have consumers that must all use it. Like fusion, such a combiner changes the prices of many
 //! sites, so the same e-graph is priced for each set of them. So does a table that is copied to all partitions: if no channel
 //! routes by its keys, their skew does not apply.
+//!
+//! Each hop of a request adds turns at all processes, which the price of a single choice cannot express. Turns are expensive if they sync
+//! a log, so such a program is also searched for *direct* plans, which have no more hops than the source.
 
 use super::Planner;
 
 use crate::saturate::Saturated;
 use crate::volume::{Volume, Volumes};
-use suki_cost_model::limits::{RESTATED_MAX, RESTATED_STEPS};
-use suki_cost_model::{Estimate, KeySpread, Rate, Rates, Target, ignores_keys, op_ns, rates_by};
+use suki_cost_model::limits::{LATENCY_RATE_MIN, RESTATED_MAX, RESTATED_STEPS};
+use suki_cost_model::{Estimate, KeySpread, LogCost, Rate, Rates, Target, ignores_keys, op_ns, rates_by};
 use suki_ir::{Kind, LocationId, OperatorId, Program, Shape, Stream};
 use suki_rewrites::Distribution;
 use suki_rewrites::analyses::combiner::{Combiner, PartialRates};
@@ -28,11 +31,14 @@ const COMBINER_SETS_MAX: usize = 9;
 const TOLERANCE: f64 = 0.001;
 
 /// The rates of all plans that agree on some combiners.
+#[derive(Clone)]
 pub(super) struct Traffic {
     /// The positions of these combiners, each with whether the plans have it.
     decided: Vec<(usize, bool)>,
     /// The locations whose partitions get equal shares in these plans, although their keys are skewed.
     pub unskewed: Vec<LocationId>,
+    /// True if these plans move only rare streams between the processes of a fault domain.
+    is_direct: bool,
     pub rates: Rates,
     pub volumes: Volumes,
 }
@@ -40,6 +46,10 @@ pub(super) struct Traffic {
 impl Traffic {
     /// Returns whether these plans may fill `site` by `choice`.
     pub fn admits(&self, Saturated { encoded, space, .. }: &Saturated, site: &Site, choice: &space::Choice) -> bool {
+        let is_frequent = || self.volumes.get(site.stream).rate.total >= LATENCY_RATE_MIN;
+        if self.is_direct && choice.means == Implementation::Move && is_frequent() {
+            return false;
+        }
         if let (Distribution::Hash(key), Implementation::Enter(_) | Implementation::Move) =
             (&site.place.distribution, &choice.means)
             && self.unskewed.contains(&site.place.role.domain())
@@ -92,10 +102,21 @@ impl Planner<'_> {
         let unskewed: Vec<LocationId> = encoded.copying_locations().filter(is_skewed).collect();
         let traffic = |set: &Vec<usize>| self.traffic(set, &global, &alone);
         let copying = sets.iter().filter(|_| !unskewed.is_empty());
-        sets.iter()
-            .map(traffic)
-            .chain(copying.map(|set| Traffic { unskewed: unskewed.clone(), ..traffic(set) }))
-            .collect()
+        let copying = copying.map(|set| Traffic { unskewed: unskewed.clone(), ..traffic(set) });
+        let mut traffics: Vec<Traffic> = sets.iter().map(traffic).chain(copying).collect();
+        traffics.extend(self.has_syncs().then(|| Traffic { is_direct: true, ..traffics[0].clone() }));
+        traffics
+    }
+
+    /// Returns whether some process syncs a log in each turn.
+    fn has_syncs(&self) -> bool {
+        let (program, target) = (self.saturated.encoded.program(), self.target);
+        let mut operators = program.operators.iter().zip(self.saturated.encoded.streams());
+        operators.any(|(operator, Stream { at, .. })| {
+            LogCost::at(program, target, *at)
+                .or(LogCost::of_operator(program, target, self.goal.flush, &operator.op, *at))
+                .is_some()
+        })
     }
 
     /// Declares the rates that the cost model would not derive from the scopes of a plan.
@@ -164,6 +185,6 @@ impl Planner<'_> {
             }
         }
         let decided = global.iter().map(|number| (*number, set.contains(number))).collect();
-        Traffic { decided, unskewed: Vec::new(), rates, volumes }
+        Traffic { decided, unskewed: Vec::new(), is_direct: false, rates, volumes }
     }
 }

@@ -1,6 +1,6 @@
 //! The cost of system calls that the messages of one turn share.
 
-use super::{HostId, Id, IdVec, Problem, Slot, SlotId};
+use super::{HostId, Id, IdVec, Problem, Slot, SlotId, StreamId};
 use crate::charge;
 use crate::groupings::{groupings, joined};
 
@@ -24,18 +24,27 @@ pub struct SharedCalls {
     aligned: bool,
     /// True if the other end is the gateway.
     pub(crate) with_gateway: bool,
+    /// The stream of a `persist_to`, if the calls are the syncs of its log. Two logs never share a sync.
+    log: Option<StreamId>,
 }
 
 impl SharedCalls {
     /// Creates calls that take at most `ns_per_s` nanoseconds per second.
     pub fn of(with: HostId, sends: bool, ns_per_s: f64) -> Self {
-        Self { with, sends, thousandths_per_s: (ns_per_s * 1e3).round() as u64, aligned: false, with_gateway: false }
+        Self {
+            with,
+            sends,
+            thousandths_per_s: (ns_per_s * 1e3).round() as u64,
+            aligned: false,
+            with_gateway: false,
+            log: None,
+        }
     }
 
     /// Converts the calls of a charge.
-    pub(crate) fn of_charge(calls: charge::SharedCalls, sends: bool) -> Self {
+    pub(crate) fn of_charge(calls: charge::SharedCalls, sends: bool, log: Option<StreamId>) -> Self {
         let charge::SharedCalls { with, ns_per_s, aligned, with_gateway } = calls;
-        Self { aligned, with_gateway, ..Self::of(with.map_or(HostId::NONE, HostId::new), sends, ns_per_s) }
+        Self { aligned, with_gateway, log, ..Self::of(with.map_or(HostId::NONE, HostId::new), sends, ns_per_s) }
     }
 
     /// The host at the other end; [`HostId::NONE`] for clients.

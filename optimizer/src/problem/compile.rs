@@ -105,6 +105,12 @@ impl Problem {
             }
             _ => false,
         };
+        let is_effect = |means: &language::Implementation| match means {
+            language::Implementation::Execute(id) => {
+                matches!(encoded.graph.analysis.payloads.logical(*id), Logical::Effect { .. })
+            }
+            _ => false,
+        };
         let sent = sends_once.then(|| duplicate_sends::sent(encoded));
         let mut rewritten = FxHashSet::default();
         let order = in_order(encoded, space, &of_site, &streams);
@@ -122,7 +128,8 @@ impl Problem {
                     continue;
                 }
                 let of_choice = charges.of_choice(space, prices, site, choice);
-                let [own, sending] = [false, true].map(|sends| problem.amounts_of(&of_choice, sends));
+                let log = is_effect(&choice.means).then_some(stream);
+                let [own, sending] = [false, true].map(|sends| problem.amounts_of(&of_choice, sends, log));
                 if is_new_form && may_lose(&choice.means) {
                     rewritten.insert((stream, of_site[choice.needs[0]]));
                 }
@@ -173,11 +180,11 @@ impl Problem {
     }
 
     /// Converts the charges for sending, or all others if `sends` is false, to one amount per slot.
-    fn amounts_of(&mut self, charges: &[Charge], sends: bool) -> Vec<Amount> {
+    fn amounts_of(&mut self, charges: &[Charge], sends: bool, log: Option<StreamId>) -> Vec<Amount> {
         let mut amounts: Vec<Amount> = Vec::new();
         for charge in charges.iter().filter(|charge| charge.sends == sends) {
             let each_part_of = charge.for_each_part_of.map_or(HostId::NONE, HostId::new);
-            let shared = charge.shared.map(|calls| SharedCalls::of_charge(calls, charge.sends));
+            let shared = charge.shared.map(|calls| SharedCalls::of_charge(calls, charge.sends, log));
             let Charge { role, every_part, .. } = *charge;
             let slot = Slot { host: HostId::new(role), each_part_of, every_part, is_kept: false, shared };
             for (is_kept, hottest_ns, total_ns) in

@@ -40,6 +40,7 @@ mod sizing;
 mod spellings;
 mod tables;
 mod ticks;
+mod turns;
 mod twice;
 mod untuned;
 mod variants;

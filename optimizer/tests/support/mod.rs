@@ -36,7 +36,7 @@ pub fn target(name: &str) -> Target {
     let mut target = Target::shipped(name).expect("it is built in");
     if name == "emulated-cluster" {
         (target.link.turn.codec_ns, target.link.turn.codec_ns_per_byte) = (Some(18.0), Some(0.55));
-        target.runtime = Default::default();
+        (target.operators.disk_turn_ns, target.runtime) = (Some(1_300.0), Default::default());
     }
     target
 }

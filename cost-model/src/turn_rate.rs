@@ -1,0 +1,73 @@
+//! The number of turns that the busy processes of a plan make in a second.
+//!
+//! A request needs one turn for each of its *hops*, which are the messages between processes on its path. If clients tolerate a latency
+//! of L at full load, processes must therefore make hops / L turns per second, and pay for the system calls and syncs of each.
+
+use crate::charge::{Costs, sharing};
+use crate::latency::hops;
+use crate::role::Roles;
+use crate::{Flush, KeySpread, Rates, Target};
+use suki_ir::durability::Durability;
+use suki_ir::{Program, Stream};
+
+/// The hops for which a target states its `turns_per_s`: a request, one round trip to other processes, and the reply.
+///
+/// A shorter path does not lower the rate of turns, because it would only make batches larger than a busy process allows.
+const STATED_HOPS: f64 = 4.0;
+
+impl Target {
+    /// Returns this target with the rate of turns that `program` needs, for callers that price its messages one by one.
+    ///
+    /// [`estimate`](crate::estimate()) and the other functions that take a whole program apply that rate themselves.
+    #[must_use]
+    pub fn with_turns_of(&self, program: &Program, streams: &[Stream], rates: &Rates, flush: Flush) -> Target {
+        with_turn_rate(&Costs {
+            program,
+            streams,
+            rates,
+            target: self,
+            flush,
+            per_s: 0.0,
+            roles: &Roles::of(program, streams),
+            connections: &sharing(program, streams, rates, self, Flush::Each),
+            keys: &KeySpread::by_location(program),
+            durability: &Durability::of(program, streams),
+        })
+    }
+}
+
+/// Returns the target of `costs` with the rate of turns that its program needs.
+pub(crate) fn with_turn_rate(costs: &Costs) -> Target {
+    let mut target = costs.target.clone();
+    if costs.flush == Flush::Turn || target.runtime.is_durable {
+        target.link.turn.turns_per_s *= (hops(costs) / STATED_HOPS).max(1.0);
+    }
+    target
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::{Draft, cluster, send};
+    use crate::{Flush, Profile, usage};
+
+    /// Returns the system calls per second of the first process in a chain of `length`.
+    fn calls_per_s(length: usize) -> f64 {
+        let mut draft = Draft::default();
+        let clients = draft.clients();
+        let mut stream = draft.input(clients);
+        for number in 0..length {
+            let process = draft.process(&format!("p{number}"));
+            stream = draft.ops([send(process)], stream);
+        }
+        draft.output(stream);
+        let estimate = draft.estimate(&cluster(), Flush::Turn);
+        let usages = usage(&draft.program, &draft.streams, &Profile::default(), &cluster(), Flush::Turn, &estimate);
+        usages[0].syscalls * estimate.throughput_per_s
+    }
+
+    #[test]
+    fn each_hop_beyond_four_adds_turns_at_every_process() {
+        let relative = [2, 3, 5, 7].map(|length| (calls_per_s(length) / calls_per_s(2) * 100.0).round());
+        assert_eq!(relative, [100.0, 100.0, 150.0, 200.0]);
+    }
+}

@@ -1,0 +1,30 @@
+//! Plans of programs whose turns sync logs, at the shipped prices.
+
+use crate::support::{example, read};
+use suki_cost_model::{Flush, Profile, Target};
+use suki_optimizer::{Goal, Outcome, optimize};
+
+fn plan(name: &str, target: &Target) -> Outcome {
+    let goal = Goal { flush: Flush::Turn, ..Goal::default() };
+    optimize(&read(&example(name)).0, &Profile::default(), target, &goal).expect("a plan")
+}
+
+fn shipped() -> Target {
+    Target::shipped("emulated-cluster").expect("it is built in")
+}
+
+/// Routing through the root process would balance the load better, but each hop makes all processes sync more often.
+#[test]
+fn requests_to_the_store_go_directly_to_its_partitions() {
+    let Outcome { before, after, plan, .. } = plan("store", &shipped().durable());
+    assert!(after.throughput_per_s > 4.0 * before.throughput_per_s, "{plan}");
+    assert!(after.latency_ns_p50 < 1.01 * before.latency_ns_p50, "{plan}");
+}
+
+/// Records are cheap, and each partition pays for its own syncs. So moving only the logs to partitions would gain little.
+#[test]
+fn the_coordinator_of_two_phase_commit_counts_votes_at_its_partitions() {
+    let Outcome { plan, .. } = plan("two_pc", &shipped());
+    let votes = plan.operators.iter().find(|operator| operator.name.as_deref() == Some("yes")).expect("it has votes");
+    assert!(plan.parts(votes.op.target().expect("they are sent")) > 1, "{plan}");
+}
