@@ -146,8 +146,8 @@ impl Link {
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Turn {
-    /// The number of turns per second of a busy process, if a request takes at most four hops. Each further hop adds a quarter. In each
-    /// turn the process reads and writes each active connection once.
+    /// The number of turns per second of a busy process, if a request takes at most four hops. Each further hop up to ten adds a
+    /// quarter. In each turn the process reads and writes each active connection once.
     #[serde(deserialize_with = "not_negative")]
     pub turns_per_s: f64,
     /// The number of clients connected to each process that serves clients.

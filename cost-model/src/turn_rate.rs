@@ -15,6 +15,9 @@ use suki_ir::{Program, Stream};
 /// A shorter path does not lower the rate of turns, because it would only make batches larger than a busy process allows.
 const STATED_HOPS: f64 = 4.0;
 
+/// The hops beyond which the rate of turns stays the same, because the clients of so long a pipeline must accept a longer latency.
+const HOPS_MAX: f64 = 10.0;
+
 impl Target {
     /// Returns this target with the rate of turns that `program` needs, for callers that price its messages one by one.
     ///
@@ -40,7 +43,7 @@ impl Target {
 pub(crate) fn with_turn_rate(costs: &Costs) -> Target {
     let mut target = costs.target.clone();
     if costs.flush == Flush::Turn || target.runtime.is_durable {
-        target.link.turn.turns_per_s *= (hops(costs) / STATED_HOPS).max(1.0);
+        target.link.turn.turns_per_s *= hops(costs).clamp(STATED_HOPS, HOPS_MAX) / STATED_HOPS;
     }
     target
 }
@@ -66,8 +69,8 @@ mod tests {
     }
 
     #[test]
-    fn each_hop_beyond_four_adds_turns_at_every_process() {
-        let relative = [2, 3, 5, 7].map(|length| (calls_per_s(length) / calls_per_s(2) * 100.0).round());
-        assert_eq!(relative, [100.0, 100.0, 150.0, 200.0]);
+    fn each_hop_from_the_fifth_to_the_tenth_adds_turns_at_every_process() {
+        let relative = [2, 3, 5, 7, 9, 30].map(|length| (calls_per_s(length) / calls_per_s(2) * 100.0).round());
+        assert_eq!(relative, [100.0, 100.0, 150.0, 200.0, 250.0, 250.0]);
     }
 }

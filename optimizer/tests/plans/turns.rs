@@ -28,3 +28,12 @@ fn the_coordinator_of_two_phase_commit_counts_votes_at_its_partitions() {
     let votes = plan.operators.iter().find(|operator| operator.name.as_deref() == Some("yes")).expect("it has votes");
     assert!(plan.parts(votes.op.target().expect("they are sent")) > 1, "{plan}");
 }
+
+/// The bound is loose if syncs and calls dominate, so it does not show that the plan is good.
+#[test]
+#[ignore = "slow: searches thoroughly"]
+fn a_thorough_search_finds_no_faster_two_phase_commit() {
+    let goal = Goal { flush: Flush::Turn, prove: true, ..Goal::default() };
+    let thorough = optimize(&read(&example("two_pc")).0, &Profile::default(), &shipped(), &goal).expect("a plan");
+    assert!(plan("two_pc", &shipped()).after.throughput_per_s >= 0.99 * thorough.after.throughput_per_s);
+}

@@ -79,7 +79,12 @@ impl Search {
         let errors: Vec<_> = diagnostics.iter().filter(|diagnostic| diagnostic.is_error()).collect();
         assert!(errors.is_empty(), "{errors:#?}\n{plan}");
         let (items, machines) = (Vocabulary::of(&plan), score.machines as u32);
-        let found = estimate_within(&plan, &streams, &items, &Profile::default(), &self.target, self.flush, machines);
+        // Choices are priced at one rate of turns, so this target undoes the model's scaling by the hops of the plan.
+        let mut target = self.target.clone();
+        let plan_rates = suki_cost_model::rates(&plan, &streams, &Profile::default());
+        let scaled = target.with_turns_of(&plan, &streams, &plan_rates, self.flush).link.turn.turns_per_s;
+        target.link.turn.turns_per_s *= target.link.turn.turns_per_s / scaled;
+        let found = estimate_within(&plan, &streams, &items, &Profile::default(), &target, self.flush, machines);
         (plan, found)
     }
 
