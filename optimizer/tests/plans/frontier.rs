@@ -114,7 +114,7 @@ fn throughput_of_every_example_never_falls_with_the_budget() {
 
 /// Returns the gap of the fastest plan with the default effort, and the number of labels and ways that the search looked at.
 ///
-/// Syncs are free here. With them, the plan of `two_pc` is 29 % below its bound, and `turns.rs` compares it with a thorough search instead.
+/// Syncs are free here. With them, the plan of `two_pc` is 29 % below its bound, and `turns.rs` compares it with the best known one.
 fn fastest(text: &str, machines: u32) -> (f64, u64) {
     let mut search = Search::of(text, "emulated-cluster", machines, &[]);
     (search.flush, search.sends_once, search.target.runtime.sync_cpu_ns) = (Flush::Turn, true, 0.0);

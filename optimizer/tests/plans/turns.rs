@@ -29,11 +29,9 @@ fn the_coordinator_of_two_phase_commit_counts_votes_at_its_partitions() {
     assert!(plan.parts(votes.op.target().expect("they are sent")) > 1, "{plan}");
 }
 
-/// The bound is loose if syncs and calls dominate, so it does not show that the plan is good.
+/// The bound is loose if syncs and calls dominate, so it does not show that the plan is good. `--prove` finds this plan in minutes.
 #[test]
-#[ignore = "slow: searches thoroughly"]
-fn a_thorough_search_finds_no_faster_two_phase_commit() {
-    let goal = Goal { flush: Flush::Turn, prove: true, ..Goal::default() };
-    let thorough = optimize(&read(&example("two_pc")).0, &Profile::default(), &shipped(), &goal).expect("a plan");
-    assert!(plan("two_pc", &shipped()).after.throughput_per_s >= 0.99 * thorough.after.throughput_per_s);
+fn two_phase_commit_is_as_fast_as_the_best_known_plan() {
+    let Outcome { after, plan, .. } = plan("two_pc", &shipped());
+    assert!(after.throughput_per_s >= 0.99 * 232_262.0, "{}\n{plan}", after.throughput_per_s);
 }

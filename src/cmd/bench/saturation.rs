@@ -28,6 +28,9 @@ const DOUBLINGS_MAX: usize = 8;
 /// less than two trials differ by chance, so demanding a gain would leave each side of a pair at an arbitrary load.
 const RETAINED_MIN: f64 = 0.9;
 
+/// The smallest factor by which a load must rise to be worth another trial.
+const RAISE_MIN: f64 = 1.2;
+
 /// The longest mean time that a load may keep requests in flight. Under more, the slowest ones reach the gateway's timeout.
 const IN_FLIGHT_S_MAX: f64 = 1.5;
 
@@ -97,12 +100,13 @@ fn double<E>(
 ) -> Result<Clients, E> {
     let (mut last, mut fastest) = (best, best_trial);
     for _ in 0..DOUBLINGS_MAX {
-        let doubled = last.with_outstanding(2 * last.outstanding);
-        let in_flight_s = in_flight_s(doubled, &best_trial);
-        if doubled == last || in_flight_s > in_flight_s_max {
+        // The last step goes to the limit itself, so that both sides of a pair keep their requests in flight equally long.
+        let limit = (in_flight_s_max * best_trial.per_s / f64::from(last.connections)) as u32;
+        let raised = last.with_outstanding(limit.min(2 * last.outstanding));
+        if f64::from(raised.outstanding) < RAISE_MIN * f64::from(last.outstanding) {
             break;
         }
-        let clients = Clients { think_ms: think_ms(in_flight_s), ..doubled };
+        let clients = Clients { think_ms: think_ms(in_flight_s(raised, &best_trial)), ..raised };
         let trial = run(clients)?;
         let gain = trial.gain_over(&fastest);
         if gain > 1.0 {
@@ -113,6 +117,9 @@ fn double<E>(
             (best, best_trial) = (clients, trial);
         } else if last != best {
             // One miss is tolerated, because other work on the machine may have slowed that trial.
+            break;
+        }
+        if clients.outstanding == limit {
             break;
         }
         last = clients;
@@ -212,7 +219,7 @@ mod tests {
             let found = found.expect("no trial fails");
             let in_flight_s = f64::from(found.connections * found.outstanding) / capacity_per_s;
             assert!(
-                (0.2..=DIRECT_IN_FLIGHT_S_MAX).contains(&in_flight_s),
+                (0.33..=DIRECT_IN_FLIGHT_S_MAX).contains(&in_flight_s),
                 "{capacity_per_s}, {latency_s}: {in_flight_s}"
             );
         }
@@ -248,7 +255,7 @@ mod tests {
             let per_s = 1_000.0 * f64::from(clients.outstanding).powf(0.1);
             Ok::<_, ()>(Trial { per_s, core_speed: if clients.outstanding == 10 { 0.88 } else { 1.0 }, is_idle: false })
         });
-        assert_eq!(found.expect("no trial fails").outstanding, 160);
+        assert_eq!(found.expect("no trial fails").outstanding, 249);
     }
 
     #[test]
@@ -264,8 +271,8 @@ mod tests {
             loads.push(clients.outstanding);
             Ok::<_, ()>(Trial { per_s: 400.0 + 5.0 * f64::from(clients.outstanding), core_speed: 1.0, is_idle: false })
         });
-        assert_eq!(found.expect("no trial fails").outstanding, 80);
-        assert_eq!(loads, [10, 20, 40, 80]);
+        assert_eq!(found.expect("no trial fails").outstanding, 120);
+        assert_eq!(loads, [10, 20, 40, 80, 120]);
     }
 
     #[test]
