@@ -117,7 +117,7 @@ impl LogCost {
     /// [price](crate::op_ns) includes its syncs.
     pub fn of_operator(program: &Program, target: &Target, flush: Flush, op: &Op, at: LocationId) -> Option<Self> {
         let has_syncs = matches!(op, Op::PersistTo { .. }) && flush == Flush::Turn;
-        (has_syncs && Self::at(program, target, at).is_none()).then(|| Self {
+        (has_syncs && Self::at(program, target, at).is_none()).then_some(Self {
             fixed_ns: 0.0,
             ns_per_byte: 0.0,
             sync_cpu_ns: target.runtime.sync_cpu_ns,
