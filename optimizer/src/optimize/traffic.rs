@@ -113,9 +113,8 @@ impl Planner<'_> {
         let (program, target) = (self.saturated.encoded.program(), self.target);
         let mut operators = program.operators.iter().zip(self.saturated.encoded.streams());
         operators.any(|(operator, Stream { at, .. })| {
-            LogCost::at(program, target, *at)
-                .or(LogCost::of_operator(program, target, self.goal.flush, &operator.op, *at))
-                .is_some()
+            LogCost::at(program, target, *at).is_some()
+                || LogCost::of_operator(program, target, self.goal.flush, &operator.op, *at).is_some()
         })
     }
 

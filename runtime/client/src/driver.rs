@@ -295,9 +295,8 @@ where
         let Some(request) = requests.submit(&self.program, request, i, events, now_ns, now_ns) else { return false };
         self.figures.counts.requests += 1;
         self.figures.note(self.shared.asked(request));
-        let (routes, flush, dirty) = (&self.routes, self.load.flush, &mut self.dirty);
         let mut out =
-            ClientOutbox { routes, links, flush, dirty, client, limit: self.message_bytes, longest: 0, link: 0 };
+            ClientOutbox::new(&self.routes, links, self.load.flush, &mut self.dirty, client, self.message_bytes);
         self.program.send(*id, request, &mut out);
         requests.set_first_destination(i, out.link);
         let bytes = out.longest;
@@ -334,9 +333,8 @@ where
             proxied.push(call);
             return true;
         }
-        let (routes, flush, dirty) = (&self.routes, self.load.flush, &mut self.dirty);
         let mut out =
-            ClientOutbox { routes, links, flush, dirty, client, limit: self.message_bytes, longest: 0, link: 0 };
+            ClientOutbox::new(&self.routes, links, self.load.flush, &mut self.dirty, client, self.message_bytes);
         self.program.send(*id, request, &mut out);
         requests.set_first_destination(i, out.link);
         // A request that is too long gets no answer either.

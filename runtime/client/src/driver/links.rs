@@ -63,6 +63,21 @@ pub(super) struct ClientOutbox<'a> {
     pub link: usize,
 }
 
+impl<'a> ClientOutbox<'a> {
+    /// Creates an outbox for the requests of `client` that has sent nothing yet.
+    #[inline]
+    pub fn new(
+        routes: &'a Routes,
+        links: &'a mut [Batched],
+        flush: Flush,
+        dirty: &'a mut Vec<(u32, u32)>,
+        client: u32,
+        limit: usize,
+    ) -> Self {
+        Self { routes, links, flush, dirty, client, limit, longest: 0, link: 0 }
+    }
+}
+
 impl Outbox for ClientOutbox<'_> {
     fn send<T: Serialize + ?Sized>(&mut self, channel: u16, to: Instance, value: &T) {
         // A request without an encoding is not sent, and counts as lost.

@@ -19,9 +19,8 @@ where
     pub(super) fn send(&mut self, client: u32, slot: usize) {
         let Client { id, requests, links, .. } = &mut self.clients[client as usize];
         let Some(request) = requests.request(slot) else { return };
-        let (routes, flush, dirty) = (&self.routes, self.load.flush, &mut self.dirty);
         let mut out =
-            ClientOutbox { routes, links, flush, dirty, client, limit: self.message_bytes, longest: 0, link: 0 };
+            ClientOutbox::new(&self.routes, links, self.load.flush, &mut self.dirty, client, self.message_bytes);
         self.program.send(*id, request, &mut out);
         requests.set_destination(slot, out.link);
         let (bytes, i) = (out.longest, requests.number(slot));
@@ -99,9 +98,8 @@ where
     pub fn close(&mut self) {
         let is_unique = self.load.identity.is_none() && !self.program.names_clients();
         for (client, Client { id, requests, releases, links, .. }) in (0..).zip(&mut self.clients) {
-            let (routes, flush, dirty) = (&self.routes, self.load.flush, &mut self.dirty);
             let mut out =
-                ClientOutbox { routes, links, flush, dirty, client, limit: self.message_bytes, longest: 0, link: 0 };
+                ClientOutbox::new(&self.routes, links, self.load.flush, &mut self.dirty, client, self.message_bytes);
             let closing = releases.closing(&self.program, requests, is_unique);
             closing.iter().for_each(|release| self.program.send(*id, release, &mut out));
         }
