@@ -228,7 +228,7 @@ impl Solver<'_> {
                 let earlier = label.trail.clone();
                 let trail =
                     if fills.is_empty() { earlier } else { Some(Rc::new(Trail { fills: fills.clone(), earlier })) };
-                kept.labels.push(Label { state, trail, ..std::mem::take(&mut new) });
+                kept.push(Label { state, trail, ..std::mem::take(&mut new) });
             }
             if is_exact && kept.labels.len() > self.labels_max {
                 return None;
@@ -255,7 +255,7 @@ impl Solver<'_> {
         let mut kept = Kept::default();
         for label in std::mem::take(&mut self.labels) {
             if !kept.absorbs(&self.scope.metric, (self.states.all[label.state].bucket, &label), &self.tolerances) {
-                kept.labels.push(label);
+                kept.push(label);
             }
         }
         self.labels = kept.labels;
@@ -303,37 +303,49 @@ impl Solver<'_> {
 struct Kept {
     labels: Vec<Label>,
     bucket: usize,
-    /// The position of the first label of `bucket`.
-    start: usize,
+    /// The hosts and links of each label of `bucket`. Most comparisons need no more, so they read only this array.
+    masks: Vec<(u64, u128)>,
+    /// The coordinates of each label of `bucket`, one label after the other.
+    coordinates: Vec<f64>,
     ceilings: Vec<f64>,
 }
 
 impl Kept {
+    fn push(&mut self, label: Label) {
+        self.masks.push((label.cost.hosts, label.cost.links));
+        self.coordinates.extend(&label.cost.ns);
+        self.labels.push(label);
+    }
+
     /// Returns whether a kept label can stand for `new`, and lowers its bound if so.
     fn absorbs(&mut self, metric: &Metric, (bucket, new): (usize, &Label), tolerances: &FxHashMap<u64, f64>) -> bool {
         if bucket != self.bucket {
-            (self.bucket, self.start) = (bucket, self.labels.len());
+            self.bucket = bucket;
+            self.masks.clear();
+            self.coordinates.clear();
+            return false;
         }
         let tolerance = tolerances.get(&new.cost.hosts).copied().unwrap_or(0.0);
         metric.ceilings((&new.cost, &new.low), tolerance, &mut self.ceilings);
+        let (start, width) = (self.labels.len() - self.masks.len(), self.ceilings.len());
+        let heavy = metric.links_above(tolerance) & !new.low.links;
         let mut near = None;
-        for (position, old) in self.labels.iter().enumerate().skip(self.start) {
-            if old.cost.hosts & !new.cost.hosts != 0
-                || !old.cost.ns.iter().zip(&self.ceilings).all(|(ns, ceiling)| ns <= ceiling)
-            {
+        for (index, (hosts, links)) in self.masks.iter().enumerate() {
+            let has_other_links = links & !new.cost.links != 0;
+            if hosts & !new.cost.hosts != 0 || has_other_links && links & heavy != 0 {
                 continue;
             }
-            let dominates = old.low.dominates(&new.low);
+            if !self.coordinates[index * width..].iter().zip(&self.ceilings).all(|(ns, ceiling)| ns <= ceiling) {
+                continue;
+            }
+            let dominates = self.labels[start + index].low.dominates(&new.low);
             // The bound of a label with fewer hosts is not weakened for the sake of one with more.
-            let is_wanted = dominates || near.is_none() && old.cost.hosts == new.cost.hosts;
-            if is_wanted
-                && (old.cost.links & !new.cost.links == 0
-                    || metric.are_light(old.cost.links & !new.low.links, tolerance))
-            {
+            let is_wanted = dominates || near.is_none() && *hosts == new.cost.hosts;
+            if is_wanted && (!has_other_links || metric.are_light(links & !new.low.links, tolerance)) {
                 if dominates {
                     return true;
                 }
-                near = Some(position);
+                near = Some(start + index);
             }
         }
         near.inspect(|position| self.labels[*position].low.lower_to(&new.low)).is_some()

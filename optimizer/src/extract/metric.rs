@@ -79,6 +79,8 @@ pub(super) struct Metric<'a> {
     /// For each axis, the least share of it that falls to one instance.
     shares: Vec<f64>,
     links: Vec<Link>,
+    /// The weights of the links in ascending order, each with the bits of its link and of all later ones.
+    links_by_weight: Vec<(f64, u128)>,
     /// The position of each slot's coordinate in `targets`. Every domain has such a table for all slots, so its entries are small.
     target_of: IdVec<SlotId, u32>,
     targets: Vec<Target>,
@@ -122,8 +124,9 @@ impl<'a> Metric<'a> {
         };
         let processes = hosts.iter().copied().filter_map(members).collect();
         let (target_of, targets) = (IdVec::filled(0, problem.slots.len()), vec![Target::Outside]);
-        let (axes, shares, links) = (Vec::new(), Vec::new(), Vec::new());
-        let mut metric = Self { problem, hosts, axes, busy_ns, processes, shares, links, target_of, targets };
+        let (axes, shares, links, links_by_weight) = Default::default();
+        let mut metric =
+            Self { problem, hosts, axes, busy_ns, processes, shares, links, links_by_weight, target_of, targets };
         // All hosts of a neighbor count as one peer.
         let peer = |host: HostId| match partition.of_host.find(host) {
             Some(other) if *other != domain => {
@@ -198,6 +201,12 @@ impl<'a> Metric<'a> {
                 link.least_ns = link.least_ns.min(amount.hottest_ns);
                 link.members = link.members.min(amount.total_ns / amount.hottest_ns);
             }
+        }
+        self.links_by_weight =
+            self.links.iter().zip(0..u128::BITS).map(|(link, bit)| (link.weight, 1 << bit)).collect();
+        self.links_by_weight.sort_by(|one, other| one.0.total_cmp(&other.0));
+        for position in (1..self.links_by_weight.len()).rev() {
+            self.links_by_weight[position - 1].1 |= self.links_by_weight[position].1;
         }
     }
 
@@ -291,6 +300,12 @@ impl<'a> Metric<'a> {
         let ceiling = |(ns, low_ns): (&f64, &f64)| ns.max(low_ns + tolerance * low_ns.max(floor_ns)) + 1e-12 * floor_ns;
         ceilings.clear();
         ceilings.extend(cost.ns.iter().zip(&low.ns).map(ceiling));
+    }
+
+    /// Returns the links of which each alone takes more than the share `tolerance` of its host's time.
+    pub fn links_above(&self, tolerance: f64) -> u128 {
+        let lighter = self.links_by_weight.partition_point(|(weight, _)| *weight <= tolerance);
+        self.links_by_weight.get(lighter).map_or(0, |(_, links)| *links)
     }
 
     /// Returns whether `links` take at most the share `tolerance` of any host's time.
