@@ -22,7 +22,8 @@ pub fn two_pc(coordinator: Coordinator, participants: Participants, clients: Cli
     let (replies, outcomes) = commit(requests, coordinator, participants);
     clients.output("replies", replies);
 
-    clients.drive("requests", |i, rng| Transaction { id: i, key: rng.below(200_000) });
+    // A tenth of the transactions compete for eight keys, and abort under load. The others find their key free.
+    clients.drive("requests", |i, rng| Transaction { id: i, key: if rng.below(10) == 0 { rng.below(8) } else { 8 + i % 200_000 } });
     let answers =
         clients.answer("requests", "replies", |transaction: &Transaction, reply: &Outcome| transaction.id == reply.id);
     clients.observe("replies", View::Bag);
