@@ -8,6 +8,7 @@ use crate::inference::Inference;
 use crate::limits::{GAIN_TOLD_MIN, ORDERS_MAX};
 use crate::optimize::{Failure, Purpose, plan};
 use crate::saturate::Saturated;
+use crate::skew::unbalanced_demuxes;
 use serde::Serialize;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -151,16 +152,7 @@ pub fn facts(program: &Program) -> Vec<Change> {
             changes.push(Change::Routed { operator: id, port: port.clone() });
         }
     }
-    for id in program.operator_ids() {
-        let is_dealt = |input: &OperatorId| matches!(program.operator(*input).op, Op::Deal { .. });
-        let operator = program.operator(id);
-        if let (Op::Demux { to, .. }, false) = (&operator.op, operator.facts.contains(&Fact::Balanced))
-            && program.members(*to) > 1
-            && !operator.inputs.iter().any(is_dealt)
-        {
-            changes.push(Change::Balanced { operator: id });
-        }
-    }
+    changes.extend(unbalanced_demuxes(program).map(|operator| Change::Balanced { operator }));
     changes
 }
 

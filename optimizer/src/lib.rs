@@ -32,6 +32,7 @@ pub mod relaxation;
 pub mod saturate;
 pub mod score;
 pub mod sharing;
+mod skew;
 mod stop;
 pub mod volume;
 

@@ -42,6 +42,8 @@ pub struct Problem {
     pub(crate) root_of: IdVec<HostId, HostId>,
     /// The wake-ups of each root process in `root_of`, by its helper.
     pub(crate) idle_roots: IdVec<HostId, suki_cost_model::IdleRoot>,
+    /// True if the prices assume that one member gets all messages of a frequent `demux`, because it is not declared as balanced.
+    pub(crate) assumes_skew: bool,
     /// The number of clients that a slot of calls with clients pays for.
     pub(crate) clients: f64,
     /// For each host that may need several partitions, the slot that indicates this need and pays for the signals of a barrier.

@@ -17,6 +17,7 @@ pub struct Clients;
 #[suki::flow]
 pub fn reliable_broadcast(nodes: Nodes, clients: Clients) {
     #[unique(id)]
+    #[balanced]
     let said = clients.input::<(MemberId<Nodes>, Message)>("say").demux(nodes);
     let delivered = reliable(said, nodes);
 

@@ -24,6 +24,7 @@ pub struct Clients;
 /// The node that received a post from a client replies when it delivers the post, with its position in that order.
 #[suki::flow]
 pub fn total_order(nodes: Nodes, sequencer: Sequencer, clients: Clients) {
+    #[balanced]
     let said = clients.input::<(MemberId<Nodes>, Message)>("say").demux(nodes);
     let log = ordered(said, nodes, sequencer);
 

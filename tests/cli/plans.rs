@@ -249,9 +249,8 @@ fn gains_are_what_they_were() {
     for ((name, _, gains_min), reports) in EXAMPLES.iter().zip(&*REPORTS) {
         for (report, gain_min) in reports.iter().zip(gains_min) {
             assert!(gain(report) >= gain_min - 1e-9, "{name}: {} instead of {gain_min}", gain(report));
-            // A program stays as written only if it is near its bound. For `total_order`, the bound is below the gain that helpers need.
-            let gap_max = if *name == "total_order" { 1.0 - 1.0 / 1.5 } else { 0.1 };
-            assert!(*gains_min != [1.0; 2] || below_bound(report) < gap_max, "{name}: {}", below_bound(report));
+            // A program stays as written only if it is near its bound.
+            assert!(*gains_min != [1.0; 2] || below_bound(report) < 0.1, "{name}: {}", below_bound(report));
         }
     }
 }

@@ -48,11 +48,11 @@ const FREE_IN_SCOPES: f64 = 0.000_01;
 /// The share by which a placement's bound must exceed the fastest plan for it to count in a tightened bound.
 const MARGIN: f64 = 0.03;
 
-/// The minimum predicted speedup that justifies helpers on machines of their own. Predictions can be almost 50 % too high, so a smaller
-/// gain may be a loss.
-const HELPER_GAIN_MIN: f64 = 1.5;
-/// The value of [`HELPER_GAIN_MIN`] on a single machine, where helpers only use idle cores.
-const HELPER_GAIN_MIN_ON_ONE_BOX: f64 = 1.25;
+/// The minimum predicted speedup that justifies helpers. Predictions can be 25 % too high, so a smaller gain may be a loss.
+const HELPER_GAIN_MIN: f64 = 1.25;
+/// The value of [`HELPER_GAIN_MIN`] if one member of a cluster is assumed to get all messages of a `demux`. If they are in fact spread
+/// evenly, another location may be the bottleneck, and helpers for the cluster gain nothing.
+const HELPER_GAIN_MIN_WITH_ASSUMED_SKEW: f64 = 1.5;
 
 /// The sources of candidate plans, which all levels of a sweep share.
 struct Sweep<'a> {
@@ -171,7 +171,8 @@ fn resume(best: &mut Best, steps: &[Step]) {
 
 /// Returns whether a plan with helpers gains enough over the best one without.
 pub(super) fn is_worth(problem: &Problem, task: &Task, plain: &Score, other: &Score) -> bool {
-    let helper_gain_min = if problem.machines.is_one_box { HELPER_GAIN_MIN_ON_ONE_BOX } else { HELPER_GAIN_MIN };
+    let is_uncertain = problem.assumes_skew && !problem.machines.is_one_box;
+    let helper_gain_min = if is_uncertain { HELPER_GAIN_MIN_WITH_ASSUMED_SKEW } else { HELPER_GAIN_MIN };
     match task.constraints.objective {
         _ if !plain.keeps(&task.constraints) => true,
         Objective::Latency => other.latency_ns * GAIN_MIN <= plain.latency_ns,

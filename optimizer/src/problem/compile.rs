@@ -7,6 +7,7 @@ use super::{
 use crate::charge::{Charge, Charges, NetworkWeights, Prices};
 use crate::duplicate_sends;
 use crate::lists::Lists;
+use crate::skew::unbalanced_demuxes;
 use egg::Id;
 use rustc_hash::{FxHashMap, FxHashSet};
 use suki_cost_model::limits::LATENCY_RATE_MIN;
@@ -64,6 +65,8 @@ impl Problem {
         let mut problem = Problem::new(hosts, machines);
         let keys = KeySpread::with_types(encoded.program(), encoded.streams());
         problem.keys = charges.roles.iter().map(|role| keys[role.domain().index()]).collect();
+        problem.assumes_skew =
+            unbalanced_demuxes(encoded.program()).any(|id| prices.rates.of(id).total >= LATENCY_RATE_MIN);
         if !machines.is_one_box {
             problem.root_of =
                 charges.roles.iter().map(|role| movable_root(encoded.program(), charges, *role)).collect();

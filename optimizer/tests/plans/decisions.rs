@@ -275,3 +275,15 @@ fn networks_count_where_messages_are_large() {
         assert!(found.extraction.gap < 0.06, "{:?}", found.extraction);
     }
 }
+
+/// Without `#[balanced]`, one node of `total_order` seems to be the bottleneck. Helpers for the nodes measure below the program.
+#[test]
+fn helpers_need_a_larger_gain_if_the_skew_of_a_demux_is_assumed() {
+    let goal = Goal { flush: Flush::Turn, ..goal(20) };
+    let target = Target::shipped("emulated-cluster").expect("it is built in");
+    let assumed = plan(&example("total_order").replace("#[balanced]\n", ""), &target, &goal);
+    let possible = assumed.extraction.bound_throughput_per_s / assumed.before.throughput_per_s;
+    assert!((1.3..1.5).contains(&possible) && helpers(&assumed.plan).is_empty(), "{possible}\n{}", assumed.plan);
+    let known = plan(&example("primary_backup"), &target, &Goal { machines_max: Some(4), ..goal });
+    assert!((1.25..1.5).contains(&gain(&known)), "{}\n{}", gain(&known), known.plan);
+}

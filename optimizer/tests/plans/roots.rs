@@ -110,5 +110,5 @@ fn helpers_must_gain_more_than_the_error_of_the_model() {
         );
         planned(&text, 20).after.machines
     };
-    assert_eq!([3_000, 4_000].map(machines), [1, 2]);
+    assert_eq!([1_000, 2_000].map(machines), [1, 2]);
 }
