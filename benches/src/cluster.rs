@@ -15,6 +15,9 @@ use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
+/// The role of the HTTP gateways among the servers.
+pub(crate) const GATEWAY: &str = "gateway";
+
 /// Log lines that are shown if a process has ended.
 const LAST_LINES: usize = 5;
 
@@ -57,13 +60,16 @@ pub fn measure(cluster: &Cluster, options: &RunOptions<'_>) -> Result<Run, Error
     let spin = |core: &usize| Spinner::start(machines.groups(), *core, &cluster.logs);
     let spinners = cores.iter().filter(|_| can_spin).map(spin).collect::<Result<Vec<_>, _>>()?;
     let mut servers = Vec::with_capacity(cluster.servers.len());
-    for spec in &cluster.servers {
-        let output = [Stdio::null(), log(cluster, spec)?];
-        servers.push(Process::start(spec.clone(), machines.isolation(spec)?, cpus.map(|cpus| cpus.servers), output)?);
-    }
-    if kept_by != Quotas::None {
-        // Under a small quota, TLS handshakes take so long that peers give each other up.
-        wait_for_peers(cluster, &mut servers, options)?;
+    // Gateways start last, because their attempts to connect would take the CPU time that the peers need for their handshakes.
+    for stage in cluster.servers.chunk_by(|one, other| (one.role == GATEWAY) == (other.role == GATEWAY)) {
+        for spec in stage {
+            let (output, isolation) = ([Stdio::null(), log(cluster, spec)?], machines.isolation(spec)?);
+            servers.push(Process::start(spec.clone(), isolation, cpus.map(|cpus| cpus.servers), output)?);
+        }
+        if kept_by != Quotas::None {
+            // Under a small quota, TLS handshakes take so long that peers give each other up.
+            wait_for_peers(cluster, &mut servers, options)?;
+        }
     }
     let client = machines.isolation(&cluster.client)?;
     cluster.servers.iter().chain([&cluster.client]).try_for_each(|spec| machines.enforce(spec))?;
@@ -169,14 +175,14 @@ fn check_running(cluster: &Cluster, servers: &mut [Process], options: &RunOption
     if let Some(word) = (options.stop)() {
         return Err(Error::Stopped(word));
     }
-    for server in servers {
-        if let Some(status) = server.ended() {
-            let name = server.spec.name.clone();
-            let how = format!("{status}{}", last_log_lines(cluster, &name));
-            return Err(Error::Ended { name, how });
-        }
-    }
-    Ok(())
+    let mut ended = servers.iter_mut().filter_map(|server| {
+        let (status, name) = (server.ended()?, server.spec.name.clone());
+        Some((format!("{status}{}", last_log_lines(cluster, &name)), name))
+    });
+    let Some((how, name)) = ended.next() else { return Ok(()) };
+    // The processes of a fault domain end together, and any of them may be the cause.
+    let how = ended.fold(how, |all, (how, name)| format!("{all}\n{name} exited: {how}"));
+    Err(Error::Ended { name, how })
 }
 
 /// The log file of a process.

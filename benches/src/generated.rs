@@ -119,7 +119,7 @@ impl Generated {
             let (program, args) = self.command(None, [self.connection_flags(&scratch), listen].concat());
             Spec {
                 name: format!("gateway-{number}"),
-                role: "gateway".into(),
+                role: crate::cluster::GATEWAY.into(),
                 program,
                 args,
                 quota,
