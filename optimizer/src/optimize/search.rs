@@ -30,10 +30,6 @@ use suki_rewrites::decode::{Decoded, Draft, Layout, decode_around};
 /// The weights of sending and receiving relative to computing, for targets whose network may be the bottleneck.
 const NETWORK_WEIGHTS: [(f64, f64); 5] = [(0.0, 0.0), (2.0, 0.0), (0.0, 2.0), (64.0, 0.0), (0.0, 64.0)];
 
-/// The predicted gain over the best direct plan that justifies further hops between processes that sync logs. Such plans measure further
-/// below their predictions than direct ones do.
-const HOPS_GAIN_MIN: f64 = 1.15;
-
 /// The groups of locations that share their root processes, and those that share their helpers too.
 pub(super) struct Grouping<'a> {
     fused: &'a [Vec<LocationId>],
@@ -60,23 +56,6 @@ pub(super) struct Found {
     pub bounds: Bounds,
     pub has_withheld: bool,
     pub ended: Stop,
-}
-
-/// Removes each step that `is_doubtful`, unless it gains `gain_min` over all other steps up to its level.
-fn retain_clear_gains(
-    steps: Vec<(Step, Rc<Fusion>)>,
-    constraints: &Constraints,
-    gain_min: f64,
-    is_doubtful: impl Fn(&Fusion) -> bool,
-) -> Vec<(Step, Rc<Fusion>)> {
-    let (mut doubtful, mut steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|(_, fusion)| is_doubtful(fusion));
-    doubtful.retain(|(step, _)| {
-        let mut rivals =
-            steps.iter().filter(|(other, _)| other.level <= step.level && other.found.score.keeps(constraints));
-        rivals.all(|(other, _)| other.found.score.per_s * gain_min <= step.found.score.per_s)
-    });
-    steps.append(&mut doubtful);
-    steps
 }
 
 impl Planner<'_> {
@@ -150,10 +129,13 @@ impl Planner<'_> {
                 .rewriting(&fusion.traffic.volumes.combiners)
                 .is_some_and(|it| !it.rewritten.keyed.is_empty())
         };
-        let steps = retain_clear_gains(steps, &constraints, GAIN_MIN, is_guessed);
-        let has_direct = steps.iter().any(|(_, fusion)| fusion.traffic.is_direct);
-        let steps =
-            retain_clear_gains(steps, &constraints, HOPS_GAIN_MIN, |fusion| has_direct && !fusion.traffic.is_direct);
+        let (mut guessed, mut steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|(_, fusion)| is_guessed(fusion));
+        guessed.retain(|(step, _)| {
+            let mut rivals =
+                steps.iter().filter(|(other, _)| other.level <= step.level && other.found.score.keeps(&constraints));
+            rivals.all(|(other, _)| other.found.score.per_s * GAIN_MIN <= step.found.score.per_s)
+        });
+        steps.append(&mut guessed);
         Some(Found { steps, bounds: bounds?, has_withheld, ended })
     }
 

@@ -38,7 +38,7 @@ pub(super) struct Traffic {
     /// The locations whose partitions get equal shares in these plans, although their keys are skewed.
     pub unskewed: Vec<LocationId>,
     /// True if these plans move only rare streams between the processes of a fault domain.
-    pub is_direct: bool,
+    is_direct: bool,
     pub rates: Rates,
     pub volumes: Volumes,
 }

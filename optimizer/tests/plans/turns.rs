@@ -35,11 +35,3 @@ fn two_phase_commit_is_as_fast_as_the_best_known_plan() {
     let Outcome { after, plan, .. } = plan("two_pc", &shipped());
     assert!(after.throughput_per_s >= 0.99 * 232_262.0, "{}\n{plan}", after.throughput_per_s);
 }
-
-/// A pipeline of three processes for each node is predicted to be a tenth faster, which does not justify its hops.
-#[test]
-fn requests_from_gateways_go_directly_to_the_partitions_of_the_store() {
-    let Outcome { before, after, plan, .. } = plan("store", &shipped().durable().with_gateway());
-    assert!(after.throughput_per_s > 9.0 * before.throughput_per_s, "{plan}");
-    assert!(after.latency_ns_p50 < 1.05 * before.latency_ns_p50, "{plan}");
-}
