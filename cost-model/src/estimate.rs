@@ -112,7 +112,7 @@ pub fn estimate_within(
     let rates = rates_by(program, streams, vocabulary, profile);
     let roles = Roles::of(program, streams);
     let connections = &sharing(program, streams, &rates, target, flush);
-    let keys = &KeySpread::of_plan(program, streams, &rates, target);
+    let keys = &KeySpread::of_plan(program, streams, vocabulary, &rates, target);
     let durability = &suki_ir::durability::Durability::of(program, streams);
     let stated = Costs {
         program,

@@ -1,9 +1,11 @@
 //! The distribution of keys over partitions: the share of the hottest partition, and which partitions are aligned.
 
 use crate::key_origins::KeyOrigins;
+use crate::key_values::limit_by_types;
 use crate::{Rates, Target};
 use std::collections::BTreeSet;
 use suki_ir::barrier::{Role, is_behind_barrier, roles};
+use suki_ir::check::Vocabulary;
 use suki_ir::{Fact, Kind, LocationId, LocationKind, Op, OperatorId, Program, Shape, Stream, Ty};
 
 /// The distribution of the key by which a fault domain partitions its work. The default is many equally frequent values.
@@ -21,6 +23,8 @@ pub struct KeySpread {
     is_compound: bool,
     /// The share of the most frequent value, from `#[hot_key]`.
     hot_share: f64,
+    /// The number of values of the key's type, if it has few.
+    type_values: Option<u64>,
 }
 
 impl KeySpread {
@@ -67,6 +71,11 @@ impl KeySpread {
             .collect()
     }
 
+    /// Accounts for a key whose type has only so many `values`.
+    pub(crate) fn limit_to(&mut self, values: u64) {
+        self.type_values = Some(self.type_values.map_or(values, |known| known.min(values)));
+    }
+
     /// Returns whether the keys are striped over the partitions instead of hashed.
     pub fn is_striped(&self) -> bool {
         self.is_striped
@@ -75,7 +84,13 @@ impl KeySpread {
     /// Returns the distribution for each location of a plan. Behind a gateway, which is one client, a location that is
     /// partitioned by `ClientId` does all its work in one partition. The search avoids that, but a stored plan may have it.
     /// Declared keys do not apply to a helper that copies its tables instead of partitioning them.
-    pub(crate) fn of_plan(program: &Program, streams: &[Stream], rates: &Rates, target: &Target) -> Vec<Self> {
+    pub(crate) fn of_plan(
+        program: &Program,
+        streams: &[Stream],
+        vocabulary: &Vocabulary,
+        rates: &Rates,
+        target: &Target,
+    ) -> Vec<Self> {
         let mut spreads = Self::with_types(program, streams);
         for (id, stream) in program.operator_ids().zip(streams) {
             if spreads[stream.at.index()].imbalance(program.parts(stream.at)) > 1.0
@@ -84,6 +99,7 @@ impl KeySpread {
                 spreads[stream.at.index()] = Self::default();
             }
         }
+        limit_by_types(&mut spreads, (program, streams), vocabulary, rates);
         let is_busy = |id: &OperatorId| target.has_gateway() && rates.of(*id).total > 0.0;
         for id in program.operator_ids().filter(is_busy) {
             if is_routed_by_client(&program.operator(id).op, &streams[id.index()].element) {
@@ -99,14 +115,19 @@ impl KeySpread {
     pub fn hottest_share(&self, parts: u32) -> f64 {
         let parts = parts.max(1);
         let skewed = self.hot_share + (1.0 - self.hot_share) / f64::from(parts);
-        let Some(count) = self.count else { return skewed };
-        let hashed = if self.is_striped && !self.is_compound { 0.0 } else { hashed_share(count, parts) };
-        skewed.max(hashed).max(count.div_ceil(parts.into()) as f64 / count as f64)
+        let fullest = |count: u64, is_hashed: bool| {
+            let hashed = if is_hashed { hashed_share(count, parts) } else { 0.0 };
+            hashed.max(count.div_ceil(parts.into()) as f64 / count as f64)
+        };
+        let declared = self.count.map(|count| fullest(count, !self.is_striped || self.is_compound));
+        // A declared number of keys is more exact, unless the type has fewer values.
+        let values = self.type_values.filter(|values| self.count.is_none_or(|count| *values < count));
+        values.map(|values| fullest(values, true)).or(declared).map_or(skewed, |share| share.max(skewed))
     }
 
     /// Returns the load of the hottest of `parts` partitions relative to their mean.
     pub fn imbalance(&self, parts: u32) -> f64 {
-        if self.count.is_none() && self.hot_share == 0.0 {
+        if self.count.is_none() && self.type_values.is_none() && self.hot_share == 0.0 {
             1.0
         } else {
             self.hottest_share(parts) * f64::from(parts.max(1))

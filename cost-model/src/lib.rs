@@ -28,6 +28,7 @@ mod gateway;
 mod graph;
 mod idle;
 mod key_origins;
+mod key_values;
 mod keys;
 mod latency;
 pub mod limits;

@@ -50,3 +50,5 @@ pub const ROW_NS: f64 = 300.0;
 pub const DEALT_ROW_NS: f64 = 10.0;
 /// Assumed number of rounds of a loop without `at_most`.
 pub const LOOP_ROUNDS: f64 = 10.0;
+/// The number of values up to which the type of a key limits the partitions that it keeps busy.
+pub(crate) const KEY_VALUES_MAX: u64 = 1_000;

@@ -67,7 +67,7 @@ pub fn shares(
 ) -> Vec<Share> {
     let roles = Roles::of(program, streams);
     let connections = &sharing(program, streams, rates, target, flush);
-    let keys = &KeySpread::of_plan(program, streams, rates, target);
+    let keys = &KeySpread::of_plan(program, streams, &suki_ir::check::Vocabulary::of(program), rates, target);
     let durability = &Durability::of(program, streams);
     let costs = Costs { program, streams, rates, target, flush, per_s, roles: &roles, connections, keys, durability };
     let costs = Costs { target: &with_turn_rate(&costs), ..costs };

@@ -41,7 +41,7 @@ pub fn usage(
 ) -> Vec<RoleUsage> {
     let (rates, roles) = (&rates(program, streams, profile), &Roles::of(program, streams));
     let connections = &sharing(program, streams, rates, target, flush);
-    let keys = &KeySpread::of_plan(program, streams, rates, target);
+    let keys = &KeySpread::of_plan(program, streams, &suki_ir::check::Vocabulary::of(program), rates, target);
     let (durability, per_s) = (&Durability::of(program, streams), estimate.throughput_per_s);
     let costs = Costs { program, streams, rates, target, flush, per_s, roles, connections, keys, durability };
     let target = &with_turn_rate(&costs);

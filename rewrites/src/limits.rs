@@ -19,6 +19,8 @@ pub const COMBINED_DEPTH_MAX: usize = 8;
 pub const KEYS_PER_OPERATOR_MAX: usize = 8;
 /// The nesting depth to which the fields of a group key are tried as partitioning keys.
 pub const KEY_DEPTH_MAX: usize = 2;
+/// The number of fields of a group key up to which their combinations are tried as partitioning keys.
+pub(crate) const KEY_COMPONENTS_MAX: usize = 4;
 /// The maximum number of e-nodes for one program.
 pub const NODES_MAX: usize = 4_000_000;
 /// The number of helpers of each kind, single and partitioned, that are tried for each fault domain.

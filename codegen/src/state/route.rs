@@ -322,6 +322,14 @@ mod tests {
         check(seen, "of(&key.1, 4)");
     }
 
+    #[test]
+    fn a_tuple_of_fields_is_read_from_a_key_with_more() {
+        let routed = "let both = asked.exchange(h, |x| (x.1.slot.clone(), x.1.id.clone()));";
+        let seen = |key: &str| format!("{routed} let seen = both.map(|(client, vote)| {key}).unique();");
+        check(&seen("(vote.slot, vote.id)"), "of(key, 4)");
+        check(&seen("(vote.id, client, vote.slot)"), "of(&(&key.2, &key.0), 4)");
+    }
+
     /// Returns the statements for a stream `acks` whose elements reach the partitions by `route`.
     fn acks(route: &str) -> String {
         format!(

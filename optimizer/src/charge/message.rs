@@ -7,13 +7,9 @@ use suki_cost_model::{
     link_delay_ns, op_ns, turn_calls, whole_key_ns,
 };
 use suki_ir::{Closure, LocationId, Op, Program, Span};
-use suki_rewrites::analyses::lineage;
 use suki_rewrites::analyses::space::{Choice, Site, Space};
 use suki_rewrites::language::{FUSE, Implementation, SEND_BY_KEY};
 use suki_rewrites::{Distribution, HopKind, Key, Logical, Role};
-
-/// The cost that each field of a key adds: too little to decide anything but which of two equal keys is the narrower.
-const KEY_FIELD_NS: f64 = 0.001;
 
 impl Prices<'_> {
     /// Returns the system calls of one message, if no other message shares them.
@@ -131,9 +127,7 @@ impl Charges {
             op_ns(target, prices.flush, &key_op()) + whole_ns
         };
         let hash_ns = match &site.place.distribution {
-            Distribution::Hash(key) => {
-                key_ns(Some(key)) + KEY_FIELD_NS * lineage::fields(key).map_or(8, |f| f.len()) as f64
-            }
+            Distribution::Hash(key) => key_ns(Some(key)),
             _ if matches!(to, Role::Home(_)) => 0.0,
             Distribution::Any => key_ns(prices.encoded.spreading_key(site.stream)),
             // A network operator has a key even if its target is a helper with one partition.

@@ -17,6 +17,9 @@ use suki_rewrites::analyses::space::{Choice, Site, Space};
 use suki_rewrites::analyses::{Encoded, epochs, lineage};
 use suki_rewrites::{Distribution, Logical, Role, language};
 
+/// The tie-break cost of routing by one field less than an operator is keyed by. It outweighs the simpler keys at all earlier sites.
+const OMITTED_FIELD_COST: u32 = 256;
+
 /// The inputs from which a problem is built.
 #[derive(Clone, Copy)]
 pub struct Source<'a> {
@@ -122,7 +125,7 @@ impl Problem {
         for (site, stream) in order.iter().map(|site| (&space.sites[*site as usize], of_site[*site as usize])) {
             let host = charges.role(site.place.role).map_or(HostId::NONE, HostId::new);
             let is_copied = site.place.distribution == Distribution::Replicated;
-            let here = problem.site(stream, host, tie_break_cost(site), is_copied);
+            let here = problem.site(stream, host, tie_break_cost(encoded, site), is_copied);
             let is_new_form = sent.as_ref().is_some_and(|sent| !sent.contains(&encoded.graph.find(site.stream)));
             for choice in &site.choices {
                 if !(charges.admits(space, site, choice) && admits(site, choice)) {
@@ -282,11 +285,15 @@ fn waits(encoded: &Encoded, choice: &Choice) -> Waits {
     }
 }
 
-/// Returns 1 for a site outside a root process, plus the number of fields in its partitioning key (8 if they are unknown).
-fn tie_break_cost(site: &Site) -> u32 {
-    let fields = match &site.place.distribution {
-        Distribution::Hash(key) => lineage::fields(key).map_or(8, |fields| fields.len()),
+/// Returns 1 for a site outside a root process, plus the number of fields in its partitioning key (8 if they are unknown), plus
+/// [`OMITTED_FIELD_COST`] for each field of an operator's key that this key omits.
+fn tie_break_cost(encoded: &Encoded, site: &Site) -> u32 {
+    let of_key = match &site.place.distribution {
+        Distribution::Hash(key) => {
+            let omitted = encoded.omitted_fields(site.stream, key);
+            lineage::fields(key).map_or(8, |fields| fields.len() as u32) + omitted * OMITTED_FIELD_COST
+        }
         _ => 0,
     };
-    u32::from(!matches!(site.place.role, Role::Home(_))) + fields as u32
+    u32::from(!matches!(site.place.role, Role::Home(_))) + of_key
 }

@@ -19,6 +19,7 @@ mod fusing;
 mod gains;
 mod gathering;
 mod grounded;
+mod keys;
 mod large;
 mod less;
 mod members;

@@ -6,13 +6,14 @@ use crate::Logical;
 use crate::analyses::Encoded;
 use crate::language::Demand;
 use crate::language::condition::Condition;
-use crate::limits::{KEY_DEPTH_MAX, KEYS_PER_OPERATOR_MAX};
+use crate::limits::{KEY_COMPONENTS_MAX, KEY_DEPTH_MAX, KEYS_PER_OPERATOR_MAX};
 use egg::Id;
 use std::rc::Rc;
 use suki_ir::Op;
 use suki_ir::Ty;
 
-/// Returns the group key at `path` in `element`, followed by those of its nested fields that are valid keys.
+/// Returns the group key at `path` in `element`, followed by the parts of it that are valid keys: its nested fields, and then tuples of
+/// several fields.
 ///
 /// A stream that is already partitioned by one of them needs no further exchange.
 pub(crate) fn candidates(encoded: &Encoded, element: &Ty, path: &[&str]) -> Vec<Key> {
@@ -32,7 +33,19 @@ pub(crate) fn candidates(encoded: &Encoded, element: &Ty, path: &[&str]) -> Vec<
         }
         level = level.end..found.len();
     }
-    found.into_iter().map(|(path, _)| Key::Path(path)).collect()
+    let components = found.iter().filter(|(field, _)| field.len() == path.len() + 1);
+    let tuples = proper_subsets(&Vec::from_iter(components.map(|(field, _)| Key::Path(field.clone()))));
+    found.into_iter().map(|(path, _)| Key::Path(path)).chain(tuples).collect()
+}
+
+/// Lists the tuples of at least two `components` but not all, unless there are more than [`KEY_COMPONENTS_MAX`].
+fn proper_subsets(components: &[Key]) -> Vec<Key> {
+    let all = if components.len() <= KEY_COMPONENTS_MAX { (1_u32 << components.len()) - 1 } else { 0 };
+    let tuple = |subset: u32| {
+        let chosen = components.iter().enumerate().filter(|(position, _)| subset >> position & 1 == 1);
+        Key::Tuple(chosen.map(|(_, component)| component.clone()).collect())
+    };
+    (0..all).filter(|subset| subset.count_ones() >= 2).map(tuple).collect()
 }
 
 /// Returns whether elements of type `element` can be partitioned by `key`: the checker can analyze it, it cannot panic, and equal keys have

@@ -21,6 +21,7 @@ pub mod encode;
 pub mod epochs;
 pub mod facts;
 mod gaps;
+mod key_width;
 pub(crate) mod keys;
 mod lazy;
 pub mod lineage;
@@ -60,7 +61,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use suki_ir::check::{Closedness, Transparency, Vocabulary};
 use suki_ir::delivery::Delivery;
-use suki_ir::{LocationId, Op, OperatorId, Program, Stream, TickId, Ty};
+use suki_ir::{Closure, LocationId, Op, OperatorId, Program, Stream, TickId, Ty};
 
 /// A program in the e-graph, with the results of its analyses.
 pub struct Encoded {
@@ -107,6 +108,10 @@ pub struct Encoded {
     asked: FxHashMap<(Role, Id), Vec<PlaceId>>,
     /// The streams for which a rule has rejected a demand, with the reasons.
     pub(crate) rejected: RefCell<FxHashSet<(Id, Rejection)>>,
+    /// The results of [`Self::omitted_fields`].
+    omitted_fields: RefCell<FxHashMap<Id, FxHashMap<Key, u32>>>,
+    /// The cache of [`Self::key_type`], keyed by closure and element type.
+    key_types: Known<(Closure, Rc<Ty>), Ty>,
     /// The cache of [`Self::before`], keyed by demanded place, stateless operator and input class.
     before: Known<(PlaceId, LogicalId, Id), Option<PlaceId>>,
     /// For each stateless operator, the unions that rules have tried to push it through.

@@ -141,6 +141,8 @@ pub fn encode_with_combiners(
         motion,
         asked: FxHashMap::default(),
         rejected: RefCell::default(),
+        omitted_fields: RefCell::default(),
+        key_types: Known::default(),
         before: Known::default(),
         passed: FxHashMap::default(),
         recovering: recovering(&encoder.program),

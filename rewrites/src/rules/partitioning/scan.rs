@@ -101,6 +101,7 @@ fn by_entry(encoded: &Encoded, demand: &Demand, id: LogicalId, scan: &Logical, i
     }
     found.retain(|key| encoded.graph.analysis.lineage.separates(key, init, step, element));
     found.truncate(KEYS_PER_OPERATOR_MAX);
+    encoded.note_alternative_keys(input, &found);
     if let Distribution::Hash(field) = &demand.place.distribution {
         let copies = encoded.graph.analysis.lineage.copied_keys(init, step, element);
         found.retain(|key| copies.iter().any(|(copy, of)| copy == field && of == key));

@@ -34,11 +34,13 @@ pub(crate) const RULE: Rule = Rule {
     apply: Apply::Placement(apply),
 };
 
-/// Offers the demanded stream partitioned by the group key at `path` in its elements, or by a field of that key.
+/// Offers the demanded stream partitioned by the group key at `path` in its elements, or by a part of that key.
 pub(crate) fn by_group(encoded: &Encoded, demand: &Demand, path: &[&str]) -> Vec<Offer> {
     let element = &encoded.graph[demand.stream].data.stream().element;
     let by = |key| encoded.need(demand.place.role, Distribution::Hash(key), demand.stream);
-    keys::candidates(encoded, element, path).into_iter().map(|key| offer(by(key))).collect()
+    let keys = keys::candidates(encoded, element, path);
+    encoded.note_alternative_keys(demand.stream, &keys);
+    keys.into_iter().map(|key| offer(by(key))).collect()
 }
 
 fn offer(need: Need) -> Offer {
