@@ -98,7 +98,7 @@ fn product(kind: Product, plan: &CheckedPlan, file: &FileRequest, args: &Args, u
     let costed = || CostedProgram::plan(plan);
     Ok(Made::Text(match kind {
         Product::Plan => {
-            let next = if ui.is_short() { None } else { next(plan, ui) };
+            let next = if ui.is_short() { None } else { next(plan, file, ui) };
             let obstacle = if ui.is_short() { None } else { Limit::foremost(plan, &|| file.sources()) };
             let report = Report { obstacle, ..Report::of(plan, file.name(), file.warnings, next) };
             ui.render(&PlanPage { plan, report: &report, verbose: args.verbose })
@@ -145,10 +145,10 @@ fn product(kind: Product, plan: &CheckedPlan, file: &FileRequest, args: &Args, u
 }
 
 /// The change that would bring most, in words.
-fn next(plan: &CheckedPlan, ui: &Ui) -> Option<Suggestion> {
+fn next(plan: &CheckedPlan, file: &FileRequest, ui: &Ui) -> Option<Suggestion> {
     let live = ui.live();
     live.say("evaluating alternatives");
-    explain::next_step(plan).map(|found| Suggestion::of(plan, found))
+    Suggestion::of(plan, &|| file.sources(), explain::next_step(plan)?)
 }
 
 /// The plan of the program in `source` as if it had been read from a file: generated code names the lines of this text.

@@ -83,7 +83,8 @@ impl Explanation {
         });
         let (mut more, mut laws) = (explain::changes_that_gain(plan), explain::conditions_that_bind(plan));
         let longer = explain::longer_search(plan, [&mut more, &mut laws]);
-        let in_words = |found: Vec<_>| found.into_iter().map(|found| Suggestion::of(plan, found)).collect();
+        let in_words =
+            |found: Vec<_>| found.into_iter().filter_map(|found| Suggestion::of(plan, sources, found)).collect();
         Ok(Self {
             reason: "explanation",
             program: program.to_string(),

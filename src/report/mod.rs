@@ -2,6 +2,7 @@
 //!
 //! Tools read these types as JSON: fields are added, never changed or removed.
 
+mod edits;
 mod explanation;
 mod expression;
 mod front;
@@ -12,6 +13,7 @@ mod plan;
 mod suggestion;
 pub mod words;
 
+pub use edits::Edit;
 pub use explanation::{Explanation, RunnerUp};
 pub use front::Front;
 pub use limit::Limit;

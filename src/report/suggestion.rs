@@ -1,10 +1,11 @@
 //! Changes that would allow more, with what to write or to say for each.
 
+use super::edits::{Edit, Edited, EditedLine, edited_lines, try_edits};
 use super::{obstacles, words};
 use serde::Serialize;
 use suki_driver::CheckedPlan;
 use suki_ir::connectors::written_name;
-use suki_ir::{Op, OperatorId, Program};
+use suki_ir::{Op, OperatorId, Program, Sources};
 use suki_optimizer::alternatives::{Alternative, Change};
 use suki_rewrites::language::condition::Condition;
 
@@ -18,6 +19,11 @@ pub struct Suggestion {
     pub words: String,
     /// How to make it.
     pub how: String,
+    /// The changed lines of the source. It is empty if the change is no edit, or the program has no text.
+    pub lines: Vec<EditedLine>,
+    /// The edits that produce these lines.
+    #[serde(skip)]
+    pub edits: Vec<Edit>,
     /// Null where the change concerns no operator: tools find the field in each.
     #[serde(skip_serializing_if = "Option::is_none")]
     operator: Option<()>,
@@ -27,14 +33,25 @@ pub struct Suggestion {
 }
 
 impl Suggestion {
-    /// A change of a plan in words.
-    pub fn of(plan: &CheckedPlan, alternative: Alternative) -> Self {
+    /// Describes a change. Returns `None` if it is an edit of the `sources` that has errors, or that does not bring its gain.
+    pub fn of(plan: &CheckedPlan, sources: &dyn Fn() -> Option<Sources>, alternative: Alternative) -> Option<Self> {
+        let is_statement = matches!(
+            alternative.change,
+            Change::Routed { .. } | Change::Balanced { .. } | Change::Unordered { .. } | Change::Together { .. }
+        );
+        let tried =
+            is_statement.then(sources).flatten().map(|sources| (try_edits(plan, &sources, &alternative), sources));
+        let (lines, edits) = match tried {
+            Some((Edited::Confirmed(edits), sources)) => (edited_lines(&sources, &edits), edits),
+            Some((Edited::Refuted, _)) => return None,
+            Some((Edited::Untried, _)) | None => Default::default(),
+        };
         let (words, how) = in_words(plan, &alternative.change);
         let is_of_input = matches!(alternative.change, Change::Routed { .. });
         let is_of_operator =
             is_of_input || matches!(alternative.change, Change::Balanced { .. } | Change::Unordered { .. });
         let (operator, port) = ((!is_of_operator).then_some(()), (!is_of_input).then_some(()));
-        Self { alternative, words, how, operator, port }
+        Some(Self { alternative, words, how, lines, edits, operator, port })
     }
 }
 

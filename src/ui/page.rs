@@ -344,13 +344,15 @@ fn costliest(report: &Report) -> Option<(&'static str, String)> {
 fn advice(report: &Report) -> Vec<(&'static str, String)> {
     let obstacle =
         report.obstacle.iter().flat_map(|limit| [("obstacle", limit.to_string()), ("help", limit.fix.clone())]);
-    let suggestion = report
-        .refused
-        .iter()
-        .map(|step| ("suggestion", format!("{:.2}x with {}: {}", step.alternative.gain, step.how, step.words)));
+    let suggestion = report.refused.iter().map(|step| {
+        ("suggestion", format!("a further {:.2}x with {}: {}", step.alternative.gain, step.how, step.words))
+    });
     let rows =
         |(name, text): (&'static str, String)| std::iter::once(name).chain(std::iter::repeat("")).zip(wrapped(&text));
-    obstacle.chain(suggestion).flat_map(rows).collect()
+    // Source lines are not wrapped, so that they can be copied.
+    let lines = report.refused.iter().flat_map(|step| &step.lines);
+    let edits = lines.flat_map(|it| [("edit", format!("{}:{}:", it.file, it.line)), ("", it.text.clone())]);
+    obstacle.chain(suggestion).flat_map(rows).chain(edits).collect()
 }
 
 /// Breaks a text at spaces into lines of at most [`REASON_CHARACTERS_MAX`] characters. A longer word has its own line.

@@ -138,7 +138,10 @@ fn suggestions(page: &mut String, suggestions: &[Suggestion], none: &str) {
     }
     right(&mut table, &[0, 1]);
     flush_left(&mut table);
-    for line in table.lines() {
-        page.push_str(&format!("  {}\n", line.trim_end()));
+    for (row, suggestion) in table.lines().zip(suggestions) {
+        page.push_str(&format!("  {}\n", row.trim_end()));
+        for edited in &suggestion.lines {
+            page.push_str(&format!("      {}:{}: {}\n", edited.file, edited.line, edited.text));
+        }
     }
 }

@@ -353,3 +353,33 @@ fn siblings_are_blamed_and_the_advice_names_what_it_gives_up() {
         "{summary}"
     );
 }
+
+/// Returns `text` with the lines of its suggestion, and the suggested throughput. The edits add only lines that start with `added`.
+fn follow_suggestion(name: &str, text: &str, added: &str) -> (String, f64) {
+    let suggestion = &report(name, text)["refused"];
+    let mut lines: Vec<&str> = text.lines().collect();
+    for edited in suggestion["lines"].as_array().unwrap_or_else(|| panic!("{suggestion}")) {
+        let (index, new) =
+            (edited["line"].as_u64().expect("a line") as usize - 1, edited["text"].as_str().expect("a text"));
+        if new.starts_with(added) { lines.insert(index, new) } else { lines[index] = new }
+    }
+    (lines.join("\n"), suggestion["throughput_per_s"].as_f64().expect("it is finite"))
+}
+
+/// With `#[selectivity]`, the `scan` must stay the last operator of its statement.
+#[test]
+fn the_suggested_lines_compile_and_bring_their_gain() {
+    let ordered = TABLE.replace(".unordered()", "");
+    for (name, text) in
+        [("lines", ordered.clone()), ("statement", ordered.replace("let replies", "#[selectivity(1.0)]\nlet replies"))]
+    {
+        let (edited, per_s) = follow_suggestion(name, &text, "let replies:");
+        let followed = report(name, &edited);
+        assert!(
+            followed["gain"].as_f64() > Some(8.0)
+                && followed["after"]["throughput_per_s"].as_f64() >= Some(0.95 * per_s),
+            "{edited}"
+        );
+        assert!(summary(name, &text, &[]).contains(".unordered();\n"), "the page shows the line");
+    }
+}
