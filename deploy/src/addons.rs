@@ -54,7 +54,7 @@ fn own(kubectl: &Kubectl, deployment: &Deployment, kind: &str) -> Result<Vec<Val
 /// The caller deletes those secrets afterwards, because cert-manager recreates a secret as long as its Certificate exists.
 pub(crate) fn remove(kubectl: &Kubectl, deployment: &Deployment, delete_data: bool) -> Result<()> {
     let selector = deployment.selector();
-    let delete = |kind| kubectl.run(&["delete", kind, "-l", &selector, "--ignore-not-found"]);
+    let delete = |kind| kubectl.delete_selected(kind, &selector);
     if !own(kubectl, deployment, POD_MONITORS)?.is_empty() {
         delete(POD_MONITORS)?;
     }

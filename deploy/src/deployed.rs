@@ -180,20 +180,14 @@ impl<'a> Deployed<'a> {
         let (kubectl, selector) = (self.kubectl, &self.deployment.selector());
         let delete_data = delete_data || self.is_job();
         if self.is_job() {
-            kubectl.run(&["delete", "jobs", "-l", selector, "--ignore-not-found"])?;
+            kubectl.delete_selected("jobs", selector)?;
         }
-        kubectl.run(&["delete", KINDS, "-l", selector, "--ignore-not-found"])?;
+        kubectl.delete_selected(KINDS, selector)?;
         kubectl.run(&["wait", "pod", "-l", selector, "--for=delete", "--timeout=600s"])?;
         let volumes = kubectl.list("persistentvolumeclaims", selector)?.len();
         crate::addons::remove(kubectl, &self.deployment, delete_data)?;
         if delete_data {
-            kubectl.run(&[
-                "delete",
-                "persistentvolumeclaims,configmaps,secrets",
-                "-l",
-                selector,
-                "--ignore-not-found",
-            ])?;
+            kubectl.delete_selected("persistentvolumeclaims,configmaps,secrets", selector)?;
         }
         Ok(volumes)
     }

@@ -38,7 +38,7 @@ impl Jobs {
 
     /// Deletes the Jobs that match a label selector, and then the volumes with their state.
     pub fn delete(kubectl: &Kubectl, selector: &str) -> Result<()> {
-        let delete = |kind: &str| kubectl.run(&["delete", kind, "-l", selector, "--ignore-not-found"]).map(drop);
+        let delete = |kind: &str| kubectl.delete_selected(kind, selector);
         ["jobs", "pods", "persistentvolumeclaims"].into_iter().try_for_each(delete)
     }
 

@@ -1,5 +1,6 @@
 //! Access to a cluster through the user's `kubectl`, which holds the configuration and the credentials.
 
+use crate::objects::{self, is_terminating};
 use crate::{Error, Result};
 use serde_json::{Value, json};
 use std::io::{self, Read, Write};
@@ -166,9 +167,32 @@ impl Kubectl {
         if objects.is_empty() {
             return Ok(());
         }
-        let names = objects.iter().map(String::as_str);
-        self.run(&["delete", "--ignore-not-found", "--wait=false"].into_iter().chain(names).collect::<Vec<_>>())
-            .map(drop)
+        self.run_delete(&Vec::from_iter(objects.iter().map(String::as_str).chain(["--wait=false"])))
+    }
+
+    /// Deletes the objects of these `kinds` that match a label selector, and checks that none of them remains.
+    pub(crate) fn delete_selected(&self, kinds: &str, selector: &str) -> Result<()> {
+        self.run_delete(&[kinds, "-l", selector])?;
+        let mut remaining = self.list(kinds, selector)?;
+        remaining.retain(|object| !is_terminating(object));
+        if remaining.is_empty() {
+            return Ok(());
+        }
+        let line = |object: &Value| format!("it reported success, but {} still exists", objects::id(object));
+        Err(failed(&["delete", kinds], remaining.iter().take(LINES_MAX).map(line).collect()))
+    }
+
+    /// Runs `kubectl delete` without a prompt. If the user's preferences ask for one, kubectl would delete nothing, and still succeed.
+    fn run_delete(&self, targets: &[&str]) -> Result<()> {
+        let args = [&["delete"], targets, &["--ignore-not-found", "--interactive=false"]].concat();
+        let lacks_flag =
+            |error: &Error| error.details().iter().any(|line| line.contains("unknown flag: --interactive"));
+        match self.run(&args) {
+            // Before version 1.29, kubectl has neither the flag nor preferences.
+            Err(error) if lacks_flag(&error) => self.run(&args[..args.len() - 1]),
+            result => result,
+        }
+        .map(drop)
     }
 
     /// Runs a quick `suki-opt pod ACTION` in a pod, and returns what it prints.

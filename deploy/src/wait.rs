@@ -22,6 +22,8 @@ const CONTROLLER_TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY_TIMEOUT: Duration = Duration::from_secs(45);
 /// The time that a `#[rejoin]` member which was down before the rollout gets to become ready with a new template.
 const ABSENT_TIMEOUT: Duration = Duration::from_secs(30);
+/// The time in which a pod normally terminates.
+const TERMINATION_TIMEOUT: Duration = Duration::from_secs(30);
 /// The number of restarts after which a pod is considered broken.
 const RESTARTS_MAX: u64 = 3;
 /// The number of consecutive queries that may fail.
@@ -88,10 +90,12 @@ fn is_current(set: &Value, pod: &Value) -> bool {
         && pod["metadata"]["ownerReferences"][0]["uid"] == set["metadata"]["uid"]
 }
 
-/// Describes a terminating pod. Kubernetes does not replace one whose node is unreachable.
-fn terminating(pod: &Value) -> String {
+/// Describes a terminating pod, given a function that reads a node. Kubernetes does not replace a pod whose node is unreachable.
+fn terminating(pod: &Value, read_node: impl FnOnce(&str) -> Option<Value>) -> String {
+    // A node reports its readiness in the same condition as a pod. Without permission to read it, it may be lost.
+    let doubtful = pod["spec"]["nodeName"].as_str().filter(|node| !read_node(node).is_some_and(|node| is_ready(&node)));
     let advice = |node| format!(" on the node {node}; if that node is lost, run `kubectl delete node {node}`");
-    format!("the previous pod is terminating{}", pod["spec"]["nodeName"].as_str().map(advice).unwrap_or_default())
+    format!("the previous pod is terminating{}", doubtful.map(advice).unwrap_or_default())
 }
 
 /// Whether a pod may fail and restart a few times.
@@ -186,7 +190,7 @@ impl<'a> Watch<'a> {
                 let (set, pod) = (all.set(name).unwrap_or(&Value::Null), all.pod(name));
                 let health = match pod {
                     None => Health::Missing,
-                    Some(pod) if is_terminating(pod) => Health::Pending(terminating(pod)),
+                    Some(pod) if is_terminating(pod) => self.terminating(pod, &problems),
                     Some(pod) if is_current(set, pod) => diagnose(pod),
                     Some(pod) if is_ready(pod) => Health::Pending("waiting to be replaced".into()),
                     Some(_) => Health::Stale,
@@ -202,6 +206,13 @@ impl<'a> Watch<'a> {
             self.check_deadline(&problems, pending)?;
             std::thread::sleep(POLL_INTERVAL);
         }
+    }
+
+    /// Diagnoses a terminating pod. Its node is suspected only once the wait has lasted longer than a normal termination.
+    fn terminating(&self, pod: &Value, problems: &Problems) -> Health {
+        let is_late = problems.began.elapsed() > TERMINATION_TIMEOUT.min(self.timeout / 2);
+        let read_node = |node: &str| self.kubectl.json(&["get", "node", node]).ok().flatten();
+        Health::Pending(terminating(if is_late { pod } else { &Value::Null }, read_node))
     }
 
     /// Waits until the Deployment `gateway` has replaced all its pods. Fails early if a new one never will be ready.

@@ -1,6 +1,6 @@
 //! Waits for the end of a finite program.
 
-use super::{Health, Problems, Restarts, Watch, retried, terminating};
+use super::{Health, Problems, Restarts, Watch, retried};
 use crate::job::{JobState, Jobs};
 use crate::objects::{is_started, is_terminating};
 use crate::{Error, Result, name_of};
@@ -34,7 +34,7 @@ impl Watch<'_> {
             let pod = all.pod(name_of(job));
             let health = match pod {
                 None => Health::Missing,
-                Some(pod) if is_terminating(pod) => Health::Pending(terminating(pod)),
+                Some(pod) if is_terminating(pod) => self.terminating(pod, problems),
                 Some(pod) if pod["status"]["phase"] == "Failed" => Health::Pending("its pod has stopped".into()),
                 Some(pod) if is_started(pod) || pod["status"]["phase"] == "Succeeded" => Health::Ready,
                 Some(pod) => self.health(pod, Restarts::Allowed),
@@ -54,9 +54,16 @@ impl Watch<'_> {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     #[test]
-    fn a_terminating_pod_names_its_node() {
-        let why = super::terminating(&serde_json::json!({ "spec": { "nodeName": "worker-2" } }));
-        assert!(why.ends_with("`kubectl delete node worker-2`"), "{why}");
+    fn the_node_of_a_terminating_pod_is_named_unless_it_is_ready() {
+        let is_named = |ready: Option<&str>| {
+            let node =
+                ready.map(|status| json!({ "status": { "conditions": [{ "type": "Ready", "status": status }] } }));
+            let why = super::super::terminating(&json!({ "spec": { "nodeName": "worker-2" } }), |_| node);
+            why.ends_with("`kubectl delete node worker-2`")
+        };
+        assert_eq!([Some("True"), Some("Unknown"), None].map(is_named), [false, true, true]);
     }
 }

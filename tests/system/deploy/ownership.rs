@@ -61,3 +61,37 @@ fn undeploy_deletes_only_objects_with_both_labels() {
         calls.lines().filter(|call| call.contains(" delete ") && !call.contains("can-i")).collect();
     assert!(deletions.len() == 2 && deletions.iter().all(|call| call.contains(&format!("-l {OURS} "))), "{calls}");
 }
+
+/// Runs `undeploy --delete-data` with a kubectl that always lists one volume, unless `deletes` has succeeded for it.
+fn undeploy_with(name: &str, deletes: &str) -> Run {
+    let shown = deploy_with(&path_with(&format!("{name}-record"), None), &["--plan", "source", "--dry-run"]);
+    let list: Value = serde_json::from_str(&shown.stdout).expect("it is JSON");
+    let record = json!({ "data": { "manifest.json": list["items"][0]["data"]["manifest.json"] } });
+    let claims = json!({ "items": [{ "kind": "PersistentVolumeClaim", "metadata": { "name": "data" } }] });
+    let script = format!(
+        r#"case "$*" in
+        *' delete persistentvolumeclaims'*) if {deletes}; then : > "$0.deleted"; fi;;
+        *' get persistentvolumeclaims'*) [ -e "$0.deleted" ] || printf %s '{claims}';;
+        esac
+        {}"#,
+        kubectl(&[("get configmap voting ", record)])
+    );
+    run(command(&["undeploy", "voting", "--delete-data"]).env("PATH", path_with(name, Some(&script))))
+}
+
+/// With `delete --interactive` in its preferences, kubectl cancels a deletion if its input is closed, and exits with 0.
+#[test]
+fn undeploy_deletes_data_with_any_version_and_preferences_of_kubectl() {
+    let has_flag = r#"{ all="$*"; [ "${all%--interactive=false}" != "$all" ]; }"#;
+    let old = format!("{has_flag} && echo 'error: unknown flag: --interactive' >&2 && exit 1; true");
+    for (name, deletes) in [("preferences", has_flag), ("old-kubectl", &old)] {
+        let ended = undeploy_with(name, deletes);
+        assert!(ended.code == 0 && (ended.stdout.clone() + &ended.stderr).contains("1 volume"), "{ended:?}");
+    }
+}
+
+#[test]
+fn undeploy_fails_if_a_volume_remains() {
+    let ended = undeploy_with("remains", "false");
+    assert!(ended.code != 0 && ended.stderr.contains("persistentvolumeclaim/data still exists"), "{ended:?}");
+}
