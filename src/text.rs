@@ -3,7 +3,7 @@
 use suki_ir::Sources;
 
 /// A text with the name that messages call it by.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub struct Text {
     /// The path as given; `<stdin>` for standard input.
     pub name: String,

@@ -16,7 +16,7 @@ use super::plan::as_text;
 use super::read::{self, Text};
 use super::request::FileRequest;
 use super::run::build::Profile;
-use super::run::{Which, program, serve};
+use super::run::{Which, serve};
 use super::upgrade::MissingStreams;
 use super::{cache, connectors, supervisor, workspace};
 use crate::args::{Search, time};
@@ -175,6 +175,10 @@ pub struct Args {
     /// Build profile
     #[arg(long, value_name = "PROFILE", default_value = "release")]
     build: Profile,
+
+    /// The program as it was first read, if this command deploys it repeatedly.
+    #[arg(skip)]
+    pinned: Option<(Program, Text)>,
 }
 
 /// The unit of failure.
@@ -200,7 +204,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         args.check_program(&program)?;
     }
     match args.autoscale {
-        Some(limits) => autoscale::run(args, limits, &asked, ui),
+        Some(limits) => autoscale::run(&args.pin(ui)?, limits, &asked, ui),
         None => deploy(args, &asked, ui),
     }
 }
@@ -211,7 +215,8 @@ fn deploy(args: &Args, asked: &StopSignal, ui: &Ui) -> Result<(), Problem> {
     let backup = args.restore.as_deref().map(Backup::open).transpose()?;
     let target = if args.dry_run { None } else { Some(args.target()?) };
     let kubectl = target.as_ref().map(|(kubectl, _)| kubectl);
-    let prepared = match Compiled::ask(&args.file, args.plan == Which::Source)? {
+    let compiled = if args.pinned.is_some() { None } else { Compiled::ask(&args.file, args.plan == Which::Source)? };
+    let prepared = match compiled {
         Some(compiled) => args.compiled(compiled, kubectl, ui)?,
         None => args.generated(kubectl, asked, ui)?,
     };
@@ -336,14 +341,26 @@ impl Args {
         Search { durable: true, tls: !self.without_tls, gateway: self.http, ..self.search.clone() }
     }
 
-    /// Plans for the nodes that the cluster has.
-    fn program(&self, cluster: Option<&Kubectl>, ui: &Ui) -> Result<Planned, Problem> {
-        if self.plan == Which::Source {
-            let (program, source) = program(&self.file, self.plan, &self.search, ui)?;
-            return Ok(Planned { prediction: self.predict(&program, cluster, ui)?, program, source });
+    /// Returns the pinned program, or else reads its files.
+    fn read(&self, ui: &Ui) -> Result<(Program, Text), Problem> {
+        if let Some(pinned) = &self.pinned {
+            return Ok(pinned.clone());
         }
         let source = read::source(&self.file)?;
-        let program = read::usable(&source, "plan", ui)?;
+        Ok((read::usable(&source, if self.plan == Which::Source { "run" } else { "plan" }, ui)?, source))
+    }
+
+    /// Returns these arguments with the program that its files contain now, so that later edits never reach the cluster.
+    fn pin(&self, ui: &Ui) -> Result<Self, Problem> {
+        Ok(Self { pinned: Some(self.read(ui)?), ..self.clone() })
+    }
+
+    /// Plans for the nodes that the cluster has.
+    fn program(&self, cluster: Option<&Kubectl>, ui: &Ui) -> Result<Planned, Problem> {
+        let (program, source) = self.read(ui)?;
+        if self.plan == Which::Source {
+            return Ok(Planned { prediction: self.predict(&program, cluster, ui)?, program, source });
+        }
         let target = self.available(&program, cluster, ui)?;
         let machine = target.cloud.as_ref().map(|cloud| cloud.machine.clone());
         let file = FileRequest::on(target, source, &program, &self.search(), ui)?;
@@ -390,6 +407,42 @@ impl Args {
             plan: Some(text.to_string()).filter(|text| text.len() <= PLAN_BYTES_MAX),
             gateway: self.http.then(|| (serve::gateway(manifest), GATEWAYS)),
             ..Deployment::new(name, &image)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use clap::Parser;
+
+    #[derive(Parser)]
+    struct Command {
+        #[command(flatten)]
+        args: Args,
+    }
+
+    #[test]
+    fn a_pinned_program_ignores_edits_of_its_files() {
+        let scratch = Scratch::new("pinned").expect("a directory");
+        let write = |name: &str, text: &str| std::fs::write(scratch.path().join(name), text).expect("a file");
+        let text = r#"use "step.ir"; process server; external clients;
+            let requests = clients.input::<u64>("requests").send(server);
+            clients.output("replies", requests.map(|(client, number)| (client, number + STEP + 2)));"#;
+        let (file, ui) =
+            (scratch.path().join("add.ir"), Ui::new(crate::args::MessageFormat::Short, clap::ColorChoice::Never));
+        for plan in ["source", "optimised"] {
+            write("add.ir", text);
+            write("step.ir", "const STEP: u64 = 1;");
+            let args = Command::parse_from(["deploy", &file.display().to_string(), "--plan", plan]).args;
+            let pinned = args.pin(&ui).expect("it is valid");
+            write("add.ir", &text.replace("+ 2", "+ 2_000"));
+            write("step.ir", "const STEP: u64 = 1_000;");
+            let edits = |args: &Args| {
+                let planned = args.program(None, &ui).expect("it has a plan").program.to_string();
+                ["2_000", "= 1_000"].map(|edit| planned.contains(edit))
+            };
+            assert_eq!([edits(&args), edits(&pinned)], [[true; 2], [false; 2]], "{plan}");
         }
     }
 }

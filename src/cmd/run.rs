@@ -184,20 +184,6 @@ fn provided(args: &Args, compiled: Compiled, stored: String) -> Result<Built, Pr
     Ok(Built { manifest: compiled.manifest, which, stored, gateway_threads, ending, folder, began: Instant::now() })
 }
 
-/// Returns the program to run, and the text to which generated code refers.
-pub(super) fn program(path: &Path, which: Which, search: &Search, ui: &Ui) -> Result<(Program, Text), Problem> {
-    match which {
-        Which::Source => {
-            let source = read::source(path)?;
-            Ok((read::usable(&source, "run", ui)?, source))
-        }
-        Which::Optimised => {
-            let file = FileRequest::read(path, search, ui)?;
-            as_text(&file.plan()?, file.source(), "run", ui)
-        }
-    }
-}
-
 /// Generates and builds the workspace under its lock, and installs the executables in the run directory.
 fn compile(
     args: &Args,

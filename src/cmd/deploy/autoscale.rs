@@ -139,7 +139,8 @@ fn is_unfinished(kubectl: &Kubectl, name: &str) -> bool {
 fn sizes(args: &Args, limits: Limits, ui: &Ui) -> Result<Vec<Size>, Problem> {
     let mut search = args.search();
     search.max_machines = Some(limits.most);
-    let file = FileRequest::read(&args.file, &search, ui)?;
+    let (program, source) = args.read(ui)?;
+    let file = FileRequest::of(source, &program, &search, ui)?;
     let most = file.plan()?;
     let live = ui.live();
     live.say("planning for each number of machines");
