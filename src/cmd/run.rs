@@ -12,9 +12,7 @@ mod stored;
 
 use super::compile::Building;
 use super::compiled::Compiled;
-use super::plan::as_text;
 use super::read::{self, Text};
-use super::request::FileRequest;
 use super::{caveats, connectors, deliver, generate, supervisor, workspace};
 use crate::args::{Search, When};
 use crate::problem::Problem;

@@ -63,7 +63,10 @@ fn page(planned: &CheckedPlan, report: &Report, verbose: bool, paint: Paint) -> 
     // The closing line, and the one before this section.
     let rows_max = LINES_MAX.saturating_sub(page.lines().count() + 2);
     section(&mut page, &reasons(report, verbose, rows_max), plain);
-    let _ = writeln!(page, "{}", paint.faint(&closing(planned, report)));
+    // On a full screen, an edit is a better next step than the commands in the closing line.
+    if page.lines().count() < LINES_MAX || report.refused.as_ref().is_none_or(|step| step.lines.is_empty()) {
+        let _ = writeln!(page, "{}", paint.faint(&closing(planned, report)));
+    }
     page
 }
 
@@ -351,7 +354,10 @@ fn advice(report: &Report) -> Vec<(&'static str, String)> {
         |(name, text): (&'static str, String)| std::iter::once(name).chain(std::iter::repeat("")).zip(wrapped(&text));
     // Source lines are not wrapped, so that they can be copied.
     let lines = report.refused.iter().flat_map(|step| &step.lines);
-    let edits = lines.flat_map(|it| [("edit", format!("{}:{}:", it.file, it.line)), ("", it.text.clone())]);
+    let edits = lines.map(|it| {
+        let file = if it.file == report.program { String::new() } else { format!("{}:", it.file) };
+        ("edit", format!("{file}{}: {}", it.line, it.text))
+    });
     obstacle.chain(suggestion).flat_map(rows).chain(edits).collect()
 }
 

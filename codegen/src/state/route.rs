@@ -327,7 +327,7 @@ mod tests {
         let routed = "let both = asked.exchange(h, |x| (x.1.slot.clone(), x.1.id.clone()));";
         let seen = |key: &str| format!("{routed} let seen = both.map(|(client, vote)| {key}).unique();");
         check(&seen("(vote.slot, vote.id)"), "of(key, 4)");
-        check(&seen("(vote.id, client, vote.slot)"), "of(&(&key.2, &key.0), 4)");
+        check(&seen("(vote.id, client, vote.slot)"), "of(&(&key.2, &key.0,), 4)");
     }
 
     /// Returns the statements for a stream `acks` whose elements reach the partitions by `route`.
