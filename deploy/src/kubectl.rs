@@ -167,12 +167,12 @@ impl Kubectl {
         if objects.is_empty() {
             return Ok(());
         }
-        self.run_delete(&Vec::from_iter(objects.iter().map(String::as_str).chain(["--wait=false"])))
+        self.run_delete(&["--wait=false"], objects)
     }
 
     /// Deletes the objects of these `kinds` that match a label selector, and checks that none of them remains.
     pub(crate) fn delete_selected(&self, kinds: &str, selector: &str) -> Result<()> {
-        self.run_delete(&[kinds, "-l", selector])?;
+        self.run_delete(&[kinds, "-l", selector], &[])?;
         let mut remaining = self.list(kinds, selector)?;
         remaining.retain(|object| !is_terminating(object));
         if remaining.is_empty() {
@@ -183,16 +183,18 @@ impl Kubectl {
     }
 
     /// Runs `kubectl delete` without a prompt. If the user's preferences ask for one, kubectl would delete nothing, and still succeed.
-    fn run_delete(&self, targets: &[&str]) -> Result<()> {
-        let args = [&["delete"], targets, &["--ignore-not-found", "--interactive=false"]].concat();
+    fn run_delete(&self, options: &[&str], objects: &[String]) -> Result<()> {
+        let run = |flags: &[&str]| {
+            let names = Vec::from_iter(objects.iter().map(String::as_str));
+            self.run(&[&["delete"], options, &["--ignore-not-found"], flags, &names].concat()).map(drop)
+        };
         let lacks_flag =
             |error: &Error| error.details().iter().any(|line| line.contains("unknown flag: --interactive"));
-        match self.run(&args) {
+        match run(&["--interactive=false"]) {
             // Before version 1.29, kubectl has neither the flag nor preferences.
-            Err(error) if lacks_flag(&error) => self.run(&args[..args.len() - 1]),
+            Err(error) if lacks_flag(&error) => run(&[]),
             result => result,
         }
-        .map(drop)
     }
 
     /// Runs a quick `suki-opt pod ACTION` in a pod, and returns what it prints.
