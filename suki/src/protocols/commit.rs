@@ -36,7 +36,7 @@ pub fn commit<T: Data + Transaction, C: Process, P: Members>(
     let votes = voted.values();
 
     // Nine in ten transactions find their key free at all participants, and the tenth finds it locked at all.
-    // This estimates the contention on 1,000 keys, and is not a property of the protocol.
+    // This describes the workload of the example, and is not a property of the protocol.
     #[unique(id)]
     #[selectivity(0.9)]
     let granted = votes.filter(|vote| vote.turn.is_some());
