@@ -9,11 +9,15 @@ use std::path::PathBuf;
 pub(super) const GCP: [&str; 2] = ["--target", "gcp-n2-standard-4"];
 
 /// Returns a directory with a kubectl for the context `test`. It logs its calls to `kubectl.calls`, and prints the first answer
-/// whose pattern a call contains.
+/// whose pattern a call contains. A kind that has been deleted by a label is no longer listed.
 pub(super) fn stand_in(name: &str, answers: &[(&str, String)]) -> PathBuf {
     let cases: String = answers.iter().map(|(call, text)| format!("*'{call}'*) printf %s '{text}';;\n")).collect();
+    let deletions = r#"all="$*"; case "$all" in
+        *'delete '*' -l '*) kind=${all#*delete }; : > "$0.deleted.${kind%% *}";;
+        *'get '*' -l '*) kind=${all#*get }; [ -e "$0.deleted.${kind%% *}" ] && exit;;
+        esac"#;
     let fixed = "*get-contexts*|*current-context*) echo test;; *can-i*) echo yes;;";
-    path_with(name, Some(&format!("echo \"$*\" >> \"$0.calls\"\ncase \"$*\" in {fixed}\n{cases}esac")))
+    path_with(name, Some(&format!("echo \"$*\" >> \"$0.calls\"\n{deletions}\ncase \"$*\" in {fixed}\n{cases}esac")))
 }
 
 /// Returns the path of a target whose gateways cost nearly nothing, so that a budget goes to the processes.
