@@ -227,6 +227,10 @@ fn greet(
             if met != 0 && met != net.peers.token(&net.cx, index) && !is_new {
                 return Err(Refusal::Resume);
             }
+            if net.peers[index].is_crossed() {
+                // Peers of every release try again after this refusal, and do not log it.
+                return Err(Refusal::Stage);
+            }
             // An earlier incarnation of this process has sent those bytes.
             let received = if met == net.peers.token(&net.cx, index) { received } else { 0 };
             net.peers.connected(&mut net.cx, index, incarnation, received, connection.clone())?;

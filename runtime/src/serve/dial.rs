@@ -88,10 +88,13 @@ async fn run_connection(core: Rc<Core>, index: usize, handle: AbortHandle) -> bo
         };
         (Hello { plan: peer.agreement(), to: place, from }, rejoin::greeting(&net, index), progress(peer))
     };
-    if writing.write_all(&hello.encode_with(greeting)).await.is_err() {
-        return false;
-    }
-    let answer = match answer(&mut reading, greeting.is_some()).await {
+    core.net.borrow_mut().peers[index].awaits_answer = true;
+    let answer = match writing.write_all(&hello.encode_with(greeting)).await {
+        Ok(()) => answer(&mut reading, greeting.is_some()).await,
+        Err(error) => Err(error),
+    };
+    core.net.borrow_mut().peers[index].awaits_answer = false;
+    let answer = match answer {
         Ok(answer) => answer,
         Err(error) => return not_met(&core, index, &error),
     };

@@ -1,8 +1,10 @@
 //! A process that comes back is another one.
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Socket};
 use crate::echo::{CLIENTS, ECHO, ECHO_PLACE, Echo, LEADER, LEADER_PLACE, Leader, PLAN, REPLIES, REQUESTS, role};
-use suki_runtime::{ExitReason, Plan};
+use std::os::unix::net::UnixListener;
+use suki_runtime::wire::hello::{From, HELLO_BYTES, Hello, Refusal, Welcome, encode_answer};
+use suki_runtime::{Address, ExitReason, Plan};
 
 static RESTARTABLE: Plan = Plan {
     roles: &[
@@ -62,4 +64,24 @@ fn a_restartable_process_may_return() {
     assert_eq!(client.receive::<u64>().expect("a reply"), (REPLIES, 10));
     assert_eq!(leader.stop(), ExitReason::Stopped);
     assert_eq!(echo.stop(), ExitReason::Stopped);
+}
+
+/// The test plays `echo`, and connects to the leader while the leader's own hello is unanswered.
+#[test]
+fn of_two_crossing_connections_that_of_the_dialer_remains() {
+    let cluster = Cluster::new(&PLAN, false);
+    let path = cluster.folder.path().join("echo.sock");
+    let listener = UnixListener::bind(&path).expect("the folder is empty");
+    std::fs::write(cluster.folder.path().join("echo-0-0"), Address::Unix(path).to_string()).expect("it can be written");
+    let leader = cluster.start(LEADER_PLACE, Leader::default);
+    let mut dialled = Socket::Unix(listener.accept().expect("the leader connects").0);
+    dialled.read::<HELLO_BYTES>().expect("a hello");
+
+    let from = From::Peer { place: ECHO_PLACE, incarnation: 5, met: 0, received: 0 };
+    let crossing = Hello { plan: PLAN.hash, to: LEADER_PLACE, from };
+    assert_eq!(cluster.connect(LEADER_PLACE).hello(&crossing), Err(Refusal::Stage));
+
+    dialled.write(&encode_answer(Ok(Welcome { incarnation: 5, received: 0 }))).expect("it is connected");
+    cluster.wait_health(LEADER_PLACE, "\"missing\":[]");
+    assert_eq!(leader.stop(), ExitReason::Stopped);
 }

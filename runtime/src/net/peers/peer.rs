@@ -29,6 +29,8 @@ pub(crate) struct Peer {
     pub(super) wanted: bool,
     /// Whether this process connects to it, and does not wait for it to do so.
     pub(super) is_dialled: bool,
+    /// Whether this process has sent it a hello that is not answered yet.
+    pub awaits_answer: bool,
     /// Whether there is a channel from it to this process.
     pub(super) feeds: bool,
     /// Whether there is a channel from this process to it.
@@ -82,6 +84,7 @@ impl Peer {
             agreement: plan.hash,
             wanted: family || sends(me, place) || sends(place, me),
             is_dialled: me < place,
+            awaits_answer: false,
             feeds: sends(place, me),
             is_fed: sends(me, place),
             is_diverted: false,
@@ -130,6 +133,13 @@ impl Peer {
             && !is_left
             && self.state != State::Connected
             && (self.is_dialled || self.away_rounds > DIAL_ROUNDS_MAX)
+    }
+
+    /// Returns whether a hello from it crosses one from this process that takes precedence.
+    ///
+    /// If both were accepted, each side would replace the other's connection with its own, and both would be closed.
+    pub fn is_crossed(&self) -> bool {
+        self.awaits_answer && self.is_dialled && self.bond != Bond::Open
     }
 
     /// The incarnation that a hello to it names. For one that is given up that is none of its own: it has lost messages.
