@@ -125,6 +125,10 @@ fn refinement(found: &Refinement, has_timers: bool) -> String {
     let states = count(*states, "state", "states");
     let verdict = match found.verdict {
         "proven" => format!("proven: all {states} explored"),
+        "sampled" if *schedules == 0 && *undecided > 0 => format!(
+            "sampled: no violations in the first {states}; none of {} schedules was decided within the limit on states",
+            grouped(*undecided as u64)
+        ),
         "sampled" => format!(
             "sampled: the first {states}, and {} of {} schedules to completion; no violations",
             grouped(*schedules as u64),
