@@ -62,6 +62,17 @@ pub(crate) fn file(plan: &Plan, is_simulated: bool) -> String {
             pub use suki_runtime::ask::{AskState, Undecided};
         )
     });
+    let locks = suki_ir::locks::are_used(plan.program).then(|| {
+        quote!(
+            pub use suki_runtime::locks::{KeyLockEffect, KeyLockMessage, KeyLocks};
+        )
+    });
+    // An item or import of the program hides a name from a glob import.
+    let ids = suki_ir::unique_ids::is_mentioned(plan.program).then(|| {
+        quote!(
+            pub use suki_runtime::unique_ids::prelude::*;
+        )
+    });
     let declared = Declared::of(plan.program);
     let codecs = SERDE_TRAITS.iter().filter(|name| !declared.names.contains(**name)).map(|name| print::ident(name));
     let membership = declared.runtime.map(|names| {
@@ -82,6 +93,8 @@ pub(crate) fn file(plan: &Plan, is_simulated: bool) -> String {
             #membership
             #connectors
             #ask
+            #locks
+            #ids
             use ::serde::{#(#codecs),*};
             #(#markers)*
             #(#items)*

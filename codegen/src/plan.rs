@@ -150,6 +150,24 @@ impl<'a> Plan<'a> {
         self.order().any(|id| self.at(id) == at && matches!(self.op(id), suki_ir::Op::Barrier(_)))
     }
 
+    /// Returns whether an operator is a partitioned `scan` without keys that may call `UniqueIds::next`.
+    pub fn issues_ids(&self, id: OperatorId) -> bool {
+        matches!(self.op(id), suki_ir::Op::Scan { .. })
+            && !self.is_keyed(id)
+            && suki_ir::state::is_spread(self.program, &self.streams, id)
+            && suki_ir::unique_ids::is_mentioned(self.program)
+    }
+
+    /// Returns whether some operator at a location [issues IDs](Self::issues_ids).
+    pub fn issues_ids_at(&self, at: LocationId) -> bool {
+        self.order().any(|id| self.at(id) == at && self.issues_ids(id))
+    }
+
+    /// Returns whether the state of a location must be told its partition.
+    pub fn needs_part(&self, at: LocationId) -> bool {
+        self.guarded_at(at).next().is_some() || self.has_barrier_at(at) || self.issues_ids_at(at)
+    }
+
     /// Returns whether an operator is a step of a barrier, or one of its scans. Their state is idle whenever a migration begins.
     pub fn belongs_to_barrier(&self, id: OperatorId) -> bool {
         match self.op(id) {

@@ -47,8 +47,7 @@ impl Glue<'_> {
         });
         let made =
             roles.iter().zip(&self.process.locations).map(|(Role { krate, state, inputs, outputs, family }, at)| {
-                let needs_part = self.plan.guarded_at(*at).next().is_some() || self.plan.has_barrier_at(*at);
-                let guarded = needs_part.then(|| quote!(.guarded_as_part(me.part)));
+                let guarded = self.plan.needs_part(*at).then(|| quote!(.guarded_as_part(me.part)));
                 quote! {
                     #state: ::#krate::State::new(MemberId::<messages::#family>::new(me.member)) #guarded,
                     #inputs: ::#krate::Inputs::default(),

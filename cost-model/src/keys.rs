@@ -109,6 +109,11 @@ impl KeySpread {
         spreads
     }
 
+    /// Returns the share of the most frequent key, which is zero if there are many equally frequent ones.
+    pub(crate) fn hottest_key_share(&self) -> f64 {
+        self.count.into_iter().chain(self.type_values).map(|count| 1.0 / count as f64).fold(self.hot_share, f64::max)
+    }
+
     /// Returns the share of the partitioned work that falls to the hottest of `parts` partitions.
     ///
     /// It is at least `1 / parts`, and never rises with `parts`.

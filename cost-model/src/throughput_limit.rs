@@ -1,4 +1,5 @@
-//! Throughput limits other than CPU: the network bandwidth of a machine, and the number of elements in flight around a cycle.
+//! Throughput limits other than CPU: the network bandwidth of a machine, the number of elements in flight around a cycle, and the locks
+//! of a hot key.
 
 use crate::Bound;
 use crate::charge::{Costs, What};
@@ -18,7 +19,11 @@ pub(crate) struct Ceiling {
 
 /// Returns the lowest ceiling, if there is any.
 pub(crate) fn ceiling(costs: &Costs) -> Option<Ceiling> {
-    network(costs).into_iter().chain(cycles(costs)).min_by(|one, other| one.per_s.total_cmp(&other.per_s))
+    network(costs)
+        .into_iter()
+        .chain(cycles(costs))
+        .chain(locks(costs))
+        .min_by(|one, other| one.per_s.total_cmp(&other.per_s))
 }
 
 /// Returns the ceiling set by the busiest network link. Links are full duplex, so each direction has the whole bandwidth.
@@ -60,6 +65,21 @@ fn cycles(costs: &Costs) -> Vec<Ceiling> {
         let role = costs.roles.role(costs.streams[id.index()].at)?;
         let around_ns = around_ns(costs, id).filter(|around_ns| around_ns * per_unit > 0.0)?;
         Some(Ceiling { per_s: most * 1e9 / (around_ns * per_unit), bound: Bound::Cycle, role })
+    });
+    ceilings.collect()
+}
+
+/// Returns a ceiling for each `scan` with locks whose location declares a hot key, or few keys.
+///
+/// Each lock takes two messages, and lasts until both have arrived and have waited for a turn. The locks of one key cannot overlap.
+fn locks(costs: &Costs) -> Vec<Ceiling> {
+    let link = &costs.target.link;
+    let held_ns = 2.0 * (link.delay_ns_p50 + 1e9 / link.turn.turns_per_s);
+    let ceilings = suki_ir::locks::Wiring::all(costs.program).into_iter().filter_map(|wiring| {
+        let at = costs.streams[wiring.scan.index()].at;
+        let locks_per_unit = costs.keys[at.index()].hottest_key_share() * costs.rates.of(wiring.messages).total / 2.0;
+        let role = costs.roles.role(at).filter(|_| locks_per_unit > 0.0)?;
+        Some(Ceiling { per_s: 1e9 / (held_ns * locks_per_unit), bound: Bound::Cycle, role })
     });
     ceilings.collect()
 }

@@ -105,12 +105,21 @@ impl Quoted {
     /// assert_eq!(closure("|x| x").cost_ns(), None);
     /// ```
     pub fn cost_ns(&self) -> Option<u64> {
+        self.stated_number("cost_ns")
+    }
+
+    /// Returns how often the closure of a `drive` clause is chosen, relative to the others: its `#[weight(9)]`, or else 1.
+    pub fn weight(&self) -> u64 {
+        self.stated_number("weight").unwrap_or(1)
+    }
+
+    fn stated_number(&self, name: &str) -> Option<u64> {
         // Few closures have attributes: the others are not parsed for that.
-        if !self.text.contains("cost_ns") {
+        if !self.text.contains(name) {
             return None;
         }
         let closure = self.parsed()?;
-        let stated = closure.attrs.iter().find(|attribute| attribute.path().is_ident("cost_ns"))?;
+        let stated = closure.attrs.iter().find(|attribute| attribute.path().is_ident(name))?;
         stated.parse_args::<syn::LitInt>().ok()?.base10_parse().ok()
     }
 

@@ -302,6 +302,7 @@ pub fn written_name(op: &Op) -> &'static str {
         _ if is_enumerate(op) => "enumerate",
         _ if crate::ask::is_ask(op) => "ask",
         _ if crate::slots::is_in_order(op) => "in_order",
+        _ if crate::key_order::key(op).is_some() => "ordered_by",
         Op::Scan { init, step } if is_connector(init.text()) => {
             if step.text().contains(".read::<") {
                 "read_from"

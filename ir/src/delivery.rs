@@ -7,7 +7,7 @@
 mod bundle;
 
 use crate::op::{Matters, ResultOrder};
-use crate::{Kind, LocationKind, Op, OperatorId, Order, Program, Stream, combiner, packing};
+use crate::{Kind, LocationKind, Op, OperatorId, Order, Program, Stream, combiner, key_order, packing};
 pub use bundle::Bundle;
 use std::collections::BTreeSet;
 
@@ -15,6 +15,7 @@ use std::collections::BTreeSet;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Delivery {
     /// By operator: whether its stream keeps the order of each sender for some state downstream, and has no stronger order.
+    /// Each key of an `ordered_by` counts as a sender.
     pub by_sender: Vec<bool>,
     /// By operator: whether it must get such a stream in that order.
     pub takes_in_order: Vec<bool>,
@@ -62,7 +63,11 @@ impl Delivery {
             let depends = || graph.reads_order(id) || needed[id.index()] && graph.order_source(id).is_some();
             graph.first(id).is_some_and(|input| by_sender[input.index()]) && !waived(id) && depends()
         };
-        Self { takes_in_order: program.operator_ids().map(takes).collect(), by_sender, bundles }
+        let by_key = graph.keys_in_order();
+        let takes_keys = |id: OperatorId| graph.inputs(id).iter().any(|input| by_key[input.index()]);
+        let takes_in_order = program.operator_ids().map(|id| takes(id) || takes_keys(id)).collect();
+        by_sender.iter_mut().zip(by_key).for_each(|(keeps, by_key)| *keeps |= by_key);
+        Self { takes_in_order, by_sender, bundles }
     }
 
     /// Returns whether the channel of a hop, move or output delivers the elements of each sending instance in order.
@@ -87,6 +92,15 @@ pub fn collects_sequences(program: &Program, streams: &[Stream], channel: Operat
         && operator.inputs.iter().map(|input| &streams[input.index()]).any(|sent| {
             sent.order == Order::Total && sent.scope.is_none() && !sent.shape.is_running() && program.parts(sent.at) > 1
         })
+}
+
+/// Returns for each operator whether its stream carries the order of an [`ordered_by`](key_order) to an operator that can observe it.
+#[doc(hidden)]
+pub fn keys_in_order(program: &Program, streams: &[Stream]) -> Vec<bool> {
+    match program.operators.iter().any(|operator| key_order::key(&operator.op).is_some()) {
+        true => Graph { program, streams, readers: program.consumers() }.keys_in_order(),
+        false => vec![false; streams.len()],
+    }
 }
 
 struct Graph<'a> {
@@ -145,6 +159,21 @@ impl Graph<'_> {
             }
         }
         found
+    }
+
+    /// See [`keys_in_order`]. A network operator observes the order, because a crash leaves a prefix.
+    fn keys_in_order(&self) -> Vec<bool> {
+        let starts = self.program.operator_ids().filter(|id| key_order::start(self.program, *id).is_some());
+        let readers = |id: OperatorId| self.readers[id.index()].iter().copied();
+        let passes = |id: &OperatorId| self.keeps_order(*id) || *self.op(*id) == Op::Union;
+        let carrying = reached(starts, |id| readers(id).filter(passes));
+        let observes = |id: OperatorId| match self.op(id) {
+            op @ Op::Output { .. } => self.program.shows_order(op),
+            op => matches!(op, Op::ArrivalOrder | Op::Batch(_) | Op::Snapshot(_)),
+        };
+        let last = carrying.iter().filter(|id| self.op(**id).kind() == Kind::Hop || readers(**id).any(observes));
+        let needed = reached(last.copied(), |id| self.inputs(id).iter().copied().filter(|it| carrying.contains(it)));
+        self.program.operator_ids().map(|id| needed.contains(&id)).collect()
     }
 
     /// Whether the order of an operator's first input can change what the operator does.

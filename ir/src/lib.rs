@@ -41,9 +41,13 @@ mod hash;
 mod hop_facts;
 mod id;
 pub mod json;
+#[doc(hidden)]
+pub mod key_order;
 mod library;
 pub mod limits;
 mod location;
+#[doc(hidden)]
+pub mod locks;
 pub mod membership;
 pub mod op;
 pub mod packing;
@@ -61,6 +65,8 @@ pub mod state;
 mod stream;
 mod suggest;
 pub mod text;
+#[doc(hidden)]
+pub mod unique_ids;
 pub mod view;
 mod workload;
 

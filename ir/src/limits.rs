@@ -46,3 +46,5 @@ pub const CARD_OPERATORS_MAX: usize = 12;
 pub const CLOSURES_PARSED_MAX: usize = 4_096;
 /// Rust items that a thread keeps parsed, likewise.
 pub const ITEMS_PARSED_MAX: usize = 1_024;
+/// The largest `#[weight]` of a `drive` clause.
+pub const WEIGHT_MAX: u64 = 1_000_000;

@@ -5,11 +5,13 @@
 
 mod barrier;
 mod channel;
+mod locks;
 mod message;
 mod scopes;
 
 pub(crate) use barrier::state_signal_rates;
 pub(crate) use channel::state_packed_sizes;
+pub(crate) use locks::state_lock_sizes;
 
 use crate::volume::Volumes;
 use egg::Id;
@@ -227,9 +229,8 @@ impl Charges {
             Logical::Stateless(stages) => stages.iter().flat_map(each_input).collect(),
             Logical::Union => self.union(space, prices, site, choice),
             Logical::ArrivalOrder { .. } => each_input(&Op::ArrivalOrder),
-            Logical::Keyed(op) | Logical::Whole(op) | Logical::Scan { op, .. } | Logical::Deal { op, .. } => {
-                each_input(op)
-            }
+            Logical::Keyed(op) | Logical::Whole(op) | Logical::Deal { op, .. } => each_input(op),
+            Logical::Scan { op, .. } => [each_input(op), self.locks(space, prices, site, choice, op)].concat(),
             Logical::Effect { op, .. } => {
                 let (program, at) = (prices.encoded.program(), self.logs_for(site.place.role));
                 let syncs = LogCost::of_operator(program, prices.target, prices.flush, op, at).and_then(|log| {

@@ -305,8 +305,10 @@ impl<'a> Parts<'a> {
         let Mode::Load(from) = &mut self.mode else { return Ok(()) };
         let (own, mut merge) = (from.part, merge::Merge::new(state, from.was_split(&title), partitioned.clone()));
         let (mut routed, mut totals) = (0, accumulators::Totals::new(from.accumulators(&title)?));
+        let mut ids = accumulators::LastIds::default();
         from.each(&title, true, &mut |saved: T, _| {
             totals.add(&saved);
+            ids.add(&saved);
             let mut is_known = merge.add(state, &saved) || partitioned.is_some();
             take(state, saved, &mut |share| {
                 routed += 1;
@@ -324,7 +326,7 @@ impl<'a> Parts<'a> {
         merge.reconcile_copies(state, routed, may_unite);
         merge.ignore_numbers(|path| totals.has(path));
         if from.is_saved(&title)
-            && let Err(why) = totals.distribute(state, &declared, own == Some(0))
+            && let Err(why) = totals.distribute(state, &declared, own == Some(0)).and_then(|()| ids.distribute(state))
         {
             from.refuse_state(&title, why);
         }
@@ -351,6 +353,20 @@ impl<'a> Parts<'a> {
     #[cfg(feature = "durable")]
     pub fn is_migration(&self) -> bool {
         self.migrated_part().is_some()
+    }
+
+    /// Saves or loads the locks of a `scan`. A migration drains all messages first, so it finds none.
+    ///
+    /// # Errors
+    /// Fails like [`Parts::part`].
+    #[cfg(feature = "durable")]
+    #[doc(hidden)]
+    pub fn locks<E: Serialize + DeserializeOwned>(
+        &mut self,
+        name: &str,
+        locks: &mut crate::locks::KeyLocks<E>,
+    ) -> Result<(), KeepError> {
+        if self.is_migration() { Ok(()) } else { self.part(name, locks) }
     }
 
     /// Adds a service to the report of a migration, with the number of its stored keys, or the reason why they are incompatible.

@@ -38,6 +38,8 @@ pub mod hashed;
 pub mod host;
 pub mod keep;
 pub mod lattice;
+#[doc(hidden)]
+pub mod locks;
 mod metrics;
 #[cfg(feature = "mutants")]
 mod mutants;
@@ -57,6 +59,8 @@ pub mod simulation;
 pub mod staged;
 mod turn;
 mod turn_log;
+#[doc(hidden)]
+pub mod unique_ids;
 mod untyped;
 pub mod value;
 pub mod watchdog;
@@ -89,6 +93,7 @@ pub use suki_runtime_base::{
 pub use suki_runtime_base::{de_methods, decode_if_possible, ser_compounds, ser_methods};
 #[cfg(feature = "client")]
 pub use suki_runtime_client as client;
+pub use unique_ids::UniqueIds;
 
 /// The former name of [`ExitReason`].
 #[deprecated(note = "renamed to `ExitReason`")]

@@ -48,7 +48,7 @@ pub use suki_macros::{cluster, data, epoch, external, flow, process, rounds, ser
 pub use suki_runtime::ask::Undecided;
 pub use suki_runtime::client::application::{Error, Options, Watch};
 pub use suki_runtime::client::rng::Rng;
-pub use suki_runtime::{Change, ClientId, Incarnation, MemberId, lattice, poison, self_incarnation};
+pub use suki_runtime::{Change, ClientId, Incarnation, MemberId, UniqueIds, lattice, poison, self_incarnation};
 
 #[doc(hidden)]
 pub use inventory;
@@ -67,7 +67,9 @@ pub use transparency::ignores_skipped_fields;
 pub mod prelude {
     pub use crate::lattice::{Lattice, Lww, MapUnion, Max, Min, Pair, SetUnion};
     pub use crate::{AnyCluster, Change, Incarnation, Observer as _, self_incarnation};
-    pub use crate::{ClientId, Data, Keyed, MemberId, Optional, Ref, Singleton, Stream, View, later, self_id};
+    pub use crate::{
+        ClientId, Data, Keyed, MemberId, Optional, Ref, Singleton, Stream, UniqueIds, View, later, self_id,
+    };
     pub use crate::{Cluster, External, In, Location, Place, Process, Scope as _, Tick};
     pub use std::time::Duration;
     pub use suki_runtime::hashed::{HashMap, HashSet, Hashed as _};

@@ -32,7 +32,12 @@ const BARRIERS: [(&str, Mark); 6] = [
 ];
 
 /// The transformations that a certificate does not name, each with a test for a plan.
-const SHAPES: [(&str, Shape); 3] = [
+const SHAPES: [(&str, Shape); 4] = [
+    ("rule implement-scan with unique IDs", |plan| {
+        let issues = |it: &Operator| it.op.closures().iter().any(|closure| closure.text().contains("UniqueIds"));
+        let streams = suki_ir::check::infer(plan).0;
+        plan.operators.iter().zip(streams).any(|(it, stream)| issues(it) && plan.parts(stream.at) > 1)
+    }),
     ("rule decouple with three helpers", |plan| {
         let singles =
             |at| plan.location_ids().filter(|it| *it != at && plan.family(*it) == at && plan.parts(*it) == 1).count();

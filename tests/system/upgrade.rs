@@ -2,6 +2,7 @@
 
 mod compiled;
 mod families;
+mod keys;
 mod poison;
 pub mod service;
 mod tables;

@@ -11,7 +11,7 @@ use crate::kernel::terms::{TermId, Terms};
 use crate::limits;
 use crate::promises::Compared;
 use crate::refusal::{Refusal, Side, Site};
-use crate::{barrier, combiner, packing, scopes, ticks, well_formed};
+use crate::{barrier, combiner, locks, packing, scopes, ticks, well_formed};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::borrow::Cow;
 use suki_ir::check::{Memo, Vocabulary, parsed_items};
@@ -140,16 +140,21 @@ fn verdict_around_scopes(
     certificate: &Certificate,
     permissions: &Permissions,
 ) -> Result<(Checked, Equated), Vec<Refusal>> {
-    let Some(plain) = packing::remove(plan, certificate)? else {
-        return verdict_without_packing(source, plan, certificate, permissions);
-    };
-    let (checked, equated) = verdict_without_packing(source, &plain.plan, &plain.certificate, permissions)
-        .map_err(|refusals| renumbered(refusals, &plain.ids))?;
-    let equated = equated.into_iter().map(|(id, original)| (plain.ids[id.index()], original)).collect();
-    Ok((Checked { placements: plan.operators.len(), ..checked }, equated))
+    let (mut plan, mut certificate) = (Cow::Borrowed(plan), Cow::Borrowed(certificate));
+    let (placements, mut ids) = (plan.operators.len(), Vec::from_iter(plan.operator_ids()));
+    for remove in [locks::remove, packing::remove] {
+        if let Some(plain) = remove(&plan, &certificate).map_err(|refusals| renumbered(refusals, &ids))? {
+            ids = plain.ids.iter().map(|id| ids[id.index()]).collect();
+            (plan, certificate) = (Cow::Owned(plain.plan), Cow::Owned(plain.certificate));
+        }
+    }
+    let (checked, equated) = verdict_without_packing(source, &plan, &certificate, permissions)
+        .map_err(|refusals| renumbered(refusals, &ids))?;
+    let equated = equated.into_iter().map(|(id, original)| (ids[id.index()], original)).collect();
+    Ok((Checked { placements, ..checked }, equated))
 }
 
-/// Checks a plan from which the operators that pack siblings have been removed.
+/// Checks a plan from which the operators that lock keys or pack siblings have been removed.
 fn verdict_without_packing(
     source: &Program,
     plan: &Program,

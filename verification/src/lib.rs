@@ -22,6 +22,7 @@ mod conditions;
 mod encode;
 mod kernel;
 pub mod limits;
+mod locks;
 mod operators;
 mod packing;
 mod promises;

@@ -11,6 +11,15 @@ use suki_ir::{LocationKind, Op, Operator, OperatorId, Program, Stream};
 
 /// Returns the semantic hashes of a program or plan, whose operators yield `streams`.
 pub fn meanings(program: &Program, streams: &[Stream]) -> Meanings {
+    if suki_ir::locks::are_used(program) {
+        let mut plain = program.clone();
+        suki_ir::locks::Wiring::all(program).iter().for_each(|wiring| drop(wiring.bypass(&mut plain)));
+        return without_locks(&plain, streams);
+    }
+    without_locks(program, streams)
+}
+
+fn without_locks(program: &Program, streams: &[Stream]) -> Meanings {
     let restores = |id: OperatorId| {
         let original = unpacked_events(program, streams, id).or_else(|| unpacked_results(program, id));
         Some((id, original.or_else(|| interleaved_channel(program, streams, id))?))

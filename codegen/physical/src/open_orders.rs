@@ -70,7 +70,8 @@ impl Analysis<'_> {
             let siblings = if is_nested { Siblings::Nested } else { Siblings::Separable };
             return Some(OpenOrder { siblings, may_wait: false });
         }
-        if !matches!(op, Op::Unordered | Op::ArrivalOrder | Op::Batch(_)) {
+        let is_by_key = suki_ir::key_order::start(&plan.program, id).is_some();
+        if !is_by_key && !matches!(op, Op::Unordered | Op::ArrivalOrder | Op::Batch(_)) {
             return None;
         }
         let input = &plan.streams[plan.input(id, 0).index()];
@@ -80,6 +81,11 @@ impl Analysis<'_> {
         // A barrier relies on getting its signals between the right elements.
         if input.group().is_some() || delayed.iter().any(|id| matches!(plan.op(*id), Op::Barrier(_))) {
             return None;
+        }
+        if is_by_key {
+            // The back ends tell the shuffle the key of each element.
+            let open = OpenOrder { siblings: Siblings::Separable, may_wait: false };
+            return (!self.is_bypassed(id, &delayed)).then_some(open);
         }
         if *op == Op::Unordered {
             let is_observed = delayed.iter().any(|id| observes_order(plan.op(*id)));

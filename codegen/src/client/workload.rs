@@ -189,8 +189,12 @@ fn request(plan: &Plan, clauses: &Clauses, functions: &mut Vec<TokenStream>) -> 
         [] => quote!(unreachable!("the workload drives no input")),
         [only] => only.clone(),
         [all @ .., last] => {
-            let count = all.len() as u64 + 1;
-            let numbers = (0..all.len() as u64).map(Literal::u64_unsuffixed);
+            let mut count = 0;
+            let numbers = Vec::from_iter(clauses.drives.iter().map(|(_, make)| {
+                count += make.weight();
+                let [first, last] = [count - make.weight(), count - 1].map(Literal::u64_unsuffixed);
+                if make.weight() == 1 { quote!(#first) } else { quote!(#first..=#last) }
+            }));
             quote!(match rng.below(#count) { #(#numbers => #all,)* _ => #last })
         }
     }

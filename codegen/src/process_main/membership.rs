@@ -20,7 +20,7 @@ impl Glue<'_> {
         self.process.rejoin?;
         let states = self.process.locations.iter().map(|at| {
             let Role { krate, state, family, .. } = self.role(*at);
-            let guarded = self.plan.guarded_at(*at).next().map(|_| quote!(.guarded_as_part(self.me.part)));
+            let guarded = self.plan.needs_part(*at).then(|| quote!(.guarded_as_part(self.me.part)));
             quote!(self.#state = ::#krate::State::new(MemberId::<messages::#family>::new(self.me.member)) #guarded;)
         });
         Some(quote!(fn renew(&mut self) { #(#states)* }))

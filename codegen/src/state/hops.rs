@@ -111,7 +111,8 @@ fn shows_order(plan: &Plan, id: OperatorId) -> bool {
     let mut clauses = plan.program.workload.iter().flat_map(|workload| &workload.clauses);
     let is_per_key =
         clauses.any(|clause| matches!(clause, Clause::Observe { port: of, view: View::PerKey } if of == port));
-    is_per_key || plan.is_ordered(plan.input(id, 0)) && plan.program.shows_order(plan.op(id))
+    let is_by_key = || suki_ir::delivery::keys_in_order(plan.program, &plan.streams)[plan.input(id, 0).index()];
+    is_per_key || (plan.is_ordered(plan.input(id, 0)) || is_by_key()) && plan.program.shows_order(plan.op(id))
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@ use crate::program_items::items;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use suki_ir::barrier::is_behind_barrier;
+use suki_ir::locks::{LockedScan, Wiring, is_locked};
 use suki_ir::op::builtin_aggregate;
 use suki_ir::state::copied_side;
 use suki_ir::{Closure, LocationId, Op, OperatorId, Ty};
@@ -98,6 +99,11 @@ impl<'a> Routes<'a> {
     /// divide these tables by it. Of several the one that this plan has them divided by, if it is known; none if the state has
     /// other parts.
     pub fn entries(&self, id: OperatorId, init: &Closure, step: &Closure) -> Option<(EntryKey, Share)> {
+        if let Some(locked) = LockedScan::of(self.plan.op(id)) {
+            let events = Wiring::all(self.plan.program).into_iter().find(|wiring| wiring.scan == id)?.events;
+            let entry = self.locked_tables(&locked.init, &locked.step, self.element(events))?;
+            return Some((entry, Share::Of(Key::whole(), self.partitions(id))));
+        }
         let is_own = TABLES.iter().any(|name| self.structs.contains(*name));
         let element = &self.plan.streams[self.plan.input(id, 0).index()].element;
         let entries = match is_behind_barrier(self.plan.program, id) && !self.plan.is_keyed(id) {
@@ -117,7 +123,15 @@ impl<'a> Routes<'a> {
         let is_coarser = |(entry, share): &(EntryKey, Share)| matches!((&entry.key, share), (Key::Closure(_), Share::Of(route, _)) if *route != Key::whole());
         let known = shares.iter().enumerate().filter(|(_, (_, share))| *share != Share::Unknown);
         let known = known.min_by_key(|(_, found)| is_coarser(found)).map(|(position, _)| position);
-        shares.into_iter().nth(known.unwrap_or(0))
+        let is_whole = self.partitions(id).count <= 1 && !self.plan.is_keyed(id);
+        let locked = || Some((self.locked_tables(init, step, element).filter(|_| is_whole)?, Share::All));
+        shares.into_iter().nth(known.unwrap_or(0)).or_else(locked)
+    }
+
+    /// Returns the tables of a scan as a plan with locks partitions them.
+    fn locked_tables(&self, init: &Closure, step: &Closure, element: &Ty) -> Option<EntryKey> {
+        let locking = self.memo.subset().over(element).locking(init.text(), step.text()).ok()?;
+        Some(EntryKey { key: Key::whole(), tables: locking.tables })
     }
 
     /// Returns the tables that a wrong plan of an earlier release may have partitioned, if no plan can partition the scan any more.
@@ -153,6 +167,8 @@ impl<'a> Routes<'a> {
                 || self.memo.shared_keys(init, step, element).is_some()
                 || may_copy_tables(self.plan.program, &self.plan.streams, id, &self.memo)
                 || reads_constants()
+                || is_locked(self.plan.op(id))
+                || self.memo.subset().scan_has_ids(init.text(), step.text())
                 || self.refused_tables(id).is_some())
     }
 

@@ -25,7 +25,7 @@ impl Transducer<'_> {
     }
 
     /// Returns the declarations of the guards, their initial values, and the method that gives them their part.
-    /// Barriers get it in the same way.
+    /// Barriers and sources of IDs get it in the same way.
     pub(super) fn guards(&self) -> [TokenStream; 3] {
         let names: Vec<Ident> = self.plan.guarded_at(self.at).map(|id| self.guard(id)).collect();
         let streams = self.plan.guarded_at(self.at).map(|id| {
@@ -33,16 +33,17 @@ impl Transducer<'_> {
             format!("`{}` ({}, {place})", self.plan.names.get(id), self.plan.op(id).name())
         });
         let partition = Vec::from_iter(self.plan.has_barrier_at(self.at).then(|| quote!(barrier_partition)));
-        let method = (!names.is_empty() || !partition.is_empty()).then(|| {
+        let issuer = Vec::from_iter(self.plan.issues_ids_at(self.at).then(|| quote!(ids_partition)));
+        let method = (!names.is_empty() || !partition.is_empty() || !issuer.is_empty()).then(|| {
             quote! {
                 #[doc = " Makes the guards check that each key belongs to this `part`."]
                 #[must_use]
-                pub fn guarded_as_part(mut self, part: u32) -> Self { #(self.#names.set_part(part);)* #(self.#partition = part;)* self }
+                pub fn guarded_as_part(mut self, part: u32) -> Self { #(self.#names.set_part(part);)* #(self.#partition = part;)* #(self.#issuer = Some(part);)* self }
             }
         });
         [
-            quote!(#(#names: suki_runtime::guard::Guard,)* #(#partition: u32,)*),
-            quote!(#(#names: suki_runtime::guard::Guard::new(#streams),)* #(#partition: 0,)*),
+            quote!(#(#names: suki_runtime::guard::Guard,)* #(#partition: u32,)* #(#issuer: Option<u32>,)*),
+            quote!(#(#names: suki_runtime::guard::Guard::new(#streams),)* #(#partition: 0,)* #(#issuer: None,)*),
             quote!(#method),
         ]
     }
@@ -71,6 +72,19 @@ impl Transducer<'_> {
         self.check_key(id, position, key).map(|check| quote!(if !self.#field.contains(#key) { #check }))
     }
 
+    /// Wraps the `call` of a step, so that a partitioned `scan` issues the IDs of its partition.
+    pub(super) fn issuing_ids(&self, id: OperatorId, call: TokenStream) -> TokenStream {
+        if !self.plan.issues_ids(id) {
+            return call;
+        }
+        let suki_physical::Partitions { count, is_striped } = self.plan.topology.partitions(self.at);
+        quote!({
+            let part = self.ids_partition.expect("a partition that issues IDs needs `State::guarded_as_part`");
+            let _partition = suki_runtime::unique_ids::Partition { part, parts: #count, is_striped: #is_striped }.enter();
+            #call
+        })
+    }
+
     /// Returns the code before and after a step of a `scan` without keys, whose state is in `field`.
     pub(super) fn check_step(&self, id: OperatorId, field: &Ident) -> [TokenStream; 2] {
         let Some(guarded) = self.plan.guards().get(&id) else { return Default::default() };
@@ -87,8 +101,9 @@ impl Transducer<'_> {
         let names = paths.iter().map(|path| if path.is_empty() { "the state".into() } else { path.join(".") });
         let positions = (0..paths.len()).map(syn::Index::from);
         let copy = (!paths.is_empty()).then(|| quote!(let #before = (#(#places,)*);));
+        let own = Vec::from_iter(suki_ir::locks::is_locked(self.plan.op(id)).then(|| String::from("0")));
         let tables = guarded.tables.iter().filter_map(|(table, key)| {
-            let (table, owner) = (place(table), self.owner(id, 0, key)?);
+            let (table, owner) = (place(&[&own[..], table].concat()), self.owner(id, 0, key)?);
             Some(quote!(guard.check_table(&#table, #owner)))
         });
         let tables: Vec<TokenStream> = tables.collect();

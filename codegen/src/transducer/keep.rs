@@ -7,7 +7,8 @@ use crate::state::{Routes, Share};
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::{ToTokens, quote};
 use std::collections::BTreeMap;
-use suki_ir::{Op, OperatorId};
+use suki_ir::locks::LockedScan;
+use suki_ir::{Closure, Op, OperatorId};
 use suki_physical::{Partitioning, State, Storage, WATERMARK, fingerprint};
 
 /// The sections that an operator's state can have besides the main one.
@@ -118,6 +119,9 @@ impl Transducer<'_> {
 
     /// Returns the code for a `section` of an operator's state.
     fn keep_stream(&self, field: &Field, id: OperatorId, section: &str, routes: &Routes<'_>) -> TokenStream {
+        if let Some(kept) = self.keep_locked(field, id, routes) {
+            return kept;
+        }
         let Field { name, ty, .. } = field;
         let is_list = arguments(ty).is_some_and(|(kind, _)| kind == "Vec");
         // The state of these three operators is a value of the program, which may be a `Vec` that does not start empty.
@@ -140,6 +144,16 @@ impl Transducer<'_> {
         let saved = if self.plan.is_per_epoch(id) { quote!(if parts.per_epoch() { #saved }) } else { saved };
         let omitted = omission::report(self.plan.program, ty);
         if self.plan.is_transient(id) { quote!(#descriptor parts.skip();) } else { quote!(#descriptor #omitted #saved) }
+    }
+
+    /// Returns the code for a `scan` with locks. The program's state is saved as in any other plan, and no migration needs the locks.
+    fn keep_locked(&self, Field { name, ty, .. }: &Field, id: OperatorId, routes: &Routes<'_>) -> Option<TokenStream> {
+        let locked = LockedScan::of(self.plan.op(id))?;
+        let own = syn::parse2::<syn::TypeTuple>(ty.clone()).ok()?.elems.first()?.to_token_stream();
+        let (entry, saved) = self.divided(&quote!(self.#name, 0), &own, (id, &locked.init, &locked.step), routes)?;
+        let (descriptor, omitted) = (descriptor(self.plan, id, "", entry), omission::report(self.plan.program, &own));
+        let locks = format!("the locks of {}", self.plan.names.get(id));
+        Some(quote!(#descriptor #omitted #saved parts.locks(#locks, &mut self.#name.1)?;))
     }
 
     /// Returns the type of a section's entries, and the code that saves or loads them.
@@ -170,24 +184,26 @@ impl Transducer<'_> {
                 let point = self.element_type(id).to_token_stream();
                 (point.clone(), table(&point))
             }
-            None => self.divided(name, ty, id, routes).unwrap_or_else(whole),
+            None => match self.plan.op(id) {
+                Op::Scan { init, step } => self.divided(&quote!(self, #name), ty, (id, init, step), routes),
+                _ => None,
+            }
+            .unwrap_or_else(whole),
         }
     }
 
     /// For a scan whose state consists of tables that plans may divide. A single map may be saved entry by entry, other
-    /// states are saved as a whole.
+    /// states are saved as a whole. `field` names the value that has the state, and the field.
     fn divided(
         &self,
-        name: &Ident,
+        field: &TokenStream,
         ty: &TokenStream,
-        id: OperatorId,
+        (id, init, step): (OperatorId, &Closure, &Closure),
         routes: &Routes<'_>,
     ) -> Option<(TokenStream, TokenStream)> {
-        let Op::Scan { init, step } = self.plan.op(id) else { return None };
         let (entry, share) = routes.entries(id, init, step).filter(|_| !self.plan.is_keyed(id))?;
         if let Some((key, value)) = map_of(ty).filter(|_| routes.has_copied_entries(id)) {
-            let kept =
-                quote!(suki_runtime::keep_table!(parts, self, #name, |_: &#key| suki_runtime::keep::Share::All););
+            let kept = quote!(suki_runtime::keep_table!(parts, #field, |_: &#key| suki_runtime::keep::Share::All););
             return Some((quote!(#key: (#value)), kept));
         }
         let reads_key = share.reads_key();
@@ -204,7 +220,7 @@ impl Transducer<'_> {
             && let Some((key, value)) = map_of(ty)
         {
             let share = of(place);
-            let kept = quote!(suki_runtime::keep_table!(parts, self, #name, |#variable: &#key| #share););
+            let kept = quote!(suki_runtime::keep_table!(parts, #field, |#variable: &#key| #share););
             return Some((quote!(#key: (#value)), kept));
         }
         let has_copies = routes.has_shared_state(id) && entry.tables.iter().all(|(table, _)| !table.is_empty());
@@ -236,7 +252,7 @@ impl Transducer<'_> {
             #equal
             #accumulators
             suki_runtime::keep_tables!(
-                parts, self, #name,
+                parts, #field,
                 |into: &mut #ty, from: #ty, is_own: &mut dyn FnMut(suki_runtime::keep::Share) -> bool| { #replaced #(#taken)* }
             );
         };
@@ -244,10 +260,7 @@ impl Transducer<'_> {
             return Some((quote!(#ty), kept));
         }
         // Between two plans that leave the state whole, nothing depends on how its step is read.
-        Some((
-            quote!(#ty),
-            quote!(if parts.has_one_state() { suki_runtime::keep!(parts, self, #name); } else { #kept }),
-        ))
+        Some((quote!(#ty), quote!(if parts.has_one_state() { suki_runtime::keep!(parts, #field); } else { #kept })))
     }
 
     /// Returns the schema fingerprint of the state.

@@ -60,6 +60,11 @@ impl Transducer<'_> {
             (self.shuffle(reader), self.take(element, self.element_type(self.plan.input(reader, 0))));
         Some(match self.plan.is_fed_in_tick(reader) {
             true => quote!(#shuffle.push(#whole);),
+            false if suki_ir::key_order::start(self.plan.program, reader).is_some() => quote!({
+                let step = #whole;
+                suki_simulator::open_order::keep_order_of(&step.0);
+                if let Some(step) = self.#shuffle.offer(step) { self.#shuffle(step, outputs); }
+            }),
             false => {
                 quote!(if let Some(step) = self.#shuffle.offer(#whole) { self.#shuffle(step, outputs); })
             }

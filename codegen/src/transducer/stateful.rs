@@ -149,7 +149,8 @@ impl Transducer<'_> {
             let first = self.first(id, init);
             let field = self.field(name, quote!(#state), first);
             let [before, after] = self.check_step(id, &field);
-            (before, call(quote!(&mut self.#field), self.take(element, ty)), Element::owned(&item), after)
+            let call = self.issuing_ids(id, call(quote!(&mut self.#field), self.take(element, ty)));
+            (before, call, Element::owned(&item), after)
         };
         let next = self.emit(id, &made);
         let body = quote!(#call; #after for #item in out.drain(..) { #next });

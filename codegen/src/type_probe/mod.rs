@@ -105,6 +105,35 @@ impl<T, Request, Reply> AskState<T, Request, Reply> {
         -> Vec<(T, Result<Reply, Undecided>)> { Vec::new() }
 }";
 
+/// The source of IDs, without contents.
+const UNIQUE_IDS: &str = "use unique_ids::*;
+pub mod unique_ids {
+    #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
+    pub struct UniqueIds;
+    impl UniqueIds { pub fn new() -> Self { UniqueIds } pub fn next(&mut self) -> u64 { 0 } }
+}";
+
+/// The types of locks, without contents.
+const LOCKS: &str = "#[derive(Clone)]
+pub struct KeyLockMessage<E>(E);
+impl<E> KeyLockMessage<E> { pub fn start(event: E) -> Self { KeyLockMessage(event) } pub fn route(&self) {} }
+#[derive(Clone)]
+pub struct KeyLockEffect<E, U>(E, U);
+impl<E, U> KeyLockEffect<E, U> {
+    pub fn into_result(self) -> Option<U> { None }
+    pub fn into_message(self) -> Option<KeyLockMessage<E>> { None }
+}
+pub struct KeyLocks<E>(Vec<E>);
+impl<E> KeyLocks<E> {
+    pub fn default() -> Self { KeyLocks(Vec::new()) }
+    pub fn step<S, U, K>(
+        &mut self, _: &mut S, _: KeyLockMessage<E>, _: &mut Vec<KeyLockEffect<E, U>>, _: impl Fn(&mut S, E, &mut Vec<U>),
+        _: impl Fn(&E) -> K, _: impl Fn(&E, &mut KeyLocks<()>), _: impl Fn(&mut S, u8) -> &mut dyn std::any::Any,
+    ) {}
+    pub fn lock<L>(&mut self, _: L) {}
+    pub fn entry<L, K>(&mut self, _: L, _: u8, _: K) {}
+}";
+
 /// The lattices of the runtime.
 const LATTICES: &str = include_str!("../../embedded/runtime/src/lattice.rs");
 
@@ -181,6 +210,12 @@ pub fn type_probe(program: &Program) -> TypeProbe {
     }
     if suki_ir::ask::is_used(program) {
         text.push(Span::NONE, ASK);
+    }
+    if suki_ir::unique_ids::is_mentioned(program) {
+        text.push(Span::NONE, UNIQUE_IDS);
+    }
+    if suki_ir::locks::are_used(program) {
+        text.push(Span::NONE, LOCKS);
     }
     let runtime = Declared::of(program).runtime;
     if let Some(names) = runtime {

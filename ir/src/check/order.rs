@@ -8,7 +8,7 @@ use super::hint::matters;
 use super::place::{Clock, Place};
 use crate::op::ResultOrder;
 use crate::scope::split;
-use crate::{Closure, Code, Diagnostic, LocationKind, Op, OperatorId, Order, Shape, connectors};
+use crate::{Closure, Code, Diagnostic, LocationKind, Op, OperatorId, Order, Shape, connectors, key_order};
 use std::collections::VecDeque;
 
 /// Operators that the search for the place where order was lost looks at.
@@ -111,6 +111,9 @@ fn one_source(graph: &Graph, places: &[Place], id: OperatorId, hop: bool) -> boo
 pub(super) fn check(graph: &Graph, places: &[Place], orders: &[Order], id: OperatorId) -> Option<Diagnostic> {
     let operator = graph.op(id);
     let input = graph.input(id, 0)?;
+    if key_order::key(&operator.op).is_some() {
+        return check_ordered_by(graph, places, orders, id);
+    }
     if orders[input.index()] != Order::None
         || !matters(operator.op.properties().needs_order, &operator.op, "commutative")
     {
@@ -128,6 +131,27 @@ pub(super) fn check(graph: &Graph, places: &[Place], orders: &[Order], id: Opera
         .note(graph.span(culprit), reason)
         .help(suggestion(graph, &operator.op, places[id.index()].clock)),
     )
+}
+
+/// Reports an `ordered_by` that has no order to keep, or that stands in a tick or an epoch.
+fn check_ordered_by(graph: &Graph, places: &[Place], orders: &[Order], id: OperatorId) -> Option<Diagnostic> {
+    let (input, span) = (graph.input(id, 0)?, graph.span(id));
+    if graph.consumers(id).iter().any(|reader| graph.op(*reader).op != Op::Values) {
+        let error = Diagnostic::new(Code::WrongAttribute, span, "only `values` can read a key that is `#[ordered]`");
+        return Some(error.help("write `.ordered_by(|element| key)`, or remove the attribute"));
+    }
+    if matches!(places[id.index()].clock, Clock::Inside(_) | Clock::Atomic(_)) {
+        let error = Diagnostic::new(Code::WrongAttribute, span, "`ordered_by` cannot stand in a tick or an epoch");
+        return Some(error.help("call it on the stream that leaves it"));
+    }
+    (orders[input.index()] == Order::None).then(|| {
+        let (culprit, reason) = blame(graph, orders, input);
+        let message = format!("`ordered_by` keeps a part of an order, but {} is unordered", graph.describe(input));
+        Diagnostic::new(Code::Unordered, span, message)
+            .label("expected an ordered stream")
+            .note(graph.span(culprit), reason)
+            .help("add `.arrival_order()` before `.ordered_by(..)`")
+    })
 }
 
 /// What to do about an order that is missing.
@@ -177,6 +201,7 @@ fn blame(graph: &Graph, orders: &[Order], from: OperatorId) -> (OperatorId, &'st
         Op::Entries => "the entries of a keyed stream are unordered",
         Op::Keys => "the keys of a keyed stream are unordered",
         Op::CrossProduct => "the pairs are unordered",
+        Op::Values if key_order::start(graph.program, id).is_some() => "only equal keys are in order from here on",
         Op::Values => "the values of a keyed stream are unordered",
         _ => "the order is lost here",
     };

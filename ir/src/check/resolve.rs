@@ -15,10 +15,39 @@ const VALUES: [&str; 14] = [
     "Pair",
 ];
 /// Types that need no declaration.
-const TYPES: [&str; 31] = [
-    "u8", "u16", "u32", "u64", "u128", "usize", "i8", "i16", "i32", "i64", "i128", "isize", "f32", "f64", "bool",
-    "char", "str", "String", "Option", "Result", "Vec", "Box", "Self", "ClientId", "MemberId", "Max", "Min",
-    "SetUnion", "MapUnion", "Pair", "Lww",
+const TYPES: [&str; 32] = [
+    "u8",
+    "u16",
+    "u32",
+    "u64",
+    "u128",
+    "usize",
+    "i8",
+    "i16",
+    "i32",
+    "i64",
+    "i128",
+    "isize",
+    "f32",
+    "f64",
+    "bool",
+    "char",
+    "str",
+    "String",
+    "Option",
+    "Result",
+    "Vec",
+    "Box",
+    "Self",
+    "ClientId",
+    "MemberId",
+    "Max",
+    "Min",
+    "SetUnion",
+    "MapUnion",
+    "Pair",
+    "Lww",
+    "UniqueIds",
 ];
 /// Types of the standard library that programs use, with their modules.
 const IMPORTED: [(&str, &str); 10] = [

@@ -21,7 +21,7 @@ pub const ATTRIBUTE: &str = "transparent";
 
 /// Transparent types that need no import, if their arguments are transparent.
 const PRELUDE: &str = "bool char u8 u16 u32 u64 u128 usize i8 i16 i32 i64 i128 isize f32 f64 str String Option Result Vec Box \
-    ClientId MemberId Max Min SetUnion MapUnion Pair Lww";
+    ClientId MemberId Max Min SetUnion MapUnion Pair Lww UniqueIds";
 /// The other transparent types of the standard library and the runtime.
 const STANDARD: &str = "VecDeque LinkedList BinaryHeap BTreeMap BTreeSet HashMap HashSet Reverse Wrapping Duration Range Bound \
     PhantomData IpAddr Ipv4Addr Ipv6Addr NonZero NonZeroU8 NonZeroU16 NonZeroU32 NonZeroU64 NonZeroUsize Undecided";

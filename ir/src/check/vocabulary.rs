@@ -102,6 +102,9 @@ impl Vocabulary {
         if crate::ask::is_used(program) {
             vocabulary.imported.extend([crate::ask::STATE, crate::ask::UNDECIDED].map(String::from));
         }
+        if crate::locks::are_used(program) {
+            vocabulary.imported.extend(crate::locks::TYPES.map(String::from));
+        }
         for item in &items {
             vocabulary.read_type(item);
         }

@@ -6,6 +6,7 @@ use super::graph::Graph;
 use super::resolve;
 use super::transfer::{component, reference};
 use super::type_error::flaw;
+use crate::limits::WEIGHT_MAX;
 use crate::suggest::closest;
 use crate::{Clause, Closure, Code, Diagnostic, Op, OperatorId, Span, Ty};
 use std::collections::{BTreeMap, HashMap};
@@ -166,6 +167,10 @@ impl Pass<'_> {
     /// With its number and randomness, or with all that a client knows.
     fn drive(&mut self, port: &str, make: &Closure) {
         let element = self.input(port, "drive");
+        if !(1..=WEIGHT_MAX).contains(&make.weight()) {
+            let error = Diagnostic::new(Code::WrongAttribute, make.span(), format!("the weight is {}", make.weight()));
+            self.diagnostics.push(error.help(format!("write a weight from 1 to {WEIGHT_MAX}")));
+        }
         let count = || Ty::path("u64");
         let target = match &element {
             Ty::Tuple(items) if matches!(&items[..], [Ty::Path(name, _), _] if name == "MemberId") => items[0].clone(),

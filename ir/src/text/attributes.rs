@@ -5,6 +5,7 @@ use super::fragment::{self, Expression};
 use super::lex::{Delimiter, Lexical};
 use super::literal::text;
 use super::reader::Reader;
+use crate::key_order;
 use crate::limits::{CPU_MILLI_MAX, MEMBERS_MAX};
 use crate::suggest::closest;
 use crate::{Code, Diagnostic, Fact, Span, Wishes};
@@ -41,7 +42,7 @@ const WISHES: [(&str, &str); 7] = [
 /// The attributes that only the helpers of a plan have.
 const OF_HELPERS: [(&str, &str); 2] = [("striped", "#[striped]"), ("with_root", "#[with_root]")];
 /// What may stand on a closure.
-const HINTS: [&str; 4] = ["commutative", "idempotent", "monotone", "cost_ns"];
+const HINTS: [&str; 5] = ["commutative", "idempotent", "monotone", "cost_ns", "weight"];
 /// The attribute that tells apart closures with the same text. Only the text of a program in Rust needs it.
 const DISTINCT: &str = "distinct";
 
@@ -326,10 +327,11 @@ pub(super) fn closure_attributes(
         let path = attribute.path();
         let text = path.segments.last().map(|segment| segment.ident.to_string()).unwrap_or_default();
         let name = Name { text, span: place(path.span()) };
-        if path.segments.len() != 1 || !HINTS.contains(&name.text.as_str()) && name.text != DISTINCT {
+        if path.segments.len() != 1 || !HINTS.iter().chain(&[DISTINCT, key_order::ATTRIBUTE]).any(|it| *it == name.text)
+        {
             return Err(unknown(&name, HINTS, "a closure"));
         }
-        let has_number = name.text == "cost_ns" || name.text == DISTINCT;
+        let has_number = ["cost_ns", "weight", DISTINCT].contains(&&*name.text);
         let well_written = match &attribute.meta {
             syn::Meta::Path(_) => !has_number,
             syn::Meta::List(list) => {

@@ -7,7 +7,8 @@ use super::fragment::{self, Expression, Parameters};
 use super::lex::Delimiter;
 use super::literal::{duration_ms, text};
 use super::operators::{
-    Argument, IN_ORDER, READ_BEATS, READ_FROM, READ_PIECE, RELEASE, ROUND_ROBIN, Spec, find, meant, yields,
+    Argument, IN_ORDER, INTERLEAVE, ORDER_KEY, ORDERED_BY, READ_BEATS, READ_FROM, READ_PIECE, RELEASE, ROUND_ROBIN,
+    Spec, find, meant, yields,
 };
 use super::reader::Reader;
 use crate::limits::CHAIN_OPERATORS_MAX;
@@ -296,9 +297,31 @@ fn write_out(step: Step, steps: &mut Vec<Step>) {
         ROUND_ROBIN => ["deal", "demux"].into_iter().filter_map(find).collect(),
         IN_ORDER => ["key_by", "entries", "arrival_order"].into_iter().filter_map(find).chain([&RELEASE]).collect(),
         READ_FROM => vec![&READ_BEATS, &READ_PIECE],
+        ORDERED_BY => return steps.extend(ordered_by(&step, step.values.clone())),
+        INTERLEAVE => return interleave(step, steps),
         _ => return steps.push(step),
     };
     steps.extend(specs.into_iter().map(|spec| Step { spec, values: step.values.clone(), ..step }));
+}
+
+/// Returns the operator `name` without arguments, at the place of `step`.
+fn plain(name: &str, step: &Step) -> Option<Step> {
+    Some(Step { spec: find(name)?, values: Vec::new(), ..*step })
+}
+
+fn ordered_by(step: &Step, key: Vec<Value>) -> impl Iterator<Item = Step> + use<> {
+    [Step { spec: &ORDER_KEY, values: key, ..*step }].into_iter().chain(plain("values", step))
+}
+
+fn interleave(mut step: Step, steps: &mut Vec<Step>) {
+    let whole = Value::Closure(Closure::from_canonical(crate::key_order::WHOLE, step.span));
+    let keep_order = Vec::from_iter(plain("arrival_order", &step).into_iter().chain(ordered_by(&step, vec![whole])));
+    if let Some(Value::Chain(other)) = step.values.first_mut() {
+        other.steps.extend(keep_order.clone());
+    }
+    steps.extend(keep_order);
+    steps.extend(plain("union", &step).map(|union| Step { values: step.values.clone(), ..union }));
+    steps.extend(plain("arrival_order", &step));
 }
 
 /// An error about an operator's arguments, with how to write them.

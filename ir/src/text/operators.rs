@@ -112,6 +112,10 @@ pub(super) const ROUND_ROBIN: &str = "round_robin";
 pub(super) const READ_FROM: &str = "read_from";
 /// `x.in_order(slot)` is written for `x.key_by(slot).entries().arrival_order()` and a `scan`.
 pub(super) const IN_ORDER: &str = "in_order";
+/// `x.ordered_by(key)` is written for the operators in [`crate::key_order`].
+pub(super) const ORDERED_BY: &str = "ordered_by";
+/// `x.interleave(y)` is written for the operators in [`crate::key_order`].
+pub(super) const INTERLEAVE: &str = "interleave";
 /// `x.recent(n)` is written for a union of `x` and `n - 1` successive `defer_tick`s.
 pub(super) const RECENT: &str = "recent";
 /// `scope.number()`, whose location may be left out.
@@ -120,7 +124,9 @@ pub(super) const NUMBER: &str = "number";
 pub(super) const ASK: &str = "ask";
 const RECOVER_PART: &str = "recover_part";
 /// Operators that are newer than flows with their names, which are used where a program has them.
-const YIELDING: [&str; 13] = [
+const YIELDING: [&str; 15] = [
+    ORDERED_BY,
+    INTERLEAVE,
     ASK,
     "through",
     READ_FROM,
@@ -137,7 +143,8 @@ const YIELDING: [&str; 13] = [
 ];
 /// Operators that are written for others.
 #[cfg(test)]
-pub(super) const WRITTEN_OUT: [&str; 7] = [ASK, RECENT, ROUND_ROBIN, IN_ORDER, "through", READ_FROM, "write_to"];
+pub(super) const WRITTEN_OUT: [&str; 9] =
+    [ASK, RECENT, ROUND_ROBIN, IN_ORDER, ORDERED_BY, INTERLEAVE, "through", READ_FROM, "write_to"];
 
 /// Returns all operators, and `until`.
 pub(super) fn all() -> impl Iterator<Item = &'static Spec> {
@@ -247,6 +254,8 @@ static OPERATORS: &[Spec] = &[
     }),
     // Read as `key_by`, `entries`, `arrival_order` and `scan`.
     row!(IN_ORDER, [F1], "x.in_order(|element| slot)", |_| None),
+    row!(ORDERED_BY, [F1], "x.ordered_by(|element| key)", |_| None),
+    row!(INTERLEAVE, [Argument::Chain], "x.interleave(y)", |_| None),
     row!("deal", [Argument::Location], "x.deal(workers).demux(workers)", |v| Some(Op::Deal { among: v.location? })),
     // Read as `deal` and `demux`.
     row!(ROUND_ROBIN, [Argument::Location], "x.round_robin(workers)", |_| None),
@@ -348,6 +357,10 @@ pub(super) static READ_BEATS: Spec = Spec {
 pub(super) static READ_PIECE: Spec = row!("scan", [], "p.read_from::<Order>(csv(\"orders.csv\"))", |v| {
     Some(connectors::read_from(&v.element.take()?, &v.closure()?))
 });
+
+/// The first step of `ordered_by`.
+pub(super) static ORDER_KEY: Spec =
+    row!("key_by", [F1], "x.ordered_by(|element| key)", |v| Some(crate::key_order::key_by(&v.closure()?)));
 
 /// The last step of `in_order`.
 pub(super) static RELEASE: Spec =

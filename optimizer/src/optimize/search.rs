@@ -8,7 +8,7 @@ use super::fusions::helper_fusions;
 use super::numbering::Numbering;
 use super::traffic::Traffic;
 use super::{Planner, Purpose};
-use crate::charge::{Charges, NetworkWeights, Prices, state_packed_sizes};
+use crate::charge::{Charges, NetworkWeights, Prices, state_lock_sizes, state_packed_sizes};
 use crate::extract::Task;
 use crate::extract::staircase::{Bounds, Staircase, Step};
 use crate::goal::{Constraints, Objective};
@@ -71,6 +71,7 @@ impl Planner<'_> {
         scopes.iter_mut().for_each(|draft| self.restate_rates(draft));
         let mut decoded = decode_around(scopes.as_ref(), encoded, space, selection, &layout);
         state_packed_sizes(&mut decoded, &fusion.traffic.volumes);
+        state_lock_sizes(&mut decoded, &self.saturated.encoded, &fusion.traffic.volumes);
         let helpers: Vec<_> = decoded.helpers.iter().filter_map(|(role, at)| Some((host(*role)?, *at))).collect();
         configure_hosts(&mut decoded.program, &fusion.problem, score, &helpers);
         (decoded, scopes)

@@ -445,8 +445,10 @@ fn plans(mutant: &Mutant) -> (usize, Vec<String>) {
 
 #[test]
 fn every_rule_has_a_mutant_and_every_mutant_is_killed() {
-    // The mutants of the rules that add operators are in `verification/tests/refused/{barriers,channels}.rs`.
-    let elsewhere = [suki_rewrites::analyses::barrier::NAME, SEND_BY_KEY, GATHER_TOGETHER, PARTITION_TOGETHER];
+    // The mutants of the rules that add operators are in `verification/tests/refused/{barriers,channels}.rs`, and those of
+    // the two rules for keys are in `optimizer/tests/plans/{locks,key_orders}.rs`.
+    let barrier = suki_rewrites::analyses::barrier::NAME;
+    let elsewhere = [barrier, SEND_BY_KEY, GATHER_TOGETHER, PARTITION_TOGETHER, "order-by-key", "lock-keys"];
     let of_table: Vec<&str> = rules().iter().map(|rule| rule.name).filter(|name| !elsewhere.contains(name)).collect();
     let mut with_mutant: Vec<&str> = MUTANTS
         .iter()

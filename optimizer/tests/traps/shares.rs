@@ -50,6 +50,35 @@ const OWN_MERGE: &str = r#"
     workload { observe("seen", lattice); }
 "#;
 
+/// The state is partitioned by channel, but the order of each author is kept.
+const POSTS: &str = r#"
+    use std::collections::BTreeMap;
+    process chat; external clients;
+    let posts = clients.input::<(u64, u64)>("in").send(chat).arrival_order();
+    let numbered: (ClientId, u64, u64) = posts.scan(|| BTreeMap::<u64, u64>::new(), |last, (client, (channel, author)), out| {
+        out.push((client, author, last.insert(channel, author).unwrap_or(0)));
+    });
+    clients.output("out", numbered.ordered_by(|post| post.1).map(|(client, _, last)| (client, last)));
+"#;
+
+/// A copy of an entry would lose the field that is not sent.
+const SKIPPED_BALANCES: &str = r#"
+    use std::collections::BTreeMap;
+    #[derive(Default)] struct Account { #[serde(skip)] balance: u64 }
+    process bank; external clients;
+    let swaps = clients.input::<(u64, u64)>("in").send(bank).unordered().arrival_order();
+    let paid: (ClientId, u64) = swaps.scan(|| BTreeMap::<u64, Account>::new(), |accounts, (client, (from, to)), out| {
+        let balance = accounts.entry(from).or_default().balance;
+        accounts.entry(to).or_default().balance = balance ^ 1;
+        out.push((client, balance));
+    });
+    clients.output("out", paid.unordered());
+"#;
+
+fn uses(world: &World, rule: &str) -> bool {
+    world.choices().any(|(_, choice)| choice.rule == rule)
+}
+
 fn sender_discards_order(world: &World) -> bool {
     let unordered = Logical::Stateless(vec![Op::Unordered]);
     world
@@ -69,7 +98,19 @@ pub fn traps() -> Vec<Trap> {
             name: "partitions send consecutive numbers to the partitions with their keys, and a crash leaves a gap",
             text: NUMBERS,
             conditions: &[Condition::GapsUnobservable],
-            wrong: |world| world.choices().any(|(_, choice)| choice.rule == "send-by-key"),
+            wrong: |world| uses(world, "send-by-key"),
+        },
+        Trap {
+            name: "two posts of one author leave from the partitions of two channels",
+            text: POSTS,
+            conditions: &[Condition::KeyDetermined],
+            wrong: |world| uses(world, "order-by-key"),
+        },
+        Trap {
+            name: "a step runs on the copy of an entry without a field that is not sent",
+            text: SKIPPED_BALANCES,
+            conditions: &[Condition::TransparentTypes],
+            wrong: |world| uses(world, "lock-keys"),
         },
         Trap {
             name: "the size of a set is the largest size of its partitions",

@@ -95,7 +95,8 @@ impl Encoded {
         let operands = stages.filter(|stage| stage.op.kind() != Kind::Hop).flat_map(|stage| &stage.inputs);
         let streams = self.bundles().flat_map(|bundle| &bundle.streams).chain(&borders).chain(operands);
         let streams = streams.chain(&siblings.streams).chain(&siblings.causes).chain(&siblings.preloading);
-        let streams = streams.chain(&commits.unmoved);
+        let ordered_by_key = self.ordered_by_key();
+        let streams = streams.chain(&commits.unmoved).chain(&ordered_by_key);
         self.frozen = self.bags_of(streams.chain(&self.sensitive_feeders())).collect();
         for class in Vec::from_iter(commits.single.iter().flat_map(|id| self.classes_of(*id))) {
             self.constrain(class, Constraints { is_single: true, ..Constraints::default() });
@@ -146,7 +147,8 @@ impl Encoded {
         let Restricted { unmoved, merged_siblings, .. } = &self.settled.restricted;
         let is_by_key = matches!(demand.place.distribution, Distribution::Hash(_));
         let separates = self.has_siblings(demand.stream) && !(is_by_key && merged_siblings.contains(&demand.stream));
-        unmoved.get(&demand.stream).copied().or(separates.then_some(Condition::SiblingsTogether))
+        let in_place = self.settled.key_orders.unmoved.contains(&demand.stream).then_some(Condition::SenderOrder);
+        unmoved.get(&demand.stream).copied().or(in_place).or(separates.then_some(Condition::SiblingsTogether))
     }
 
     /// Returns whether a stream carries the results of one element to an operator that must get them together.
@@ -156,7 +158,7 @@ impl Encoded {
 
     /// Returns whether a delivery guarantee forbids exchanging a stream, even in one message.
     pub(super) fn is_unmoved_for_delivery(&self, stream: Id) -> bool {
-        self.settled.restricted.unmoved.contains_key(&stream)
+        self.settled.restricted.unmoved.contains_key(&stream) || self.settled.key_orders.unmoved.contains(&stream)
     }
 
     /// Returns the fields of a stream's elements that identify their sender. Only the first two levels of nesting are searched.

@@ -21,11 +21,13 @@ pub mod encode;
 pub mod epochs;
 pub mod facts;
 mod gaps;
+mod key_order;
 mod key_width;
 pub(crate) mod keys;
 mod lazy;
 pub mod lineage;
 pub(crate) mod live_fields;
+pub(crate) mod locks;
 pub(crate) mod logs;
 mod merges;
 mod motion;
@@ -51,6 +53,8 @@ use egg::Id;
 pub(crate) use encode::structure::dependences;
 pub use encode::variables;
 use facts::{Facts, StreamFacts};
+#[doc(hidden)]
+pub use key_order::order_key;
 pub(crate) use logs::reached;
 pub(crate) use observed::Observed;
 use placement_index::PlacementIndex;
@@ -119,6 +123,8 @@ pub struct Encoded {
     /// The locations that recover their logs after a crash.
     recovering: FxHashSet<LocationId>,
     pub(crate) delivery: Delivery,
+    /// For each operator, whether its stream carries the order of an `ordered_by`.
+    keys_in_order: Vec<bool>,
     siblings: siblings::Siblings,
     commits: commits::Commits,
     /// The classes whose readers must not be rewritten.

@@ -169,8 +169,8 @@ fn read(encoded: &Encoded, node: &Node, behind: &Observed) -> Observed {
 
 /// Returns whether the state of an unkeyed `scan` can be partitioned, with or without a barrier.
 fn has_keys(encoded: &Encoded, scan: &Logical, node: &Node) -> bool {
-    encoded.graph.lookup(node.clone()).is_some_and(|class| encoded.shared_scan(class).is_some())
-        || entries(encoded, scan, &node.children).is_some()
+    let is_divided = |class| encoded.shared_scan(class).is_some() || encoded.locks(class).is_some();
+    encoded.graph.lookup(node.clone()).is_some_and(is_divided) || entries(encoded, scan, &node.children).is_some()
 }
 
 /// Returns the order of each key of a keyed stream.
@@ -179,7 +179,8 @@ fn by_group(encoded: &Encoded, stream: Id) -> Observed {
     Observed::ByKey(Vec::from_iter(key))
 }
 
-/// Lists the streams whose timing matters in a way that no node shows: for a scope, for a watermark, or to stay in step with others.
+/// Lists the streams whose timing matters in a way that no node shows: for a scope, for a watermark, for an `ordered_by`, or to stay in step
+/// with others.
 fn read_in_time(encoded: &Encoded) -> impl Iterator<Item = Id> + '_ {
     let program = encoded.program();
     let is_timed = move |id: &OperatorId| {
@@ -188,7 +189,7 @@ fn read_in_time(encoded: &Encoded) -> impl Iterator<Item = Id> + '_ {
     };
     let inputs = program.operator_ids().filter(is_timed).flat_map(move |id| &program.operator(id).inputs);
     let bundled = encoded.delivery.bundles.iter().flat_map(|bundle| &bundle.streams);
-    inputs.chain(bundled).filter_map(move |id| encoded.class(*id))
+    inputs.chain(bundled).copied().chain(encoded.ordered_by_key()).filter_map(move |id| encoded.class(id))
 }
 
 /// Returns the streams that carry each sender's order to some state, including those that the algebra has derived.

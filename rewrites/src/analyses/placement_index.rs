@@ -2,7 +2,9 @@
 
 use super::delivery::Restricted;
 use super::gaps::Gaps;
+use super::key_order::KeyOrders;
 use super::lazy::DiskUse;
+use super::locks::Locks;
 use super::logs::Logs;
 use super::merges::Merges;
 use super::siblings::Packing;
@@ -25,6 +27,8 @@ pub(super) struct PlacementIndex {
     pub(super) merges: Merges,
     pub(super) restricted: Restricted,
     pub(super) gaps: Gaps,
+    pub(super) key_orders: KeyOrders,
+    pub(super) locks: FxHashMap<Id, Locks>,
     /// These two read closures and the other fields, so they are computed on first use.
     pub(super) observed: OnceCell<FxHashMap<Id, Observed>>,
     pub(super) packing: OnceCell<Packing>,
@@ -75,6 +79,8 @@ impl Encoded {
             merges: Merges::of(self),
             restricted: Restricted::of(self),
             gaps: Gaps::of(self),
+            key_orders: KeyOrders::of(self),
+            locks: Locks::all(self),
             observed: OnceCell::new(),
             packing: OnceCell::new(),
             splits: (0..self.program().ticks.len()).map(|tick| ticks::splits(self, TickId::new(tick))).collect(),

@@ -8,6 +8,7 @@ mod certify;
 mod combiner;
 mod draft;
 mod helpers;
+mod locks;
 mod names;
 mod packing;
 mod region;
@@ -449,6 +450,7 @@ impl Decoder<'_> {
         names::confine_in_flight(&mut self.plan);
         self.add_barriers();
         self.add_packing();
+        self.add_locks();
         self.name_copies();
         for (position, operator) in self.plan.operators.iter_mut().enumerate() {
             // Canonicalization reorders the operators, so the span records the current position.

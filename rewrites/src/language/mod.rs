@@ -20,4 +20,6 @@ pub use key::Key;
 pub use logical::{HopKind, Logical, Sort, Sorts};
 pub use node::{Children, Head, LogicalId, Node, Payloads, PlaceId};
 pub use place::{Distribution, Place, Role};
-pub use rule_names::{DECOUPLE, ENTER, FUSE, GATHER, GATHER_TOGETHER, PARTITION, PARTITION_TOGETHER, SEND_BY_KEY};
+pub use rule_names::{
+    DECOUPLE, ENTER, FUSE, GATHER, GATHER_TOGETHER, LOCK_KEYS, ORDER_BY_KEY, PARTITION, PARTITION_TOGETHER, SEND_BY_KEY,
+};

@@ -28,3 +28,11 @@ pub const PARTITION: &str = "partition";
 /// The name of the rule that brings a stream from a helper to the root process.
 #[doc(hidden)]
 pub const GATHER: &str = "gather";
+
+/// The name of the rule that keeps the results of a partitioned `scan` at their partitions through an `ordered_by`.
+#[doc(hidden)]
+pub const ORDER_BY_KEY: &str = "order-by-key";
+
+/// The name of the rule that partitions a `scan` whose steps have several keys.
+#[doc(hidden)]
+pub const LOCK_KEYS: &str = "lock-keys";

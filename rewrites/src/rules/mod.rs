@@ -59,6 +59,8 @@ table! {
     partitioning::quorum,
     partitioning::unique,
     partitioning::scan,
+    partitioning::lock_keys,
+    partitioning::order_by_key,
     partitioning::arrival_order,
     decoupling::whole,
     partitioning::merge,

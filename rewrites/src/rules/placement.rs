@@ -96,6 +96,10 @@ pub fn admissible(encoded: &Encoded, demand: &Demand) -> bool {
         encoded.reject(demand, Rejection::Tick);
         return false;
     }
+    if !encoded.keeps_keys_together(demand) {
+        encoded.reject(demand, Rejection::Promise(Condition::SenderOrder));
+        return false;
+    }
     let by_entry = || *distribution == Distribution::Any && scan::may_scatter(encoded, demand.stream);
     let is_in_order = || order_survives(encoded, facts.order, distribution) || by_entry();
     *distribution != Distribution::One && is_in_order()

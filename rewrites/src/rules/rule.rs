@@ -45,7 +45,7 @@ pub struct Rule {
 }
 
 /// The rules that may add closures to a program. Partitioning keys do not count, because they only select fields.
-const INVENTIVE: [&str; 7] = [
+const INVENTIVE: [&str; 8] = [
     "push-down-tagged",
     "project-early",
     "project-before-join",
@@ -53,6 +53,7 @@ const INVENTIVE: [&str; 7] = [
     "filter-before-map",
     "reorder-joins",
     "combine-early",
+    crate::language::LOCK_KEYS,
 ];
 
 impl Rule {

@@ -72,6 +72,14 @@ fn by_encoding<K: Serialize + ?Sized>(key: &K, parts: u32, part: impl Fn(&[u8], 
 #[derive(Clone, Debug)]
 pub struct AnyKey(Vec<u8>);
 
+impl AnyKey {
+    /// Creates the key that has this encoding.
+    #[doc(hidden)]
+    pub fn from_encoding(bytes: Vec<u8>) -> Self {
+        AnyKey(bytes)
+    }
+}
+
 /// Erases the type of a routing key, so that each variant of an element can be routed by a key of another type.
 pub fn any_key<K: Serialize>(key: K) -> AnyKey {
     let mut bytes = Vec::new();

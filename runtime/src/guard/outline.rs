@@ -32,6 +32,9 @@ pub trait Visitor {
     /// Receives a number, a `bool` or a `char`.
     fn number(&mut self, _path: &[Step], _number: Value) {}
 
+    /// Receives the last ID of a [`UniqueIds`](crate::UniqueIds), in which partitions differ.
+    fn last_id(&mut self, _path: &[Step], _id: Value) {}
+
     /// Receives a value that is neither a number nor a collection, and has no such field: a text, an `Option` or an enum.
     fn other<T: Serialize + ?Sized>(&mut self, _path: &[Step], _value: &T) {}
 
@@ -123,7 +126,10 @@ impl<'a, 'v, V: Visitor> Serializer for &'a mut Walk<'v, V> {
             | serialize_i8(x) | serialize_i16(x) | serialize_i32(x) | serialize_i64(x) | serialize_i128(x)
             | serialize_u8(x) | serialize_u16(x) | serialize_u32(x) | serialize_u64(x) | serialize_u128(x)
             => to_value(&x).map(|number| self.visitor.number(&self.path, number));
-        serialize_newtype_struct(_, value) => self.field(Step::Newtype, value);
+        serialize_newtype_struct(name, value) => match name {
+            crate::unique_ids::NAME => to_value(&value).map(|id| self.visitor.last_id(&self.path, id)),
+            _ => self.field(Step::Newtype, value),
+        };
         serialize_tuple(_) | serialize_tuple_struct(_, _) | serialize_struct(_, _) => Ok(Fields(self, 0));
         serialize_str(_) | serialize_bytes(_) | serialize_none() | serialize_some(_) | serialize_unit()
             | serialize_unit_struct(_) | serialize_unit_variant(_, _, _) | serialize_newtype_variant(_, _, _, _)

@@ -5,10 +5,11 @@
 
 use super::merge::with_fields;
 use super::{KeepError, Mode, Parts};
-use crate::guard::{numbers, path_text};
+use crate::guard::{Step, Visitor, numbers, path_text, visit};
 use crate::untyped::Value;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use std::collections::BTreeMap;
 
 /// The path of a number in its state, the name of its merge, and its type.
 pub(super) type Accumulator = [String; 3];
@@ -91,6 +92,32 @@ impl Totals {
     }
 }
 
+/// The largest ID that any saved partition has issued, for each [`UniqueIds`](crate::UniqueIds) outside the tables of a state.
+#[derive(Default)]
+pub(super) struct LastIds(BTreeMap<Vec<Step>, Value>);
+
+impl Visitor for LastIds {
+    fn last_id(&mut self, path: &[Step], id: Value) {
+        let last = self.0.entry(path.to_vec()).or_insert_with(|| id.clone());
+        *last = id.max(last.clone());
+    }
+}
+
+impl LastIds {
+    /// Includes the state of one old partition.
+    pub fn add<T: Serialize>(&mut self, saved: &T) {
+        visit(saved, self);
+    }
+
+    /// Makes the `state` of a new partition continue after all of these IDs.
+    pub fn distribute<T: Serialize + DeserializeOwned>(self, state: &mut T) -> Result<(), String> {
+        if !self.0.is_empty() {
+            *state = with_fields(state, &Vec::from_iter(self.0)).ok_or("its last ID cannot be set")?;
+        }
+        Ok(())
+    }
+}
+
 /// Merges two partial values of the type `ty`.
 fn merged(merge: &str, ty: &str, one: Value, other: Value) -> Option<Value> {
     let unused_bits = 128_u32.checked_sub(ty.get(1..)?.parse().unwrap_or(64))?;
@@ -166,6 +193,26 @@ mod tests {
         for (part, sum) in [(0, 7), (1, 0)] {
             assert_eq!(migrated(&[(7, 3), (7, 3)], [&[], BOTH], part), Ok((sum, 3)));
             assert_eq!(migrated(&[(4, 3), (3, 1)], [BOTH, BOTH], part), Ok((sum, 3)));
+        }
+    }
+
+    #[test]
+    fn every_new_partition_continues_after_the_largest_id() {
+        let keep = |ids: &mut (u8, crate::UniqueIds), parts: &mut Parts<'_>| {
+            parts.of(&SCAN);
+            parts.tables("n", ids, |_, _, _| ()).expect("the types fit");
+        };
+        let save = |count: usize| {
+            let (mut state, mut writer) = ((0, crate::UniqueIds::new()), Writer::in_memory());
+            (0..count).for_each(|_| _ = state.1.next());
+            keep(&mut state, &mut Parts::save(&mut writer));
+            Saved::of(std::io::Cursor::new(writer.into_bytes())).expect("it is a snapshot")
+        };
+        for part in 0..2 {
+            let (mut loading, mut new) =
+                (Loading::take_over([3, 9, 5].map(save).into(), part, &[&SCAN]), Default::default());
+            keep(&mut new, &mut Parts::load(&mut loading));
+            assert_eq!((loading.misfit(), new.1.next()), (None, 10));
         }
     }
 

@@ -91,7 +91,7 @@ pub(crate) fn unsavable<T>(name: &str) -> KeepError {
 /// Passes fields to [`Parts`]: `keep!(parts, self, first, second)`. It returns from the function after an error.
 #[macro_export]
 macro_rules! keep {
-    ($parts:expr, $of:expr $(, $field:ident)* $(,)?) => {{
+    ($parts:expr, $of:expr $(, $field:tt)* $(,)?) => {{
         #[allow(unused_imports, reason = "most types can be saved")]
         use $crate::keep::{Savable as _, Unsavable as _};
         $($crate::keep::Part(&mut $of.$field).keep(stringify!($field), $parts)?;)*
@@ -102,7 +102,7 @@ macro_rules! keep {
 #[cfg(feature = "durable")]
 #[macro_export]
 macro_rules! keep_table {
-    ($parts:expr, $of:expr, $field:ident, $share:expr) => {{
+    ($parts:expr, $of:expr, $field:tt, $share:expr) => {{
         #[allow(unused_imports, reason = "most types can be saved")]
         use $crate::keep::{Savable as _, Unsavable as _};
         $crate::keep::Rows(&mut $of.$field, $share).keep(stringify!($field), $parts)?;
@@ -114,7 +114,7 @@ macro_rules! keep_table {
 #[cfg(feature = "durable")]
 #[macro_export]
 macro_rules! keep_tables {
-    ($parts:expr, $of:expr, $field:ident, $take:expr) => {{
+    ($parts:expr, $of:expr, $field:tt, $take:expr) => {{
         #[allow(unused_imports, reason = "most types can be saved")]
         use $crate::keep::{Savable as _, Unsavable as _};
         $crate::keep::Tables(&mut $of.$field, $take).keep(stringify!($field), $parts)?;

@@ -181,6 +181,10 @@ fn keys(program: &Program) -> HashMap<(OperatorId, usize), Key> {
         let at = program.family(streams[id.index()].at);
         for (position, closure) in operator.op.closures().into_iter().enumerate() {
             let mut written = closure.text().to_string();
+            // A plan with locks has its own routing keys, which return encodings.
+            if operator.op.target().is_some() && suki_ir::locks::are_used(program) {
+                written.push_str(" encoded");
+            }
             if closure.text().contains("self_id") {
                 written.push_str(&program.location(at).name);
             }

@@ -23,7 +23,7 @@ const FACTS: &[&str] = &[
     "volatile",
 ];
 /// What can be said of a closure.
-const HINTS: &[&str] = &["commutative", "idempotent", "monotone", "cost_ns"];
+const HINTS: &[&str] = &["commutative", "idempotent", "monotone", "cost_ns", "weight"];
 /// What says that a program is a function.
 pub const PURE: &str = "pure";
 /// What can be said of a program that a stream goes through.

@@ -57,6 +57,8 @@ pub(crate) struct Pair {
 pub(crate) struct Workload {
     pub ports: Vec<Port>,
     pub drives: Vec<(usize, Make)>,
+    /// For each of `drives`, its weight together with those before it.
+    pub weight_sums: Vec<u64>,
     pub answers: Vec<Pair>,
     pub deliveries: Vec<Pair>,
     pub redirects: Vec<(usize, Target)>,

@@ -157,7 +157,9 @@ impl workload::Workload for Clients {
 
     fn request(&self, call: &Call, rng: &mut Rng) -> At {
         let drives = &self.workload.drives;
-        let at = if drives.len() > 1 { rng.below(drives.len() as u64) as usize } else { 0 };
+        let ends = &self.workload.weight_sums;
+        let drawn = ends.last().filter(|_| drives.len() > 1).map_or(0, |all| rng.below(*all));
+        let at = ends.partition_point(|end| *end <= drawn);
         let (port, make) = &drives[at];
         At { port: *port, value: make(call, rng) }
     }

@@ -186,6 +186,10 @@ pub(crate) fn clause(at: Place, ports: &[Typed], make: impl FnOnce(&mut Texts) -
         let site = written.as_ref().map(|written| written.site);
         let span = building.places.clause(at, site);
         let clause = make(&mut Texts::new(written, &mut building.naming, &mut building.problems, at, span));
+        if let Clause::Drive { make, .. } = &clause {
+            let sums = &mut building.workload.weight_sums;
+            sums.push(sums.last().unwrap_or(&0).saturating_add(make.weight()));
+        }
         let workload = building.program.workload.get_or_insert_default();
         workload.clauses.push(clause);
         workload.spans.push(span);

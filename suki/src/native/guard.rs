@@ -9,6 +9,7 @@ use suki_ir::state::{Guarded, is_spread, names};
 use suki_ir::{Closure, Span};
 use suki_physical::Partitions;
 use suki_runtime::guard::{Guard, Step, Visitor, numbers, path_text, visit};
+use suki_runtime::unique_ids::Partition;
 use suki_runtime::value::{Shown, Value};
 
 /// Computes the part of a key.
@@ -57,6 +58,8 @@ pub(super) struct ScanGuard {
     numbers: Option<Vec<(Vec<Step>, Value)>>,
     /// The tables, by their paths.
     tables: Vec<(String, Owner)>,
+    /// The partition whose IDs a step issues.
+    partition: Partition,
 }
 
 impl ScanGuard {
@@ -64,7 +67,9 @@ impl ScanGuard {
     pub fn step<S: State>(&mut self, state: &mut S, step: impl FnOnce(&mut S)) {
         let ScanGuard { guard, tables, .. } = self;
         let before = self.numbers.get_or_insert_with(|| numbers(state));
+        let entered = self.partition.enter();
         step(state);
+        drop(entered);
         if !before.is_empty() {
             for (path, after) in numbers(state) {
                 // A serializer may skip fields, so positions may differ.
@@ -135,7 +140,9 @@ impl Site<'_, '_> {
         let plan = self.builder.plan;
         let tables = self.guarded().into_iter().flat_map(|guarded| &guarded.tables);
         let tables = tables.filter_map(|(table, place)| Some((table.join("."), self.owner(0, place)?))).collect();
+        let Partitions { count, is_striped } = plan.topology.partitions(self.builder.at);
         is_spread(&plan.program, &plan.streams, self.id).then(|| ScanGuard {
+            partition: Partition { part: self.builder.me.part, parts: count, is_striped },
             guard: self.guard(),
             // Behind a barrier, rare events may change the numbers.
             numbers: suki_ir::barrier::is_behind_barrier(&plan.program, self.id).then(Vec::new),

@@ -17,7 +17,7 @@ use readers::{decides, is_recovered, readers};
 use role::Partitioned;
 pub(crate) use role::Role;
 use rustc_hash::FxHashMap;
-use suki_ir::delivery::Delivery;
+use suki_ir::delivery::{Delivery, keys_in_order};
 use suki_ir::{Clause, Kind, LocationId, Op, OperatorId, Order, Program, Shape, Stream, TickId, View};
 
 /// Position in `Layout::instances`.
@@ -58,6 +58,8 @@ pub(crate) struct Channel {
     pub order: Order,
     /// Whether it keeps the order of each sender. Its items are then pairs of a lane and an element, ordered per key.
     pub has_lanes: bool,
+    /// Whether these lanes are the keys of an `ordered_by`, of which a crash leaves prefixes.
+    pub has_key_lanes: bool,
     /// Whether elements may be lost on it.
     pub lossy: bool,
     /// Whether its items may be marked with their origin, because they reach an observer of siblings.
@@ -106,6 +108,8 @@ pub(crate) struct Layout<'p> {
     pub readers: Vec<Vec<Reader>>,
     pub followers: Followers,
     pub delivery: Delivery,
+    /// By operator: whether its stream carries the order of an `ordered_by`.
+    pub keys_in_order: Vec<bool>,
     pub observers: Observers,
     pub channels: Vec<Channel>,
     pub channel_ids: FxHashMap<(OperatorId, Option<usize>, InstanceIx, InstanceIx), ChannelIx>,
@@ -145,13 +149,14 @@ impl<'p> Layout<'p> {
         if let Some(error) = diagnostics.iter().find(|diagnostic| diagnostic.is_error()) {
             return Err(InterpretError::new(format!("the program has errors: {}", error.message)));
         }
-        let clients = bounds.inputs.len().max(1);
+        let (clients, keys_in_order) = (bounds.inputs.len().max(1), keys_in_order(program, &streams));
         let views: Vec<(OperatorId, View, bool)> = program
             .operator_ids()
             .filter_map(|id| match &program.operator(id).op {
                 Op::Output { port, .. } => {
-                    let order = streams[program.operator(id).inputs[0].index()].order;
-                    let view = view(program, bounds, port, order);
+                    let input = program.operator(id).inputs[0].index();
+                    let order = streams[input].order;
+                    let view = view(program, bounds, port, order, keys_in_order[input]);
                     Some((id, view, view == View::Sequence && order != Order::Total))
                 }
                 _ => None,
@@ -170,7 +175,7 @@ impl<'p> Layout<'p> {
         let partitioned = Partitioned::of(role);
         let delivery =
             Delivery::without(program, &streams, |id| partitioned.waives_sender_order(program, &streams, id));
-        let mut readers = readers(program, &streams, (mode, &delivery), &decides);
+        let mut readers = readers(program, &streams, (mode, &delivery, &keys_in_order), &decides);
         let followers =
             if is_free { share_queues(program, &streams, &delivery, &mut readers) } else { Followers::default() };
         let mut layout = Layout {
@@ -181,6 +186,7 @@ impl<'p> Layout<'p> {
             readers,
             followers,
             delivery,
+            keys_in_order,
             observers: Observers::default(),
             ticks: (0..program.ticks.len()).map(|tick| domain(program, &streams, TickId::new(tick))).collect(),
             streams,
@@ -384,7 +390,20 @@ impl<'p> Layout<'p> {
         };
         self.channel_ids.insert((id, position, from, to), self.channels.len());
         let (is_marked, gates) = (false, Vec::new());
-        self.channels.push(Channel { id, position, from, to, order, has_lanes, lossy, is_marked, gates, slot });
+        let has_key_lanes = has_lanes && self.keys_in_order[stream.index()];
+        self.channels.push(Channel {
+            id,
+            position,
+            from,
+            to,
+            order,
+            has_lanes,
+            has_key_lanes,
+            lossy,
+            is_marked,
+            gates,
+            slot,
+        });
         Ok(())
     }
 
@@ -404,7 +423,9 @@ impl<'p> Layout<'p> {
 }
 
 /// The observed view of an output: that of the bounds or the workload, else a bag.
-fn view(program: &Program, bounds: &Bounds, port: &str, order: Order) -> View {
+///
+/// An output that is ordered by key is seen as a sequence. The queue before it reorders the elements of different keys.
+fn view(program: &Program, bounds: &Bounds, port: &str, order: Order, is_ordered_by_key: bool) -> View {
     let clauses = program.workload.iter().flat_map(|workload| &workload.clauses);
     let declared = clauses.filter_map(|clause| match clause {
         Clause::Observe { port, view } => Some((port.as_str(), *view)),
@@ -414,6 +435,7 @@ fn view(program: &Program, bounds: &Bounds, port: &str, order: Order) -> View {
     match views.rfind(|(other, _)| *other == port).map(|(_, view)| view) {
         // The text does not say which key is meant; a total order keeps the order of every key.
         Some(View::PerKey) if order == Order::Total => View::Sequence,
+        Some(View::PerKey) | None if is_ordered_by_key => View::Sequence,
         Some(View::PerKey) | None => View::Bag,
         Some(view) => view,
     }

@@ -8,6 +8,8 @@
 //! that may replay its log, because the replay must repeat the order.
 
 use std::cell::Cell;
+use std::collections::{BTreeMap, VecDeque};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use suki_runtime::client::rng::Rng;
 
 thread_local! {
@@ -16,16 +18,21 @@ thread_local! {
     static TURN_US: Cell<u64> = const { Cell::new(0) };
     /// Identifies the input or tick whose results are being pushed.
     static ORIGIN: Cell<u64> = const { Cell::new(0) };
+    /// The hash of the key that an `ordered_by` has just computed.
+    static KEY: Cell<Option<u64>> = const { Cell::new(None) };
 }
 
 /// Begins a simulation whose first choice is `number`. Even numbers keep the order of real processes, so shrinking can switch this off.
 pub(crate) fn begin_simulation(number: u32) {
     SEED.set((number % 2 == 1).then_some(number));
+    suki_runtime::unique_ids::skip_by_seed(SEED.get());
+    KEY.set(None);
     begin_turn(None);
 }
 
 pub(crate) fn end_simulation() {
     SEED.set(None);
+    suki_runtime::unique_ids::skip_by_seed(None);
 }
 
 /// Sets the time of the following turns. Pass `None` for a process that may replay them later.
@@ -43,6 +50,23 @@ pub fn is_enabled() -> bool {
 #[inline]
 pub fn begin_siblings() {
     ORIGIN.set(ORIGIN.get().wrapping_add(1));
+}
+
+/// Declares that the next element which a [`Shuffle`] collects must stay behind the earlier ones with the same `key`.
+#[inline]
+#[doc(hidden)]
+pub fn keep_order_of(key: &impl Hash) {
+    if is_enabled() {
+        KEY.set(Some(BuildHasherDefault::<DefaultHasher>::default().hash_one(key)));
+    }
+}
+
+/// Permutes `elements` at random, except that those with equal `keys` stay in order.
+fn reorder_keys<T>(rng: &mut Rng, mut keys: Vec<u64>, elements: Vec<T>) -> Vec<T> {
+    let mut queues = BTreeMap::<u64, VecDeque<T>>::new();
+    keys.iter().zip(elements).for_each(|(key, element)| queues.entry(*key).or_default().push_back(element));
+    reorder(rng, Siblings::Separable, &mut keys);
+    keys.iter().filter_map(|key| queues.get_mut(key)?.pop_front()).collect()
 }
 
 /// The treatment of the elements that result from one input or tick.
@@ -83,6 +107,8 @@ pub struct Shuffle<T> {
     may_wait: bool,
     /// The elements since the last release, in groups that stay together.
     groups: Vec<Vec<T>>,
+    /// For an `ordered_by`, the key of each group.
+    keys: Vec<u64>,
     /// The origin of the last group.
     origin: u64,
     /// The groups that wait until no tick is due.
@@ -94,8 +120,8 @@ pub struct Shuffle<T> {
 impl<T> Shuffle<T> {
     /// Creates the shuffle of an operator. With `may_wait`, a release may leave some elements for later ticks.
     pub fn new(operator: u32, siblings: Siblings, may_wait: bool) -> Self {
-        let (groups, origin, waiting, resumed) = Default::default();
-        Shuffle { operator, siblings, may_wait, groups, origin, waiting, resumed }
+        let (groups, keys, origin, waiting, resumed) = Default::default();
+        Shuffle { operator, siblings, may_wait, groups, keys, origin, waiting, resumed }
     }
 
     /// Collects `element`, or returns it if this simulation does not reorder.
@@ -109,6 +135,7 @@ impl<T> Shuffle<T> {
             Some(group) => group.push(element),
             None => self.groups.push(vec![element]),
         }
+        self.keys.extend(KEY.take());
         self.origin = ORIGIN.get();
         None
     }
@@ -120,7 +147,10 @@ impl<T> Shuffle<T> {
             && let Some(mut rng) = rng(self.operator, groups.iter().map(Vec::len).sum())
         {
             groups.iter_mut().for_each(|group| reorder(&mut rng, self.siblings, group));
-            reorder(&mut rng, Siblings::Separable, &mut groups);
+            match std::mem::take(&mut self.keys) {
+                keys if keys.len() == groups.len() => groups = reorder_keys(&mut rng, keys, groups),
+                _ => reorder(&mut rng, Siblings::Separable, &mut groups),
+            }
             if self.may_wait && rng.below(2) == 1 {
                 self.waiting.extend(groups.drain(rng.below(groups.len() as u64) as usize..));
             }

@@ -7,6 +7,7 @@
 mod bundles;
 mod commits;
 mod items;
+mod key_order;
 mod senders;
 mod siblings;
 
@@ -261,6 +262,7 @@ impl Placing<'_> {
         let forks = forks.into_iter().map(|(written, planned)| (written, planned, false));
         let streams = chosen.chain(forks).filter(|(written, ..)| senders.contains(written));
         broken.extend(streams.filter_map(|(_, planned, is_keyed)| self.keeps_senders(&plan, planned, is_keyed).err()));
+        broken.extend(self.lost_key_orders(&source, &plan, classes));
         broken.extend(commits::uncovered(&source, &plan, classes, &self.keys));
         if broken.is_empty() {
             broken = siblings::separated(&source, &plan, classes, self, shared);

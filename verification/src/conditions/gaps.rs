@@ -111,7 +111,9 @@ impl Placing<'_> {
                 Op::FlatMap(closure) if self.keys.returns_option(closure.text()) => {}
                 Op::Exchange { .. } | Op::Gather { .. } => is_in_order &= is_whole,
                 Op::Unique | Op::Merge => is_in_order = false,
-                Op::Scan { .. } if !is_in_order => return Err("the results of a scan may be reordered"),
+                Op::Scan { .. } if !is_in_order || self.rule(id) == crate::locks::RULE => {
+                    return Err("the results of a scan may be reordered");
+                }
                 Op::Scan { step, .. } if self.keys.emits_at_most_one(step.text()) => {}
                 _ => return Err("an operator may emit several elements for one input"),
             }

@@ -151,14 +151,15 @@ fn rules(op: &Op, in_group: bool, to_helper: bool) -> &'static [&'static str] {
         Op::Quorum { .. } => &["implement-quorum"],
         Op::Unique => &["implement-unique"],
         Op::ArrivalOrder => &["implement-arrival-order", SEND_BY_KEY],
-        Op::Scan { .. } => &["implement-scan"],
+        Op::Scan { .. } => &["implement-scan", crate::locks::RULE],
         Op::PersistTo { .. } => &["implement-persist"],
         Op::Inspect(_) | Op::Ready => &["implement-inspect"],
         Op::Merge => &["implement-whole", "split-merge"],
         Op::Deal { .. } => &["implement-whole"],
         any_aggregate!() => &["implement-whole", "implement-running"],
         Op::Output { .. } => &["implement-sink"],
-        Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::FlatMap(_) | Op::KeyBy(_) => &["implement-stateless"],
+        Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::FlatMap(_) => &["implement-stateless"],
+        Op::KeyBy(_) => &["implement-stateless", "order-by-key"],
         Op::Values | Op::Keys | Op::Entries | Op::Unordered => &["implement-stateless"],
     }
 }

@@ -27,6 +27,7 @@ impl Placing<'_> {
                 self.keys.canonical_type(&self.stream(id).element)?;
                 self.same_key(id)
             }
+            Op::Scan { .. } if rule == crate::locks::RULE => self.locked(id),
             Op::Scan { init, step } if self.stream(id).shape != Shape::Keyed => {
                 let input = self.inputs(id)[0];
                 match self.distribution(id) {
@@ -62,6 +63,22 @@ impl Placing<'_> {
             Op::FirstTick(_) | Op::Persist | Op::First | Op::Last | Op::Sort | Op::Delta => Err(NO_ROW.into()),
             Op::AntiJoin | Op::Enumerate | Op::UnwrapOr | Op::DeferTick { .. } => Err(NO_ROW.into()),
             Op::CrossSingleton | Op::FilterIfSome | Op::FilterIfNone | Op::Barrier(_) => Err(NO_ROW.into()),
+        }
+    }
+
+    /// Checks a `scan` whose locks have been removed. Its events may overtake each other, and a result may arise at any partition.
+    fn locked(&self, id: OperatorId) -> Result<(), String> {
+        let order = self.inputs(id)[0];
+        let is_free = |written: OperatorId| {
+            self.source.consumers()[written.index()].len() == 1
+                && suki_ir::locks::may_overtake(self.source, self.written, written)
+        };
+        if !self.view.origins[order.index()].is_some_and(is_free) || self.stream(id).shape != Shape::Collection {
+            return Err("an event that waits for a lock would be overtaken, but the order of events matters".into());
+        }
+        match self.distribution(id) {
+            Distribution::Any => Ok(()),
+            _ => Err("a step with locks runs at the partition of any of its keys".into()),
         }
     }
 

@@ -432,6 +432,24 @@ impl Items {
         true
     }
 
+    /// Returns whether a value of a type may contain a `UniqueIds`.
+    pub fn has_ids(&self, ty: &Type) -> bool {
+        let (mut open, mut seen) = (vec![ty], FxHashSet::default());
+        while let Some(ty) = open.pop().filter(|ty| **ty != Type::IDS) {
+            match ty {
+                Type::Own(name) if seen.insert(name) => {
+                    let constructors = self.data.get(name).into_iter().flat_map(|data| &data.constructors);
+                    open.extend(constructors.flat_map(|(_, fields)| fields).map(|(_, ty)| ty));
+                }
+                other => open.extend(other.children()),
+            }
+            if open.is_empty() {
+                return false;
+            }
+        }
+        true
+    }
+
     fn is_derived<'a>(&'a self, ty: &'a Type, floats: bool, seen: &mut FxHashSet<&'a str>, depth: u32) -> bool {
         let Some(depth) = depth.checked_sub(1) else { return false };
         match ty {

@@ -29,10 +29,12 @@ mod forms;
 mod gather;
 mod items;
 pub mod limits;
+mod locks;
 mod lower;
 mod merge;
 mod monoid;
 mod names;
+mod order;
 mod outputs;
 mod sharing;
 mod split;
@@ -43,6 +45,8 @@ mod unknown;
 mod value;
 
 pub use gather::Gathering;
+#[doc(hidden)]
+pub use locks::{LockCases, Locking};
 pub use lower::has_plain_names;
 pub use merge::{Combine, FieldPath, field_access};
 pub use monoid::Monoid;
@@ -104,6 +108,12 @@ impl Subset {
     /// Returns whether the initial state of a `scan` contains a table. Its type may be stated by `init` or by `step`.
     pub fn scan_has_table(&self, init: &str, step: &str) -> bool {
         self.state(init, step).is_ok_and(|state| state.has_table())
+    }
+
+    /// Returns whether the initial state of a `scan` has a `UniqueIds` outside its tables.
+    #[doc(hidden)]
+    pub fn scan_has_ids(&self, init: &str, step: &str) -> bool {
+        self.state(init, step).is_ok_and(|state| state.has_ids())
     }
 
     /// Returns whether the `step` of a `scan` certainly emits at most one element for each input.
@@ -323,7 +333,9 @@ impl<'a> Reader<'a> {
         self.subset.with(step, |step| {
             let mut evaluator = Evaluator::new(items);
             evaluator.step(step, state, self.argument(&Value::Element, Passed::ByValue, step.parameters.get(1)))?;
-            Accesses::new(items, evaluator.accesses)
+            let mut accesses = Accesses::new(items, evaluator.accesses)?;
+            accesses.has_ids = state.has_ids();
+            Ok(accesses)
         })
     }
 }

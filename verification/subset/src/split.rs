@@ -2,9 +2,9 @@
 //!
 //! A step may run on several states, chosen by a key of the element, if elements with different keys never access the same entry.
 //! That holds if, for each table, the key is at the same position in every entry that the step accesses. The rest
-//! of an entry's key may be unknown.
+//! of an entry's key may be unknown. A new ID may stand for the key, because each partition issues the IDs that are routed to it.
 
-use crate::eval::{Access, Typed};
+use crate::eval::{Access, Typed, is_fresh_id};
 use crate::items::Items;
 use crate::limits::CASES_MAX;
 use crate::types::Type;
@@ -21,6 +21,8 @@ pub struct Accesses<'a> {
     items: &'a Items,
     accesses: Vec<Access>,
     links: Vec<Link>,
+    /// Whether the state has a source of IDs. It can then be partitioned without any table.
+    pub(crate) has_ids: bool,
 }
 
 /// An access in a sweep whose key contains a part of the swept key, as when an index of `(deadline, id)` expires a table of IDs.
@@ -46,9 +48,26 @@ impl Link {
 /// Returns whether `value` is `key` for every variant of the enums that they read.
 pub(crate) fn is_copy(items: &Items, value: &Value, key: &Value) -> bool {
     let (mut common, mut cases) = (Some(BTreeSet::from([Position::new()])), CASES_MAX);
-    let none = Accesses { items, accesses: Vec::new(), links: Vec::new() };
-    none.narrow(&mut common, (value, key), &mut Vec::new(), &mut cases).is_some()
+    let none = Accesses { items, accesses: Vec::new(), links: Vec::new(), has_ids: false };
+    none.narrow(&mut common, (value, key), positions, &mut Vec::new(), &mut cases).is_some()
         && common.is_some_and(|it| !it.is_empty())
+}
+
+/// Returns whether `part` is at one position in all `wholes`, or is a tuple of such values. Equal wholes then have equal parts.
+///
+/// Elements for which either is undefined do not count.
+pub(crate) fn determines(items: &Items, wholes: &[Value], part: &Value) -> bool {
+    let none = Accesses { items, accesses: Vec::new(), links: Vec::new(), has_ids: false };
+    let (mut common, mut cases) = (None, CASES_MAX);
+    // The pair is undefined if its second half is, and a position in it begins with that of its first half.
+    let in_first = |pair: &Value, part: &Value| positions(&pair.field("0"), part);
+    let is_inside = wholes.iter().all(|whole| {
+        let pair = Value::tuple(vec![whole.clone(), part.clone()]);
+        none.narrow(&mut common, (&pair, part), in_first, &mut Vec::new(), &mut cases).is_some()
+    });
+    *part == Value::Never
+        || part.is_known() && is_inside && common.is_none_or(|it| !it.is_empty())
+        || matches!(part, Value::Tuple(parts) if parts.iter().all(|part| determines(items, wholes, part)))
 }
 
 impl<'a> Accesses<'a> {
@@ -64,7 +83,7 @@ impl<'a> Accesses<'a> {
             }
             *known = known.completed(&entry.ty);
         }
-        Ok(Self { items, accesses, links: Vec::new() })
+        Ok(Self { items, accesses, links: Vec::new(), has_ids: false })
     }
 
     /// Checks the types of `accesses` and `links` together, like [`Self::new`].
@@ -81,6 +100,12 @@ impl<'a> Accesses<'a> {
         self.accesses.iter().map(|access| (access.table.as_str(), &access.entry.value, access.text.as_str()))
     }
 
+    /// Returns whether the state has a source of IDs.
+    #[doc(hidden)]
+    pub fn has_ids(&self) -> bool {
+        self.has_ids
+    }
+
     /// Names two accesses that have no key in common, for messages.
     pub fn conflict(&self) -> Option<Unknown> {
         crate::sharing::conflict(self.items, &self.accesses)
@@ -92,13 +117,13 @@ impl<'a> Accesses<'a> {
     /// Returns the first access for which this cannot be shown.
     pub fn are_separated_by(&self, key: &Value) -> Result<(), Unknown> {
         key.known()?;
-        if self.accesses.is_empty() || !key.reads_element() {
+        if self.accesses.is_empty() && !self.has_ids || !key.reads_element() {
             return Err(unknown::NO_COMMON_KEY.at("the step"));
         }
         let mut common: BTreeMap<&str, Option<BTreeSet<Position>>> = BTreeMap::new();
         for Access { table, entry, text, .. } in &self.accesses {
             let (common, mut cases) = (common.entry(table).or_default(), CASES_MAX);
-            self.narrow(common, (&entry.value, key), &mut Vec::new(), &mut cases)
+            self.narrow(common, (&entry.value, key), own_positions, &mut Vec::new(), &mut cases)
                 .ok_or_else(|| unknown::TOO_LARGE.at(text))?;
             if common.as_ref().is_some_and(BTreeSet::is_empty) {
                 let unknown = entry.value.known().err().filter(|_| entry.value.as_constant().is_none());
@@ -124,6 +149,7 @@ impl<'a> Accesses<'a> {
         &self,
         common: &mut Option<BTreeSet<Position>>,
         (entry, key): (&Value, &Value),
+        positions: fn(&Value, &Value) -> BTreeSet<Position>,
         decided: &mut Vec<Value>,
         cases: &mut usize,
     ) -> Option<()> {
@@ -139,7 +165,13 @@ impl<'a> Accesses<'a> {
         };
         decided.push(subject.clone());
         for case in self.items.variants(variant) {
-            self.narrow(common, (&entry.assuming(subject, case), &key.assuming(subject, case)), decided, cases)?;
+            self.narrow(
+                common,
+                (&entry.assuming(subject, case), &key.assuming(subject, case)),
+                positions,
+                decided,
+                cases,
+            )?;
         }
         decided.pop();
         Some(())
@@ -167,6 +199,14 @@ fn comparable(items: &Items, entry: &Typed, text: &str) -> Typed {
             Typed { value: unknown.into(), ty: Type::Infer }
         }
     }
+}
+
+/// Lists the positions in `entry` whose values are routed to the partition of `key`.
+fn own_positions(entry: &Value, key: &Value) -> BTreeSet<Position> {
+    fn fresh_ids(value: &Value) -> Vec<&Value> {
+        if is_fresh_id(value) { vec![value] } else { value.parts().into_iter().flat_map(fresh_ids).collect() }
+    }
+    fresh_ids(entry).into_iter().chain([key]).flat_map(|own| positions(entry, own)).collect()
 }
 
 /// Lists the positions of `key` in `entry`. Equal entries have equal values at each position.

@@ -21,7 +21,7 @@ pub enum Type {
     Char,
     /// `String` or `str`, which are compared and encoded alike.
     Text,
-    /// `ClientId`, `MemberId` or `Incarnation`.
+    /// `ClientId`, `MemberId`, `Incarnation` or `UniqueIds`.
     Id(&'static str),
     /// A tuple.
     Tuple(Vec<Type>),
@@ -63,6 +63,7 @@ impl Container {
 
 impl Type {
     pub(crate) const UNIT: Type = Type::Tuple(Vec::new());
+    pub(crate) const IDS: Type = Type::Id(suki_ir::unique_ids::TYPE);
 
     /// Returns the type that the standard library or the runtime calls `name`.
     pub(crate) fn standard(name: &str, mut arguments: Vec<Type>) -> Type {
@@ -76,6 +77,7 @@ impl Type {
             "MemberId" => return Type::Id("MemberId"),
             "Incarnation" => return Type::Id("Incarnation"),
             "MemberIncarnation" => return Type::Id("MemberIncarnation"),
+            suki_ir::unique_ids::TYPE => return Type::IDS,
             "Box" => return arguments.pop().map_or(Type::Other, Type::reference),
             "Option" => (Container::Option, 1),
             "Vec" => (Container::Vec, 1),

@@ -104,26 +104,39 @@ pub(crate) const WIDE_RANGE: Cause = Cause(
 );
 pub(crate) const SHARED_NUMBER: Cause = Cause(
     "may change a value that all keys share",
-    "store the value in each entry or in a separate `scan`; or make it an accumulator, which only rare events read, and which \
-     frequent events update in only one way, such as `+=` or `max`; if it is constant, only copy it or borrow it with `&`",
+    "if it counts IDs that need only be unique, replace it with `UniqueIds`; or store the value in each entry; or make it an \
+     accumulator, which only rare events read, and which frequent events update in only one way, such as `+=` or `max`; if it is \
+     constant, only copy it or borrow it with `&`",
 );
 pub(crate) const NO_TABLE: Cause = Cause(
     "is not an empty map or set of the standard library",
     "start from `BTreeMap::new()` and do not change the initial value, or use `key_by` with a keyed `scan`",
 );
+pub(crate) const DERIVED_ID: Cause = Cause(
+    "returns an ID that belongs to this partition only as it is",
+    "use the ID unchanged in the key of the entry, and convert it only for the result",
+);
+pub(crate) const GLOBAL_ID: Cause =
+    Cause("would return another ID at each partition", "issue IDs only for events that access one key");
+pub(crate) const UNLISTED_KEY: Cause = Cause(
+    "has a key that cannot be locked before the step runs",
+    "build every key from fields of the element, or from the items of its lists",
+);
+pub(crate) const UNTYPED_TABLE: Cause =
+    Cause("uses a table whose types are not known", "state the types of its keys and values in the initializer");
 pub(crate) const NO_COMMON_KEY: Cause = Cause(
     "uses a different key than the other accesses of the step",
     "start the key of every entry with the same field of the element",
 );
 pub(crate) const TWO_ENTRIES: Cause = Cause(
     "access one table with different keys",
-    "a step that needs two keys cannot be partitioned; to scale it, split it into one step for each key, which gives up their \
-     atomicity, or start both keys with a field that the two entries always share",
+    "a plan can lock both keys if they are fields of the element, the state has only tables, and the input has no order; otherwise \
+     start both keys with a field that the two entries always share",
 );
 pub(crate) const TWO_TABLES: Cause = Cause(
     "access two tables with different keys",
-    "start both keys with the same field of the element, if that keeps their meaning; otherwise split the step into one step for \
-     each key, which gives up their atomicity",
+    "a plan can lock both keys if they are fields of the element, the state has only tables, and the input has no order; otherwise \
+     start both keys with the same field of the element, if that keeps their meaning",
 );
 pub(crate) const NO_ELEMENT_KEY: Cause = Cause(
     "has a key that is not known to be determined by the element alone",

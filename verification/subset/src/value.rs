@@ -242,6 +242,12 @@ impl Value {
         self.known().is_ok()
     }
 
+    /// Returns whether the value is an ID that the step has just issued, which is routed to its own partition.
+    #[doc(hidden)]
+    pub fn is_fresh_id(&self) -> bool {
+        crate::eval::is_fresh_id(self)
+    }
+
     /// Returns whether the element occurs in the value.
     pub fn reads_element(&self) -> bool {
         *self == Value::Element || self.parts().into_iter().any(Value::reads_element)

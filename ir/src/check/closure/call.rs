@@ -95,6 +95,9 @@ impl Reader<'_> {
         let collection = COLLECTIONS.iter().find(|(collection, _)| *collection == owner);
         match (owner, name, collection) {
             ("ClientId", "new", _) if !self.vocabulary.is_basic => Ty::path(owner),
+            (crate::unique_ids::TYPE, "new" | "default", _) if !self.vocabulary.structs.contains_key(owner) => {
+                Ty::path(owner)
+            }
             (ask::STATE, "default", _) if written.as_ref().is_some_and(|types| types.len() == 3) => {
                 Ty::Path(owner.into(), written.unwrap_or_default())
             }
@@ -157,6 +160,9 @@ impl Reader<'_> {
         {
             self.need_numbers(&call.args, &signature.parameters, &arguments);
             return self.apply(&signature, &arguments);
+        }
+        if (type_name(receiver.peeled()), name.as_str()) == (crate::unique_ids::TYPE, "next") {
+            return Ty::path("u64");
         }
         known_method(&receiver, &name, arguments.first().unwrap_or(&Ty::Unknown))
     }

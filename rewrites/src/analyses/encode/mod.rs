@@ -126,6 +126,7 @@ pub fn encode_with_combiners(
         fusable: Vec::new(),
         colocated: Vec::new(),
         own_equality: own_equality(&encoder.program),
+        keys_in_order: suki_ir::delivery::keys_in_order(&encoder.program, streams),
         transparency: Transparency::of(&encoder.program, &encoder.vocabulary),
         transparent: Known::default(),
         total: Known::default(),

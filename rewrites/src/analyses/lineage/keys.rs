@@ -13,7 +13,7 @@ use suki_ir::{Closure, Op, Ty};
 use suki_subset::{Passed, Reader, Unknown, Value};
 
 /// Applies `key` to `element`.
-pub(super) fn apply(reader: &Reader<'_>, key: &Key, element: &Value) -> Value {
+pub(crate) fn apply(reader: &Reader<'_>, key: &Key, element: &Value) -> Value {
     match key {
         Key::Path(path) => path.iter().fold(element.clone(), |value, name| value.field(name)),
         Key::Tuple(keys) => Value::tuple(keys.iter().map(|key| apply(reader, key, element)).collect()),

@@ -18,11 +18,13 @@ mod tests;
 mod untyped;
 mod value;
 
+pub(crate) use keys::apply;
 pub use keys::without_computations;
 pub(crate) use memo::Known;
 pub use memo::Memo;
 pub use state::{Entries, EntryKey, Functions, TABLES};
 pub use suki_subset::Unknown;
+pub(crate) use tables::{components, first_lock};
 pub use untyped::{Absent, call, key_of, pull_back, result, substitute};
 pub use value::Value;
 

@@ -1,5 +1,5 @@
 //! Runs a `scan` at one instance, or partitions it by key. The key is that of a keyed stream or, if the state consists of tables, one
-//! that all entries accessed by an element share.
+//! that all entries accessed by an element share. A new ID of a `UniqueIds` counts as that key: each partition issues those that are routed to it.
 //!
 //! ```text
 //! before:
@@ -68,6 +68,7 @@ pub(crate) fn may_scatter(encoded: &Encoded, mut stream: Id) -> bool {
         let mut nodes =
             encoded.graph[stream].nodes.iter().filter_map(|node| Some((encoded.logical(node)?, &node.children)));
         if encoded.shared_scan(stream).is_some()
+            || encoded.locks(stream).is_some()
             || send_by_key::receives_partitioned_scan(encoded, stream)
             || nodes.clone().any(|(head, inputs)| entries(encoded, head, inputs).is_some())
         {

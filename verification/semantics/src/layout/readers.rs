@@ -27,7 +27,7 @@ pub(super) fn is_recovered(program: &Program, id: OperatorId) -> bool {
 pub(super) fn readers(
     program: &Program,
     streams: &[Stream],
-    (mode, delivery): (SchedulingMode, &Delivery),
+    (mode, delivery, keys_in_order): (SchedulingMode, &Delivery, &[bool]),
     decides: &[bool],
 ) -> Vec<Vec<Reader>> {
     let consumers = program.consumers();
@@ -54,8 +54,9 @@ pub(super) fn readers(
                     SchedulingMode::Interleaved if waits_for_disk(program, decides, reader) => true,
                     SchedulingMode::Interleaved => {
                         // The keys of one sender may overtake one another, which the queue of its hop does not allow.
-                        let has_keys = delivery.by_sender[id.index()]
-                            && matches!(streams[id.index()].shape, Shape::Keyed | Shape::RunningKeyed);
+                        let has_keys = keys_in_order[id.index()]
+                            || delivery.by_sender[id.index()]
+                                && matches!(streams[id.index()].shape, Shape::Keyed | Shape::RunningKeyed);
                         decides[reader.index()]
                             && !atomic
                             && (has_keys || !is_direct(program, &consumers, &mut direct, id))

@@ -6,6 +6,7 @@ use crate::limits::PUSHES_MAX;
 use crate::op::{self, Evaluator, addresses};
 use crate::origin::Origin;
 use crate::{EvalContext, Event, InterpretError, Store, ValueId};
+use rustc_hash::FxHashMap;
 use suki_ir::{Kind, Op, OperatorId, Shape};
 
 /// The result of a step.
@@ -46,6 +47,8 @@ pub(super) struct StepExecutor<'m, 'w, 'c> {
     pushes: usize,
     /// The lane of the element that was taken from a queue last. All pending elements are made of that one.
     pub lane: ValueId,
+    /// For each stream that carries the order of an `ordered_by`, the lane of its latest element. Its readers take that before the next.
+    key_lanes: FxHashMap<OperatorId, ValueId>,
     /// The origin of the element that is being handled, which its results inherit.
     pub origin: Origin,
     /// The number of origins that the step has created.
@@ -71,6 +74,7 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
             pending,
             pushes: 0,
             lane: Store::UNIT,
+            key_lanes: FxHashMap::default(),
             origin: Origin::default(),
             origins: 0,
             arrivals: Vec::new(),
@@ -206,6 +210,9 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
         let (lane, origin, element) = self.remove(channel, position);
         let origin = origin.unwrap_or_else(|| self.new_origin());
         (self.lane, self.origin) = (lane, origin);
+        if layout.channels[channel].has_key_lanes {
+            self.key_lanes.insert(argument.map_or(id, |argument| layout.input(id, argument)), lane);
+        }
         self.log_event(StepEvent::Take { channel, element });
         match argument {
             Some(argument) => {
@@ -295,13 +302,18 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
     fn lane_on(&mut self, channel: &Channel, x: ValueId) -> ValueId {
         let (layout, store) = (&self.machine.layout, &mut self.context.store);
         let input = layout.input(channel.id, channel.position.unwrap_or(0));
-        let mut lane = if layout.delivery.by_sender[input.index()] { self.lane } else { Store::UNIT };
+        let mut lane = match self.key_lanes.get(&input) {
+            Some(lane) => *lane,
+            None if layout.delivery.by_sender[input.index()] => self.lane,
+            None => Store::UNIT,
+        };
         if channel.position.is_none() && layout.at[layout.instances[channel.from].location.index()].len() > 1 {
             let from = store.number(channel.from as u64);
             lane = store.pair(lane, from);
         }
         let stream = if channel.position.is_some() { input } else { channel.id };
-        if matches!(layout.streams[stream.index()].shape, Shape::Keyed | Shape::RunningKeyed) {
+        if matches!(layout.streams[stream.index()].shape, Shape::Keyed | Shape::RunningKeyed) && !channel.has_key_lanes
+        {
             lane = store.pair(lane, store.component(x, 0));
         }
         lane
@@ -339,6 +351,9 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
             Kind::Sink => return self.output(id, instance, x),
             _ => {}
         }
+        if layout.keys_in_order[id.index()] {
+            self.continue_key_lane(id, position, x);
+        }
         if let Op::Barrier(step) = layout.op(id) {
             let made = self.barrier((id, *step), position, instance, x);
             self.emit_results(id, instance, made);
@@ -370,6 +385,22 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
         }
         self.emit_results(id, instance, made);
         Ok(())
+    }
+
+    /// Sets the lane of the results of an operator that carries the order of an `ordered_by`, for its input `x`.
+    fn continue_key_lane(&mut self, id: OperatorId, position: usize, x: ValueId) {
+        let (layout, store) = (&self.machine.layout, &mut self.context.store);
+        // An element without a lane is in order only with equal ones.
+        let lane = self.key_lanes.get(&layout.input(id, position)).copied().unwrap_or(x);
+        let lane = match layout.op(id) {
+            Op::Values => store.component(x, 0),
+            Op::Union => {
+                let position = store.number(position as u64);
+                store.pair(lane, position)
+            }
+            _ => lane,
+        };
+        self.key_lanes.insert(id, lane);
     }
 
     /// Passes the results of an operator for one element to its readers.

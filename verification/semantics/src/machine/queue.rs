@@ -1,7 +1,8 @@
 //! The contents of queues, and which of their elements may be taken or lost next.
 //!
 //! A queue that keeps the order of each sender stores pairs of a *lane* and an element. A lane names the instances that an element
-//! has passed since its sender, and for a keyed stream its key. Elements of one lane stay in order.
+//! has passed since its sender, and for a keyed stream its key. Elements of one lane stay in order. The lane of an `ordered_by` begins
+//! with its key, and names the input of each union that the element has passed.
 
 use crate::layout::Channel;
 use crate::origin::Origin;
@@ -54,6 +55,10 @@ impl Channel {
     /// The positions of the items that may be lost next.
     pub(super) fn lost_positions(&self, items: &[ValueId], store: &Store) -> Vec<usize> {
         match self.order {
+            Order::PerKey if self.has_key_lanes && !self.lossy => {
+                let lanes: Vec<ValueId> = items.iter().map(|item| self.opened(*item, store).0).collect();
+                (0..items.len()).filter(|at| !lanes[at + 1..].contains(&lanes[*at])).collect()
+            }
             // A plan may send each key on a channel of its own.
             Order::PerKey if self.has_lanes => (0..items.len()).collect(),
             Order::None => self.next_positions(items, store),

@@ -120,6 +120,12 @@ pub fn refines(
     budget: &Budget,
     context: &mut EvalContext,
 ) -> Result<Verdict, InterpretError> {
+    let is_partitioned = plan.location_ids().any(|at| plan.parts(at) > 1);
+    if is_partitioned && suki_ir::unique_ids::is_mentioned(plan) {
+        return Err(InterpretError::needing_compiled_code(
+            "the model check does not cover partitions that issue `UniqueIds`",
+        ));
+    }
     let source_bounds = Bounds { fused: allowed(source, plan, &bounds.fused), ..bounds.clone() };
     let mut source = Machine::in_role(source, source_bounds, Role::SourceOf(plan), context)?;
     let plan_bounds = Bounds { views: source.views(), ..bounds.clone() };

@@ -176,7 +176,8 @@ fn every_operator_is_generated() {
 }
 
 /// Programs for rules that depend on all readers of a stream, whose conditions random statements hardly ever meet.
-const SHAPES: [(&str, bool); 10] = [
+const SHAPES: [(&str, bool); 11] = [
+    ("clients.output(\"out\", pairs.arrival_order().TOTALS.ordered_by(|x| x.0).map(|x| (0, x)));", false),
     (
         "let sums = pairs.arrival_order().TOTALS;
         clients.output(\"out\", sums.send(b).map(|x| (ClientId::new(0), x))); workload { observe(\"out\", bag); }",
@@ -238,9 +239,9 @@ fn check_shapes(counted: &mut Counted) -> Result<(), TestCaseError> {
 fn accepted_plans_refine_their_sources() {
     let mut counted = campaign(200, [7; 32]);
     check_shapes(&mut counted).unwrap_or_else(|error| panic!("{error}"));
-    // The module `scopes` covers the rule for epochs.
+    // The module `scopes` covers the rule for epochs. Locks are code of the runtime, so `tests/equivalence` runs their plans.
     let names = suki_rewrites::rules().iter().map(|rule| rule.name).filter(|name| {
-        ![suki_rewrites::analyses::epochs::NAME, suki_rewrites::analyses::epochs::FILE_NAME].contains(name)
+        ![suki_rewrites::analyses::epochs::NAME, suki_rewrites::analyses::epochs::FILE_NAME, "lock-keys"].contains(name)
     });
     let missing: Vec<&str> = names.filter(|name| !counted.rules.contains_key(*name)).collect();
     assert!(missing.is_empty(), "rules in no plan: {missing:?}\n{counted:#?}");

@@ -177,6 +177,7 @@ pub fn native_closures() -> NativeClosures {
         known!(|x: lend(Value, Seen)| x.1.1 > 0),
         known!(|x: lend(Value, (Value, Seen))| x.1.1.1 > 0),
         known!(|x: lend Pair| x.1 < 2),
+        (String::from("#[ordered] |x| x.0"), known!(|x: lend Pair| x.0).1),
         known!(|x: lend Pair| x.0 < 2),
         known!(|x: own Seen| (x.0 > 0).then_some((x.1, x.0))),
         known!(|x: own Pair| vec![x, (x.1, x.0)]),

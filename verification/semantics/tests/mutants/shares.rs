@@ -87,3 +87,28 @@ pub const SPLIT_BEHIND_BARRIER: Mutant = Mutant {
     sent: &[&[3, 1, 2]],
     ..NONE
 };
+
+pub const ORDER_BY_KEY: Mutant = Mutant {
+    rule: "order-by-key",
+    wrong: "the order key does not determine the partition",
+    common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1);
+            clients.output(\"out\", y.arrival_order().ordered_by(|x| x / 10).map(|x| (0, x)));",
+    source: "let y = x.map(|x| x);",
+    right: "helper h of a[2]; let y = x.exchange(h, |x| x / 10);",
+    mutant: "helper h of a[2]; let y = x.exchange(h, |x| x % 2);",
+    sent: &[&[1, 2, 11]],
+    ..NONE
+};
+
+/// The closures of the locks are those of the runtime, whose tests explore their schedules. This shows that a plan needs them.
+pub const LOCK_KEYS: Mutant = Mutant {
+    rule: "lock-keys",
+    wrong: "a step that accesses two keys runs at the partition of one, without the entry of the other",
+    common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1).unordered();
+            clients.output(\"out\", y.arrival_order().SUM.unordered().map(|x| (0, x)));",
+    source: "let y = x.map(|x| x);",
+    right: "helper g of a[1]; let y = x.exchange(g, |x| x % 2);",
+    mutant: "helper h of a[2]; let y = x.exchange(h, |x| x % 2);",
+    sent: &[&[1, 2]],
+    ..NONE
+};

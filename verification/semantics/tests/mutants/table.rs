@@ -460,6 +460,8 @@ pub const RULES: &[Mutant] = &[
     },
     crate::shares::PARTITION_TOGETHER,
     crate::shares::SEND_BY_KEY,
+    crate::shares::ORDER_BY_KEY,
+    crate::shares::LOCK_KEYS,
     Mutant {
         rule: "gather",
         wrong: "a replicated stream is gathered, which duplicates its elements",

@@ -296,7 +296,7 @@ impl<'a> Evaluator<'a> {
                 Type::Std(Container::Option, _) => Value::made(NONE, Vec::new()),
                 Type::Std(Container::Array, item) => repeated(this.default(&item[0], at)?.value, ty, at),
                 Type::Std(..) => Value::operation(EMPTY, ty, Vec::new()),
-                _ if ty.is_scalar() || *ty == Type::Text => Value::operation(EMPTY, ty, Vec::new()),
+                _ if ty.is_scalar() || [Type::Text, Type::IDS].contains(ty) => Value::operation(EMPTY, ty, Vec::new()),
                 _ => return Ok(this.unlisted(unknown::UNLISTED, at)),
             };
             Ok(Typed { value, ty: ty.clone() })

@@ -149,7 +149,8 @@ impl Evaluator<'_> {
             self.may_fail(unknown::MAY_NOT_END, at);
             Type::Other
         });
-        self.bind(pattern, Operand::Value(self.item_of(&items.value, item, at)))?;
+        let item = self.item_in(&items.value, item, at);
+        self.bind(pattern, Operand::Value(item))?;
         self.loop_body(body)
     }
 

@@ -27,6 +27,9 @@ impl<'a> Evaluator<'a> {
                 self.pushed.push(pushed);
                 return Ok(Typed::UNIT);
             }
+            Some(place) if place.is_ids() && name == "next" && arguments.is_empty() && !self.items.extends(name) => {
+                return self.fresh_id(at);
+            }
             Some(place) if place.is_table() => return self.table_method(place, name, arguments, at),
             Some(place)
                 if place.is_shared() && !(place.is_group() && self.items.method(place.ty(), name).is_some()) =>
@@ -103,8 +106,14 @@ impl<'a> Evaluator<'a> {
                     let source = found.iter().fold(receiver.value.clone(), |source, it: &Typed| {
                         if it.value.is_known() { source } else { it.value.clone() }
                     });
-                    let parameter =
-                        |shape: &Shape| Operand::Value(self.item_of(&source, shape.of(&receiver.ty, &free), at));
+                    let parameter = |shape: &Shape| {
+                        Operand::Value(match shape {
+                            Shape::Item | Shape::Ref(Shape::Item) if self.lists_items => {
+                                self.item_in(&receiver.value, shape.of(&receiver.ty, &free), at)
+                            }
+                            _ => self.item_of(&source, shape.of(&receiver.ty, &free), at),
+                        })
+                    };
                     let parameters = takes.iter().map(parameter).collect();
                     let ty = self.call_argument(callee, parameters)?.ty;
                     Typed::unknown(unknown::UNLISTED, at, ty)

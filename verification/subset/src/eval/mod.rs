@@ -19,6 +19,7 @@ mod selection;
 mod shared;
 mod state;
 mod sweep;
+mod symbols;
 mod update;
 
 use crate::items::Items;
@@ -32,6 +33,7 @@ pub(crate) use call::{EMPTY, REPEATED};
 pub(crate) use shared::Applied;
 use state::Place;
 pub(crate) use state::{Access, Part};
+pub(crate) use symbols::{is_fresh_id, list_of};
 pub(crate) use update::Updates;
 
 type Evaluated<T = Typed> = Result<T, Unknown>;
@@ -95,6 +97,9 @@ pub(crate) struct Evaluator<'a> {
     changes: Option<std::rc::Rc<crate::changes::Changes>>,
     /// The elements that have been pushed to the output list, if that is a place and the event is not global.
     pushed: Vec<Value>,
+    /// Whether the items of lists are symbols, and the number of symbols so far.
+    lists_items: bool,
+    symbols: usize,
 }
 
 impl<'a> Evaluator<'a> {
@@ -116,6 +121,8 @@ impl<'a> Evaluator<'a> {
             breaks: 0,
             changes: None,
             pushed: Vec::new(),
+            lists_items: false,
+            symbols: 0,
         }
     }
 

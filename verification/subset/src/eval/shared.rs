@@ -112,7 +112,8 @@ impl<'a> Evaluator<'a> {
             Type::Ref(target) if **target != Type::Text => false,
             ty => self.items.is_frozen(ty),
         };
-        if !(is_read && is_plain || self.may_write_shared()) {
+        // The copies of a source of IDs would diverge.
+        if !(is_read && is_plain || self.may_write_shared() && !self.items.has_ids(place.ty())) {
             return Err(if self.global.is_some() { unknown::SHARED_IN_SWEEP } else { unknown::SHARED_NUMBER }.at(at));
         }
         Ok(match place.is_borrowed() {

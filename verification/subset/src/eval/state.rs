@@ -58,6 +58,8 @@ pub(super) enum Kind {
     },
     /// A number of which each partition has a partial value.
     Accumulator(Monoid),
+    /// A `UniqueIds`, of which each partition has its own.
+    Ids,
     /// A struct or tuple.
     Group(Vec<(String, Part)>),
     Output,
@@ -85,6 +87,7 @@ impl Part {
             (Value::Made(made, fields), Type::Own(own)) if made == own => {
                 Kind::Group(fields.iter().map(|(name, _)| field(name.clone())).collect())
             }
+            _ if *ty == Type::IDS => Kind::Ids,
             _ if ty.is_scalar() => Kind::Number { starts_at_zero: is_zero(value) },
             _ => Kind::Other,
         };
@@ -117,11 +120,25 @@ impl Part {
         Part { name: String::new(), ty: ty.clone(), kind, is_shared: true, item }
     }
 
+    /// Returns whether it has a part that partitions can divide: a table, or a source of IDs.
     pub fn has_table(&self) -> bool {
         match &self.kind {
             Kind::Group(fields) => fields.iter().any(|(_, part)| part.has_table()),
-            kind => matches!(kind, Kind::Table),
+            kind => matches!(kind, Kind::Table | Kind::Ids),
         }
+    }
+
+    /// Returns whether it has a source of IDs outside its tables.
+    pub fn has_ids(&self) -> bool {
+        match &self.kind {
+            Kind::Group(fields) => fields.iter().any(|(_, part)| part.has_ids()),
+            kind => matches!(kind, Kind::Ids),
+        }
+    }
+
+    /// Returns the type of the part at `path`.
+    pub fn type_at(&self, path: &[String]) -> Option<&Type> {
+        path.iter().try_fold(self, |part, name| part.field(name)).map(|part| &part.ty)
     }
 
     /// Lists the names of all tables.
@@ -139,6 +156,7 @@ impl Part {
                 fields.iter_mut().for_each(|(_, part)| part.share_all_but(partitioned));
                 fields.iter().all(|(_, part)| part.is_shared)
             }
+            Kind::Ids => false,
             _ => !partitioned.contains(&self.name.as_str()),
         };
     }
@@ -199,6 +217,10 @@ impl<'a> Place<'a> {
         matches!(self.part.kind, Kind::Table) && !self.part.is_shared
     }
 
+    pub fn is_ids(&self) -> bool {
+        matches!(self.part.kind, Kind::Ids)
+    }
+
     pub fn is_shared(&self) -> bool {
         self.part.is_shared
     }
@@ -246,6 +268,7 @@ impl<'a> Place<'a> {
                 fields.iter().all(|(name, part)| Place { part, ..*self }.is_emptied_by(&value.field(name)))
             }
             Kind::Accumulator(monoid) => monoid.allows_copies_of(value),
+            Kind::Ids => false,
             _ => matches!(value, Value::Operation(name, Type::Std(..), _) if name == EMPTY),
         }
     }
@@ -272,7 +295,7 @@ impl<'a> Place<'a> {
 
     pub fn misused(&self, at: impl std::fmt::Display) -> Unknown {
         match self.part.kind {
-            Kind::Number { .. } | Kind::Accumulator(_) => unknown::SHARED_NUMBER.at(at),
+            Kind::Number { .. } | Kind::Accumulator(_) | Kind::Ids => unknown::SHARED_NUMBER.at(at),
             Kind::Table | Kind::Group(_) => unknown::WHOLE_TABLE.at(at),
             Kind::Selection => unknown::SELECTION_USE.at(at),
             Kind::Output => unknown::OUTPUT_USE.at(at),
@@ -339,7 +362,9 @@ impl<'a> Evaluator<'a> {
     /// Evaluates an argument of a function of the program.
     pub(super) fn argument(&mut self, expr: &Expr, hint: &Type) -> Evaluated<Operand<'a>> {
         match self.place(expr)? {
-            Some(place) if place.is_table() || place.is_group() || place.is_output() => Ok(Operand::State(place)),
+            Some(place) if place.is_table() || place.is_group() || place.is_output() || place.is_ids() => {
+                Ok(Operand::State(place))
+            }
             _ => self.expecting(expr, hint).map(Operand::Value),
         }
     }
@@ -466,6 +491,7 @@ fn is_stated(part: &Type, stated: &Type) -> bool {
         // No `Deref` leads from one tuple to another.
         (Type::Tuple(a), Type::Tuple(b)) => a.len() == b.len(),
         (Type::Own(a), Type::Own(b)) => a == b,
+        (Type::Id(a), Type::Id(b)) => a == b,
         _ => false,
     }
 }

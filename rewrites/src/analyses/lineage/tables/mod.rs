@@ -7,13 +7,16 @@
 //! The syntactic reader in [`super::state`] comes first. Its results must not change, because stored plans contain the text of its
 //! keys, and the layout of snapshots depends on whether it finds one.
 
+mod locks;
 mod print;
 mod variants;
 
+pub(crate) use locks::first_lock;
 pub(super) use print::fields;
 pub(super) use variants::key_for;
 
 use super::{EntryKey, Functions};
+use crate::Key;
 use crate::limits::{ACCESSES_MAX, KEY_CASES_MAX, KEYS_PER_OPERATOR_MAX, POSITION_DEPTH_MAX, POSITIONS_MAX};
 use suki_ir::{Closure, Ty};
 use suki_subset::{Accesses, Reader, Subset, Type, Unknown, Value};
@@ -76,7 +79,7 @@ fn search(
             ));
         }
         let mut known = components(subset, &search.reader, entry);
-        known.retain(|(_, value)| value.is_known());
+        known.retain(|(_, value)| value.is_known() || value.is_fresh_id());
         if search.accesses.iter().all(|(other, _)| *other != table) {
             let extended = candidates.iter().flat_map(|before| {
                 known.iter().map(move |(path, _)| [before.as_slice(), &[(table, path.clone())]].concat())
@@ -93,7 +96,10 @@ fn search(
     }
     let mut found: Vec<EntryKey> = Vec::new();
     for positions in &candidates {
-        let key = search.key_at(positions).and_then(|(cases, ty)| print::key(&search, functions, &cases, &ty));
+        let key = search.key_at(positions).and_then(|(cases, ty)| match cases {
+            Cases::Free if accesses.has_ids() => search.any_field(),
+            cases => print::key(&search, functions, &cases, &ty),
+        });
         let tables = positions.iter().map(|(table, position)| {
             let table: Path = table.split('.').filter(|field| !field.is_empty()).map(String::from).collect();
             table.iter().chain(position).all(|field| print::is_member(field)).then(|| (table, position.clone()))
@@ -124,7 +130,7 @@ pub(super) fn not_routable(expression: &str) -> Unknown {
 }
 
 /// Lists a value and the fields of its tuples and structs, the outermost first.
-pub(super) fn components(subset: &Subset, reader: &Reader<'_>, value: &Value) -> Vec<(Path, Value)> {
+pub(crate) fn components(subset: &Subset, reader: &Reader<'_>, value: &Value) -> Vec<(Path, Value)> {
     let (mut found, mut next) = (vec![(Path::new(), value.clone())], 0);
     while let Some((path, value)) = found.get(next).filter(|(path, _)| path.len() < POSITION_DEPTH_MAX).cloned() {
         let names = match reader.type_of(&value).owned() {
@@ -159,16 +165,27 @@ impl Search<'_> {
         roots.flat_map(move |root| components(self.subset, &self.reader, &root)).map(|(_, field)| field)
     }
 
+    /// Returns a key for elements that any partition may handle: a number in the element, or else the element or its first hashable field.
+    fn any_field(&self) -> Option<Key> {
+        let hashable = self.fields_within(&[]).filter(|field| self.reader.hashable(field).is_ok());
+        print::fields(&hashable.min_by_key(|field| self.reader.type_of(field) != Type::Int(Some("u64")))?)
+    }
+
     /// Returns the function that all accesses have at these positions, with its type.
     fn key_at(&self, positions: &Positions<'_>) -> Option<(Cases, Type)> {
         let with_key = |(table, entry): &(&str, &Value)| {
             let (_, path) = positions.iter().find(|(other, _)| other == table)?;
             let key = path.iter().fold((*entry).clone(), |value, name| value.field(name));
-            self.reader.hashable(&key).is_ok().then(|| ((*entry).clone(), key))
+            (key.is_fresh_id() || self.reader.hashable(&key).is_ok()).then(|| ((*entry).clone(), key))
         };
-        let accesses: Vec<(Value, Value)> = self.accesses.iter().map(with_key).collect::<Option<_>>()?;
+        let mut accesses: Vec<(Value, Value)> = self.accesses.iter().map(with_key).collect::<Option<_>>()?;
+        // A new ID belongs to any partition that issues it.
+        accesses.retain(|(_, key)| !key.is_fresh_id());
         let mut types = accesses.iter().map(|(_, key)| self.reader.type_of(key).owned());
-        let ty = types.next().filter(|first| self.mixes_types || types.all(|other| other == *first))?;
+        let Some(ty) = types.next() else { return Some((Cases::Free, Type::Int(Some("u64")))) };
+        if !self.mixes_types && types.any(|other| other != ty) {
+            return None;
+        }
         let mut budget = KEY_CASES_MAX;
         Some((self.cases(&accesses, &mut Vec::new(), &mut budget)?, ty))
     }

@@ -1,0 +1,13 @@
+//! The runtime's type `UniqueIds`, which a program can name without an import.
+
+use crate::Program;
+
+/// The name of the type.
+pub const TYPE: &str = "UniqueIds";
+
+/// Returns whether an item or a closure of `program` has the name [`TYPE`]. The program may have declared it itself.
+pub fn is_mentioned(program: &Program) -> bool {
+    let closures = program.operators.iter().flat_map(|operator| operator.op.closures());
+    let mut texts = program.items.iter().map(|item| item.text.as_str()).chain(closures.map(|closure| closure.text()));
+    texts.any(|text| text.contains(TYPE))
+}

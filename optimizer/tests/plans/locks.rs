@@ -1,0 +1,84 @@
+//! Steps that access several keys, and the plans that lock them.
+
+use crate::sequences::planned;
+use crate::support::plan::gain;
+use crate::support::read;
+use suki_optimizer::Outcome;
+use suki_verification::check;
+
+const BANK: &str = r#"
+use std::collections::BTreeMap;
+struct Order { from: u64, to: u64, others: Vec<u64> }
+process bank; external clients;
+let orders = clients.input::<Order>("in").send(bank);
+let events = orders.unordered();
+let paid: (ClientId, u64) = events.arrival_order()
+    .scan(|| (BTreeMap::<u64, u64>::new(), 0u64), #[cost_ns(20_000)] |state, (client, order), out| {
+        let amount = state.0.remove(&order.from).unwrap_or(1);
+        *state.0.entry(order.to).or_insert(0) ^= amount;
+        out.push((client, amount));
+    });
+clients.output("out", paid.unordered());
+"#;
+
+const CREDIT: &str = "*state.0.entry(order.to).or_insert(0) ^= amount;";
+
+/// Returns `BANK` with one change.
+#[track_caller]
+fn bank(from: &str, to: &str) -> String {
+    assert!(BANK.contains(from), "{from}");
+    BANK.replace(from, to)
+}
+
+fn locks(outcome: &Outcome) -> bool {
+    outcome.rules.iter().any(|rule| rule.name == "lock-keys")
+}
+
+#[test]
+fn steps_with_two_keys_or_a_list_of_keys_are_partitioned() {
+    let list = bank(CREDIT, "for other in &order.others { state.0.insert(*other, amount); }");
+    for text in [BANK, &list] {
+        let outcome = planned(text, false);
+        assert!(locks(&outcome) && gain(&outcome) > 8.0, "{}x\n{}", gain(&outcome), outcome.plan);
+    }
+}
+
+#[test]
+fn a_step_is_not_locked_unless_its_element_lists_its_keys_and_may_be_overtaken() {
+    let unsafe_changes = [
+        ("a key from the state", bank("entry(order.to)", "entry(amount)")),
+        (
+            "a shared number",
+            bank(CREDIT, "state.1 = state.1.wrapping_mul(3) ^ amount; state.0.insert(order.to, state.1);"),
+        ),
+        ("the size of the table", bank(CREDIT, "let size = state.0.len() as u64; state.0.insert(order.to, size);")),
+        ("the order of each client", bank("orders.unordered()", "orders.map(|order| order)")),
+        ("results in one sequence", bank("paid.unordered()", "paid")),
+    ];
+    for (name, text) in unsafe_changes {
+        let outcome = planned(&text, false);
+        assert!(!locks(&outcome), "{name}\n{}", outcome.plan);
+    }
+    assert!(!locks(&planned(BANK, true)), "a program in Rust cannot get the closures for locks");
+}
+
+#[test]
+fn a_hot_key_limits_the_gain() {
+    let [cold, hot] = [BANK, &bank("let paid", "#[hot_key(0.2)] let paid")].map(|text| gain(&planned(text, false)));
+    assert!(hot < 5.0 && hot < cold / 2.0, "{hot}x with a hot key, and {cold}x without");
+}
+
+#[test]
+fn the_checker_refuses_locks_that_do_not_fit_the_source() {
+    let outcome = planned(BANK, false);
+    let refuses = |from: &str, to: &str, reason: &str| {
+        let plan = outcome.plan.to_string();
+        assert!(plan.contains(from), "{from}\n{plan}");
+        let refusals = check(&read(&bank(from, to)).0, &read(&plan.replace(from, to)).0, &outcome.certificate);
+        let refusals = format!("{:?}", refusals.expect_err(to));
+        assert!(refusals.contains(reason), "{to}: {refusals}");
+    };
+    refuses("entry(order.to)", "entry(amount)", "cannot be listed");
+    refuses(CREDIT, "for other in &order.others { state.0.insert(*other, amount); }", "does not lock the keys");
+    refuses(".unordered()", ".map(|same| same)", "order");
+}
